@@ -44,6 +44,6 @@ impl<S: IdScheme> Id<S> {
     pub fn at(time: UnixTime) -> Result<Self, TimeRangeError> {
         let word = Scheme::of::<S>().at(time)?;
         // The scheme's own layout packed the id, so it fits.
-        Ok(Self::dressed(S::Word::from_u128(word).unwrap_or_default()))
+        Ok(Self::from_word_unchecked(S::Word::from_u128(word).unwrap_or_default()))
     }
 }

@@ -5,7 +5,7 @@ use core::fmt;
 use core::panic::{RefUnwindSafe, UnwindSafe};
 use core::time::Duration;
 
-use crate::stall::{GIVE_A_SHARD, TickCount};
+use crate::stall::{MISSING_SHARD_ADVICE, TickCount};
 use crate::wraps::wraps;
 use crate::{ErrorKind, FieldError, Name, Stall, Timebase};
 
@@ -128,27 +128,27 @@ pub struct WindowEndedError {
     /// A short reason from the store, if it gave one.
     pub why: Option<&'static str>,
     kind: ErrorKind,
-    source: Source,
+    source: StoreCause,
 }
 
 /// The store's error. It is a `'static` reference, because the errors of generators are `Copy`.
 /// `why` describes it, so comparisons and `Debug` leave it out.
 #[derive(Clone, Copy)]
-struct Source(Option<&'static (dyn Error + Send + Sync)>);
+struct StoreCause(Option<&'static (dyn Error + Send + Sync)>);
 
 // The reference is only read, and a panic cannot leave an error half changed.
-impl UnwindSafe for Source {}
-impl RefUnwindSafe for Source {}
+impl UnwindSafe for StoreCause {}
+impl RefUnwindSafe for StoreCause {}
 
-impl PartialEq for Source {
+impl PartialEq for StoreCause {
     fn eq(&self, _: &Self) -> bool {
         true
     }
 }
 
-impl Eq for Source {}
+impl Eq for StoreCause {}
 
-impl fmt::Debug for Source {
+impl fmt::Debug for StoreCause {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("..")
     }
@@ -188,7 +188,7 @@ impl WindowEndedError {
         kind: ErrorKind,
         source: Option<&'static (dyn Error + Send + Sync)>,
     ) -> Self {
-        Self { kind, source: Source(source), ..self }
+        Self { kind, source: StoreCause(source), ..self }
     }
 }
 
@@ -243,7 +243,7 @@ impl fmt::Display for NoShardError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let scheme = self.scheme;
         match (self.shard, self.last) {
-            (None, _) => write!(f, "{scheme}: {GIVE_A_SHARD}"),
+            (None, _) => write!(f, "{scheme}: {MISSING_SHARD_ADVICE}"),
             (Some(shard), Some(last)) => {
                 write!(f, "shard {shard} is not in 0..={last} for the {scheme} layout")
             }
@@ -272,8 +272,16 @@ impl GenerateError {
             }
             Stall::WindowEnded { now, end } => {
                 let kind = stall.kind();
-                WindowEndedError { scheme, now, end, waited, why: None, kind, source: Source(None) }
-                    .into()
+                WindowEndedError {
+                    scheme,
+                    now,
+                    end,
+                    waited,
+                    why: None,
+                    kind,
+                    source: StoreCause(None),
+                }
+                .into()
             }
             Stall::LayoutEnded { now, last } => LayoutEndedError { scheme, now, last }.into(),
             Stall::NoShard => NoShardError::new(scheme, None, None).into(),

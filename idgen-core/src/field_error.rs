@@ -4,7 +4,7 @@ use core::fmt;
 
 use crate::Name;
 use crate::layout::Field;
-use crate::stall::GiveData;
+use crate::stall::MissingDataAdvice;
 
 /// The call gave no value for a data field, or a value or a name that the layout does not have.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -49,7 +49,7 @@ impl fmt::Display for FieldError {
         let scheme = self.scheme;
         let field = self.field.as_ref().map_or("of this name", Name::as_str);
         match self.mistake {
-            Mistake::Missing => write!(f, "{scheme}: {}", GiveData(self.field)),
+            Mistake::Missing => write!(f, "{scheme}: {}", MissingDataAdvice(self.field)),
             Mistake::Unknown => write!(
                 f,
                 "{scheme} ids take no value for a field {field}; name a field of the kind data, in \

@@ -11,7 +11,7 @@ use core::fmt;
 use core::hash::{Hash, Hasher};
 use core::str::FromStr;
 
-use crate::layout::{Apart, Parts, RangeError, WordError};
+use crate::layout::{Parts, RangeError, Unpacker, WordError};
 use crate::text::{Form, TextBuf};
 use crate::{IdScheme, ParseIdError, Scheme, UnixTime, Word};
 
@@ -62,7 +62,7 @@ impl<S: IdScheme> Id<S> {
     const SCHEME: &'static Scheme = &Scheme::of::<S>();
 
     /// Splits ids of the scheme into their parts. It is computed at compile time.
-    const APART: &'static Apart = &Apart::for_layout(&Self::SCHEME.layout);
+    const UNPACKER: &'static Unpacker = &Unpacker::for_layout(&Self::SCHEME.layout);
 
     /// Makes an id from its integer value.
     ///
@@ -72,7 +72,7 @@ impl<S: IdScheme> Id<S> {
     #[inline]
     #[doc(alias("from_u128", "from_raw"))]
     pub fn from_word(word: S::Word) -> Result<Self, WordError> {
-        if Self::APART.fits(word.into()) { Ok(Self(word)) } else { Self::refuse(word) }
+        if Self::UNPACKER.fits(word.into()) { Ok(Self(word)) } else { Self::refuse(word) }
     }
 
     /// Returns the error for an invalid integer.
@@ -86,7 +86,7 @@ impl<S: IdScheme> Id<S> {
     #[cfg(feature = "random")]
     pub(crate) fn of_random(bits: u128) -> Self {
         // The result of `stamp` is as wide as the layout, so the conversion always succeeds.
-        Self(S::Word::from_u128(Self::APART.stamp(bits)).unwrap_or_default())
+        Self(S::Word::from_u128(Self::UNPACKER.stamp(bits)).unwrap_or_default())
     }
 
     /// The id of these parts.
@@ -114,7 +114,7 @@ impl<S: IdScheme> Id<S> {
     /// Wraps an integer without checking it. The integer must be a valid id of the scheme. For
     /// example, it may come from a `Dressing`, the type with which generators assemble their ids.
     #[inline]
-    pub(crate) const fn dressed(word: S::Word) -> Self {
+    pub(crate) const fn from_word_unchecked(word: S::Word) -> Self {
         Self(word)
     }
 
@@ -148,7 +148,7 @@ impl<S: IdScheme> Id<S> {
     #[must_use]
     #[inline]
     pub fn parts(self) -> Parts {
-        Self::APART.unpack(self.0.into())
+        Self::UNPACKER.unpack(self.0.into())
     }
 
     /// Ticks since the epoch.

@@ -3,7 +3,7 @@
 
 use crate::Stall;
 use crate::clock::Ticks;
-use crate::line::{Line, Seen};
+use crate::line::{Line, LineState};
 use crate::observer::Observer;
 
 /// A range of positions. It has one owner, so issuing a position needs no atomic operation.
@@ -24,7 +24,7 @@ pub(crate) struct LaneRun {
     /// The window's end is stored so that the range cannot outlive its window. The `Line` gets a
     /// different end when a new window is granted, when the window is revoked, and in the child of
     /// a fork. Its state then differs from `seen`, and the range is not used.
-    seen: Seen,
+    seen: LineState,
     /// The exclusive end of the range.
     end: u64,
 }
@@ -32,7 +32,7 @@ pub(crate) struct LaneRun {
 impl LaneRun {
     /// Nothing reserved.
     pub(crate) const EMPTY: Self =
-        Self { start: 0, until: 0, seen: Seen { now: 0, end: 0 }, end: 0 };
+        Self { start: 0, until: 0, seen: LineState { now: 0, end: 0 }, end: 0 };
 
     /// Takes the next position of the range, if it may be issued. The position must lie in the
     /// window, must not be too far ahead of the clock, and must not be behind the clock.
@@ -40,7 +40,7 @@ impl LaneRun {
     /// `until` already reflects these three conditions, so it is enough to check `until` and that
     /// the `Line`'s state has not changed.
     #[inline]
-    pub(crate) fn take(&mut self, seen: Seen) -> Option<u64> {
+    pub(crate) fn take(&mut self, seen: LineState) -> Option<u64> {
         let position = self.start;
         self.permits(position, seen).then(|| {
             self.start += 1;
@@ -51,13 +51,13 @@ impl LaneRun {
     /// Whether `position` may be issued. This is the check that `take` makes. An owner calls it
     /// directly if it keeps the next position in a variable of its own instead of in `start`.
     #[inline(always)]
-    pub(crate) fn permits(&self, position: u64, seen: Seen) -> bool {
+    pub(crate) fn permits(&self, position: u64, seen: LineState) -> bool {
         seen.now == self.seen.now && seen.end == self.seen.end && position < self.until
     }
 
     /// Whether the `Line`'s tick and window are unchanged since the range was last checked.
     #[inline(always)]
-    pub(crate) fn is_current(&self, seen: Seen) -> bool {
+    pub(crate) fn is_current(&self, seen: LineState) -> bool {
         seen == self.seen
     }
 
@@ -122,10 +122,15 @@ impl LaneRun {
 
     /// Computes how far the range may be issued. `window` is the end of the window that the range
     /// belongs to.
-    fn update_limit<T: Ticks, O: Observer>(&mut self, line: &Line<T, O>, seen: Seen, window: u64) {
+    fn update_limit<T: Ticks, O: Observer>(
+        &mut self,
+        line: &Line<T, O>,
+        seen: LineState,
+        window: u64,
+    ) {
         let bounds = line.bounds_of(seen);
         let is_valid = seen.end == window && bounds.floor <= self.start;
         self.until = if is_valid { self.end.min(bounds.horizon) } else { 0 };
-        self.seen = Seen { now: seen.now, end: window };
+        self.seen = LineState { now: seen.now, end: window };
     }
 }

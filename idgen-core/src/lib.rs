@@ -76,6 +76,7 @@ pub mod blueprint;
 pub mod catalog;
 pub mod clock;
 mod contention;
+mod current_window;
 #[cfg(any(
     feature = "diesel-mysql",
     feature = "diesel-postgres",
@@ -102,7 +103,6 @@ mod error;
 mod error_kind;
 mod field_error;
 pub mod generator;
-mod held;
 #[doc(hidden)]
 pub mod hint;
 mod id;

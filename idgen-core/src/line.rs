@@ -35,7 +35,7 @@
 //!   move the clock there with `Disciplined::go_on_from`.
 
 use crate::clock::Ticks;
-use crate::held::Held;
+use crate::current_window::CurrentWindow;
 use crate::hint::{likely, unlikely};
 use crate::layout::Axis;
 use crate::observer::{Observer, Silent};
@@ -95,7 +95,7 @@ const BATCH: u64 = 64;
 #[derive(Debug)]
 pub struct Line<T, O = Silent> {
     sequencer: Sequencer,
-    held: Held,
+    current_window: CurrentWindow,
     /// The highest tick that the slow path has seen on the clock. It is used only to choose the
     /// error for a stall. A clock that is below this tick gives `ClockRegressed` instead of
     /// `SequenceExhausted`. Relaxed ordering is enough for this choice.
@@ -106,8 +106,9 @@ pub struct Line<T, O = Silent> {
     /// The tick for which `fast_limit` was computed. The fast path is taken only while this is
     /// still the current tick.
     ///
-    /// The slow path raises the floor in `held`, and then stores the tick with release ordering. So a
-    /// thread that acquires the tick refuses a position that it claimed before the tick began.
+    /// The slow path raises the floor in `current_window`, and then stores the tick with release
+    /// ordering. So a thread that acquires the tick refuses a position that it claimed before the
+    /// tick began.
     seen: AtomicU64,
     /// The first position that the fast path may not issue. It is the end of the allowed drift from
     /// the tick `seen`, or the position at which the clock is next due to be read, whichever is
@@ -144,7 +145,7 @@ pub(crate) struct Bounds {
 /// The current tick and the end of the window. `Bounds` are computed from these two values, and
 /// stay valid until either of them changes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Seen {
+pub(crate) struct LineState {
     pub(crate) now: u64,
     /// End of the window.
     pub(crate) end: u64,
@@ -165,7 +166,7 @@ impl<T: Ticks, O: Observer> Line<T, O> {
     pub fn observed(axis: Axis, ticks: T, max_drift: u64, observer: O) -> Self {
         Self {
             sequencer: Sequencer::new(),
-            held: Held::none(),
+            current_window: CurrentWindow::none(),
             latest: Padded(AtomicU64::new(0)),
             seen: AtomicU64::new(0),
             fast_limit: AtomicU64::new(0),
@@ -194,7 +195,7 @@ impl<T: Ticks, O: Observer> Line<T, O> {
         if first >= past {
             return Err(WindowError::PastEnd { start, end, last: self.axis.end_tick() - 1 });
         }
-        self.held.grant(first, past, &self.sequencer).map_err(|granted| {
+        self.current_window.grant(first, past, &self.sequencer).map_err(|granted| {
             let granted = self.axis.tick_of(granted);
             WindowError::Overlap { start, end, granted }
         })
@@ -203,12 +204,12 @@ impl<T: Ticks, O: Observer> Line<T, O> {
     /// Revokes the window. The `Line` issues nothing more from it, and the next window must start
     /// after it.
     pub fn revoke(&self) {
-        self.held.revoke();
+        self.current_window.revoke();
     }
 
     /// Revokes the window, and returns its first position that will never be issued.
     pub(crate) fn seal(&self) -> u64 {
-        self.held.seal(&self.sequencer)
+        self.current_window.seal(&self.sequencer)
     }
 
     /// Treats all ticks before `tick` as used up, for example by an earlier generator. The `Line`
@@ -226,17 +227,17 @@ impl<T: Ticks, O: Observer> Line<T, O> {
     /// Keeps the `Line` from issuing any tick before this one, whatever windows it is granted. Call
     /// it before other threads have the `Line`.
     pub(crate) fn begin_at(&self, tick: u64) {
-        self.held.begin_at(self.axis.first_of(tick), &self.sequencer);
+        self.current_window.begin_at(self.axis.first_of(tick), &self.sequencer);
     }
 
     /// Returns the first tick after the current window, or 0 if there is no window.
     pub fn window_end(&self) -> u64 {
-        self.axis.tick_of(self.held.end())
+        self.axis.tick_of(self.current_window.end())
     }
 
     /// See [`Windowed::watch_for_restore`](crate::Windowed::watch_for_restore).
     pub(crate) fn watch_for_restore(&self) {
-        self.held.revoke_on_jump();
+        self.current_window.revoke_on_jump();
         self.fast_limit.store(0, Ordering::Relaxed);
     }
 
@@ -247,7 +248,7 @@ impl<T: Ticks, O: Observer> Line<T, O> {
     #[cfg(feature = "random")]
     #[doc(hidden)]
     pub fn restore(&self) {
-        self.held.restore();
+        self.current_window.restore();
     }
 
     /// Claims the next position.
@@ -307,10 +308,10 @@ impl<T: Ticks, O: Observer> Line<T, O> {
     /// wait for each other.
     #[inline(always)]
     fn permits(&self, position: u64, now: impl FnOnce() -> u64) -> bool {
-        likely(position < self.held.end())
+        likely(position < self.current_window.end())
             && likely(position < self.fast_limit.load(Ordering::Relaxed))
             && likely(now() == self.seen.load(Ordering::Acquire))
-            && likely(position >= self.held.floor())
+            && likely(position >= self.current_window.floor())
     }
 
     /// The slow path of `take`, used for example for the first id of a tick. `claimed` is the
@@ -375,7 +376,7 @@ impl<T: Ticks, O: Observer> Line<T, O> {
         let drift_end = self.axis.first_of(now.saturating_add(self.reach));
         let next_read = position - position % IDS_PER_CLOCK_READ + IDS_PER_CLOCK_READ;
         self.fast_limit.store(drift_end.min(next_read), Ordering::Relaxed);
-        self.held.raise_floor(self.axis.first_of(now));
+        self.current_window.raise_floor(self.axis.first_of(now));
         self.seen.store(now, Ordering::Release);
     }
 
@@ -456,7 +457,7 @@ impl<T: Ticks, O: Observer> Line<T, O> {
         if position >= self.floor() {
             // Raising the counter is not enough, because a stalled thread may take its claim back.
             // A floor at the counter lets later calls with older positions return without a write.
-            self.held.begin_at(self.next().max(position + 1), &self.sequencer);
+            self.current_window.begin_at(self.next().max(position + 1), &self.sequencer);
         }
         Ok(())
     }
@@ -464,7 +465,7 @@ impl<T: Ticks, O: Observer> Line<T, O> {
     /// No later call of this thread gets a position below this one.
     #[inline]
     pub(crate) fn floor(&self) -> u64 {
-        self.held.start().min(self.held.floor())
+        self.current_window.start().min(self.current_window.floor())
     }
 
     /// Returns the counter's next position. Neither it nor any later position has been issued. If
@@ -495,29 +496,29 @@ impl<T: Ticks, O: Observer> Line<T, O> {
 
     /// The values that the current bounds are computed from.
     #[inline(always)]
-    pub(crate) fn seen(&self) -> Seen {
-        Seen { now: self.ticks.now(), end: self.held.end() }
+    pub(crate) fn seen(&self) -> LineState {
+        LineState { now: self.ticks.now(), end: self.current_window.end() }
     }
 
     /// A cheaper form of `seen`, for checking that nothing has changed. Use the result only in a
     /// comparison: if the tick is not cached, [`Ticks::peek`] may return `u64::MAX` instead.
     #[inline(always)]
-    pub(crate) fn peek(&self) -> Seen {
-        Seen { now: self.ticks.peek(), end: self.held.end() }
+    pub(crate) fn peek(&self) -> LineState {
+        LineState { now: self.ticks.peek(), end: self.current_window.end() }
     }
 
     #[inline(always)]
     fn bounds(&self, now: u64) -> Bounds {
-        let end = self.held.end();
-        self.bounds_of(Seen { now, end })
+        let end = self.current_window.end();
+        self.bounds_of(LineState { now, end })
     }
 
     #[inline(always)]
-    pub(crate) fn bounds_of(&self, Seen { now, end }: Seen) -> Bounds {
+    pub(crate) fn bounds_of(&self, LineState { now, end }: LineState) -> Bounds {
         // The caller has already loaded the window's end, with acquire ordering. Loading the start
         // afterwards ensures that it does not come from an older window. So every position in
         // `start..end` has really been granted.
-        let start = self.held.start();
+        let start = self.current_window.start();
         let mut floor = self.axis.first_of(now).saturating_add(self.ticks.skip(now));
         if unlikely(self.spread.mask != 0) {
             floor = floor.max(self.spread.floor(self.axis, now, start, self.next()));
@@ -540,7 +541,7 @@ impl<T: Ticks, O: Observer> Line<T, O> {
         let retry = self.axis.tick_of(next).saturating_sub(self.max_drift());
         // If the window's previous holder used up its drift, its clock showed this tick. A clock
         // that is earlier still cannot be explained by load.
-        let implied = self.axis.tick_of(self.held.start()).saturating_sub(self.reach);
+        let implied = self.axis.tick_of(self.current_window.start()).saturating_sub(self.reach);
         if now < latest {
             Stall::ClockRegressed { now, last: latest, retry }
         } else if now < implied {

@@ -78,11 +78,11 @@ pub trait WordOf<I, T> {
 }
 
 impl<S: IdScheme<Word: WordOf<Self, T>>, T> Literal<T> for Id<S> {
-    const ID: Self = Self::dressed(<S::Word as WordOf<Self, T>>::WORD);
+    const ID: Self = Self::from_word_unchecked(<S::Word as WordOf<Self, T>>::WORD);
 }
 
 impl<E: Entity, S: IdScheme<Word: WordOf<Self, T>>, T> Literal<T> for TypedId<E, S> {
-    const ID: Self = Self::new(Id::dressed(<S::Word as WordOf<Self, T>>::WORD));
+    const ID: Self = Self::new(Id::from_word_unchecked(<S::Word as WordOf<Self, T>>::WORD));
 }
 
 macro_rules! words {

@@ -188,7 +188,7 @@ impl<S: IdScheme> Id<S> {
 
     fn typed(words: RangeInclusive<u128>) -> RangeInclusive<Self> {
         // The scheme's own layout packed these ids, so they fit.
-        let id = |word| Self::dressed(S::Word::from_u128(word).unwrap_or_default());
+        let id = |word| Self::from_word_unchecked(S::Word::from_u128(word).unwrap_or_default());
         id(*words.start())..=id(*words.end())
     }
 }

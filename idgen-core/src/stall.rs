@@ -63,13 +63,13 @@ pub enum Stall {
 }
 
 /// What a call without a shard should do instead.
-pub(crate) const GIVE_A_SHARD: &str =
+pub(crate) const MISSING_SHARD_ADVICE: &str =
     "each id needs the shard of its row; in Rust, call generate_for(shard) on Ids or AnyIds";
 
 /// Says what a call without a value for this data field should do instead.
-pub(crate) struct GiveData(pub(crate) Option<Name>);
+pub(crate) struct MissingDataAdvice(pub(crate) Option<Name>);
 
-impl fmt::Display for GiveData {
+impl fmt::Display for MissingDataAdvice {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.0 {
             Some(field) => write!(f, "each id needs a value for the field '{field}'")?,
@@ -101,8 +101,8 @@ impl fmt::Display for Stall {
                 "tick {last} was the layout's last (now {now}); migrate to wider ids, or to a \
                  layout from `idgen plan --successor-of`"
             ),
-            Self::NoShard => f.write_str(GIVE_A_SHARD),
-            Self::NoData => GiveData(None).fmt(f),
+            Self::NoShard => f.write_str(MISSING_SHARD_ADVICE),
+            Self::NoData => MissingDataAdvice(None).fmt(f),
         }
     }
 }

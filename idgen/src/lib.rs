@@ -271,11 +271,11 @@
 pub mod config;
 #[cfg(feature = "lease")]
 mod connect;
+mod factory;
 #[cfg(feature = "gossip")]
 pub mod gossip;
 #[cfg(feature = "lease")]
 mod ids;
-mod maker;
 #[cfg(feature = "lease")]
 mod node_variable;
 #[cfg(feature = "lease")]

@@ -36,8 +36,8 @@ pub const STORE_VARIABLE: &str = "IDGEN_STORE";
 /// ```
 #[derive(Clone, Debug)]
 pub struct Place {
-    first: First,
-    /// `first` with the store of `IDGEN_NEXT_STORE`.
+    initial: InitialStore,
+    /// `initial` with the store of `IDGEN_NEXT_STORE`.
     #[cfg(feature = "store")]
     following: Option<Following>,
     #[cfg(feature = "gossip")]
@@ -46,22 +46,22 @@ pub struct Place {
 
 /// The store that the process starts with.
 #[derive(Clone, Debug)]
-enum First {
+enum InitialStore {
     Folder(FileStore),
     #[cfg(feature = "store")]
     Server(RemoteStore),
     #[cfg(feature = "store-idgen")]
-    Lender(Lender, Arc<StandIn>),
+    Lender(Lender, Arc<RefusingStore>),
 }
 
 /// A store that refuses every request. It is made only if a program asks a lender's place for its
 /// `records` or its `present` store, because these calls cannot fail.
 #[cfg(feature = "store-idgen")]
 #[derive(Debug, Default)]
-struct StandIn(idgen_fork::List<RemoteStore>);
+struct RefusingStore(idgen_fork::List<RemoteStore>);
 
 #[cfg(feature = "store-idgen")]
-impl StandIn {
+impl RefusingStore {
     fn of(&self, lender: &Lender) -> &RemoteStore {
         self.0.iter().next().unwrap_or_else(|| {
             let store = RemoteStore::behind_lender(&lender.to_string())
@@ -190,8 +190,9 @@ impl Place {
                 "a server takes its window from its address; add window= there".into(),
             )
         })?;
-        let (first, mut place) = (First::Folder(folder.clone().longest_window(window)), self);
-        place.first = first;
+        let (initial, mut place) =
+            (InitialStore::Folder(folder.clone().longest_window(window)), self);
+        place.initial = initial;
         #[cfg(feature = "store")]
         place.following.take();
         Ok(place)
@@ -200,10 +201,10 @@ impl Place {
     /// The store in the folder, if the records are in a folder now.
     #[must_use]
     pub fn folder(&self) -> Option<&FileStore> {
-        match &self.first {
+        match &self.initial {
             #[cfg(feature = "store")]
             _ if self.moved_to().is_some() => None,
-            First::Folder(store) => Some(store),
+            InitialStore::Folder(store) => Some(store),
             #[cfg(feature = "store")]
             _ => None,
         }
@@ -257,12 +258,12 @@ impl Place {
         if let Some(following) = &self.following {
             return Arc::new(following.clone());
         }
-        match self.first.clone() {
-            First::Folder(store) => store.into_shared(),
+        match self.initial.clone() {
+            InitialStore::Folder(store) => store.into_shared(),
             #[cfg(feature = "store")]
-            First::Server(store) => Arc::new(store),
+            InitialStore::Server(store) => Arc::new(store),
             #[cfg(feature = "store-idgen")]
-            First::Lender(lender, _) => Arc::new(lender),
+            InitialStore::Lender(lender, _) => Arc::new(lender),
         }
     }
 
@@ -274,12 +275,14 @@ impl Place {
         if let Some(following) = &self.following {
             return Arc::new(following.clone());
         }
-        match &self.first {
-            First::Folder(store) => Arc::new(idgen_range::FileSequences::new(store.folder())),
+        match &self.initial {
+            InitialStore::Folder(store) => {
+                Arc::new(idgen_range::FileSequences::new(store.folder()))
+            }
             #[cfg(feature = "store")]
-            First::Server(store) => Arc::new(store.clone()),
+            InitialStore::Server(store) => Arc::new(store.clone()),
             #[cfg(feature = "store-idgen")]
-            First::Lender(lender, _) => Arc::new(lender.clone()),
+            InitialStore::Lender(lender, _) => Arc::new(lender.clone()),
         }
     }
 
@@ -291,12 +294,12 @@ impl Place {
         if let Some(next) = self.moved_to() {
             return next.records();
         }
-        match &self.first {
-            First::Folder(store) => store.as_records(),
+        match &self.initial {
+            InitialStore::Folder(store) => store.as_records(),
             #[cfg(feature = "store")]
-            First::Server(store) => store.records(),
+            InitialStore::Server(store) => store.records(),
             #[cfg(feature = "store-idgen")]
-            First::Lender(lender, stand_in) => stand_in.of(lender).records(),
+            InitialStore::Lender(lender, refusing) => refusing.of(lender).records(),
         }
     }
 
@@ -340,9 +343,9 @@ impl Place {
         ignored.into_iter().filter(|it| it.1 && recipe.needs_node()).map(|it| it.0).collect()
     }
 
-    fn of(first: First) -> Self {
+    fn of(initial: InitialStore) -> Self {
         Self {
-            first,
+            initial,
             #[cfg(feature = "store")]
             following: None,
             #[cfg(feature = "gossip")]
@@ -372,19 +375,21 @@ impl Place {
     /// [lender](Self::is_lender), it is a server that refuses each request, as [`records`](Self::records) does.
     #[must_use]
     pub fn present(&self) -> Source {
-        match (self.moved_to(), &self.first) {
-            (Some(store), _) | (None, First::Server(store)) => Source::Server(store.clone()),
-            (None, First::Folder(store)) => Source::Folder(store.clone()),
+        match (self.moved_to(), &self.initial) {
+            (Some(store), _) | (None, InitialStore::Server(store)) => Source::Server(store.clone()),
+            (None, InitialStore::Folder(store)) => Source::Folder(store.clone()),
             #[cfg(feature = "store-idgen")]
-            (None, First::Lender(lender, stand_in)) => Source::Server(stand_in.of(lender).clone()),
+            (None, InitialStore::Lender(lender, refusing)) => {
+                Source::Server(refusing.of(lender).clone())
+            }
         }
     }
 
     /// The client of the server, if the records are on a server now. It is `None` for a lender.
     #[must_use]
     pub fn remote(&self) -> Option<&RemoteStore> {
-        self.moved_to().or(match &self.first {
-            First::Server(store) => Some(store),
+        self.moved_to().or(match &self.initial {
+            InitialStore::Server(store) => Some(store),
             _ => None,
         })
     }
@@ -410,8 +415,8 @@ impl Place {
     /// The lender, if the place is one.
     #[must_use]
     pub const fn lender(&self) -> Option<&Lender> {
-        match &self.first {
-            First::Lender(lender, _) => Some(lender),
+        match &self.initial {
+            InitialStore::Lender(lender, _) => Some(lender),
             _ => None,
         }
     }
@@ -423,20 +428,20 @@ impl TryFrom<Lender> for Place {
 
     fn try_from(lender: Lender) -> Result<Self, StoreError> {
         RemoteStore::labels_of_lender(&lender.to_string())?;
-        Ok(Self::of(First::Lender(lender, Arc::default())))
+        Ok(Self::of(InitialStore::Lender(lender, Arc::default())))
     }
 }
 
 impl From<FileStore> for Place {
     fn from(store: FileStore) -> Self {
-        Self::of(First::Folder(store))
+        Self::of(InitialStore::Folder(store))
     }
 }
 
 #[cfg(feature = "store")]
 impl From<RemoteStore> for Place {
     fn from(store: RemoteStore) -> Self {
-        Self::of(First::Server(store))
+        Self::of(InitialStore::Server(store))
     }
 }
 

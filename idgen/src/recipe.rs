@@ -6,7 +6,7 @@ use idgen_core::catalog::{Entry, Settings};
 use idgen_core::generator::{AnyGenerator, BuildError, ErasedGenerator, Start};
 use idgen_core::succession::Succession;
 
-use crate::maker::Maker;
+use crate::factory::GeneratorFactory;
 use crate::schemes::built_in;
 
 /// A scheme that is chosen at run time, with the settings of its generator.
@@ -55,7 +55,7 @@ impl Recipe {
     #[must_use]
     pub fn needs_node(&self) -> bool {
         self.settings.node.is_some()
-            || Maker::new(&self.scheme).ok().is_none_or(|it| it.needs_lease())
+            || GeneratorFactory::new(&self.scheme).ok().is_none_or(|it| it.needs_lease())
     }
 
     /// Checks the settings by building a generator and dropping it unused. The check waits for
@@ -83,13 +83,15 @@ impl Recipe {
     /// only that entry can build. Returns `None` if the layout decides the generator.
     #[must_use]
     pub fn entry(&self) -> Option<&'static Entry> {
-        let Ok(Maker::Catalog(entry)) = Maker::new(&self.scheme) else { return None };
+        let Ok(GeneratorFactory::Catalog(entry)) = GeneratorFactory::new(&self.scheme) else {
+            return None;
+        };
         (Method::of(&self.scheme) != Ok(Method::Shared)).then_some(entry)
     }
 
     /// When the scheme replaced its predecessor, if it has one.
     pub(crate) fn since(&self) -> Option<idgen_core::UnixTime> {
-        self.succession.map(|both| both.change())
+        self.succession.map(|succession| succession.change())
     }
 
     /// [`check`](Self::check) for a handle, which can take data.
@@ -112,6 +114,6 @@ impl Recipe {
     }
 
     fn build(&self, settings: &Settings) -> Result<AnyGenerator, BuildError> {
-        Maker::new(&self.scheme)?.generator(&self.completed(settings))
+        GeneratorFactory::new(&self.scheme)?.generator(&self.completed(settings))
     }
 }

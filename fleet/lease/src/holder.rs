@@ -1,19 +1,19 @@
 //! What runs in each process that holds a node id. It knows stores only by their traits.
 
-mod ceiling;
+mod counter_limit;
 mod first_window;
-mod granting;
+mod generators;
 pub(crate) mod interval;
 mod keeper;
 pub(crate) mod lease;
 pub(crate) mod leased;
-mod link;
+mod node;
 mod on_thread;
+mod reserve;
 pub(crate) mod rest;
 mod start;
-mod stock;
+mod state;
 mod switch;
-mod tenancy;
 pub(crate) mod timer;
 #[cfg(feature = "tracing")]
 mod trace;

@@ -1,6 +1,5 @@
 //! The values, traits and pure functions on which holders, stores and operators agree.
 
-pub(crate) mod charter;
 pub mod choice;
 pub(crate) mod configuration;
 pub(crate) mod dated_tick;
@@ -21,5 +20,6 @@ pub(crate) mod reserve;
 pub mod saved;
 pub mod shell;
 pub(crate) mod store;
+pub(crate) mod stored_scheme;
 pub(crate) mod terms;
 pub mod verdict;

@@ -2,9 +2,9 @@
 
 #[cfg(feature = "conformance")]
 pub mod conformance;
+mod fences;
 pub(crate) mod folder;
 pub(crate) mod following;
-mod guard;
 mod host;
 pub(crate) mod notes;
 pub mod remote;

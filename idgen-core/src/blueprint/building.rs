@@ -7,7 +7,7 @@ use crate::catalog::Settings;
 use crate::clock::{SystemClock, Ticks, Timeless};
 use crate::generator::{AnyGenerator, AtRunTime, BuildError, Builder, ErasedGenerator};
 #[cfg(feature = "random")]
-use crate::generator::{CustomDrawn, WithRandomBits};
+use crate::generator::{CustomRandom, WithRandomBits};
 use crate::layout::Kind;
 use crate::{IdScheme, Scheme};
 
@@ -75,9 +75,9 @@ impl Blueprint {
     ) -> Built {
         match (self.method, self.line.first_of(&[Kind::Random])) {
             #[cfg(feature = "random")]
-            (Method::Drawn, _) => Ok(boxed(CustomDrawn::new(self.scheme))),
+            (Method::Drawn, _) => Ok(boxed(CustomRandom::new(self.scheme))),
             #[cfg(feature = "random")]
-            (Method::Tailed, _) => builder.refined(self.line).erased_tailed().map(Into::into),
+            (Method::Tailed, _) => builder.refined(self.line).erased_random_tail().map(Into::into),
             #[cfg(feature = "random")]
             (_, Some(_)) => {
                 let ids = self.counter(builder, shared)?;

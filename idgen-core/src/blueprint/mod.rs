@@ -14,7 +14,7 @@ pub use method::Method;
 use self::method::{is_wide, refusal};
 use crate::catalog::Settings;
 use crate::generator::{AnyGenerator, BuildError};
-use crate::layout::{Cut, Kind, Layout};
+use crate::layout::{Kind, Layout, Shifts};
 use crate::{IdScheme, Scheme};
 
 /// The widest counter that is taken from random bits. UUIDv7 has the same.
@@ -95,8 +95,8 @@ impl Blueprint {
             _ => layout,
         };
         let blueprint = Self { scheme, method, line, has_own_sequence, build: Self::build_erased };
-        Cut::for_layout(&blueprint.counted(), 0)?;
-        Cut::for_layout(&line.sequence_alone(), 0)?;
+        Shifts::for_layout(&blueprint.counted(), 0)?;
+        Shifts::for_layout(&line.sequence_alone(), 0)?;
         Ok(blueprint)
     }
 }
@@ -122,5 +122,5 @@ fn with_widest_counter(layout: &Layout) -> Option<Layout> {
     let spare = layout.mask_of(Kind::Random).count_ones().saturating_sub(RANDOM_BITS_WITH_TIME);
     let mut lines =
         (1..=spare.min(MOST_COUNTER_BITS)).rev().filter_map(|bits| layout.with_counter(bits));
-    lines.find(|line| Cut::for_layout(line, 0).is_ok())
+    lines.find(|line| Shifts::for_layout(line, 0).is_ok())
 }

@@ -52,12 +52,13 @@ impl Blueprint {
     fn low_rate(&self) -> Option<String> {
         let is_chosen_here = self.method == Method::Tailed && !self.has_own_sequence;
         let tick = self.scheme.timebase.filter(|_| is_chosen_here)?.tick();
-        let in_a_tick = f64::from(self.line.sequence_bits()).exp2();
-        let is_low = self.line.sequence_bits() == 0 || in_a_tick / tick.as_secs_f64() < LEAST_RATE;
+        let ids_per_tick = f64::from(self.line.sequence_bits()).exp2();
+        let is_low =
+            self.line.sequence_bits() == 0 || ids_per_tick / tick.as_secs_f64() < LEAST_RATE;
         is_low.then(|| {
             format!(
                 "the time in {} ids runs ahead of the clock if a generator makes more than \
-                 {in_a_tick} in {tick:?}; give the layout a sequence, which can have 64 bits \
+                 {ids_per_tick} in {tick:?}; give the layout a sequence, which can have 64 bits \
                  together with the tick",
                 self.scheme.name
             )

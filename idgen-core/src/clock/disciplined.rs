@@ -32,7 +32,7 @@ use core::time::Duration;
 use self::track::AtomicTrack;
 use super::discipline::{
     ClockCounts, ClockEvent, ClockHealth, ClockObserver, ClockState, Discipline, DisciplineError,
-    DisciplineSettings, FRESH, Gap, OnAlert, Pace, Reading, Slew, Track, nanos,
+    DisciplineSettings, Gap, OnAlert, PACE_VALID_NANOS, Pace, Reading, Slew, Track, nanos,
 };
 use super::{Clock, NtpState};
 use crate::UnixTime;
@@ -130,7 +130,7 @@ struct Counts {
 impl<C: Clock> Disciplined<C> {
     /// Wraps `clock` in a disciplined clock with the default thresholds.
     pub fn new(clock: C) -> Self {
-        Self::made(clock, DisciplineSettings::default(), Silent)
+        Self::new_unchecked(clock, DisciplineSettings::default(), Silent)
     }
 
     /// Wraps `clock` in a disciplined clock with the thresholds in `settings`.
@@ -154,10 +154,10 @@ impl<C: Clock, O: ClockObserver> Disciplined<C, O> {
         observer: O,
     ) -> Result<Self, DisciplineError> {
         settings.check()?;
-        Ok(Self::made(clock, settings, observer))
+        Ok(Self::new_unchecked(clock, settings, observer))
     }
 
-    pub(super) fn made(clock: C, settings: DisciplineSettings, observer: O) -> Self {
+    pub(super) fn new_unchecked(clock: C, settings: DisciplineSettings, observer: O) -> Self {
         let base = clock.wall().as_nanos() - i128::from(nanos(clock.monotonic()));
         let made = Self {
             clock,
@@ -232,7 +232,7 @@ impl<C: Clock, O: ClockObserver> Disciplined<C, O> {
     #[inline]
     fn pace_at(&self, now: u64) -> (Pace, u64) {
         let (mut pace, mut at) = self.track.packed_pace();
-        if now.saturating_sub(at) >= FRESH {
+        if now.saturating_sub(at) >= PACE_VALID_NANOS {
             (pace, at) = self.step_and_load(now);
         }
         (Pace::of_word(pace, self.base), at)
@@ -245,7 +245,7 @@ impl<C: Clock, O: ClockObserver> Disciplined<C, O> {
         }
         let mut entry = self.track.packed_pace();
         for _ in 0..UPDATE_CHECKS {
-            if now.saturating_sub(entry.1) < FRESH {
+            if now.saturating_sub(entry.1) < PACE_VALID_NANOS {
                 break;
             }
             core::hint::spin_loop();
@@ -353,11 +353,11 @@ impl<C: Clock, O: ClockObserver> Disciplined<C, O> {
 #[cfg(feature = "std")]
 impl<C: Clock + Copy, O: ClockObserver + Default> Disciplined<C, O> {
     /// A second clock that begins at this one's time, and can be moved alone.
-    pub(super) fn branch(&self) -> Self {
-        let branch = Self::made(self.clock, self.settings, O::default());
-        let reading = Reading { wall: self.wall_or_estimate(), ..branch.read() };
-        branch.track.store(branch.base, &Discipline::start(self.settings, &reading).0.track());
-        branch
+    pub(super) fn separate_copy(&self) -> Self {
+        let copy = Self::new_unchecked(self.clock, self.settings, O::default());
+        let reading = Reading { wall: self.wall_or_estimate(), ..copy.read() };
+        copy.track.store(copy.base, &Discipline::start(self.settings, &reading).0.track());
+        copy
     }
 
     pub(super) fn copy_policy(&self, from: &Self) {
@@ -415,7 +415,7 @@ impl<C: Clock, O: ClockObserver> Clock for Disciplined<C, O> {
     fn wall(&self) -> UnixTime {
         let now = nanos(self.clock.monotonic());
         let (pace, at) = self.pace_at(now);
-        let shown = now.clamp(at, at.saturating_add(FRESH));
+        let shown = now.clamp(at, at.saturating_add(PACE_VALID_NANOS));
         UnixTime::from_nanos(pace.at(shown, self.settings.slew_percent))
     }
 
@@ -427,7 +427,7 @@ impl<C: Clock, O: ClockObserver> Clock for Disciplined<C, O> {
         // or slow to meet wall time). Compute the time for both cases; `steady` is the case in
         // which the slew ended when the pace expired. Return the earlier of the two, because after
         // a late estimate the clock would have to fall back, which stalls a generator.
-        let shown = now.min(at.saturating_add(FRESH));
+        let shown = now.min(at.saturating_add(PACE_VALID_NANOS));
         let last = pace.at(shown, percent);
         if now == shown {
             return UnixTime::from_nanos(last);

@@ -28,27 +28,29 @@ static DUE: AtomicU64 = AtomicU64::new(0);
 static HAS_STATIC: AtomicBool = AtomicBool::new(false);
 
 /// The clocks of leases on servers and in folders, once they have left that of the process.
-static BRANCHES: [OnceBox<ProcessClock>; 2] = [const { OnceBox::new() }; 2];
+static SEPARATE_CLOCKS: [OnceBox<ProcessClock>; 2] = [const { OnceBox::new() }; 2];
 
 /// The clock of the process, as the generators of one kind see it.
-pub(super) struct Following(pub(super) OnJump);
+pub(super) struct ProcessClockView(pub(super) OnJump);
 
-impl Following {
+impl ProcessClockView {
     /// Records that a generator of this kind exists.
-    pub(super) fn announce(&self) {
+    pub(super) fn register(&self) {
         HAS_STATIC.fetch_or(self.0 == OnJump::Hold, Relaxed);
     }
 
-    fn branch(&self) -> Option<&'static OnceBox<ProcessClock>> {
+    fn separate_slot(&self) -> Option<&'static OnceBox<ProcessClock>> {
         match self.0 {
-            OnJump::Confirmed => Some(&BRANCHES[0]),
-            OnJump::Delayed => Some(&BRANCHES[1]),
+            OnJump::Confirmed => Some(&SEPARATE_CLOCKS[0]),
+            OnJump::Delayed => Some(&SEPARATE_CLOCKS[1]),
             OnJump::Hold | OnJump::AtOnce => None,
         }
     }
 
-    fn own(&self) -> Option<&'static ProcessClock> {
-        self.branch()?.get().inspect(|own| own.copy_policy(ProcessClock::global()))
+    fn separate_clock(&self) -> Option<&'static ProcessClock> {
+        self.separate_slot()?
+            .get()
+            .inspect(|separate_clock| separate_clock.copy_policy(ProcessClock::global()))
     }
 
     /// Returns wall time if it has been far ahead of `shown` for long enough, and otherwise `shown`.
@@ -71,11 +73,13 @@ impl Following {
     }
 }
 
-impl Clock for Following {
+impl Clock for ProcessClockView {
     fn wall(&self) -> UnixTime {
         let process = ProcessClock::global();
         let shown = process.wall_or_estimate();
-        let shown = self.own().map_or(shown, |own| own.wall_or_estimate().max(shown));
+        let shown = self
+            .separate_clock()
+            .map_or(shown, |separate_clock| separate_clock.wall_or_estimate().max(shown));
         match self.0 {
             OnJump::AtOnce if process.lets_follow() => shown.max(SystemClock.wall()),
             OnJump::Delayed if process.lets_follow() => self.follow_if_due(shown),
@@ -97,16 +101,16 @@ impl Clock for Following {
         let has_jumped = matches!(gap, Gap::Ahead(jump) if jump > process.skew());
         // A server's word may move the whole process, which then leaves its alert.
         let is_alone = self.0 == OnJump::Delayed || HAS_STATIC.load(Relaxed);
-        if let Some(branch) = self.branch().filter(|_| has_jumped && is_alone) {
-            branch.get_or_init(|| Box::new(process.branch()));
+        if let Some(separate_slot) = self.separate_slot().filter(|_| has_jumped && is_alone) {
+            separate_slot.get_or_init(|| Box::new(process.separate_copy()));
         }
         if self.0 != OnJump::AtOnce {
-            self.own().unwrap_or(process).go_on_from(issued);
+            self.separate_clock().unwrap_or(process).go_on_from(issued);
         }
     }
 
     fn fall_back_to(&self, confirmed: UnixTime) {
-        self.own().inspect(|own| own.fall_back_to(confirmed));
+        self.separate_clock().inspect(|separate_clock| separate_clock.fall_back_to(confirmed));
         ProcessClock::global().fall_back_to(confirmed);
     }
 }

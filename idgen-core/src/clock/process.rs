@@ -47,7 +47,7 @@ impl ProcessClock {
     pub fn global() -> &'static Self {
         GLOBAL.get_or_init(|| {
             let settings = DisciplineSettings { follow_forward: true, ..Default::default() };
-            Box::new(Self::made(SystemClock, settings, LateObserver::default()))
+            Box::new(Self::new_unchecked(SystemClock, settings, LateObserver::default()))
         })
     }
 

@@ -29,7 +29,7 @@ use once_cell::race::OnceBox;
 use self::alarm::Alarm;
 use self::countdown::Countdown;
 use self::shortcut::Shortcut;
-use super::following::Following;
+use super::following::ProcessClockView;
 use super::ticks::wait_for;
 use super::{Clock, OnJump, ProcessClock, SystemClock, Ticks, jump};
 use crate::hint::cold_path;
@@ -130,7 +130,7 @@ impl Ticker {
         static GLOBAL: [OnceBox<Ticker>; 4] = [const { OnceBox::new() }; 4];
         GLOBAL[kind as usize].get_or_init(|| {
             let counter = Counter::if_trusted();
-            Box::new(Self { is_global: true, counter, ..Self::on(Following(kind)) })
+            Box::new(Self { is_global: true, counter, ..Self::on(ProcessClockView(kind)) })
         })
     }
 
@@ -364,7 +364,7 @@ impl Ticks for CachedTicks {
         if self.cell.shortcut.is_some()
             && let Ok(ticks) = Ticker::of(kind).ticks(self.cell.timebase)
         {
-            Following(kind).announce();
+            ProcessClockView(kind).register();
             *self = ticks;
         }
     }

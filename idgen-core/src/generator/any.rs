@@ -103,7 +103,7 @@ impl ErasedGenerator for AnyGenerator {
     fn try_word(&self) -> Option<u128> {
         match &self.0 {
             Inner::Narrow(Custom { engine, .. }) => {
-                engine.line.take().ok().map(|position| engine.dressing.dress(position).into())
+                engine.line.take().ok().map(|position| engine.packer.dress(position).into())
             }
             Inner::Other(ids) => {
                 // A jump costs little beside the call.

@@ -3,7 +3,7 @@
 use core::fmt;
 
 use crate::layout::{LayoutError, RangeError};
-use crate::stall::{GIVE_A_SHARD, GiveData};
+use crate::stall::{MISSING_SHARD_ADVICE, MissingDataAdvice};
 use crate::wraps::wraps;
 use crate::{Name, TickError, UnixTime, WindowError};
 
@@ -126,8 +126,10 @@ impl fmt::Display for BuildError {
                 let advice = "unless the id holds its shard, choose the shard by a hash of the id";
                 write!(f, "cannot spread {scheme} ids: {why}; {advice}")
             }
-            Self::NoShard { scheme } => write!(f, "{scheme}: {GIVE_A_SHARD}"),
-            Self::NoData { scheme, field } => write!(f, "{scheme}: {}", GiveData(Some(*field))),
+            Self::NoShard { scheme } => write!(f, "{scheme}: {MISSING_SHARD_ADVICE}"),
+            Self::NoData { scheme, field } => {
+                write!(f, "{scheme}: {}", MissingDataAdvice(Some(*field)))
+            }
             Self::NoGenerator { scheme, field, why } => {
                 write!(f, "the field '{field}' of the {scheme} layout {why}")
             }

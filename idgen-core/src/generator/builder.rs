@@ -3,7 +3,7 @@
 use core::marker::PhantomData;
 use core::time::Duration;
 
-use super::engine::{Engine, OfLine, OfTicks};
+use super::engine::{Engine, LineShifts, TickShifts};
 use super::{BuildError, DefaultTicks, Shared, Start, Ticked};
 use crate::clock::{Clock, ClockTicks, OnJump, Ticks};
 use crate::layout::{Dressing, DressingError, Layout};
@@ -18,9 +18,9 @@ use super::Tailed;
 #[cfg(feature = "std")]
 use super::any::{AnyGenerator, Inner};
 #[cfg(feature = "random")]
-use super::custom_tailed::{AnyWord, CustomTailed};
+use super::custom_random_tail::{AnyWord, CustomRandomTail};
 #[cfg(feature = "alloc")]
-use super::ticked::{CustomTicked, ids_in_a_tick};
+use super::ticked::{CustomTicked, ids_per_tick_of};
 #[cfg(feature = "alloc")]
 use super::{Custom, ErasedGenerator, settings::Settings};
 #[cfg(feature = "random")]
@@ -323,8 +323,8 @@ impl<S, T: Ticks, O: Observer> Builder<S, T, O> {
     #[expect(clippy::type_complexity, reason = "both callers take the pair apart at once")]
     fn engine_of_ticks<W: Word>(self) -> Result<(Engine<W, T, O>, Dressing<W>), BuildError> {
         let layout = self.layout()?;
-        let dressing = Dressing::new(&layout.sequence_alone(), 0, 0);
-        let sequence = dressing.map_err(|error| self.dressing_error(error))?;
+        let packer = Dressing::new(&layout.sequence_alone(), 0, 0);
+        let sequence = packer.map_err(|error| self.packing_error(error))?;
         Ok((self.refined(layout.without_sequence()).engine()?, sequence))
     }
 
@@ -339,7 +339,7 @@ impl<S, T: Ticks, O: Observer> Builder<S, T, O> {
         }
     }
 
-    fn dressing_error(&self, error: DressingError) -> BuildError {
+    fn packing_error(&self, error: DressingError) -> BuildError {
         match error {
             DressingError::Range(error) => BuildError::Range(error.in_scheme(self.scheme.name)),
             DressingError::Layout(error) => BuildError::Layout(error),
@@ -386,8 +386,8 @@ impl<S, T: Ticks, O: Observer> Builder<S, T, O> {
             }
             node => node.unwrap_or(0),
         };
-        let dressing = Dressing::new(layout, node, self.options.block_bits);
-        let dressing = dressing.map_err(|error| self.dressing_error(error))?;
+        let packer = Dressing::new(layout, node, self.options.block_bits);
+        let packer = packer.map_err(|error| self.packing_error(error))?;
         let finer = Scheme { layout: *layout, ..self.scheme };
         let offsets = if self.options.spread { finer.spread_offsets()? } else { 1 };
         if let Ok(ticks) = &mut self.ticks
@@ -402,7 +402,7 @@ impl<S, T: Ticks, O: Observer> Builder<S, T, O> {
         let max_drift = self.options.max_drift.unwrap_or(MAX_DRIFT);
         let drift = timebase.map_or(u64::MAX, |base| base.ticks_in(max_drift));
         let two_ticks = timebase.map_or(Duration::ZERO, |base| base.tick() * 2);
-        let mut line = Line::observed(dressing.axis(), ticks, drift, self.observer);
+        let mut line = Line::observed(packer.axis(), ticks, drift, self.observer);
         line.spread = Spread { mask: offsets - 1, salt: mix(node) };
         if let Some(tick) = first_tick {
             line.begin_at(tick);
@@ -418,12 +418,12 @@ impl<S, T: Ticks, O: Observer> Builder<S, T, O> {
         let max_wait = self.options.max_wait.unwrap_or(MAX_WAIT.max(two_ticks));
         Ok(Engine {
             line,
-            dressing,
+            packer,
             max_wait,
             scheme: name,
             #[cfg(feature = "std")]
             queue: super::queue::Queue::new(),
-            uses_const_cut: false,
+            uses_const_shifts: false,
         })
     }
 }
@@ -452,7 +452,7 @@ impl<S: IdScheme, T: Ticks, O: Observer> Builder<S, T, O> {
     /// If a setting is missing or out of range, or the clock is before the scheme's epoch or past
     /// its end.
     pub fn shared(self) -> Result<Shared<S, T, O>, BuildError> {
-        Ok(Shared { engine: self.engine()?.with_const_cut::<OfLine<S>>() })
+        Ok(Shared { engine: self.engine()?.with_const_shifts::<LineShifts<S>>() })
     }
 
     /// Builds a generator for a scheme whose tick and sequence have more than 64 bits together,
@@ -463,7 +463,7 @@ impl<S: IdScheme, T: Ticks, O: Observer> Builder<S, T, O> {
     /// The same errors as [`shared`](Self::shared).
     pub fn ticked(self) -> Result<Ticked<S, T, O>, BuildError> {
         let (engine, sequence) = self.engine_of_ticks()?;
-        Ok(Ticked { engine: engine.with_const_cut::<OfTicks<S>>(), sequence })
+        Ok(Ticked { engine: engine.with_const_shifts::<TickShifts<S>>(), sequence })
     }
 
     /// Builds a generator of ids that end in random bits from the cryptographically secure source.
@@ -488,7 +488,7 @@ impl<S: IdScheme, T: Ticks, O: Observer> Builder<S, T, O> {
         // leaves at least half of the range for the ids of that tick.
         let seed_bits = layout.sequence_bits().saturating_sub(1);
         let settings = settings.map_ticks(|ticks| Ok(Seeded::new(ticks?, seed_bits, &random)));
-        let engine = settings.engine_over(&layout)?.with_const_cut::<OfLine<S>>();
+        let engine = settings.engine_over(&layout)?.with_const_shifts::<LineShifts<S>>();
         let mask = layout.payload_mask();
         Ok(Tailed { engine, random, mask, unbounded })
     }
@@ -526,26 +526,26 @@ impl<T: Ticks + 'static, O: Observer + 'static> Builder<AtRunTime, T, O> {
     /// Like [`ticked`](Self::ticked), for a scheme of 128 bits.
     pub(crate) fn erased_ticked(self) -> Result<Box<dyn ErasedGenerator>, BuildError> {
         let scheme = self.scheme;
-        let in_a_tick = ids_in_a_tick(&self.layout()?);
+        let ids_per_tick = ids_per_tick_of(&self.layout()?);
         let (engine, sequence) = self.engine_of_ticks()?;
-        Ok(Box::new(CustomTicked { engine, sequence, in_a_tick, scheme }))
+        Ok(Box::new(CustomTicked { engine, sequence, ids_per_tick, scheme }))
     }
 
     /// Like [`tailed`](Self::tailed).
     #[cfg(feature = "random")]
-    pub(crate) fn erased_tailed(self) -> Result<Box<dyn ErasedGenerator>, BuildError> {
+    pub(crate) fn erased_random_tail(self) -> Result<Box<dyn ErasedGenerator>, BuildError> {
         match self.scheme.layout.width() {
-            64 => self.tailed_in::<u64>(),
-            _ => self.tailed_in::<u128>(),
+            64 => self.random_tail_of_width::<u64>(),
+            _ => self.random_tail_of_width::<u128>(),
         }
     }
 
     #[cfg(feature = "random")]
-    fn tailed_in<W: Word>(self) -> Result<Box<dyn ErasedGenerator>, BuildError> {
+    fn random_tail_of_width<W: Word>(self) -> Result<Box<dyn ErasedGenerator>, BuildError> {
         let Self { scheme, options, ticks, observer, .. } = self;
         let marker = PhantomData::<fn() -> AnyWord<W>>;
         let ids = Builder { scheme, options, ticks, observer, marker }.tailed()?;
-        Ok(Box::new(CustomTailed { ids, scheme }))
+        Ok(Box::new(CustomRandomTail { ids, scheme }))
     }
 }
 

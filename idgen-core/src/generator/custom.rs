@@ -1,7 +1,7 @@
 //! Generators of schemes that are known only at run time.
 
 use super::ErasedGenerator;
-use super::engine::{Engine, Unknown};
+use super::engine::{Engine, RunTimeShifts};
 use crate::clock::Ticks;
 use crate::observer::{Observer, Silent};
 use crate::{FillError, GenerateError, Line, Scheme, Stall, Windowed, Word};
@@ -68,11 +68,11 @@ impl<W: Word, T: Ticks, O: Observer> ErasedGenerator for Custom<W, T, O> {
 
     #[inline(always)]
     fn try_generate_word(&self) -> Result<u128, Stall> {
-        self.engine.try_erased::<Unknown>()
+        self.engine.try_erased::<RunTimeShifts>()
     }
 
     #[inline(always)]
     fn generate_word(&self) -> Result<u128, GenerateError> {
-        self.engine.erased::<Unknown>()
+        self.engine.erased::<RunTimeShifts>()
     }
 }

@@ -132,14 +132,14 @@ impl<S: IdScheme, R> fmt::Debug for Drawn<S, R> {
 }
 
 /// Like [`Drawn`], for a scheme that is known only at run time.
-pub(crate) struct CustomDrawn {
+pub(crate) struct CustomRandom {
     /// The bits of an id that are random, and the values of all others.
     mask: u128,
     constants: u128,
     scheme: Scheme,
 }
 
-impl CustomDrawn {
+impl CustomRandom {
     pub(crate) const fn new(scheme: Scheme) -> Self {
         Self { mask: scheme.layout.payload_mask(), constants: scheme.layout.stamp(0), scheme }
     }
@@ -149,7 +149,7 @@ impl CustomDrawn {
     }
 }
 
-impl ErasedGenerator for CustomDrawn {
+impl ErasedGenerator for CustomRandom {
     fn scheme(&self) -> &Scheme {
         &self.scheme
     }

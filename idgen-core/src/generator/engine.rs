@@ -16,7 +16,7 @@ use super::wait::Call;
 use super::wait::fill_in_parts;
 use crate::clock::Ticks;
 use crate::hint::likely;
-use crate::layout::{Cut, Dressing};
+use crate::layout::{Dressing, Shifts};
 use crate::observer::Observer;
 use crate::word::Plain;
 use crate::{FillError, GenerateError, Id, IdScheme, Line, Name, Stall, Word};
@@ -29,65 +29,67 @@ const CACHE_BYPASS_BYTES: usize = 32 << 20;
 #[derive(Debug)]
 pub(super) struct Engine<W, T, O> {
     pub(super) line: Line<T, O>,
-    pub(super) dressing: Dressing<W>,
+    pub(super) packer: Dressing<W>,
     pub(super) max_wait: Duration,
     pub(super) scheme: Name,
     /// Without `std` there are no threads to put to sleep, and so no queue.
     #[cfg(feature = "std")]
     pub(super) queue: Queue,
     /// Whether this generator can take the fast path, which builds ids with shifts that were
-    /// computed at compile time. See `with_const_cut`.
-    pub(super) uses_const_cut: bool,
+    /// computed at compile time. See `with_const_shifts`.
+    pub(super) uses_const_shifts: bool,
 }
 
-/// Provides a `Cut` as a constant. A `Cut` holds the shifts and masks that move the bits of a
+/// Provides a `Shifts` as a constant. A `Shifts` holds the shifts and masks that move the bits of a
 /// position to their places in the id. The shifts are faster if the compiler knows them.
-pub(super) trait ConstCut {
-    const CUT: Option<Cut>;
+pub(super) trait ConstShifts {
+    const SHIFTS: Option<Shifts>;
 }
 
-/// The `Cut` for `S::LINE`, the layout that the scheme's generators normally use.
-pub(super) struct OfLine<S>(PhantomData<S>);
+/// The `Shifts` for `S::LINE`, the layout that the scheme's generators normally use.
+pub(super) struct LineShifts<S>(PhantomData<S>);
 
-impl<S: IdScheme> ConstCut for OfLine<S> {
-    const CUT: Option<Cut> = match Cut::for_layout(&S::LINE, 0) {
-        Ok(cut) => Some(cut),
+impl<S: IdScheme> ConstShifts for LineShifts<S> {
+    const SHIFTS: Option<Shifts> = match Shifts::for_layout(&S::LINE, 0) {
+        Ok(shifts) => Some(shifts),
         Err(_) => None,
     };
 }
 
-/// The `Cut` for `Ticked` generators. Their counter holds only the tick, so the sequence field is
-/// left out of the layout.
-pub(super) struct OfTicks<S>(PhantomData<S>);
+/// The `Shifts` for `Ticked` generators. Their counter holds only the tick, so the sequence field
+/// is left out of the layout.
+pub(super) struct TickShifts<S>(PhantomData<S>);
 
-impl<S: IdScheme> ConstCut for OfTicks<S> {
-    const CUT: Option<Cut> = match Cut::for_layout(&S::LAYOUT.without_sequence(), 0) {
-        Ok(cut) => Some(cut),
+impl<S: IdScheme> ConstShifts for TickShifts<S> {
+    const SHIFTS: Option<Shifts> = match Shifts::for_layout(&S::LAYOUT.without_sequence(), 0) {
+        Ok(shifts) => Some(shifts),
         Err(_) => None,
     };
 }
 
-/// No `Cut` is known at compile time.
-pub(super) enum Unknown {}
+/// No `Shifts` is known at compile time.
+pub(super) enum RunTimeShifts {}
 
-impl ConstCut for Unknown {
-    const CUT: Option<Cut> = None;
+impl ConstShifts for RunTimeShifts {
+    const SHIFTS: Option<Shifts> = None;
 }
 
 impl<W: Word, T: Ticks, O: Observer> Engine<W, T, O> {
     /// Enables the shifts that `F` computed at compile time, if they are the ones that this engine
     /// needs. `F` knows only the scheme's usual layout. A generator with another layout, or with a
     /// block of node ids, may need other shifts. It then uses those computed at run time.
-    pub(super) fn with_const_cut<F: ConstCut>(self) -> Self {
-        Self { uses_const_cut: F::CUT.as_ref() == Some(self.dressing.cut()), ..self }
+    pub(super) fn with_const_shifts<F: ConstShifts>(self) -> Self {
+        Self { uses_const_shifts: F::SHIFTS.as_ref() == Some(self.packer.shifts()), ..self }
     }
 
-    /// Turns a position into an id, using the compile-time `Cut` if possible.
+    /// Turns a position into an id, using the compile-time `Shifts` if possible.
     #[inline(always)]
-    pub(super) fn dress<F: ConstCut>(&self, position: u64) -> W {
-        match const { F::CUT } {
-            Some(cut) if likely(self.uses_const_cut) => self.dressing.dress_by(cut, position),
-            _ => self.dressing.dress(position),
+    pub(super) fn pack<F: ConstShifts>(&self, position: u64) -> W {
+        match const { F::SHIFTS } {
+            Some(shifts) if likely(self.uses_const_shifts) => {
+                self.packer.pack_with(shifts, position)
+            }
+            _ => self.packer.dress(position),
         }
     }
 
@@ -98,10 +100,10 @@ impl<W: Word, T: Ticks, O: Observer> Engine<W, T, O> {
     /// adds this function's result. Each id then costs one shift and one addition.
     #[cfg(feature = "std")]
     #[inline(always)]
-    pub(super) fn count<F: ConstCut>(&self, position: u64) -> W {
-        match const { F::CUT } {
-            Some(cut) if likely(self.uses_const_cut) => cut.count(position),
-            _ => self.dressing.cut().count(position),
+    pub(super) fn shift_low<F: ConstShifts>(&self, position: u64) -> W {
+        match const { F::SHIFTS } {
+            Some(shifts) if likely(self.uses_const_shifts) => shifts.shift_low(position),
+            _ => self.packer.shifts().shift_low(position),
         }
     }
 
@@ -114,7 +116,7 @@ impl<W: Word, T: Ticks, O: Observer> Engine<W, T, O> {
     #[inline]
     pub(super) fn try_word(&self) -> Result<W, Stall> {
         match self.line.take() {
-            Ok(position) => Ok(self.dressing.dress(position)),
+            Ok(position) => Ok(self.packer.dress(position)),
             Err(stall) => Err(stall),
         }
     }
@@ -124,9 +126,9 @@ impl<W: Word, T: Ticks, O: Observer> Engine<W, T, O> {
     /// The whole slow path is one call in the last place. The fast path then saves no registers on
     /// the stack, which the atomic addition would have to wait for.
     #[inline(always)]
-    pub(super) fn try_erased<F: ConstCut>(&self) -> Result<u128, Stall> {
+    pub(super) fn try_erased<F: ConstShifts>(&self) -> Result<u128, Stall> {
         match self.line.take_quickly() {
-            Ok(position) => Ok(self.dress::<F>(position).into()),
+            Ok(position) => Ok(self.pack::<F>(position).into()),
             Err(missed) => self.try_erased_slowly(missed),
         }
     }
@@ -134,14 +136,14 @@ impl<W: Word, T: Ticks, O: Observer> Engine<W, T, O> {
     #[cold]
     #[inline(never)]
     fn try_erased_slowly(&self, missed: Option<u64>) -> Result<u128, Stall> {
-        self.line.take_slowly(missed).map(|position| self.dressing.dress(position).into())
+        self.line.take_slowly(missed).map(|position| self.packer.dress(position).into())
     }
 
     /// Like `try_erased`, but waits for up to `max_wait`.
     #[inline(always)]
-    pub(super) fn erased<F: ConstCut>(&self) -> Result<u128, GenerateError> {
+    pub(super) fn erased<F: ConstShifts>(&self) -> Result<u128, GenerateError> {
         match self.line.take_quickly() {
-            Ok(position) => Ok(self.dress::<F>(position).into()),
+            Ok(position) => Ok(self.pack::<F>(position).into()),
             Err(missed) => self.erased_slowly(missed),
         }
     }
@@ -150,8 +152,10 @@ impl<W: Word, T: Ticks, O: Observer> Engine<W, T, O> {
     #[inline(never)]
     fn erased_slowly(&self, missed: Option<u64>) -> Result<u128, GenerateError> {
         match self.line.take_slowly(missed) {
-            Ok(position) => Ok(self.dressing.dress(position).into()),
-            Err(stall) => self.one_after(stall, || self.try_word(), |word| word).map(Into::into),
+            Ok(position) => Ok(self.packer.dress(position).into()),
+            Err(stall) => {
+                self.wait_for_packed(stall, || self.try_word(), |word| word).map(Into::into)
+            }
         }
     }
 
@@ -169,15 +173,15 @@ impl<W: Word, T: Ticks, O: Observer> Engine<W, T, O> {
         let len = usize::try_from(run.len()).map_or(out.len(), |len| len.min(out.len()));
         #[cfg(feature = "std")]
         if size_of_val(out) > CACHE_BYPASS_BYTES {
-            self.dressing.dress_run_past_caches(run.start, &mut out[..len], wrap);
+            self.packer.pack_run_past_caches(run.start, &mut out[..len], wrap);
             return Ok(len);
         }
-        self.dressing.dress_run(run.start, &mut out[..len], wrap);
+        self.packer.dress_run(run.start, &mut out[..len], wrap);
         Ok(len)
     }
 
     /// Fills `out` by calling `attempt` repeatedly. Each call fills a part. After a stall, waits
-    /// before the next call. `words` and `given` are as for `until`.
+    /// before the next call. `words` and `given` are as for `wait_for_one`.
     #[inline]
     pub(super) fn fill<I>(
         &self,
@@ -187,7 +191,7 @@ impl<W: Word, T: Ticks, O: Observer> Engine<W, T, O> {
         attempt: impl Fn(&mut [I]) -> Result<usize, Stall>,
     ) -> Result<(), FillError> {
         fill_in_parts(out, &attempt, |stall, rest| {
-            self.part_after(stall, &words, rest, &given, &attempt)
+            self.wait_for_part(stall, &words, rest, &given, &attempt)
         })
     }
 
@@ -205,7 +209,7 @@ impl<W: Word, T: Ticks, O: Observer> Engine<W, T, O> {
     #[cold]
     #[inline(never)]
     #[cfg_attr(not(feature = "std"), expect(unused_variables, reason = "there is no queue"))]
-    fn part_after<I>(
+    fn wait_for_part<I>(
         &self,
         stall: Stall,
         words: impl Fn(&mut [u128]) -> Result<usize, Stall>,
@@ -216,7 +220,7 @@ impl<W: Word, T: Ticks, O: Observer> Engine<W, T, O> {
         #[cfg(not(feature = "std"))]
         return self.patience().until(stall, || attempt(out));
         #[cfg(feature = "std")]
-        self.in_turn(Wants::of(out.len()), stall, words, || attempt(out))
+        self.wait_in_queue(Wants::of(out.len()), stall, words, || attempt(out))
             .map(|served| served.fill(out, given))
     }
 
@@ -225,7 +229,7 @@ impl<W: Word, T: Ticks, O: Observer> Engine<W, T, O> {
     #[cold]
     #[inline(never)]
     #[cfg_attr(not(feature = "std"), expect(unused_variables, reason = "there is no queue"))]
-    pub(super) fn until<R>(
+    pub(super) fn wait_for_one<R>(
         &self,
         stall: Stall,
         words: impl Fn(&mut [u128]) -> Result<usize, Stall>,
@@ -235,13 +239,13 @@ impl<W: Word, T: Ticks, O: Observer> Engine<W, T, O> {
         #[cfg(not(feature = "std"))]
         return self.patience().until(stall, attempt);
         #[cfg(feature = "std")]
-        self.in_turn(Wants::One, stall, words, attempt).map(|served| served.or_given(given))
+        self.wait_in_queue(Wants::One, stall, words, attempt).map(|served| served.or_given(given))
     }
 
-    /// Like `until`, for a generator whose ids are nothing but dressed positions.
+    /// Like `wait_for_one`, for a generator whose ids are nothing but dressed positions.
     #[cold]
     #[inline(never)]
-    pub(super) fn one_after<R>(
+    pub(super) fn wait_for_packed<R>(
         &self,
         stall: Stall,
         attempt: impl FnMut() -> Result<R, Stall>,
@@ -250,11 +254,11 @@ impl<W: Word, T: Ticks, O: Observer> Engine<W, T, O> {
         let given = |word| {
             wrap(W::from_u128(word).unwrap_or_else(|| unreachable!("this engine has made it")))
         };
-        self.until(stall, |words| self.try_fill(words, Into::into), attempt, given)
+        self.wait_for_one(stall, |words| self.try_fill(words, Into::into), attempt, given)
     }
 
     #[cfg(feature = "std")]
-    fn in_turn<R>(
+    fn wait_in_queue<R>(
         &self,
         wants: Wants,
         stall: Stall,
@@ -277,5 +281,5 @@ impl<W: Word, T: Ticks, O: Observer> Engine<W, T, O> {
 #[inline]
 pub(super) fn id_of<S: IdScheme>(word: u128) -> Id<S> {
     // The integer is as wide as the layout, so the conversion always succeeds.
-    Id::dressed(S::Word::from_u128(word).unwrap_or_default())
+    Id::from_word_unchecked(S::Word::from_u128(word).unwrap_or_default())
 }

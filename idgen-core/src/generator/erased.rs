@@ -1,7 +1,7 @@
 //! Type-erased generators, for programs that choose a scheme at run time.
 
 use super::Shared;
-use super::engine::OfLine;
+use super::engine::LineShifts;
 use crate::clock::Ticks;
 use crate::observer::Observer;
 use crate::{FillError, GenerateError, IdScheme, Scheme, Stall, Windowed};
@@ -128,11 +128,11 @@ impl<S: IdScheme, T: Ticks, O: Observer> ErasedGenerator for Shared<S, T, O> {
 
     #[inline]
     fn try_generate_word(&self) -> Result<u128, Stall> {
-        self.engine.try_erased::<OfLine<S>>()
+        self.engine.try_erased::<LineShifts<S>>()
     }
 
     fn generate_word(&self) -> Result<u128, GenerateError> {
-        self.engine.erased::<OfLine<S>>()
+        self.engine.erased::<LineShifts<S>>()
     }
 }
 

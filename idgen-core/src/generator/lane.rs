@@ -99,7 +99,7 @@ where
 {
     /// Creates a lane for a shared generator. Nothing is reserved until the first id is requested.
     pub fn over(shared: P) -> Self {
-        let step = shared.engine.dressing.step();
+        let step = shared.engine.packer.step();
         let cursor = Cursor { run: LaneRun::EMPTY, word: step, stop: step, step };
         Self { shared, cursor, scheme: PhantomData }
     }
@@ -132,7 +132,7 @@ where
         let (engine, Cursor { word, stop, step, .. }) = (&self.shared.engine, self.cursor);
         if word != stop && self.cursor.run.is_current(engine.line.peek()) {
             self.cursor.word = word.plus(step);
-            return Ok(Id::dressed(word));
+            return Ok(Id::from_word_unchecked(word));
         }
         // Pass a copy of the cursor to the slow path. Passing a reference into `self` would keep
         // the compiler from holding the next id in a register, and each id would have to wait until
@@ -140,7 +140,7 @@ where
         let mut cursor = Cursor { word, ..self.cursor };
         let refilled = refill(&mut cursor, engine);
         self.cursor = Cursor { run: cursor.run, word: cursor.word, stop: cursor.stop, step };
-        refilled.map(Id::dressed)
+        refilled.map(Id::from_word_unchecked)
     }
 
     /// The generator that the lane reserves from.
@@ -155,15 +155,15 @@ impl<W: Word> Cursor<W> {
     #[cold]
     #[inline(never)]
     fn refill<T: Ticks, O: Observer>(&mut self, engine: &Engine<W, T, O>) -> Result<W, Stall> {
-        let Engine { line, dressing, .. } = engine;
+        let Engine { line, packer, .. } = engine;
         let shift = Into::<u128>::into(self.step).trailing_zeros();
         let [_, unused] = (self.stop.minus(self.word) >> shift).halves();
         self.run.put_back(unused);
         self.stop = self.word;
 
-        let position = self.run.refill(line, run_length(dressing.axis()))?;
-        self.run.stop_at(dressing.stretch_end(position));
-        let word = dressing.dress(position);
+        let position = self.run.refill(line, run_length(packer.axis()))?;
+        self.run.stop_at(packer.stretch_end(position));
+        let word = packer.dress(position);
         self.word = word.plus(self.step);
         self.stop = self.word.plus(W::place(self.run.take_all(), shift));
         Ok(word)
@@ -177,7 +177,7 @@ impl<W: Word> Cursor<W> {
     ) -> Result<W, GenerateError> {
         self.refill(engine).or_else(|stall| {
             let own = || self.refill(engine).map(|word| (word, false));
-            let (word, is_given) = engine.one_after(stall, own, |word| (word, true))?;
+            let (word, is_given) = engine.wait_for_packed(stall, own, |word| (word, true))?;
             if is_given {
                 // The ids that are left in the range are lower than the given one.
                 self.run = LaneRun::EMPTY;

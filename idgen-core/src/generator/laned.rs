@@ -5,13 +5,13 @@ use core::cell::Cell;
 use core::fmt;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use super::engine::{Engine, OfLine};
+use super::engine::{Engine, LineShifts};
 use super::lane::run_length;
 use super::{DefaultTicks, Generator, Shared};
 use crate::clock::Ticks;
 use crate::hint::likely;
 use crate::lane_run::LaneRun;
-use crate::line::Seen;
+use crate::line::LineState;
 use crate::observer::{Observer, Silent};
 use crate::{FillError, GenerateError, Id, IdScheme, Line, Stall, Word};
 
@@ -83,7 +83,8 @@ struct Slot {
     /// there, and the slow path computes a new `offset` for the rest of the range.
     run: Cell<LaneRun>,
     /// A 128-bit constant, stored in two halves, that turns a position of this range into an id:
-    /// `id = Cut::count(position) + offset`. `Cut::count` shifts the position into place.
+    /// `id = Shifts::shift_low(position) + offset`. `Shifts::shift_low` shifts the position into
+    /// place.
     offset: Cell<[u64; 2]>,
 }
 
@@ -100,7 +101,7 @@ impl Slot {
     /// Returns the next reserved position, and the `offset` that turns it into an id. Returns
     /// `None` if the range is used up or out of date.
     #[inline(always)]
-    fn take(&self, seen: Seen) -> Option<(u64, [u64; 2])> {
+    fn take(&self, seen: LineState) -> Option<(u64, [u64; 2])> {
         let position = self.next.get();
         if likely(self.run.get().permits(position, seen)) {
             self.next.set(position + 1);
@@ -159,7 +160,7 @@ impl<S: IdScheme, T: Ticks, O: Observer> Laned<S, T, O> {
         /// so relaxed ordering is enough.
         static LAST: AtomicU64 = AtomicU64::new(0);
         let number = LAST.fetch_add(1, Ordering::Relaxed) + 1;
-        let length = run_length(shared.engine.dressing.axis());
+        let length = run_length(shared.engine.packer.axis());
         Self { shared, number, length }
     }
 
@@ -176,8 +177,8 @@ impl<S: IdScheme, T: Ticks, O: Observer> Laned<S, T, O> {
         let seen = self.shared.engine.line.peek();
         let taken = LANES.try_with(|lanes| lanes.find(self.number)?.take(seen));
         let (position, offset) = taken.ok().flatten()?;
-        let count = self.shared.engine.count::<OfLine<S>>(position);
-        Some(Id::dressed(count.plus(S::Word::of_halves(offset))))
+        let shifted = self.shared.engine.shift_low::<LineShifts<S>>(position);
+        Some(Id::from_word_unchecked(shifted.plus(S::Word::of_halves(offset))))
     }
 
     /// The slow path. Returns the next id of the thread's range if that range is still valid, and
@@ -188,19 +189,19 @@ impl<S: IdScheme, T: Ticks, O: Observer> Laned<S, T, O> {
         let taken = LANES.try_with(|lanes| lanes.take_out(self.number));
         // `try_with` fails if the thread is exiting and its thread-locals are already destroyed.
         let mut run = taken.unwrap_or(LaneRun::EMPTY);
-        let Engine { line, dressing, .. } = &self.shared.engine;
+        let Engine { line, packer, .. } = &self.shared.engine;
         let refilled = run.refill(line, self.length);
         let (mut word, mut offset) = (S::Word::default(), [0; 2]);
         match refilled {
             Ok(position) => {
-                run.stop_at(dressing.stretch_end(position));
-                word = dressing.dress(position);
-                offset = word.minus(dressing.cut().count(position)).halves();
+                run.stop_at(packer.stretch_end(position));
+                word = packer.dress(position);
+                offset = word.minus(packer.shifts().shift_low(position)).halves();
             }
             Err(_) => run.stop_at(0),
         }
         let _ = LANES.try_with(|lanes| lanes.put_back(self.number, run, offset));
-        refilled.map(|_| Id::dressed(word))
+        refilled.map(|_| Id::from_word_unchecked(word))
     }
 
     #[cold]
@@ -223,9 +224,9 @@ impl<S: IdScheme, T: Ticks, O: Observer> Generator for Laned<S, T, O> {
         self.generate_or(|stall| {
             let given = |word| {
                 self.forget_lane();
-                Id::dressed(word)
+                Id::from_word_unchecked(word)
             };
-            self.shared.engine.one_after(stall, || self.try_generate(), given)
+            self.shared.engine.wait_for_packed(stall, || self.try_generate(), given)
         })
     }
 

@@ -27,7 +27,7 @@ mod build_error;
 mod builder;
 mod custom;
 #[cfg(feature = "random")]
-mod custom_tailed;
+mod custom_random_tail;
 #[cfg(feature = "random")]
 mod drawn;
 mod engine;
@@ -67,7 +67,7 @@ pub use build_error::BuildError;
 pub use builder::{AtRunTime, Builder};
 pub use custom::Custom;
 #[cfg(feature = "random")]
-pub(crate) use drawn::CustomDrawn;
+pub(crate) use drawn::CustomRandom;
 #[cfg(feature = "random")]
 pub use drawn::Drawn;
 pub use erased::ErasedGenerator;
@@ -205,7 +205,7 @@ pub trait Generator: Send + Sync {
     /// them.
     #[cfg(feature = "alloc")]
     fn generate_batch(&self, count: usize) -> Result<Vec<Id<Self::Scheme>>, FillError> {
-        let mut batch = alloc::vec![Id::dressed(Default::default()); count];
+        let mut batch = alloc::vec![Id::from_word_unchecked(Default::default()); count];
         self.fill(&mut batch).map(|()| batch)
     }
 

@@ -56,7 +56,7 @@ pub struct Monotonic<S, T = DefaultTicks, R = SystemRandom> {
     /// Detects a fork: 1 if this process issued the last id, and 0 in a newly forked child. The
     /// child must not add 1 to the last id, because its parent will issue that same id. A restored
     /// snapshot resets the flag too. It guards no other data, so relaxed ordering is enough.
-    pub(super) own: ForkCell,
+    pub(super) owns_last: ForkCell,
     scheme: PhantomData<fn() -> S>,
 }
 
@@ -96,9 +96,9 @@ impl<S: IdScheme, T: Ticks, R: RandomSource> Monotonic<S, T, R> {
     /// `ticks` must count from the scheme's epoch; this is not checked. The scheme's layout must be
     /// a tick followed by random bits, or the call does not compile.
     pub fn from(ticks: T, random: R) -> Self {
-        let own = ForkCell::new(1);
-        own.reset_on(Restore::Suspected);
-        Self { ticks, random, last: None, own, scheme: PhantomData }
+        let owns_last = ForkCell::new(1);
+        owns_last.reset_on(Restore::Suspected);
+        Self { ticks, random, last: None, owns_last, scheme: PhantomData }
     }
 
     /// Makes the generator continue after the id `last`. Use this if your program stores its last
@@ -136,7 +136,7 @@ impl<S: IdScheme, T: Ticks, R: RandomSource> Monotonic<S, T, R> {
     /// ```
     #[must_use]
     pub fn successor(id: Id<S>) -> Option<Id<S>> {
-        Source::<S, T, R>::successor(id.word().into()).map(id_of)
+        Stepper::<S, T, R>::successor(id.word().into()).map(id_of)
     }
 
     /// The next id, without waiting.
@@ -147,7 +147,7 @@ impl<S: IdScheme, T: Ticks, R: RandomSource> Monotonic<S, T, R> {
     /// permanently.
     #[inline]
     pub fn try_next(&mut self) -> Result<Id<S>, Stall> {
-        match self.count_on(self.ticks.peek()) {
+        match self.increment(self.ticks.peek()) {
             Some(word) => Ok(id_of(word)),
             None => self.next_slowly(),
         }
@@ -156,7 +156,7 @@ impl<S: IdScheme, T: Ticks, R: RandomSource> Monotonic<S, T, R> {
     /// While no ticker thread runs, every id gets here. Usually the tick has not changed.
     #[inline(never)]
     fn next_slowly(&mut self) -> Result<Id<S>, Stall> {
-        match self.ticks.unchanged_tick().and_then(|now| self.count_on(now)) {
+        match self.ticks.unchanged_tick().and_then(|now| self.increment(now)) {
             Some(word) => Ok(id_of(word)),
             None => self.reserve(1).map(|(first, _)| id_of(first)),
         }
@@ -168,15 +168,17 @@ impl<S: IdScheme, T: Ticks, R: RandomSource> Monotonic<S, T, R> {
     /// loads to read memory that was just written with narrower stores, and processors handle that
     /// slowly.
     #[inline]
-    fn count_on(&mut self, now: u64) -> Option<u128> {
-        let own = self.own.load(Ordering::Relaxed) == 1;
-        let most = Source::<S, T, R>::MAX_PARTS.payload;
+    fn increment(&mut self, now: u64) -> Option<u128> {
+        let owns_last = self.owns_last.load(Ordering::Relaxed) == 1;
+        let most = Stepper::<S, T, R>::MAX_PARTS.payload;
         let last = self.last.as_mut()?;
         let is_clock_read_due = is_clock_read_due(last.word, 1);
-        (own & (now <= last.tick) & (last.word & most != most) & !is_clock_read_due).then(|| {
-            last.word += 1;
-            last.word
-        })
+        (owns_last & (now <= last.tick) & (last.word & most != most) & !is_clock_read_due).then(
+            || {
+                last.word += 1;
+                last.word
+            },
+        )
     }
 
     /// Fills the front of `out` without waiting. Returns the number of ids, which is at least one
@@ -198,8 +200,8 @@ impl<S: IdScheme, T: Ticks, R: RandomSource> Monotonic<S, T, R> {
     /// Reserves up to `want` consecutive ids. Returns the first id and the number of ids.
     #[inline(never)]
     fn reserve(&mut self, want: usize) -> Result<(u128, usize), Stall> {
-        let source = Source::<S, _, _>::new(&self.ticks, &self.random);
-        let (first, len, last) = source.step(self.last, &self.own, want)?;
+        let stepper = Stepper::<S, _, _>::new(&self.ticks, &self.random);
+        let (first, len, last) = stepper.step(self.last, &self.owns_last, want)?;
         self.last = Some(last);
         Ok((first, len))
     }
@@ -217,13 +219,13 @@ const fn is_clock_read_due(last: u128, want: usize) -> bool {
 
 /// The ticks and the random source. Both monotonic generators use this type to compute the next id
 /// from the last id.
-pub(super) struct Source<'a, S, T, R> {
+pub(super) struct Stepper<'a, S, T, R> {
     ticks: &'a T,
     random: &'a R,
     scheme: PhantomData<fn() -> S>,
 }
 
-impl<'a, S: IdScheme, T: Ticks, R: RandomSource> Source<'a, S, T, R> {
+impl<'a, S: IdScheme, T: Ticks, R: RandomSource> Stepper<'a, S, T, R> {
     /// The greatest values of the tick and of the random bits.
     const MAX_PARTS: Parts = {
         let (layout, random) = (S::LAYOUT, S::LAYOUT.payload_mask());
@@ -240,12 +242,12 @@ impl<'a, S: IdScheme, T: Ticks, R: RandomSource> Source<'a, S, T, R> {
     }
 
     /// Takes up to `want` consecutive ids after `last`. Returns the first of them, how many there
-    /// are, and the new value for `last`. `own` is 0 if another process may have `last` too.
+    /// are, and the new value for `last`. `owns_last` is 0 if another process may have `last` too.
     #[inline]
     pub(super) fn step(
         &self,
         last: Option<Last>,
-        own: &ForkCell,
+        owns_last: &ForkCell,
         want: usize,
     ) -> Result<(u128, usize, Last), Stall> {
         let now = match last {
@@ -253,14 +255,14 @@ impl<'a, S: IdScheme, T: Ticks, R: RandomSource> Source<'a, S, T, R> {
             _ => self.ticks.now(),
         };
         // Read the flag after the clock, because reading the clock can notice a restore.
-        let is_own = own.load(Ordering::Relaxed) == 1;
+        let is_own = owns_last.load(Ordering::Relaxed) == 1;
         let Last { tick, word: first } = match last {
-            Some(last) if now <= last.tick && is_own => self.count_on(now, last)?,
+            Some(last) if now <= last.tick && is_own => self.increment(now, last)?,
             _ if is_own => self.begin(now, last)?,
             _ => {
                 // Set the flag before drawing bits, so that a restore in between resets it again.
-                own.store(1, Ordering::Relaxed);
-                self.begin(now, last).inspect_err(|_| own.store(0, Ordering::Relaxed))?
+                owns_last.store(1, Ordering::Relaxed);
+                self.begin(now, last).inspect_err(|_| owns_last.store(0, Ordering::Relaxed))?
             }
         };
         let left = Self::MAX_PARTS.payload - (first & Self::MAX_PARTS.payload);
@@ -275,7 +277,7 @@ impl<'a, S: IdScheme, T: Ticks, R: RandomSource> Source<'a, S, T, R> {
     }
 
     #[inline]
-    fn count_on(&self, now: u64, last: Last) -> Result<Last, Stall> {
+    fn increment(&self, now: u64, last: Last) -> Result<Last, Stall> {
         if let Some(word) = Self::successor(last.word) {
             return Ok(Last { word, ..last });
         }

@@ -33,7 +33,7 @@ use crate::Stall;
 const LEAST_SERVED: usize = 16;
 
 /// The most ids that a caller gets from another one.
-const SHARE: usize = 16;
+const MOST_GIVEN_IDS: usize = 16;
 
 /// Makes ids for other callers. It is a trait object, so that only this crate compiles the queue's maps.
 type Words<'a> = dyn Fn(&mut [u128]) -> Result<usize, Stall> + 'a;
@@ -128,7 +128,7 @@ impl Wants {
     pub const fn of(count: usize) -> Self {
         match count {
             0..=1 => Self::One,
-            2..=SHARE => Self::Few(count),
+            2..=MOST_GIVEN_IDS => Self::Few(count),
             _ => Self::Turn,
         }
     }
@@ -138,7 +138,7 @@ impl Wants {
         match self {
             Self::One => 1,
             Self::Few(count) => count,
-            Self::Turn => SHARE,
+            Self::Turn => MOST_GIVEN_IDS,
         }
     }
 }
@@ -224,12 +224,12 @@ impl Place<'_> {
     ) -> Option<Result<Served<R>, Stall>> {
         // A caller that is woken at once could take the ids of those that are not served yet.
         let mut woken = Vec::new();
-        let result = self.attempt_quietly(is_last, words, own, &mut woken);
+        let result = self.attempt_without_waking(is_last, words, own, &mut woken);
         woken.into_iter().for_each(Waker::wake);
         result
     }
 
-    fn attempt_quietly<R>(
+    fn attempt_without_waking<R>(
         &mut self,
         is_last: bool,
         words: impl Fn(&mut [u128]) -> Result<usize, Stall>,
@@ -237,7 +237,7 @@ impl Place<'_> {
         woken: &mut Vec<Waker>,
     ) -> Option<Result<Served<R>, Stall>> {
         let first_before = self.first;
-        if let Some(given) = self.look() {
+        if let Some(given) = self.take_given() {
             // This caller may go on to take the rest of the tick, so urgent ones come first.
             if self.queue.lock().callers.values().next().is_some_and(|it| it.is_urgent) {
                 self.serve(0..u64::MAX, true, &words, woken);
@@ -265,7 +265,7 @@ impl Place<'_> {
     }
 
     /// Takes the ids that another caller has made, or else notes which caller is the first.
-    fn look(&mut self) -> Option<Vec<u128>> {
+    fn take_given(&mut self) -> Option<Vec<u128>> {
         let mut waiting = self.queue.lock();
         if self.generation != generation() {
             self.generation = generation();

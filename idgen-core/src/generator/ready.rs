@@ -64,7 +64,7 @@ pub struct Ready<S: IdScheme> {
 impl<S: IdScheme> Ready<S> {
     /// Checks at compile time that the generator's layout, `S::LINE`, has a time, a sequence and
     /// random bits, but no node id.
-    const IS_TAILED: () = {
+    const HAS_RANDOM_TAIL: () = {
         let line = S::LINE;
         assert!(
             S::TIMEBASE.is_some() && line.tick_bits() > 0 && line.node_bits() == 0,
@@ -81,7 +81,7 @@ impl<S: IdScheme> Ready<S> {
     /// no random bits.
     #[must_use]
     pub const fn new() -> Self {
-        let () = Self::IS_TAILED;
+        let () = Self::HAS_RANDOM_TAIL;
         Self { ids: Lazy::new(Self::make) }
     }
 

@@ -2,7 +2,7 @@
 
 use core::fmt;
 
-use super::engine::{Engine, OfLine, id_of};
+use super::engine::{Engine, LineShifts, id_of};
 use super::{DefaultTicks, Generator};
 use crate::clock::Ticks;
 use crate::observer::{Observer, Silent};
@@ -72,7 +72,9 @@ impl<S: IdScheme, T: Ticks, O: Observer> Generator for Shared<S, T, O> {
 
     #[inline(always)]
     fn generate(&self) -> Result<Id<S>, GenerateError> {
-        self.generate_or(|stall| self.engine.one_after(stall, || self.try_generate(), Id::dressed))
+        self.generate_or(|stall| {
+            self.engine.wait_for_packed(stall, || self.try_generate(), Id::from_word_unchecked)
+        })
     }
 
     #[inline(always)]
@@ -81,20 +83,23 @@ impl<S: IdScheme, T: Ticks, O: Observer> Generator for Shared<S, T, O> {
         otherwise: impl FnOnce(Stall) -> Result<Id<S>, E>,
     ) -> Result<Id<S>, E> {
         match self.engine.line.take() {
-            Ok(position) => Ok(Id::dressed(self.engine.dress::<OfLine<S>>(position))),
+            Ok(position) => {
+                Ok(Id::from_word_unchecked(self.engine.pack::<LineShifts<S>>(position)))
+            }
             Err(stall) => otherwise(stall),
         }
     }
 
     #[inline]
     fn try_fill(&self, out: &mut [Id<S>]) -> Result<usize, Stall> {
-        self.engine.try_fill(out, Id::dressed)
+        self.engine.try_fill(out, Id::from_word_unchecked)
     }
 
     #[inline]
     fn fill(&self, out: &mut [Id<S>]) -> Result<(), FillError> {
         let words = |words: &mut [u128]| self.engine.try_fill(words, Into::into);
-        self.engine.fill(words, out, id_of, |rest| self.engine.try_fill(rest, Id::dressed))
+        self.engine
+            .fill(words, out, id_of, |rest| self.engine.try_fill(rest, Id::from_word_unchecked))
     }
 }
 

@@ -5,7 +5,7 @@ use core::marker::PhantomData;
 use core::time::Duration;
 
 use super::engine::id_of;
-use super::monotonic::{Last, Monotonic, Source};
+use super::monotonic::{Last, Monotonic, Stepper};
 use super::queue::{Queue, Served, Wants};
 use super::wait::{Call, fill_in_parts};
 use super::{DefaultTicks, ErasedGenerator, Generator};
@@ -60,9 +60,9 @@ pub struct SharedMonotonic<S, T = DefaultTicks, R = SystemRandom> {
     ///
     /// A fork resets the lock to 0 in the child. Otherwise it could stay locked forever, because
     /// the thread that held it does not exist in the child.
-    held: ForkCell,
+    lock: ForkCell,
     /// 1 if this process wrote the last id. A fork or a restored snapshot resets it to 0.
-    own: ForkCell,
+    owns_last: ForkCell,
     /// One more than the tick of the last id, or 0 if there is no last id.
     ///
     /// If the process forks while another thread updates this field, the child inherits the old or
@@ -80,19 +80,19 @@ impl<S: IdScheme, T: Ticks, R: RandomSource> Monotonic<S, T, R> {
     /// Converts this generator into one that threads can share. It continues after the last id, and
     /// its ids are strictly increasing across all threads.
     pub fn shared(self) -> SharedMonotonic<S, T, R> {
-        SharedMonotonic::new(self.ticks, self.random, self.last, self.own)
+        SharedMonotonic::new(self.ticks, self.random, self.last, self.owns_last)
     }
 }
 
 impl<S: IdScheme, T: Ticks, R: RandomSource> SharedMonotonic<S, T, R> {
-    fn new(ticks: T, random: R, last: Option<Last>, own: ForkCell) -> Self {
+    fn new(ticks: T, random: R, last: Option<Last>, owns_last: ForkCell) -> Self {
         let ids = Self {
             ticks,
             random,
             max_wait: MAX_WAIT,
             queue: Queue::new(),
-            held: ForkCell::new(0),
-            own,
+            lock: ForkCell::new(0),
+            owns_last,
             after: AtomicU64::new(0),
             word: [AtomicU64::new(0), AtomicU64::new(0)],
             scheme: PhantomData,
@@ -112,9 +112,9 @@ impl<S: IdScheme, T: Ticks, R: RandomSource> SharedMonotonic<S, T, R> {
 
     /// Reserves up to `want` neighbouring ids. Returns the first id and the number of ids.
     fn reserve(&self, want: usize) -> Result<(u128, usize), Stall> {
-        let _held = Held::lock(&self.held);
-        let source = Source::<S, _, _>::new(&self.ticks, &self.random);
-        let (first, len, last) = source.step(self.last(), &self.own, want)?;
+        let _guard = SpinGuard::lock(&self.lock);
+        let stepper = Stepper::<S, _, _>::new(&self.ticks, &self.random);
+        let (first, len, last) = stepper.step(self.last(), &self.owns_last, want)?;
         self.remember(last);
         Ok((first, len))
     }
@@ -156,7 +156,7 @@ impl<S: IdScheme, T: Ticks, R: RandomSource> SharedMonotonic<S, T, R> {
     /// Waits for one id. This is a function of its own, so that callers inline `generate`.
     #[cold]
     #[inline(never)]
-    fn one_after(&self, stall: Stall) -> Result<Id<S>, GenerateError> {
+    fn wait_for_one(&self, stall: Stall) -> Result<Id<S>, GenerateError> {
         Ok(self.wait(Wants::One, stall, || self.try_generate())?.or_given(id_of))
     }
 
@@ -181,9 +181,9 @@ impl<S: IdScheme, T: Ticks, R: RandomSource> SharedMonotonic<S, T, R> {
 }
 
 /// The lock on the last id, held until this value is dropped.
-struct Held<'a>(&'a ForkCell);
+struct SpinGuard<'a>(&'a ForkCell);
 
-impl<'a> Held<'a> {
+impl<'a> SpinGuard<'a> {
     /// Waits for the lock and takes it.
     #[inline]
     fn lock(cell: &'a ForkCell) -> Self {
@@ -201,7 +201,7 @@ impl<'a> Held<'a> {
     }
 }
 
-impl Drop for Held<'_> {
+impl Drop for SpinGuard<'_> {
     fn drop(&mut self) {
         self.0.store(0, Ordering::Release);
     }
@@ -216,7 +216,7 @@ impl<S: IdScheme, T: Ticks, R: RandomSource> Generator for SharedMonotonic<S, T,
 
     #[inline]
     fn generate(&self) -> Result<Id<S>, GenerateError> {
-        self.generate_or(|stall| self.one_after(stall))
+        self.generate_or(|stall| self.wait_for_one(stall))
     }
 
     fn try_fill(&self, out: &mut [Id<S>]) -> Result<usize, Stall> {

@@ -3,7 +3,7 @@
 
 use core::fmt;
 
-use super::engine::{Engine, OfLine, id_of};
+use super::engine::{Engine, LineShifts, id_of};
 use super::{DefaultTicks, ErasedGenerator, Generator};
 use crate::clock::Ticks;
 use crate::observer::{Observer, Silent};
@@ -63,7 +63,7 @@ impl<S: IdScheme, T: Ticks, O: Observer, R: RandomSource> Tailed<S, T, O, R> {
     #[inline(always)]
     fn with_random_bits(&self, word: S::Word, bits: u128) -> Id<S> {
         // The mask has the id's width, so the conversion always succeeds.
-        Id::dressed(word | S::Word::from_u128(bits & self.mask).unwrap_or_default())
+        Id::from_word_unchecked(word | S::Word::from_u128(bits & self.mask).unwrap_or_default())
     }
 
     /// The id of a position, with new random bits.
@@ -75,7 +75,7 @@ impl<S: IdScheme, T: Ticks, O: Observer, R: RandomSource> Tailed<S, T, O, R> {
         } else {
             word_after(ticks, &self.random)
         };
-        self.with_random_bits(self.engine.dress::<OfLine<S>>(position), bits)
+        self.with_random_bits(self.engine.pack::<LineShifts<S>>(position), bits)
     }
 
     /// Calls `attempt` again if `stall` was caused by a fork. Returns any other stall unchanged.
@@ -111,7 +111,7 @@ impl<S: IdScheme, T: Ticks, O: Observer, R: RandomSource> Tailed<S, T, O, R> {
     fn generate_again(&self, stall: Stall) -> Result<Id<S>, GenerateError> {
         match self.try_again(stall) {
             Ok(id) => Ok(id),
-            Err(stall) => self.engine.until(
+            Err(stall) => self.engine.wait_for_one(
                 stall,
                 |words| self.try_fill_words(words),
                 || self.try_generate(),

@@ -2,7 +2,7 @@
 
 use core::fmt;
 
-use super::engine::{Engine, OfTicks, id_of};
+use super::engine::{Engine, TickShifts, id_of};
 use super::{DefaultTicks, ErasedGenerator, Generator};
 use crate::clock::Ticks;
 use crate::layout::{Dressing, Layout};
@@ -52,7 +52,7 @@ pub struct Ticked<S: IdScheme, T = DefaultTicks, O = Silent> {
 
 impl<S: IdScheme, T: Ticks, O: Observer> Ticked<S, T, O> {
     /// Number of ids in a tick.
-    const IN_A_TICK: usize = ids_in_a_tick(&S::LAYOUT);
+    const IDS_PER_TICK: usize = ids_per_tick_of(&S::LAYOUT);
 
     /// The counter behind this generator. Use it to grant or revoke windows, the ranges of ticks
     /// that the generator may issue.
@@ -62,7 +62,9 @@ impl<S: IdScheme, T: Ticks, O: Observer> Ticked<S, T, O> {
     }
 
     fn try_fill_as<I>(&self, out: &mut [I], wrap: impl Fn(Id<S>) -> I) -> Result<usize, Stall> {
-        try_fill(&self.engine, &self.sequence, Self::IN_A_TICK, out, |word| wrap(Id::dressed(word)))
+        try_fill(&self.engine, &self.sequence, Self::IDS_PER_TICK, out, |word| {
+            wrap(Id::from_word_unchecked(word))
+        })
     }
 }
 
@@ -72,7 +74,9 @@ impl<S: IdScheme, T: Ticks, O: Observer> Generator for Ticked<S, T, O> {
     #[inline(always)]
     fn try_generate(&self) -> Result<Id<S>, Stall> {
         match take(self.line()) {
-            Ok(position) => Ok(Id::dressed(self.engine.dress::<OfTicks<S>>(position))),
+            Ok(position) => {
+                Ok(Id::from_word_unchecked(self.engine.pack::<TickShifts<S>>(position)))
+            }
             Err(stall) => Err(stall),
         }
     }
@@ -80,8 +84,10 @@ impl<S: IdScheme, T: Ticks, O: Observer> Generator for Ticked<S, T, O> {
     #[inline(always)]
     fn generate(&self) -> Result<Id<S>, GenerateError> {
         match take(self.line()) {
-            Ok(position) => Ok(Id::dressed(self.engine.dress::<OfTicks<S>>(position))),
-            Err(stall) => self.engine.until(
+            Ok(position) => {
+                Ok(Id::from_word_unchecked(self.engine.pack::<TickShifts<S>>(position)))
+            }
+            Err(stall) => self.engine.wait_for_one(
                 stall,
                 |words| self.try_fill_words(words),
                 || self.try_generate(),
@@ -145,7 +151,7 @@ impl<S: IdScheme, T, O> fmt::Debug for Ticked<S, T, O> {
 pub(super) struct CustomTicked<T, O> {
     pub(super) engine: Engine<u128, T, O>,
     pub(super) sequence: Dressing<u128>,
-    pub(super) in_a_tick: usize,
+    pub(super) ids_per_tick: usize,
     pub(super) scheme: Scheme,
 }
 
@@ -156,7 +162,7 @@ impl<T: Ticks, O: Observer> ErasedGenerator for CustomTicked<T, O> {
     }
 
     fn try_fill_words(&self, out: &mut [u128]) -> Result<usize, Stall> {
-        try_fill(&self.engine, &self.sequence, self.in_a_tick, out, |word| word)
+        try_fill(&self.engine, &self.sequence, self.ids_per_tick, out, |word| word)
     }
 
     fn fill_words(&self, out: &mut [u128]) -> Result<(), FillError> {
@@ -174,19 +180,24 @@ impl<T: Ticks, O: Observer> ErasedGenerator for CustomTicked<T, O> {
 
     #[inline]
     fn try_generate_word(&self) -> Result<u128, Stall> {
-        take(&self.engine.line).map(|tick| self.engine.dressing.dress(tick))
+        take(&self.engine.line).map(|tick| self.engine.packer.dress(tick))
     }
 
     fn generate_word(&self) -> Result<u128, GenerateError> {
         let attempt = || self.try_generate_word();
         attempt().or_else(|stall| {
-            self.engine.until(stall, |words| self.try_fill_words(words), attempt, |word| word)
+            self.engine.wait_for_one(
+                stall,
+                |words| self.try_fill_words(words),
+                attempt,
+                |word| word,
+            )
         })
     }
 }
 
 /// The number of ids in a tick of this layout, up to `usize::MAX`.
-pub(super) const fn ids_in_a_tick(layout: &Layout) -> usize {
+pub(super) const fn ids_per_tick_of(layout: &Layout) -> usize {
     match 1_usize.checked_shl(layout.sequence_bits()) {
         Some(count) => count,
         None => usize::MAX,
@@ -207,17 +218,17 @@ fn take<T: Ticks, O: Observer>(line: &Line<T, O>) -> Result<u64, Stall> {
 fn try_fill<W: Word, T: Ticks, O: Observer, I>(
     engine: &Engine<W, T, O>,
     sequence: &Dressing<W>,
-    in_a_tick: usize,
+    ids_per_tick: usize,
     out: &mut [I],
     wrap: impl Fn(W) -> I,
 ) -> Result<usize, Stall> {
     if out.is_empty() {
         return Ok(0);
     }
-    let run = engine.line.reserve(out.len().div_ceil(in_a_tick) as u64)?;
+    let run = engine.line.reserve(out.len().div_ceil(ids_per_tick) as u64)?;
     let mut filled = 0;
-    for (tick, ids) in (run.start..run.end).zip(out.chunks_mut(in_a_tick)) {
-        let first = engine.dressing.dress(tick);
+    for (tick, ids) in (run.start..run.end).zip(out.chunks_mut(ids_per_tick)) {
+        let first = engine.packer.dress(tick);
         sequence.dress_run(0, ids, |sequence| wrap(first | sequence));
         filled += ids.len();
     }

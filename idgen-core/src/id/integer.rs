@@ -121,7 +121,7 @@ impl fmt::Display for IntegerError {
             ),
             Self::Word(error) => error.fmt(f),
             Self::NoId { number, scheme, fault } => {
-                write!(f, "{} is not a {scheme} id: {fault}", Legible(*number))
+                write!(f, "{} is not a {scheme} id: {fault}", DecimalOrHex(*number))
             }
         }
     }
@@ -133,9 +133,9 @@ wraps!(IntegerError: Word(WordError));
 
 /// Prints a number the way ids are usually written: in decimal if it fits in 64 bits, and otherwise
 /// in hexadecimal.
-struct Legible(u128);
+struct DecimalOrHex(u128);
 
-impl fmt::Display for Legible {
+impl fmt::Display for DecimalOrHex {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if self.0 >> 64 == 0 { write!(f, "{}", self.0) } else { write!(f, "{:#x}", self.0) }
     }

@@ -4,7 +4,7 @@
 use core::fmt;
 
 use super::axis::Axis;
-use super::cut::Cut;
+use super::shifts::Shifts;
 use super::{Kind, Layout, LayoutError, Parts, RangeError};
 use crate::Word;
 #[cfg(feature = "std")]
@@ -37,7 +37,7 @@ use crate::wraps::wraps;
 pub struct Dressing<W> {
     /// Node id and constants.
     base: W,
-    cut: Cut,
+    shifts: Shifts,
 }
 
 impl<W: Word> Dressing<W> {
@@ -63,14 +63,14 @@ impl<W: Word> Dressing<W> {
             let node_bits = layout.node_bits();
             return Err(LayoutError::Block { node, bits: block_bits, node_bits }.into());
         }
-        Ok(Self { base, cut: Cut::for_layout(layout, block_bits)? })
+        Ok(Self { base, shifts: Shifts::for_layout(layout, block_bits)? })
     }
 
     /// How ticks and sequence numbers form positions.
     #[must_use]
     #[inline]
     pub const fn axis(&self) -> Axis {
-        self.cut.axis
+        self.shifts.axis
     }
 
     /// Turns a position into an id. The position must be below [`Axis::end`], as all positions that
@@ -78,21 +78,24 @@ impl<W: Word> Dressing<W> {
     #[must_use]
     #[inline]
     pub fn dress(&self, position: u64) -> W {
-        debug_assert!(position < self.cut.axis.end(), "position past the layout's end");
-        self.cut.dress(self.base, position)
+        debug_assert!(position < self.shifts.axis.end(), "position past the layout's end");
+        self.shifts.pack(self.base, position)
     }
 
-    /// Like `dress`, but faster if the caller passes `cut` as a constant: the compiler then knows
-    /// the shifts and masks. `cut` must equal `self.cut`.
+    /// Like `dress`, but faster if the caller passes `shifts` as a constant: the compiler then
+    /// knows the shifts and masks. `shifts` must equal `self.shifts`.
     #[inline(always)]
-    pub(crate) fn dress_by(&self, cut: Cut, position: u64) -> W {
-        debug_assert!(position < self.cut.axis.end() && cut == self.cut, "another layout's cut");
-        cut.dress(self.base, position)
+    pub(crate) fn pack_with(&self, shifts: Shifts, position: u64) -> W {
+        debug_assert!(
+            position < self.shifts.axis.end() && shifts == self.shifts,
+            "another layout's cut"
+        );
+        shifts.pack(self.base, position)
     }
 
     /// Where the bits of a position go in the id.
-    pub(crate) const fn cut(&self) -> &Cut {
-        &self.cut
+    pub(crate) const fn shifts(&self) -> &Shifts {
+        &self.shifts
     }
 
     /// Returns the difference between the ids of neighbouring positions within a *stretch*.
@@ -103,13 +106,13 @@ impl<W: Word> Dressing<W> {
     /// stretch.
     #[inline]
     pub(crate) fn step(&self) -> W {
-        W::place(1, self.cut.low_to)
+        W::place(1, self.shifts.low_to)
     }
 
     /// The first position after the stretch that contains `position`.
     #[inline]
     pub(crate) const fn stretch_end(&self, position: u64) -> u64 {
-        (position | self.cut.low_mask).saturating_add(1)
+        (position | self.shifts.low_mask).saturating_add(1)
     }
 
     /// Fills `out` with the ids of consecutive positions, beginning at `start`.
@@ -127,7 +130,7 @@ impl<W: Word> Dressing<W> {
     fn write<T>(&self, stretch: &mut [T], word: W, wrap: &impl Fn(W) -> T) {
         // If the step is 1, pass it as a constant. The compiler can then use vector instructions,
         // which write several ids at once.
-        if self.cut.low_to == 0 {
+        if self.shifts.low_to == 0 {
             #[cfg(feature = "std")]
             if W::BITS == u64::BITS && stretch.len() >= WORTH_WIDE_STORES {
                 return fill_counting_wide(stretch, word, wrap);
@@ -141,19 +144,19 @@ impl<W: Word> Dressing<W> {
     /// Like `dress_run`, but writes straight to memory, bypassing the CPU caches. Meant for batches
     /// that are larger than the caches.
     #[cfg(feature = "std")]
-    pub(crate) fn dress_run_past_caches<T>(&self, start: u64, out: &mut [T], wrap: impl Fn(W) -> T)
+    pub(crate) fn pack_run_past_caches<T>(&self, start: u64, out: &mut [T], wrap: impl Fn(W) -> T)
     where
         T: Plain,
     {
         self.stretches(start, out, |stretch, word| {
             if stretch.len() < WORTH_STREAMING || !idgen_stream::streams::<T>() {
                 self.write(stretch, word, &wrap);
-            } else if self.cut.low_to == 0 {
+            } else if self.shifts.low_to == 0 {
                 // The `else` branch would work here too, but it shifts each id by a variable
                 // distance. Without AVX2, that shift takes longer than storing the id.
                 idgen_stream::write(stretch, |i| wrap(word.plus(W::place(i as u64, 0))));
             } else {
-                let low_to = self.cut.low_to;
+                let low_to = self.shifts.low_to;
                 idgen_stream::write(stretch, |i| wrap(word.plus(W::place(i as u64, low_to))));
             }
         });
@@ -166,7 +169,7 @@ impl<W: Word> Dressing<W> {
         let mut position = start;
         let mut rest = out;
         while !rest.is_empty() {
-            let until_carry = self.cut.low_mask - (position & self.cut.low_mask);
+            let until_carry = self.shifts.low_mask - (position & self.shifts.low_mask);
             let len = usize::try_from(until_carry).map_or(rest.len(), |n| rest.len().min(n + 1));
             let (stretch, tail) = rest.split_at_mut(len);
             each(stretch, self.dress(position));
@@ -341,7 +344,7 @@ mod tests {
             #[cfg(feature = "std")]
             {
                 let mut past_caches = vec![0; len];
-                dressing.dress_run_past_caches(start, &mut past_caches, |word| word);
+                dressing.pack_run_past_caches(start, &mut past_caches, |word| word);
                 prop_assert!(past_caches == run);
             }
         }

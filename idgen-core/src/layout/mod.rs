@@ -9,10 +9,8 @@
 //! **Invariant:** this module never truncates a value. If a value does not fit, it returns an error
 //! that names the value and the allowed range. No other module shifts the bits of an id.
 
-mod apart;
 mod axis;
 mod capacity;
-mod cut;
 mod dressing;
 mod error;
 mod field;
@@ -21,17 +19,19 @@ mod parse;
 mod payload;
 mod picture;
 mod refine;
+mod shifts;
 mod undressing;
+mod unpacker;
 
-pub(crate) use apart::Apart;
 pub use axis::Axis;
 pub use capacity::Capacity;
-pub(crate) use cut::Cut;
 pub use dressing::{Dressing, DressingError};
 pub use error::{LayoutError, RangeError, WordError};
 pub use field::{Field, Kind, UnknownKind};
 pub use picture::Picture;
+pub(crate) use shifts::Shifts;
 pub use undressing::Undressing;
+pub(crate) use unpacker::Unpacker;
 
 use core::fmt;
 

@@ -39,7 +39,7 @@ impl Layout {
 
 impl fmt::Display for Picture<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.row(f, [" ", " ", " "], |cell, field| write!(cell, "{}", Place(field)))?;
+        self.row(f, [" ", " ", " "], |cell, field| write!(cell, "{}", BitRange(field)))?;
         self.rule(f, ['┌', '┬', '┐'])?;
         self.row(f, ["│", "│", "│"], |cell, field| write!(cell, "{}", field.name()))?;
         self.row(f, ["│", "│", "│"], |cell, field| write!(cell, "{}", field.bits()))?;
@@ -84,23 +84,23 @@ impl Picture<'_> {
 
     /// The width of a column: its longest content, and a space on either side.
     fn width(&self, field: &Field) -> usize {
-        let mut place = Cell::default();
+        let mut bit_range = Cell::default();
         let mut value = Cell::default();
         // These writes cannot fail: a `Cell` has room for any bit range, such as `62..22`, and for
         // any 64-bit number.
-        let _ = write!(place, "{}", Place(field));
+        let _ = write!(bit_range, "{}", BitRange(field));
         if let Some(word) = self.word {
             let _ = write!(value, "{}", field.of(word));
         }
         let name = field.name();
-        name.as_str().len().max(place.as_str().len()).max(value.as_str().len()) + 2
+        name.as_str().len().max(bit_range.as_str().len()).max(value.as_str().len()) + 2
     }
 }
 
 /// The bits of a field in its id: `62..22`, or `63` for a single bit.
-struct Place<'a>(&'a Field);
+struct BitRange<'a>(&'a Field);
 
-impl fmt::Display for Place<'_> {
+impl fmt::Display for BitRange<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let low = self.0.offset();
         match self.0.bits() {

@@ -1,7 +1,7 @@
 //! Takes ids apart into tick, node id and sequence at full speed. This module gives the same
 //! answers as [`Layout::unpack`] and [`Layout::check`], for programs that read millions of ids.
 
-use super::apart::{Apart, Piece, Pieces};
+use super::unpacker::{Piece, Pieces, Unpacker};
 use super::{Layout, LayoutError, MAX_FIELDS, WordError, mask};
 use crate::Word;
 
@@ -62,15 +62,15 @@ impl<W: Word> Undressing<W> {
                 .filter(|_| u32::from(layout.width()) == W::BITS)
                 .ok_or(LayoutError::Width { width: layout.width() })
         };
-        let apart = Apart::for_layout(layout);
+        let unpacker = Unpacker::for_layout(layout);
         let number = |pieces: &Pieces| Number::new(pieces, narrow);
         Ok(Self {
             layout: *layout,
-            constant_bits: narrow(apart.constant & mask(layout.width().into()))?,
-            constants: narrow(apart.expected)?,
-            tick: number(&apart.tick)?,
-            node: number(&apart.node)?,
-            sequence: number(&apart.sequence)?,
+            constant_bits: narrow(unpacker.constant & mask(layout.width().into()))?,
+            constants: narrow(unpacker.expected)?,
+            tick: number(&unpacker.tick)?,
+            node: number(&unpacker.node)?,
+            sequence: number(&unpacker.sequence)?,
         })
     }
 

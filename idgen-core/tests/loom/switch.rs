@@ -5,7 +5,7 @@ use loom::sync::Arc;
 use loom::sync::atomic::AtomicU64;
 use loom::thread;
 
-use self::source::{Switch, Track};
+use self::source::{HasLine, Switch};
 use super::{SetTicks, axis, explore};
 
 #[allow(dead_code, reason = "only the lease calls some of its methods")]
@@ -64,7 +64,7 @@ mod sync {
 
 type Lines = Switch<(Line<SetTicks>, u32)>;
 
-impl Track for (Line<SetTicks>, u32) {
+impl HasLine for (Line<SetTicks>, u32) {
     fn line(&self) -> &dyn Windowed {
         &self.0
     }
@@ -84,7 +84,7 @@ fn race<A, B: 'static>(
     for order in orders {
         switch.add((Line::new(axis(), SetTicks(AtomicU64::new(0)), 100), order));
     }
-    switch.turn().open(0, 0..4, 1);
+    switch.lock().open(0, 0..4, 1);
     let shared = Arc::clone(&switch);
     let thread = thread::spawn(move || other(&shared));
     let first = one(&switch);
@@ -93,13 +93,13 @@ fn race<A, B: 'static>(
 
 /// The tick of an id from this line.
 fn tick(switch: &Lines, index: usize) -> Option<u64> {
-    switch.track(index).0.take().ok().map(|position| axis().tick_of(position))
+    switch.generator(index).0.take().ok().map(|position| axis().tick_of(position))
 }
 
 #[test]
 fn loom_the_next_line_begins_after_every_id_of_the_last() {
     explore(|| {
-        let (switch, start, old) = race([0, 0], |it| it.turn().open(1, 0..8, 1), |it| tick(it, 0));
+        let (switch, start, old) = race([0, 0], |it| it.lock().open(1, 0..8, 1), |it| tick(it, 0));
         assert!(old < start && tick(&switch, 1) == start, "{old:?}, then {start:?}");
         assert_eq!(tick(&switch, 0), None);
     });
@@ -109,7 +109,7 @@ fn loom_the_next_line_begins_after_every_id_of_the_last() {
 fn loom_of_a_renewal_and_a_slice_only_the_later_has_a_window() {
     explore(|| {
         let (switch, ..) =
-            race([0, 0], |it| it.turn().open(0, 4..8, 1), |it| it.turn().open(1, 4..9, 1));
+            race([0, 0], |it| it.lock().open(0, 4..8, 1), |it| it.lock().open(1, 4..9, 1));
         assert!(tick(&switch, switch.current()).is_some());
         assert_eq!(tick(&switch, 1 - switch.current()), None);
     });
@@ -119,7 +119,7 @@ fn loom_of_a_renewal_and_a_slice_only_the_later_has_a_window() {
 fn loom_a_late_renewal_does_not_undo_a_vote() {
     explore(|| {
         let (switch, ..) =
-            race([0, 1], |it| it.turn().open(0, 4..8, 1), |it| it.turn().open(1, 2..9, 1));
+            race([0, 1], |it| it.lock().open(0, 4..8, 1), |it| it.lock().open(1, 2..9, 1));
         assert_eq!((tick(&switch, 0), tick(&switch, 1)), (None, Some(2)));
     });
 }
@@ -128,12 +128,12 @@ fn loom_a_late_renewal_does_not_undo_a_vote() {
 fn loom_no_tick_that_a_close_gives_back_is_issued() {
     explore(|| {
         let close = |it: &Lines| {
-            let turn = it.turn();
-            turn.close();
-            turn.seal(1)
+            let guard = it.lock();
+            guard.close();
+            guard.seal(1)
         };
         let issue = |it: &Lines| {
-            it.turn().open(1, 4..8, 1);
+            it.lock().open(1, 4..8, 1);
             tick(it, 1)
         };
         let (switch, reached, issued) = race([0, 0], close, issue);
@@ -150,14 +150,14 @@ fn last_of(tick: u64) -> u64 {
 /// Observes an id of this tick, as a lease does.
 fn observe(switch: &Lines, tick: u64) {
     if !switch.is_past(last_of(tick)) {
-        switch.turn().observe(last_of(tick)).unwrap();
+        switch.lock().observe(last_of(tick)).unwrap();
     }
 }
 
 #[test]
 fn loom_another_node_id_keeps_what_was_observed() {
     explore(|| {
-        let (switch, ..) = race([0, 0], |it| observe(it, 5), |it| it.turn().open(1, 0..8, 1));
+        let (switch, ..) = race([0, 0], |it| observe(it, 5), |it| it.lock().open(1, 0..8, 1));
         assert_eq!((tick(&switch, 0), tick(&switch, 1)), (None, Some(6)));
     });
 }
@@ -167,9 +167,9 @@ fn loom_another_node_id_keeps_what_was_observed() {
 fn loom_a_forked_child_keeps_what_it_observes_while_it_takes_a_node_id() {
     explore(|| {
         let keeper = |it: &Lines| {
-            it.track(0).0.revoke();
-            let from = it.turn().seal(0);
-            it.turn().open(1, from..8, 1);
+            it.generator(0).0.revoke();
+            let from = it.lock().seal(0);
+            it.lock().open(1, from..8, 1);
         };
         let (switch, ..) = race([0, 0], |it| observe(it, 1), keeper);
         assert_eq!(tick(&switch, 1), Some(2));
@@ -194,13 +194,13 @@ fn loom_a_claim_that_is_taken_back_does_not_undo_an_observation() {
     explore(|| {
         let switch = Arc::new(Switch::new());
         switch.add((Line::new(axis(), SetTicks(AtomicU64::new(0)), 100), 0));
-        switch.turn().open(0, 0..1, 1);
-        let end = switch.track(0).0.reserve(u64::MAX).unwrap().end;
+        switch.lock().open(0, 0..1, 1);
+        let end = switch.generator(0).0.reserve(u64::MAX).unwrap().end;
         let shared = Arc::clone(&switch);
         let stalled = thread::spawn(move || tick(&shared, 0));
-        switch.turn().observe(end).unwrap();
+        switch.lock().observe(end).unwrap();
         assert_eq!(stalled.join().unwrap(), None);
-        switch.turn().open(0, 1..8, 1);
-        assert!(switch.track(0).0.take().unwrap() > end);
+        switch.lock().open(0, 1..8, 1);
+        assert!(switch.generator(0).0.take().unwrap() > end);
     });
 }

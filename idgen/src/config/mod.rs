@@ -132,7 +132,7 @@ fn checked(text: &str, checks_time: bool) -> Result<Validated, ConfigError> {
         faults.push(Fault::new("generator.spread", error, "spread = false"));
     }
     let succession = predecessor::succession(&document, scheme, &mut faults);
-    settings.not_before = succession.map(|both| both.change());
+    settings.not_before = succession.map(|succession| succession.change());
     match scheme {
         Some(scheme) if faults.is_empty() => Ok(Validated { scheme, settings, succession }),
         _ => Err(ConfigError::new(faults)),
@@ -154,12 +154,12 @@ fn check_together(draft: &Draft, settings: &Settings, checks_time: bool, faults:
     }
     let node = settings.node.unwrap_or(0); // every block size can start at 0
     let counted = blueprint.map_or_else(|| layout.counted(), |it| it.counted());
-    let dressed = if layout.width() == 64 {
-        Dressing::<u64>::new(&counted, node, settings.block_bits).map(|dressing| dressing.axis())
+    let axis = if layout.width() == 64 {
+        Dressing::<u64>::new(&counted, node, settings.block_bits).map(|packer| packer.axis())
     } else {
-        Dressing::<u128>::new(&counted, node, settings.block_bits).map(|dressing| dressing.axis())
+        Dressing::<u128>::new(&counted, node, settings.block_bits).map(|packer| packer.axis())
     };
-    match dressed {
+    match axis {
         Ok(axis) => {
             if let Some(base) = timebase.filter(|_| checks_time && layout.tick_bits() > 0) {
                 check_time(layout, &base, axis.end_tick(), faults);

@@ -1,7 +1,7 @@
 //! `AnyIds`: the handle for a scheme that is chosen at run time.
 
+pub(super) mod backend;
 pub(super) mod data;
-pub(super) mod engine;
 mod opening;
 
 use std::fmt;
@@ -15,8 +15,8 @@ use idgen_core::succession::Succession;
 use idgen_core::{FillError, GenerateError, ParseIdError, Scheme, Stall};
 use idgen_lease::{Health, Leased, ReserveHealth};
 
+use self::backend::Backend;
 use self::data::Data;
-use self::engine::Engine;
 use super::any_id::{AnyId, interned};
 use super::{clock, installed};
 
@@ -45,7 +45,7 @@ use super::{clock, installed};
 /// ```
 #[derive(Clone)]
 pub struct AnyIds {
-    pub(super) engine: Engine,
+    pub(super) backend: Backend,
     /// The scheme at the start.
     scheme: &'static Scheme,
     /// `None` unless each id needs data from the caller.
@@ -72,7 +72,7 @@ impl AnyIds {
     /// As for [`generate`](Self::generate).
     pub async fn generate_async(&self) -> Result<AnyId, GenerateError> {
         let values = self.values().map_err(|_| self.missing_value())?;
-        Ok(self.id(values.put_into(self.engine.word_async().await?)))
+        Ok(self.id(values.put_into(self.backend.word_async().await?)))
     }
 
     /// Returns the next id, without waiting.
@@ -108,7 +108,7 @@ impl AnyIds {
     /// As for [`generate_batch`](Self::generate_batch).
     pub async fn fill_words_async(&self, out: &mut [u128]) -> Result<(), FillError> {
         let values = self.values().map_err(|_| self.refused_batch(out.len()))?;
-        let filled = self.engine.fill_async(out).await;
+        let filled = self.backend.fill_async(out).await;
         values.put_into_all(out);
         filled
     }
@@ -122,7 +122,7 @@ impl AnyIds {
         max_wait: impl Fn(Stall) -> Duration,
     ) -> Result<usize, GenerateError> {
         let values = self.values().map_err(|_| self.missing_value())?;
-        let made = self.engine.fill_part_async(out, max_wait).await?;
+        let made = self.backend.fill_part_async(out, max_wait).await?;
         values.put_into_all(&mut out[..made]);
         Ok(made)
     }
@@ -132,8 +132,8 @@ impl AnyIds {
     /// # Errors
     /// If the text is not an id of the scheme.
     pub fn parse(&self, text: &str) -> Result<AnyId, ParseIdError> {
-        let earlier = self.succession().and_then(|both| {
-            let old = &both.predecessor();
+        let earlier = self.succession().and_then(|succession| {
+            let old = &succession.predecessor();
             let word = old.scheme.parse(text).ok().filter(|&word| word <= old.last_id.into())?;
             Some(AnyId::new(word, interned(&old.scheme)))
         });
@@ -159,7 +159,7 @@ impl AnyIds {
     #[must_use]
     #[inline]
     pub fn scheme(&self) -> &'static Scheme {
-        let latest = self.succession().map(|both| *both.successor_ids().start());
+        let latest = self.succession().map(|succession| *succession.successor_ids().start());
         latest.map_or(self.scheme, |word| self.id(word).scheme())
     }
 
@@ -193,9 +193,9 @@ impl AnyIds {
     /// Whether a call would get an id now. That can be so while [`health`](Self::health) is bad.
     #[must_use]
     pub fn can_generate(&self) -> bool {
-        match &self.engine {
-            Engine::Leased(leased) => leased.can_generate(),
-            Engine::Unleased { generator, .. } => {
+        match &self.backend {
+            Backend::Leased(leased) => leased.can_generate(),
+            Backend::Unleased { generator, .. } => {
                 generator.windowed().is_none_or(|it| it.has_window())
             }
         }
@@ -204,9 +204,9 @@ impl AnyIds {
     /// How far wall time is from the time in new ids. It is zero if they have no time.
     #[must_use]
     pub fn clock_gap(&self) -> Gap {
-        match &self.engine {
-            Engine::Leased(leased) => clock::gap(leased),
-            Engine::Unleased { generator, .. } => clock::gap(&**generator),
+        match &self.backend {
+            Backend::Leased(leased) => clock::gap(leased),
+            Backend::Unleased { generator, .. } => clock::gap(&**generator),
         }
     }
 
@@ -248,14 +248,14 @@ impl AnyIds {
             cold_path();
             return None;
         }
-        self.engine.try_word_now()
+        self.backend.try_word_now()
     }
 
     #[cold]
     #[inline(never)]
     pub(super) fn wait_for_word(&self) -> Result<u128, GenerateError> {
         let values = self.values().map_err(|_| self.missing_value())?;
-        Ok(values.put_into(self.engine.word()?))
+        Ok(values.put_into(self.backend.word()?))
     }
 
     fn refused_batch(&self, asked: usize) -> FillError {
@@ -264,9 +264,9 @@ impl AnyIds {
 
     #[inline(always)]
     fn lease(&self) -> Option<&Leased<AnyGenerator>> {
-        match &self.engine {
-            Engine::Leased(leased) => Some(leased),
-            Engine::Unleased { .. } => None,
+        match &self.backend {
+            Backend::Leased(leased) => Some(leased),
+            Backend::Unleased { .. } => None,
         }
     }
 
@@ -290,7 +290,7 @@ impl ErasedGenerator for AnyIds {
     #[inline]
     fn try_fill_words(&self, out: &mut [u128]) -> Result<usize, Stall> {
         let values = self.values()?;
-        let made = self.engine.try_fill(out)?;
+        let made = self.backend.try_fill(out)?;
         values.put_into_all(&mut out[..made]);
         Ok(made)
     }
@@ -298,7 +298,7 @@ impl ErasedGenerator for AnyIds {
     #[inline]
     fn fill_words(&self, out: &mut [u128]) -> Result<(), FillError> {
         let values = self.values().map_err(|_| self.refused_batch(out.len()))?;
-        let filled = self.engine.fill(out);
+        let filled = self.backend.fill(out);
         values.put_into_all(out);
         filled
     }
@@ -306,7 +306,7 @@ impl ErasedGenerator for AnyIds {
     #[inline(always)]
     fn try_generate_word(&self) -> Result<u128, Stall> {
         let values = self.values()?;
-        Ok(values.put_into(self.engine.try_word()?))
+        Ok(values.put_into(self.backend.try_word()?))
     }
 
     #[inline(always)]

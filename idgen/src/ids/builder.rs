@@ -116,7 +116,7 @@ impl Choices {
             settings.refuse(recipe.scheme.name, &[Setting::MaxDrift])?;
         }
         let namespace = self.namespace.as_deref().map(namespace).transpose()?;
-        if !opening.maker.needs_lease() && settings.node.is_none() {
+        if !opening.factory.needs_lease() && settings.node.is_none() {
             return match namespace {
                 None => Ok(opening),
                 Some(_) => Err(OpenError::Setting(format!(

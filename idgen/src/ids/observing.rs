@@ -6,7 +6,7 @@ use idgen_lamport::{Hlc, Lamport, LogicalClock, ObserveError, Observed};
 use idgen_lease::Leased;
 
 use super::any::AnyIds;
-use super::any::engine::{Engine, Observer};
+use super::any::backend::{Backend, Observer};
 use super::any_id::AnyId;
 use super::typed::{self, Ids};
 
@@ -43,8 +43,8 @@ impl<S: IdScheme> Ids<S> {
         // Here the compiler's error shows the caller's line.
         const { Observed::assert_causal::<S>() };
         match &self.0 {
-            typed::Engine::Plain(leased) => observe_leased(leased, Observed::of(remote)),
-            typed::Engine::Other(ids) => observe(&ids.engine, Observed::of(remote)),
+            typed::Dispatch::Static(leased) => observe_leased(leased, Observed::of(remote)),
+            typed::Dispatch::Dynamic(ids) => observe(&ids.backend, Observed::of(remote)),
         }
     }
 }
@@ -69,7 +69,7 @@ impl AnyIds {
             let remote = remote.scheme().name;
             return Err(ObserveError::OtherScheme { remote, scheme: scheme.name });
         }
-        observe(&self.engine, Observed::in_scheme(scheme, remote.word()))
+        observe(&self.backend, Observed::in_scheme(scheme, remote.word()))
     }
 }
 
@@ -78,15 +78,15 @@ fn is_logical_clock(scheme: &Scheme) -> bool {
 }
 
 #[inline]
-fn observe(engine: &Engine, remote: Observed) -> Result<(), ObserveError> {
-    match engine {
-        Engine::Leased(leased) => observe_leased(leased, remote),
-        Engine::Unleased { observer: Observer::Repeatable(ids), .. } => {
+fn observe(backend: &Backend, remote: Observed) -> Result<(), ObserveError> {
+    match backend {
+        Backend::Leased(leased) => observe_leased(leased, remote),
+        Backend::Unleased { observer: Observer::Repeatable(ids), .. } => {
             ids.skip_past(remote.tick, remote.sequence);
             Ok(())
         }
-        Engine::Unleased { observer: Observer::Hybrid(line), .. } => line.observe(remote),
-        Engine::Unleased { generator, .. } => match generator.windowed() {
+        Backend::Unleased { observer: Observer::Hybrid(line), .. } => line.observe(remote),
+        Backend::Unleased { generator, .. } => match generator.windowed() {
             Some(line) if remote.position(line) < line.floor() => Ok(()),
             Some(line) => remote.raise(line),
             None => Err(ObserveError::NoClock { scheme: generator.scheme().name }),

@@ -10,7 +10,7 @@ use idgen_core::{IdScheme, Scheme};
 use idgen_lease::{Lease, LeaseError, Leased, PerProcess};
 
 use super::setup;
-use crate::maker::Maker;
+use crate::factory::GeneratorFactory;
 use crate::schemes::built_in;
 use crate::warning::warn;
 use crate::{OpenError, Recipe};
@@ -18,7 +18,7 @@ use crate::{OpenError, Recipe};
 /// What a handle starts with.
 pub(super) struct Opening {
     pub(super) recipe: Recipe,
-    pub(super) maker: Maker,
+    pub(super) factory: GeneratorFactory,
     /// Without a lease, the ids rely on random bits or on a static node id.
     pub(super) lease: Option<Lease>,
     /// Whether the layout is compiled in, so that the handle can follow to no other.
@@ -27,13 +27,20 @@ pub(super) struct Opening {
 
 impl Opening {
     pub(super) fn new(recipe: Recipe) -> Result<Self, BuildError> {
-        Ok(Self { maker: Maker::new(&recipe.scheme)?, recipe, lease: None, is_typed: false })
+        Ok(Self {
+            factory: GeneratorFactory::new(&recipe.scheme)?,
+            recipe,
+            lease: None,
+            is_typed: false,
+        })
     }
 
     pub(super) fn of<S: IdScheme>() -> Result<Self, OpenError> {
         let recipe = Recipe::of(Scheme::of::<S>());
-        built_in().filter(|it| it.scheme == recipe.scheme).try_for_each(setup::refuse_names)?;
-        Ok(Self { maker: Maker::of::<S>()?, recipe, lease: None, is_typed: true })
+        built_in()
+            .filter(|it| it.scheme == recipe.scheme)
+            .try_for_each(setup::require_generator)?;
+        Ok(Self { factory: GeneratorFactory::of::<S>()?, recipe, lease: None, is_typed: true })
     }
 
     pub(super) fn with_lease(self, lease: Lease) -> Self {
@@ -65,14 +72,14 @@ impl Opening {
     /// Builds the generator of a handle without a lease, and warns of the layout's risks.
     pub(super) fn unleased(&self) -> Result<AnyGenerator, BuildError> {
         let generator = self.build(&self.recipe.settings)?;
-        if let Maker::Layout(blueprint) = &self.maker {
+        if let GeneratorFactory::Layout(blueprint) = &self.factory {
             blueprint.warnings().iter().filter(|it| is_new(it)).for_each(|warning| warn(warning));
         }
         Ok(generator)
     }
 
     fn build(&self, settings: &Settings) -> Result<AnyGenerator, BuildError> {
-        self.maker.generator(&self.recipe.completed(settings))
+        self.factory.generator(&self.recipe.completed(settings))
     }
 
     /// Like `build`, but for the scheme of a lease, which may have followed a change of the layout.
@@ -88,7 +95,7 @@ impl Opening {
         }
         let mut settings = *settings;
         settings.spread |= self.recipe.settings.spread;
-        Maker::new(scheme)?.generator(&settings)
+        GeneratorFactory::new(scheme)?.generator(&settings)
     }
 }
 

@@ -30,7 +30,7 @@ impl Recipe {
 /// Finds a scheme by its name, or else reads the configuration file with this path.
 pub(super) fn recipe(scheme: &str) -> Result<Recipe, OpenError> {
     if let Some(entry) = crate::schemes::find(scheme) {
-        return refuse_names(entry).map(|()| Recipe::of(entry.scheme));
+        return require_generator(entry).map(|()| Recipe::of(entry.scheme));
     }
     #[cfg(feature = "config")]
     if Path::new(scheme).exists() {
@@ -40,7 +40,7 @@ pub(super) fn recipe(scheme: &str) -> Result<Recipe, OpenError> {
         let text = text.map_err(|error| failed(&error))?;
         return crate::config::validate_config(&text).map_err(|error| failed(&error));
     }
-    let entries = crate::schemes::built_in().filter(|entry| refuse_names(entry).is_ok());
+    let entries = crate::schemes::built_in().filter(|entry| require_generator(entry).is_ok());
     let names: Vec<_> = entries.map(|entry| entry.scheme.name.to_string()).collect();
     let or_file = if cfg!(feature = "config") { ", nor a file" } else { "" };
     Err(OpenError::Setting(format!(
@@ -50,7 +50,7 @@ pub(super) fn recipe(scheme: &str) -> Result<Recipe, OpenError> {
 }
 
 /// Fails if the entry's ids are hashes of names.
-pub(super) fn refuse_names(entry: &Entry) -> Result<(), OpenError> {
+pub(super) fn require_generator(entry: &Entry) -> Result<(), OpenError> {
     if entry.generates() || entry.scheme.layout.shard_field().is_some() {
         return Ok(());
     }

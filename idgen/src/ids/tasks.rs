@@ -15,13 +15,13 @@ const MAX_WAIT: Duration = Duration::from_secs(1);
 const NO_LEASE: &str = "this handle has no lease, so it makes no ids in a forked child or a \
     restored snapshot; open it with a store";
 
-pub(super) struct Tasks {
+pub(super) struct AsyncWaits {
     /// For a generator that has no queue of its own.
     queue: Queue,
     max_wait: Duration,
 }
 
-impl Tasks {
+impl AsyncWaits {
     pub(super) fn new(scheme: &Scheme, max_wait: Option<Duration>) -> Self {
         let two_ticks = scheme.timebase.map_or(Duration::ZERO, |base| base.tick() * 2);
         Self { queue: Queue::new(), max_wait: max_wait.unwrap_or(MAX_WAIT.max(two_ticks)) }

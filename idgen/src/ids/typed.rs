@@ -40,16 +40,16 @@ const PIECE: usize = 256;
 /// # }
 /// # Ok::<(), Box<dyn std::error::Error>>(())
 /// ```
-pub struct Ids<S: IdScheme>(pub(super) Engine<S>);
+pub struct Ids<S: IdScheme>(pub(super) Dispatch<S>);
 
-pub(super) enum Engine<S: IdScheme> {
+pub(super) enum Dispatch<S: IdScheme> {
     /// For ids of a time, a node id and a sequence. The compiler can inline this generator.
-    Plain(Leased<Shared<S>>),
-    Other(AnyIds),
+    Static(Leased<Shared<S>>),
+    Dynamic(AnyIds),
 }
 
 impl<S: IdScheme> Ids<S> {
-    /// Whether the layout suits the generator of `Engine::Plain`.
+    /// Whether the layout suits the generator of `Dispatch::Static`.
     const IS_SHARED: bool = matches!(Method::of(&Scheme::of::<S>()), Ok(Method::Shared));
 
     /// Returns the next id. If none is available yet, waits for up to `max_wait`, by default 1 s.
@@ -61,13 +61,13 @@ impl<S: IdScheme> Ids<S> {
     pub fn generate(&self) -> Result<Id<S>, GenerateError> {
         // An `Option` stays in registers. A `Result` that the arms share would pass through memory.
         let at_once = match &self.0 {
-            Engine::Plain(ids) => ids.generator().try_generate().ok(),
+            Dispatch::Static(ids) => ids.generator().try_generate().ok(),
             // Such a scheme gets here only in tests, so that code stays out of the caller's loop.
-            Engine::Other(_) if const { Self::IS_SHARED && S::Word::BITS == 64 } => {
+            Dispatch::Dynamic(_) if const { Self::IS_SHARED && S::Word::BITS == 64 } => {
                 cold_path();
                 None
             }
-            Engine::Other(ids) => ids.try_generate_word_now().map(typed),
+            Dispatch::Dynamic(ids) => ids.try_generate_word_now().map(typed),
         };
         match at_once {
             Some(id) => Ok(id),
@@ -81,8 +81,8 @@ impl<S: IdScheme> Ids<S> {
     /// As for [`generate`](Self::generate).
     pub async fn generate_async(&self) -> Result<Id<S>, GenerateError> {
         match &self.0 {
-            Engine::Plain(ids) => ids.generate_async().await,
-            Engine::Other(ids) => ids.generate_async().await.map(|id| typed(id.word())),
+            Dispatch::Static(ids) => ids.generate_async().await,
+            Dispatch::Dynamic(ids) => ids.generate_async().await.map(|id| typed(id.word())),
         }
     }
 
@@ -93,8 +93,8 @@ impl<S: IdScheme> Ids<S> {
     #[inline]
     pub fn try_generate(&self) -> Result<Id<S>, Stall> {
         match &self.0 {
-            Engine::Plain(ids) => ids.try_generate(),
-            Engine::Other(ids) => ids.try_generate_word().map(typed),
+            Dispatch::Static(ids) => ids.try_generate(),
+            Dispatch::Dynamic(ids) => ids.try_generate_word().map(typed),
         }
     }
 
@@ -117,7 +117,7 @@ impl<S: IdScheme> Ids<S> {
     /// ```
     #[inline(always)]
     pub fn generate_for(&self, shard: u64) -> Result<Id<S>, GenerateError> {
-        let ids = self.taking(SHARD, shard)?;
+        let ids = self.handle_for_field(SHARD, shard)?;
         match ids.try_word_for(shard) {
             Some(word) => Ok(typed(word)),
             None => ids.wait_for_word_for(shard).map(typed),
@@ -129,7 +129,10 @@ impl<S: IdScheme> Ids<S> {
     /// # Errors
     /// As for [`generate_for`](Self::generate_for).
     pub async fn generate_for_async(&self, shard: u64) -> Result<Id<S>, GenerateError> {
-        self.taking(SHARD, shard)?.generate_for_async(shard).await.map(|id| typed(id.word()))
+        self.handle_for_field(SHARD, shard)?
+            .generate_for_async(shard)
+            .await
+            .map(|id| typed(id.word()))
     }
 
     /// A clone whose calls all make ids for this shard. Use it for batches, and wherever a [`Generator`]
@@ -161,7 +164,7 @@ impl<S: IdScheme> Ids<S> {
     /// # Ok::<(), Box<dyn std::error::Error>>(())
     /// ```
     pub fn with_field(&self, name: &str, value: u64) -> Result<Self, GenerateError> {
-        Ok(Self(Engine::Other(self.taking(name, value)?.with_field(name, value)?)))
+        Ok(Self(Dispatch::Dynamic(self.handle_for_field(name, value)?.with_field(name, value)?)))
     }
 
     /// Returns `count` ids.
@@ -179,8 +182,8 @@ impl<S: IdScheme> Ids<S> {
     pub async fn generate_batch_async(&self, count: usize) -> Result<Vec<Id<S>>, FillError> {
         let mut words = vec![0; count];
         match &self.0 {
-            Engine::Plain(ids) => ids.fill_words_async(&mut words).await?,
-            Engine::Other(ids) => ids.fill_words_async(&mut words).await?,
+            Dispatch::Static(ids) => ids.fill_words_async(&mut words).await?,
+            Dispatch::Dynamic(ids) => ids.fill_words_async(&mut words).await?,
         }
         Ok(words.into_iter().map(typed).collect())
     }
@@ -213,8 +216,8 @@ impl<S: IdScheme> Ids<S> {
     #[must_use]
     pub fn node(&self) -> Option<u64> {
         match &self.0 {
-            Engine::Plain(ids) => ids.held().map(|(block, _)| block.first()),
-            Engine::Other(ids) => ids.node(),
+            Dispatch::Static(ids) => ids.held().map(|(block, _)| block.first()),
+            Dispatch::Dynamic(ids) => ids.node(),
         }
     }
 
@@ -222,8 +225,8 @@ impl<S: IdScheme> Ids<S> {
     #[must_use]
     pub fn health(&self) -> Health {
         match &self.0 {
-            Engine::Plain(ids) => clock::health(ids.health(), clock::gap(ids)),
-            Engine::Other(ids) => ids.health(),
+            Dispatch::Static(ids) => clock::health(ids.health(), clock::gap(ids)),
+            Dispatch::Dynamic(ids) => ids.health(),
         }
     }
 
@@ -231,8 +234,8 @@ impl<S: IdScheme> Ids<S> {
     #[must_use]
     pub fn can_generate(&self) -> bool {
         match &self.0 {
-            Engine::Plain(ids) => ids.can_generate(),
-            Engine::Other(ids) => ids.can_generate(),
+            Dispatch::Static(ids) => ids.can_generate(),
+            Dispatch::Dynamic(ids) => ids.can_generate(),
         }
     }
 
@@ -240,8 +243,8 @@ impl<S: IdScheme> Ids<S> {
     #[must_use]
     pub fn clock_gap(&self) -> Gap {
         match &self.0 {
-            Engine::Plain(ids) => clock::gap(ids),
-            Engine::Other(ids) => ids.clock_gap(),
+            Dispatch::Static(ids) => clock::gap(ids),
+            Dispatch::Dynamic(ids) => ids.clock_gap(),
         }
     }
 
@@ -250,8 +253,8 @@ impl<S: IdScheme> Ids<S> {
     #[must_use]
     pub fn reserve(&self) -> Option<ReserveHealth> {
         match &self.0 {
-            Engine::Plain(ids) => ids.reserve(),
-            Engine::Other(ids) => ids.reserve(),
+            Dispatch::Static(ids) => ids.reserve(),
+            Dispatch::Dynamic(ids) => ids.reserve(),
         }
     }
 
@@ -259,8 +262,8 @@ impl<S: IdScheme> Ids<S> {
     /// then finds an id after any pause, unless the store fails.
     pub fn never_rest(&self) {
         match &self.0 {
-            Engine::Plain(ids) => ids.never_rest(),
-            Engine::Other(ids) => ids.never_rest(),
+            Dispatch::Static(ids) => ids.never_rest(),
+            Dispatch::Dynamic(ids) => ids.never_rest(),
         }
     }
 
@@ -268,8 +271,8 @@ impl<S: IdScheme> Ids<S> {
     /// for the store. Without a lease it does nothing.
     pub fn close(&self) {
         match &self.0 {
-            Engine::Plain(ids) => ids.close(),
-            Engine::Other(ids) => ids.close(),
+            Dispatch::Static(ids) => ids.close(),
+            Dispatch::Dynamic(ids) => ids.close(),
         }
     }
 
@@ -303,10 +306,10 @@ impl<S: IdScheme> Ids<S> {
 
     /// The handle that takes this value. A plain scheme has none.
     #[inline(always)]
-    fn taking(&self, name: &str, value: u64) -> Result<&AnyIds, GenerateError> {
+    fn handle_for_field(&self, name: &str, value: u64) -> Result<&AnyIds, GenerateError> {
         match &self.0 {
-            Engine::Plain(_) => Err(wrong_value(self.scheme(), name, value)),
-            Engine::Other(ids) => Ok(ids),
+            Dispatch::Static(_) => Err(wrong_value(self.scheme(), name, value)),
+            Dispatch::Dynamic(ids) => Ok(ids),
         }
     }
 
@@ -314,8 +317,8 @@ impl<S: IdScheme> Ids<S> {
     #[inline(never)]
     fn wait_for_id(&self) -> Result<Id<S>, GenerateError> {
         match &self.0 {
-            Engine::Plain(ids) => ids.generate(),
-            Engine::Other(ids) => ids.wait_for_word().map(typed),
+            Dispatch::Static(ids) => ids.generate(),
+            Dispatch::Dynamic(ids) => ids.wait_for_word().map(typed),
         }
     }
 }
@@ -347,8 +350,8 @@ impl<S: IdScheme> Generator for Ids<S> {
 
     fn try_fill(&self, out: &mut [Id<S>]) -> Result<usize, Stall> {
         let ids = match &self.0 {
-            Engine::Plain(ids) => return ids.try_fill(out),
-            Engine::Other(ids) => ids,
+            Dispatch::Static(ids) => return ids.try_fill(out),
+            Dispatch::Dynamic(ids) => ids,
         };
         let mut words = [0; PIECE];
         let made = ids.try_fill_words(&mut words[..out.len().min(PIECE)])?;
@@ -358,8 +361,8 @@ impl<S: IdScheme> Generator for Ids<S> {
 
     fn fill(&self, out: &mut [Id<S>]) -> Result<(), FillError> {
         let ids = match &self.0 {
-            Engine::Plain(ids) => return ids.fill(out),
-            Engine::Other(ids) => ids,
+            Dispatch::Static(ids) => return ids.fill(out),
+            Dispatch::Dynamic(ids) => ids,
         };
         let (mut words, asked) = ([0; PIECE], out.len());
         for (number, piece) in out.chunks_mut(PIECE).enumerate() {
@@ -383,8 +386,8 @@ impl<S: IdScheme> installed::Handle for Ids<S> {
 impl<S: IdScheme> Clone for Ids<S> {
     fn clone(&self) -> Self {
         Self(match &self.0 {
-            Engine::Plain(ids) => Engine::Plain(ids.clone()),
-            Engine::Other(ids) => Engine::Other(ids.clone()),
+            Dispatch::Static(ids) => Dispatch::Static(ids.clone()),
+            Dispatch::Dynamic(ids) => Dispatch::Dynamic(ids.clone()),
         })
     }
 }

@@ -31,7 +31,7 @@ BEGIN
             -- Try the last two ids of the tick. A type that rounds cannot keep both.
             FOR back IN 0..least(1, {{sequence_mask}})::integer LOOP
                 claimed := tick * {{per_tick}} + {{sequence_mask}} - back;
-                id := {{dressed}};
+                id := {{id_expression}};
                 BEGIN
                     EXECUTE pg_catalog.format('SELECT $1::%s', holder.type) USING id;
                     EXECUTE pg_catalog.format('SELECT $1::%s::bigint', holder.type) INTO kept USING id;

@@ -189,7 +189,7 @@ impl Postgres {
             ("max_wait_millis", plan.max_wait_millis.to_string()),
             ("epoch_micros", plan.epoch_micros.to_string()),
             ("tick_micros", plan.tick_micros.to_string()),
-            ("dressed", plan.dressed),
+            ("id_expression", plan.id_expression),
         ];
         let Some((table, column)) = &self.column else { return Ok(fill(TEMPLATE, &values)) };
         let table = table_name(table)?;
@@ -234,7 +234,7 @@ struct Arithmetic {
     tick_micros: u64,
     /// The SQL expression that makes an id from the script's variable `claimed`, which holds a
     /// position (tick and sequence as one integer).
-    dressed: String,
+    id_expression: String,
 }
 
 impl Arithmetic {
@@ -267,9 +267,9 @@ impl Arithmetic {
         if positions - 1 > i64::MAX.unsigned_abs().into() || i64::try_from(per_tick).is_err() {
             return Err(negative);
         }
-        let mut dressed = format!("{node} + (claimed / {per_tick}) * {tick_weight}");
+        let mut id_expression = format!("{node} + (claimed / {per_tick}) * {tick_weight}");
         if sequence.is_some() {
-            dressed += &match signed(0, 1)? - node {
+            id_expression += &match signed(0, 1)? - node {
                 1 => format!(" + claimed % {per_tick}"),
                 weight => format!(" + (claimed % {per_tick}) * {weight}"),
             };
@@ -285,7 +285,7 @@ impl Arithmetic {
             max_wait_millis: i64::try_from(max_wait.as_millis()).unwrap_or(i64::MAX),
             epoch_micros,
             tick_micros,
-            dressed,
+            id_expression,
         })
     }
 }

@@ -85,7 +85,7 @@ BEGIN
             claimed := pg_catalog.nextval({{position_literal}}::pg_catalog.regclass);
             IF claimed <= highest
                 AND pg_catalog.pg_sequence_last_value({{era_literal}}::pg_catalog.regclass) = era THEN
-                RETURN {{dressed}};
+                RETURN {{id_expression}};
             END IF;
         ELSIF era % 2 = 0 AND last >= highest THEN
             -- The counter is as far ahead of the clock as allowed: there were too many ids, or the
@@ -123,7 +123,7 @@ BEGIN
                 NULL;
             END;
             IF claimed IS NOT NULL THEN
-                RETURN {{dressed}};
+                RETURN {{id_expression}};
             END IF;
         END IF;
     END LOOP;

@@ -14,7 +14,7 @@ use crate::{Contender, look, timed, verify};
 const CHECKED: u64 = 10_000;
 
 /// The shortest sleep before a turn.
-const LEAST_REST: Duration = Duration::from_millis(1);
+const SHORTEST_SLEEP: Duration = Duration::from_millis(1);
 
 /// The most ids in a turn of a counter without time. A lease renews its window after 5,000.
 const COUNTER_BURST: u64 = 4_096;
@@ -61,9 +61,9 @@ impl<'c> Contender<'c> {
     pub fn generating<G: Issuer + ?Sized>(ids: &'c G) -> Self {
         let scheme = ids.issued_scheme();
         let name = scheme.name;
-        let (a_turn, rest) = burst(scheme);
+        let (calls_per_turn, rest) = burst(scheme);
         let checked = |_| ids.issue().unwrap_or_else(|error| panic!("{name}: {error}")).into();
-        let mut words: Vec<u128> = (0..a_turn.min(CHECKED)).map(checked).collect();
+        let mut words: Vec<u128> = (0..calls_per_turn.min(CHECKED)).map(checked).collect();
         if let Err(fault) = verify::distinct(&mut words) {
             panic!("{name}: {fault}");
         }
@@ -75,15 +75,15 @@ impl<'c> Contender<'c> {
             SystemClock.wait(rest);
             timed(|| (0..calls).for_each(|_| one()))
         };
-        let mut contender = Self::timing(name.as_str(), 1, turn).at_most(a_turn);
-        contender.layout_limit = calls_a_second(scheme);
+        let mut contender = Self::timing(name.as_str(), 1, turn).at_most(calls_per_turn);
+        contender.layout_limit = calls_per_second(scheme);
         contender
     }
 }
 
 /// The most single ids a second that the layout allows for one node id. A layout without time or with
 /// random bits has no limit.
-fn calls_a_second(scheme: &Scheme) -> Option<f64> {
+fn calls_per_second(scheme: &Scheme) -> Option<f64> {
     let capacity = Scheme { layout: scheme.layout.counted(), ..*scheme }.capacity();
     let is_limited = Method::of(scheme).is_ok_and(Method::needs_lease);
     let tick = scheme.timebase.filter(|_| is_limited)?.tick();
@@ -94,12 +94,12 @@ fn calls_a_second(scheme: &Scheme) -> Option<f64> {
 /// window, and how long to sleep before each turn.
 #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "the cast saturates")]
 fn burst(scheme: &Scheme) -> (u64, Duration) {
-    match (calls_a_second(scheme), scheme.timebase) {
+    match (calls_per_second(scheme), scheme.timebase) {
         (Some(rate), Some(base)) => {
-            let rest = base.tick().max(LEAST_REST);
+            let rest = base.tick().max(SHORTEST_SLEEP);
             (((rate * rest.as_secs_f64() / 2.0).round() as u64).max(1), rest)
         }
-        (_, None) if scheme.layout.payload_bits() == 0 => (COUNTER_BURST, LEAST_REST),
+        (_, None) if scheme.layout.payload_bits() == 0 => (COUNTER_BURST, SHORTEST_SLEEP),
         _ => (u64::MAX, Duration::ZERO),
     }
 }

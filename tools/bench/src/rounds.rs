@@ -13,7 +13,7 @@ use crate::Figures;
 pub struct Contender<'c> {
     name: String,
     /// Number of ids that a call makes.
-    a_call: u64,
+    ids_per_call: u64,
     /// Least number of calls in a turn. With fewer calls, the time to start threads would distort
     /// the result.
     at_least: u64,
@@ -31,14 +31,21 @@ impl<'c> Contender<'c> {
     }
 
     /// A contender that times itself: `run` gets a number of calls, makes them, and returns how
-    /// long they took. Each call makes `a_call` ids.
+    /// long they took. Each call makes `ids_per_call` ids.
     pub fn timing(
         name: impl Into<String>,
-        a_call: u64,
+        ids_per_call: u64,
         run: impl FnMut(u64) -> Duration + 'c,
     ) -> Self {
         let run = Box::new(run);
-        Self { name: name.into(), a_call, at_least: 1, at_most: 1 << 40, layout_limit: None, run }
+        Self {
+            name: name.into(),
+            ids_per_call,
+            at_least: 1,
+            at_most: 1 << 40,
+            layout_limit: None,
+            run,
+        }
     }
 
     /// Sets the least number of calls in a turn (one timed run).
@@ -70,7 +77,7 @@ impl<'c> Contender<'c> {
     /// Number of ids that a call makes.
     #[must_use]
     pub fn a_call(&self) -> u64 {
-        self.a_call
+        self.ids_per_call
     }
 
     /// Makes this many calls, and returns how long they took. If they are more than
@@ -144,7 +151,7 @@ pub fn compare(
     for _ in 0..plan.rounds {
         for ((contender, calls), figures) in contenders.iter_mut().zip(&calls).zip(&mut figures) {
             let nanos = contender.run(*calls).as_nanos();
-            figures.push(nanos as f64 / (calls * contender.a_call) as f64);
+            figures.push(nanos as f64 / (calls * contender.ids_per_call) as f64);
             turn();
         }
     }

@@ -19,9 +19,9 @@ use crate::{
 pub struct Dual<O, N> {
     old: Box<dyn AnySource<O>>,
     new: Box<dyn AnySource<N>>,
-    /// A `Stay`, which `set_phase` and `try_set_phase` write. It guards no other data, so relaxed
-    /// ordering is enough.
-    stay: AtomicUsize,
+    /// A `VersionedPhase`, which `set_phase` and `try_set_phase` write. It guards no other data, so
+    /// relaxed ordering is enough.
+    versioned_phase: AtomicUsize,
     counters: Counters,
 }
 
@@ -35,7 +35,7 @@ impl<O, N> Dual<O, N> {
         Self {
             old: erase(old),
             new: erase(new),
-            stay: AtomicUsize::new(phase as usize),
+            versioned_phase: AtomicUsize::new(phase as usize),
             counters: Counters::default(),
         }
     }
@@ -67,21 +67,23 @@ impl<O, N> Dual<O, N> {
 
     /// Enters `to` if `may_leave` accepts the present phase. Returns the phase that it saw.
     fn change_phase(&self, to: Phase, may_leave: impl Fn(Phase) -> bool) -> Phase {
-        let change = |word| may_leave(Stay(word).phase()).then(|| Stay(word).followed_by(to).0);
+        let change = |word| {
+            may_leave(VersionedPhase(word).phase()).then(|| VersionedPhase(word).followed_by(to).0)
+        };
         let (Ok(seen) | Err(seen)) =
-            self.stay.fetch_update(Ordering::Relaxed, Ordering::Relaxed, change);
-        Stay(seen).phase()
+            self.versioned_phase.fetch_update(Ordering::Relaxed, Ordering::Relaxed, change);
+        VersionedPhase(seen).phase()
     }
 
-    pub(crate) fn stay(&self) -> Stay {
-        Stay(self.stay.load(Ordering::Relaxed))
+    pub(crate) fn versioned_phase(&self) -> VersionedPhase {
+        VersionedPhase(self.versioned_phase.load(Ordering::Relaxed))
     }
 
     /// The current phase. Its methods choose the id to give to a client, and the ids of a
     /// reference.
     #[must_use]
     pub fn moment(&self) -> Moment {
-        Moment::of(self.stay().phase())
+        Moment::of(self.versioned_phase().phase())
     }
 
     /// Makes the ids of a new record: the old id, the new id or both. Store all of them in one
@@ -282,9 +284,9 @@ impl Error for MintError {
 ///
 /// The low four bits are the phase's index in `Phase::ALL`. The others count the changes of phase.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Stay(usize);
+pub(crate) struct VersionedPhase(usize);
 
-impl Stay {
+impl VersionedPhase {
     const PHASE_MASK: usize = 0b1111;
 
     pub(crate) fn phase(self) -> Phase {

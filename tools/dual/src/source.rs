@@ -10,7 +10,7 @@ use idgen_core::generator::Generator;
 pub(crate) type Cause = Box<dyn Error + Send + Sync>;
 
 /// An id that a source is making.
-pub(crate) type Making<'a, T> = Pin<Box<dyn Future<Output = Result<T, Cause>> + Send + 'a>>;
+pub(crate) type IdFuture<'a, T> = Pin<Box<dyn Future<Output = Result<T, Cause>> + Send + 'a>>;
 
 /// Makes the old or the new ids of a [`Dual`](crate::Dual): a [`Generator`], a function that
 /// returns an id, or a function in [`Fallible`].
@@ -30,7 +30,7 @@ pub trait Source<Kind>: Send + Sync + 'static {
     fn make(&self) -> Result<Self::Id, Cause>;
 
     /// Makes an id for an asynchronous caller. By default, it calls [`make`](Self::make).
-    fn make_async(&self) -> Making<'_, Self::Id> {
+    fn make_async(&self) -> IdFuture<'_, Self::Id> {
         Box::pin(async { self.make() })
     }
 }
@@ -56,7 +56,7 @@ impl<G: Generator + 'static> Source<()> for G {
         Ok(self.generate()?)
     }
 
-    fn make_async(&self) -> Making<'_, Self::Id> {
+    fn make_async(&self) -> IdFuture<'_, Self::Id> {
         Box::pin(async { Ok(self.generate_boxed().await?) })
     }
 }
@@ -84,7 +84,7 @@ where
 /// A [`Source`] whose `Kind` is hidden, so that a `Dual` need not name it.
 pub(crate) trait AnySource<T>: Send + Sync {
     fn make(&self) -> Result<T, Cause>;
-    fn make_async(&self) -> Making<'_, T>;
+    fn make_async(&self) -> IdFuture<'_, T>;
 }
 
 /// Hides the `Kind` of a source.
@@ -102,7 +102,7 @@ struct Erased<S, F, G> {
 impl<T, S, F, G> Erased<S, F, G>
 where
     F: Fn(&S) -> Result<T, Cause>,
-    G: Fn(&S) -> Making<'_, T>,
+    G: Fn(&S) -> IdFuture<'_, T>,
 {
     fn boxed(source: S, make: F, make_async: G) -> Box<Self> {
         Box::new(Self { source, make, make_async })
@@ -113,13 +113,13 @@ impl<T, S, F, G> AnySource<T> for Erased<S, F, G>
 where
     S: Send + Sync,
     F: Fn(&S) -> Result<T, Cause> + Send + Sync,
-    G: Fn(&S) -> Making<'_, T> + Send + Sync,
+    G: Fn(&S) -> IdFuture<'_, T> + Send + Sync,
 {
     fn make(&self) -> Result<T, Cause> {
         (self.make)(&self.source)
     }
 
-    fn make_async(&self) -> Making<'_, T> {
+    fn make_async(&self) -> IdFuture<'_, T> {
         (self.make_async)(&self.source)
     }
 }

@@ -12,10 +12,10 @@ use idgen_core::UnixTime;
 use idgen_core::generator::ErasedGenerator;
 use idgen_fork::Thread;
 
-use super::granting::{Lines, MANY, Make, cause};
-use super::link::Link;
+use super::generators::{Generators, MANY_GENERATORS, Make, cause};
+use super::node::LeasedNode;
 use super::rest::Phase;
-use super::tenancy::{Period, Tenancy};
+use super::state::{LeaseState, Period};
 use crate::rules::configuration::Stage;
 use crate::rules::process::lock;
 use crate::{Event, Health, Lease, LeaseError, ReserveHealth, StoreError};
@@ -24,7 +24,7 @@ use crate::{Event, Health, Lease, LeaseError, ReserveHealth, StoreError};
 /// generator that runs out of ids wakes the keeper early.
 const PAUSES: (Duration, Duration) = (Duration::from_millis(1), Duration::from_millis(50));
 
-impl<G: ErasedGenerator + 'static> Tenancy<G> {
+impl<G: ErasedGenerator + 'static> LeaseState<G> {
     /// Starts the lease, in the configuration that is in force. Another thread can cancel the start
     /// by setting `is_cancelled`.
     pub(crate) fn begin(
@@ -32,15 +32,15 @@ impl<G: ErasedGenerator + 'static> Tenancy<G> {
         make: Make<G>,
         is_cancelled: &AtomicBool,
     ) -> Result<Arc<Self>, LeaseError> {
-        let lines = Lines::new(make);
-        let (lease, link) = Link::begin(lease, &lines, is_cancelled)?;
-        let tenancy = Self::new(lease, lines);
-        tenancy.install(tenancy.present(), link);
-        tenancy.settle();
-        if tenancy.lease().kept {
-            tenancy.start_keeper().map_err(LeaseError::Keeper)?;
+        let generators = Generators::new(make);
+        let (lease, node) = LeasedNode::begin(lease, &generators, is_cancelled)?;
+        let state = Self::new(lease, generators);
+        state.install(state.present(), node);
+        state.announce_period();
+        if state.lease().has_keeper {
+            state.start_keeper().map_err(LeaseError::Keeper)?;
         }
-        Ok(tenancy)
+        Ok(state)
     }
 
     /// Runs one round of the keeper:
@@ -54,25 +54,25 @@ impl<G: ErasedGenerator + 'static> Tenancy<G> {
         if self.has_ended() {
             return;
         }
-        let (period, rest) = (self.settle(), self.rest());
-        let (lease, link) = (&period.lease, period.link());
-        let restful =
-            link.as_ref().filter(|it| it.rest_period.is_some() && self.health().is_good());
-        let phase = match restful.zip(lease.idle_limit()) {
-            Some((link, limit)) => {
-                rest.begin_round(link.activity(lease, self.lines.line(link.index)), limit)
+        let (period, rest) = (self.announce_period(), self.rest());
+        let (lease, node) = (&period.lease, period.node());
+        let may_rest =
+            node.as_ref().filter(|it| it.rest_period.is_some() && self.health().is_good());
+        let phase = match may_rest.zip(lease.idle_limit()) {
+            Some((node, limit)) => {
+                rest.begin_round(node.activity(lease, self.generators.line(node.index)), limit)
             }
             None => rest.interrupt(),
         };
-        match link.filter(|link| !link.is_abandoned()) {
-            Some(link) => self.keep_link(period, &link, phase),
-            None => self.replace_link(period),
+        match node.filter(|node| !node.is_abandoned()) {
+            Some(node) => self.keep_node(period, &node, phase),
+            None => self.replace_node(period),
         }
-        self.attend_to_change(self.settle());
-        let period = self.settle();
+        self.vote_and_follow(self.announce_period());
+        let period = self.announce_period();
         if self.health().is_good() && !self.has_ended() {
             rest.end_round(phase);
-            if period.reserve().keep(&period.lease, &self.lines, self.line().now(), false) {
+            if period.reserve().keep(&period.lease, &self.generators, self.line().now(), false) {
                 period.lease.report(&Event::Reserve { health: self.reserve_health() });
             }
         }
@@ -80,74 +80,76 @@ impl<G: ErasedGenerator + 'static> Tenancy<G> {
 
     pub(crate) fn reserve_health(&self) -> Option<ReserveHealth> {
         let period = self.present();
-        period.reserve().health(&period.lease, &self.lines)
+        period.reserve().health(&period.lease, &self.generators)
     }
 
-    fn keep_link(&self, period: &Period, link: &Link, phase: Phase) {
+    fn keep_node(&self, period: &Period, node: &LeasedNode, phase: Phase) {
         let lease = &period.lease;
-        if phase != Phase::Resting && link.is_dropped() {
-            if self.process.here().reported.swap(link.end(), Ordering::Relaxed) != link.end() {
+        if phase != Phase::Resting && node.is_dropped() {
+            if self.process.here().reported.swap(node.end(), Ordering::Relaxed) != node.end() {
                 lease.report(&Event::Restored);
             }
             // Another node id has a window at once. With its own node id, the lease has to wait
             // for the end of the dropped window, and the store decides which copy gets the next.
             // A clock that keeps jumping must not use up the node ids.
-            if lease.settings.node.is_none() && self.lines.own(lease).count() < MANY {
-                return self.replace_link(period);
+            if lease.settings.node.is_none() && self.generators.own(lease).count() < MANY_GENERATORS
+            {
+                return self.replace_node(period);
             }
         }
         let kept = match phase {
             Phase::Resting => {
-                let kept = link.keep_resting(self.lines.line(link.index));
+                let kept = node.keep_resting(self.generators.line(node.index));
                 kept.map(|()| None).inspect_err(|_| _ = self.rest().interrupt())
             }
-            Phase::Awake | Phase::Waking => link.renew(lease, &self.lines),
+            Phase::Awake | Phase::Waking => node.renew(lease, &self.generators),
         };
         match kept.map_err(Arc::new) {
             Ok(None) => self.report_healthy(),
             Ok(Some(window)) => {
                 lease.report(&Event::Granted { start: window.start(), end: window.end() });
                 self.report_healthy();
-                self.has_new_window();
+                self.notify_new_window();
             }
             Err(error) if error.is_replaced() && self.expects_ids(lease) => self.report_healthy(),
             Err(error) if matches!(*error, StoreError::Reassigned { .. }) => {
-                self.replace_link(period);
+                self.replace_node(period);
             }
             Err(error) if error.is_lost() => {
                 lease.report(&Event::Lost { error: Arc::clone(&error) });
                 self.set_health(Health::Homeless { error });
-                self.replace_link(period);
+                self.replace_node(period);
             }
             Err(error) => {
                 if self.health().is_good() {
                     lease.report(&Event::Failed { error: Arc::clone(&error) });
                 }
-                self.set_health(Health::Degraded { error, end: link.end() });
+                self.set_health(Health::Degraded { error, end: node.end() });
             }
         }
     }
 
     /// Takes another node id, because this process has none that can issue ids.
-    fn replace_link(&self, period: &Period) {
-        let (lease, old, switch) = (&period.lease, period.link(), &self.lines.switch);
+    fn replace_node(&self, period: &Period) {
+        let (lease, old, switch) = (&period.lease, period.node(), &self.generators.switch);
         let from = if self.is_inherited() {
             if self.health().is_good() {
                 lease.report(&Event::Forked);
             }
-            switch.turn().seal(switch.current())
+            switch.lock().seal(switch.current())
         } else {
-            old.as_ref().map_or(0, |old| old.abandon(&self.lines))
+            old.as_ref().map_or(0, |old| old.abandon(&self.generators))
         };
         let (is_restored, waits) =
             (old.is_some_and(|it| it.is_dropped()), |at| self.report_waiting(at));
         let fails = |error| _ = self.set_health(Health::Homeless { error });
         let ended = &switch.is_closed;
-        match Link::acquire(lease, &self.lines, from, is_restored, ended, &waits, &fails) {
-            Ok(link) => {
-                self.install(period, link);
+        match LeasedNode::acquire(lease, &self.generators, from, is_restored, ended, &waits, &fails)
+        {
+            Ok(node) => {
+                self.install(period, node);
                 self.report_healthy();
-                self.has_new_window();
+                self.notify_new_window();
             }
             // The start in the next configuration decides the health.
             Err(LeaseError::Store(error)) if error.is_replaced() && self.expects_ids(lease) => {}
@@ -196,8 +198,8 @@ impl<G: ErasedGenerator + 'static> Tenancy<G> {
         };
         // If a panic in an event callback ended the thread, another one takes its place.
         if keeper.as_ref().is_none_or(Thread::is_finished) {
-            let tenancy = Arc::clone(self);
-            *keeper = Some(idgen_fork::spawn("idgen-keeper", move || tenancy.run())?);
+            let state = Arc::clone(self);
+            *keeper = Some(idgen_fork::spawn("idgen-keeper", move || state.run())?);
         }
         Ok(())
     }
@@ -220,32 +222,32 @@ impl<G: ErasedGenerator + 'static> Tenancy<G> {
     /// A link reserves a certain time ahead of its ids, called its interval. The pause is a sixteenth
     /// of that, clamped to `PAUSES`. If all is calm, it begins only when a renewal can be due.
     fn pause(&self) -> Duration {
-        let Some(link) = self.present().link() else { return PAUSES.1 };
+        let Some(node) = self.present().node() else { return PAUSES.1 };
         let realm = &self.lease().realm;
         let base = realm.scheme().timebase;
         let time = |ticks| realm.duration(ticks);
-        let (interval, line) = (time(link.interval()), self.line());
+        let (interval, line) = (time(node.interval()), self.line());
         let poll = (interval / 16).clamp(PAUSES.0, PAUSES.1);
         let is_calm = || {
             let is_changing = self.lease().change().is_some_and(|it| it.stage != Stage::Aborted);
             line.looks_for_restore()
                 && self.health().is_good()
                 && !is_changing
-                && !link.is_dropped()
+                && !node.is_dropped()
         };
-        match (self.rest().phase(), link.rest_period) {
+        match (self.rest().phase(), node.rest_period) {
             (Phase::Waking, _) if self.health().is_good() => Duration::ZERO,
             // The lease is idle, but its window has not expired yet. A caller that makes an id in
             // that window does not wake the keeper. So the keeper has to poll for new ids.
-            (Phase::Resting, Some(period)) if base.is_some() && self.line().now() < link.end() => {
+            (Phase::Resting, Some(period)) if base.is_some() && self.line().now() < node.end() => {
                 (interval / 4).min(period).max(PAUSES.0)
             }
             (Phase::Resting, Some(period)) => period,
             (Phase::Awake, _) if is_calm() => {
-                let lead = line.max_drift().saturating_add(link.interval() / 2);
-                let until_due = time(link.end().saturating_sub(lead).saturating_sub(line.now()));
+                let lead = line.max_drift().saturating_add(node.interval() / 2);
+                let until_due = time(node.end().saturating_sub(lead).saturating_sub(line.now()));
                 let until_rest = self.lease().idle_limit().map_or(Duration::MAX, |it| it / 4);
-                poll + until_due.min(link.keep_period).min(until_rest)
+                poll + until_due.min(node.keep_period).min(until_rest)
             }
             _ => poll,
         }

@@ -59,7 +59,7 @@ pub struct Lease {
     pub(crate) interval: Option<Interval>,
     pub(crate) max_start_wait: Duration,
     pub(crate) watch: Option<Arc<dyn Watch>>,
-    pub(crate) kept: bool,
+    pub(crate) has_keeper: bool,
     pub(crate) takes_reserve: bool,
     pub(crate) idle: Idle,
     pub(crate) rest_after: Duration,
@@ -96,7 +96,7 @@ impl Lease {
             interval: None,
             max_start_wait: MAX_START_WAIT,
             watch: None,
-            kept: true,
+            has_keeper: true,
             takes_reserve: true,
             idle: Idle::Auto,
             rest_after: REST_AFTER,
@@ -139,8 +139,12 @@ impl Lease {
 
     /// Like [`since`](Self::since). The lease also [reminds](crate::change::Changes::recall) a store
     /// that has lost the change.
-    pub fn succeeding(self, both: Option<Succession>) -> Self {
-        Self { since: both.map(|both| both.change()), deployed: both.map(Box::new), ..self }
+    pub fn succeeding(self, succession: Option<Succession>) -> Self {
+        Self {
+            since: succession.map(|succession| succession.change()),
+            deployed: succession.map(Box::new),
+            ..self
+        }
     }
 
     /// Leases node ids in this namespace. The realm must have the generator's scheme.
@@ -204,7 +208,7 @@ impl Lease {
     /// call [`Leased::keep`](crate::Leased::keep) itself. That call blocks on the disk, and so does
     /// dropping the generator.
     pub fn without_keeper(mut self) -> Self {
-        self.kept = false;
+        self.has_keeper = false;
         self
     }
 
@@ -223,7 +227,7 @@ impl Lease {
     /// The time without ids after which the lease rests. `None` if it never rests.
     pub(crate) fn idle_limit(&self) -> Option<Duration> {
         let rests = match self.idle {
-            Idle::Auto => self.kept && self.max_wait() >= MAX_WAIT,
+            Idle::Auto => self.has_keeper && self.max_wait() >= MAX_WAIT,
             Idle::Rest => true,
             Idle::RestIfCallsWait => self.max_wait() >= MAX_WAIT,
             Idle::Renew => false,
@@ -275,11 +279,14 @@ impl Lease {
     pub(crate) fn following(&self, new: &Configuration) -> Result<Self, String> {
         let mut lease =
             Self { realm: new.realm(&self.realm), order: self.order + 1, ..self.clone() };
-        if let Some(both) = new.succession(self.realm.scheme()).map_err(|it| it.to_string())? {
+        if let Some(succession) =
+            new.succession(self.realm.scheme()).map_err(|it| it.to_string())?
+        {
             if self.is_typed {
                 return Err("its layout is compiled in".into());
             }
-            (lease.succession, lease.since) = (Some(both.after(self.since)), Some(both.change()));
+            (lease.succession, lease.since) =
+                (Some(succession.after(self.since)), Some(succession.change()));
         }
         Ok(lease)
     }

@@ -15,7 +15,7 @@ use idgen_core::{FillError, GenerateError, Id, Scheme, Stall};
 use idgen_fork::Cursor;
 
 use super::rest::Phase;
-use super::tenancy::Tenancy;
+use super::state::LeaseState;
 use crate::{Block, Health, ReserveHealth};
 
 /// A generator with a leased node id. It issues ids from windows: ranges of ticks that the lease
@@ -53,18 +53,18 @@ use crate::{Block, Health, ReserveHealth};
 /// as long as it takes.
 pub struct Leased<G: ErasedGenerator + 'static> {
     /// The generator that this clone has used last. A stall moves the cursor on.
-    cursor: Cursor<Tenancy<G>, G>,
+    cursor: Cursor<LeaseState<G>, G>,
     /// Shared by all clones, so that the lease ends when the last clone is dropped.
-    end: Arc<End<G>>,
+    end: Arc<CloseOnDrop<G>>,
 }
 
 /// Ends the lease when it is dropped.
-struct End<G: ErasedGenerator + 'static>(Arc<Tenancy<G>>);
+struct CloseOnDrop<G: ErasedGenerator + 'static>(Arc<LeaseState<G>>);
 
 impl<G: ErasedGenerator + 'static> Leased<G> {
-    pub(crate) fn new(tenancy: Arc<Tenancy<G>>) -> Self {
-        let end = Arc::new(End(Arc::clone(&tenancy)));
-        Self { cursor: Cursor::new(tenancy, Tenancy::generator), end }
+    pub(crate) fn new(state: Arc<LeaseState<G>>) -> Self {
+        let end = Arc::new(CloseOnDrop(Arc::clone(&state)));
+        Self { cursor: Cursor::new(state, LeaseState::generator), end }
     }
 
     /// Returns the block of node ids that this process holds, together with the block's *term*. The
@@ -73,7 +73,7 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
     /// Returns `None` if the process holds no node id at the moment. The call never blocks.
     #[must_use]
     pub fn held(&self) -> Option<(Block, u64)> {
-        self.tenancy().present().link()?.held().filter(|_| !self.is_closed())
+        self.state().present().node()?.held().filter(|_| !self.is_closed())
     }
 
     /// Whether windows are renewed.
@@ -82,7 +82,7 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
     /// makes it take one. The child's first call waits up to 0.25 s for that, and no other call waits.
     #[must_use]
     pub fn health(&self) -> Health {
-        self.health_of_new_child().unwrap_or_else(|| self.tenancy().health())
+        self.health_of_new_child().unwrap_or_else(|| self.state().health())
     }
 
     /// Whether a call would get an id: from the window, from the reserve, or from a store that renews
@@ -91,10 +91,10 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
     #[must_use]
     pub fn can_generate(&self) -> bool {
         let is_good = self.health().is_good();
-        let (tenancy, line) = (self.tenancy(), self.tenancy().line());
+        let (state, line) = (self.state(), self.state().line());
         let hangs = || {
-            let link = tenancy.present().link();
-            tenancy.rest().phase() == Phase::Awake && link.is_some_and(|it| it.is_renewing())
+            let node = state.present().node();
+            state.rest().phase() == Phase::Awake && node.is_some_and(|it| it.is_renewing())
         };
         let has_reserve = || self.reserve().is_some_and(|it| !it.left.is_zero());
         (line.has_window() || has_reserve() || is_good && !hangs())
@@ -106,7 +106,7 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
     /// [`health`](Self::health) is bad. `None` if the store has no reserve, or the node id is fixed.
     #[must_use]
     pub fn reserve(&self) -> Option<ReserveHealth> {
-        self.tenancy().reserve_health()
+        self.state().reserve_health()
     }
 
     /// Whether the lease is [resting](crate::Idle): it has stopped renewing its window because no ids are
@@ -116,16 +116,16 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
     /// holds its node id, and its health is good. Calling this method does not wake the lease.
     #[must_use]
     pub fn is_resting(&self) -> bool {
-        self.tenancy().rest().phase() == Phase::Resting
+        self.state().rest().phase() == Phase::Resting
     }
 
     /// Keeps the window renewed from now on in this process, as
     /// [`Idle::Renew`](crate::Idle::Renew) does. Use this method if other code started the lease,
     /// so that you could not choose the setting. The call never blocks.
     pub fn never_rest(&self) {
-        self.tenancy().rest().forbid();
-        if self.tenancy().health().is_good() {
-            self.tenancy().wake();
+        self.state().rest().forbid();
+        if self.state().health().is_good() {
+            self.state().wake();
         }
     }
 
@@ -133,8 +133,8 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
     /// [rests](Self::is_resting), this tick can be in the past.
     #[must_use]
     pub fn window_end(&self) -> u64 {
-        let (link, switch) = (self.tenancy().present().link(), &self.tenancy().lines.switch);
-        link.map_or_else(|| switch.end(switch.current()), |link| link.end())
+        let (node, switch) = (self.state().present().node(), &self.state().generators.switch);
+        node.map_or_else(|| switch.end(switch.current()), |node| node.end())
     }
 
     /// Returns an id if the generator that was used last has one. Unlike `try_generate_word`, this
@@ -150,13 +150,13 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
     /// Normally a background thread, the keeper, does this each time it wakes. Call this method
     /// regularly if the lease was started without a keeper.
     pub fn keep(&self) {
-        self.tenancy().keep();
+        self.state().keep();
     }
 
     /// The old and the new scheme, if the lease has followed a [change](crate::change) of the layout.
     #[must_use]
     pub fn succession(&self) -> Option<&Succession> {
-        self.tenancy().lease().succession.as_ref()
+        self.state().lease().succession.as_ref()
     }
 
     /// The scheme of an id of this generator, if the layout has changed since the start and the id is
@@ -165,7 +165,7 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
     #[inline]
     #[must_use]
     pub fn later_scheme(&self, word: u128) -> Option<&'static Scheme> {
-        self.tenancy().later_scheme(word)
+        self.state().later_scheme(word)
     }
 
     /// Simulates a fork, and returns the child's copy of the generator.
@@ -180,7 +180,7 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
         &self,
         store: impl crate::Store + 'static,
     ) -> Option<Result<Self, crate::LeaseError>> {
-        Some(self.tenancy().forked(Arc::new(store))?.map(Self::new))
+        Some(self.state().forked(Arc::new(store))?.map(Self::new))
     }
 
     /// Ends the lease for all clones, and gives back the node id and the unused ticks, as dropping
@@ -192,13 +192,13 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
     /// A second call does nothing. In a forked child, the call leaves the parent's lease alone. A
     /// lease with a keeper thread can also be closed in an `atexit` handler.
     pub fn close(&self) {
-        self.tenancy().close();
+        self.state().close();
     }
 
     /// Whether the lease was [closed](Self::close) or [abandoned](Self::abandon).
     #[must_use]
     pub fn is_closed(&self) -> bool {
-        self.tenancy().has_ended()
+        self.state().has_ended()
     }
 
     /// Ends the lease as a crash would. The node id is free at once, but the unused ticks of its
@@ -208,11 +208,11 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
     /// waits up to one second for it to finish. For a lease without a keeper thread, the wait has no
     /// limit.
     pub fn abandon(self) {
-        self.tenancy().abandon();
+        self.state().abandon();
     }
 
     #[inline]
-    fn tenancy(&self) -> &Arc<Tenancy<G>> {
+    fn state(&self) -> &Arc<LeaseState<G>> {
         self.cursor.owner()
     }
 
@@ -263,11 +263,11 @@ impl<G: Generator + ErasedGenerator + 'static> Generator for Leased<G> {
 
 impl<G: ErasedGenerator + 'static> ErasedGenerator for Leased<G> {
     fn scheme(&self) -> &Scheme {
-        self.tenancy().generator().scheme()
+        self.state().generator().scheme()
     }
 
     fn present_tick(&self) -> Option<u64> {
-        self.tenancy().generator().present_tick()
+        self.state().generator().present_tick()
     }
 
     fn try_fill_words(&self, out: &mut [u128]) -> Result<usize, Stall> {
@@ -300,12 +300,12 @@ impl<G: ErasedGenerator + 'static> ErasedGenerator for Leased<G> {
 
 impl<G: ErasedGenerator + 'static> Clone for Leased<G> {
     fn clone(&self) -> Self {
-        let cursor = Cursor::new(Arc::clone(self.tenancy()), Tenancy::generator);
+        let cursor = Cursor::new(Arc::clone(self.state()), LeaseState::generator);
         Self { cursor, end: Arc::clone(&self.end) }
     }
 }
 
-impl<G: ErasedGenerator + 'static> Drop for End<G> {
+impl<G: ErasedGenerator + 'static> Drop for CloseOnDrop<G> {
     fn drop(&mut self) {
         self.0.close();
     }
@@ -313,6 +313,6 @@ impl<G: ErasedGenerator + 'static> Drop for End<G> {
 
 impl<G: ErasedGenerator + 'static> fmt::Debug for Leased<G> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Leased").field("lease", self.tenancy().lease()).finish_non_exhaustive()
+        f.debug_struct("Leased").field("lease", self.state().lease()).finish_non_exhaustive()
     }
 }

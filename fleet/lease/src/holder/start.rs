@@ -8,7 +8,7 @@ use idgen_core::catalog::Settings;
 use idgen_core::generator::{BuildError, ErasedGenerator};
 
 use super::on_thread::on_thread;
-use super::tenancy::Tenancy;
+use super::state::LeaseState;
 use crate::{Lease, LeaseError, Leased};
 
 impl Lease {
@@ -41,7 +41,7 @@ impl Lease {
         self,
         make: impl Fn(&Scheme, &Settings) -> Result<G, BuildError> + Send + Sync + 'static,
     ) -> Result<Leased<G>, LeaseError> {
-        Tenancy::begin(self, Arc::new(make), &AtomicBool::new(false)).map(Leased::new)
+        LeaseState::begin(self, Arc::new(make), &AtomicBool::new(false)).map(Leased::new)
     }
 
     /// [`start`](Self::start) as a future, for asynchronous programs. It runs on its own thread, so
@@ -83,7 +83,8 @@ impl Lease {
         self,
         make: impl Fn(&Scheme, &Settings) -> Result<G, BuildError> + Send + Sync + 'static,
     ) -> Result<Leased<G>, LeaseError> {
-        let start = move |ended: &_| Tenancy::begin(self, Arc::new(make), ended).map(Leased::new);
+        let start =
+            move |ended: &_| LeaseState::begin(self, Arc::new(make), ended).map(Leased::new);
         on_thread(start).map_err(LeaseError::Keeper)?.await
     }
 }

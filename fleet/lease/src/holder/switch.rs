@@ -1,6 +1,7 @@
 //! The switch: decides which generator of a lease issues ids.
 //!
-//! A fork, a restored snapshot, a lost node id, the reserve and a vote all end in [`Turn::open`].
+//! A fork, a restored snapshot, a lost node id, the reserve and a vote all end in
+//! [`SwitchGuard::open`].
 //!
 //! **Invariant:** only the current line has a window. It is sealed before the next one opens, at a
 //! tick that no line of the configuration has used. So ids stay in order.
@@ -18,7 +19,7 @@ use super::sync::{AtomicBool, AtomicU64, AtomicUsize, List, Mutex, MutexGuard, P
 use super::sync::{era, fence, lock};
 
 /// A generator, as the switch sees it.
-pub(crate) trait Track {
+pub(crate) trait HasLine {
     fn line(&self) -> &dyn Windowed;
 
     /// Grows with each configuration. Ticks of two configurations cannot be compared.
@@ -45,7 +46,7 @@ pub(crate) struct Switch<T> {
 }
 
 struct Slot<T> {
-    track: T,
+    generator: T,
     /// The end of the line's last window.
     end: AtomicU64,
     /// The line's first unused tick when it was last sealed.
@@ -53,12 +54,12 @@ struct Slot<T> {
 }
 
 /// The right to change the switch. It is never held during a call to the store or to a callback.
-pub(crate) struct Turn<'a, T> {
+pub(crate) struct SwitchGuard<'a, T> {
     switch: &'a Switch<T>,
     _lock: MutexGuard<'a, ()>,
 }
 
-impl<T: Track> Switch<T> {
+impl<T: HasLine> Switch<T> {
     /// A switch whose current line will be the first that is added.
     pub(crate) fn new() -> Self {
         let (current, era, floor, is_closed) = Default::default();
@@ -66,16 +67,16 @@ impl<T: Track> Switch<T> {
     }
 
     /// Adds a line without a window, and returns its index.
-    pub(crate) fn add(&self, track: T) -> usize {
-        self.slots.push(Slot { track, end: AtomicU64::new(0), reached: AtomicU64::new(0) })
+    pub(crate) fn add(&self, generator: T) -> usize {
+        self.slots.push(Slot { generator, end: AtomicU64::new(0), reached: AtomicU64::new(0) })
     }
 
-    pub(crate) fn tracks(&self) -> impl Iterator<Item = (usize, &T)> {
-        self.slots.iter().map(|slot| &slot.track).enumerate()
+    pub(crate) fn generators(&self) -> impl Iterator<Item = (usize, &T)> {
+        self.slots.iter().map(|slot| &slot.generator).enumerate()
     }
 
-    pub(crate) fn track(&self, index: usize) -> &T {
-        &self.slots.get(index).track
+    pub(crate) fn generator(&self, index: usize) -> &T {
+        &self.slots.get(index).generator
     }
 
     pub(crate) fn current(&self) -> usize {
@@ -97,41 +98,41 @@ impl<T: Track> Switch<T> {
         self.is_closed.load(Relaxed)
     }
 
-    pub(crate) fn turn(&self) -> Turn<'_, T> {
-        Turn { switch: self, _lock: lock(self.lock.here()) }
+    pub(crate) fn lock(&self) -> SwitchGuard<'_, T> {
+        SwitchGuard { switch: self, _lock: lock(self.lock.here()) }
     }
 }
 
-impl<T: Track> Turn<'_, T> {
+impl<T: HasLine> SwitchGuard<'_, T> {
     /// Makes a line the current one, and gives it the part of `ticks` that follows all earlier ids.
     /// The ticks were requested in the era `asked_in`. Returns the first tick, if the line got any.
     pub(crate) fn open(&self, index: usize, ticks: Range<u64>, asked_in: u64) -> Option<u64> {
         let (switch, current) = (self.switch, self.switch.current());
-        let Slot { track, end, .. } = switch.slots.get(index);
-        if track.order() < switch.track(current).order() || switch.has_ended() {
+        let Slot { generator, end, .. } = switch.slots.get(index);
+        if generator.order() < switch.generator(current).order() || switch.has_ended() {
             return None;
         }
         if let Some(observed) = switch.floor.load(Relaxed).checked_sub(1) {
-            track.line().observe(observed).ok()?;
+            generator.line().observe(observed).ok()?;
         }
         if index != current {
             self.seal(current);
             switch.current.store(index, Release);
         }
-        let alike = switch.slots.iter().filter(|slot| slot.track.order() == track.order());
+        let alike = switch.slots.iter().filter(|slot| slot.generator.order() == generator.order());
         let start = alike.map(|slot| slot.reached.load(Relaxed)).fold(ticks.start, u64::max);
         let window = Window::new(start.max(end.load(Relaxed)), ticks.end).ok()?;
-        track.line().watch_for_restore();
+        generator.line().watch_for_restore();
         if asked_in != era() {
             return None;
         }
-        track.line().grant(window).ok()?;
+        generator.line().grant(window).ok()?;
         end.store(window.end(), Relaxed);
         switch.era.store(asked_in, Relaxed);
         // Another thread may have noticed a restore just before the grant: see `idgen_fork::restored`.
         fence(SeqCst);
         if asked_in != era() {
-            track.line().revoke();
+            generator.line().revoke();
         }
         Some(window.start())
     }
@@ -140,7 +141,7 @@ impl<T: Track> Turn<'_, T> {
     /// of the lease must have the same layout.
     pub(crate) fn observe(&self, position: u64) -> Result<(), WindowError> {
         let current = self.switch.current();
-        let line = self.switch.track(current).line();
+        let line = self.switch.generator(current).line();
         line.observe(position)?;
         // A sealed line stands at the end of its window, and the next line need not wait for that.
         let floor = if self.is_open(current) { line.floor() } else { 0 };
@@ -150,9 +151,9 @@ impl<T: Track> Turn<'_, T> {
 
     /// Stops a line, and returns the first tick that it has not used.
     pub(crate) fn seal(&self, index: usize) -> u64 {
-        let Slot { track, end, reached } = self.switch.slots.get(index);
+        let Slot { generator, end, reached } = self.switch.slots.get(index);
         if self.is_open(index) {
-            reached.store(track.line().seal().unwrap_or_else(|| end.load(Relaxed)), Relaxed);
+            reached.store(generator.line().seal().unwrap_or_else(|| end.load(Relaxed)), Relaxed);
             self.switch.era.store(0, Relaxed);
         }
         reached.load(Relaxed)
@@ -172,8 +173,8 @@ impl<T: Track> Turn<'_, T> {
 
     /// Whether the current line has ticks left at the tick `now`.
     pub(crate) fn has_window(&self, now: u64) -> bool {
-        let Slot { track, end, .. } = self.switch.slots.get(self.switch.current());
+        let Slot { generator, end, .. } = self.switch.slots.get(self.switch.current());
         self.switch.era.load(Relaxed) == era()
-            && now.max(track.line().reached()) < end.load(Relaxed)
+            && now.max(generator.line().reached()) < end.load(Relaxed)
     }
 }

@@ -88,7 +88,8 @@ impl<'a> Pause<'a> {
 
     /// The key of this sleep in the timer of this process, if it has registered there.
     fn key(&self) -> Option<Key> {
-        let (_, number) = self.registered.filter(|&(born, _)| born == generation())?;
+        let (_, number) =
+            self.registered.filter(|&(fork_generation, _)| fork_generation == generation())?;
         Some((self.until, number))
     }
 }

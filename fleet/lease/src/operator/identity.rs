@@ -4,10 +4,10 @@ use core::time::Duration;
 
 use idgen_core::UnixTime;
 
-use crate::rules::charter::is_short_counter;
 use crate::rules::fleet_record::{Fleet, FleetId};
 use crate::rules::margins::before;
-use crate::rules::records::{Records, amend, check_open};
+use crate::rules::records::{Records, check_open, update_fleet};
+use crate::rules::stored_scheme::is_short_counter;
 use crate::stores::remote::{Client, Incarnation, Initialised, Namespace, Reading, Rewrite, TRIES};
 use crate::{Block, Realm, StoreError};
 
@@ -56,7 +56,7 @@ impl Client {
     /// If the server cannot be reached.
     pub fn identify(&self) -> Result<(Fleet, bool), StoreError> {
         let id = Some(FleetId(self.server().random()?));
-        let fleet = amend(self, |fleet| Ok(Fleet { id: fleet.id.or(id), ..fleet.clone() }))?;
+        let fleet = update_fleet(self, |fleet| Ok(Fleet { id: fleet.id.or(id), ..fleet.clone() }))?;
         if fleet.id == id { self.adopt_server() } else { self.review_settings() }?;
         Ok((fleet.clone(), fleet.id == id))
     }
@@ -119,7 +119,7 @@ impl Client {
     /// If the server cannot be reached.
     pub fn found_new_fleet(&self) -> Result<(), StoreError> {
         let id = Some(FleetId(self.server().random()?));
-        self.fence_all(&amend(self, |fleet| Ok(Fleet { id, ..fleet.clone() }))?)
+        self.fence_all(&update_fleet(self, |fleet| Ok(Fleet { id, ..fleet.clone() }))?)
     }
 
     /// Declares that no id was ever made in a namespace, so that its first windows begin at once.

@@ -8,7 +8,7 @@ use super::fleet::{check_shares, record_range};
 use crate::rules::fleet_record::{FENCED, Fleet};
 use crate::rules::margins::{after, before};
 use crate::rules::nodes::Nodes;
-use crate::rules::records::{Records, advising, amend, check_open, contended};
+use crate::rules::records::{Records, check_open, contended, error_with_remedy, update_fleet};
 use crate::rules::reserve::{Recorded, Reserve, Stage};
 use crate::stores::remote::{Client, Incarnation, Namespace, Rewrite, TRIES};
 use crate::{Block, Realm, Remedy, StoreError};
@@ -64,7 +64,7 @@ impl Client {
     fn set_aside(&self, reserve: Reserve) -> Result<UnixTime, StoreError> {
         let fleet = check_open(self)?;
         if fleet.reserve().is_some_and(|other| other != reserve) {
-            return Err(advising(
+            return Err(error_with_remedy(
                 self,
                 "has another reserve; end it first with",
                 Remedy::Reserve(None),
@@ -102,7 +102,7 @@ impl Client {
         let lacks_id = fleet.id.is_none() && self.terms.fleet.is_some();
         if fleet.nodes.is_none() && (self.terms.reserve.is_some() || lacks_id) {
             let why = "may have lost the record of a reserve that is still in use; first run";
-            return Err(advising(self, why, Remedy::Recover));
+            return Err(error_with_remedy(self, why, Remedy::Recover));
         }
         let Some(Recorded { reserve, stage }) = fleet.reserve else {
             return self.fence_all(&fleet).map(|()| None);
@@ -135,7 +135,7 @@ impl Client {
 
     /// Records a reserve, unless the record has changed since it was read.
     fn record(&self, read: &Fleet, reserve: Option<Recorded>) -> Result<Fleet, StoreError> {
-        amend(self, |fleet| {
+        update_fleet(self, |fleet| {
             if fleet != read {
                 return Err(contended(self));
             }

@@ -11,7 +11,7 @@ use crate::{Block, Realm};
 
 /// How long a process waits for another block rather than take one that [comes last](comes_last).
 /// It is well below the time after which a start gives up.
-const RELUCTANCE: Duration = Duration::from_secs(5);
+const LAST_BLOCK_PENALTY: Duration = Duration::from_secs(5);
 
 /// All blocks of node ids that have a given size, in the order in which a store tries them.
 ///
@@ -152,13 +152,14 @@ pub fn take_any<T, E>(
     mut take: impl FnMut(Block) -> Result<Result<T, Block>, E>,
 ) -> Result<Option<T>, E> {
     let realm = order.realm;
-    let reluctance = realm.scheme().timebase.map_or(0, |base| base.ticks_in(RELUCTANCE)).max(1);
+    let penalty =
+        realm.scheme().timebase.map_or(0, |base| base.ticks_in(LAST_BLOCK_PENALTY)).max(1);
     let mut later = Vec::new();
     while let Some(block) = order.next() {
         match mark_of(block) {
             None => {}
             Some(mark) if comes_last(&realm, block) => {
-                later.push((mark.max(due).saturating_add(reluctance), block));
+                later.push((mark.max(due).saturating_add(penalty), block));
             }
             Some(mark) if mark > due => later.push((mark, block)),
             Some(_) => match take(block)? {

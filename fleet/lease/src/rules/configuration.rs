@@ -10,7 +10,7 @@ use idgen_core::{Name, Scheme, Timebase, UnixTime};
 use idgen_fork::List;
 use serde::{Deserialize, Serialize};
 
-use super::charter::stem;
+use super::stored_scheme::stem;
 use crate::{Block, Realm, StoreError};
 
 /// What replaces a namespace at a certain time. It has a namespace of its own, and never changes.
@@ -89,13 +89,17 @@ impl Configuration {
 
     /// What the file of a voted layout tells of its configuration, once for each namespace that it
     /// is known to retire.
-    pub(crate) fn recalled(both: &Succession, window: Duration) -> impl Iterator<Item = Self> {
-        let (old, new, at) = (*both.predecessor(), *both.successor(), both.change());
+    pub(crate) fn recalled(
+        succession: &Succession,
+        window: Duration,
+    ) -> impl Iterator<Item = Self> {
+        let (old, new, at) =
+            (*succession.predecessor(), *succession.successor(), succession.change());
         let (namespace, stem) = (new.name, Self::stem(new.name.as_str()));
         let first = Name::try_new(stem).ok().filter(|_| stem.len() < Self::LONGEST_STEM);
         let is_own =
             format!("{:.*}", Self::LONGEST_STEM, Self::stem(old.scheme.name.as_str())) == stem;
-        let ids = both
+        let ids = succession
             .time(old.last_id.into())
             .zip(new.timebase)
             .filter(|_| Self::is_namespace(namespace));

@@ -197,7 +197,7 @@ impl Fleet {
     }
 
     /// Fails unless the door of the store at `place` is open.
-    pub(crate) fn check_door(&self, place: &str) -> Result<(), StoreError> {
+    pub(crate) fn check_not_moving(&self, place: &str) -> Result<(), StoreError> {
         match &self.door {
             Door::Open => Ok(()),
             Door::Sealed { to, .. } => {

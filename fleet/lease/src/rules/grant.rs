@@ -8,8 +8,8 @@ use core::time::Duration;
 
 use idgen_core::{Timebase, UnixTime, Window};
 
-use super::charter::counter_at;
 pub use super::error::Refusal;
+use super::stored_scheme::counter_at;
 use crate::{Block, Realm, StoreError};
 
 /// How far ahead of the clock a window may end, in ticks.

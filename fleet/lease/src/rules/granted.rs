@@ -12,12 +12,12 @@ use super::shell::flag_for;
 use crate::{Block, Realm, Remedy, StoreError};
 
 #[derive(Clone, Debug)]
-pub(crate) struct Granted {
+pub(crate) struct GrantedNodes {
     pub(crate) nodes: RangeInclusive<u64>,
     place: String,
 }
 
-impl Granted {
+impl GrantedNodes {
     /// Applies the range of the store at `place` to a layout.
     pub(crate) fn new(
         nodes: Option<Nodes>,

@@ -6,7 +6,7 @@ use core::time::Duration;
 use idgen_core::layout::{LayoutError, Parts};
 use idgen_core::{Name, Scheme, UnixTime};
 
-use super::charter::{Charter, is_same_space, namespace_by_layout};
+use super::stored_scheme::{StoredScheme, is_same_space, namespace_by_layout};
 use crate::{DatedTick, LeaseError};
 
 /// A namespace and its scheme. Ids are unique within the namespace.
@@ -74,7 +74,7 @@ impl Realm {
     /// check that all processes in a namespace [make the same ids](Self::has_same_ids).
     #[must_use]
     pub fn describe(&self) -> String {
-        self.charter().describe()
+        self.stored_scheme().describe()
     }
 
     /// Whether the two schemes have the same layout, epoch and tick length, so that they can share
@@ -85,8 +85,8 @@ impl Realm {
     }
 
     /// The namespace, scheme, layout, epoch and tick, in the form that records contain.
-    pub(crate) fn charter(&self) -> Charter {
-        Charter::new(self.namespace, &self.scheme)
+    pub(crate) fn stored_scheme(&self) -> StoredScheme {
+        StoredScheme::new(self.namespace, &self.scheme)
     }
 
     /// The scheme and namespace as arguments of the `idgen` command: `snowflake`,

@@ -5,13 +5,13 @@ use core::time::Duration;
 use idgen_core::layout::Layout;
 use idgen_core::{Name, UnixTime};
 
-use super::charter::{layout_in, time_in};
 use super::configuration::Changes;
 use super::fleet_record::{Fleet, FleetId};
 use super::margins::Margins;
 use super::node::Node;
 use super::reserve::Reserve;
 use super::shell::flag_for;
+use super::stored_scheme::{layout_in, time_in};
 use super::terms::{FleetTerms, Term};
 use crate::{Block, Hold, Realm, Remedy, Store, StoreError};
 
@@ -209,13 +209,13 @@ pub(crate) fn flag(store: &dyn Records) -> String {
 }
 
 /// An error whose message ends with its remedy.
-pub(crate) fn advising(store: &dyn Records, why: &str, remedy: Remedy) -> StoreError {
+pub(crate) fn error_with_remedy(store: &dyn Records, why: &str, remedy: Remedy) -> StoreError {
     let why = format!("{why} {}", remedy.text(&flag(store)));
     remedy.error(&store.place(), why)
 }
 
 pub(crate) fn contended(store: &dyn Records) -> StoreError {
-    advising(store, "is being changed by other processes;", Remedy::Wait)
+    error_with_remedy(store, "is being changed by other processes;", Remedy::Wait)
 }
 
 /// Fails if the store's address contradicts `recorded` in one of these terms.
@@ -255,12 +255,12 @@ pub(crate) fn check_id(store: &dyn Records, fleet: &Fleet) -> Result<(), StoreEr
 pub(crate) fn check_open(store: &dyn Records) -> Result<Fleet, StoreError> {
     let fleet = store.fleet()?;
     check_id(store, &fleet)?;
-    fleet.check_door(&store.place()).map(|()| fleet)
+    fleet.check_not_moving(&store.place()).map(|()| fleet)
 }
 
 /// Changes the fleet's record by compare-and-set, and returns the new record. Writes nothing if
 /// `change` returns the record as it is.
-pub(crate) fn amend(
+pub(crate) fn update_fleet(
     store: &dyn Records,
     change: impl Fn(&Fleet) -> Result<Fleet, StoreError>,
 ) -> Result<Fleet, StoreError> {

@@ -93,7 +93,7 @@ impl Reserve {
     /// Whether [`namespace`](Self::namespace) may have made this name.
     #[must_use]
     pub fn is_namespace(name: Name) -> bool {
-        super::charter::stem(name.as_str(), "-r").is_some()
+        super::stored_scheme::stem(name.as_str(), "-r").is_some()
     }
 
     /// The arguments of `idgen store reserve` that set this reserve.

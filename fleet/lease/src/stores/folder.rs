@@ -15,11 +15,11 @@ mod free;
 mod handle;
 mod lock;
 mod namespace;
+mod open_record;
 mod overview;
 mod owner;
 mod record;
 mod release;
-mod renewed;
 mod system;
 
 pub use disk::{Disk, Folder, Lock};

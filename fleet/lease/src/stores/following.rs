@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use idgen_core::clock::OnJump;
 use idgen_core::{UnixTime, Window};
 
-use super::remote::{Client, LOOK_EVERY, LOOKS_AT_START};
+use super::remote::{Client, MOVE_POLL_PERIOD, MOVE_POLLS_AT_START};
 use crate::rules::configuration::Changes;
 use crate::rules::fleet_record::Door;
 use crate::rules::records::Records;
@@ -51,7 +51,7 @@ impl Following {
     /// # Errors
     /// If that store cannot be reached.
     pub fn is_sealed(&self) -> Result<bool, StoreError> {
-        Ok(self.has_moved() || self.look()? != 0)
+        Ok(self.has_moved() || self.read_seal()? != 0)
     }
 
     /// Asks both stores whether the fleet has moved, and changes to the other store if it has.
@@ -61,7 +61,7 @@ impl Following {
     /// If the first store is sealed, and the next does not show the end of that move.
     pub fn follow(&self) -> Result<bool, StoreError> {
         let Stores { state, has_ever_moved, .. } = &*self.0;
-        let seen = self.look().unwrap_or_else(|_| state.load(Ordering::Relaxed));
+        let seen = self.read_seal().unwrap_or_else(|_| state.load(Ordering::Relaxed));
         let (seal, is_next) = (seen >> 1, seen & 1 == 1);
         let (here, there) = (self.store(is_next), self.store(!is_next));
         let is_noted = |key: String| there.note(&key).map(|note| note.is_some());
@@ -106,9 +106,9 @@ impl Following {
     /// # Errors
     /// If the move has not ended by then.
     pub fn follow_patiently(&self) -> Result<bool, StoreError> {
-        for _ in 0..LOOKS_AT_START {
+        for _ in 0..MOVE_POLLS_AT_START {
             match self.follow() {
-                Err(StoreError::Fleet { .. }) => self.0.to.server().clock().wait(LOOK_EVERY),
+                Err(StoreError::Fleet { .. }) => self.0.to.server().clock().wait(MOVE_POLL_PERIOD),
                 followed => return followed,
             }
         }
@@ -116,7 +116,7 @@ impl Following {
     }
 
     /// Looks for a seal on the store in use, and returns the state.
-    fn look(&self) -> Result<u64, StoreError> {
+    fn read_seal(&self) -> Result<u64, StoreError> {
         let (state, old) = (&self.0.state, self.0.state.load(Ordering::Relaxed));
         if old <= 1
             && let Door::Sealed { seal, .. } = self.store(old == 1).fleet()?.door
@@ -159,7 +159,7 @@ impl Store for Following {
             is_next = !is_next;
             if self.follow_patiently()? == is_next { take(is_next) } else { Err(error) }
         })?;
-        let (stores, realm, looked) = (self.clone(), *realm, Duration::ZERO);
+        let (stores, realm, polled_at) = (self.clone(), *realm, Duration::ZERO);
         let (is_starting, is_waiting) = (true, false);
         Ok(Box::new(FollowingHold {
             stores,
@@ -167,7 +167,7 @@ impl Store for Following {
             hold,
             is_next,
             is_waiting,
-            looked,
+            polled_at,
             is_starting,
         }))
     }
@@ -208,7 +208,7 @@ struct FollowingHold {
     /// Whether it has had no window since a move.
     is_waiting: bool,
     /// When the other store was last asked, by the monotonic clock.
-    looked: Duration,
+    polled_at: Duration,
     /// Whether no window has been granted yet. A lease retries a failed renewal, but not a failed
     /// start. So until then, a request waits for a move.
     is_starting: bool,
@@ -233,10 +233,13 @@ impl FollowingHold {
             }
         };
         let now = stores.0.to.server().clock().monotonic();
-        if !self.is_starting && !error.is_lost() && now.saturating_sub(self.looked) < LOOK_EVERY {
+        if !self.is_starting
+            && !error.is_lost()
+            && now.saturating_sub(self.polled_at) < MOVE_POLL_PERIOD
+        {
             return Err(error);
         }
-        self.looked = now;
+        self.polled_at = now;
         let has_moved = if self.is_starting { stores.follow_patiently() } else { stores.follow() };
         if has_moved? == self.is_next {
             return Err(error);

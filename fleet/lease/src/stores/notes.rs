@@ -21,7 +21,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::rules::configuration::{Ballot, Change, Configuration, Stage};
 use crate::rules::fleet_record::{FENCED, Fleet, PLAIN};
-use crate::rules::granted::Granted;
+use crate::rules::granted::GrantedNodes;
 use crate::rules::node::Node;
 use crate::rules::records::{Contents, Records, TRIES, check_open, contended, flag, put_note};
 use crate::{Block, Realm, Remedy, StoreError};
@@ -204,8 +204,8 @@ pub(crate) fn learn_origin(store: &dyn Records, namespace: Name) -> Result<(), S
 }
 
 /// See [`Changes::recall`](crate::change::Changes::recall).
-pub(crate) fn recall(store: &dyn Records, both: &Succession) -> Result<(), StoreError> {
-    for configuration in Configuration::recalled(both, store.own_window()) {
+pub(crate) fn recall(store: &dyn Records, succession: &Succession) -> Result<(), StoreError> {
+    for configuration in Configuration::recalled(succession, store.own_window()) {
         let Configuration { replaces, namespace, at, .. } = configuration;
         // A store that has been intact since before the change has not voted for it.
         let is_intact = |it: Contents| it.last_loss < Some(at) && !it.nodes.is_empty();
@@ -283,7 +283,7 @@ pub(crate) fn format_of(
 
 /// Fails if a namespace has a format that calls for a range, a seal or a change, and the store has
 /// none. It must then have lost that record.
-pub(crate) fn check_explains(
+pub(crate) fn check_format_has_reason(
     store: &dyn Records,
     fleet: &Fleet,
     namespace: Name,
@@ -321,7 +321,7 @@ pub(crate) fn usual_nodes(
     realm: &Realm,
 ) -> Result<RangeInclusive<u64>, StoreError> {
     let fleet = store.fleet()?;
-    let all = Granted::new(fleet.nodes, &realm.scheme().layout, &store.place())?;
+    let all = GrantedNodes::new(fleet.nodes, &realm.scheme().layout, &store.place())?;
     Ok(all.split(realm, fleet.reserve()).0.nodes)
 }
 

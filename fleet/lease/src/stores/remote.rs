@@ -100,7 +100,7 @@ pub use namespaces::CLOCKS_AGREE_WITHIN;
 pub(crate) use namespaces::TRIES;
 pub use server::{Namespace, Reading, Rewrite, Server};
 pub use step::{Acquisition, Conflict, Update};
-pub(crate) use taking::{LOOK_EVERY, LOOKS_AT_START};
+pub(crate) use taking::{MOVE_POLL_PERIOD, MOVE_POLLS_AT_START};
 
 pub use crate::rules::margins::Margins;
 pub(crate) use crate::rules::margins::after;

@@ -27,7 +27,7 @@ const TOLERANCE: i128 = 1_000_000;
 
 /// How long a [`Pace`] stays valid, in nanoseconds. During this period, readers compute the time
 /// from the pace and monotonic time. After it, wall time is read again.
-pub(super) const FRESH: u64 = 10_000_000;
+pub(super) const PACE_VALID_NANOS: u64 = 10_000_000;
 
 /// The input of one step of the state machine: what the clocks show at one instant.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -156,7 +156,7 @@ impl Discipline {
     /// The time to show at this monotonic time.
     #[must_use]
     pub fn time(&self, monotonic: Duration) -> UnixTime {
-        UnixTime::from_nanos(self.running(nanos(monotonic)))
+        UnixTime::from_nanos(self.time_at(nanos(monotonic)))
     }
 
     /// Sets what the clock does when the gap to wall time exceeds the alert threshold.
@@ -171,16 +171,17 @@ impl Discipline {
         let wall = reading.wall.as_nanos();
         let issued = reading.issued.map_or(i128::MIN, UnixTime::as_nanos);
         // Find the latest time that the clock can have shown. Between calls of `step`, threads
-        // compute the time themselves from the last `Pace`, which expires at `before.at + FRESH`. A
-        // time computed from an expired pace is only an estimate, and does not count as shown.
-        let shown = self.running(at.min(before.at.saturating_add(FRESH)));
+        // compute the time themselves from the last `Pace`, which expires at `before.at +
+        // PACE_VALID_NANOS`. A time computed from an expired pace is only an estimate, and does not
+        // count as shown.
+        let shown = self.time_at(at.min(before.at.saturating_add(PACE_VALID_NANOS)));
         let high = before.high.max(shown).max(issued);
 
         self.end_finished_slew(at);
         let (state, pace) = self.next_state(at, wall, high, issued);
         let mut events = ClockEvents::default();
         let fell = (high - wall).max(0);
-        let apart = if fell > 0 { -fell } else { wall - self.running(at) };
+        let apart = if fell > 0 { -fell } else { wall - self.time_at(at) };
         self.push_state_events(&mut events, state, fell, Gap::of_nanos(apart), at);
         let gap = wall - pace.at(at, self.settings.slew_percent);
         let following = before.state == ClockState::Following;
@@ -196,20 +197,20 @@ impl Discipline {
     /// faster or slower in between would overshoot wall time.
     fn end_finished_slew(&mut self, at: u64) {
         let Track { pace, at: before, gap, .. } = self.track;
-        let expected_wall = self.running(before) + gap + i128::from(at - before);
+        let expected_wall = self.time_at(before) + gap + i128::from(at - before);
         let overshoot = match pace.slew() {
             Slew::None => return,
-            Slew::Forward => self.running(at) - expected_wall,
-            Slew::Back => expected_wall - self.running(at),
+            Slew::Forward => self.time_at(at) - expected_wall,
+            Slew::Back => expected_wall - self.time_at(at),
         };
-        if overshoot > TOLERANCE && at - before > FRESH {
+        if overshoot > TOLERANCE && at - before > PACE_VALID_NANOS {
             // Set the clock slightly behind wall time. Otherwise jitter could make wall time appear
             // to be behind the clock, which would start a new slew.
             self.track.pace = self.pace(at, expected_wall - TOLERANCE, Slew::None);
         }
     }
 
-    fn running(&self, at: u64) -> i128 {
+    fn time_at(&self, at: u64) -> i128 {
         self.track.pace.at(at, self.settings.slew_percent)
     }
 
@@ -222,7 +223,7 @@ impl Discipline {
             // `i128`.
             i128::try_from(limit.as_nanos()).unwrap_or(i128::MAX)
         });
-        let running = self.running(at);
+        let running = self.time_at(at);
         let state = self.track.state;
         let apart = matches!(state, LargeRegression | Skew | Alert);
         let follow = self.pace(at, wall, Slew::None);
@@ -261,7 +262,7 @@ impl Discipline {
     /// pace already does so, it is reused, so that no nanoseconds are lost to rounding.
     fn pace(&self, at: u64, time: i128, slew: Slew) -> Pace {
         let pace = self.track.pace;
-        if pace.slew() == slew && self.running(at) == time {
+        if pace.slew() == slew && self.time_at(at) == time {
             return pace;
         }
         Pace::through(at, time, slew, self.settings.slew_percent)

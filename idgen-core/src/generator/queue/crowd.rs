@@ -40,12 +40,12 @@ impl IdScheme for Plain {
 
 /// A clock that no caller moves. The first thread that reads a tick has it alone, and the others
 /// still see the tick before. That is the worst schedule: no woken thread runs before the tick is full.
-struct Held {
+struct ManualClock {
     time: ScriptedClock,
     owner: Mutex<Option<ThreadId>>,
 }
 
-impl Held {
+impl ManualClock {
     fn next_tick(&self) {
         let mut owner = self.owner.lock().unwrap();
         self.time.advance(TICK);
@@ -57,7 +57,7 @@ impl Held {
     }
 }
 
-impl Clock for Held {
+impl Clock for ManualClock {
     fn wall(&self) -> UnixTime {
         let mut owner = self.owner.lock().unwrap();
         let is_owner = *owner.get_or_insert(thread::current().id()) == thread::current().id();
@@ -74,15 +74,15 @@ impl Clock for Held {
     }
 }
 
-fn clock() -> Held {
-    Held { time: ScriptedClock::at(UnixTime::from_seconds(1_000)), owner: Mutex::default() }
+fn clock() -> ManualClock {
+    ManualClock { time: ScriptedClock::at(UnixTime::from_seconds(1_000)), owner: Mutex::default() }
 }
 
-fn builder<S: IdScheme>(clock: &Held) -> Builder<S, ClockTicks<&Held>> {
+fn builder<S: IdScheme>(clock: &ManualClock) -> Builder<S, ClockTicks<&ManualClock>> {
     Builder::on(clock).max_drift(Duration::ZERO).max_wait(Duration::MAX)
 }
 
-fn shared(clock: &Held) -> Shared<Plain, ClockTicks<&Held>> {
+fn shared(clock: &ManualClock) -> Shared<Plain, ClockTicks<&ManualClock>> {
     builder(clock).node(7).shared().unwrap()
 }
 
@@ -90,7 +90,7 @@ fn shared(clock: &Held) -> Shared<Plain, ClockTicks<&Held>> {
 fn assert_served_in_time<C: FnMut() -> Vec<u128>>(
     ids: &impl ErasedGenerator,
     line: &Line<impl Ticks>,
-    clock: &Held,
+    clock: &ManualClock,
     caller: impl Fn() -> C + Sync,
 ) -> Vec<u128> {
     clock.leave();

@@ -28,12 +28,12 @@ impl IdScheme for Plain {
 }
 
 /// A clock that runs a function while a caller waits for it.
-struct Stage {
+struct HookedTicks {
     tick: AtomicU64,
     meanwhile: Mutex<Option<Box<dyn FnOnce() + Send>>>,
 }
 
-impl Ticks for Stage {
+impl Ticks for HookedTicks {
     fn now(&self) -> u64 {
         self.tick.load(Ordering::Relaxed)
     }
@@ -45,21 +45,21 @@ impl Ticks for Stage {
     }
 }
 
-fn builder() -> Builder<Plain, Stage> {
-    let stage = Stage { tick: AtomicU64::new(10), meanwhile: Mutex::new(None) };
-    Builder::over(stage).node(0).window(Window::from_start(0)).max_drift(Duration::ZERO)
+fn builder() -> Builder<Plain, HookedTicks> {
+    let ticks = HookedTicks { tick: AtomicU64::new(10), meanwhile: Mutex::new(None) };
+    Builder::over(ticks).node(0).window(Window::from_start(0)).max_drift(Duration::ZERO)
 }
 
 /// Sets the clock back, so that the next call waits. During that wait the clock recovers, and
 /// another caller serves the call. `shared` finds the generator inside `ids`.
 fn serve_next_call<G: Send + Sync + 'static>(
     ids: &Arc<G>,
-    shared: fn(&G) -> &Shared<Plain, Stage>,
+    shared: fn(&G) -> &Shared<Plain, HookedTicks>,
 ) {
-    let stage = shared(ids).line().ticks();
-    stage.tick.store(9, Ordering::Relaxed);
+    let ticks = shared(ids).line().ticks();
+    ticks.tick.store(9, Ordering::Relaxed);
     let ids = Arc::clone(ids);
-    *stage.meanwhile.lock().unwrap() = Some(Box::new(move || {
+    *ticks.meanwhile.lock().unwrap() = Some(Box::new(move || {
         let engine = &shared(&ids).engine;
         engine.line.ticks().tick.store(10, Ordering::Relaxed);
         let words = |out: &mut [u128]| engine.try_fill(out, Into::into);

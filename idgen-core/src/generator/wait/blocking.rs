@@ -117,10 +117,10 @@ mod queued {
 
         fn sleep(&self, at_most: Duration) -> Duration {
             let began = SystemClock.monotonic();
-            let bell = Arc::new(Bell::default());
-            if !self.has_news(&Arc::clone(&bell).into()) {
-                let has_rung = bell.has_rung.lock().unwrap_or_else(PoisonError::into_inner);
-                drop(bell.changed.wait_timeout_while(has_rung, at_most, |has_rung| !*has_rung));
+            let wakeup = Arc::new(Wakeup::default());
+            if !self.has_news(&Arc::clone(&wakeup).into()) {
+                let is_woken = wakeup.is_woken.lock().unwrap_or_else(PoisonError::into_inner);
+                drop(wakeup.changed.wait_timeout_while(is_woken, at_most, |is_woken| !*is_woken));
             }
             SystemClock.monotonic().saturating_sub(began)
         }
@@ -129,14 +129,14 @@ mod queued {
     /// Wakes a blocked thread. Parking would use up an `unpark` that is meant for the caller's own
     /// code.
     #[derive(Default)]
-    struct Bell {
-        has_rung: Mutex<bool>,
+    struct Wakeup {
+        is_woken: Mutex<bool>,
         changed: Condvar,
     }
 
-    impl Wake for Bell {
+    impl Wake for Wakeup {
         fn wake(self: Arc<Self>) {
-            *self.has_rung.lock().unwrap_or_else(PoisonError::into_inner) = true;
+            *self.is_woken.lock().unwrap_or_else(PoisonError::into_inner) = true;
             self.changed.notify_one();
         }
     }

@@ -135,7 +135,7 @@ impl AnyIds {
     pub async fn generate_for_async(&self, shard: u64) -> Result<AnyId, GenerateError> {
         match self.try_word_for(shard) {
             Some(word) => Ok(self.id(word)),
-            None => Ok(self.id(self.values_for(shard)?.put_into(self.engine.word_async().await?))),
+            None => Ok(self.id(self.values_for(shard)?.put_into(self.backend.word_async().await?))),
         }
     }
 
@@ -143,14 +143,16 @@ impl AnyIds {
     #[inline(always)]
     pub(in crate::ids) fn try_word_for(&self, shard: u64) -> Option<u128> {
         let shards = self.data.as_ref()?.shards.as_ref().filter(|shards| shard <= shards.last)?;
-        Some(self.engine.try_word_now()? | shards.others | u128::place(shard, shards.offset.into()))
+        Some(
+            self.backend.try_word_now()? | shards.others | u128::place(shard, shards.offset.into()),
+        )
     }
 
     #[cold]
     #[inline(never)]
     pub(in crate::ids) fn wait_for_word_for(&self, shard: u64) -> Result<u128, GenerateError> {
         let values = self.values_for(shard)?;
-        Ok(values.put_into(self.engine.word()?))
+        Ok(values.put_into(self.backend.word()?))
     }
 
     /// What a call without a shard puts into its words. That is nothing in a layout without data.

@@ -7,14 +7,14 @@ use idgen_core::generator::{AnyGenerator, ErasedGenerator};
 use idgen_lease::{Lease, LeaseError, Leased, Realm};
 
 use super::AnyIds;
+use super::backend::{Backend, Observer};
 use super::data::Data;
-use super::engine::{Engine, Observer};
 use crate::ids::any_id::interned;
 use crate::ids::builder::{Choices, IdsBuilder, Origin};
 use crate::ids::opening::Opening;
 use crate::ids::repeatable::Repeatable;
 use crate::ids::setup;
-use crate::ids::tasks::Tasks;
+use crate::ids::tasks::AsyncWaits;
 use crate::warning::warn;
 use crate::{OpenError, Place, Recipe};
 
@@ -147,17 +147,17 @@ impl AnyIds {
     }
 
     fn leased(leased: Leased<AnyGenerator>) -> Self {
-        Self::new(interned(leased.scheme()), Engine::Leased(leased))
+        Self::new(interned(leased.scheme()), Backend::Leased(leased))
     }
 
     fn unleased(generator: AnyGenerator, wait: Option<Duration>, observer: Observer) -> Self {
         let scheme = interned(generator.scheme());
-        let tasks = Tasks::new(scheme, wait).into();
-        Self::new(scheme, Engine::Unleased { generator: generator.into(), tasks, observer })
+        let tasks = AsyncWaits::new(scheme, wait).into();
+        Self::new(scheme, Backend::Unleased { generator: generator.into(), tasks, observer })
     }
 
-    fn new(scheme: &'static Scheme, engine: Engine) -> Self {
-        Self { engine, scheme, data: Data::of(&scheme.layout) }
+    fn new(scheme: &'static Scheme, backend: Backend) -> Self {
+        Self { backend, scheme, data: Data::of(&scheme.layout) }
     }
 }
 

@@ -5,7 +5,7 @@ use idgen_core::generator::{BuildError, Builder, Shared};
 use idgen_core::{IdScheme, Scheme};
 use idgen_lease::{Lease, Realm};
 
-use super::{Engine, Ids};
+use super::{Dispatch, Ids};
 use crate::OpenError;
 use crate::ids::any::AnyIds;
 use crate::ids::builder::{IdsBuilder, Origin};
@@ -69,7 +69,7 @@ impl<S: IdScheme> Ids<S> {
     /// If the lease is for a scheme with another epoch or tick, or as for [`Lease::start`].
     pub fn start(lease: Lease) -> Result<Self, OpenError> {
         let opening = Opening::of::<S>()?;
-        if !opening.maker.needs_lease() {
+        if !opening.factory.needs_lease() {
             return Self::opened(opening);
         }
         check_scheme(Scheme::of::<S>(), lease.realm())?;
@@ -93,27 +93,27 @@ impl<S: IdScheme> Ids<S> {
     /// ```
     #[must_use]
     pub fn for_test(seed: u64) -> Self {
-        Self(Engine::Other(AnyIds::repeatable(Scheme::of::<S>(), seed)))
+        Self(Dispatch::Dynamic(AnyIds::repeatable(Scheme::of::<S>(), seed)))
     }
 
     fn opened(mut opening: Opening) -> Result<Self, OpenError> {
-        Ok(Self(match Self::take_plain_lease(&mut opening) {
-            Some(lease) => Engine::Plain(lease.start(plain)?),
-            None => Engine::Other(AnyIds::opened(opening)?),
+        Ok(Self(match Self::take_shared_lease(&mut opening) {
+            Some(lease) => Dispatch::Static(lease.start(build_shared)?),
+            None => Dispatch::Dynamic(AnyIds::opened(opening)?),
         }))
     }
 
     async fn opened_async(mut opening: Opening) -> Result<Self, OpenError> {
-        Ok(Self(match Self::take_plain_lease(&mut opening) {
-            Some(lease) => Engine::Plain(lease.start_async(plain).await?),
-            None => Engine::Other(AnyIds::opened_async(opening).await?),
+        Ok(Self(match Self::take_shared_lease(&mut opening) {
+            Some(lease) => Dispatch::Static(lease.start_async(build_shared).await?),
+            None => Dispatch::Dynamic(AnyIds::opened_async(opening).await?),
         }))
     }
 
-    /// The lease, if `plain` builds the same generator as the opening would. That leaves out `Hlc`,
-    /// which has a drift of its own.
-    fn take_plain_lease(opening: &mut Opening) -> Option<Lease> {
-        opening.lease.take_if(|_| Self::IS_SHARED && opening.maker.needs_lease())
+    /// The lease, if `build_shared` builds the same generator as the opening would. That leaves out
+    /// `Hlc`, which has a drift of its own.
+    fn take_shared_lease(opening: &mut Opening) -> Option<Lease> {
+        opening.lease.take_if(|_| Self::IS_SHARED && opening.factory.needs_lease())
     }
 }
 
@@ -174,6 +174,6 @@ fn check_scheme(scheme: Scheme, realm: &Realm) -> Result<(), OpenError> {
     Ok(())
 }
 
-fn plain<S: IdScheme>(settings: &Settings) -> Result<Shared<S>, BuildError> {
+fn build_shared<S: IdScheme>(settings: &Settings) -> Result<Shared<S>, BuildError> {
     Builder::<S>::new().settings(settings).shared()
 }

@@ -9,7 +9,7 @@ use super::error::BackfillError;
 use super::progress::{Progress, Tally};
 use super::repair::Repair;
 use super::store::{AsyncBackfillStore, BackfillStore, Blocking};
-use crate::dual::Stay;
+use crate::dual::VersionedPhase;
 use crate::{Dual, Phase, PhaseError};
 
 const MAX_PASSES: u32 = 10;
@@ -51,7 +51,7 @@ const MAX_PASSES: u32 = 10;
 pub struct Backfill<'d, O, N> {
     dual: &'d Dual<O, N>,
     /// The phase in which the pass began.
-    stay: Stay,
+    versioned_phase: VersionedPhase,
     /// The cursor of the next page; `None` before the first page and after the last.
     cursor: Option<String>,
     is_resumed: bool,
@@ -67,7 +67,7 @@ impl<'d, O: Clone + PartialEq, N: Clone + PartialEq> Backfill<'d, O, N> {
     pub fn new(dual: &'d Dual<O, N>) -> Self {
         Self {
             dual,
-            stay: dual.stay(),
+            versioned_phase: dual.versioned_phase(),
             cursor: None,
             is_resumed: false,
             is_finished: false,
@@ -194,7 +194,11 @@ impl<'d, O: Clone + PartialEq, N: Clone + PartialEq> Backfill<'d, O, N> {
     }
 
     fn phase(&self) -> Result<Phase, PhaseError> {
-        if self.dual.stay() == self.stay { Ok(self.stay.phase()) } else { Err(PhaseError::Changed) }
+        if self.dual.versioned_phase() == self.versioned_phase {
+            Ok(self.versioned_phase.phase())
+        } else {
+            Err(PhaseError::Changed)
+        }
     }
 
     /// Returns whether `run` needs another page. If a pass has ended and is not clean, begins the
@@ -237,7 +241,15 @@ impl<'d, O: Clone + PartialEq, N: Clone + PartialEq> Backfill<'d, O, N> {
         }
         let page = store.page(self.cursor.as_deref()).await.map_err(BackfillError::Store)?;
         let tally = &mut self.tally;
-        Repair { dual: self.dual, stay: self.stay, store, tally, is_blocking }.page(&page).await?;
+        Repair {
+            dual: self.dual,
+            versioned_phase: self.versioned_phase,
+            store,
+            tally,
+            is_blocking,
+        }
+        .page(&page)
+        .await?;
         self.is_finished = page.next.is_none();
         self.cursor = page.next;
         Ok(!self.is_finished)

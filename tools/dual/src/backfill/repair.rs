@@ -15,13 +15,13 @@
 use super::error::BackfillError;
 use super::progress::Tally;
 use super::store::{AsyncBackfillStore, Page, Stored};
-use crate::dual::Stay;
+use crate::dual::VersionedPhase;
 use crate::{Dual, Either, Known, New, Phase, PhaseError};
 
 /// Repairs the entries of one page.
 pub(super) struct Repair<'a, O, N, S> {
     pub(super) dual: &'a Dual<O, N>,
-    pub(super) stay: Stay,
+    pub(super) versioned_phase: VersionedPhase,
     pub(super) store: &'a mut S,
     pub(super) tally: &'a mut Tally,
     /// Whether a generator must wait by blocking the thread.
@@ -65,7 +65,7 @@ where
     ///
     /// Call this after the page was read. An earlier answer could be older than the page's ids.
     async fn check_phase(&mut self, page: &Page<S::Location, O, N>) -> Outcome<(), S::Error> {
-        let phase = self.stay.phase();
+        let phase = self.versioned_phase.phase();
         match self.store.recorded_phase().await.map_err(BackfillError::Store)? {
             Some(recorded) if recorded != phase => {
                 Err(BackfillError::OtherPhase { phase, recorded })
@@ -81,7 +81,7 @@ where
         &mut self,
         page: &Page<S::Location, O, N>,
     ) -> Outcome<(), S::Error> {
-        let phase = self.stay.phase();
+        let phase = self.versioned_phase.phase();
         let refusal = |record: &Entry<O, N, S>| BackfillError::LaterRecord {
             phase,
             record: format!("{:?}", record.location),
@@ -243,7 +243,7 @@ where
     async fn replace(&mut self, writes: &[Write<'_, S::Location, O, N>]) -> Outcome<u64, S::Error> {
         let Some((last, _)) = writes.last() else { return Ok(0) };
         // The rules of another phase could ask for other writes.
-        if self.dual.stay() != self.stay {
+        if self.dual.versioned_phase() != self.versioned_phase {
             return Err(PhaseError::Changed.into());
         }
         // Count first: a write that fails or is cancelled may still have happened.
@@ -255,7 +255,7 @@ where
     }
 
     fn old_decides(&self) -> bool {
-        self.stay.phase() < Phase::Verified
+        self.versioned_phase.phase() < Phase::Verified
     }
 }
 

@@ -9,19 +9,19 @@ use std::sync::atomic::Ordering;
 
 use idgen_core::generator::{BuildError, ErasedGenerator};
 
-use crate::holder::link::{Link, intervals};
-use crate::holder::switch::Track;
-use crate::holder::tenancy::{Period, Tenancy};
+use crate::holder::node::{LeasedNode, intervals};
+use crate::holder::state::{LeaseState, Period};
+use crate::holder::switch::HasLine;
 use crate::rules::configuration::{Ballot, Change, Changes, Configuration, Stage};
 use crate::rules::grant::Reach;
 use crate::rules::margins::before;
 use crate::{Block, Event, Health, Lease, LeaseError, StoreError};
 
-impl<G: ErasedGenerator + 'static> Tenancy<G> {
+impl<G: ErasedGenerator + 'static> LeaseState<G> {
     /// Returns the period that is in force. If it has just begun, reports it, and leaves the others.
-    pub(super) fn settle(&self) -> &Period {
+    pub(super) fn announce_period(&self) -> &Period {
         if self.upcoming().is_some() {
-            self.turn_over(false);
+            self.switch_if_due(false);
         }
         let period @ Period { lease, is_announced, .. } = self.present();
         if is_announced.swap(true, Ordering::Relaxed) {
@@ -35,16 +35,16 @@ impl<G: ErasedGenerator + 'static> Tenancy<G> {
             unsettled: lease.check_settings().err(),
         });
         let earlier = || self.periods.iter().filter(|it| it.lease.order < lease.order);
-        if let Some(link) = period.link() {
-            if let Some((block, term)) = earlier().next().and(link.held()) {
+        if let Some(node) = period.node() {
+            if let Some((block, term)) = earlier().next().and(node.held()) {
                 lease.report(&Event::Acquired { block, term });
             }
-            let start = configuration.fence(&lease.realm).max(link.first);
-            lease.report(&Event::Granted { start, end: link.end() });
+            let start = configuration.fence(&lease.realm).max(node.first);
+            lease.report(&Event::Granted { start, end: node.end() });
         }
         self.rest().interrupt();
-        self.has_new_window();
-        earlier().for_each(|old| self.leave(old));
+        self.notify_new_window();
+        earlier().for_each(|old| self.release_period(old));
         period
     }
 
@@ -57,7 +57,7 @@ impl<G: ErasedGenerator + 'static> Tenancy<G> {
     }
 
     /// Votes on the change that the store has shown, and follows it when it is due.
-    pub(super) fn attend_to_change(&self, period: &Period) {
+    pub(super) fn vote_and_follow(&self, period: &Period) {
         let Some(store) = period.lease.store.changes() else { return };
         let change = period.lease.change().filter(|it| it.stage != Stage::Aborted);
         if self.health().is_good() {
@@ -65,7 +65,7 @@ impl<G: ErasedGenerator + 'static> Tenancy<G> {
             let _ = self.vote(period, store, change.as_ref());
         }
         if let Some(change) = change.filter(Change::is_binding)
-            && self.upcoming().and_then(Period::link).is_none()
+            && self.upcoming().and_then(Period::node).is_none()
             && let Ok(next) = period.lease.following(&change.configuration)
         {
             self.follow(period, store, &change, next);
@@ -81,7 +81,7 @@ impl<G: ErasedGenerator + 'static> Tenancy<G> {
         change: Option<&Change>,
     ) -> Result<(), StoreError> {
         let (lease, cast) = (&period.lease, &self.process.here().cast);
-        let (held, origin) = (period.link().and_then(|link| link.held()), lease.origin());
+        let (held, origin) = (period.node().and_then(|node| node.held()), lease.origin());
         let (Some((block, term)), Some(about)) = (held, change.or(origin.as_ref())) else {
             return Ok(());
         };
@@ -127,7 +127,7 @@ impl<G: ErasedGenerator + 'static> Tenancy<G> {
             }));
         };
         let reach = Reach::of(lease.realm.scheme().timebase, new.window);
-        let tried = match self.lines.build(&lease, block) {
+        let tried = match self.generators.build(&lease, block) {
             // The new epoch may still lie in the future.
             Err(LeaseError::Build(error)) if matches!(*error, BuildError::Time(_)) => Ok(()),
             built => built.and_then(|built| intervals(&lease, built.line(), reach)).map(drop),
@@ -139,7 +139,7 @@ impl<G: ErasedGenerator + 'static> Tenancy<G> {
     }
 
     fn follow(&self, period: &Period, store: &dyn Changes, change: &Change, next: Lease) {
-        let (new, lease, built) = (&change.configuration, &period.lease, self.lines.current());
+        let (new, lease, built) = (&change.configuration, &period.lease, self.generators.current());
         if built.order() != lease.order {
             return; // a caller has just turned to the next period
         }
@@ -152,7 +152,7 @@ impl<G: ErasedGenerator + 'static> Tenancy<G> {
                 return;
             }
             // Close to the fence, each renewal checks again that the store has lost nothing.
-            let end = period.link().filter(|_| is_due(3 * new.window)).map(|link| link.end());
+            let end = period.node().filter(|_| is_due(3 * new.window)).map(|node| node.end());
             let mark = fingerprint((change.serial, change.restored, end));
             if self.process.here().prepared.swap(mark, Ordering::Relaxed) != mark {
                 // If this fails, the first window comes later.
@@ -164,20 +164,20 @@ impl<G: ErasedGenerator + 'static> Tenancy<G> {
                 && let Some(now) = lease.realm.dated(now).time.and_then(|it| next.realm.tick_at(it))
             {
                 let next = self.period_of(next);
-                next.reserve().keep(&next.lease, &self.lines, now, true);
+                next.reserve().keep(&next.lease, &self.generators, now, true);
             }
             return;
         }
         if now >= fence {
             // A paused process may have got a window past the fence, for which others would wait.
-            period.link().inspect(|link| link.release(lease, &self.lines));
+            period.node().inspect(|node| node.release(lease, &self.generators));
         }
         let next = Lease { early, is_quiet: true, ..next };
-        match Link::begin(next, &self.lines, &self.lines.switch.is_closed) {
-            Ok((next, link)) => {
-                self.install(self.period_of(next), link);
+        match LeasedNode::begin(next, &self.generators, &self.generators.switch.is_closed) {
+            Ok((next, node)) => {
+                self.install(self.period_of(next), node);
                 self.report_healthy();
-                self.has_new_window();
+                self.notify_new_window();
             }
             Err(_) if now < fence => {}
             Err(_) if self.check(lease, store, new).is_ok_and(|verdict| verdict.is_err()) => {

@@ -11,9 +11,9 @@ use idgen_testkit::in_child;
 use super::*;
 use crate::{FileStore, SystemDisk};
 
-fn begun(lease: Lease) -> Arc<Tenancy<Shared<Snowflake>>> {
+fn begun(lease: Lease) -> Arc<LeaseState<Shared<Snowflake>>> {
     let make = |_: &_, settings: &_| Builder::<Snowflake>::new().settings(settings).shared();
-    Tenancy::begin(lease, Arc::new(make), &AtomicBool::new(false)).unwrap()
+    LeaseState::begin(lease, Arc::new(make), &AtomicBool::new(false)).unwrap()
 }
 
 /// A lease with short windows, so that a test uses many of them. Calls wait long enough for the
@@ -29,7 +29,7 @@ fn lease(folder: &tempfile::TempDir) -> Lease {
 fn the_keeper_that_runs_is_the_one_that_is_woken() {
     let (folder, threads) = (tempfile::tempdir().unwrap(), Arc::new(Mutex::new(Vec::new())));
     let observed = Arc::clone(&threads);
-    let tenancy = begun(lease(&folder).watch(move |event: &Event| {
+    let state = begun(lease(&folder).watch(move |event: &Event| {
         if matches!(event, Event::Granted { .. }) {
             observed.lock().unwrap().push(thread::current().id());
             let count = observed.lock().unwrap().len();
@@ -39,17 +39,17 @@ fn the_keeper_that_runs_is_the_one_that_is_woken() {
     let deadline = Deadline::start();
     while threads.lock().unwrap().len() < 3 {
         deadline.check();
-        tenancy.start_keeper().unwrap();
+        state.start_keeper().unwrap();
         thread::yield_now();
     }
     let keepers = threads.lock().unwrap()[1..3].to_vec();
     assert_ne!(keepers[0], keepers[1]);
-    assert!(!lock(&tenancy.process.here().keeper).as_ref().unwrap().is_finished());
-    tenancy.end();
+    assert!(!lock(&state.process.here().keeper).as_ref().unwrap().is_finished());
+    state.end();
 }
 
-fn drawn(tenancy: &Arc<Tenancy<Shared<Snowflake>>>) -> Vec<u128> {
-    let ids = crate::Leased::new(Arc::clone(tenancy));
+fn drawn(state: &Arc<LeaseState<Shared<Snowflake>>>) -> Vec<u128> {
+    let ids = crate::Leased::new(Arc::clone(state));
     (0..10).filter_map(|_| ids.generate_word().ok()).collect()
 }
 
@@ -59,23 +59,23 @@ fn drawn(tenancy: &Arc<Tenancy<Shared<Snowflake>>>) -> Vec<u128> {
 #[test]
 fn a_child_does_not_wait_for_the_link_that_its_parent_was_setting() {
     let folder = tempfile::tempdir().unwrap();
-    let tenancy = begun(lease(&folder));
+    let state = begun(lease(&folder));
     let (begin, begun) = mpsc::channel();
     let (end, ended) = mpsc::channel::<()>();
     let words = thread::scope(|scope| {
-        let setting = Arc::clone(&tenancy);
+        let setting = Arc::clone(&state);
         scope.spawn(move || {
-            let _turn = setting.lines.switch.turn();
+            let _turn = setting.generators.switch.lock();
             begin.send(()).unwrap();
             ended.recv().unwrap_err();
         });
         begun.recv().unwrap();
-        let words = in_child(|| drawn(&tenancy));
+        let words = in_child(|| drawn(&state));
         drop(end);
         words
     });
     assert_eq!(words.len(), 10, "the child waits");
-    tenancy.end();
+    state.end();
 }
 
 /// A generator has lost its node id, and is then dropped. The keeper must not replace the node id.
@@ -83,10 +83,10 @@ fn a_child_does_not_wait_for_the_link_that_its_parent_was_setting() {
 #[test]
 fn a_dropped_generator_gets_no_other_node_id() {
     let folder = tempfile::tempdir().unwrap();
-    let (tenancy, events) = dropped_at(&folder, |event| matches!(event, Event::Acquired { .. }));
-    tenancy.keep(); // dropped during this call
-    assert!(tenancy.present().link().unwrap().is_abandoned(), "it took another node id");
-    tenancy.keep(); // dropped before this call
+    let (state, events) = dropped_at(&folder, |event| matches!(event, Event::Acquired { .. }));
+    state.keep(); // dropped during this call
+    assert!(state.present().node().unwrap().is_abandoned(), "it took another node id");
+    state.keep(); // dropped before this call
     let events = events.lock().unwrap();
     assert!(events.len() == 1 && events[0].starts_with("Acquired"), "{events:?}");
 }
@@ -107,7 +107,7 @@ fn a_wait_ends_when_the_generator_is_dropped() {
     let make: Make<Shared<Snowflake, _>> = Arc::new(move |_, settings| {
         Builder::<Snowflake>::on(Arc::clone(&own_clock)).settings(settings).shared()
     });
-    let taken = Link::acquire(&lease, &Lines::new(make), 0, false, &ended, &drop, &drop);
+    let taken = LeasedNode::acquire(&lease, &Generators::new(make), 0, false, &ended, &drop, &drop);
     assert!(matches!(taken, Err(LeaseError::Ended)));
     assert!(clock.wall() < UnixTime::from_seconds(1_700_000_060), "it waited on");
 }
@@ -117,11 +117,11 @@ fn a_wait_ends_when_the_generator_is_dropped() {
 #[test]
 fn a_window_that_comes_after_the_drop_is_given_back() {
     let folder = tempfile::tempdir().unwrap();
-    let (tenancy, events) = dropped_at(&folder, |event| matches!(event, Event::Granted { .. }));
-    tenancy.keep();
+    let (state, events) = dropped_at(&folder, |event| matches!(event, Event::Granted { .. }));
+    state.keep();
     let events = events.lock().unwrap();
     assert!(events.last().unwrap().starts_with("Released"), "{events:?}");
-    let nodes = tenancy.lease().store.nodes(&tenancy.lease().realm).unwrap();
+    let nodes = state.lease().store.nodes(&state.lease().realm).unwrap();
     assert!(nodes.iter().all(|node| node.holder.is_none()), "{nodes:?}");
 }
 
@@ -134,29 +134,29 @@ fn the_health_names_the_wait_after_a_lost_node_id() {
     let (watched, observed) = (Arc::clone(&kept), Arc::clone(&healths));
     let lease =
         Lease::of::<Snowflake>(store).node(1).without_keeper().watch(move |event: &Event| {
-            let tenancy: Option<Arc<Tenancy<_>>> = watched.lock().unwrap().upgrade();
-            if let (Event::Waiting { .. }, Some(tenancy)) = (event, tenancy) {
-                observed.lock().unwrap().push(tenancy.health().to_string());
+            let state: Option<Arc<LeaseState<_>>> = watched.lock().unwrap().upgrade();
+            if let (Event::Waiting { .. }, Some(state)) = (event, state) {
+                observed.lock().unwrap().push(state.health().to_string());
             }
         });
     let own_clock = Arc::clone(&clock);
     let make: Make<Shared<Snowflake, _>> = Arc::new(move |_, settings| {
         Builder::<Snowflake>::on(Arc::clone(&own_clock)).settings(settings).shared()
     });
-    let tenancy = Tenancy::begin(lease, make, &AtomicBool::new(false)).unwrap();
-    *kept.lock().unwrap() = Arc::downgrade(&tenancy);
+    let state = LeaseState::begin(lease, make, &AtomicBool::new(false)).unwrap();
+    *kept.lock().unwrap() = Arc::downgrade(&state);
     std::fs::remove_dir_all(folder.path()).unwrap();
     clock.wait(Duration::from_millis(1_500));
-    tenancy.keep();
+    state.keep();
     let healths = healths.lock().unwrap();
     assert!(matches!(&healths[..], [health] if health.contains("ids resume then")), "{healths:?}");
-    assert!(tenancy.health().is_good());
+    assert!(state.health().is_good());
 }
 
 /// Events as text.
 type EventLog = Arc<Mutex<Vec<String>>>;
 
-type Ended = fn(&Arc<Tenancy<Shared<Snowflake>>>);
+type Ended = fn(&Arc<LeaseState<Shared<Snowflake>>>);
 
 /// The keeper gets a window just after the generator was abandoned. It must not give that window
 /// back.
@@ -164,12 +164,12 @@ type Ended = fn(&Arc<Tenancy<Shared<Snowflake>>>);
 fn a_window_that_comes_after_abandoning_is_not_given_back() {
     let folder = tempfile::tempdir().unwrap();
     let granted = |event: &Event| matches!(event, Event::Granted { .. });
-    let (tenancy, events) = ended_at(&folder, granted, Tenancy::abandon);
-    tenancy.keep();
-    assert!(tenancy.present().link().unwrap().is_abandoned());
+    let (state, events) = ended_at(&folder, granted, LeaseState::abandon);
+    state.keep();
+    assert!(state.present().node().unwrap().is_abandoned());
     let events = events.lock().unwrap();
     assert!(events.last().unwrap().starts_with("Granted"), "{events:?}");
-    let nodes = tenancy.lease().store.nodes(&tenancy.lease().realm).unwrap();
+    let nodes = state.lease().store.nodes(&state.lease().realm).unwrap();
     assert!(nodes.iter().all(|node| node.holder.is_none()), "{nodes:?}");
 }
 
@@ -178,8 +178,8 @@ fn a_window_that_comes_after_abandoning_is_not_given_back() {
 fn dropped_at(
     folder: &tempfile::TempDir,
     is_due: fn(&Event) -> bool,
-) -> (Arc<Tenancy<Shared<Snowflake>>>, EventLog) {
-    ended_at(folder, is_due, |tenancy| _ = tenancy.end())
+) -> (Arc<LeaseState<Shared<Snowflake>>>, EventLog) {
+    ended_at(folder, is_due, |state| _ = state.end())
 }
 
 /// Like `dropped_at`, but calls `end` instead of dropping the generator.
@@ -187,21 +187,21 @@ fn ended_at(
     folder: &tempfile::TempDir,
     is_due: fn(&Event) -> bool,
     end: Ended,
-) -> (Arc<Tenancy<Shared<Snowflake>>>, EventLog) {
-    let kept = Arc::new(Mutex::new(None::<Weak<Tenancy<Shared<Snowflake>>>>));
+) -> (Arc<LeaseState<Shared<Snowflake>>>, EventLog) {
+    let kept = Arc::new(Mutex::new(None::<Weak<LeaseState<Shared<Snowflake>>>>));
     let events = Arc::new(Mutex::new(Vec::new()));
     let (dropped, observed) = (Arc::clone(&kept), Arc::clone(&events));
-    let tenancy = begun(lease(folder).without_keeper().watch(move |event: &Event| {
+    let state = begun(lease(folder).without_keeper().watch(move |event: &Event| {
         observed.lock().unwrap().push(format!("{event:?}"));
         let kept = dropped.lock().unwrap().clone().filter(|_| is_due(event));
         if let Some(kept) = kept.as_ref().and_then(Weak::upgrade) {
             end(&kept);
         }
     }));
-    tenancy.present().link().unwrap().abandon(&tenancy.lines);
-    *kept.lock().unwrap() = Some(Arc::downgrade(&tenancy));
+    state.present().node().unwrap().abandon(&state.generators);
+    *kept.lock().unwrap() = Some(Arc::downgrade(&state));
     events.lock().unwrap().clear();
-    (tenancy, events)
+    (state, events)
 }
 
 /// The process forks while it holds all of the lease's mutexes, so they stay locked in the child.
@@ -210,15 +210,15 @@ fn ended_at(
 #[test]
 fn a_child_goes_on_and_tells_its_health_whatever_is_locked() {
     let folder = tempfile::tempdir().unwrap();
-    let tenancy = begun(lease(&folder).node(7));
-    let (link, parent) = (tenancy.present().link().unwrap(), tenancy.process.here());
-    let (hold, health, keeper) = (lock(&link.hold), lock(&parent.health), lock(&parent.keeper));
+    let state = begun(lease(&folder).node(7));
+    let (node, parent) = (state.present().node().unwrap(), state.process.here());
+    let (hold, health, keeper) = (lock(&node.hold), lock(&parent.health), lock(&parent.keeper));
     let from_child = in_child(|| {
-        tenancy.keep();
-        let ids = crate::Leased::new(Arc::clone(&tenancy));
-        vec![ids.try_generate().is_ok().into(), tenancy.health().is_good().into()]
+        state.keep();
+        let ids = crate::Leased::new(Arc::clone(&state));
+        vec![ids.try_generate().is_ok().into(), state.health().is_good().into()]
     });
     assert_eq!(from_child, [0, 0], "the child issues ids of the node id that its parent holds");
     drop((hold, health, keeper));
-    tenancy.end();
+    state.end();
 }

@@ -39,7 +39,7 @@ impl<G: Generator + ErasedGenerator + 'static> Leased<G> {
             Ok(id) => Ok(id),
             // The box keeps the future small for calls that need not wait.
             Err(_) => {
-                Ok(Box::pin(self.in_turn(Wants::One, G::try_generate)).await?.or_given(typed))
+                Ok(Box::pin(self.wait_in_queue(Wants::One, G::try_generate)).await?.or_given(typed))
             }
         }
     }
@@ -65,7 +65,7 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
     pub async fn generate_word_async(&self) -> Result<u128, GenerateError> {
         match self.generator().try_generate_word() {
             Ok(word) => Ok(word),
-            Err(_) => Ok(Box::pin(self.in_turn(Wants::One, G::try_generate_word))
+            Err(_) => Ok(Box::pin(self.wait_in_queue(Wants::One, G::try_generate_word))
                 .await?
                 .or_given(identity)),
         }
@@ -92,10 +92,12 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
             let rest = &mut out[filled..];
             filled += match attempt(self.generator(), rest) {
                 Ok(len) => len,
-                Err(_) => Box::pin(self.in_turn(Wants::of(rest.len()), |ids| attempt(ids, rest)))
-                    .await
-                    .map_err(|error| FillError::new(filled, asked, error))?
-                    .fill(rest, given),
+                Err(_) => {
+                    Box::pin(self.wait_in_queue(Wants::of(rest.len()), |ids| attempt(ids, rest)))
+                        .await
+                        .map_err(|error| FillError::new(filled, asked, error))?
+                        .fill(rest, given)
+                }
             };
         }
         Ok(())
@@ -110,28 +112,29 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
         max_wait: impl Fn(Stall) -> Duration,
     ) -> Result<usize, GenerateError> {
         let wants = Wants::of(out.len());
-        let served = self.in_turn_within(wants, max_wait, |ids| ids.try_fill_words(out)).await;
+        let served =
+            self.wait_in_queue_within(wants, max_wait, |ids| ids.try_fill_words(out)).await;
         Ok(served.map_err(|error| self.explained(error))?.fill(out, identity))
     }
 
     /// Waits in the queue until the caller is served, the lease is closed, or `max_wait` has passed.
-    async fn in_turn<R>(
+    async fn wait_in_queue<R>(
         &self,
         wants: Wants,
         attempt: impl FnMut(&G) -> Result<R, Stall>,
     ) -> Result<Served<R>, GenerateError> {
-        let served = self.in_turn_within(wants, self.max_wait(), attempt).await;
+        let served = self.wait_in_queue_within(wants, self.max_wait(), attempt).await;
         served.map_err(|error| self.give_up(error))
     }
 
-    async fn in_turn_within<R>(
+    async fn wait_in_queue_within<R>(
         &self,
         wants: Wants,
         max_wait: impl Fn(Stall) -> Duration,
         mut attempt: impl FnMut(&G) -> Result<R, Stall>,
     ) -> Result<Served<R>, GenerateError> {
         // Each pause gets a count from before the attempt that has failed, so it misses no window.
-        let changed = &self.tenancy().changed;
+        let changed = &self.state().changed;
         let mut seen = changed.count();
         let stall = match self.attempt(&mut attempt) {
             Ok(made) => return Ok(Served::Own(made)),

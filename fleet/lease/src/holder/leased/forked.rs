@@ -23,14 +23,14 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
     /// The health of a child whose keeper has neither taken a node id nor failed to. Returns `None`
     /// in all other processes.
     pub(super) fn health_of_new_child(&self) -> Option<Health> {
-        let tenancy = self.tenancy();
-        let is_new = || tenancy.is_inherited() && tenancy.health().is_good() && !self.is_closed();
+        let state = self.state();
+        let is_new = || state.is_inherited() && state.health().is_good() && !self.is_closed();
         if !is_new() {
             return None;
         }
         // If the thread cannot be started, the next call tries again.
-        let is_kept = tenancy.lease().kept && tenancy.start_keeper().is_ok();
-        if is_kept && !tenancy.process.here().was_probed.swap(true, Ordering::Relaxed) {
+        let is_kept = state.lease().has_keeper && state.start_keeper().is_ok();
+        if is_kept && !state.process.here().was_probed.swap(true, Ordering::Relaxed) {
             let end = SystemClock.monotonic() + FIRST_WAIT;
             while is_new() && SystemClock.monotonic() < end {
                 SystemClock.wait(POLL);

@@ -13,7 +13,7 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
     #[doc(hidden)]
     #[inline]
     pub fn line(&self) -> &dyn Windowed {
-        self.generator().windowed().unwrap_or_else(|| self.tenancy().line())
+        self.generator().windowed().unwrap_or_else(|| self.state().line())
     }
 
     /// Whether all later ids are known to follow this position, so that the caller need not observe it.
@@ -21,7 +21,7 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
     #[inline]
     #[must_use]
     pub fn is_past(&self, position: u64) -> bool {
-        self.tenancy().lines.switch.is_past(position)
+        self.state().generators.switch.is_past(position)
     }
 
     /// For a scheme without time: a limit above `counter` if the clock may observe it, and otherwise the
@@ -29,10 +29,13 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
     /// the store's clock. The error is a short reason from the store.
     #[doc(hidden)]
     pub fn counter_limit(&self, counter: u64) -> Result<u64, &'static str> {
-        let lines = &self.tenancy().lines;
-        match lines.switch.end(lines.switch.current()) {
+        let generators = &self.state().generators;
+        match generators.switch.end(generators.switch.current()) {
             own_end if counter < own_end => Ok(own_end),
-            _ => lines.ceiling.limit(self.tenancy().lease(), counter).map_err(|it| it.in_short()),
+            _ => generators
+                .counter_limit
+                .limit(self.state().lease(), counter)
+                .map_err(|it| it.in_short()),
         }
     }
 
@@ -40,11 +43,11 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
     /// position is beyond the window, the keeper thread asks for a later one.
     #[doc(hidden)]
     pub fn observe_position(&self, position: u64) -> Result<(), WindowError> {
-        let turn = self.tenancy().lines.switch.turn();
-        turn.observe(position)?;
+        let guard = self.state().generators.switch.lock();
+        guard.observe(position)?;
         // Only the position matters here, so the clock is not read.
-        let has_window = turn.has_window(0);
-        drop(turn);
+        let has_window = guard.has_window(0);
+        drop(guard);
         if !has_window && !self.is_closed() {
             self.ask_for_window();
         }

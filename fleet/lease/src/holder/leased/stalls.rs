@@ -10,7 +10,7 @@ use idgen_core::generator::{ErasedGenerator, Generator};
 use idgen_core::{ErrorKind, FillError, GenerateError, Id, IdScheme, Stall, Word, restore};
 
 use super::Leased;
-use crate::holder::tenancy::Tenancy;
+use crate::holder::state::LeaseState;
 use crate::{Idle, StoreError};
 
 /// How often a stalled generator checks whether a new generator has replaced it, as after a fork.
@@ -40,7 +40,7 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
         stall: Stall,
         mut attempt: impl FnMut(&G) -> Result<R, Stall>,
     ) -> Result<R, Stall> {
-        let has_others = self.tenancy().lines.switch.tracks().nth(1).is_some();
+        let has_others = self.state().generators.switch.generators().nth(1).is_some();
         // A clone that was idle for long may still refer to a layout that has ended since.
         let may_pass = |stall: &Stall| {
             matches!(
@@ -53,9 +53,9 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
             return tried;
         }
         for round in 0..if has_others { TRIES } else { 0 } {
-            let has_window = round == 0 || self.tenancy().turn_over(true);
-            self.cursor.move_to(Tenancy::generator);
-            tried = attempt(self.tenancy().generator());
+            let has_window = round == 0 || self.state().switch_if_due(true);
+            self.cursor.move_to(LeaseState::generator);
+            tried = attempt(self.state().generator());
             match tried.as_ref().is_err_and(may_pass) {
                 false if round == 0 => return tried,
                 true if has_window => {}
@@ -64,7 +64,7 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
         }
         #[cfg(feature = "tracing")]
         if matches!(tried, Err(Stall::WindowEnded { .. })) {
-            self.tenancy().calls.lacks_window(&self.tenancy().lease().realm);
+            self.state().calls.lacks_window(&self.state().lease().realm);
         }
         self.ask_for_window();
         tried
@@ -72,14 +72,14 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
 
     /// Ends the lease's rest, and wakes the keeper thread.
     pub(super) fn ask_for_window(&self) {
-        self.tenancy().rest().interrupt();
-        if self.tenancy().lease().kept {
+        self.state().rest().interrupt();
+        if self.state().lease().has_keeper {
             // If the thread cannot be started, the next call tries again.
-            let _ = self.tenancy().start_keeper();
+            let _ = self.state().start_keeper();
             // Wake the keeper only if renewals are working. If they are failing, making it retry
             // sooner would not help.
-            if self.tenancy().health().is_good() {
-                self.tenancy().wake();
+            if self.state().health().is_good() {
+                self.state().wake();
             }
         }
     }
@@ -96,15 +96,15 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
         stall: Stall,
         mut attempt: impl FnMut(&G) -> Result<R, Stall>,
     ) -> Result<R, Stall> {
-        let (tried, lease) = (self.try_successors(stall, &mut attempt), self.tenancy().lease());
+        let (tried, lease) = (self.try_successors(stall, &mut attempt), self.state().lease());
         if matches!(tried, Err(Stall::WindowEnded { .. }))
             && lease.idle == Idle::Auto
             && !self.is_closed()
-            && self.tenancy().rest().has_rested()
+            && self.state().rest().has_rested()
         {
             self.never_rest();
-            self.tenancy().rest().wait_until_awake(lease.max_wait());
-            return attempt(self.tenancy().generator());
+            self.state().rest().wait_until_awake(lease.max_wait());
+            return attempt(self.state().generator());
         }
         tried
     }
@@ -139,7 +139,7 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
         stall: Stall,
         attempt: impl FnMut() -> Result<R, Stall>,
     ) -> Result<Served<R>, GenerateError> {
-        let wait_for = |tick, at_most| self.tenancy().line().wait_for(tick, at_most);
+        let wait_for = |tick, at_most| self.state().line().wait_for(tick, at_most);
         let served = self.call(wants, stall, self.max_wait()).block(wait_for, POLL, attempt);
         served.map_err(|error| self.give_up(error))
     }
@@ -153,7 +153,7 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
         max_wait: impl Fn(Stall) -> Duration,
     ) -> Call<'_, impl Fn(&mut [u128]) -> Result<usize, Stall>, impl Fn(Stall) -> Duration> {
         Call {
-            queue: &self.tenancy().queue,
+            queue: &self.state().queue,
             scheme: self.scheme().name,
             stall,
             wants,
@@ -167,8 +167,8 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
     /// A step of the clock can drop the window, and must not make calls fail. So unless the program
     /// has set `max_wait`, the call also waits for the end of a dropped window.
     pub(super) fn max_wait(&self) -> impl Fn(Stall) -> Duration {
-        let period = self.tenancy().present();
-        let (lease, era) = (&period.lease, period.link().map(|link| link.era()));
+        let period = self.state().present();
+        let (lease, era) = (&period.lease, period.node().map(|node| node.era()));
         move |_| {
             let is_dropped = || era.is_some_and(|era| era != restore::era());
             if lease.settings.max_wait.is_none() && is_dropped() {
@@ -211,7 +211,7 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
         let error = self.explained(error);
         #[cfg(feature = "tracing")]
         if !self.is_closed() {
-            self.tenancy().calls.failed(&self.tenancy().lease().realm, &error);
+            self.state().calls.failed(&self.state().lease().realm, &error);
         }
         error
     }
@@ -219,7 +219,7 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
     /// If the error is that the window has ended, adds the reason why it was not renewed.
     pub(super) fn explained(&self, error: GenerateError) -> GenerateError {
         let GenerateError::WindowEnded(ended) = error else { return error };
-        let link = self.tenancy().present().link();
+        let node = self.state().present().node();
         let caused_by = |cause: &Arc<StoreError>| {
             // A running handle has no wrong argument. If the store now rejects its settings, an
             // operator has changed something.
@@ -229,16 +229,16 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
             };
             ended.because(cause.in_short()).caused_by(kind, cause.kept()).into()
         };
-        match self.tenancy().health().error() {
+        match self.state().health().error() {
             _ if self.is_closed() => {
                 ended.because(CLOSED).caused_by(ErrorKind::Invalid, None).into()
             }
             Some(cause) => caused_by(cause),
-            None if self.tenancy().is_inherited() => caused_by(&Arc::new(StoreError::Forked)),
-            None if link.as_ref().is_some_and(|it| it.is_renewing()) => {
+            None if self.state().is_inherited() => caused_by(&Arc::new(StoreError::Forked)),
+            None if node.as_ref().is_some_and(|it| it.is_renewing()) => {
                 ended.because(STORE_HANGS).into()
             }
-            None if link.is_some_and(|it| !it.is_abandoned() && it.is_dropped()) => {
+            None if node.is_some_and(|it| !it.is_abandoned() && it.is_dropped()) => {
                 ended.because(RESTORED).into()
             }
             None => error,

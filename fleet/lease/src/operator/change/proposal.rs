@@ -9,7 +9,7 @@ use idgen_core::{Scheme, Timebase, UnixTime};
 use crate::Realm;
 use crate::rules::configuration::{Configuration, NewIds};
 use crate::rules::fleet_record::{Fleet, LONGEST_NOTE};
-use crate::rules::granted::Granted;
+use crate::rules::granted::GrantedNodes;
 use crate::rules::margins::after;
 use crate::rules::nodes::Nodes;
 use crate::rules::records::Contents;
@@ -170,8 +170,8 @@ impl Proposal {
         }
         let gap_ends = whole_seconds(after(at, self.gap));
         let old = Predecessor::until(*present.realm.scheme(), 0, gap_ends, AfterEnd::Stop);
-        let both = old.and_then(|old| Succession::above(old, wanted, at));
-        let timebase = match both.map(|both| both.successor().timebase) {
+        let succession = old.and_then(|old| Succession::above(old, wanted, at));
+        let timebase = match succession.map(|succession| succession.successor().timebase) {
             Ok(Some(timebase)) if timebase.epoch() >= EARLIEST_EPOCH => timebase,
             Ok(_) | Err(SuccessionError::NoRoom) => {
                 return Err(
@@ -193,11 +193,11 @@ impl Proposal {
 /// Fails if the configuration keeps no usual node id of the store, or none of its reserve.
 fn check_nodes(new: &Configuration, present: &Present<'_>) -> Result<(), String> {
     let realm = new.realm(present.realm);
-    let all = Granted::new(present.fleet.nodes, &realm.scheme().layout, "the store");
+    let all = GrantedNodes::new(present.fleet.nodes, &realm.scheme().layout, "the store");
     let (usual, reserved) =
         all.map_err(|it| it.to_string())?.split(&realm, present.fleet.reserve());
     let parts = [("usual node ids", Some(usual)), ("node ids of the reserve", reserved)];
-    for (name, Granted { nodes, .. }) in
+    for (name, GrantedNodes { nodes, .. }) in
         parts.into_iter().filter_map(|(name, it)| Some((name, it?)))
     {
         if new.share(&nodes).is_empty() {

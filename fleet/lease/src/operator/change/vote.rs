@@ -6,10 +6,10 @@ use idgen_core::{Name, UnixTime};
 
 use super::proposal::{Present, Proposal};
 use super::status::{Voter, holders, now, present};
-use crate::rules::charter::is_same_space;
 use crate::rules::configuration::{Change, Configuration, Stage};
 use crate::rules::margins::after;
 use crate::rules::records::{Records, check_open, flag};
+use crate::rules::stored_scheme::is_same_space;
 use crate::stores::notes::{advance, configuration, next, replace, stored, written_back};
 use crate::{Realm, Remedy, StoreError};
 

@@ -8,7 +8,9 @@ use super::shares::check_shares;
 use crate::rules::fleet_record::Fleet;
 use crate::rules::node::Node;
 use crate::rules::nodes::Nodes;
-use crate::rules::records::{Contents, Records, advising, amend, check_id, check_terms};
+use crate::rules::records::{
+    Contents, Records, check_id, check_terms, error_with_remedy, update_fleet,
+};
 use crate::rules::reserve::{Reserve, Stage};
 use crate::rules::terms::Term;
 use crate::{Remedy, StoreError};
@@ -98,7 +100,7 @@ pub(crate) fn record_range(store: &dyn Records, nodes: Nodes) -> Result<(), Stor
     let place = store.place();
     let check = |fleet: &Fleet| {
         check_id(store, fleet)?;
-        fleet.check_door(&place)?;
+        fleet.check_not_moving(&place)?;
         // If the store has lost its reserve, a new range would make processes forget it too.
         check_terms(store, fleet.into(), &[Term::Reserve])?;
         // The reserve is a share of the range, so its border would move under its windows.
@@ -110,12 +112,12 @@ pub(crate) fn record_range(store: &dyn Records, nodes: Nodes) -> Result<(), Stor
             }
             Some(_) => "has a reserve; end it first with".into(),
         };
-        Err(advising(store, &why, Remedy::Reserve(None)))
+        Err(error_with_remedy(store, &why, Remedy::Reserve(None)))
     };
     check(&store.fleet()?)?;
     // Node ids that the store gains were used elsewhere until now.
     store.namespaces()?.into_iter().try_for_each(|namespace| store.skip_past(namespace))?;
-    let fleet = amend(store, |fleet| {
+    let fleet = update_fleet(store, |fleet| {
         let set_at = fleet.next_set_at(store.wall());
         check(fleet).map(|()| Fleet { nodes: Some(nodes), set_at, ..fleet.clone() })
     })?;

@@ -2,9 +2,9 @@
 
 use idgen_core::{Name, UnixTime};
 
-use crate::rules::charter::is_short_counter;
 use crate::rules::fleet_record::{FENCED, Fleet};
 use crate::rules::records::{Contents, Records};
+use crate::rules::stored_scheme::is_short_counter;
 use crate::stores::notes;
 use crate::stores::remote::{
     Acquisition, CLOCKS_AGREE_WITHIN, Client, Incarnation, Margins, Namespace, Node, Rewrite,
@@ -27,7 +27,7 @@ pub struct Copied {
 }
 
 /// A namespace that has been copied, and is not open yet.
-pub(super) struct Arrival {
+pub(super) struct CopiedNamespace {
     namespace: Name,
     /// The source's records, read after its fence.
     source: Contents,
@@ -35,7 +35,7 @@ pub(super) struct Arrival {
     granted_until: UnixTime,
 }
 
-impl Arrival {
+impl CopiedNamespace {
     /// Fails if the namespace cannot be copied. Writes nothing.
     pub(super) fn check(from: &dyn Records, to: &Client, name: Name) -> Result<(), StoreError> {
         let Some(source) = from.contents(name)? else { return Ok(()) };

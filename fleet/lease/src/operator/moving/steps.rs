@@ -1,10 +1,10 @@
 //! The steps of a move, in their order.
 
-use super::copy::{Arrival, Copied, begin_other};
+use super::copy::{Copied, CopiedNamespace, begin_other};
 use super::votes::check_votes;
 use crate::rules::fleet_record::{Door, Fleet};
 use crate::rules::nodes::Nodes;
-use crate::rules::records::{Records, advising, amend, check_id, put_note};
+use crate::rules::records::{Records, check_id, error_with_remedy, put_note, update_fleet};
 use crate::rules::reserve::Reserve;
 use crate::rules::terms::{FleetTerms, Term};
 use crate::stores::following::{key_of_move, key_of_source};
@@ -65,7 +65,7 @@ pub fn run<E: From<StoreError>>(
     let arrival = close_target(from, &sealed, to, seal)?;
     let mut arrivals = Vec::new();
     for namespace in from.namespaces()? {
-        arrivals.extend(Arrival::copy(from, &sealed, to, namespace)?);
+        arrivals.extend(CopiedNamespace::copy(from, &sealed, to, namespace)?);
     }
     copy_more()?;
     // Once the source names this target, no other can open. So the target must still be arriving.
@@ -77,7 +77,7 @@ pub fn run<E: From<StoreError>>(
         let why = format!("or {} may have lost writes during the move; run it again", to.place());
         return Err(Remedy::FinishMove.error(&from.place(), why).into());
     }
-    let fleet = amend(to, |fleet| opened(to, fleet, arrival))?;
+    let fleet = update_fleet(to, |fleet| opened(to, fleet, arrival))?;
     Ok(Moved { source, fleet, was_complete: false, namespaces })
 }
 
@@ -89,7 +89,7 @@ fn seal_to_use(
     target: &Fleet,
 ) -> Result<Option<u64>, StoreError> {
     let seal = match (&source.door, &target.door) {
-        (Door::Arriving { .. }, _) => return source.check_door(&from.place()).map(|()| None),
+        (Door::Arriving { .. }, _) => return source.check_not_moving(&from.place()).map(|()| None),
         (Door::Sealed { seal, arrival: Some(named), to: first }, door) => {
             if matches!(door, Door::Arriving { arrival, .. } if arrival == named)
                 || caught_up(source, to, door).is_some()
@@ -154,7 +154,7 @@ fn check_target(
         {
             Ok(())
         }
-        _ => target.check_door(&to.place()),
+        _ => target.check_not_moving(&to.place()),
     }
 }
 
@@ -200,7 +200,7 @@ fn merged(
              the reserve first with",
             to.place()
         );
-        return Err(advising(from, &why, Remedy::Reserve(None)));
+        return Err(error_with_remedy(from, &why, Remedy::Reserve(None)));
     }
     let set_at = new.set_at + u64::from(target.nodes.is_some());
     Ok(Fleet {
@@ -219,15 +219,17 @@ fn check(from: &dyn Records, to: &Client) -> Result<(), StoreError> {
         let why = format!("is the same store as {}; name another target", to.place());
         return Err(StoreError::fleet(&from.place(), why));
     }
-    from.namespaces()?.into_iter().try_for_each(|namespace| Arrival::check(from, to, namespace))
+    from.namespaces()?
+        .into_iter()
+        .try_for_each(|namespace| CopiedNamespace::check(from, to, namespace))
 }
 
 /// Step 1.
 fn seal_source(from: &dyn Records, to: &Client, ours: u64) -> Result<Fleet, StoreError> {
-    amend(from, |fleet| match fleet.door {
+    update_fleet(from, |fleet| match fleet.door {
         Door::Sealed { seal, arrival: Some(_), .. } if seal == ours => Ok(fleet.clone()),
-        Door::Sealed { seal, .. } if seal != ours => Err(overtaken(from)),
-        Door::Arriving { .. } => Err(overtaken(from)),
+        Door::Sealed { seal, .. } if seal != ours => Err(changed_during_move(from)),
+        Door::Arriving { .. } => Err(changed_during_move(from)),
         _ => {
             let door =
                 Door::Sealed { seal: ours, to: address_in(fleet, &to.label()), arrival: None };
@@ -244,7 +246,7 @@ fn close_target(
     seal: u64,
 ) -> Result<u64, StoreError> {
     let (arrival, source) = (to.server().random()?, key_of_source(&from.label()));
-    let fleet = amend(to, |fleet| {
+    let fleet = update_fleet(to, |fleet| {
         check_target(from, to, fleet, seal)?;
         if matches!(fleet.door, Door::Arriving { .. }) {
             let door = caught_up(sealed, to, &fleet.door).unwrap_or_else(|| fleet.door.clone());
@@ -252,7 +254,7 @@ fn close_target(
         }
         // Another run of this move may have completed it since this run began.
         if matches!(from.fleet()?.door, Door::Sealed { arrival: Some(_), .. }) {
-            return Err(overtaken(from));
+            return Err(changed_during_move(from));
         }
         let door = Door::Arriving { seal, arrival, source: source.clone() };
         Ok(Fleet { door, ..merged(from, sealed, to, fleet)? })
@@ -262,7 +264,7 @@ fn close_target(
 
 /// Step 4.
 fn name_target(from: &dyn Records, to: &Client, ours: u64, target: u64) -> Result<(), StoreError> {
-    let named = amend(from, |fleet| match &fleet.door {
+    let named = update_fleet(from, |fleet| match &fleet.door {
         Door::Sealed { seal, arrival, .. }
             if *seal == ours && arrival.is_none_or(|it| it == target) =>
         {
@@ -274,7 +276,7 @@ fn name_target(from: &dyn Records, to: &Client, ours: u64, target: u64) -> Resul
             };
             Ok(Fleet { door, ..fleet.clone() })
         }
-        _ => Err(overtaken(from)),
+        _ => Err(changed_during_move(from)),
     });
     named.map(drop)
 }
@@ -285,7 +287,7 @@ fn begin_target(
     to: &Client,
     fleet: &Fleet,
     (seal, ours): (u64, u64),
-    arrivals: &[Arrival],
+    arrivals: &[CopiedNamespace],
 ) -> Result<Vec<Copied>, StoreError> {
     let namespaces = arrivals.iter().map(|arrival| arrival.begin(to, fleet));
     let namespaces: Vec<_> = namespaces.collect::<Result<_, _>>()?;
@@ -307,10 +309,10 @@ fn opened(to: &Client, fleet: &Fleet, ours: u64) -> Result<Fleet, StoreError> {
         Door::Arriving { arrival, .. } if arrival == ours => {
             Ok(Fleet { door: Door::Open, ..fleet.clone() })
         }
-        _ => Err(overtaken(to)),
+        _ => Err(changed_during_move(to)),
     }
 }
 
-fn overtaken(store: &dyn Records) -> StoreError {
+fn changed_during_move(store: &dyn Records) -> StoreError {
     Remedy::FinishMove.error(&store.place(), "has changed during the move; run it again")
 }

@@ -11,8 +11,8 @@ use idgen_core::{Timebase, UnixTime, Window, restore};
 use super::folders::Folders;
 use super::lock::Locks;
 use super::record::Record;
-use crate::rules::charter::Charter;
 use crate::rules::grant::{self, Limits, Reach, Refusal, Request};
+use crate::rules::stored_scheme::StoredScheme;
 use crate::{Ask, Block, Hold, StoreError};
 
 /// The maximum length of `FileHold::stamps`. If more writes than this fail in a row, a process
@@ -53,7 +53,7 @@ pub(super) struct FileHold {
     /// before the first window is granted. `None` once that is done.
     longest: Option<Duration>,
     /// The charter in the namespace's record, once that has been read.
-    charter: Charter,
+    stored_scheme: StoredScheme,
     /// Makes the names of this holder's drafts unique. A draft is a record's temporary file.
     draft: String,
     /// A tick that an earlier holder's clock is known to have reached.
@@ -68,7 +68,7 @@ pub(super) struct Created {
 }
 
 /// What the records say about a block when it is taken.
-pub(super) struct Past {
+pub(super) struct BlockHistory {
     /// How many times the block was taken before.
     pub(super) term: u64,
     /// The earliest tick at which the next window may begin.
@@ -88,7 +88,7 @@ impl FileHold {
         folders: Folders,
         block: Block,
         locks: Locks,
-        Past { term: last_term, mark, recorded, longest, created }: Past,
+        BlockHistory { term: last_term, mark, recorded, longest, created }: BlockHistory,
     ) -> Self {
         let base = folders.realm().scheme().timebase;
         let reach = Reach::of(base, longest);
@@ -100,7 +100,7 @@ impl FileHold {
         Self {
             draft: format!("{}-{nanos:x}", last_term + 1),
             clock: Arc::clone(clock),
-            charter: folders.realm().charter(),
+            stored_scheme: folders.realm().stored_scheme(),
             folders,
             block,
             locks,
@@ -131,8 +131,9 @@ impl FileHold {
         if checked.as_ref().is_err_and(StoreError::is_lost) && self.recorded_in == restore::era() {
             // The block is lost in any case, and that is what the caller must learn.
             let present = self.folders.at_present();
-            let _ =
-                present.and_then(|folders| folders.witness(&*self.clock, self.block, self.mark));
+            let _ = present.and_then(|folders| {
+                folders.record_loss_if_behind(&*self.clock, self.block, self.mark)
+            });
         }
         checked
     }
@@ -237,10 +238,10 @@ impl FileHold {
     fn record(&mut self, mark: u64) -> Result<(), StoreError> {
         self.locks.restore(&mut self.folders, self.block)?;
         if let Some(longest) = self.longest {
-            self.charter = self.folders.allow_windows_of(&*self.clock, longest)?;
+            self.stored_scheme = self.folders.allow_windows_of(&*self.clock, longest)?;
             self.longest = None;
         }
-        let (charter, now) = (self.charter.clone(), self.clock.wall());
+        let (stored_scheme, now) = (self.stored_scheme.clone(), self.clock.wall());
         // Each write carries a stamp, so that this process can tell its own writes from those of a
         // clone of this machine. The stamp is the current time, because two clones hardly ever
         // write in the same nanosecond. A random number would not work, because the random
@@ -251,7 +252,7 @@ impl FileHold {
             self.stamps.remove(0);
         }
         self.stamps.push(stamp);
-        let record = Record::new(charter, self.block, self.term(), mark, now, stamp);
+        let record = Record::new(stored_scheme, self.block, self.term(), mark, now, stamp);
         let put = self.folders.put_record(self.block, &self.draft, &record, |index| {
             match self.check_lock(index) {
                 Err(lost) if index > 0 && lost.is_lost() => {

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use idgen_core::clock::{Clock, OnJump, SystemClock};
 
 use super::disk::Disk;
-use super::file_hold::{Created, FileHold, Past};
+use super::file_hold::{BlockHistory, Created, FileHold};
 use super::folders::{Folders, is_unreadable};
 use super::free::{Search, Times};
 use super::lock::Locks;
@@ -17,12 +17,12 @@ use crate::rules::choice::{self, Order};
 use crate::rules::configuration::{Changes, Known};
 use crate::rules::fleet_record::{FENCED, Fleet};
 use crate::rules::grant::{Reach, first_after};
-use crate::rules::granted::Granted;
+use crate::rules::granted::GrantedNodes;
 use crate::rules::margins::nanos;
 use crate::rules::records::Records;
 use crate::rules::shell::quoted;
-use crate::stores::guard::guarded;
-use crate::stores::notes::check_explains;
+use crate::stores::fences::acquire_fenced;
+use crate::stores::notes::check_format_has_reason;
 use crate::{Block, Event, Hold, NodeState, Realm, Store, StoreError, Wanted};
 
 /// The longest window by default.
@@ -224,9 +224,9 @@ impl<D: Disk> FileStore<D> {
         if fleet.restricts() && !namespace.is_fenced() {
             self.fence(realm.namespace(), &fleet)?;
         }
-        fleet.check_door(&self.place())?;
+        fleet.check_not_moving(&self.place())?;
         if namespace.is_fenced() {
-            check_explains(self, &fleet, realm.namespace(), FENCED)?;
+            check_format_has_reason(self, &fleet, realm.namespace(), FENCED)?;
         }
         Ok(fleet)
     }
@@ -269,7 +269,7 @@ impl<D: Disk> FileStore<D> {
         let (namespace, is_new) = folders.namespace_record(clock, self.first_node, events)?;
         let fleet = self.admit(realm, &namespace)?;
         let origin = self.known.origin(realm.namespace()).map(|change| change.configuration);
-        let granted = Granted::new(fleet.nodes, &realm.scheme().layout, &self.place())?;
+        let granted = GrantedNodes::new(fleet.nodes, &realm.scheme().layout, &self.place())?;
         let granted = granted.within(origin.as_ref())?;
         let longest = origin.map_or(self.longest, |origin| origin.window);
         let (now, longest) = (clock.wall(), namespace.longest_window().max(longest));
@@ -331,8 +331,8 @@ impl<D: Disk> FileStore<D> {
                 recorded = Some(mark);
             }
         }
-        let past = Past { term, mark, recorded, longest, created };
-        Ok(Box::new(FileHold::new(&self.clock, self.max_ahead, folders, block, locks, past)))
+        let history = BlockHistory { term, mark, recorded, longest, created };
+        Ok(Box::new(FileHold::new(&self.clock, self.max_ahead, folders, block, locks, history)))
     }
 }
 
@@ -343,7 +343,9 @@ impl<D: Disk> Store for FileStore<D> {
         wanted: Wanted,
         events: &dyn Fn(Event),
     ) -> Result<Box<dyn Hold>, StoreError> {
-        guarded(self.clone(), realm, realm.namespace(), true, || self.take(realm, wanted, events))
+        acquire_fenced(self.clone(), realm, realm.namespace(), true, || {
+            self.take(realm, wanted, events)
+        })
     }
 
     fn nodes(&self, realm: &Realm) -> Result<Vec<NodeState>, StoreError> {

@@ -9,12 +9,12 @@ use serde::Serialize;
 use super::disk::{Disk, Folder, Lock};
 use super::owner::Holder;
 use super::record::{Record, Stored, decode, encode};
-use crate::rules::charter::Charter;
+use crate::rules::stored_scheme::StoredScheme;
 use crate::{Block, Event, Realm, StoreError};
 
 /// The suffix of a draft: a temporary file that its writer renames to become a record.
 const DRAFT: &str = ".new";
-const VOID: &str = ".void";
+const CANCELLED: &str = ".void";
 
 /// The name of a block's lock file.
 pub(super) fn lock_name(block: Block) -> String {
@@ -101,7 +101,7 @@ impl Folders {
         for folder in &self.all {
             match folder.read::<Record>(&name) {
                 Ok(Some(record)) => {
-                    self.check_charter(&record.charter, folder, &name)?;
+                    self.check_scheme(&record.stored_scheme, folder, &name)?;
                     if (record.node, record.block_bits) != (block.first(), block.bits()) {
                         let why = format!("it is the record of node id {}", record.node);
                         damaged = Some(StoreError::Damaged { path: folder.path.join(&name), why });
@@ -208,14 +208,14 @@ impl Folders {
     }
 
     /// Checks that a record has the layout, epoch and tick length that this process uses.
-    pub(super) fn check_charter(
+    pub(super) fn check_scheme(
         &self,
-        theirs: &Charter,
+        theirs: &StoredScheme,
         folder: &OpenFolder,
         name: &str,
     ) -> Result<(), StoreError> {
-        let ours = self.realm.charter();
-        if theirs.admits(&ours) {
+        let ours = self.realm.stored_scheme();
+        if theirs.is_compatible_with(&ours) {
             return Ok(());
         }
         Err(StoreError::Foreign {
@@ -281,12 +281,15 @@ impl OpenFolder {
 
     /// Cancels other processes' unfinished writes of the records of the chosen blocks. It renames
     /// their drafts (temporary files), so that the writers' own renames fail.
-    pub(super) fn void_drafts(&self, is_chosen: impl Fn(Block) -> bool) -> Result<(), StoreError> {
+    pub(super) fn cancel_drafts(
+        &self,
+        is_chosen: impl Fn(Block) -> bool,
+    ) -> Result<(), StoreError> {
         for draft in self.names()? {
             let name = draft.strip_suffix(DRAFT).and_then(|name| name.split('.').next());
             let Some(other) = name.and_then(Block::from_file_name) else { continue };
             if is_chosen(other) {
-                self.rename_if_exists(&draft, &format!("{}{VOID}", other.file_name()))?;
+                self.rename_if_exists(&draft, &format!("{}{CANCELLED}", other.file_name()))?;
             }
         }
         Ok(())

@@ -10,7 +10,7 @@ use super::folders::{Folders, is_unreadable};
 use super::lock::{Blocked, LOCK_RETRY_PAUSE, Locks};
 use crate::rules::choice::{Order, comes_last, take_any};
 use crate::rules::grant::Reach;
-use crate::rules::granted::Granted;
+use crate::rules::granted::GrantedNodes;
 use crate::rules::store::MAX_START_WAIT;
 use crate::{Block, Event, Realm, StoreError};
 
@@ -52,7 +52,7 @@ pub(super) struct Search<'a> {
     pub(super) clock: &'a dyn Clock,
     pub(super) order: Order,
     pub(super) times: Times,
-    pub(super) granted: &'a Granted,
+    pub(super) granted: &'a GrantedNodes,
 }
 
 /// The high-water mark (the end of the last recorded window) of each block that has a record. The

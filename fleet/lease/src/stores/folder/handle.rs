@@ -10,7 +10,7 @@ use std::path::Path;
 
 /// What a file is opened for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum For {
+pub(super) enum OpenFor {
     Reading,
     /// Writing from the start of the file. The file is created if there is none.
     Writing,
@@ -26,7 +26,7 @@ mod unix {
     use rustix::fs::{AtFlags, Dir, Mode, OFlags, fstat, open, openat, renameat, statat, unlinkat};
     use rustix::io::Errno;
 
-    use super::{File, For, Path, io};
+    use super::{File, OpenFor, Path, io};
 
     /// The folder's descriptor.
     #[derive(Debug)]
@@ -38,12 +38,12 @@ mod unix {
             Ok(Self(open(folder, flags, Mode::empty())?.into()))
         }
 
-        pub(crate) fn file(&self, name: &str, purpose: For) -> io::Result<File> {
+        pub(crate) fn file(&self, name: &str, purpose: OpenFor) -> io::Result<File> {
             let flags = OFlags::CLOEXEC
                 | match purpose {
-                    For::Reading => OFlags::RDONLY,
-                    For::Writing => OFlags::RDWR | OFlags::CREATE | OFlags::TRUNC,
-                    For::Locking => OFlags::RDWR | OFlags::CREATE,
+                    OpenFor::Reading => OFlags::RDONLY,
+                    OpenFor::Writing => OFlags::RDWR | OFlags::CREATE | OFlags::TRUNC,
+                    OpenFor::Locking => OFlags::RDWR | OFlags::CREATE,
                 };
             Ok(openat(&self.0, name, flags, Mode::from_raw_mode(0o666))?.into())
         }
@@ -104,7 +104,7 @@ mod elsewhere {
     use std::fs;
     use std::path::PathBuf;
 
-    use super::{File, For, Path, io};
+    use super::{File, OpenFor, Path, io};
 
     /// Repeats a call for about half a second. Windows refuses to replace a file while another process
     /// reads it, and to open a file while it is replaced.
@@ -135,15 +135,15 @@ mod elsewhere {
             }
         }
 
-        pub(crate) fn file(&self, name: &str, purpose: For) -> io::Result<File> {
+        pub(crate) fn file(&self, name: &str, purpose: OpenFor) -> io::Result<File> {
             let mut options = File::options();
             match purpose {
-                For::Reading => options.read(true),
-                For::Writing => options.write(true).create(true).truncate(true),
-                For::Locking => options.read(true).write(true).create(true).truncate(false),
+                OpenFor::Reading => options.read(true),
+                OpenFor::Writing => options.write(true).create(true).truncate(true),
+                OpenFor::Locking => options.read(true).write(true).create(true).truncate(false),
             };
             #[cfg(windows)]
-            if purpose == For::Locking {
+            if purpose == OpenFor::Locking {
                 // The flags are FILE_SHARE_READ and FILE_SHARE_WRITE, so other processes can read
                 // and write the file. They cannot remove or rename it, or its parent folders, while
                 // it is open.

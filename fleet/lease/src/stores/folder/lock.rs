@@ -150,7 +150,7 @@ impl FolderLocks {
         let around = larger.map(|it| Self::lock(folder, it, true)).collect::<Result<_, _>>()?;
         // An earlier holder whose lock file was removed may still be writing its record. Move its
         // temporary file away, so that its write fails.
-        match folder.void_drafts(|other| block.overlaps(other)) {
+        match folder.cancel_drafts(|other| block.overlaps(other)) {
             Err(error) if affects_one_file(&error) => {
                 return Err(Blocked::Unusable(block, error.into()));
             }

@@ -10,8 +10,8 @@ use idgen_core::clock::Clock;
 use super::disk::Lock;
 use super::folders::{Folders, OpenFolder, is_missing};
 use super::record::NamespaceRecord;
-use crate::rules::charter::Charter;
 use crate::rules::grant::first_after;
+use crate::rules::stored_scheme::StoredScheme;
 use crate::{Block, Event, StoreError};
 
 /// The file that contains the namespace's record.
@@ -19,7 +19,7 @@ pub(super) const RECORD: &str = "namespace.json";
 /// The prefix of a temporary file, which is renamed to `RECORD` when it is complete.
 const DRAFT: &str = "namespace.new-";
 /// The name that a discarded temporary file gets.
-const VOID: &str = "namespace.void";
+const CANCELLED: &str = "namespace.void";
 
 /// The lock file that a process holds while it writes the record. A waiting process tries to take
 /// the lock every 20 ms for ten seconds, because a slow disk may need that long to write the
@@ -45,7 +45,7 @@ impl Copies {
                 read => read?,
             };
             if let Some(record) = &record {
-                folders.check_charter(&record.charter, folder, RECORD)?;
+                folders.check_scheme(&record.stored_scheme, folder, RECORD)?;
             }
             copies.push(record);
         }
@@ -77,9 +77,9 @@ impl Copies {
 
     /// The charter for new records: the recorded one, if there is one. Its names may differ from
     /// this process's, and earlier versions refuse a record with other names than their own.
-    fn charter(&self, folders: &Folders) -> Charter {
+    fn stored_scheme(&self, folders: &Folders) -> StoredScheme {
         let recorded = self.0.iter().flatten().next();
-        recorded.map_or_else(|| folders.realm().charter(), |copy| copy.charter.clone())
+        recorded.map_or_else(|| folders.realm().stored_scheme(), |copy| copy.stored_scheme.clone())
     }
 
     fn is_fenced(&self) -> bool {
@@ -123,9 +123,9 @@ impl Folders {
         // would be left. So give the new folder the current time as its creation time, instead of
         // copying the other folder's. Its windows then begin after all the windows that it does not
         // know of.
-        let charter = copies.charter(self);
+        let stored_scheme = copies.stored_scheme(self);
         let created =
-            NamespaceRecord::new(charter, clock.wall(), copies.longest_window(), first_node)
+            NamespaceRecord::new(stored_scheme, clock.wall(), copies.longest_window(), first_node)
                 .fenced(copies.is_fenced());
         let mut is_new = false;
         for (folder, missing) in
@@ -144,11 +144,11 @@ impl Folders {
         &self,
         clock: &dyn Clock,
         longest: Duration,
-    ) -> Result<Charter, StoreError> {
+    ) -> Result<StoredScheme, StoreError> {
         let is_short = |copy: &NamespaceRecord| copy.longest_window() < longest;
         let copies = Copies::read(self, &|_| ())?;
         if !copies.0.iter().flatten().any(is_short) {
-            return Ok(copies.charter(self));
+            return Ok(copies.stored_scheme(self));
         }
         let _lock = self.lock_namespace(clock)?;
         for (folder, copy) in self.all().iter().zip(Copies::read(self, &|_| ())?.0) {
@@ -156,7 +156,7 @@ impl Folders {
                 folder.put_namespace(&short.with_windows_up_to(longest), clock)?;
             }
         }
-        Ok(copies.charter(self))
+        Ok(copies.stored_scheme(self))
     }
 
     /// Replaces the namespace's record in each folder. The new record has the current time as the
@@ -169,8 +169,9 @@ impl Folders {
     ) -> Result<(), StoreError> {
         let _lock = self.lock_namespace(clock)?;
         let copies = Copies::read(self, &|_| ())?;
-        let record = NamespaceRecord::new(copies.charter(self), clock.wall(), longest, first_node)
-            .fenced(copies.is_fenced());
+        let record =
+            NamespaceRecord::new(copies.stored_scheme(self), clock.wall(), longest, first_node)
+                .fenced(copies.is_fenced());
         self.all().iter().try_for_each(|folder| folder.put_namespace(&record, clock))
     }
 
@@ -178,7 +179,7 @@ impl Folders {
     /// granted for `block`. That happens if an old copy was restored.
     ///
     /// The folders then count as created now. So all node ids wait for the forgotten windows.
-    pub(super) fn witness(
+    pub(super) fn record_loss_if_behind(
         &self,
         clock: &dyn Clock,
         block: Block,
@@ -228,15 +229,15 @@ impl OpenFolder {
     /// folder that has since been removed.
     ///
     /// A crash can leave a draft behind. To clean up, this function first renames all existing
-    /// drafts to `VOID`. If a draft belongs to a process that is still running, that process finds
-    /// its draft missing, and writes it again.
+    /// drafts to `CANCELLED`. If a draft belongs to a process that is still running, that process
+    /// finds its draft missing, and writes it again.
     pub(super) fn put_namespace(
         &self,
         record: &NamespaceRecord,
         clock: &dyn Clock,
     ) -> Result<(), StoreError> {
         for draft in self.names()?.iter().filter(|name| name.starts_with(DRAFT)) {
-            self.rename_if_exists(draft, VOID)?;
+            self.rename_if_exists(draft, CANCELLED)?;
         }
         let draft = format!("{DRAFT}{:x}", clock.wall().as_nanos());
         let put = || self.put(&draft, RECORD, record, || Ok(()));

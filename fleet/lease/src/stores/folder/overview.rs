@@ -149,7 +149,7 @@ impl<D: Disk> Records for FileStore<D> {
         let (mut realm, mut reach, mut nodes) = (None, self.longest_window(), Vec::new());
         for folder in self.existing(namespace.as_str())? {
             if let Some(record) = folder.read::<NamespaceRecord>(RECORD)? {
-                realm = Some(record.charter.describe());
+                realm = Some(record.stored_scheme.describe());
                 reach = reach.max(record.longest_window());
             }
             self.read_nodes(&folder, &mut nodes)?;
@@ -167,7 +167,7 @@ impl<D: Disk> Records for FileStore<D> {
         let Some(first) = folders.first() else { return Ok(()) };
         let _lock = first.wait_for_lock(LOCK, &*self.clock)?;
         self.write_format(&folders, is_fenced)?;
-        take_locks(&folders, &[])
+        revoke_locks(&folders, &[])
     }
 }
 
@@ -198,7 +198,7 @@ impl<D: Disk> Changes for FileStore<D> {
         let folders = self.existing(namespace.as_str())?;
         let Some(first) = folders.first() else { return Ok(()) };
         let _lock = first.wait_for_lock(LOCK, &*self.clock)?;
-        take_locks(&folders, &notes::voters(self, namespace)?)
+        revoke_locks(&folders, &notes::voters(self, namespace)?)
     }
 
     fn set_fenced(&self, namespace: Name, is_fenced: bool) -> Result<(), StoreError> {
@@ -214,22 +214,22 @@ impl<D: Disk> Changes for FileStore<D> {
         }
         // No later call takes locks once the format is written, so they are taken before it too.
         let voters = notes::voters(self, namespace)?;
-        take_locks(&folders, &voters)?;
+        revoke_locks(&folders, &voters)?;
         self.write_format(&folders, true)?;
-        take_locks(&folders, &voters)
+        revoke_locks(&folders, &voters)
     }
 }
 
 /// Takes away the lock files of all but the `spared` blocks, because a holder checks its lock file
 /// before each write. Also cancels the writes that have passed that check.
-fn take_locks(folders: &[OpenFolder], spared: &[Block]) -> Result<(), StoreError> {
+fn revoke_locks(folders: &[OpenFolder], spared: &[Block]) -> Result<(), StoreError> {
     // A holder also has shared locks on the larger blocks around its own.
     let is_taken = |block: Block| !spared.iter().any(|it| it.overlaps(block));
     for folder in folders {
         for block in folder.blocks(".lock")?.into_iter().filter(|&it| is_taken(it)) {
             folder.rename_if_exists(&lock_name(block), "lock.void")?;
         }
-        folder.void_drafts(is_taken)?;
+        folder.cancel_drafts(is_taken)?;
     }
     Ok(())
 }

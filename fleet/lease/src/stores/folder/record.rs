@@ -6,7 +6,7 @@ use idgen_core::UnixTime;
 use serde::{Deserialize, Serialize};
 
 use crate::Block;
-use crate::rules::charter::Charter;
+use crate::rules::stored_scheme::StoredScheme;
 
 /// Version of the format.
 const FORMAT: u32 = 1;
@@ -32,7 +32,7 @@ impl Stored for NamespaceRecord {
 pub(super) struct NamespaceRecord {
     format: u32,
     #[serde(flatten)]
-    pub(super) charter: Charter,
+    pub(super) stored_scheme: StoredScheme,
     /// When the folder was created, in Unix milliseconds, by the clock of the process that created
     /// it. `founded_nanos` has the remaining nanoseconds, for ticks shorter than a millisecond.
     founded_unix_ms: i64,
@@ -49,13 +49,18 @@ pub(super) struct NamespaceRecord {
 }
 
 impl NamespaceRecord {
-    pub(super) fn new(charter: Charter, now: UnixTime, longest: Duration, first_node: u64) -> Self {
+    pub(super) fn new(
+        stored_scheme: StoredScheme,
+        now: UnixTime,
+        longest: Duration,
+        first_node: u64,
+    ) -> Self {
         let founded_unix_ms = millis(now);
         let rest = now.as_nanos() - UnixTime::from_millis(founded_unix_ms).as_nanos();
         let founded_nanos = u32::try_from(rest.clamp(0, 999_999)).unwrap_or(0);
         Self {
             format: FORMAT,
-            charter,
+            stored_scheme,
             founded_unix_ms,
             founded_nanos,
             longest_window_ns: 0,
@@ -96,7 +101,7 @@ impl NamespaceRecord {
 pub(super) struct Record {
     format: u32,
     #[serde(flatten)]
-    pub(super) charter: Charter,
+    pub(super) stored_scheme: StoredScheme,
     /// First node id of the block.
     pub(super) node: u64,
     /// Size of the block, as a power of two.
@@ -115,7 +120,7 @@ pub(super) struct Record {
 
 impl Record {
     pub(super) fn new(
-        charter: Charter,
+        stored_scheme: StoredScheme,
         block: Block,
         term: u64,
         mark: u64,
@@ -124,7 +129,7 @@ impl Record {
     ) -> Self {
         Self {
             format: FORMAT,
-            charter,
+            stored_scheme,
             node: block.first(),
             block_bits: block.bits(),
             term,
@@ -198,7 +203,7 @@ mod tests {
     fn record() -> Record {
         let realm = Realm::of(Scheme::of::<Snowflake>());
         let block = realm.block(7, 0).unwrap();
-        Record::new(realm.charter(), block, 3, 99, UnixTime::from_millis(5), 17)
+        Record::new(realm.stored_scheme(), block, 3, 99, UnixTime::from_millis(5), 17)
     }
 
     #[test]

@@ -1,7 +1,7 @@
 //! Makes a node id usable again if its record is damaged or was written with a wrong clock.
 
 use super::disk::Disk;
-use super::file_hold::{FileHold, Past};
+use super::file_hold::{BlockHistory, FileHold};
 use super::file_store::FileStore;
 use super::folders::Folders;
 use super::lock::Locks;
@@ -66,8 +66,8 @@ impl<D: Disk> FileStore<D> {
         }
         let mark = if forget { begins } else { begins.max(mark) };
         let term = recorded.map_or(0, |record| record.term);
-        let past = Past { term, mark, recorded: None, longest, created: None };
-        FileHold::new(&self.clock, self.max_ahead, folders, block, locks, past).reset()
+        let history = BlockHistory { term, mark, recorded: None, longest, created: None };
+        FileHold::new(&self.clock, self.max_ahead, folders, block, locks, history).reset()
     }
 }
 

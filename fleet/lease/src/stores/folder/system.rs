@@ -8,8 +8,8 @@ use std::path::{Path, PathBuf};
 use idgen_fork::era;
 
 use super::disk::{Disk, Folder, Lock};
-use super::handle::{For, Handle};
-use super::renewed::Renewed;
+use super::handle::{Handle, OpenFor};
+use super::open_record::OpenRecord;
 
 /// The operating system's file system.
 #[derive(Clone, Copy, Debug, Default)]
@@ -36,8 +36,8 @@ impl Disk for SystemDisk {
     }
 
     fn open_folder(&self, folder: &Path) -> io::Result<Box<dyn Folder>> {
-        let (handle, renewed) = (Handle::open(folder)?, RefCell::new(None));
-        Ok(Box::new(SystemFolder { handle, path: folder.into(), renewed }))
+        let (handle, open_record) = (Handle::open(folder)?, RefCell::new(None));
+        Ok(Box::new(SystemFolder { handle, path: folder.into(), open_record }))
     }
 
     #[cfg(unix)]
@@ -60,13 +60,13 @@ struct SystemFolder {
     handle: Handle,
     path: PathBuf,
     /// The record that this process renews.
-    renewed: RefCell<Option<Renewed>>,
+    open_record: RefCell<Option<OpenRecord>>,
 }
 
 impl Drop for SystemFolder {
     fn drop(&mut self) {
-        if let Some(renewed) = self.renewed.get_mut() {
-            renewed.end(&self.handle);
+        if let Some(open_record) = self.open_record.get_mut() {
+            open_record.end(&self.handle);
         }
     }
 }
@@ -77,13 +77,13 @@ impl Folder for SystemFolder {
     }
 
     fn read(&self, name: &str) -> io::Result<Option<Vec<u8>>> {
-        if let Some(renewed) = &*self.renewed.borrow()
-            && renewed.is_record(name)
-            && let Some(contents) = renewed.read(&self.handle)?
+        if let Some(open_record) = &*self.open_record.borrow()
+            && open_record.is_record(name)
+            && let Some(contents) = open_record.read(&self.handle)?
         {
             return Ok(Some(contents));
         }
-        let mut file = match self.handle.file(name, For::Reading) {
+        let mut file = match self.handle.file(name, OpenFor::Reading) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
             opened => opened?,
         };
@@ -93,30 +93,30 @@ impl Folder for SystemFolder {
     }
 
     fn write(&self, name: &str, contents: &[u8]) -> io::Result<()> {
-        if let Some(renewed) = &mut *self.renewed.borrow_mut()
-            && renewed.is_draft(name)
+        if let Some(open_record) = &mut *self.open_record.borrow_mut()
+            && open_record.is_draft(name)
         {
-            return renewed.write(&self.handle, contents);
+            return open_record.write(&self.handle, contents);
         }
-        let mut file = self.handle.file(name, For::Writing)?;
+        let mut file = self.handle.file(name, OpenFor::Writing)?;
         file.write_all(contents)?;
         file.sync_all()
     }
 
     fn rename(&self, from: &str, to: &str) -> io::Result<()> {
-        if let Some(renewed) = &mut *self.renewed.borrow_mut()
-            && renewed.is_draft(from)
-            && renewed.is_record(to)
+        if let Some(open_record) = &mut *self.open_record.borrow_mut()
+            && open_record.is_draft(from)
+            && open_record.is_record(to)
         {
-            return renewed.put(&self.handle);
+            return open_record.put(&self.handle);
         }
         self.handle.rename(from, to)
     }
 
     fn sync(&self) -> io::Result<()> {
         self.handle.sync()?;
-        if let Some(renewed) = &mut *self.renewed.borrow_mut() {
-            renewed.synced();
+        if let Some(open_record) = &mut *self.open_record.borrow_mut() {
+            open_record.synced();
         }
         Ok(())
     }
@@ -125,32 +125,35 @@ impl Folder for SystemFolder {
         if !cfg!(unix) {
             return; // other platforms cannot match a name to an open file
         }
-        let mut renewed = self.renewed.borrow_mut();
-        let is_new = |renewed: &Renewed| !renewed.is_draft(draft) || !renewed.is_record(name);
-        if renewed.as_ref().is_none_or(is_new) {
-            *renewed = Some(Renewed::new(draft, name));
+        let mut open_record = self.open_record.borrow_mut();
+        let is_new =
+            |open_record: &OpenRecord| !open_record.is_draft(draft) || !open_record.is_record(name);
+        if open_record.as_ref().is_none_or(is_new) {
+            *open_record = Some(OpenRecord::new(draft, name));
         }
     }
 
     fn try_lock(&self, name: &str, shared: bool) -> io::Result<Option<Box<dyn Lock>>> {
-        let file = match self.handle.file(name, For::Locking) {
+        let file = match self.handle.file(name, OpenFor::Locking) {
             // The file may belong to another user. Read access is enough for a shared lock.
             Err(error) if shared && error.kind() == io::ErrorKind::PermissionDenied => {
-                self.handle.file(name, For::Reading).map_err(|_| error)?
+                self.handle.file(name, OpenFor::Reading).map_err(|_| error)?
             }
             opened => opened?,
         };
         match if shared { file.try_lock_shared() } else { file.try_lock() } {
-            Ok(()) => {
-                Ok(Some(Box::new(FileLock { file, path: self.path.join(name), born: era() })))
-            }
+            Ok(()) => Ok(Some(Box::new(FileLock {
+                file,
+                path: self.path.join(name),
+                locked_in_era: era(),
+            }))),
             Err(TryLockError::WouldBlock) => Ok(None),
             Err(TryLockError::Error(error)) => Err(error),
         }
     }
 
     fn is_locked(&self, name: &str) -> io::Result<bool> {
-        let file = match self.handle.file(name, For::Reading) {
+        let file = match self.handle.file(name, OpenFor::Reading) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(false),
             opened => opened?,
         };
@@ -173,12 +176,12 @@ struct FileLock {
     file: File,
     path: PathBuf,
     /// The era in which the lock was taken. A forked child or a restored snapshot has another era.
-    born: u64,
+    locked_in_era: u64,
 }
 
 impl Drop for FileLock {
     fn drop(&mut self) {
-        if self.born == era() {
+        if self.locked_in_era == era() {
             // If unlocking fails, closing the file releases the lock, unless a forked child has the
             // file open.
             let _ = self.file.unlock();

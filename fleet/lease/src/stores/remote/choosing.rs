@@ -8,7 +8,7 @@
 
 use core::ops::RangeInclusive;
 
-use super::client::{Client, Opened};
+use super::client::{Client, OpenNamespace};
 use super::occupancy::{Occupancy, Taker};
 use crate::rules::choice::{Order, comes_last};
 use crate::rules::fleet_record::Fleet;
@@ -46,14 +46,14 @@ impl Client {
         Some(Block::containing(node_at(id.0, &granted.nodes), GROUP_BITS))
     }
 
-    /// Looks for a block that can be used at once, after `lost` attempts that other clients have
-    /// won. If it finds one, `opened` gets the records that overlap it.
+    /// Looks for a block that can be used at once, after `lost_races` attempts that other clients
+    /// have won. If it finds one, `opened` gets the records that overlap it.
     pub(super) fn probe(
         &self,
         realm: &Realm,
-        opened: &mut Opened,
+        opened: &mut OpenNamespace,
         bits: u32,
-        lost: u32,
+        lost_races: u32,
     ) -> Result<Option<Block>, StoreError> {
         // Such a server reads only the record of exactly the block that a request names.
         let (group_bits, growth) =
@@ -61,7 +61,7 @@ impl Client {
         let (granted, home) = (opened.granted.nodes.clone(), self.home(opened));
         let half_bits = realm.last_node().count_ones() - 1;
         for probes in 0..MOST_PROBES {
-            let wide = GROUP_BITS + lost + probes * growth;
+            let wide = GROUP_BITS + lost_races + probes * growth;
             let is_whole = wide > half_bits + DOUBLINGS_IN_HALF;
             let stretch = Block::containing(home, wide.min(half_bits) + u32::from(is_whole));
             let low = stretch.first().max(*granted.start());
@@ -83,22 +83,22 @@ impl Client {
         Ok(None)
     }
 
-    pub(super) fn occupancy(&self, opened: &Opened) -> Occupancy {
+    pub(super) fn occupancy(&self, opened: &OpenNamespace) -> Occupancy {
         Occupancy::new(opened.nodes.clone(), opened.now, self.terms.time_to_live)
     }
 
-    /// Chooses among all blocks, after `lost` attempts that other clients have won. A block whose
-    /// last window has not ended counts only if the caller `may_wait`.
+    /// Chooses among all blocks, after `lost_races` attempts that other clients have won. A block
+    /// whose last window has not ended counts only if the caller `may_wait`.
     pub(super) fn choose_any(
         &self,
         realm: &Realm,
-        opened: &Opened,
+        opened: &OpenNamespace,
         (occupancy, taker): (&Occupancy, Taker),
-        (bits, lost): (u32, u32),
+        (bits, lost_races): (u32, u32),
         random: u64,
         may_wait: bool,
     ) -> Result<Block, StoreError> {
-        let first = self.first_to_try(opened, occupancy, bits + lost, random);
+        let first = self.first_to_try(opened, occupancy, bits + lost_races, random);
         let order = Order::within(realm, bits, first, &opened.granted.nodes);
         let rule = occupancy.rule_for(taker, realm, opened.margins.longest_window);
         let free = occupancy.free_or_lapsed(order, due(realm, opened), may_wait, &rule);
@@ -109,7 +109,13 @@ impl Client {
     ///
     /// It is random, so that clients that start together rarely choose the same block. But it lies
     /// in a stretch around the present holders, which has 2^`wider` node ids for each of its blocks.
-    fn first_to_try(&self, opened: &Opened, occupancy: &Occupancy, wider: u32, random: u64) -> u64 {
+    fn first_to_try(
+        &self,
+        opened: &OpenNamespace,
+        occupancy: &Occupancy,
+        wider: u32,
+        random: u64,
+    ) -> u64 {
         let (nodes, (held, lowest)) = (&opened.granted.nodes, occupancy.holders());
         let blocks = (2 * held).max(SMALLEST_STRETCH).next_power_of_two();
         let stretch = blocks.saturating_mul(1 << wider.min(63));
@@ -121,7 +127,7 @@ impl Client {
     }
 
     /// A node id on which all clients of a store agree, and two stores rarely do.
-    fn home(&self, opened: &Opened) -> u64 {
+    fn home(&self, opened: &OpenNamespace) -> u64 {
         let seed = self.memory().fleet.id.map_or(opened.incarnation.token, |id| id.0);
         node_at(seed, &opened.granted.nodes)
     }
@@ -132,7 +138,7 @@ fn node_at(seed: u64, nodes: &RangeInclusive<u64>) -> u64 {
 }
 
 /// The tick at which a new holder's first window can begin.
-fn due(realm: &Realm, opened: &Opened) -> u64 {
+fn due(realm: &Realm, opened: &OpenNamespace) -> u64 {
     let begins = opened.incarnation.begins(realm, &opened.margins);
     realm.tick_at(opened.now).unwrap_or(u64::MAX).max(begins)
 }

@@ -6,20 +6,22 @@ use std::sync::{Arc, Mutex, MutexGuard};
 
 use idgen_core::{Name, UnixTime};
 
-use super::namespaces::{Namespaces, TRIES, Timed};
+use super::namespaces::{Namespaces, TRIES, TimedReading};
 use super::server::{Namespace, Reading, Server};
 use super::steady_time::SteadyTime;
 use super::{Incarnation, Margins, Node, after};
-use crate::rules::charter::is_same_space;
 use crate::rules::configuration::{Configuration, Known};
 use crate::rules::fleet_record::{Door, Fleet, FleetId, PLAIN};
-use crate::rules::granted::Granted;
+use crate::rules::granted::GrantedNodes;
 use crate::rules::nodes::Nodes;
 use crate::rules::process::lock;
-use crate::rules::records::{Records, advising, amend, check_id, check_terms, flag, is_elsewhere};
+use crate::rules::records::{
+    Records, check_id, check_terms, error_with_remedy, flag, is_elsewhere, update_fleet,
+};
 use crate::rules::reserve::Reserve;
+use crate::rules::stored_scheme::is_same_space;
 use crate::rules::terms::{FleetTerms, Term};
-use crate::stores::notes::{self, check_explains};
+use crate::stores::notes::{self, check_format_has_reason};
 use crate::{Block, PerProcess, Realm, Remedy, StoreError};
 
 /// The settings of a [`Client`].
@@ -120,7 +122,7 @@ pub(crate) struct Memory {
 
 /// A namespace that is ready for writes, with the requested records of its blocks.
 #[derive(Clone, Debug)]
-pub(crate) struct Opened {
+pub(crate) struct OpenNamespace {
     pub(crate) margins: Margins,
     pub(crate) incarnation: Incarnation,
     /// The server's time.
@@ -128,10 +130,10 @@ pub(crate) struct Opened {
     /// The records that overlap `block`, or all if that is `None`.
     pub(crate) nodes: Vec<Node>,
     pub(crate) block: Option<Block>,
-    pub(crate) granted: Granted,
+    pub(crate) granted: GrantedNodes,
 }
 
-impl Opened {
+impl OpenNamespace {
     pub(crate) fn node(&self, block: Block) -> Option<&Node> {
         self.nodes.iter().find(|node| node.block() == block)
     }
@@ -167,7 +169,7 @@ impl Client {
 
     pub(crate) fn admit_knowing(&self, known: &Fleet) -> Result<Fleet, StoreError> {
         let place = self.server().place();
-        known.check_door(place)?;
+        known.check_not_moving(place)?;
         let mut fleet = self.fleet()?;
         if fleet.restored(known) != fleet && fleet.door == Door::Open {
             check_id(self, &fleet.restored(known))?;
@@ -177,14 +179,14 @@ impl Client {
         if matches!(fleet.door, Door::Sealed { .. }) {
             self.memory().fleet = fleet.clone();
         }
-        fleet.check_door(place)?;
+        fleet.check_not_moving(place)?;
         if known.id.is_none() {
             check_terms(self, (&fleet).into(), &[Term::Id])?;
             self.check_is_no_copy()?;
         }
         let mut memory = self.memory();
         // Another thread may have seen a seal meanwhile.
-        memory.fleet.check_door(place)?;
+        memory.fleet.check_not_moving(place)?;
         memory.fleet = fleet.restored(&memory.fleet);
         Ok(fleet)
     }
@@ -199,7 +201,7 @@ impl Client {
              copy replaces that store, run {}; if it is for other ids, as in staging, run",
             Remedy::MovedHere.text(&flag(self))
         );
-        Err(advising(self, &why, Remedy::NewFleet))
+        Err(error_with_remedy(self, &why, Remedy::NewFleet))
     }
 
     /// Records a loss everywhere, and then writes back the parts of `known` that the server lacks.
@@ -217,12 +219,13 @@ impl Client {
             self.namespaces.record_loss_in(&read)?;
         }
         // Without the record, such a namespace may have granted node ids of the reserve.
-        let settled = read.iter().filter_map(|(_, Timed { reading, .. })| {
+        let settled = read.iter().filter_map(|(_, TimedReading { reading, .. })| {
             let usual = reading.namespace.as_ref().filter(|it| it.format == PLAIN)?;
             Some(after(reading.now, usual.margins.wait()))
         });
         let settled = settled.max();
-        let fleet = amend(self, |fleet| Ok(fleet.restored(known).with_reserve_after(settled)))?;
+        let fleet =
+            update_fleet(self, |fleet| Ok(fleet.restored(known).with_reserve_after(settled)))?;
         // Processes that know no range may have opened namespaces while the record was missing.
         for name in if fleet.restricts() { self.likely_namespaces()? } else { Vec::new() } {
             self.fence(name, &fleet)?;
@@ -240,7 +243,7 @@ impl Client {
         }
         if fleet.nodes.is_none() {
             if reading.namespace.is_none() && self.likely_namespaces()?.is_empty() {
-                amend(self, |fleet| Ok(fleet.or_named(nodes, reserve)))?;
+                update_fleet(self, |fleet| Ok(fleet.or_named(nodes, reserve)))?;
             }
             fleet = self.admit()?;
         }
@@ -251,9 +254,9 @@ impl Client {
     }
 
     /// The node ids that this client may take: the usual ones, or those of its reserve.
-    pub(crate) fn granted(&self, realm: &Realm, fleet: &Fleet) -> Result<Granted, StoreError> {
+    pub(crate) fn granted(&self, realm: &Realm, fleet: &Fleet) -> Result<GrantedNodes, StoreError> {
         let place = self.server().place();
-        let all = Granted::new(fleet.nodes, &realm.scheme().layout, place)?;
+        let all = GrantedNodes::new(fleet.nodes, &realm.scheme().layout, place)?;
         let (usual, reserved) = all.split(realm, fleet.reserve());
         let origin = self.origin(realm);
         let Some((leased, _)) = self.leases else { return usual.within(origin.as_ref()) };
@@ -282,7 +285,11 @@ impl Client {
 
     /// Reads a namespace's record, and the records that overlap `block` (all if `None`). First
     /// begins a new incarnation if there is no record, or if the server may have lost writes.
-    pub(crate) fn open(&self, realm: &Realm, block: Option<Block>) -> Result<Opened, StoreError> {
+    pub(crate) fn open(
+        &self,
+        realm: &Realm,
+        block: Option<Block>,
+    ) -> Result<OpenNamespace, StoreError> {
         let name = realm.namespace();
         let mut unexplained = None;
         for _ in 0..TRIES {
@@ -294,7 +301,7 @@ impl Client {
             let granted = self.granted(realm, &fleet)?;
             let known = read.reading.namespace.as_ref();
             if let Some(known) = known
-                && let Err(lost) = check_explains(self, &fleet, name, known.format)
+                && let Err(lost) = check_format_has_reason(self, &fleet, name, known.format)
             {
                 // A move may have ended between the two reads. Its end changes the token.
                 let token = Some(known.incarnation.token);
@@ -306,7 +313,7 @@ impl Client {
             self.visit_namespace(&read.reading);
             match read.reading.current() {
                 Some(known) if known.format == PLAIN && fleet.restricts() => {
-                    self.namespaces.retoken(name, known, fleet.format())?;
+                    self.namespaces.replace_token(name, known, fleet.format())?;
                 }
                 Some(known) if self.cover_forgotten_window(name, known, read.reading.now)? => {}
                 Some(known) => return self.opened(realm, known.clone(), read, block, granted),
@@ -323,7 +330,11 @@ impl Client {
     }
 
     /// Reads records without writing. Fails if the namespace belongs to another scheme.
-    pub(crate) fn read(&self, realm: &Realm, block: Option<Block>) -> Result<Timed, StoreError> {
+    pub(crate) fn read(
+        &self,
+        realm: &Realm,
+        block: Option<Block>,
+    ) -> Result<TimedReading, StoreError> {
         let read = self.namespaces.read(realm.namespace(), block)?;
         if let Some(known) = &read.reading.namespace {
             self.check_realm(realm.namespace(), &realm.describe(), known)?;
@@ -348,10 +359,10 @@ impl Client {
         &self,
         realm: &Realm,
         Namespace { margins, incarnation, .. }: Namespace,
-        Timed { reading, .. }: Timed,
+        TimedReading { reading, .. }: TimedReading,
         block: Option<Block>,
-        granted: Granted,
-    ) -> Result<Opened, StoreError> {
+        granted: GrantedNodes,
+    ) -> Result<OpenNamespace, StoreError> {
         self.observe_time(reading.now);
         let has_time = realm.scheme().timebase.is_some();
         if incarnation.first_seen.is_some() && !has_time && incarnation.begins(realm, &margins) == 0
@@ -374,7 +385,14 @@ impl Client {
         if self.leases.is_none() && is_first {
             _ = self.shared.longest.fetch_update(Ordering::Relaxed, Ordering::Relaxed, shortest);
         }
-        Ok(Opened { margins, incarnation, now: reading.now, nodes: reading.nodes, block, granted })
+        Ok(OpenNamespace {
+            margins,
+            incarnation,
+            now: reading.now,
+            nodes: reading.nodes,
+            block,
+            granted,
+        })
     }
 
     /// Notes the server's time in an answer that has just arrived.

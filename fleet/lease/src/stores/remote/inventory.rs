@@ -10,11 +10,11 @@ use super::before;
 use super::client::{Client, Terms};
 use super::namespaces::TRIES;
 use super::server::Namespace;
-use crate::rules::charter::is_short_counter;
 use crate::rules::configuration::{Ballot, Changes, Known};
 use crate::rules::fleet_record::{Door, FENCED, Fleet, PLAIN};
 use crate::rules::records::{Contents, Records};
 use crate::rules::shell::with_options;
+use crate::rules::stored_scheme::is_short_counter;
 use crate::rules::terms::FleetTerms;
 use crate::stores::notes;
 use crate::{Block, Hold, Realm, StoreError};
@@ -40,7 +40,7 @@ pub struct Initialised {
 impl Client {
     /// Changes a namespace's record, if it has one, and gives it a new token. `change` also gets
     /// the server's time.
-    fn retoken(
+    fn replace_token(
         &self,
         name: Name,
         change: impl Fn(&mut Namespace, UnixTime),
@@ -49,7 +49,7 @@ impl Client {
             let reading = self.namespaces.read(name, Some(Block::FIRST))?.reading;
             let Some(mut known) = reading.namespace else { return Ok(()) };
             change(&mut known, reading.now);
-            if self.namespaces.retoken(name, &known, known.format)? {
+            if self.namespaces.replace_token(name, &known, known.format)? {
                 return Ok(());
             }
         }
@@ -144,11 +144,11 @@ impl Records for Client {
 
     fn fence(&self, namespace: Name, fleet: &Fleet) -> Result<(), StoreError> {
         let format = notes::format_of(self, namespace, fleet)?;
-        self.retoken(namespace, |known, _| known.format = format)
+        self.replace_token(namespace, |known, _| known.format = format)
     }
 
     fn skip_past(&self, namespace: Name) -> Result<(), StoreError> {
-        self.retoken(namespace, |known, now| {
+        self.replace_token(namespace, |known, now| {
             if !is_short_counter(&known.realm, now) {
                 let past = before(now.min(self.wall()), known.margins.wait());
                 known.incarnation.first_seen = known.incarnation.first_seen.max(Some(past));
@@ -174,8 +174,8 @@ impl Changes for Client {
         notes::cast(self, namespace, block, ballot)
     }
 
-    fn recall(&self, both: &Succession) -> Result<(), StoreError> {
-        self.admit().and_then(|_| notes::recall(self, both))
+    fn recall(&self, succession: &Succession) -> Result<(), StoreError> {
+        self.admit().and_then(|_| notes::recall(self, succession))
     }
 
     fn prepare(&self, realm: &Realm) -> Result<(), StoreError> {
@@ -188,7 +188,9 @@ impl Changes for Client {
     fn interrupt(&self, namespace: Name) -> Result<(), StoreError> {
         let known = self.namespaces.read(namespace, Some(Block::FIRST))?.reading.namespace;
         // If the write is refused, another client has just changed the token.
-        known.map_or(Ok(()), |known| self.namespaces.retoken(namespace, &known, FENCED).map(drop))
+        known.map_or(Ok(()), |known| {
+            self.namespaces.replace_token(namespace, &known, FENCED).map(drop)
+        })
     }
 
     fn set_fenced(&self, namespace: Name, is_fenced: bool) -> Result<(), StoreError> {
@@ -197,7 +199,7 @@ impl Changes for Client {
         if known.is_none_or(|known| known.format == format) {
             return Ok(());
         }
-        self.retoken(namespace, |known, _| known.format = format)
+        self.replace_token(namespace, |known, _| known.format = format)
     }
 }
 

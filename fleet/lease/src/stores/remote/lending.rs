@@ -12,7 +12,7 @@
 //! loss, and its cap limits its node ids.
 
 mod answer;
-mod book;
+mod cache;
 mod connections;
 mod first;
 mod list;
@@ -30,9 +30,9 @@ pub use self::loan::{Borrower, LendError, LentWindow, Loan, Usage};
 #[cfg(feature = "tickets")]
 pub use self::ticket::{TicketKeys, TicketScope};
 
-use self::book::{Book, Books};
+use self::cache::{Caches, NamespaceCache};
 use self::connections::Connections;
-use self::list::{List, Lists, RECENT};
+use self::list::{RECENT, RecordList, RecordLists};
 use super::{Client, Server};
 use crate::rules::configuration::Stage;
 use crate::rules::margins::before;
@@ -42,7 +42,7 @@ use crate::{Realm, Store};
 
 /// The limits of [`Lent::again`]. The longest pause leaves time for retries before a node id counts
 /// as free, and for a ballot before a vote ends.
-const AGAIN: (Duration, Duration) = (Duration::from_millis(100), Duration::from_secs(15));
+const RENEWAL_PAUSES: (Duration, Duration) = (Duration::from_millis(100), Duration::from_secs(15));
 
 /// Lends the usual node ids of a store, one to each borrower.
 ///
@@ -51,8 +51,8 @@ const AGAIN: (Duration, Duration) = (Duration::from_millis(100), Duration::from_
 #[derive(Debug)]
 pub struct Lending {
     connections: Connections,
-    books: Books,
-    lists: Lists,
+    caches: Caches,
+    lists: RecordLists,
 }
 
 impl Lending {
@@ -66,7 +66,7 @@ impl Lending {
         let clients = spare.into_iter().map(|server| client.through(server));
         let clients = [client.clone()].into_iter().chain(clients).map(Arc::new);
         let connections = Connections::new(clients.collect());
-        Self { connections, books: Books::default(), lists: Lists::default() }
+        Self { connections, caches: Caches::default(), lists: RecordLists::default() }
     }
 
     /// Extends the windows of `loan`, or without one takes a free node id. The namespace may be one
@@ -83,20 +83,20 @@ impl Lending {
         if realm.scheme().timebase.is_none() {
             return Err(LendError::NoTime);
         }
-        let (book, mut loan) = self.connections.run(|client| {
-            let (book, mut loan) = match loan {
+        let (cache, mut loan) = self.connections.run(|client| {
+            let (cache, mut loan) = match loan {
                 Some(loan) => {
                     self.renew(client, &realm_of(client, realm, loan)?, borrower, loan)?
                 }
                 None => self.take(client, &first::present(client, realm), borrower, &[])?,
             };
-            book.vote(&mut loan);
-            Ok((book, loan))
+            cache.vote(&mut loan);
+            Ok((cache, loan))
         })?;
-        loan.forget_before(book.now_tick());
-        let (scheme, now, window) = (*book.realm.scheme(), book.now(), book.window());
-        let again = again(&book, &loan);
-        self.books.keep(book);
+        loan.forget_before(cache.now_tick());
+        let (scheme, now, window) = (*cache.realm.scheme(), cache.now(), cache.window());
+        let again = pause_until_renewal(&cache, &loan);
+        self.caches.put(cache);
         Ok(Lent { loan, scheme, now, window, again })
     }
 
@@ -107,9 +107,9 @@ impl Lending {
     pub fn release(&self, realm: &Realm, loan: &Loan) -> Result<(), LendError> {
         self.connections.run(|client| {
             let realm = realm_of(client, realm, loan)?;
-            let (mut book, _) = self.books.open(client, &realm, Some(loan.block()))?;
-            book.check_fleet(loan)?;
-            if book.release(loan)? { Ok(()) } else { Err(LendError::Outdated) }
+            let (mut cache, _) = self.caches.open(client, &realm, Some(loan.block()))?;
+            cache.check_fleet(loan)?;
+            if cache.release(loan)? { Ok(()) } else { Err(LendError::Outdated) }
         })
     }
 
@@ -129,13 +129,13 @@ impl Lending {
         let borrower = Borrower { holder: "", account, cap, digest: 0 };
         let shared = self.lists.of(&realm);
         let mut list = lock(&shared);
-        if let Some(book) = self.books.kept(client, &realm)
-            && let Some(list) = list.as_ref().filter(|list| list.age(&book) < RECENT)
+        if let Some(cache) = self.caches.get(client, &realm)
+            && let Some(list) = list.as_ref().filter(|list| list.age(&cache) < RECENT)
         {
-            return Ok(list.usage(&book, &borrower));
+            return Ok(list.usage(&cache, &borrower));
         }
-        let (book, nodes) = self.books.open(client, &realm, None)?;
-        Ok(list.insert(List::new(&book, nodes)).usage(&book, &borrower))
+        let (cache, nodes) = self.caches.open(client, &realm, None)?;
+        Ok(list.insert(RecordList::new(&cache, nodes)).usage(&cache, &borrower))
     }
 
     /// If the store's clock has jumped, and the lender goes on with the earlier time: the seconds by
@@ -150,8 +150,8 @@ impl Lending {
     #[must_use]
     pub fn window(&self, realm: &Realm) -> Duration {
         let client = self.connections.first();
-        let book = self.books.kept(client, &first::present(client, realm));
-        book.map_or_else(|| client.longest_window(), |book| book.window())
+        let cache = self.caches.get(client, &first::present(client, realm));
+        cache.map_or_else(|| client.longest_window(), |cache| cache.window())
     }
 }
 
@@ -170,17 +170,17 @@ fn realm_of(client: &Client, first: &Realm, loan: &Loan) -> Result<Realm, LendEr
 }
 
 /// The pause until half of the window is left, or until the borrower has to attend to a fence.
-fn again(book: &Book, loan: &Loan) -> Duration {
-    let end = book.time_of(loan.mark.max(book.begins()));
-    let due = match book.fences.end().map(|change| &change.configuration) {
+fn pause_until_renewal(cache: &NamespaceCache, loan: &Loan) -> Duration {
+    let end = cache.time_of(loan.mark.max(cache.begins()));
+    let due = match cache.fences.end().map(|change| &change.configuration) {
         Some(next) if end >= next.at && next.ids.is_none() => {
             // Each borrower follows at a moment of its own. The last has time left for a retry.
-            let lead = book.lead_to(next);
-            before(next.at, lead / 2 + lead / 2 * loan.own_number() / 256)
+            let lead = cache.lead_to(next);
+            before(next.at, lead / 2 + lead / 2 * loan.jitter() / 256)
         }
         Some(next) if end >= next.at => next.at,
-        _ => before(end, book.window() / 2),
+        _ => before(end, cache.window() / 2),
     };
-    let left = u64::try_from(due.as_nanos() - book.now().as_nanos()).unwrap_or(0);
-    Duration::from_nanos(left).clamp(AGAIN.0, AGAIN.1)
+    let left = u64::try_from(due.as_nanos() - cache.now().as_nanos()).unwrap_or(0);
+    Duration::from_nanos(left).clamp(RENEWAL_PAUSES.0, RENEWAL_PAUSES.1)
 }

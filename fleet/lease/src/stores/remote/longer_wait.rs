@@ -15,9 +15,9 @@ use super::client::Client;
 use super::namespaces::{CLOCKS_AGREE_WITHIN, TRIES};
 use super::server::Namespace;
 use super::{Incarnation, after};
-use crate::rules::charter::time_in;
 use crate::rules::records::Records;
 use crate::rules::reserve::Reserve;
+use crate::rules::stored_scheme::time_in;
 use crate::{Block, StoreError};
 
 impl Client {
@@ -108,6 +108,6 @@ impl Client {
     /// The new token makes every client read the record again. Returns `false` if it has changed.
     fn raise(&self, name: Name, old: &Namespace, to: UnixTime) -> Result<bool, StoreError> {
         let incarnation = Incarnation { first_seen: Some(to), ..old.incarnation.clone() };
-        self.namespaces.retoken(name, &Namespace { incarnation, ..old.clone() }, old.format)
+        self.namespaces.replace_token(name, &Namespace { incarnation, ..old.clone() }, old.format)
     }
 }

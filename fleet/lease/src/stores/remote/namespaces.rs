@@ -26,7 +26,7 @@ const CLIENT_AHEAD_WITHIN: Duration = Duration::from_secs(11);
 const SAME_MOMENT: Duration = Duration::from_millis(100);
 
 /// A [`Reading`], with this machine's wall time before and after the request.
-pub(crate) struct Timed {
+pub(crate) struct TimedReading {
     pub(crate) reading: Reading,
     asked: UnixTime,
     answered: UnixTime,
@@ -37,7 +37,11 @@ pub(crate) struct Timed {
 pub(crate) struct Namespaces(pub(crate) Arc<dyn Server>);
 
 impl Namespaces {
-    pub(crate) fn read(&self, name: Name, block: Option<Block>) -> Result<Timed, StoreError> {
+    pub(crate) fn read(
+        &self,
+        name: Name,
+        block: Option<Block>,
+    ) -> Result<TimedReading, StoreError> {
         let asked = self.0.clock().wall();
         let reading = self.0.read(name, block)?;
         if let Some(format) = reading.namespace.as_ref().map(|it| it.format)
@@ -49,7 +53,7 @@ impl Namespaces {
             );
             return Err(self.failed("read node ids", why));
         }
-        Ok(Timed { reading, asked, answered: self.0.clock().wall() })
+        Ok(TimedReading { reading, asked, answered: self.0.clock().wall() })
     }
 
     /// Begins a new incarnation, whose windows begin after all that the server may have forgotten.
@@ -60,7 +64,7 @@ impl Namespaces {
     pub(crate) fn record_loss(
         &self,
         name: Name,
-        read: &Timed,
+        read: &TimedReading,
         (format, realm, margins): (u64, &str, Margins),
         granted_until: UnixTime,
     ) -> Result<bool, StoreError> {
@@ -96,26 +100,29 @@ impl Namespaces {
     }
 
     /// Reads the record of each namespace, except for `besides`.
-    pub(crate) fn read_all(&self, besides: Option<Name>) -> Result<Vec<(Name, Timed)>, StoreError> {
+    pub(crate) fn read_all(
+        &self,
+        besides: Option<Name>,
+    ) -> Result<Vec<(Name, TimedReading)>, StoreError> {
         let names = self.0.likely_namespaces()?.into_iter().filter(|&name| Some(name) != besides);
         names.map(|name| Ok((name, self.read(name, Some(Block::FIRST))?))).collect()
     }
 
     /// Records a loss in these namespaces, and in everything else that the server keeps.
-    pub(crate) fn record_loss_in(&self, all: &[(Name, Timed)]) -> Result<(), StoreError> {
+    pub(crate) fn record_loss_in(&self, all: &[(Name, TimedReading)]) -> Result<(), StoreError> {
         self.0.record_loss()?;
         all.iter().try_for_each(|(name, read)| self.record_loss_of(*name, read))
     }
 
     /// If the write is refused, another client has just begun a new incarnation.
-    pub(crate) fn record_loss_of(&self, name: Name, read: &Timed) -> Result<(), StoreError> {
+    pub(crate) fn record_loss_of(&self, name: Name, read: &TimedReading) -> Result<(), StoreError> {
         let Some(it) = &read.reading.namespace else { return Ok(()) };
         self.record_loss(name, read, (it.format, &it.realm, it.margins), UnixTime::EPOCH).map(drop)
     }
 
     /// Gives a namespace this format and a new token, so that the next write of each holder fails.
     /// Its windows begin where they did. Returns `false` if the record has changed.
-    pub(crate) fn retoken(
+    pub(crate) fn replace_token(
         &self,
         name: Name,
         old: &Namespace,
@@ -128,7 +135,11 @@ impl Namespaces {
     }
 
     /// Fails if the server's clock and this machine's disagree.
-    pub(crate) fn check_clocks(&self, read: &Timed, margins: &Margins) -> Result<(), StoreError> {
+    pub(crate) fn check_clocks(
+        &self,
+        read: &TimedReading,
+        margins: &Margins,
+    ) -> Result<(), StoreError> {
         let now = read.reading.now;
         let within = CLOCKS_AGREE_WITHIN.max(margins.max_skew + margins.server_skew);
         let (way, from) = if now > after(read.answered, within) {

@@ -36,7 +36,7 @@ pub(super) enum Taker {
 
 /// What a record means for the search of a [`Taker`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Standing {
+pub(super) enum Availability {
     Free,
     /// The block may be taken if no other is free.
     Lapsed,
@@ -98,10 +98,11 @@ impl Occupancy {
         order: Order,
         due: u64,
         may_wait: bool,
-        rule: &dyn Fn(&Node) -> Standing,
+        rule: &dyn Fn(&Node) -> Availability,
     ) -> Option<Block> {
-        self.search(order.clone(), due, may_wait, &|node| rule(node) != Standing::Free)
-            .or_else(|| self.search(order, due, may_wait, &|node| rule(node) == Standing::Taken))
+        self.search(order.clone(), due, may_wait, &|node| rule(node) != Availability::Free).or_else(
+            || self.search(order, due, may_wait, &|node| rule(node) == Availability::Taken),
+        )
     }
 
     /// Judges the records for this taker. `window` is the longest one of the namespace.
@@ -114,7 +115,7 @@ impl Occupancy {
         taker: Taker,
         realm: &Realm,
         window: Duration,
-    ) -> impl Fn(&Node) -> Standing {
+    ) -> impl Fn(&Node) -> Availability {
         let is_lender = |node: &Node| Holder::is_lender(&node.holder);
         // A running lender renews when half of its window is left.
         let is_overdue = |node: &Node| {
@@ -126,13 +127,13 @@ impl Occupancy {
         move |node| {
             let is_recent = self.read_at < after(node.record.written, self.time_to_live);
             if taker == Taker::Borrower && is_recent && is_lender(node) {
-                Standing::Taken
+                Availability::Taken
             } else if !self.is_held(node) {
-                Standing::Free
+                Availability::Free
             } else if has_lapsed(realm, node, self.read_at) && (!awaits_own || is_lender(node)) {
-                Standing::Lapsed
+                Availability::Lapsed
             } else {
-                Standing::Taken
+                Availability::Taken
             }
         }
     }
@@ -186,7 +187,7 @@ mod tests {
 
     #[test]
     fn a_lender_s_node_id_waits_for_a_lender() {
-        use Standing::{Free, Lapsed, Taken};
+        use Availability::{Free, Lapsed, Taken};
 
         let realm = Realm::of(idgen_core::Scheme::of::<idgen_snowflake::Snowflake>());
         let at = |second: i64| UnixTime::from_seconds(1_800_000_000 + second);

@@ -7,7 +7,7 @@ use idgen_core::clock::Clock;
 use idgen_core::{UnixTime, Window, restore};
 use idgen_fork::generation;
 
-use super::client::{Client, Opened};
+use super::client::{Client, OpenNamespace};
 use super::clock::ServerClock;
 use super::server::Namespace;
 use super::{Holding, Node, Seen, Update, after};
@@ -143,7 +143,7 @@ impl RemoteHold {
     /// Re-reads this block's record, to learn the outcome of an update that was refused or got no
     /// answer. If the update did take effect and granted a window, returns that window.
     fn reread_record(&mut self) -> Result<Option<Window>, StoreError> {
-        let opened = self.open_as_witness()?;
+        let opened = self.open_and_detect_loss()?;
         self.server_clock = ServerClock::new(opened.now, self.clock());
         let own = opened.node(self.block).map(|node| &node.record);
         let place = self.client.server().place();
@@ -171,7 +171,7 @@ impl RemoteHold {
 
     /// Opens the namespace. If the server shows less than it has granted to this process, it has
     /// lost writes without noticing. This then records the loss for the whole server.
-    fn open_as_witness(&self) -> Result<Opened, StoreError> {
+    fn open_and_detect_loss(&self) -> Result<OpenNamespace, StoreError> {
         let (client, block) = (&self.client, Some(self.block));
         for _ in 0..TRIES {
             let opened = client.open(&self.realm, block)?;

@@ -19,7 +19,7 @@ use crate::rules::margins::nanos;
 const TOLERANCE: Duration = Duration::from_secs(2);
 
 /// If the lender's own clock supports neither time, the store's wins after this long.
-const DOUBT: Duration = Duration::from_secs(60);
+const FOLLOW_JUMP_AFTER: Duration = Duration::from_secs(60);
 
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct SteadyTime {
@@ -27,12 +27,12 @@ pub(crate) struct SteadyTime {
     /// How far the store's clock was ahead of this machine's when it was last followed, in
     /// nanoseconds.
     offset: i128,
-    doubt: Option<Doubt>,
+    ignored_jump: Option<IgnoredJump>,
 }
 
 /// A jump that the lender has not followed.
 #[derive(Clone, Copy, Debug)]
-struct Doubt {
+struct IgnoredJump {
     /// By the monotonic clock.
     since: Duration,
     nanos: i128,
@@ -41,7 +41,7 @@ struct Doubt {
 impl SteadyTime {
     pub(super) fn new(reported: UnixTime, clock: &dyn Clock) -> Self {
         let offset = reported.as_nanos() - clock.wall().as_nanos();
-        Self { followed: ServerClock::new(reported, clock), offset, doubt: None }
+        Self { followed: ServerClock::new(reported, clock), offset, ignored_jump: None }
     }
 
     /// Notes the time in an answer that has just arrived.
@@ -52,12 +52,13 @@ impl SteadyTime {
         // If both clocks have jumped alike, this machine has slept.
         let is_confirmed = is_small(new.offset) || is_small(new.offset - self.offset);
         let is_contradicted = is_small(new.offset - jump);
-        let since = self.doubt.map_or_else(|| clock.monotonic(), |doubt| doubt.since);
-        let has_lasted = clock.monotonic().saturating_sub(since) >= DOUBT;
+        let since =
+            self.ignored_jump.map_or_else(|| clock.monotonic(), |ignored_jump| ignored_jump.since);
+        let has_lasted = clock.monotonic().saturating_sub(since) >= FOLLOW_JUMP_AFTER;
         if is_small(jump) || is_confirmed || (has_lasted && !is_contradicted) {
             *self = new;
         } else {
-            self.doubt = Some(Doubt { since, nanos: jump });
+            self.ignored_jump = Some(IgnoredJump { since, nanos: jump });
         }
     }
 
@@ -67,7 +68,7 @@ impl SteadyTime {
 
     /// The seconds by which the store's clock is ahead, if the lender has not followed it.
     pub(super) fn jump(&self) -> Option<f64> {
-        self.doubt.map(|doubt| doubt.nanos as f64 / 1e9)
+        self.ignored_jump.map(|ignored_jump| ignored_jump.nanos as f64 / 1e9)
     }
 }
 

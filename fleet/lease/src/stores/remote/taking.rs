@@ -7,14 +7,14 @@ use std::sync::atomic::Ordering;
 use idgen_core::UnixTime;
 
 use super::choosing::is_probed;
-use super::client::{Client, Opened};
+use super::client::{Client, OpenNamespace};
 use super::namespaces::{CLOCKS_AGREE_WITHIN, TRIES};
 use super::occupancy::Taker;
 use super::remote_hold::RemoteHold;
 use super::{Acquisition, Holding, Margins, Node, Record, Update};
 use crate::rules::configuration::Changes;
 use crate::rules::shell::flag_for;
-use crate::stores::guard::guarded;
+use crate::stores::fences::acquire_fenced;
 use crate::stores::host::Holder;
 use crate::stores::notes::learn_origin;
 use crate::{
@@ -29,10 +29,10 @@ const TAKE_WITHIN: Duration = Duration::from_secs(30);
 const ATTEMPTS: u32 = 10_000;
 
 /// The time between two looks at a move that is under way.
-pub(crate) const LOOK_EVERY: Duration = Duration::from_millis(200);
+pub(crate) const MOVE_POLL_PERIOD: Duration = Duration::from_millis(200);
 
 /// How many looks a starting lease spends on such a move: about ten seconds.
-pub(crate) const LOOKS_AT_START: u32 = 50;
+pub(crate) const MOVE_POLLS_AT_START: u32 = 50;
 
 impl Client {
     /// Frees a block of node ids, and returns whether a process held it. This is safe even if that
@@ -92,7 +92,7 @@ impl Client {
                 return Ok(None);
             }
             if let Some(hold) = self.take(realm, &opened, block)? {
-                return guarded(self.clone(), realm, realm.namespace(), false, || Ok(hold))
+                return acquire_fenced(self.clone(), realm, realm.namespace(), false, || Ok(hold))
                     .map(Some);
             }
         }
@@ -114,9 +114,9 @@ impl Client {
                 is_probing.then(|| self.likely_home(realm).unwrap_or(Block::FIRST))
             }
         };
-        let mut opened = self.open_patiently(realm, only)?;
+        let mut opened = self.open_after_move(realm, only)?;
         self.check_reserve_is_named()?;
-        for lost in 0..ATTEMPTS {
+        for lost_races in 0..ATTEMPTS {
             let begins = opened.incarnation.begins(realm, &opened.margins);
             if realm.tick_at(opened.now).is_some_and(|now| now < begins) {
                 let (begins, fence) =
@@ -129,7 +129,7 @@ impl Client {
                 }
                 events(Event::NewStore { begins });
             }
-            let block = self.choose(realm, &mut opened, (wanted, lost), &mut is_probing)?;
+            let block = self.choose(realm, &mut opened, (wanted, lost_races), &mut is_probing)?;
             if let Some(hold) = self.take(realm, &opened, block)? {
                 events(Event::Acquired { block, term: hold.term() });
                 return Ok(hold);
@@ -148,11 +148,15 @@ impl Client {
     }
 
     /// Like `open`, but waits for the end of a move to this server.
-    fn open_patiently(&self, realm: &Realm, block: Option<Block>) -> Result<Opened, StoreError> {
-        for _ in 0..LOOKS_AT_START {
+    fn open_after_move(
+        &self,
+        realm: &Realm,
+        block: Option<Block>,
+    ) -> Result<OpenNamespace, StoreError> {
+        for _ in 0..MOVE_POLLS_AT_START {
             match self.open(realm, block) {
                 Err(error) if error.way_out() == Some(Remedy::FinishMove) => {
-                    self.server().clock().wait(LOOK_EVERY)
+                    self.server().clock().wait(MOVE_POLL_PERIOD)
                 }
                 opened => return opened,
             }
@@ -161,11 +165,11 @@ impl Client {
     }
 
     /// The record of a live holder that overlaps `block`.
-    fn holder<'a>(&self, opened: &'a Opened, block: Block) -> Option<&'a Node> {
+    fn holder<'a>(&self, opened: &'a OpenNamespace, block: Block) -> Option<&'a Node> {
         opened.nodes.iter().find(|node| node.block().overlaps(block) && self.is_held(opened, node))
     }
 
-    fn is_held(&self, opened: &Opened, node: &Node) -> bool {
+    fn is_held(&self, opened: &OpenNamespace, node: &Node) -> bool {
         !node.record.is_free(opened.now, self.terms.time_to_live)
     }
 
@@ -173,7 +177,7 @@ impl Client {
     fn check_available(
         &self,
         realm: &Realm,
-        opened: &Opened,
+        opened: &OpenNamespace,
         block: Block,
     ) -> Result<(), StoreError> {
         let (namespace, place) = (realm.namespace(), self.server().place());
@@ -185,13 +189,13 @@ impl Client {
         Err(StoreError::Held { what, namespace, process, place })
     }
 
-    /// Chooses the block to take, after `lost` attempts that other clients have won. If probes find
-    /// none, the call clears `is_probing`, and reads all records into `opened`.
+    /// Chooses the block to take, after `lost_races` attempts that other clients have won. If
+    /// probes find none, the call clears `is_probing`, and reads all records into `opened`.
     fn choose(
         &self,
         realm: &Realm,
-        opened: &mut Opened,
-        (wanted, lost): (Wanted, u32),
+        opened: &mut OpenNamespace,
+        (wanted, lost_races): (Wanted, u32),
         is_probing: &mut bool,
     ) -> Result<Block, StoreError> {
         let bits = match wanted {
@@ -201,7 +205,7 @@ impl Client {
             Wanted::Any { bits } => bits,
         };
         if *is_probing {
-            if let Some(block) = self.probe(realm, opened, bits, lost)? {
+            if let Some(block) = self.probe(realm, opened, bits, lost_races)? {
                 return Ok(block);
             }
             (*opened, *is_probing) = (self.open(realm, None)?, false);
@@ -210,7 +214,14 @@ impl Client {
         // A window of the reserve is too long to wait for.
         let may_wait = self.leases.is_none();
         let occupancy = self.occupancy(opened);
-        self.choose_any(realm, opened, (&occupancy, self.taker()), (bits, lost), random, may_wait)
+        self.choose_any(
+            realm,
+            opened,
+            (&occupancy, self.taker()),
+            (bits, lost_races),
+            random,
+            may_wait,
+        )
     }
 
     fn taker(&self) -> Taker {
@@ -222,7 +233,7 @@ impl Client {
     fn take(
         &self,
         realm: &Realm,
-        opened: &Opened,
+        opened: &OpenNamespace,
         block: Block,
     ) -> Result<Option<Box<dyn Hold>>, StoreError> {
         let stamp = self.server().random()?;
@@ -266,7 +277,7 @@ impl Store for Client {
         events: &dyn Fn(Event),
     ) -> Result<Box<dyn Hold>, StoreError> {
         let take = || self.take_wanted(realm, wanted, events);
-        guarded(self.clone(), realm, self.usual_namespace(realm), false, take)
+        acquire_fenced(self.clone(), realm, self.usual_namespace(realm), false, take)
     }
 
     fn nodes(&self, realm: &Realm) -> Result<Vec<NodeState>, StoreError> {

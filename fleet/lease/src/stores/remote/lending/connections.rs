@@ -15,7 +15,7 @@ use crate::rules::process::lock;
 use crate::stores::remote::Client;
 
 /// How long no spare connection is opened after one has failed to open.
-const REST: Duration = Duration::from_secs(10);
+const REOPEN_PAUSE: Duration = Duration::from_secs(10);
 
 /// How long a spare connection counts as open after an answer. MariaDB closes it after a minute.
 const OPEN_FOR: Duration = Duration::from_secs(30);
@@ -110,7 +110,7 @@ impl Load {
     }
 
     fn end_opening(&mut self, spare: usize, is_open: bool, now: Duration) {
-        self.next_opening = Some(if is_open { now } else { now + REST });
+        self.next_opening = Some(if is_open { now } else { now + REOPEN_PAUSE });
         if is_open {
             self.states[spare].open_until = now + OPEN_FOR;
         }
@@ -127,8 +127,14 @@ mod tests {
         let start = Duration::ZERO;
         assert_eq!([start; 3].map(|now| load.assign(now)), [(0, None), (0, Some(1)), (0, None)]);
         load.end_opening(1, false, start);
-        assert_eq!([REST / 2, REST].map(|now| load.assign(now)), [(0, None), (0, Some(1))]);
-        load.end_opening(1, true, REST);
-        assert_eq!([REST, REST + OPEN_FOR].map(|now| load.assign(now)), [(1, None), (0, Some(1))]);
+        assert_eq!(
+            [REOPEN_PAUSE / 2, REOPEN_PAUSE].map(|now| load.assign(now)),
+            [(0, None), (0, Some(1))]
+        );
+        load.end_opening(1, true, REOPEN_PAUSE);
+        assert_eq!(
+            [REOPEN_PAUSE, REOPEN_PAUSE + OPEN_FOR].map(|now| load.assign(now)),
+            [(1, None), (0, Some(1))]
+        );
     }
 }

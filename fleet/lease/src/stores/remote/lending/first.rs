@@ -7,13 +7,13 @@ use std::sync::Arc;
 use idgen_core::UnixTime;
 
 use super::Lending;
-use super::book::Book;
-use super::list::List;
+use super::cache::NamespaceCache;
+use super::list::RecordList;
 use super::loan::{Borrower, LendError, LentWindow, Loan};
 use crate::rules::configuration::Change;
 use crate::rules::process::lock;
 use crate::rules::records::Records;
-use crate::stores::remote::client::Opened;
+use crate::stores::remote::client::OpenNamespace;
 use crate::stores::remote::holding::holder;
 use crate::stores::remote::occupancy::Taker;
 use crate::stores::remote::{Acquisition, Client, Node, Record, TRIES};
@@ -36,15 +36,15 @@ impl Lending {
         realm: &Realm,
         borrower: &Borrower<'_>,
         earlier: &[LentWindow],
-    ) -> Result<(Book, Loan), LendError> {
+    ) -> Result<(NamespaceCache, Loan), LendError> {
         for _ in 0..TRIES {
-            let Some((mut book, block, Record { stamp, mark, term, .. })) =
+            let Some((mut cache, block, Record { stamp, mark, term, .. })) =
                 self.acquire(client, realm, borrower, earlier.is_empty())?
             else {
                 continue;
             };
             let loan = Loan {
-                fleet: book.fleet(),
+                fleet: cache.fleet(),
                 namespace: realm.namespace().to_string(),
                 node: block.first(),
                 stamp,
@@ -54,16 +54,16 @@ impl Lending {
                 windows: earlier.into(),
             };
             // The range may have changed since an earlier copy of the request took the node id.
-            if !book.opened.granted.contains(block) {
-                book.release(&loan)?;
+            if !cache.opened.granted.contains(block) {
+                cache.release(&loan)?;
                 continue;
             }
-            let (owned, now) = (first_owned(realm, term), book.now_tick());
+            let (owned, now) = (first_owned(realm, term), cache.now_tick());
             if mark > owned {
-                return Ok(self.books.repeat(&book, loan, owned.max(now))?);
+                return Ok(self.caches.repeat(&cache, loan, owned.max(now))?);
             }
-            if let Some(loan) = book.extend(&loan, stamp, now)? {
-                return Ok((book, loan));
+            if let Some(loan) = cache.extend(&loan, stamp, now)? {
+                return Ok((cache, loan));
             }
         }
         Err(client.namespaces.contended().into())
@@ -77,25 +77,28 @@ impl Lending {
         realm: &Realm,
         borrower: &Borrower<'_>,
         must_begin_now: bool,
-    ) -> Result<Option<(Book, Block, Record)>, LendError> {
+    ) -> Result<Option<(NamespaceCache, Block, Record)>, LendError> {
         let shared = self.lists.of(realm);
         let mut list = lock(&shared);
-        let decide = |book: &Book, list: &mut List| suggest(book, list, borrower, must_begin_now);
-        let (book, suggestion) = self.consult(&mut list, client, realm, borrower, decide)?;
+        let decide = |cache: &NamespaceCache, list: &mut RecordList| {
+            suggest(cache, list, borrower, must_begin_now)
+        };
+        let (cache, suggestion) =
+            self.with_record_list(&mut list, client, realm, borrower, decide)?;
         let block = match suggestion {
             Suggestion::Taken(block) => block,
             Suggestion::Free(acquisition) => {
                 let Acquisition { block, stamp, mark, term, .. } = acquisition;
                 let (server, name) = (client.server(), borrower.recorded());
                 if let Some(written) = server.acquire(realm.namespace(), acquisition, name)? {
-                    return Ok(Some((book, block, Record { stamp, mark, term, written })));
+                    return Ok(Some((cache, block, Record { stamp, mark, term, written })));
                 }
                 block
             }
         };
-        let (book, nodes) = self.books.open(client, realm, Some(block))?;
+        let (cache, nodes) = self.caches.open(client, realm, Some(block))?;
         if let Some(node) = own(&nodes, borrower)? {
-            return Ok(Some((book, node.block(), node.record)));
+            return Ok(Some((cache, node.block(), node.record)));
         }
         if let Some(list) = list.as_mut() {
             list.correct(borrower, block, nodes);
@@ -105,24 +108,24 @@ impl Lending {
 
     /// Lets `decide` use the list of a namespace. Reads all records again if the list is too old for
     /// that decision.
-    pub(super) fn consult<T>(
+    pub(super) fn with_record_list<T>(
         &self,
-        list: &mut Option<List>,
+        list: &mut Option<RecordList>,
         client: &Arc<Client>,
         realm: &Realm,
         borrower: &Borrower<'_>,
-        decide: impl Fn(&Book, &mut List) -> Result<T, LendError>,
-    ) -> Result<(Book, T), LendError> {
-        if let Some(book) = self.books.kept(client, realm)
-            && let Some(list) = list.as_mut().filter(|list| list.may_suggest(&book, borrower))
+        decide: impl Fn(&NamespaceCache, &mut RecordList) -> Result<T, LendError>,
+    ) -> Result<(NamespaceCache, T), LendError> {
+        if let Some(cache) = self.caches.get(client, realm)
+            && let Some(list) = list.as_mut().filter(|list| list.may_suggest(&cache, borrower))
         {
-            let decided = decide(&book, list);
-            if decided.is_ok() || list.may_refuse(&book) {
-                return decided.map(|decided| (book, decided));
+            let decided = decide(&cache, list);
+            if decided.is_ok() || list.may_refuse(&cache) {
+                return decided.map(|decided| (cache, decided));
             }
         }
-        let (book, nodes) = self.books.open(client, realm, None)?;
-        decide(&book, list.insert(List::new(&book, nodes))).map(|decided| (book, decided))
+        let (cache, nodes) = self.caches.open(client, realm, None)?;
+        decide(&cache, list.insert(RecordList::new(&cache, nodes))).map(|decided| (cache, decided))
     }
 }
 
@@ -157,22 +160,23 @@ fn first_owned(realm: &Realm, term: u64) -> u64 {
 
 /// Adds a suggested node id to the list at once, because the answer to its write can be lost.
 fn suggest(
-    book: &Book,
-    list: &mut List,
+    cache: &NamespaceCache,
+    list: &mut RecordList,
     borrower: &Borrower<'_>,
     must_begin_now: bool,
 ) -> Result<Suggestion, LendError> {
     if let Some(block) = list.taken_by(borrower) {
         return Ok(Suggestion::Taken(block));
     }
-    list.check_cap(book, borrower)?;
-    let Book { client, realm, fences, .. } = book;
-    let (opened, now) = (Opened { now: book.now(), ..book.opened.clone() }, book.now_tick());
+    list.check_cap(cache, borrower)?;
+    let NamespaceCache { client, realm, fences, .. } = cache;
+    let (opened, now) =
+        (OpenNamespace { now: cache.now(), ..cache.opened.clone() }, cache.now_tick());
     let check = |is_later, why| match is_later && must_begin_now {
         true => Err(LendError::NotYet(why)),
         false => Ok(()),
     };
-    check(book.begins() > now, "the store is new or may have lost writes")?;
+    check(cache.begins() > now, "the store is new or may have lost writes")?;
     check(fences.begins() > now || fences.ticks_left(now).is_err(), "a vote is taking effect")?;
     // Two replicas that get the same request then choose the same node id.
     let random = borrower.stamp() >> 1;

@@ -9,7 +9,7 @@ use core::time::Duration;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 
-use super::book::Book;
+use super::cache::NamespaceCache;
 use super::loan::{Borrower, LendError, Usage, tag_in};
 use crate::rules::process::lock;
 use crate::stores::remote::Node;
@@ -35,13 +35,13 @@ const RECORDS_PER_MISS: u32 = 64;
 const SHARE_OF_ROOM: u64 = 8;
 
 /// The list of one namespace. Its lock is held until the store has answered an acquisition.
-pub(super) type SharedList = Arc<Mutex<Option<List>>>;
+pub(super) type SharedList = Arc<Mutex<Option<RecordList>>>;
 
 #[derive(Debug, Default)]
-pub(super) struct Lists(Mutex<Vec<(Realm, SharedList)>>);
+pub(super) struct RecordLists(Mutex<Vec<(Realm, SharedList)>>);
 
 #[derive(Debug)]
-pub(super) struct List {
+pub(super) struct RecordList {
     pub(super) occupancy: Occupancy,
     /// The token of the incarnation that was read.
     token: u64,
@@ -61,7 +61,7 @@ struct Count {
     added: u64,
 }
 
-impl Lists {
+impl RecordLists {
     pub(super) fn of(&self, realm: &Realm) -> SharedList {
         let mut lists = lock(&self.0);
         if let Some((_, list)) = lists.iter().find(|(other, _)| other == realm) {
@@ -78,59 +78,63 @@ impl Lists {
     }
 }
 
-impl List {
+impl RecordList {
     /// `nodes` are all records, and were read together with the book.
-    pub(super) fn new(book: &Book, nodes: Vec<Node>) -> Self {
+    pub(super) fn new(cache: &NamespaceCache, nodes: Vec<Node>) -> Self {
         let (mut counts, mut borrowers) = (BTreeMap::<_, Count>::new(), BTreeMap::new());
-        let now = book.now_tick();
+        let now = cache.now_tick();
         for node @ Node { record, .. } in &nodes {
             let Some(tag) = tag_in(&node.holder) else { continue };
             if record.stamp != 0 {
                 borrowers.insert((holder(record.stamp), node.holder.clone()), node.block());
             }
             // A released node id counts until its mark has passed.
-            if record.mark > now || (record.stamp != 0 && !book.is_abandoned(record.mark)) {
+            if record.mark > now || (record.stamp != 0 && !cache.is_abandoned(record.mark)) {
                 counts.entry(tag.to_owned()).or_default().read += 1;
             }
         }
         Self {
-            token: book.opened.incarnation.token,
-            read_at: book.client.server().clock().monotonic(),
+            token: cache.opened.incarnation.token,
+            read_at: cache.client.server().clock().monotonic(),
             records: u32::try_from(nodes.len()).unwrap_or(u32::MAX),
-            occupancy: Occupancy::new(nodes, book.now(), book.client.terms.time_to_live),
+            occupancy: Occupancy::new(nodes, cache.now(), cache.client.terms.time_to_live),
             misses: 0,
             counts,
             borrowers,
         }
     }
 
-    pub(super) fn age(&self, book: &Book) -> Duration {
-        book.client.server().clock().monotonic().saturating_sub(self.read_at)
+    pub(super) fn age(&self, cache: &NamespaceCache) -> Duration {
+        cache.client.server().clock().monotonic().saturating_sub(self.read_at)
     }
 
     /// Whether the list is still good enough to grant this borrower a node id.
-    pub(super) fn may_suggest(&self, book: &Book, borrower: &Borrower<'_>) -> bool {
+    pub(super) fn may_suggest(&self, cache: &NamespaceCache, borrower: &Borrower<'_>) -> bool {
         let Count { read, added } = self.count(borrower);
-        let room = self.usage(book, borrower).cap.saturating_sub(read);
-        self.token == book.opened.incarnation.token
-            && self.age(book) < SUGGESTS_FOR * self.records.saturating_sub(FEW_RECORDS)
+        let room = self.usage(cache, borrower).cap.saturating_sub(read);
+        self.token == cache.opened.incarnation.token
+            && self.age(cache) < SUGGESTS_FOR * self.records.saturating_sub(FEW_RECORDS)
             && self.misses <= self.records / RECORDS_PER_MISS
             && added < (room / SHARE_OF_ROOM).max(1)
     }
 
-    pub(super) fn may_refuse(&self, book: &Book) -> bool {
-        self.age(book) < RECENT.min(REFUSES_FOR * self.records.saturating_sub(FEW_RECORDS))
+    pub(super) fn may_refuse(&self, cache: &NamespaceCache) -> bool {
+        self.age(cache) < RECENT.min(REFUSES_FOR * self.records.saturating_sub(FEW_RECORDS))
     }
 
-    pub(super) fn usage(&self, book: &Book, borrower: &Borrower<'_>) -> Usage {
-        let (granted, count) = (&book.opened.granted.nodes, self.count(borrower));
+    pub(super) fn usage(&self, cache: &NamespaceCache, borrower: &Borrower<'_>) -> Usage {
+        let (granted, count) = (&cache.opened.granted.nodes, self.count(borrower));
         let half = (granted.end() - granted.start()).div_ceil(2).max(1);
         Usage { lent: count.read + count.added, cap: borrower.cap.unwrap_or(half) }
     }
 
     /// Fails if the account has as many node ids as it may.
-    pub(super) fn check_cap(&self, book: &Book, borrower: &Borrower<'_>) -> Result<(), LendError> {
-        let Usage { lent, cap } = self.usage(book, borrower);
+    pub(super) fn check_cap(
+        &self,
+        cache: &NamespaceCache,
+        borrower: &Borrower<'_>,
+    ) -> Result<(), LendError> {
+        let Usage { lent, cap } = self.usage(cache, borrower);
         if lent < cap { Ok(()) } else { Err(LendError::Cap(cap)) }
     }
 

@@ -137,7 +137,7 @@ impl Loan {
     }
 
     /// A number below 256 that differs among borrowers, and stays the same across renewals.
-    pub(super) fn own_number(&self) -> u32 {
+    pub(super) fn jitter(&self) -> u32 {
         self.stamp.to_le_bytes()[1].into()
     }
 

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use super::Lending;
-use super::book::Book;
+use super::cache::NamespaceCache;
 use super::loan::{Borrower, LendError, Loan};
 use crate::Realm;
 use crate::rules::configuration::Change;
@@ -28,50 +28,50 @@ impl Lending {
         realm: &Realm,
         borrower: &Borrower<'_>,
         loan: &Loan,
-    ) -> Result<(Book, Loan), LendError> {
+    ) -> Result<(NamespaceCache, Loan), LendError> {
         let block = loan.block();
         let stamp = with_holder(borrower.stamp(), loan.stamp);
         // Near a fence, the book is read again, because an operator may have aborted the change.
-        let mut book = match self.books.kept(client, realm) {
-            Some(book) if !book.is_near_fence() && book.check_fleet(loan).is_ok() => book,
-            _ => self.books.open(client, realm, Some(block))?.0,
+        let mut cache = match self.caches.get(client, realm) {
+            Some(cache) if !cache.is_near_fence() && cache.check_fleet(loan).is_ok() => cache,
+            _ => self.caches.open(client, realm, Some(block))?.0,
         };
-        book.check_fleet(loan)?;
-        if let Some(next) = realm_to_follow(&book, loan)? {
+        cache.check_fleet(loan)?;
+        if let Some(next) = realm_to_follow(&cache, loan)? {
             let followed = self.take(client, &next, borrower, &loan.windows)?;
             // If this fails, the old node id becomes free after its time to live.
-            let _ = book.release(loan);
+            let _ = cache.release(loan);
             self.lists.forget(realm);
             return Ok(followed);
         }
         // After a long outage, the cap counts none of the borrowers, so each has to fit in again.
         let mut refusal = None;
-        if book.is_abandoned(loan.mark) {
+        if cache.is_abandoned(loan.mark) {
             refusal = self.count_again(client, realm, borrower).err();
         }
         let mut held = loan.clone();
         for _ in 0..TRIES {
             if refusal.is_none()
-                && book.opened.granted.contains(block)
-                && let Some(extended) = book.extend(&held, stamp, 0)?
+                && cache.opened.granted.contains(block)
+                && let Some(extended) = cache.extend(&held, stamp, 0)?
             {
-                return Ok((book, extended));
+                return Ok((cache, extended));
             }
-            let (opened, nodes) = self.books.open(client, realm, Some(block))?;
-            book = opened;
+            let (opened, nodes) = self.caches.open(client, realm, Some(block))?;
+            cache = opened;
             let record = nodes.iter().find(|node| node.block() == block).map(|node| node.record);
-            match examine(&book, loan, stamp, record)? {
+            match examine(&cache, loan, stamp, record)? {
                 Finding::Held(Record { stamp, mark, .. }) => held = Loan { stamp, mark, ..held },
                 Finding::Repeated(Record { mark, .. }) => {
-                    return Ok(self.books.repeat(
-                        &book,
+                    return Ok(self.caches.repeat(
+                        &cache,
                         Loan { stamp, mark, ..held },
                         loan.mark,
                     )?);
                 }
             }
-            if !book.opened.granted.contains(block) {
-                book.release(&held)?;
+            if !cache.opened.granted.contains(block) {
+                cache.release(&held)?;
                 return Err(LendError::Outdated);
             }
             // The refusal comes only now, because an earlier copy of this request may fill the cap.
@@ -90,46 +90,48 @@ impl Lending {
         borrower: &Borrower<'_>,
     ) -> Result<(), LendError> {
         let shared = self.lists.of(realm);
-        let counted = self.consult(&mut lock(&shared), client, realm, borrower, |book, list| {
-            list.check_cap(book, borrower).map(|()| list.count_one(borrower))
-        });
+        let counted =
+            self.with_record_list(&mut lock(&shared), client, realm, borrower, |cache, list| {
+                list.check_cap(cache, borrower).map(|()| list.count_one(borrower))
+            });
         counted.map(drop)
     }
 }
 
 /// The realm of the next configuration, if it is time for the borrower to take a node id there.
-fn realm_to_follow(book: &Book, loan: &Loan) -> Result<Option<Realm>, LendError> {
-    let Some(change @ Change { configuration: next, .. }) = book.fences.end() else {
+fn realm_to_follow(cache: &NamespaceCache, loan: &Loan) -> Result<Option<Realm>, LendError> {
+    let Some(change @ Change { configuration: next, .. }) = cache.fences.end() else {
         return Ok(None);
     };
-    let (now, keeps_layout) = (book.now(), next.ids.is_none());
+    let (now, keeps_layout) = (cache.now(), next.ids.is_none());
     if now >= next.at {
         return Err(match keeps_layout {
             true => LendError::Outdated,
             false => LendError::Replaced(change.replaced().into()),
         });
     }
-    let is_due = loan.mark >= next.fence(&book.realm) && now >= before(next.at, book.lead_to(next));
-    Ok((keeps_layout && is_due).then(|| next.realm(&book.realm)))
+    let is_due =
+        loan.mark >= next.fence(&cache.realm) && now >= before(next.at, cache.lead_to(next));
+    Ok((keeps_layout && is_due).then(|| next.realm(&cache.realm)))
 }
 
 /// Compares a record with the loan. `stamp` is the one that this request writes.
 fn examine(
-    book: &Book,
+    cache: &NamespaceCache,
     loan: &Loan,
     stamp: u64,
     record: Option<Record>,
 ) -> Result<Finding, LendError> {
     // The store has lost a window without noticing. Until the lender's own lease has recorded that
     // loss, other node ids are no safer than this one.
-    let shown = record.map_or(0, |record| record.mark).max(book.begins());
-    if shown.max(book.now_tick()) < loan.mark {
+    let shown = record.map_or(0, |record| record.mark).max(cache.begins());
+    if shown.max(cache.now_tick()) < loan.mark {
         return Err(LendError::NotYet("the store seems to have lost writes"));
     }
     let is_own = |it: &Record| holder(it.stamp) == holder(loan.stamp) && it.term == loan.term;
     let record = record.filter(is_own).ok_or(LendError::Outdated)?;
     // After a recorded loss, the record can show an earlier request of this borrower.
-    let is_set_back = record.mark < loan.mark && loan.mark <= book.begins();
+    let is_set_back = record.mark < loan.mark && loan.mark <= cache.begins();
     if record.stamp == stamp {
         Ok(Finding::Repeated(record))
     } else if (record.stamp, record.mark) == (loan.stamp, loan.mark) || is_set_back {

@@ -7,34 +7,34 @@ use idgen_core::generator::{BuildError, ErasedGenerator, Start};
 use idgen_core::{Name, Scheme, Windowed};
 use idgen_fork::generation;
 
-use super::ceiling::Ceiling;
-use super::switch::{Switch, Track};
+use super::counter_limit::CounterLimit;
+use super::switch::{HasLine, Switch};
 use crate::{Ask, Block, Event, Hold, Lease, LeaseError, Realm, Store, StoreError, Wanted};
 
 /// A lease with this many generators prefers their node ids, so that its memory stays flat.
-pub(crate) const MANY: usize = 8;
+pub(crate) const MANY_GENERATORS: usize = 8;
 
 /// Builds a generator from a scheme and settings.
 pub(crate) type Make<G> = Arc<dyn Fn(&Scheme, &Settings) -> Result<G, BuildError> + Send + Sync>;
 
 /// The generators of a lease.
-pub(crate) struct Lines<G> {
+pub(crate) struct Generators<G> {
     pub(crate) make: Make<G>,
-    pub(crate) switch: Switch<Built<G>>,
-    pub(crate) ceiling: Ceiling,
+    pub(crate) switch: Switch<BlockGenerator<G>>,
+    pub(crate) counter_limit: CounterLimit,
 }
 
 /// A generator for one block of one namespace.
-pub(crate) struct Built<G> {
+pub(crate) struct BlockGenerator<G> {
     pub(crate) generator: G,
     pub(crate) namespace: Name,
     block: Block,
     order: u32,
     /// The fork generation of the process that built it.
-    pub(crate) born: u64,
+    pub(crate) fork_generation: u64,
 }
 
-impl<G: ErasedGenerator> Track for Built<G> {
+impl<G: ErasedGenerator> HasLine for BlockGenerator<G> {
     fn line(&self) -> &dyn Windowed {
         self.generator.windowed().unwrap_or_else(|| unreachable!("`build` has checked it"))
     }
@@ -44,28 +44,32 @@ impl<G: ErasedGenerator> Track for Built<G> {
     }
 }
 
-impl<G: ErasedGenerator> Lines<G> {
+impl<G: ErasedGenerator> Generators<G> {
     pub(crate) fn new(make: Make<G>) -> Self {
-        Self { make, switch: Switch::new(), ceiling: Ceiling::default() }
+        Self { make, switch: Switch::new(), counter_limit: CounterLimit::default() }
     }
 
-    pub(crate) fn current(&self) -> &Built<G> {
-        self.switch.track(self.switch.current())
+    pub(crate) fn current(&self) -> &BlockGenerator<G> {
+        self.switch.generator(self.switch.current())
     }
 
     pub(crate) fn line(&self, index: usize) -> &dyn Windowed {
-        self.switch.track(index).line()
+        self.switch.generator(index).line()
     }
 
     /// Builds a generator for this block of node ids. It has no window yet.
-    pub(crate) fn build(&self, lease: &Lease, block: Block) -> Result<Built<G>, LeaseError> {
+    pub(crate) fn build(
+        &self,
+        lease: &Lease,
+        block: Block,
+    ) -> Result<BlockGenerator<G>, LeaseError> {
         let (mut settings, scheme) = (lease.settings, lease.realm.scheme());
         (settings.node, settings.start) = (Some(block.first()), Start::Nothing);
         settings.on_jump = lease.store.on_jump();
         let generator = (self.make)(scheme, &settings)?;
         generator.windowed().ok_or(LeaseError::NoLine { scheme: scheme.name })?;
         let (namespace, order) = (lease.realm.namespace(), lease.order);
-        Ok(Built { generator, namespace, block, order, born: generation() })
+        Ok(BlockGenerator { generator, namespace, block, order, fork_generation: generation() })
     }
 
     /// The index of the generator for this block. Builds one if the process has none.
@@ -75,9 +79,11 @@ impl<G: ErasedGenerator> Lines<G> {
     }
 
     /// The generators that this process has built in the lease's configuration.
-    pub(crate) fn own(&self, lease: &Lease) -> impl Iterator<Item = (usize, &Built<G>)> {
+    pub(crate) fn own(&self, lease: &Lease) -> impl Iterator<Item = (usize, &BlockGenerator<G>)> {
         let key = (lease.realm.namespace(), generation());
-        self.switch.tracks().filter(move |(_, built)| (built.namespace, built.born) == key)
+        self.switch
+            .generators()
+            .filter(move |(_, built)| (built.namespace, built.fork_generation) == key)
     }
 
     /// Takes a block from the lease's store, or from that of its reserve.
@@ -88,7 +94,7 @@ impl<G: ErasedGenerator> Lines<G> {
         events: &dyn Fn(Event),
     ) -> Result<Box<dyn Hold>, LeaseError> {
         let any = || Ok(store.acquire(realm, lease.wanted()?, events)?);
-        if lease.settings.node.is_none() && self.own(lease).count() >= MANY {
+        if lease.settings.node.is_none() && self.own(lease).count() >= MANY_GENERATORS {
             let nodes = match store.nodes(realm) {
                 // A lender lists no node ids, and lets no holder choose.
                 Err(StoreError::Unsupported { .. }) => return any(),

@@ -9,20 +9,20 @@ use idgen_core::generator::queue::Queue;
 use idgen_core::{Scheme, Windowed};
 use idgen_fork::{List, Thread, generation};
 
-use super::granting::Lines;
-use super::link::Link;
+use super::generators::Generators;
+use super::node::LeasedNode;
+use super::reserve::Reserve;
 use super::rest::{Phase, Rest};
-use super::stock::Reserve;
-use super::switch::Track;
+use super::switch::HasLine;
 use super::timer::Signal;
 use crate::rules::process::lock;
 use crate::{Event, Health, Lease, PerProcess};
 
 /// How long dropping a generator may block while its unused ticks are given back to the store.
-const LAST_WAIT: Duration = Duration::from_secs(1);
+const RELEASE_WAIT: Duration = Duration::from_secs(1);
 
-pub(crate) struct Tenancy<G> {
-    pub(crate) lines: Lines<G>,
+pub(crate) struct LeaseState<G> {
+    pub(crate) generators: Generators<G>,
     /// The configuration of the start, and those that the lease has prepared since.
     pub(crate) periods: List<Period>,
     /// The least id of each later layout, and its scheme. Ids refer to it, so it is never freed.
@@ -45,7 +45,7 @@ pub(crate) struct Period {
     pub(crate) lease: Lease,
     /// Whether the keeper has reported it. The flag guards no other memory.
     pub(crate) is_announced: AtomicBool,
-    held: PerProcess<(Mutex<Option<Arc<Link>>>, Reserve)>,
+    held: PerProcess<(Mutex<Option<Arc<LeasedNode>>>, Reserve)>,
 }
 
 /// What a lease has separately in each process.
@@ -65,7 +65,7 @@ pub(crate) struct Process {
 
 impl Period {
     /// This process's latest usual node id.
-    pub(crate) fn link(&self) -> Option<Arc<Link>> {
+    pub(crate) fn node(&self) -> Option<Arc<LeasedNode>> {
         lock(&self.held.here().0).clone()
     }
 
@@ -74,10 +74,10 @@ impl Period {
     }
 }
 
-impl<G: ErasedGenerator + 'static> Tenancy<G> {
-    pub(crate) fn new(lease: Lease, lines: Lines<G>) -> Arc<Self> {
-        let tenancy = Self {
-            lines,
+impl<G: ErasedGenerator + 'static> LeaseState<G> {
+    pub(crate) fn new(lease: Lease, generators: Generators<G>) -> Arc<Self> {
+        let state = Self {
+            generators,
             periods: List::new(),
             layouts: List::new(),
             given_up: AtomicBool::new(false),
@@ -87,8 +87,8 @@ impl<G: ErasedGenerator + 'static> Tenancy<G> {
             calls: super::trace::Calls::default(),
             process: PerProcess::new(),
         };
-        tenancy.period_of(lease);
-        Arc::new(tenancy)
+        state.period_of(lease);
+        Arc::new(state)
     }
 
     /// Simulates a fork, and returns the child's copy of this state. The copy uses `store`. `None`
@@ -98,34 +98,34 @@ impl<G: ErasedGenerator + 'static> Tenancy<G> {
         &self,
         store: Arc<dyn crate::Store>,
     ) -> Option<Result<Arc<Self>, crate::LeaseError>> {
-        let (block, _) = self.present().link()?.held()?;
+        let (block, _) = self.present().node()?.held()?;
         if let Some((parent, child)) = self.lease().store.changes().zip(store.changes()) {
             parent.known().states().for_each(|change| child.known().remember(change));
         }
         let (lease, reached) = (Lease { store, ..self.lease().clone() }, self.line().reached());
-        let lines = Lines::new(Arc::clone(&self.lines.make));
-        Some(lines.build(&lease, block).map(|mut built| {
-            built.born = built.born.wrapping_sub(1); // in another process
-            let (index, turn) = (lines.switch.add(built), lines.switch.turn());
-            turn.open(index, reached..reached.saturating_add(1), idgen_core::restore::era());
-            turn.seal(index);
-            drop(turn);
-            Self::new(lease, lines)
+        let generators = Generators::new(Arc::clone(&self.generators.make));
+        Some(generators.build(&lease, block).map(|mut built| {
+            built.fork_generation = built.fork_generation.wrapping_sub(1); // in another process
+            let (index, guard) = (generators.switch.add(built), generators.switch.lock());
+            guard.open(index, reached..reached.saturating_add(1), idgen_core::restore::era());
+            guard.seal(index);
+            drop(guard);
+            Self::new(lease, generators)
         }))
     }
 
     /// The generator that callers use.
     pub(crate) fn generator(&self) -> &G {
-        &self.lines.current().generator
+        &self.generators.current().generator
     }
 
     pub(crate) fn line(&self) -> &dyn Windowed {
-        self.lines.current().line()
+        self.generators.current().line()
     }
 
     /// The period of that generator.
     pub(crate) fn present(&self) -> &Period {
-        let namespace = self.lines.current().namespace;
+        let namespace = self.generators.current().namespace;
         let found = self.periods.iter().filter(|it| it.lease.realm.namespace() == namespace);
         found.last().unwrap_or_else(|| self.periods.get(0))
     }
@@ -156,39 +156,39 @@ impl<G: ErasedGenerator + 'static> Tenancy<G> {
     }
 
     /// Gives a period its new node id. If the lease has ended meanwhile, frees the node id again.
-    pub(crate) fn install(&self, period: &Period, link: Link) {
-        let turn = self.lines.switch.turn();
+    pub(crate) fn install(&self, period: &Period, node: LeasedNode) {
+        let guard = self.generators.switch.lock();
         if period.lease.order == self.lease().order {
-            link.open(&turn);
+            node.open(&guard);
         }
-        let _old = lock(&period.held.here().0).replace(Arc::new(link));
-        drop(turn);
+        let _old = lock(&period.held.here().0).replace(Arc::new(node));
+        drop(guard);
         if self.has_ended() {
-            self.let_go();
+            self.release_all();
         }
     }
 
     /// Turns to the next configuration if its fence has come. If `needs_window`, also turns to the
     /// reserve unless there is a window. Returns whether there is one now. The call asks no store.
-    pub(crate) fn turn_over(&self, needs_window: bool) -> bool {
-        let (turn, mut on_reserve) = (self.lines.switch.turn(), None);
+    pub(crate) fn switch_if_due(&self, needs_window: bool) -> bool {
+        let (guard, mut on_reserve) = (self.generators.switch.lock(), None);
         let fence =
             || self.lease().change().map_or(0, |it| it.configuration.fence(&self.lease().realm));
         if let Some(next) = self.upcoming().filter(|_| self.line().now() >= fence()) {
-            if let Some(link) = next.link() {
+            if let Some(node) = next.node() {
                 self.add_layout(next);
-                link.open(&turn);
-            } else if needs_window && next.reserve().has_stock() {
+                node.open(&guard);
+            } else if needs_window && next.reserve().has_long_window() {
                 self.add_layout(next);
-                on_reserve = next.reserve().open(&next.lease, &self.lines, &turn);
+                on_reserve = next.reserve().open(&next.lease, &self.generators, &guard);
             }
         }
         let (present, now) = (self.present(), self.line().now());
-        if needs_window && !turn.has_window(now) {
-            on_reserve = present.reserve().open(&present.lease, &self.lines, &turn);
+        if needs_window && !guard.has_window(now) {
+            on_reserve = present.reserve().open(&present.lease, &self.generators, &guard);
         }
-        let has_window = turn.has_window(now);
-        drop(turn);
+        let has_window = guard.has_window(now);
+        drop(guard);
         if let Some(block) = on_reserve.filter(|_| self.rest().phase() != Phase::Resting) {
             present.lease.report(&Event::OnReserve { block });
         }
@@ -196,15 +196,16 @@ impl<G: ErasedGenerator + 'static> Tenancy<G> {
     }
 
     fn add_layout(&self, next: &Period) {
-        if let Some(both) = next.lease.succession.filter(|&it| Some(it) != self.lease().succession)
-            && self.later_scheme(u128::MAX) != Some(both.successor())
+        if let Some(succession) =
+            next.lease.succession.filter(|&it| Some(it) != self.lease().succession)
+            && self.later_scheme(u128::MAX) != Some(succession.successor())
         {
-            let scheme = Box::leak(Box::new(*both.successor()));
-            self.layouts.push((*both.successor_ids().start(), scheme));
+            let scheme = Box::leak(Box::new(*succession.successor()));
+            self.layouts.push((*succession.successor_ids().start(), scheme));
         }
     }
 
-    pub(crate) fn has_new_window(&self) {
+    pub(crate) fn notify_new_window(&self) {
         self.changed.raise();
         #[cfg(feature = "tracing")]
         self.calls.got_window(&self.lease().realm);
@@ -220,7 +221,7 @@ impl<G: ErasedGenerator + 'static> Tenancy<G> {
 
     /// Whether this is a forked child that has not had a node id of its own yet.
     pub(crate) fn is_inherited(&self) -> bool {
-        self.lines.current().born != generation()
+        self.generators.current().fork_generation != generation()
     }
 
     /// Wakes the keeper thread.
@@ -229,61 +230,61 @@ impl<G: ErasedGenerator + 'static> Tenancy<G> {
     }
 
     pub(crate) fn has_ended(&self) -> bool {
-        self.lines.switch.has_ended()
+        self.generators.switch.has_ended()
     }
 
     /// Like `close`, without giving back the rest of the windows.
     pub(crate) fn abandon(self: &Arc<Self>) {
         self.given_up.store(true, Ordering::Relaxed);
         // This stops a release that is under way from returning ticks to the store.
-        self.periods.iter().filter_map(Period::link).for_each(|link| link.give_up());
+        self.periods.iter().filter_map(Period::node).for_each(|node| node.give_up());
         self.close();
     }
 
     /// Ends the lease, and frees the node ids of this process. That can block on the disk, so it gets
     /// a new thread, unless the lease has no keeper thread either.
     pub(crate) fn close(self: &Arc<Self>) {
-        let holds = |period: &Period| period.link().is_some() || period.reserve().has_stock();
+        let holds = |period: &Period| period.node().is_some() || period.reserve().has_long_window();
         if !self.end() || !self.periods.iter().any(holds) {
             return;
         }
-        if !self.lease().kept {
-            return self.let_go();
+        if !self.lease().has_keeper {
+            return self.release_all();
         }
-        let (tenancy, (done, is_done)) = (Arc::clone(self), mpsc::channel::<()>());
+        let (state, (done, is_done)) = (Arc::clone(self), mpsc::channel::<()>());
         let last = move || {
-            tenancy.let_go();
+            state.release_all();
             drop(done);
         };
         // Without the thread, the unused ticks are wasted, as in a crash.
         if idgen_fork::spawn("idgen-release", last).is_ok() {
-            let _ = is_done.recv_timeout(LAST_WAIT);
+            let _ = is_done.recv_timeout(RELEASE_WAIT);
         }
     }
 
     /// Stops the generators and the keeper thread, and wakes all calls that wait. Returns whether
     /// the lease was still running.
     pub(crate) fn end(&self) -> bool {
-        let was_running = self.lines.switch.turn().close();
+        let was_running = self.generators.switch.lock().close();
         self.wake();
         self.rest().stop();
         self.changed.raise();
         was_running
     }
 
-    fn let_go(&self) {
-        self.periods.iter().for_each(|period| self.leave(period));
+    fn release_all(&self) {
+        self.periods.iter().for_each(|period| self.release_period(period));
     }
 
     /// Frees a period's node ids, and waits for the store.
-    pub(crate) fn leave(&self, period: &Period) {
+    pub(crate) fn release_period(&self, period: &Period) {
         if self.given_up.load(Ordering::Relaxed) {
-            period.link().inspect(|link| _ = link.abandon(&self.lines));
+            period.node().inspect(|node| _ = node.abandon(&self.generators));
             return period.reserve().abandon();
         }
         let is_quiet = period.lease.order != self.lease().order;
         let lease = Lease { is_quiet, ..period.lease.clone() };
-        period.link().inspect(|link| link.release(&lease, &self.lines));
-        period.reserve().release(&self.lines);
+        period.node().inspect(|node| node.release(&lease, &self.generators));
+        period.reserve().release(&self.generators);
     }
 }

@@ -10,7 +10,7 @@ use super::{Field, Kind, Layout, MAX_FIELDS, Parts, mask};
 
 /// Takes the ids of a layout apart.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Apart {
+pub(crate) struct Unpacker {
     /// The mask of the constant bits.
     pub(super) constant: u128,
     /// The values of the constant bits.
@@ -37,7 +37,7 @@ pub(super) struct Piece {
     pub(super) to: u32,
 }
 
-impl Apart {
+impl Unpacker {
     /// The unpacker of this layout.
     pub(crate) const fn for_layout(layout: &Layout) -> Self {
         let (mut constant, mut expected) = (!mask(layout.width as u32), 0);
@@ -175,7 +175,7 @@ mod tests {
     proptest! {
         #[test]
         fn prop_it_agrees_with_the_layout(layout in layouts(), word in any::<u128>()) {
-            let undressing = Apart::for_layout(&layout);
+            let undressing = Unpacker::for_layout(&layout);
             for word in [word, layout.stamp(word)] {
                 prop_assert_eq!(undressing.fits(word), layout.check(word).is_ok(), "{:x}", word);
                 prop_assert_eq!(undressing.unpack(word), layout.unpack(word));

@@ -13,10 +13,10 @@ use crate::rules::records::Records;
 use crate::{Ask, Block, Hold, Realm, Remedy, StoreError};
 
 /// A holder that needs no window reads the notes this often, so that it votes in time.
-const IDLE_LOOK: Duration = Duration::from_secs(15);
+const IDLE_REFRESH: Duration = Duration::from_secs(15);
 
 /// A holder whose window has reached the fence reads them this often, to notice an abort.
-const FENCED_LOOK: Duration = Duration::from_millis(500);
+const FENCED_REFRESH: Duration = Duration::from_millis(500);
 
 /// Takes a block with `take`, and puts its windows behind the fences of its configuration.
 ///
@@ -25,7 +25,7 @@ const FENCED_LOOK: Duration = Duration::from_millis(500);
 /// The store may lose its notes between a grant and the look at them. On a server, a holder has read
 /// them since the last [`interrupt`](crate::change::Changes::interrupt). A folder has no token, so it sets
 /// `rechecks`: the holder then checks after the look that its record is still there.
-pub(crate) fn guarded(
+pub(crate) fn acquire_fenced(
     store: impl Records + 'static,
     realm: &Realm,
     namespace: Name,
@@ -40,16 +40,16 @@ pub(crate) fn guarded(
     fences.check_not_over(
         fences.store.known().next(namespace).filter(|it| it.stage == Stage::Final),
     )?;
-    fences.look()?;
+    fences.refresh()?;
     fences.check_not_over(fences.end.clone())?;
     let hold = take()?;
     fences.prepare_next(hold.begins());
-    fences.judge_again();
-    Ok(Box::new(Guard { hold, fences, rechecks, unchecked: None }))
+    fences.recheck_at_next_refresh();
+    Ok(Box::new(FencedHold { hold, fences, rechecks, unchecked: None }))
 }
 
 #[derive(Debug)]
-struct Guard {
+struct FencedHold {
     hold: Box<dyn Hold>,
     fences: Fences,
     rechecks: bool,
@@ -70,8 +70,8 @@ pub(crate) struct Fences {
     /// The binding change that ends the namespace.
     end: Option<Change>,
     /// Whether programs that know no changes are kept out, because of `end`.
-    is_shut: bool,
-    looked: UnixTime,
+    excludes_old_releases: bool,
+    refreshed_at: UnixTime,
 }
 
 impl Fences {
@@ -84,8 +84,8 @@ impl Fences {
             origins: Vec::new(),
             begins: 0,
             end: None,
-            is_shut: false,
-            looked: UnixTime::EPOCH,
+            excludes_old_releases: false,
+            refreshed_at: UnixTime::EPOCH,
         }
     }
 
@@ -103,14 +103,14 @@ impl Fences {
     }
 
     /// Makes the next look judge the namespace's record again, which may have been created only now.
-    pub(crate) fn judge_again(&mut self) {
-        self.is_shut = false;
+    pub(crate) fn recheck_at_next_refresh(&mut self) {
+        self.excludes_old_releases = false;
         self.origins.retain(|origin| origin.restored == 0);
     }
 
-    pub(crate) fn look(&mut self) -> Result<(), StoreError> {
+    pub(crate) fn refresh(&mut self) -> Result<(), StoreError> {
         let store = &*self.store;
-        self.looked = store.wall();
+        self.refreshed_at = store.wall();
         let (mut origins, mut namespace) = (Vec::new(), self.namespace);
         while let Some(origin) = configuration(store, namespace)? {
             let is_reserve = self.realm.namespace() != self.namespace;
@@ -123,12 +123,12 @@ impl Fences {
             self.origins = origins;
         }
         let end = next(store, self.namespace)?.filter(Change::is_binding);
-        self.is_shut &= end == self.end;
+        self.excludes_old_releases &= end == self.end;
         self.end = end;
         // The operator's command does this too, but it may have been killed.
-        if self.end.is_some() && !self.is_shut {
+        if self.end.is_some() && !self.excludes_old_releases {
             store.set_fenced(self.namespace, true)?;
-            self.is_shut = true;
+            self.excludes_old_releases = true;
         }
         Ok(())
     }
@@ -153,7 +153,7 @@ impl Fences {
     }
 
     fn is_older_than(&self, age: Duration) -> bool {
-        (self.store.wall().as_nanos() - self.looked.as_nanos()).abs() >= nanos(age)
+        (self.store.wall().as_nanos() - self.refreshed_at.as_nanos()).abs() >= nanos(age)
     }
 
     /// The fence, or the end of all windows of earlier namespaces with the same ids if that is later.
@@ -242,11 +242,11 @@ fn make_final(
     })
 }
 
-impl Guard {
+impl FencedHold {
     /// Reads the notes. A holder in a folder can do without them while it may open no more files,
     /// unless it knows of a change: it then has not voted, so a commit takes its lock away.
-    fn look(&mut self) -> Result<(), StoreError> {
-        let Err(error) = self.fences.look() else { return Ok(()) };
+    fn refresh(&mut self) -> Result<(), StoreError> {
+        let Err(error) = self.fences.refresh() else { return Ok(()) };
         let Fences { store, namespace, origins, .. } = &self.fences;
         let is_plain = origins.is_empty()
             && store.known().next(*namespace).is_none_or(|it| it.stage == Stage::Aborted);
@@ -255,7 +255,7 @@ impl Guard {
 }
 
 #[deny(clippy::missing_trait_methods, reason = "a wrapper must pass on every method")]
-impl Hold for Guard {
+impl Hold for FencedHold {
     fn block(&self) -> Block {
         self.hold.block()
     }
@@ -285,20 +285,22 @@ impl Hold for Guard {
             Some(window) => window,
             None => {
                 let from = ask.from.max(self.hold.begins());
-                if self.fences.ticks_left(from).is_err() && self.fences.is_older_than(FENCED_LOOK) {
-                    self.fences.look()?;
+                if self.fences.ticks_left(from).is_err()
+                    && self.fences.is_older_than(FENCED_REFRESH)
+                {
+                    self.fences.refresh()?;
                     self.hold.keep()?;
                 }
                 // The proposal may be committed by now. A mark past its fence would make all
                 // holders wait in the next namespace.
                 if self.fences.is_proposed_before(from.saturating_add(ask.length)) {
-                    self.fences.look()?;
+                    self.fences.refresh()?;
                 }
                 let length = ask.length.min(self.fences.ticks_left(from)?);
                 *self.unchecked.insert(self.hold.grant(Ask { length, ..ask })?)
             }
         };
-        self.look()?;
+        self.refresh()?;
         if self.rechecks {
             self.hold.keep_resting()?;
         }
@@ -308,15 +310,15 @@ impl Hold for Guard {
 
     fn keep(&mut self) -> Result<(), StoreError> {
         self.hold.keep()?;
-        if self.fences.is_older_than(IDLE_LOOK) {
+        if self.fences.is_older_than(IDLE_REFRESH) {
             // No window depends on this look.
-            let _ = self.fences.look();
+            let _ = self.fences.refresh();
         }
         Ok(())
     }
 
     fn keep_period(&self) -> Duration {
-        self.hold.keep_period().min(IDLE_LOOK)
+        self.hold.keep_period().min(IDLE_REFRESH)
     }
 
     fn rest_period(&self) -> Option<Duration> {
@@ -325,7 +327,7 @@ impl Hold for Guard {
 
     fn keep_resting(&mut self) -> Result<(), StoreError> {
         self.hold.keep_resting()?;
-        if self.fences.is_older_than(IDLE_LOOK) { self.look() } else { Ok(()) }
+        if self.fences.is_older_than(IDLE_REFRESH) { self.refresh() } else { Ok(()) }
     }
 
     fn release(self: Box<Self>, reached: u64) -> Result<(), StoreError> {

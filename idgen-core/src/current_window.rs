@@ -14,7 +14,7 @@ use crate::sync::{AtomicU64, ForkCell, Ordering, Restore};
 
 /// The current window, in positions.
 #[derive(Debug)]
-pub(crate) struct Held {
+pub(crate) struct CurrentWindow {
     /// The first position after the window, or 0 if there is no window. `grant` and `revoke` write
     /// it, and every attempt to issue an id reads it.
     ///
@@ -44,7 +44,7 @@ pub(crate) struct Held {
     granted: AtomicU64,
 }
 
-impl Held {
+impl CurrentWindow {
     /// No window.
     pub(crate) fn none() -> Self {
         let end = ForkCell::new(0);

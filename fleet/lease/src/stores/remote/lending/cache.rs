@@ -12,38 +12,38 @@ use super::loan::{LendError, Loan};
 use crate::rules::configuration::{Ballot, Changes, Configuration, Stage};
 use crate::rules::grant::Reach;
 use crate::rules::process::lock;
-use crate::stores::guard::Fences;
-use crate::stores::remote::client::Opened;
+use crate::stores::fences::Fences;
+use crate::stores::remote::client::OpenNamespace;
 use crate::stores::remote::{Client, Holding, Node, ServerClock, Update, after};
 use crate::{Ask, Block, Realm, StoreError};
 
 /// The latest book of each namespace.
 #[derive(Debug, Default)]
-pub(super) struct Books(Mutex<Vec<Book>>);
+pub(super) struct Caches(Mutex<Vec<NamespaceCache>>);
 
 #[derive(Clone, Debug)]
-pub(super) struct Book {
+pub(super) struct NamespaceCache {
     pub(super) client: Arc<Client>,
     pub(super) realm: Realm,
     /// Has no records of node ids.
-    pub(super) opened: Opened,
+    pub(super) opened: OpenNamespace,
     pub(super) fences: Fences,
     /// The store's clock as it is, with its jumps.
     clock: ServerClock,
 }
 
-impl Books {
+impl Caches {
     /// The kept book of a namespace. Its requests go through `client`.
-    pub(super) fn kept(&self, client: &Arc<Client>, realm: &Realm) -> Option<Book> {
-        let book = lock(&self.0).iter().find(|book| book.realm == *realm).cloned()?;
-        let fences = book.fences.through(Arc::clone(client) as _);
-        Some(Book { client: Arc::clone(client), fences, ..book })
+    pub(super) fn get(&self, client: &Arc<Client>, realm: &Realm) -> Option<NamespaceCache> {
+        let cache = lock(&self.0).iter().find(|cache| cache.realm == *realm).cloned()?;
+        let fences = cache.fences.through(Arc::clone(client) as _);
+        Some(NamespaceCache { client: Arc::clone(client), fences, ..cache })
     }
 
-    pub(super) fn keep(&self, book: Book) {
-        let mut books = lock(&self.0);
-        books.retain(|kept| kept.realm != book.realm);
-        books.push(book);
+    pub(super) fn put(&self, cache: NamespaceCache) {
+        let mut caches = lock(&self.0);
+        caches.retain(|kept| kept.realm != cache.realm);
+        caches.push(cache);
     }
 
     /// Reads a namespace, and the records that overlap `block` (all if `None`).
@@ -52,27 +52,28 @@ impl Books {
         client: &Arc<Client>,
         realm: &Realm,
         block: Option<Block>,
-    ) -> Result<(Book, Vec<Node>), StoreError> {
-        let kept = self.kept(client, realm);
-        let token = kept.as_ref().map(|book| book.opened.incarnation.token);
+    ) -> Result<(NamespaceCache, Vec<Node>), StoreError> {
+        let kept = self.get(client, realm);
+        let token = kept.as_ref().map(|cache| cache.opened.incarnation.token);
         // An emptied store gets back the margins that running holders have, not the address's.
         let mut opener = Client::clone(client);
-        if let Some(book) = &kept {
-            (opener.terms.margins, opener.terms.requires_window) = (book.opened.margins, false);
+        if let Some(cache) = &kept {
+            (opener.terms.margins, opener.terms.requires_window) = (cache.opened.margins, false);
         }
         let new = || Fences::new(Arc::clone(client) as _, realm, realm.namespace());
-        let mut fences = kept.map_or_else(new, |book| book.fences);
+        let mut fences = kept.map_or_else(new, |cache| cache.fences);
         // The node ids and the margins depend on the configuration, so the look comes first.
-        fences.look()?;
+        fences.refresh()?;
         let mut opened = opener.open(realm, block)?;
         if token != Some(opened.incarnation.token) {
-            fences.judge_again();
+            fences.recheck_at_next_refresh();
         }
         let clock = ServerClock::new(opened.now, client.server().clock());
         let nodes = core::mem::take(&mut opened.nodes);
-        let book = Book { client: Arc::clone(client), realm: *realm, opened, fences, clock };
-        self.keep(book.clone());
-        Ok((book, nodes))
+        let cache =
+            NamespaceCache { client: Arc::clone(client), realm: *realm, opened, fences, clock };
+        self.put(cache.clone());
+        Ok((cache, nodes))
     }
 
     /// Gives a repeated request the window that its first copy was granted. The window ends at the
@@ -82,17 +83,17 @@ impl Books {
     /// only after the forgotten windows. So this call reads the incarnation again, after the record.
     pub(super) fn repeat(
         &self,
-        book: &Book,
+        cache: &NamespaceCache,
         loan: Loan,
         from: u64,
-    ) -> Result<(Book, Loan), StoreError> {
-        let (mut book, _) = self.open(&book.client, &book.realm, Some(loan.block()))?;
-        let loan = book.with_window(loan, from)?;
-        Ok((book, loan))
+    ) -> Result<(NamespaceCache, Loan), StoreError> {
+        let (mut cache, _) = self.open(&cache.client, &cache.realm, Some(loan.block()))?;
+        let loan = cache.with_window(loan, from)?;
+        Ok((cache, loan))
     }
 }
 
-impl Book {
+impl NamespaceCache {
     /// The store's time, as far as this process knows, and without its jumps.
     pub(super) fn now(&self) -> UnixTime {
         let steady = self.client.memory().time.map_or(self.clock, |time| time.clock());
@@ -188,7 +189,7 @@ impl Book {
 
     /// Adds the ticks from `from` to the loan's mark to its windows. The store has granted them.
     fn with_window(&mut self, mut loan: Loan, from: u64) -> Result<Loan, StoreError> {
-        self.fences.look()?;
+        self.fences.refresh()?;
         if let Ok(window) = Window::new(from.max(self.begins()), loan.mark)
             && let Ok(window) = self.fences.cut(window, loan.block())
         {
@@ -225,7 +226,7 @@ impl Book {
     }
 
     fn holding(&self, loan: &Loan) -> Holding {
-        let Opened { margins, incarnation, .. } = &self.opened;
+        let OpenNamespace { margins, incarnation, .. } = &self.opened;
         Holding::of(self.realm, *margins, incarnation.clone(), loan.block(), loan.stamp, loan.mark)
     }
 

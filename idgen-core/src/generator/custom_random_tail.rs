@@ -10,7 +10,7 @@ use crate::observer::Observer;
 use crate::text::Form;
 use crate::{FillError, GenerateError, IdScheme, Scheme, Stall, Timebase, Word};
 
-pub(super) struct CustomTailed<W: Word, T, O> {
+pub(super) struct CustomRandomTail<W: Word, T, O> {
     pub(super) ids: Tailed<AnyWord<W>, T, O>,
     pub(super) scheme: Scheme,
 }
@@ -31,7 +31,7 @@ impl<W: Word> IdScheme for AnyWord<W> {
     const TEXT: Form = Form::Hex;
 }
 
-impl<W: Word, T: Ticks, O: Observer> ErasedGenerator for CustomTailed<W, T, O> {
+impl<W: Word, T: Ticks, O: Observer> ErasedGenerator for CustomRandomTail<W, T, O> {
     fn scheme(&self) -> &Scheme {
         &self.scheme
     }

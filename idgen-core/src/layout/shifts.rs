@@ -1,9 +1,9 @@
 //! Computes the shifts and masks that move the bits of a position (tick and sequence as one number)
 //! to their places in the id. A *run* is a group of adjacent bits that move together.
 //!
-//! A `Cut` holds these shifts and masks. For a scheme's own layout, it is computed at compile time,
-//! because constant shifts take half as long as shifts whose distances are loaded from memory. For
-//! any other layout, it is computed once, when the generator is made.
+//! A `Shifts` holds these shifts and masks. For a scheme's own layout, it is computed at compile
+//! time, because constant shifts take half as long as shifts whose distances are loaded from
+//! memory. For any other layout, it is computed once, when the generator is made.
 
 use super::axis::Axis;
 use super::field::Role;
@@ -13,7 +13,7 @@ use crate::hint::likely;
 
 /// Where the bits of a position go in the id.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Cut {
+pub(crate) struct Shifts {
     pub(super) axis: Axis,
     /// The number of bits in the first run, which holds the position's lowest bits. In a snowflake,
     /// this run is the 12 bits of the sequence.
@@ -26,7 +26,7 @@ pub(crate) struct Cut {
     high_mask: u64,
     /// The third and fourth runs. They are needed only if the position's bits lie in more than two
     /// separate groups in the id, for example because constant bits split the tick.
-    more: [Run; 2],
+    more: [BitRun; 2],
     /// Number of runs in `more`: 0 for most layouts.
     more_len: u8,
 }
@@ -34,29 +34,29 @@ pub(crate) struct Cut {
 /// A group of adjacent bits that is copied from the counter's value into the id with one shift and
 /// one mask.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-struct Run {
+struct BitRun {
     from: u32,
     mask: u64,
     to: u32,
 }
 
-impl Run {
+impl BitRun {
     const NONE: Self = Self { from: 0, mask: 0, to: 0 };
 
     #[inline(always)]
-    fn dress<W: Word>(self, position: u64) -> W {
+    fn pack<W: Word>(self, position: u64) -> W {
         W::place(position >> self.from & self.mask, self.to)
     }
 }
 
-impl Cut {
+impl Shifts {
     /// Computes the shifts and masks for a layout and blocks of 2^`block_bits` node ids.
     pub(crate) const fn for_layout(layout: &Layout, block_bits: u32) -> Result<Self, LayoutError> {
-        let places = match Places::for_layout(layout, block_bits) {
-            Ok(places) => places,
+        let map = match BitMap::for_layout(layout, block_bits) {
+            Ok(map) => map,
             Err(error) => return Err(error),
         };
-        let Some((runs, len)) = places.runs() else { return Err(LayoutError::Scattered) };
+        let Some((runs, len)) = map.runs() else { return Err(LayoutError::Scattered) };
         let [low, high, third, fourth] = runs;
         Ok(Self {
             axis: Axis::new(layout.tick_bits(), layout.sequence_bits() + block_bits),
@@ -72,7 +72,7 @@ impl Cut {
 
     /// Turns a position into an id. `base` holds the bits that are the same for all positions.
     #[inline(always)]
-    pub(crate) fn dress<W: Word>(&self, base: W, position: u64) -> W {
+    pub(crate) fn pack<W: Word>(&self, base: W, position: u64) -> W {
         let high = position >> self.split;
         let low = W::place(position & self.low_mask, self.low_to);
         if likely(self.more_len == 0) {
@@ -82,32 +82,32 @@ impl Cut {
         // Always compute both extra runs, which avoids a loop. An unused run has a mask of 0, so it
         // adds nothing.
         let [third, fourth] = self.more;
-        base | high | low | third.dress(position) | fourth.dress(position)
+        base | high | low | third.pack(position) | fourth.pack(position)
     }
 
     /// Shifts the whole position as if all its bits belonged to the first run.
     ///
     /// This gives a faster way to compute consecutive ids. As long as only the bits of `low_mask`
-    /// change, as within one snowflake tick, `id - count(position)` stays constant (in wrapping
+    /// change, as within one snowflake tick, `id - shift_low(position)` stays constant (in wrapping
     /// arithmetic). A caller computes that constant once, and then gets each id with one shift and
     /// one addition.
     #[cfg(feature = "std")]
     #[inline(always)]
-    pub(crate) fn count<W: Word>(&self, position: u64) -> W {
+    pub(crate) fn shift_low<W: Word>(&self, position: u64) -> W {
         W::place(position, self.low_to)
     }
 }
 
 /// Maps each bit of a position (tick and sequence as one number) to a bit of the id. Bit `i` goes
 /// to bit `place[i]`.
-struct Places {
+struct BitMap {
     place: [u8; 64],
     len: usize,
     /// Number of bits below the tick.
     below: u32,
 }
 
-impl Places {
+impl BitMap {
     const fn for_layout(layout: &Layout, block_bits: u32) -> Result<Self, LayoutError> {
         let below = layout.sequence_bits() + block_bits;
         let bits = below + layout.tick_bits();
@@ -117,15 +117,15 @@ impl Places {
         if below > 63 {
             return Err(LayoutError::SequenceBits { bits: below });
         }
-        let mut places = Self { place: [0; 64], len: 0, below };
-        places.push(layout, Role::Sequence, layout.sequence_bits());
-        places.push(layout, Role::Node, block_bits);
+        let mut map = Self { place: [0; 64], len: 0, below };
+        map.push(layout, Role::Sequence, layout.sequence_bits());
+        map.push(layout, Role::Node, block_bits);
         // A greater position must give a greater id, so the bits must keep their order. Sort the
         // places, because the node field is above the sequence in some layouts and below it in
         // others.
-        places.sort();
-        places.push(layout, Role::Tick, layout.tick_bits());
-        Ok(places)
+        map.sort();
+        map.push(layout, Role::Tick, layout.tick_bits());
+        Ok(map)
     }
 
     /// Finds where the lowest `bits` bits of one value go in the id, and appends those places.
@@ -165,8 +165,8 @@ impl Places {
     /// Groups the bits of a position into runs that stay adjacent in the id, lowest first. Returns
     /// the runs and their count, or `None` if there are more than four. The count is at least two,
     /// but the second run may be empty.
-    const fn runs(&self) -> Option<([Run; 4], u8)> {
-        let mut runs = [Run::NONE; 4];
+    const fn runs(&self) -> Option<([BitRun; 4], u8)> {
+        let mut runs = [BitRun::NONE; 4];
         let mut len: u8 = 0;
         let mut from = 0;
         while from < self.len {
@@ -175,8 +175,8 @@ impl Places {
                 to += 1;
             }
             if len == 0 && to == self.len {
-                // The whole position would fit in one run, but `Cut::dress` always works with two.
-                // So end the first run at the bit where the tick begins.
+                // The whole position would fit in one run, but `Shifts::pack` always works with
+                // two. So end the first run at the bit where the tick begins.
                 to = clamp(self.below as usize, 1, 63);
                 to = clamp(to, 1, self.len);
             }
@@ -186,16 +186,16 @@ impl Places {
             #[expect(clippy::cast_possible_truncation, reason = "a position has 64 bits")]
             let (start, bits) = (from as u32, (to - from) as u32);
             let mask = u64::MAX >> (64 - bits);
-            runs[len as usize] = Run { from: start, mask, to: self.place[from] as u32 };
+            runs[len as usize] = BitRun { from: start, mask, to: self.place[from] as u32 };
             len += 1;
             from = to;
         }
         if len < 2 {
-            // The position could not be split in two, but a `Cut` needs two runs. Add an empty
+            // The position could not be split in two, but a `Shifts` needs two runs. Add an empty
             // second run that starts just above the position's bits.
             #[expect(clippy::cast_possible_truncation, reason = "at most 63")]
             let end = clamp(self.len, 0, 63) as u32;
-            runs[1] = Run { from: end, mask: 0, to: 0 };
+            runs[1] = BitRun { from: end, mask: 0, to: 0 };
             len = 2;
         }
         Some((runs, len))

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 /// Scheme, layout, epoch and tick length as text.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Charter {
+pub(crate) struct StoredScheme {
     namespace: String,
     scheme: String,
     layout: String,
@@ -15,7 +15,7 @@ pub(crate) struct Charter {
     tick: Option<String>,
 }
 
-impl Charter {
+impl StoredScheme {
     pub(crate) fn new(namespace: Name, scheme: &Scheme) -> Self {
         Self {
             namespace: namespace.to_string(),
@@ -27,7 +27,7 @@ impl Charter {
     }
 
     /// Whether a process with the charter `other` may use records that have this charter.
-    pub(crate) fn admits(&self, other: &Self) -> bool {
+    pub(crate) fn is_compatible_with(&self, other: &Self) -> bool {
         self == other
             || (self.namespace == other.namespace
                 && is_same_space(&self.describe(), &other.describe()))
@@ -46,7 +46,7 @@ impl Charter {
     }
 }
 
-/// The layout in a text that [`Charter::describe`] has written.
+/// The layout in a text that [`StoredScheme::describe`] has written.
 pub(crate) fn layout_in(description: &str) -> Option<Layout> {
     description.split_once(" ids of ")?.1.split(' ').next()?.parse().ok()
 }

@@ -10,10 +10,10 @@ use idgen_core::{UnixTime, Window, WindowError, Windowed, restore};
 use idgen_fork::generation;
 
 use super::first_window::wait_for_start;
-use super::granting::{Lines, within_layout};
+use super::generators::{Generators, within_layout};
 use super::interval::Progress;
 use super::rest::Activity;
-use super::switch::{Track, Turn};
+use super::switch::{HasLine, SwitchGuard};
 use crate::rules::grant::{Reach, Refusal};
 use crate::rules::process::lock;
 use crate::{Ask, Block, Event, Hold, Interval, Lease, LeaseError, StoreError};
@@ -25,7 +25,7 @@ const GROWTH: u64 = 64;
 const STARTS: u32 = 3;
 
 /// A usual node id that this process has leased. A forked child never sees its parent's links.
-pub(crate) struct Link {
+pub(crate) struct LeasedNode {
     /// The generator's index in the switch.
     pub(crate) index: usize,
     /// The [era](restore::era) in which the current window was requested. In a later era the
@@ -73,17 +73,17 @@ pub(crate) struct Link {
     reach: Reach,
 }
 
-impl Link {
+impl LeasedNode {
     /// Takes a node id in the lease's namespace, or in a later one if that has ended. Returns the
     /// lease of that namespace too.
     pub(crate) fn begin(
         mut lease: Lease,
-        lines: &Lines<impl ErasedGenerator>,
+        generators: &Generators<impl ErasedGenerator>,
         ended: &AtomicBool,
     ) -> Result<(Lease, Self), LeaseError> {
         let mut tries = 1..STARTS;
         loop {
-            match Self::acquire(&lease, lines, 0, false, ended, &drop, &drop) {
+            match Self::acquire(&lease, generators, 0, false, ended, &drop, &drop) {
                 // The store has lost its records while this process waited for its first window.
                 Err(LeaseError::Store(error)) if error.is_lost() && tries.next().is_some() => {}
                 Err(LeaseError::Store(error)) if error.is_replaced() => {
@@ -91,10 +91,10 @@ impl Link {
                         lease.change().and_then(|it| lease.following(&it.configuration).ok());
                     lease = next.ok_or(LeaseError::Store(error))?;
                 }
-                link => {
+                node => {
                     // Calls would fail while a later node id waits that long.
                     let lease = lease.waiting_for_window(false);
-                    return Ok((Lease { early: Duration::ZERO, is_quiet: false, ..lease }, link?));
+                    return Ok((Lease { early: Duration::ZERO, is_quiet: false, ..lease }, node?));
                 }
             }
         }
@@ -119,7 +119,7 @@ impl Link {
     ///   high-water mark (the end of its reserved ticks).
     pub(crate) fn acquire(
         lease: &Lease,
-        lines: &Lines<impl ErasedGenerator>,
+        generators: &Generators<impl ErasedGenerator>,
         from: u64,
         is_restored: bool,
         ended: &AtomicBool,
@@ -129,20 +129,22 @@ impl Link {
         let is_wanted =
             || if ended.load(Ordering::Relaxed) { Err(LeaseError::Ended) } else { Ok(()) };
         is_wanted()?;
-        let (born, era) = (generation(), restore::era());
+        let (fork_generation, era) = (generation(), restore::era());
         let events = |event| match event {
             Event::Failed { error } => announce_failure(error),
             event => lease.report(&event),
         };
-        let mut hold = lines.take(lease, (&lease.store, &lease.realm), &events)?;
+        let mut hold = generators.take(lease, (&lease.store, &lease.realm), &events)?;
         is_wanted()?;
         let voted =
             lease.deployed.as_ref().filter(|it| it.successor().name == lease.realm.namespace());
-        voted.zip(lease.store.changes()).map_or(Ok(()), |(both, store)| store.recall(both))?;
-        let index = lines.index_of(lease, hold.block())?;
-        let (line, reach) = (lines.line(index), lease.reach());
+        voted
+            .zip(lease.store.changes())
+            .map_or(Ok(()), |(succession, store)| store.recall(succession))?;
+        let index = generators.index_of(lease, hold.block())?;
+        let (line, reach) = (generators.line(index), lease.reach());
         // A line takes no tick twice, even if the store has forgotten that it granted it.
-        let from = Some(lines.switch.end(index))
+        let from = Some(generators.switch.end(index))
             .filter(|&end| end > hold.begins())
             .map_or(from, |end| from.max(end));
         let (interval, longest) = intervals(lease, line, reach)?;
@@ -151,7 +153,7 @@ impl Link {
         }
         let early = wait_for_start(lease, line, &*hold, from, reach, ended, announce_wait)?;
         is_wanted()?;
-        if born != generation() {
+        if fork_generation != generation() {
             // An event callback forked, and this is the child. The node id belongs to the parent.
             return Err(LeaseError::Forked);
         }
@@ -164,7 +166,7 @@ impl Link {
             WindowError::PastEnd { start, end, last }
         })?;
         let window = hold.grant(ask).inspect_err(|error| fall_back(line, ask, error))?;
-        lines.ceiling.follow(lease, &*hold);
+        generators.counter_limit.follow(lease, &*hold);
         let first = Window::new(window.start().max(from), window.end())?.start();
         lease.report(&Event::Granted { start: window.start(), end: window.end() });
         Ok(Self {
@@ -187,8 +189,8 @@ impl Link {
     }
 
     /// Makes the generator the current one, with its first window.
-    pub(crate) fn open(&self, turn: &Turn<'_, impl Track>) {
-        turn.open(self.index, self.first..self.end(), self.era());
+    pub(crate) fn open(&self, guard: &SwitchGuard<'_, impl HasLine>) {
+        guard.open(self.index, self.first..self.end(), self.era());
     }
 
     /// Keeps the node id without renewing the window.
@@ -224,9 +226,9 @@ impl Link {
     pub(crate) fn renew(
         &self,
         lease: &Lease,
-        lines: &Lines<impl ErasedGenerator>,
+        generators: &Generators<impl ErasedGenerator>,
     ) -> Result<Option<Window>, StoreError> {
-        let (line, mut hold) = (lines.line(self.index), lock(&self.hold));
+        let (line, mut hold) = (generators.line(self.index), lock(&self.hold));
         let Some(hold) = hold.as_mut() else { return Ok(None) };
         self.term.store(hold.term(), Ordering::Relaxed);
         let (era, end, interval) = (restore::era(), self.end(), self.interval());
@@ -244,7 +246,7 @@ impl Link {
         let _ = self.asked_in.compare_exchange(0, era, Ordering::Relaxed, Ordering::Relaxed);
         let window = hold.grant(ask)?;
         let era = self.asked_in.swap(0, Ordering::Relaxed);
-        lines.ceiling.follow(lease, &**hold);
+        generators.counter_limit.follow(lease, &**hold);
         if window.end() <= end {
             return Ok(None); // the store has nothing new yet
         }
@@ -255,7 +257,7 @@ impl Link {
             // window arrived, or the new window has already expired.
             self.interval.store(self.longest.min(interval.saturating_mul(2)), Ordering::Relaxed);
         }
-        let start = lines.switch.turn().open(self.index, window.start()..window.end(), era);
+        let start = generators.switch.lock().open(self.index, window.start()..window.end(), era);
         if let Some(start) = start.filter(|&start| start > end || is_dropped) {
             self.moved_to.store(start, Ordering::Relaxed);
         }
@@ -280,10 +282,10 @@ impl Link {
     /// Unlike `release`, this does not give the unused ticks back to the store, because another
     /// process may hold the node id already. If a renewal is in progress, this call blocks until it
     /// has finished.
-    pub(crate) fn abandon(&self, lines: &Lines<impl ErasedGenerator>) -> u64 {
+    pub(crate) fn abandon(&self, generators: &Generators<impl ErasedGenerator>) -> u64 {
         self.give_up();
         let mut held = lock(&self.hold);
-        let reached = lines.switch.turn().seal(self.index);
+        let reached = generators.switch.lock().seal(self.index);
         *held = None;
         reached
     }
@@ -300,10 +302,10 @@ impl Link {
 
     /// Gives the unused ticks back to the store, and waits for the disk. Other threads may still be
     /// using the generator.
-    pub(crate) fn release(&self, lease: &Lease, lines: &Lines<impl ErasedGenerator>) {
+    pub(crate) fn release(&self, lease: &Lease, generators: &Generators<impl ErasedGenerator>) {
         let (reached, hold) = {
             let mut held = lock(&self.hold);
-            let reached = lines.switch.turn().seal(self.index).max(self.first);
+            let reached = generators.switch.lock().seal(self.index).max(self.first);
             (reached, held.take().filter(|_| !self.abandoned.swap(true, Ordering::Relaxed)))
         };
         // Another copy of this process may be using a dropped window, so nothing is given back.

@@ -14,7 +14,7 @@ use crate::{Hold, Lease, StoreError};
 /// What a lease knows of its store's counters. A forked child inherits it. The fields guard no other
 /// memory, and an old value only causes a request to the store, so relaxed ordering is enough.
 #[derive(Default)]
-pub(crate) struct Ceiling {
+pub(crate) struct CounterLimit {
     /// The limit by the store's clock, minus the microseconds of the monotonic clock. It is 0 if the
     /// store tells no time.
     lead: AtomicU64,
@@ -22,7 +22,7 @@ pub(crate) struct Ceiling {
     mark: AtomicU64,
 }
 
-impl Ceiling {
+impl CounterLimit {
     /// Notes the store's time, if the lease's scheme is a counter.
     pub(crate) fn follow(&self, lease: &Lease, hold: &dyn Hold) {
         if lease.realm.scheme().timebase.is_none()

@@ -10,9 +10,9 @@ use std::sync::{Arc, Mutex};
 use idgen_core::generator::ErasedGenerator;
 use idgen_core::restore;
 
-use super::granting::{Built, Lines, cause, within_layout};
+use super::generators::{BlockGenerator, Generators, cause, within_layout};
 use super::interval::Progress;
-use super::switch::Turn;
+use super::switch::SwitchGuard;
 use crate::rules::grant::Reach;
 use crate::rules::process::lock;
 use crate::{Block, Hold, Lease, LeaseError, ReserveHealth, ReserveStore, StoreError};
@@ -20,19 +20,19 @@ use crate::{Block, Hold, Lease, LeaseError, ReserveHealth, ReserveStore, StoreEr
 /// A usual window is as long as this many slices.
 const SLICES: u64 = 100;
 
-/// The order of the locks is `keeping`, the switch, `stock`.
+/// The order of the locks is `renewal`, the switch, `long_window`.
 #[derive(Default)]
 pub(crate) struct Reserve {
     /// Held during calls to the store, so callers never lock it.
-    keeping: Mutex<Keeping>,
-    stock: Mutex<Option<Stock>>,
+    renewal: Mutex<Renewal>,
+    long_window: Mutex<Option<LongWindow>>,
     /// Why the stock was not extended.
     error: Mutex<Option<Arc<StoreError>>>,
 }
 
 /// Ticks that the store has granted to a block of the reserve.
 #[derive(Clone, Copy)]
-struct Stock {
+struct LongWindow {
     block: Block,
     /// The generator's index in the switch.
     index: usize,
@@ -44,7 +44,7 @@ struct Stock {
 }
 
 #[derive(Default)]
-struct Keeping {
+struct Renewal {
     /// The hold, and the era in which it was requested.
     hold: Option<(Box<dyn Hold>, u64)>,
     /// The tick at which the store is asked next.
@@ -52,24 +52,24 @@ struct Keeping {
 }
 
 impl Reserve {
-    pub(crate) fn has_stock(&self) -> bool {
-        lock(&self.stock).is_some()
+    pub(crate) fn has_long_window(&self) -> bool {
+        lock(&self.long_window).is_some()
     }
 
     /// Gives the reserve's generator a slice. Returns its block if the reserve was not in use.
     pub(crate) fn open<G: ErasedGenerator>(
         &self,
         lease: &Lease,
-        lines: &Lines<G>,
-        turn: &Turn<'_, Built<G>>,
+        generators: &Generators<G>,
+        guard: &SwitchGuard<'_, BlockGenerator<G>>,
     ) -> Option<Block> {
-        let (Stock { block, index, end, era, .. }, now) = self.usable(lease, lines)?;
-        let (was_in_use, current) = (turn.is_open(index), lines.switch.current());
-        let is_alike = lines.current().namespace == lease.realm.namespace();
-        let reached = if is_alike && !was_in_use { turn.seal(current) } else { 0 };
-        let start = now.max(reached).max(lines.switch.end(index));
-        let ahead = start.max(now.saturating_add(lines.line(index).max_drift()));
-        turn.open(
+        let (LongWindow { block, index, end, era, .. }, now) = self.usable(lease, generators)?;
+        let (was_in_use, current) = (guard.is_open(index), generators.switch.current());
+        let is_alike = generators.current().namespace == lease.realm.namespace();
+        let reached = if is_alike && !was_in_use { guard.seal(current) } else { 0 };
+        let start = now.max(reached).max(generators.switch.end(index));
+        let ahead = start.max(now.saturating_add(generators.line(index).max_drift()));
+        guard.open(
             index,
             start..end.min(ahead.saturating_add(1 + lease.reach().ticks() / SLICES)),
             era,
@@ -85,75 +85,77 @@ impl Reserve {
     pub(crate) fn keep(
         &self,
         lease: &Lease,
-        lines: &Lines<impl ErasedGenerator>,
+        generators: &Generators<impl ErasedGenerator>,
         now: u64,
         is_urgent: bool,
     ) -> bool {
         let Some(store) = store_of(lease) else {
-            let had_one = lock(&self.keeping).due.take().is_some();
+            let had_one = lock(&self.renewal).due.take().is_some();
             if had_one {
-                self.release(lines);
+                self.release(generators);
             }
             return had_one;
         };
-        let (mut keeping, period) = (lock(&self.keeping), lease.reach().ticks());
+        let (mut renewal, period) = (lock(&self.renewal), lease.reach().ticks());
         let due =
-            *keeping.due.get_or_insert(if is_urgent { now } else { now.saturating_add(period) });
+            *renewal.due.get_or_insert(if is_urgent { now } else { now.saturating_add(period) });
         let is_set_back = due > now.saturating_add(period);
-        if (now < due && !is_set_back) || lines.switch.has_ended() {
+        if (now < due && !is_set_back) || generators.switch.has_ended() {
             return false;
         }
-        let mut error = self.extend(&mut keeping, lease, lines, &store).err().map(cause);
+        let mut error = self.extend(&mut renewal, lease, generators, &store).err().map(cause);
         // Only a server's failure and a fence leave the block with this process. Otherwise it takes
         // another.
         let stays = |it: &StoreError| matches!(it, StoreError::Server { .. }) || it.is_replaced();
-        if !error.as_deref().is_none_or(stays) && keeping.hold.take().is_some() {
-            error = self.extend(&mut keeping, lease, lines, &store).err().map(cause);
+        if !error.as_deref().is_none_or(stays) && renewal.hold.take().is_some() {
+            error = self.extend(&mut renewal, lease, generators, &store).err().map(cause);
         }
         // Without a block, each attempt reads all records of the reserve.
-        let pause = if keeping.hold.is_some() { period / 2 } else { period };
-        keeping.due = Some(now.saturating_add(pause));
+        let pause = if renewal.hold.is_some() { period / 2 } else { period };
+        renewal.due = Some(now.saturating_add(pause));
         *lock(&self.error) = error;
         true
     }
 
     fn extend(
         &self,
-        keeping: &mut Keeping,
+        renewal: &mut Renewal,
         lease: &Lease,
-        lines: &Lines<impl ErasedGenerator>,
+        generators: &Generators<impl ErasedGenerator>,
         ReserveStore { store, realm, outage, .. }: &ReserveStore,
     ) -> Result<(), LeaseError> {
         let era = restore::era();
-        let hold = match keeping.hold.take().filter(|(_, asked_in)| *asked_in == era) {
+        let hold = match renewal.hold.take().filter(|(_, asked_in)| *asked_in == era) {
             Some((hold, _)) => hold,
-            None => lines.take(lease, (store, realm), &drop)?,
+            None => generators.take(lease, (store, realm), &drop)?,
         };
-        let (hold, _) = keeping.hold.insert((hold, era));
+        let (hold, _) = renewal.hold.insert((hold, era));
         let (block, begins) = (hold.block(), hold.begins());
-        let old = lock(&self.stock).filter(|it| (it.block, it.end, it.era) == (block, begins, era));
+        let old =
+            lock(&self.long_window).filter(|it| (it.block, it.end, it.era) == (block, begins, era));
         if old.is_none() {
             // After a loss, the store grants no window for long.
             hold.keep()?;
         }
-        let index = lines.index_of(lease, block)?;
-        let (line, reach) = (lines.line(index), Reach::of(realm.scheme().timebase, *outage));
+        let index = generators.index_of(lease, block)?;
+        let (line, reach) = (generators.line(index), Reach::of(realm.scheme().timebase, *outage));
         let ask = Progress { now: line.now(), reached: 0, end: begins }.ask(reach.ticks(), reach);
         let Some(Ok(ask)) = ask.map(|ask| within_layout(line, ask)) else {
             return Ok(hold.keep()?);
         };
         let window = hold.grant(ask)?;
         let start = old.filter(|it| it.end == window.start()).map_or(window.start(), |it| it.start);
-        *lock(&self.stock) = Some(Stock { block, index, start, end: window.end(), era });
+        *lock(&self.long_window) = Some(LongWindow { block, index, start, end: window.end(), era });
         Ok(())
     }
 
     /// Gives the block and the unused stock back to the store.
-    pub(crate) fn release(&self, lines: &Lines<impl ErasedGenerator>) {
-        let (mut keeping, turn) = (lock(&self.keeping), lines.switch.turn());
-        let reached = lock(&self.stock).take().map_or(0, |stock| turn.seal(stock.index));
-        drop(turn);
-        if let Some((hold, _)) = keeping.hold.take().filter(|(_, era)| *era == restore::era()) {
+    pub(crate) fn release(&self, generators: &Generators<impl ErasedGenerator>) {
+        let (mut renewal, guard) = (lock(&self.renewal), generators.switch.lock());
+        let reached =
+            lock(&self.long_window).take().map_or(0, |long_window| guard.seal(long_window.index));
+        drop(guard);
+        if let Some((hold, _)) = renewal.hold.take().filter(|(_, era)| *era == restore::era()) {
             // If this fails, the block is free when the stock has ended, as after a crash.
             let _ = hold.release(reached);
         }
@@ -161,33 +163,41 @@ impl Reserve {
 
     /// Frees the block without giving back any of the stock.
     pub(crate) fn abandon(&self) {
-        lock(&self.keeping).hold = None;
+        lock(&self.renewal).hold = None;
     }
 
     /// The state of the reserve, or `None` if the lease has none.
     pub(crate) fn health(
         &self,
         lease: &Lease,
-        lines: &Lines<impl ErasedGenerator>,
+        generators: &Generators<impl ErasedGenerator>,
     ) -> Option<ReserveHealth> {
         let (outage, base) = (store_of(lease)?.outage, lease.realm.scheme().timebase?);
-        let usable = self.usable(lease, lines).filter(|_| !lines.switch.has_ended());
-        let ticks = usable.map_or(0, |(stock, now)| stock.end - now);
+        let usable = self.usable(lease, generators).filter(|_| !generators.switch.has_ended());
+        let ticks = usable.map_or(0, |(long_window, now)| long_window.end - now);
         Some(ReserveHealth {
             outage,
-            block: usable.map(|(stock, _)| stock.block),
+            block: usable.map(|(long_window, _)| long_window.block),
             left: Duration::from_nanos(ticks.saturating_mul(base.tick_nanos())),
-            is_in_use: usable.is_some_and(|(stock, _)| lines.switch.turn().is_open(stock.index)),
+            is_in_use: usable.is_some_and(|(long_window, _)| {
+                generators.switch.lock().is_open(long_window.index)
+            }),
             error: lock(&self.error).clone(),
         })
     }
 
     /// The stock and the present tick, if the reserve may issue that tick.
-    fn usable(&self, lease: &Lease, lines: &Lines<impl ErasedGenerator>) -> Option<(Stock, u64)> {
-        let stock = lock(&self.stock).filter(|stock| stock.era == restore::era())?;
-        let now = lines.line(stock.index).now();
+    fn usable(
+        &self,
+        lease: &Lease,
+        generators: &Generators<impl ErasedGenerator>,
+    ) -> Option<(LongWindow, u64)> {
+        let long_window =
+            lock(&self.long_window).filter(|long_window| long_window.era == restore::era())?;
+        let now = generators.line(long_window.index).now();
         let has_opened = store_of(lease).is_none_or(|it| Some(now) > lease.realm.tick_at(it.from));
-        (has_opened && (stock.start..stock.end).contains(&now)).then_some((stock, now))
+        (has_opened && (long_window.start..long_window.end).contains(&now))
+            .then_some((long_window, now))
     }
 }
 

@@ -9,14 +9,14 @@ use idgen_core::{FillError, GenerateError, Stall};
 use idgen_lease::Leased;
 
 use crate::ids::repeatable::Repeatable;
-use crate::ids::tasks::{Tasks, explained};
+use crate::ids::tasks::{AsyncWaits, explained};
 
 #[derive(Clone)]
-pub(in crate::ids) enum Engine {
+pub(in crate::ids) enum Backend {
     Leased(Leased<AnyGenerator>),
     Unleased {
         generator: Arc<AnyGenerator>,
-        tasks: Arc<Tasks>,
+        tasks: Arc<AsyncWaits>,
         #[cfg_attr(not(feature = "lamport"), expect(dead_code, reason = "only clocks observe"))]
         observer: Observer,
     },
@@ -35,7 +35,7 @@ pub(in crate::ids) enum Observer {
     Repeatable(Arc<Repeatable>),
 }
 
-impl Engine {
+impl Backend {
     /// One attempt, which wakes no lease.
     #[inline(always)]
     pub(super) fn try_word_now(&self) -> Option<u128> {

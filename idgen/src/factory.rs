@@ -1,4 +1,5 @@
-//! `Maker`: the one decision on what builds a scheme's generator, and whether it needs a lease.
+//! `GeneratorFactory`: the one decision on what builds a scheme's generator, and whether it needs a
+//! lease.
 
 use idgen_core::Scheme;
 use idgen_core::blueprint::Blueprint;
@@ -7,13 +8,13 @@ use idgen_core::generator::{AnyGenerator, BuildError};
 
 use crate::schemes::built_in;
 
-pub(crate) enum Maker {
+pub(crate) enum GeneratorFactory {
     /// A built-in scheme follows its standard. For example, `uuid-v6` draws its node id.
     Catalog(&'static Entry),
     Layout(Box<Blueprint>),
 }
 
-impl Maker {
+impl GeneratorFactory {
     /// For a scheme that is chosen at run time.
     pub(crate) fn new(scheme: &Scheme) -> Result<Self, BuildError> {
         Self::choose(scheme, || Blueprint::new(*scheme))

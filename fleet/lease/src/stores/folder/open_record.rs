@@ -16,11 +16,11 @@ use std::io::{self, Read, Seek, Write};
 
 use idgen_fork::generation;
 
-use super::handle::{For, Handle};
+use super::handle::{Handle, OpenFor};
 
 /// The names and open files of a record and of its draft.
 #[derive(Debug)]
-pub(super) struct Renewed {
+pub(super) struct OpenRecord {
     draft_name: String,
     record_name: String,
     /// The file that was last put in the record's place.
@@ -38,10 +38,10 @@ pub(super) struct Renewed {
     exchanges: bool,
     /// The fork generation of the process that created this value. If `generation()` returns
     /// another number, the current process is a forked child.
-    born: u64,
+    fork_generation: u64,
 }
 
-impl Renewed {
+impl OpenRecord {
     pub(super) fn new(draft: &str, record: &str) -> Self {
         Self {
             draft_name: draft.into(),
@@ -50,7 +50,7 @@ impl Renewed {
             draft: None,
             replaced: None,
             exchanges: false,
-            born: generation(),
+            fork_generation: generation(),
         }
     }
 
@@ -93,7 +93,7 @@ impl Renewed {
     /// it may be the previous record, which a power failure could put back in place.
     fn new_draft(&self, folder: &Handle) -> io::Result<File> {
         folder.remove(&self.draft_name)?;
-        folder.file(&self.draft_name, For::Writing)
+        folder.file(&self.draft_name, OpenFor::Writing)
     }
 
     /// Puts the draft in the record's place.
@@ -136,7 +136,7 @@ impl Renewed {
     pub(super) fn end(&self, folder: &Handle) {
         let draft = self.draft.as_ref().or(self.replaced.as_ref());
         if let Some(draft) = draft
-            && self.born == generation()
+            && self.fork_generation == generation()
             && folder.leads_to(&self.draft_name, draft).unwrap_or(false)
         {
             // A failure is harmless. The next holder of the node id moves any leftover draft out of

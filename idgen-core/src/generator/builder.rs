@@ -31,9 +31,6 @@ use alloc::boxed::Box;
 /// How far ids may run ahead of the clock by default.
 const MAX_DRIFT: Duration = Duration::from_millis(10);
 
-/// How long a generator waits for an id by default.
-const MAX_WAIT: Duration = Duration::from_secs(1);
-
 /// Configures and builds a generator for the scheme `S`. If the scheme is known only at run time,
 /// `S` is [`AtRunTime`].
 ///
@@ -415,7 +412,7 @@ impl<S, T: Ticks, O: Observer> Builder<S, T, O> {
             Start::Granted(window) => line.grant(window)?,
             Start::Nothing => {}
         }
-        let max_wait = self.options.max_wait.unwrap_or(MAX_WAIT.max(two_ticks));
+        let max_wait = self.options.max_wait.unwrap_or(default_max_wait(timebase));
         Ok(Engine {
             line,
             packer,

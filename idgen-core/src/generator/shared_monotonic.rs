@@ -7,15 +7,12 @@ use core::time::Duration;
 use super::engine::id_of;
 use super::monotonic::{Last, Monotonic, Stepper};
 use super::queue::{Queue, Served, Wants};
-use super::wait::{Call, fill_in_parts};
+use super::wait::{Call, DEFAULT_MAX_WAIT, fill_in_parts};
 use super::{DefaultTicks, ErasedGenerator, Generator};
 use crate::clock::Ticks;
 use crate::random::{RandomSource, SystemRandom};
 use crate::sync::{AtomicU64, ForkCell, Ordering};
 use crate::{FillError, GenerateError, Id, IdScheme, Name, Scheme, Stall};
-
-/// How long a call waits for an id by default.
-const MAX_WAIT: Duration = Duration::from_secs(1);
 
 /// How many times a thread checks the lock in a loop before it yields to other threads.
 const SPINS_BEFORE_YIELD: u32 = 100;
@@ -89,7 +86,7 @@ impl<S: IdScheme, T: Ticks, R: RandomSource> SharedMonotonic<S, T, R> {
         let ids = Self {
             ticks,
             random,
-            max_wait: MAX_WAIT,
+            max_wait: DEFAULT_MAX_WAIT,
             queue: Queue::new(),
             lock: ForkCell::new(0),
             owns_last,

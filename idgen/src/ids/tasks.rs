@@ -5,12 +5,9 @@ use std::time::Duration;
 
 use idgen_core::clock::SystemClock;
 use idgen_core::generator::queue::{Queue, Wants};
-use idgen_core::generator::wait::{Call, Timer};
+use idgen_core::generator::wait::{Call, Timer, default_max_wait};
 use idgen_core::generator::{AnyGenerator, ErasedGenerator};
 use idgen_core::{ErrorKind, FillError, GenerateError, Scheme, Stall};
-
-/// How long a call waits for an id by default, unless two ticks are longer.
-const MAX_WAIT: Duration = Duration::from_secs(1);
 
 const NO_LEASE: &str = "this handle has no lease, so it makes no ids in a forked child or a \
     restored snapshot; open it with a store";
@@ -23,8 +20,10 @@ pub(super) struct AsyncWaits {
 
 impl AsyncWaits {
     pub(super) fn new(scheme: &Scheme, max_wait: Option<Duration>) -> Self {
-        let two_ticks = scheme.timebase.map_or(Duration::ZERO, |base| base.tick() * 2);
-        Self { queue: Queue::new(), max_wait: max_wait.unwrap_or(MAX_WAIT.max(two_ticks)) }
+        Self {
+            queue: Queue::new(),
+            max_wait: max_wait.unwrap_or(default_max_wait(scheme.timebase)),
+        }
     }
 
     pub(super) async fn fill(&self, ids: &AnyGenerator, out: &mut [u128]) -> Result<(), FillError> {

@@ -5,6 +5,7 @@
 
 use core::time::Duration;
 
+use idgen_core::generator::wait::DEFAULT_MAX_WAIT;
 use idgen_core::layout::{Field, Kind, Parts};
 use idgen_core::{Name, Scheme, Timebase};
 
@@ -88,7 +89,7 @@ impl Postgres {
             schema: "public".into(),
             column: None,
             max_drift: Duration::from_millis(10),
-            max_wait: Duration::from_secs(1),
+            max_wait: DEFAULT_MAX_WAIT,
             clock: "pg_catalog.clock_timestamp()".into(),
             spread: false,
         }

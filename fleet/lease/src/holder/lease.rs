@@ -5,6 +5,7 @@ use std::fmt;
 use std::sync::Arc;
 
 use idgen_core::catalog::Settings;
+use idgen_core::generator::wait::{DEFAULT_MAX_WAIT, default_max_wait};
 use idgen_core::succession::Succession;
 use idgen_core::{IdScheme, Scheme, UnixTime};
 
@@ -12,10 +13,6 @@ use crate::rules::configuration::{Change, Configuration};
 use crate::rules::grant::Reach;
 use crate::rules::store::MAX_START_WAIT;
 use crate::{Event, Idle, Interval, LeaseError, Realm, Store, Wanted, Watch};
-
-/// How long a generator may wait for an id by default. If two ticks are longer than this, the
-/// default is two ticks instead.
-const MAX_WAIT: Duration = Duration::from_secs(1);
 
 /// The default idle time after which a lease rests, which means that it stops renewing windows.
 const REST_AFTER: Duration = Duration::from_secs(5);
@@ -221,15 +218,15 @@ impl Lease {
     }
 
     pub(crate) fn max_wait(&self) -> Duration {
-        self.settings.max_wait.unwrap_or(MAX_WAIT.max(self.two_ticks()))
+        self.settings.max_wait.unwrap_or(default_max_wait(self.realm.scheme().timebase))
     }
 
     /// The time without ids after which the lease rests. `None` if it never rests.
     pub(crate) fn idle_limit(&self) -> Option<Duration> {
         let rests = match self.idle {
-            Idle::Auto => self.has_keeper && self.max_wait() >= MAX_WAIT,
+            Idle::Auto => self.has_keeper && self.max_wait() >= DEFAULT_MAX_WAIT,
             Idle::Rest => true,
-            Idle::RestIfCallsWait => self.max_wait() >= MAX_WAIT,
+            Idle::RestIfCallsWait => self.max_wait() >= DEFAULT_MAX_WAIT,
             Idle::Renew => false,
         };
         // The keeper thread sees activity only when the generator moves on to a new tick. So within

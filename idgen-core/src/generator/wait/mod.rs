@@ -12,9 +12,20 @@ mod machine;
 #[cfg(feature = "std")]
 pub use asynchronous::Timer;
 
+use core::time::Duration;
+
 #[cfg(feature = "std")]
 use super::queue::{Queue, Wants};
-use crate::{FillError, GenerateError, Stall};
+use crate::{FillError, GenerateError, Stall, Timebase};
+
+/// How long a call waits for an id, unless the program sets `max_wait`.
+pub const DEFAULT_MAX_WAIT: Duration = Duration::from_secs(1);
+
+/// [`DEFAULT_MAX_WAIT`], or two ticks if they are longer, so that a call can wait for a new tick.
+#[must_use]
+pub fn default_max_wait(timebase: Option<Timebase>) -> Duration {
+    timebase.map_or(DEFAULT_MAX_WAIT, |base| DEFAULT_MAX_WAIT.max(base.tick() * 2))
+}
 
 /// A call that has stalled, and waits in a queue. It blocks in `block`, or awaits `wait`.
 #[cfg(feature = "std")]

@@ -55,6 +55,7 @@ mod shared_monotonic;
 mod start;
 #[cfg(feature = "random")]
 mod tailed;
+mod tick_source;
 mod ticked;
 #[doc(hidden)]
 pub mod wait;

@@ -73,7 +73,7 @@ impl<S: IdScheme> Monotonic<S> {
     /// # Errors
     /// If the clock is before the scheme's epoch or past its end.
     pub fn new() -> Result<Self, BuildError> {
-        let mut ticks = super::builder::system_ticks(const { &Scheme::of::<S>() })?;
+        let mut ticks = super::tick_source::system_ticks(const { &Scheme::of::<S>() })?;
         ticks.set_on_jump(crate::clock::OnJump::AtOnce);
         Ok(Self::from(ticks, SystemRandom))
     }
@@ -85,7 +85,7 @@ impl<S: IdScheme, C: Clock, R: RandomSource> Monotonic<S, ClockTicks<C>, R> {
     /// # Errors
     /// If the clock is before the scheme's epoch or past its end.
     pub fn on(clock: C, random: R) -> Result<Self, BuildError> {
-        let ticks = super::builder::clock_ticks(const { &Scheme::of::<S>() }, clock)?;
+        let ticks = super::tick_source::clock_ticks(const { &Scheme::of::<S>() }, clock)?;
         Ok(Self::from(ticks, random))
     }
 }

@@ -45,6 +45,21 @@ impl Kind {
         }
     }
 
+    /// `==` for a `const fn`, which cannot call a trait's method.
+    #[cfg(feature = "std")]
+    pub(super) const fn equals(self, other: Self) -> bool {
+        match self {
+            Self::Unused => matches!(other, Self::Unused),
+            Self::Tick => matches!(other, Self::Tick),
+            Self::Node => matches!(other, Self::Node),
+            Self::Shard => matches!(other, Self::Shard),
+            Self::Sequence => matches!(other, Self::Sequence),
+            Self::Random => matches!(other, Self::Random),
+            Self::Data => matches!(other, Self::Data),
+            Self::Version(own) => matches!(other, Self::Version(value) if value == own),
+        }
+    }
+
     pub(super) const fn role(self) -> Role {
         match self {
             Self::Unused | Self::Version(_) => Role::Constant,

@@ -3,7 +3,6 @@
 use super::field::{Role, UNSET};
 use super::refine::as_unused;
 use super::{Field, Kind, Layout};
-use crate::Name;
 
 impl Layout {
     /// The fields whose values the caller gives, with `with_field` of `Ids` or `AnyIds`.
@@ -39,8 +38,7 @@ impl Layout {
         while let [field, lower @ ..] = fields {
             let mut wanted = kinds;
             while let [kind, others @ ..] = wanted {
-                // A `const fn` cannot use `==` on kinds.
-                if Name::new(kind.name()).equals(&Name::new(field.kind.name())) {
+                if kind.equals(field.kind) {
                     return Some(field);
                 }
                 wanted = others;

@@ -1,0 +1,92 @@
+//! Builds the generators of a scheme that is known at compile time.
+
+#[cfg(feature = "random")]
+use core::time::Duration;
+
+use super::Builder;
+use crate::IdScheme;
+use crate::clock::Ticks;
+#[cfg(feature = "std")]
+use crate::generator::Laned;
+use crate::generator::engine::{LineShifts, TickShifts};
+use crate::generator::{BuildError, Shared, Ticked};
+use crate::observer::Observer;
+#[cfg(feature = "random")]
+use crate::{
+    Window,
+    clock::OnJump,
+    generator::{Start, Tailed},
+    random::{RandomSource, Seeded},
+};
+
+impl<S: IdScheme, T: Ticks, O: Observer> Builder<S, T, O> {
+    /// Builds a generator whose ids are in strict order over all threads.
+    ///
+    /// # Errors
+    /// If a setting is missing or out of range, or the clock is before the scheme's epoch or past
+    /// its end.
+    pub fn shared(self) -> Result<Shared<S, T, O>, BuildError> {
+        Ok(Shared { engine: self.engine()?.with_const_shifts::<LineShifts<S>>() })
+    }
+
+    /// Builds a generator for a scheme whose tick and sequence have more than 64 bits together,
+    /// such as a scheme with nanosecond ticks. Each call starts a new tick. A single id has the
+    /// sequence 0, and only a batch counts through the sequence.
+    ///
+    /// # Errors
+    /// The same errors as [`shared`](Self::shared).
+    pub fn ticked(self) -> Result<Ticked<S, T, O>, BuildError> {
+        let (engine, sequence) = self.engine_of_ticks()?;
+        Ok(Ticked { engine: engine.with_const_shifts::<TickShifts<S>>(), sequence })
+    }
+
+    /// Builds a generator of ids that end in random bits from the cryptographically secure source.
+    ///
+    /// # Errors
+    /// The same errors as [`shared`](Self::shared).
+    #[cfg(feature = "random")]
+    pub fn tailed(self) -> Result<Tailed<S, T, O>, BuildError> {
+        self.tailed_from(crate::random::SystemRandom)
+    }
+
+    /// Builds a generator of ids that end in random bits from this source.
+    ///
+    /// # Errors
+    /// The same errors as [`shared`](Self::shared).
+    #[cfg(feature = "random")]
+    pub fn tailed_from<R: RandomSource>(self, random: R) -> Result<Tailed<S, T, O, R>, BuildError> {
+        let layout = self.layout()?;
+        let unbounded = matches!(self.options.window, Start::Static);
+        let settings = if unbounded { self.unbounded() } else { self };
+        // In each tick, the sequence starts at a random value in the lower half of its range. This
+        // leaves at least half of the range for the ids of that tick.
+        let seed_bits = layout.sequence_bits().saturating_sub(1);
+        let settings = settings.map_ticks(|ticks| Ok(Seeded::new(ticks?, seed_bits, &random)));
+        let engine = settings.engine_over(&layout)?.with_const_shifts::<LineShifts<S>>();
+        let mask = layout.payload_mask();
+        Ok(Tailed { engine, random, mask, unbounded })
+    }
+
+    /// Builds a generator in which each thread reserves a short range of ids for itself. It is
+    /// faster than `shared`, but ids are in order only within a thread.
+    ///
+    /// # Errors
+    /// The same errors as [`shared`](Self::shared).
+    #[cfg(feature = "std")]
+    pub fn laned(self) -> Result<Laned<S, T, O>, BuildError> {
+        Ok(Laned::over(self.shared()?))
+    }
+
+    /// Gives the generator an unlimited window, and unlimited drift unless a drift was set. Ids
+    /// with random bits do not need these limits to stay unique, so the generator can start at
+    /// once.
+    #[cfg(feature = "random")]
+    fn unbounded(mut self) -> Self {
+        self.options.window = Start::Granted(Window::from_start(0));
+        // With a limit on the drift, the correction of a mistaken jump would stop the generator.
+        if self.options.max_drift.is_none() {
+            (self.options.max_drift, self.options.on_jump) = (Some(Duration::MAX), OnJump::AtOnce);
+        }
+        self
+    }
+}

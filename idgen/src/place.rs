@@ -1,26 +1,22 @@
 //! `Place`: the folder or the server that has the records of node ids and sequences.
 
+mod address;
+mod leases;
+#[cfg(feature = "store-idgen")]
+mod lender;
+mod moves;
+mod stores;
+
 use std::fmt;
-use std::path::{Path, PathBuf};
-use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-#[cfg(feature = "store-idgen")]
-use idgen_client::Lender;
-use idgen_core::environment::variable;
-use idgen_lease::fleet::Records;
-use idgen_lease::{FileStore, Idle, Lease, Realm, Store, StoreError};
+use idgen_lease::{FileStore, StoreError};
 #[cfg(feature = "store")]
-use idgen_store::{Following, NEXT_STORE_VARIABLE, RemoteStore, Source};
+use idgen_store::{Following, RemoteStore};
 
-use crate::node_variable::{NODE_VARIABLE, assigned_node};
-use crate::state::{STATE_VARIABLE, state_folder};
-use crate::warning::warn;
-use crate::{OpenError, Recipe};
+use crate::OpenError;
 
-/// The environment variable for the address of the server that all machines share.
-pub const STORE_VARIABLE: &str = "IDGEN_STORE";
+pub use address::STORE_VARIABLE;
 
 /// Where node ids and sequences are recorded: in a folder, or on a server.
 ///
@@ -51,108 +47,10 @@ enum InitialStore {
     #[cfg(feature = "store")]
     Server(RemoteStore),
     #[cfg(feature = "store-idgen")]
-    Lender(Lender, Arc<RefusingStore>),
-}
-
-/// A store that refuses every request. It is made only if a program asks a lender's place for its
-/// `records` or its `present` store, because these calls cannot fail.
-#[cfg(feature = "store-idgen")]
-#[derive(Debug, Default)]
-struct RefusingStore(idgen_fork::List<RemoteStore>);
-
-#[cfg(feature = "store-idgen")]
-impl RefusingStore {
-    fn of(&self, lender: &Lender) -> &RemoteStore {
-        self.0.iter().next().unwrap_or_else(|| {
-            let store = RemoteStore::behind_lender(&lender.to_string())
-                .unwrap_or_else(|error| unreachable!("the place has read the address: {error}"));
-            self.0.get(self.0.push(store))
-        })
-    }
+    Lender(idgen_client::Lender, std::sync::Arc<lender::RefusingStore>),
 }
 
 impl Place {
-    /// The server in `IDGEN_STORE`, or else the [state folder](state_folder).
-    ///
-    /// # Errors
-    /// If `IDGEN_STORE` is empty or no address, or if there is no default folder.
-    pub fn from_env() -> Result<Self, OpenError> {
-        match variable(STORE_VARIABLE).map(|it| it.to_string_lossy().into_owned()) {
-            // A deployment template leaves an empty value if one is missing. Each replica would
-            // then use its own folder.
-            Some(address) if address.trim().is_empty() => Err(OpenError::Setting(format!(
-                "{STORE_VARIABLE} is empty; set it to the address of the store that all replicas \
-                 share, or to use a folder, remove it"
-            ))),
-            Some(address) => Self::server(&address),
-            None => state_folder().map(Self::in_folder).ok_or_else(|| {
-                let home = if cfg!(windows) { "LOCALAPPDATA" } else { "HOME" };
-                OpenError::Setting(format!(
-                    "{home} is not set, so there is no default folder; set {STATE_VARIABLE} to a \
-                     folder that survives restarts"
-                ))
-            }),
-        }
-    }
-
-    /// A folder if the text is an absolute path or begins with a dot, and otherwise a server. So a
-    /// mistyped address never becomes a folder.
-    ///
-    /// # Errors
-    /// As for [`server`](Self::server).
-    pub fn at(text: &str) -> Result<Self, OpenError> {
-        if Path::new(text).is_absolute() || text.starts_with('.') {
-            Ok(Self::in_folder(text))
-        } else if text.contains([':', '=']) {
-            Self::server(text)
-        } else {
-            Err(OpenError::Setting(
-                "the store must be an address such as redis://cache, or a folder whose path begins \
-                 with / or ./"
-                    .into(),
-            ))
-        }
-    }
-
-    /// This folder. If it is new, it hands out node ids from a random starting point.
-    #[must_use]
-    pub fn in_folder(path: impl Into<PathBuf>) -> Self {
-        FileStore::new(path.into()).random_first_node().into()
-    }
-
-    /// The server at this address. With `http://` or `https://`, it is an `idgen serve` that lends
-    /// node ids, and its token comes from `IDGEN_TOKEN` or `IDGEN_TOKEN_FILE`.
-    ///
-    /// # Errors
-    /// If the address cannot be read, or the Cargo feature for that kind of server is off.
-    pub fn server(address: &str) -> Result<Self, OpenError> {
-        #[cfg(feature = "store")]
-        return Self::connect(address).map_err(|error| OpenError::Setting(error.to_string()));
-        #[cfg(not(feature = "store"))]
-        {
-            let _ = address; // It may contain a password.
-            Err(OpenError::Setting(
-                "this program cannot use servers; build it with the feature of idgen for yours, \
-                 such as store-postgres or store-redis"
-                    .into(),
-            ))
-        }
-    }
-
-    /// Makes the place follow its fleet to the server in `IDGEN_NEXT_STORE` when an operator runs
-    /// `idgen store move`. Does nothing without that variable, or without a `store-*` feature. A
-    /// lender follows its fleet by itself.
-    ///
-    /// # Errors
-    /// If the variable's address cannot be read.
-    pub fn following(self) -> Result<Self, StoreError> {
-        #[cfg(feature = "store")]
-        if !self.is_lender() {
-            return Ok(Self { following: Following::from_env(&self.present())?, ..self });
-        }
-        Ok(self)
-    }
-
     /// Whether the place is an `idgen serve` that lends node ids. It then shows no
     /// [records](Self::records).
     #[must_use]
@@ -198,112 +96,8 @@ impl Place {
         Ok(place)
     }
 
-    /// The store in the folder, if the records are in a folder now.
-    #[must_use]
-    pub fn folder(&self) -> Option<&FileStore> {
-        match &self.initial {
-            #[cfg(feature = "store")]
-            _ if self.moved_to().is_some() => None,
-            InitialStore::Folder(store) => Some(store),
-            #[cfg(feature = "store")]
-            _ => None,
-        }
-    }
-
-    /// Puts the place's leases under the watch of a fleet's gossip.
-    #[cfg(feature = "gossip")]
-    #[must_use]
-    pub fn with_gossip(self, gossip: idgen_gossip::Gossip) -> Self {
-        Self { gossip: Some(gossip), ..self }
-    }
-
-    /// The lease for a recipe's generator, with the place's next store and gossip.
-    ///
-    /// The lease does not read `IDGEN_NODE`, and follows `IDGEN_NEXT_STORE` only after
-    /// [`following`](Self::following). If it ignores one of them, the call warns, once in a process.
-    /// [`Ids::builder`](crate::Ids::builder) takes settings and reads both.
-    pub fn lease(&self, recipe: Recipe) -> Lease {
-        /// The flag guards no other memory.
-        static HAS_WARNED: AtomicBool = AtomicBool::new(false);
-        let ignored = self.ignored_variables(&recipe);
-        if !ignored.is_empty() && !HAS_WARNED.swap(true, Ordering::Relaxed) {
-            warn(&format!(
-                "this program makes its own lease for {}, and so ignores {}; ids can repeat if \
-                 other processes rely on that setting, so open the handle with Ids::builder() and \
-                 from_env()",
-                recipe.scheme.name,
-                ignored.join(" and ")
-            ));
-        }
-        self.lease_without_warning(recipe)
-    }
-
-    /// [`lease`](Self::lease) for a caller that has dealt with the variables. The library, the command
-    /// and the server all get their leases here.
-    #[doc(hidden)]
-    pub fn lease_without_warning(&self, recipe: Recipe) -> Lease {
-        let store = self.node_store();
-        #[cfg(feature = "gossip")]
-        let store = self.gossip.iter().fold(store, |store, gossip| gossip.store(store));
-        // With either setting, `try_generate` never waits. A folder grants a window in milliseconds, so
-        // an idle process can leave its disk alone. A server may be away when the next id is needed.
-        let idle = if self.folder().is_some() { Idle::RestIfCallsWait } else { Idle::Renew };
-        Lease::new(Realm::of(recipe.scheme), store).settings(recipe.settings).when_idle(idle)
-    }
-
-    /// The store for a [`Lease`].
-    #[must_use]
-    pub fn node_store(&self) -> Arc<dyn Store> {
-        #[cfg(feature = "store")]
-        if let Some(following) = &self.following {
-            return Arc::new(following.clone());
-        }
-        match self.initial.clone() {
-            InitialStore::Folder(store) => store.into_shared(),
-            #[cfg(feature = "store")]
-            InitialStore::Server(store) => Arc::new(store),
-            #[cfg(feature = "store-idgen")]
-            InitialStore::Lender(lender, _) => Arc::new(lender),
-        }
-    }
-
-    /// The store for [`Sequences`](idgen_range::Sequences).
-    #[cfg(feature = "sequence")]
-    #[must_use]
-    pub fn sequence_store(&self) -> Arc<dyn idgen_range::SequenceStore> {
-        #[cfg(feature = "store")]
-        if let Some(following) = &self.following {
-            return Arc::new(following.clone());
-        }
-        match &self.initial {
-            InitialStore::Folder(store) => {
-                Arc::new(idgen_range::FileSequences::new(store.folder()))
-            }
-            #[cfg(feature = "store")]
-            InitialStore::Server(store) => Arc::new(store.clone()),
-            #[cfg(feature = "store-idgen")]
-            InitialStore::Lender(lender, _) => Arc::new(lender.clone()),
-        }
-    }
-
-    /// The records of the fleet and of its namespaces. For a [lender](Self::is_lender), each request
-    /// fails, and says that it needs the real store. [`real_store`](Self::real_store) fails at once.
-    #[must_use]
-    pub fn records(&self) -> &dyn Records {
-        #[cfg(feature = "store")]
-        if let Some(next) = self.moved_to() {
-            return next.records();
-        }
-        match &self.initial {
-            InitialStore::Folder(store) => store.as_records(),
-            #[cfg(feature = "store")]
-            InitialStore::Server(store) => store.records(),
-            #[cfg(feature = "store-idgen")]
-            InitialStore::Lender(lender, refusing) => refusing.of(lender).records(),
-        }
-    }
-
-    /// The [label](Records::label) of the place, and then those of its other spellings.
+    /// The [label](idgen_lease::fleet::Records::label) of the place, and then those of its other
+    /// spellings.
     #[doc(hidden)]
     #[must_use]
     pub fn labels(&self) -> Vec<String> {
@@ -329,20 +123,6 @@ impl Place {
         Vec::new()
     }
 
-    /// The variables that are set, and that a lease of this place for `recipe` would not follow.
-    fn ignored_variables(&self, recipe: &Recipe) -> Vec<&'static str> {
-        let ignores_node = match assigned_node(recipe.scheme) {
-            Ok(node) => node.is_some() && node != recipe.settings.node,
-            Err(_) => true,
-        };
-        let ignored = [
-            (NODE_VARIABLE, ignores_node),
-            #[cfg(feature = "store")]
-            (NEXT_STORE_VARIABLE, self.ignores_next_store()),
-        ];
-        ignored.into_iter().filter(|it| it.1 && recipe.needs_node()).map(|it| it.0).collect()
-    }
-
     fn of(initial: InitialStore) -> Self {
         Self {
             initial,
@@ -351,84 +131,6 @@ impl Place {
             #[cfg(feature = "gossip")]
             gossip: None,
         }
-    }
-}
-
-#[cfg(feature = "store")]
-impl Place {
-    /// Like [`server`](Self::server), with the store's own error.
-    pub(crate) fn connect(address: &str) -> Result<Self, StoreError> {
-        if !RemoteStore::is_lender(address) {
-            return RemoteStore::connect(address).map(Self::from);
-        }
-        let unsupported = |why: &dyn fmt::Display| StoreError::Unsupported { why: why.to_string() };
-        #[cfg(feature = "store-idgen")]
-        return Lender::at(address).map_err(|error| unsupported(&error))?.try_into();
-        #[cfg(not(feature = "store-idgen"))]
-        Err(unsupported(
-            &"this is the address of a lender, and this program needs the real store; to borrow \
-              node ids, a program needs the feature store-idgen of idgen",
-        ))
-    }
-
-    /// The store that has the records now, as far as this process knows. For a
-    /// [lender](Self::is_lender), it is a server that refuses each request, as [`records`](Self::records) does.
-    #[must_use]
-    pub fn present(&self) -> Source {
-        match (self.moved_to(), &self.initial) {
-            (Some(store), _) | (None, InitialStore::Server(store)) => Source::Server(store.clone()),
-            (None, InitialStore::Folder(store)) => Source::Folder(store.clone()),
-            #[cfg(feature = "store-idgen")]
-            (None, InitialStore::Lender(lender, refusing)) => {
-                Source::Server(refusing.of(lender).clone())
-            }
-        }
-    }
-
-    /// The client of the server, if the records are on a server now. It is `None` for a lender.
-    #[must_use]
-    pub fn remote(&self) -> Option<&RemoteStore> {
-        self.moved_to().or(match &self.initial {
-            InitialStore::Server(store) => Some(store),
-            _ => None,
-        })
-    }
-
-    /// The pair of stores, if the place is [following](Self::following) to another one.
-    #[must_use]
-    pub const fn next(&self) -> Option<&Following> {
-        self.following.as_ref()
-    }
-
-    fn ignores_next_store(&self) -> bool {
-        let is_set = variable(NEXT_STORE_VARIABLE).is_some_and(|it| !it.is_empty());
-        is_set && self.following.is_none() && !self.is_lender()
-    }
-
-    fn moved_to(&self) -> Option<&RemoteStore> {
-        self.next().filter(|it| it.has_moved()).map(Following::next_store)
-    }
-}
-
-#[cfg(feature = "store-idgen")]
-impl Place {
-    /// The lender, if the place is one.
-    #[must_use]
-    pub const fn lender(&self) -> Option<&Lender> {
-        match &self.initial {
-            InitialStore::Lender(lender, _) => Some(lender),
-            _ => None,
-        }
-    }
-}
-
-#[cfg(feature = "store-idgen")]
-impl TryFrom<Lender> for Place {
-    type Error = StoreError;
-
-    fn try_from(lender: Lender) -> Result<Self, StoreError> {
-        RemoteStore::labels_of_lender(&lender.to_string())?;
-        Ok(Self::of(InitialStore::Lender(lender, Arc::default())))
     }
 }
 

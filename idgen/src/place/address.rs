@@ -1,0 +1,104 @@
+//! Makes a `Place` from a path, from the address of a server, or from the environment.
+
+#[cfg(feature = "store")]
+use std::fmt;
+use std::path::{Path, PathBuf};
+
+#[cfg(feature = "store-idgen")]
+use idgen_client::Lender;
+use idgen_core::environment::variable;
+use idgen_lease::FileStore;
+#[cfg(feature = "store")]
+use {idgen_lease::StoreError, idgen_store::RemoteStore};
+
+use super::Place;
+use crate::OpenError;
+use crate::state::{STATE_VARIABLE, state_folder};
+
+/// The environment variable for the address of the server that all machines share.
+pub const STORE_VARIABLE: &str = "IDGEN_STORE";
+
+impl Place {
+    /// The server in `IDGEN_STORE`, or else the [state folder](state_folder).
+    ///
+    /// # Errors
+    /// If `IDGEN_STORE` is empty or no address, or if there is no default folder.
+    pub fn from_env() -> Result<Self, OpenError> {
+        match variable(STORE_VARIABLE).map(|it| it.to_string_lossy().into_owned()) {
+            // A deployment template leaves an empty value if one is missing. Each replica would
+            // then use its own folder.
+            Some(address) if address.trim().is_empty() => Err(OpenError::Setting(format!(
+                "{STORE_VARIABLE} is empty; set it to the address of the store that all replicas \
+                 share, or to use a folder, remove it"
+            ))),
+            Some(address) => Self::server(&address),
+            None => state_folder().map(Self::in_folder).ok_or_else(|| {
+                let home = if cfg!(windows) { "LOCALAPPDATA" } else { "HOME" };
+                OpenError::Setting(format!(
+                    "{home} is not set, so there is no default folder; set {STATE_VARIABLE} to a \
+                     folder that survives restarts"
+                ))
+            }),
+        }
+    }
+
+    /// A folder if the text is an absolute path or begins with a dot, and otherwise a server. So a
+    /// mistyped address never becomes a folder.
+    ///
+    /// # Errors
+    /// As for [`server`](Self::server).
+    pub fn at(text: &str) -> Result<Self, OpenError> {
+        if Path::new(text).is_absolute() || text.starts_with('.') {
+            Ok(Self::in_folder(text))
+        } else if text.contains([':', '=']) {
+            Self::server(text)
+        } else {
+            Err(OpenError::Setting(
+                "the store must be an address such as redis://cache, or a folder whose path begins \
+                 with / or ./"
+                    .into(),
+            ))
+        }
+    }
+
+    /// This folder. If it is new, it hands out node ids from a random starting point.
+    #[must_use]
+    pub fn in_folder(path: impl Into<PathBuf>) -> Self {
+        FileStore::new(path.into()).random_first_node().into()
+    }
+
+    /// The server at this address. With `http://` or `https://`, it is an `idgen serve` that lends
+    /// node ids, and its token comes from `IDGEN_TOKEN` or `IDGEN_TOKEN_FILE`.
+    ///
+    /// # Errors
+    /// If the address cannot be read, or the Cargo feature for that kind of server is off.
+    pub fn server(address: &str) -> Result<Self, OpenError> {
+        #[cfg(feature = "store")]
+        return Self::connect(address).map_err(|error| OpenError::Setting(error.to_string()));
+        #[cfg(not(feature = "store"))]
+        {
+            let _ = address; // It may contain a password.
+            Err(OpenError::Setting(
+                "this program cannot use servers; build it with the feature of idgen for yours, \
+                 such as store-postgres or store-redis"
+                    .into(),
+            ))
+        }
+    }
+
+    /// Like [`server`](Self::server), with the store's own error.
+    #[cfg(feature = "store")]
+    pub(crate) fn connect(address: &str) -> Result<Self, StoreError> {
+        if !RemoteStore::is_lender(address) {
+            return RemoteStore::connect(address).map(Self::from);
+        }
+        let unsupported = |why: &dyn fmt::Display| StoreError::Unsupported { why: why.to_string() };
+        #[cfg(feature = "store-idgen")]
+        return Lender::at(address).map_err(|error| unsupported(&error))?.try_into();
+        #[cfg(not(feature = "store-idgen"))]
+        Err(unsupported(
+            &"this is the address of a lender, and this program needs the real store; to borrow \
+              node ids, a program needs the feature store-idgen of idgen",
+        ))
+    }
+}

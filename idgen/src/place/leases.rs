@@ -1,0 +1,75 @@
+//! Makes the lease of a node id from a `Place`.
+
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use idgen_lease::{Idle, Lease, Realm};
+#[cfg(feature = "store")]
+use {idgen_core::environment::variable, idgen_store::NEXT_STORE_VARIABLE};
+
+use super::Place;
+use crate::Recipe;
+use crate::node_variable::{NODE_VARIABLE, assigned_node};
+use crate::warning::warn;
+
+impl Place {
+    /// Puts the place's leases under the watch of a fleet's gossip.
+    #[cfg(feature = "gossip")]
+    #[must_use]
+    pub fn with_gossip(self, gossip: idgen_gossip::Gossip) -> Self {
+        Self { gossip: Some(gossip), ..self }
+    }
+
+    /// The lease for a recipe's generator, with the place's next store and gossip.
+    ///
+    /// The lease does not read `IDGEN_NODE`, and follows `IDGEN_NEXT_STORE` only after
+    /// [`following`](Self::following). If it ignores one of them, the call warns, once in a process.
+    /// [`Ids::builder`](crate::Ids::builder) takes settings and reads both.
+    pub fn lease(&self, recipe: Recipe) -> Lease {
+        /// The flag guards no other memory.
+        static HAS_WARNED: AtomicBool = AtomicBool::new(false);
+        let ignored = self.ignored_variables(&recipe);
+        if !ignored.is_empty() && !HAS_WARNED.swap(true, Ordering::Relaxed) {
+            warn(&format!(
+                "this program makes its own lease for {}, and so ignores {}; ids can repeat if \
+                 other processes rely on that setting, so open the handle with Ids::builder() and \
+                 from_env()",
+                recipe.scheme.name,
+                ignored.join(" and ")
+            ));
+        }
+        self.lease_without_warning(recipe)
+    }
+
+    /// [`lease`](Self::lease) for a caller that has dealt with the variables. The library, the command
+    /// and the server all get their leases here.
+    #[doc(hidden)]
+    pub fn lease_without_warning(&self, recipe: Recipe) -> Lease {
+        let store = self.node_store();
+        #[cfg(feature = "gossip")]
+        let store = self.gossip.iter().fold(store, |store, gossip| gossip.store(store));
+        // With either setting, `try_generate` never waits. A folder grants a window in milliseconds, so
+        // an idle process can leave its disk alone. A server may be away when the next id is needed.
+        let idle = if self.folder().is_some() { Idle::RestIfCallsWait } else { Idle::Renew };
+        Lease::new(Realm::of(recipe.scheme), store).settings(recipe.settings).when_idle(idle)
+    }
+
+    /// The variables that are set, and that a lease of this place for `recipe` would not follow.
+    fn ignored_variables(&self, recipe: &Recipe) -> Vec<&'static str> {
+        let ignores_node = match assigned_node(recipe.scheme) {
+            Ok(node) => node.is_some() && node != recipe.settings.node,
+            Err(_) => true,
+        };
+        let ignored = [
+            (NODE_VARIABLE, ignores_node),
+            #[cfg(feature = "store")]
+            (NEXT_STORE_VARIABLE, self.ignores_next_store()),
+        ];
+        ignored.into_iter().filter(|it| it.1 && recipe.needs_node()).map(|it| it.0).collect()
+    }
+
+    #[cfg(feature = "store")]
+    fn ignores_next_store(&self) -> bool {
+        let is_set = variable(NEXT_STORE_VARIABLE).is_some_and(|it| !it.is_empty());
+        is_set && self.following.is_none() && !self.is_lender()
+    }
+}

@@ -27,5 +27,5 @@ mod sync {
 
     pub(super) use idgen_fork::List;
 
-    pub(super) use crate::rules::process::{PerProcess, lock};
+    pub(super) use crate::process::{PerProcess, lock};
 }

@@ -71,8 +71,10 @@ pub struct Readme;
 
 mod holder;
 mod operator;
+mod process;
 mod rules;
 mod stores;
+mod text;
 
 pub use holder::interval::Interval;
 pub use holder::lease::Lease;
@@ -81,18 +83,20 @@ pub use holder::rest::Idle;
 pub use holder::timer::pause;
 pub use idgen_core::ErrorKind;
 pub use operator::{change, fleet, moving};
+#[doc(hidden)]
+pub use process::PerProcess;
 pub use rules::dated_tick::DatedTick;
 pub use rules::error::{LeaseError, StoreError};
 pub use rules::health::{Event, Health, ReserveHealth, Watch};
-#[doc(hidden)]
-pub use rules::process::PerProcess;
 pub use rules::realm::{Block, Realm};
 pub use rules::remedy::Remedy;
 pub use rules::store::{Ask, Hold, NodeState, ReserveStore, Store, Wanted};
-pub use rules::{choice, grant};
 #[doc(hidden)]
-pub use rules::{password, saved, shell, verdict};
+pub use rules::verdict;
+pub use rules::{choice, grant};
 #[cfg(feature = "conformance")]
 pub use stores::conformance;
 pub use stores::folder::{Disk, FileStore, Folder, Lock, SystemDisk};
 pub use stores::remote;
+#[doc(hidden)]
+pub use text::{password, saved, shell};

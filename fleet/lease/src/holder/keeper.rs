@@ -16,8 +16,8 @@ use super::generators::{Generators, MANY_GENERATORS, Make, cause};
 use super::node::LeasedNode;
 use super::rest::Phase;
 use super::state::{LeaseState, Period};
+use crate::process::lock;
 use crate::rules::configuration::Stage;
-use crate::rules::process::lock;
 use crate::{Event, Health, Lease, LeaseError, ReserveHealth, StoreError};
 
 /// The shortest and the longest time between two checks while the keeper has something to watch. A

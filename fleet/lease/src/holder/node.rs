@@ -14,8 +14,8 @@ use super::generators::{Generators, within_layout};
 use super::interval::Progress;
 use super::rest::Activity;
 use super::switch::{HasLine, SwitchGuard};
+use crate::process::lock;
 use crate::rules::grant::{Reach, Refusal};
-use crate::rules::process::lock;
 use crate::{Ask, Block, Event, Hold, Interval, Lease, LeaseError, StoreError};
 
 /// The greatest factor by which an [`Interval::Count`] may grow.

@@ -10,7 +10,7 @@ use std::thread;
 
 use idgen_fork::Thread;
 
-use crate::rules::process::lock;
+use crate::process::lock;
 
 /// Runs a function on a thread of its own. The future is ready when the function has returned.
 ///

@@ -13,8 +13,8 @@ use idgen_core::restore;
 use super::generators::{BlockGenerator, Generators, cause, within_layout};
 use super::interval::Progress;
 use super::switch::SwitchGuard;
+use crate::process::lock;
 use crate::rules::grant::Reach;
-use crate::rules::process::lock;
 use crate::{Block, Hold, Lease, LeaseError, ReserveHealth, ReserveStore, StoreError};
 
 /// A usual window is as long as this many slices.

@@ -6,7 +6,7 @@
 use core::time::Duration;
 use std::sync::{Condvar, Mutex, PoisonError};
 
-use crate::rules::process::lock;
+use crate::process::lock;
 
 /// What a lease does while no ids are made.
 ///

@@ -15,7 +15,7 @@ use super::reserve::Reserve;
 use super::rest::{Phase, Rest};
 use super::switch::HasLine;
 use super::timer::Signal;
-use crate::rules::process::lock;
+use crate::process::lock;
 use crate::{Event, Health, Lease, PerProcess};
 
 /// How long dropping a generator may block while its unused ticks are given back to the store.

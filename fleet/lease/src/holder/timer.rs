@@ -14,7 +14,7 @@ use std::task::{Context, Poll, Waker};
 use idgen_core::clock::{Clock, SystemClock};
 use idgen_fork::generation;
 
-use crate::rules::process::{PerProcess, lock};
+use crate::process::{PerProcess, lock};
 
 /// How long the timer thread stays without a sleeping task.
 const LINGER: Duration = Duration::from_secs(1);

@@ -9,7 +9,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use idgen_core::GenerateError;
 use tracing::Level;
 
-use crate::rules::password::without_password;
+use crate::text::password::without_password;
 use crate::{Event, Health, Realm};
 
 /// A start that waits at least this many seconds is reported at the level `INFO`.

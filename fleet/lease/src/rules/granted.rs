@@ -8,7 +8,7 @@ use super::choice::Order;
 use super::configuration::Configuration;
 use super::nodes::Nodes;
 use super::reserve::Reserve;
-use super::shell::flag_for;
+use crate::text::shell::flag_for;
 use crate::{Block, Realm, Remedy, StoreError};
 
 #[derive(Clone, Debug)]

@@ -10,9 +10,9 @@ use super::fleet_record::{Fleet, FleetId};
 use super::margins::Margins;
 use super::node::Node;
 use super::reserve::Reserve;
-use super::shell::flag_for;
 use super::stored_scheme::{layout_in, time_in};
 use super::terms::{FleetTerms, Term};
+use crate::text::shell::flag_for;
 use crate::{Block, Hold, Realm, Remedy, Store, StoreError};
 
 /// The key of the note that holds the [`Fleet`] record.

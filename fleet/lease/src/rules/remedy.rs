@@ -2,7 +2,7 @@
 
 use super::nodes::Nodes;
 use super::reserve::Reserve;
-use super::shell::quoted;
+use crate::text::shell::quoted;
 
 /// A way out of an error.
 #[derive(Clone, Debug, PartialEq, Eq)]

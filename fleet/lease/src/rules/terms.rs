@@ -6,8 +6,8 @@ use super::fleet_record::{Fleet, FleetId};
 use super::margins::Margins;
 use super::nodes::Nodes;
 use super::reserve::Reserve;
-use super::shell::with_options;
 use crate::Remedy;
+use crate::text::shell::with_options;
 
 /// What all processes of a fleet must agree on. The store has a copy, and so has each address,
 /// because an emptied store learns the terms back from its clients. `None` is a term left unnamed.

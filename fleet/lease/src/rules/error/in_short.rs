@@ -7,7 +7,7 @@ use std::sync::Arc;
 use idgen_fork::List;
 
 use super::StoreError;
-use crate::rules::password::without_password;
+use crate::text::password::without_password;
 
 /// The most texts that a process keeps. Causes can contain times, so there is no other limit.
 const MAX_TEXTS: usize = 1_024;

@@ -6,7 +6,7 @@ use std::io;
 use std::sync::Mutex;
 
 use super::{LeaseError, StoreError};
-use crate::rules::process::lock;
+use crate::process::lock;
 use crate::{ErrorKind, PerProcess, Remedy};
 
 /// The remedies of the latest [`StoreError::Fleet`]s, and of those before them, by a hash of the error.

@@ -20,9 +20,9 @@ use crate::rules::grant::{Reach, first_after};
 use crate::rules::granted::GrantedNodes;
 use crate::rules::margins::nanos;
 use crate::rules::records::Records;
-use crate::rules::shell::quoted;
 use crate::stores::fences::acquire_fenced;
 use crate::stores::notes::check_format_has_reason;
+use crate::text::shell::quoted;
 use crate::{Block, Event, Hold, NodeState, Realm, Store, StoreError, Wanted};
 
 /// The longest window by default.

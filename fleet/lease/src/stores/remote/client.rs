@@ -10,11 +10,11 @@ use super::namespaces::{Namespaces, TRIES, TimedReading};
 use super::server::{Namespace, Reading, Server};
 use super::steady_time::SteadyTime;
 use super::{Incarnation, Margins, Node, after};
+use crate::process::lock;
 use crate::rules::configuration::{Configuration, Known};
 use crate::rules::fleet_record::{Door, Fleet, FleetId, PLAIN};
 use crate::rules::granted::GrantedNodes;
 use crate::rules::nodes::Nodes;
-use crate::rules::process::lock;
 use crate::rules::records::{
     Records, check_id, check_terms, error_with_remedy, flag, is_elsewhere, update_fleet,
 };

@@ -13,10 +13,10 @@ use super::server::Namespace;
 use crate::rules::configuration::{Ballot, Changes, Known};
 use crate::rules::fleet_record::{Door, FENCED, Fleet, PLAIN};
 use crate::rules::records::{Contents, Records};
-use crate::rules::shell::with_options;
 use crate::rules::stored_scheme::is_short_counter;
 use crate::rules::terms::FleetTerms;
 use crate::stores::notes;
+use crate::text::shell::with_options;
 use crate::{Block, Hold, Realm, StoreError};
 
 /// The result of [`Client::init`].

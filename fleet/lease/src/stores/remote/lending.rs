@@ -34,9 +34,9 @@ use self::cache::{Caches, NamespaceCache};
 use self::connections::Connections;
 use self::list::{RECENT, RecordList, RecordLists};
 use super::{Client, Server};
+use crate::process::lock;
 use crate::rules::configuration::Stage;
 use crate::rules::margins::before;
-use crate::rules::process::lock;
 use crate::stores::notes;
 use crate::{Realm, Store};
 

@@ -13,10 +13,10 @@ use super::occupancy::Taker;
 use super::remote_hold::RemoteHold;
 use super::{Acquisition, Holding, Margins, Node, Record, Update};
 use crate::rules::configuration::Changes;
-use crate::rules::shell::flag_for;
 use crate::stores::fences::acquire_fenced;
 use crate::stores::host::Holder;
 use crate::stores::notes::learn_origin;
+use crate::text::shell::flag_for;
 use crate::{
     Block, Event, Hold, NodeState, Realm, Remedy, ReserveStore, Store, StoreError, Wanted,
 };

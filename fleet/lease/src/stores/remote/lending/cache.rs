@@ -9,9 +9,9 @@ use std::sync::{Arc, Mutex};
 use idgen_core::{UnixTime, Window};
 
 use super::loan::{LendError, Loan};
+use crate::process::lock;
 use crate::rules::configuration::{Ballot, Changes, Configuration, Stage};
 use crate::rules::grant::Reach;
-use crate::rules::process::lock;
 use crate::stores::fences::Fences;
 use crate::stores::remote::client::OpenNamespace;
 use crate::stores::remote::{Client, Holding, Node, ServerClock, Update, after};

@@ -11,7 +11,7 @@ use idgen_core::Name;
 
 use super::loan::LendError;
 use crate::StoreError;
-use crate::rules::process::lock;
+use crate::process::lock;
 use crate::stores::remote::Client;
 
 /// How long no spare connection is opened after one has failed to open.

@@ -11,7 +11,7 @@ use std::sync::{Arc, Mutex};
 
 use super::cache::NamespaceCache;
 use super::loan::{Borrower, LendError, Usage, tag_in};
-use crate::rules::process::lock;
+use crate::process::lock;
 use crate::stores::remote::Node;
 use crate::stores::remote::holding::holder;
 use crate::stores::remote::occupancy::Occupancy;

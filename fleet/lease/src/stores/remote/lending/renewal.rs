@@ -6,9 +6,9 @@ use super::Lending;
 use super::cache::NamespaceCache;
 use super::loan::{Borrower, LendError, Loan};
 use crate::Realm;
+use crate::process::lock;
 use crate::rules::configuration::Change;
 use crate::rules::margins::before;
-use crate::rules::process::lock;
 use crate::stores::remote::holding::{holder, with_holder};
 use crate::stores::remote::{Client, Record, TRIES};
 

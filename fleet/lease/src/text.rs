@@ -1,0 +1,6 @@
+//! Text that operators write or read: addresses with passwords, files with secrets, and commands.
+//! The other crates of the fleet use these modules too.
+
+pub mod password;
+pub mod saved;
+pub mod shell;

@@ -10,8 +10,8 @@ use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
+use idgen_core::Window;
 use idgen_core::clock::{Clock, SystemClock};
-use idgen_core::{UnixTime, Window};
 use idgen_fork::generation;
 use idgen_lease::change::{Changes, Configuration};
 use idgen_lease::choice::{Order, comes_last};
@@ -323,28 +323,10 @@ impl WitnessedHold {
 
 #[deny(clippy::missing_trait_methods, reason = "a wrapper must pass on every method")]
 impl Hold for WitnessedHold {
-    fn block(&self) -> Block {
-        self.hold.block()
-    }
-
-    fn term(&self) -> u64 {
-        self.hold.term()
-    }
-
-    fn was_taken_over(&self) -> bool {
-        self.hold.was_taken_over()
-    }
-
-    fn latest_time(&self) -> Option<UnixTime> {
-        self.hold.latest_time()
-    }
+    idgen_lease::forward_hold_queries!(hold);
 
     fn begins(&self) -> u64 {
         self.hold.begins()
-    }
-
-    fn shown(&self, from: u64) -> Result<Option<u64>, StoreError> {
-        self.hold.shown(from)
     }
 
     fn grant(&mut self, ask: Ask) -> Result<Window, StoreError> {
@@ -357,10 +339,6 @@ impl Hold for WitnessedHold {
 
     fn keep_period(&self) -> Duration {
         self.hold.keep_period().min(KEEP_PERIOD)
-    }
-
-    fn rest_period(&self) -> Option<Duration> {
-        self.hold.rest_period()
     }
 
     fn keep_resting(&mut self) -> Result<(), StoreError> {

@@ -216,6 +216,38 @@ pub trait Hold: Send + fmt::Debug {
     fn release(self: Box<Self>, reached: u64) -> Result<(), StoreError>;
 }
 
+/// In the `impl Hold` of a wrapper, passes on the queries that no wrapper of ours changes. `$inner`
+/// is the field with the wrapped hold. This serves idgen's own crates.
+#[doc(hidden)]
+#[macro_export]
+macro_rules! forward_hold_queries {
+    ($inner:ident) => {
+        fn block(&self) -> $crate::Block {
+            self.$inner.block()
+        }
+
+        fn term(&self) -> u64 {
+            self.$inner.term()
+        }
+
+        fn was_taken_over(&self) -> bool {
+            self.$inner.was_taken_over()
+        }
+
+        fn latest_time(&self) -> Option<::idgen_core::UnixTime> {
+            self.$inner.latest_time()
+        }
+
+        fn shown(&self, from: u64) -> Result<Option<u64>, $crate::StoreError> {
+            self.$inner.shown(from)
+        }
+
+        fn rest_period(&self) -> Option<::core::time::Duration> {
+            self.$inner.rest_period()
+        }
+    };
+}
+
 /// What a store knows about a block of node ids.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]

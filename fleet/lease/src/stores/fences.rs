@@ -256,28 +256,10 @@ impl FencedHold {
 
 #[deny(clippy::missing_trait_methods, reason = "a wrapper must pass on every method")]
 impl Hold for FencedHold {
-    fn block(&self) -> Block {
-        self.hold.block()
-    }
-
-    fn term(&self) -> u64 {
-        self.hold.term()
-    }
-
-    fn was_taken_over(&self) -> bool {
-        self.hold.was_taken_over()
-    }
-
-    fn latest_time(&self) -> Option<UnixTime> {
-        self.hold.latest_time()
-    }
+    crate::forward_hold_queries!(hold);
 
     fn begins(&self) -> u64 {
         self.unchecked.map_or_else(|| self.hold.begins(), |it| it.start()).max(self.fences.begins)
-    }
-
-    fn shown(&self, from: u64) -> Result<Option<u64>, StoreError> {
-        self.hold.shown(from)
     }
 
     fn grant(&mut self, ask: Ask) -> Result<Window, StoreError> {
@@ -319,10 +301,6 @@ impl Hold for FencedHold {
 
     fn keep_period(&self) -> Duration {
         self.hold.keep_period().min(IDLE_REFRESH)
-    }
-
-    fn rest_period(&self) -> Option<Duration> {
-        self.hold.rest_period()
     }
 
     fn keep_resting(&mut self) -> Result<(), StoreError> {

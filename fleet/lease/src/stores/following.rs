@@ -11,9 +11,7 @@ use super::remote::{Client, MOVE_POLL_PERIOD, MOVE_POLLS_AT_START};
 use crate::rules::configuration::Changes;
 use crate::rules::fleet_record::Door;
 use crate::rules::records::Records;
-use crate::{
-    Ask, Block, Event, Hold, NodeState, Realm, Remedy, ReserveStore, Store, StoreError, Wanted,
-};
+use crate::{Ask, Event, Hold, NodeState, Realm, Remedy, ReserveStore, Store, StoreError, Wanted};
 
 /// A store that uses one store until the fleet has moved to the next, and follows it back too.
 ///
@@ -283,28 +281,10 @@ impl FollowingHold {
 
 #[deny(clippy::missing_trait_methods, reason = "a wrapper must pass on every method")]
 impl Hold for FollowingHold {
-    fn block(&self) -> Block {
-        self.hold.block()
-    }
-
-    fn term(&self) -> u64 {
-        self.hold.term()
-    }
-
-    fn was_taken_over(&self) -> bool {
-        self.hold.was_taken_over()
-    }
-
-    fn latest_time(&self) -> Option<UnixTime> {
-        self.hold.latest_time()
-    }
+    crate::forward_hold_queries!(hold);
 
     fn begins(&self) -> u64 {
         self.hold.begins()
-    }
-
-    fn shown(&self, from: u64) -> Result<Option<u64>, StoreError> {
-        self.hold.shown(from)
     }
 
     fn grant(&mut self, ask: Ask) -> Result<Window, StoreError> {
@@ -318,10 +298,6 @@ impl Hold for FollowingHold {
     /// A lease asks only once, so the answer must suit the next store too.
     fn keep_period(&self) -> Duration {
         self.hold.keep_period().min(self.stores.0.to.terms.keep_period())
-    }
-
-    fn rest_period(&self) -> Option<Duration> {
-        self.hold.rest_period()
     }
 
     fn keep_resting(&mut self) -> Result<(), StoreError> {

@@ -71,3 +71,67 @@ pub(crate) fn node_of(address: [u8; 6]) -> u64 {
     let [a, b, c, d, e, f] = address;
     u64::from_be_bytes([0, 0, a, b, c, d, e, f])
 }
+
+/// Gives version 1 or 6 its generators and their layouts. `$time` has the version's first fields.
+/// The calling module imports the types that these items name.
+macro_rules! generators {
+    ($Version:ident, $time:ident) => {
+        impl $Version {
+            /// The layout for generators without a fixed node. The clock sequence consists of a
+            /// 4-bit counter and 10 random bits. The node has 47 random bits.
+            pub const COUNTED: Layout = gregorian::layout(&$time, gregorian::COUNTED);
+
+            /// The layout for generators with a fixed node. The clock sequence consists of a 4-bit
+            /// counter and 10 bits that are drawn once. Those 10 bits are as constant as the node,
+            /// so the layout counts them as the node's highest bits.
+            pub const COUNTED_OF_NODE: Layout =
+                gregorian::layout(&$time, gregorian::COUNTED_OF_NODE);
+        }
+
+        #[cfg(feature = "std")]
+        impl $Version {
+            /// Makes a generator that uses the operating system's clock and a random node for each
+            /// id.
+            ///
+            /// # Errors
+            /// If the clock is before 1582 or after 5236.
+            pub fn generator() -> Result<Tailed<Self>, BuildError> {
+                Self::builder().tailed()
+            }
+
+            /// Returns a builder for a generator without a node. Finish it with
+            /// [`Builder::tailed`].
+            pub fn builder() -> Builder<Self> {
+                Builder::new().refined(Self::COUNTED)
+            }
+
+            /// Returns a builder for a generator with this node. Finish it with
+            /// [`Builder::shared`]. The node must be an IEEE 802 (MAC) address that no other
+            /// generator uses at the same time.
+            ///
+            /// # Example
+            /// ```
+            /// use idgen_core::generator::Generator;
+            #[doc = concat!(" use idgen_uuid::", stringify!($Version), ";")]
+            ///
+            /// let address = [0x9f, 0x6b, 0xde, 0xce, 0xd8, 0x46];
+            #[doc = concat!(" let ids = ", stringify!($Version), "::with_node(address).shared()?;")]
+            /// assert_eq!(ids.generate()?.node(), 0x9f6b_dece_d846);
+            /// # Ok::<(), Box<dyn core::error::Error>>(())
+            /// ```
+            pub fn with_node(address: [u8; 6]) -> Builder<Self> {
+                let node = gregorian::with_random_clock(gregorian::node_of(address));
+                Builder::new().refined(Self::COUNTED_OF_NODE).node(node)
+            }
+        }
+
+        #[cfg(feature = "std")]
+        impl idgen_core::ReadyScheme for $Version {
+            #[inline]
+            fn generate() -> Id<Self> {
+                Self::generate()
+            }
+        }
+    };
+}
+pub(crate) use generators;

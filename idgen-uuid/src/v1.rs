@@ -60,16 +60,7 @@ const TIME: [Field; 5] = [
     Field::new(Kind::Version(2), 2).named("var"),
 ];
 
-impl UuidV1 {
-    /// The layout for generators without a fixed node. The clock sequence consists of a 4-bit
-    /// counter and 10 random bits. The node has 47 random bits.
-    pub const COUNTED: Layout = gregorian::layout(&TIME, gregorian::COUNTED);
-
-    /// The layout for generators with a fixed node. The clock sequence consists of a 4-bit counter
-    /// and 10 bits that are drawn once. Those 10 bits are as constant as the node, so the layout
-    /// counts them as the node's highest bits.
-    pub const COUNTED_OF_NODE: Layout = gregorian::layout(&TIME, gregorian::COUNTED_OF_NODE);
-}
+gregorian::generators!(UuidV1, TIME);
 
 #[cfg(feature = "std")]
 impl UuidV1 {
@@ -94,43 +85,5 @@ impl UuidV1 {
     pub fn generate() -> Id<Self> {
         static IDS: Ready<UuidV1> = Ready::new();
         IDS.generate()
-    }
-
-    /// Makes a generator that uses the operating system's clock and a random node for each id.
-    ///
-    /// # Errors
-    /// If the clock is before 1582 or after 5236.
-    pub fn generator() -> Result<Tailed<Self>, BuildError> {
-        Self::builder().tailed()
-    }
-
-    /// Returns a builder for a generator without a node. Finish it with [`Builder::tailed`].
-    pub fn builder() -> Builder<Self> {
-        Builder::new().refined(Self::COUNTED)
-    }
-
-    /// Returns a builder for a generator with this node. Finish it with [`Builder::shared`]. The
-    /// node must be an IEEE 802 (MAC) address that no other generator uses at the same time.
-    ///
-    /// # Example
-    /// ```
-    /// use idgen_core::generator::Generator;
-    /// use idgen_uuid::UuidV1;
-    ///
-    /// let ids = UuidV1::with_node([0x9f, 0x6b, 0xde, 0xce, 0xd8, 0x46]).shared()?;
-    /// assert_eq!(ids.generate()?.node(), 0x9f6b_dece_d846);
-    /// # Ok::<(), Box<dyn core::error::Error>>(())
-    /// ```
-    pub fn with_node(address: [u8; 6]) -> Builder<Self> {
-        let node = gregorian::with_random_clock(gregorian::node_of(address));
-        Builder::new().refined(Self::COUNTED_OF_NODE).node(node)
-    }
-}
-
-#[cfg(feature = "std")]
-impl idgen_core::ReadyScheme for UuidV1 {
-    #[inline]
-    fn generate() -> Id<Self> {
-        Self::generate()
     }
 }

@@ -15,14 +15,8 @@ use idgen_core::generator::{BuildError, Builder, Ready, Tailed};
 /// generator strictly increase. [`UuidV1`] has the same fields in another order, and the two
 /// convert into each other.
 ///
-/// A generator [without a node](Self::generator) fills 47 of the node's 48 bits at random for each
-/// id. It sets the remaining bit, the multicast bit, so that the node is never the address of a
-/// real machine. Ten bits of the clock sequence are random too. The other four bits are a counter
-/// within each 100 ns tick.
-///
-/// A generator [with a node](Self::with_node) draws the ten random bits of the clock sequence only
-/// once, and never repeats a pair of time and counter. You supply the node: this crate never looks
-/// up the machine's own address.
+/// Generators [without a node](Self::generator) and [with one](Self::with_node) fill the clock
+/// sequence and the node as those of [`UuidV1`] do.
 ///
 /// # Example
 /// ```
@@ -58,15 +52,9 @@ const TIME: [Field; 5] = [
     Field::new(Kind::Version(2), 2).named("var"),
 ];
 
+gregorian::generators!(UuidV6, TIME);
+
 impl UuidV6 {
-    /// The layout that generators without a node use. Four bits of the clock sequence are a
-    /// counter, and 57 bits are random.
-    pub const COUNTED: Layout = gregorian::layout(&TIME, gregorian::COUNTED);
-
-    /// The layout that generators with a node use. Four bits of the clock sequence are a counter.
-    /// Its other ten bits are treated as extra high bits of the node.
-    pub const COUNTED_OF_NODE: Layout = gregorian::layout(&TIME, gregorian::COUNTED_OF_NODE);
-
     /// Converts a version 1 UUID to the version 6 UUID with the same time, clock sequence and node.
     ///
     /// # Example
@@ -133,43 +121,5 @@ impl UuidV6 {
     pub fn generate() -> Id<Self> {
         static IDS: Ready<UuidV6> = Ready::new();
         IDS.generate()
-    }
-
-    /// Makes a generator that uses the operating system's clock and a random node for each id.
-    ///
-    /// # Errors
-    /// If the clock is before 1582 or after 5236.
-    pub fn generator() -> Result<Tailed<Self>, BuildError> {
-        Self::builder().tailed()
-    }
-
-    /// Returns a builder for a generator without a node. Finish it with [`Builder::tailed`].
-    pub fn builder() -> Builder<Self> {
-        Builder::new().refined(Self::COUNTED)
-    }
-
-    /// Returns a builder for a generator with this node. Finish it with [`Builder::shared`]. The
-    /// node must be an IEEE 802 (MAC) address that no other generator uses at the same time.
-    ///
-    /// # Example
-    /// ```
-    /// use idgen_core::generator::Generator;
-    /// use idgen_uuid::UuidV6;
-    ///
-    /// let ids = UuidV6::with_node([0x9f, 0x6b, 0xde, 0xce, 0xd8, 0x46]).shared()?;
-    /// assert_eq!(ids.generate()?.node(), 0x9f6b_dece_d846);
-    /// # Ok::<(), Box<dyn core::error::Error>>(())
-    /// ```
-    pub fn with_node(address: [u8; 6]) -> Builder<Self> {
-        let node = gregorian::with_random_clock(gregorian::node_of(address));
-        Builder::new().refined(Self::COUNTED_OF_NODE).node(node)
-    }
-}
-
-#[cfg(feature = "std")]
-impl idgen_core::ReadyScheme for UuidV6 {
-    #[inline]
-    fn generate() -> Id<Self> {
-        Self::generate()
     }
 }

@@ -1,8 +1,10 @@
 //! Tests of leases that are closed while they are in use.
 
 use std::cell::RefCell;
+use std::pin::pin;
 use std::sync::atomic::AtomicBool;
-use std::thread;
+use std::task::{Context, Wake, Waker};
+use std::thread::{self, ThreadId};
 
 use idgen_core::clock::{SystemClock, Ticks};
 use idgen_lease::Idle;
@@ -44,29 +46,90 @@ fn closing_gives_back_the_rest_and_all_clones_fail_at_once() {
     assert!(next.generate().unwrap() > last);
 }
 
-#[test]
-fn closing_ends_the_waits_for_a_store_that_hangs() {
-    let (folder, disk) = (tempfile::tempdir().unwrap(), flaky::Flaky::default());
+/// The system's clock, which also tells whether a thread has slept on it.
+#[derive(Default)]
+struct WatchedClock {
+    has_slept: AtomicBool,
+}
+
+impl Clock for WatchedClock {
+    fn wall(&self) -> UnixTime {
+        SystemClock.wall()
+    }
+
+    fn monotonic(&self) -> Duration {
+        SystemClock.monotonic()
+    }
+
+    fn wait(&self, duration: Duration) {
+        self.has_slept.store(true, Ordering::SeqCst);
+        SystemClock.wait(duration);
+    }
+}
+
+type Watched = Leased<Shared<Snowflake, ClockTicks<Arc<WatchedClock>>>>;
+
+/// Runs `close` on a lease whose window has ended while its disk hangs. Then checks that the node
+/// id is given back when the disk answers.
+fn while_the_store_hangs<T>(close: impl FnOnce(&Watched, &WatchedClock) -> T) -> T {
+    let folder = tempfile::tempdir().unwrap();
+    let disk = flaky::Flaky::default();
     let store = FileStore::on(folder.path(), disk.clone(), SystemClock);
     let lease = Lease::of::<Snowflake>(store.longest_window(Duration::from_millis(40)));
-    let make = |settings: &_| Builder::<Snowflake>::new().settings(settings).shared();
+    let clock = Arc::<WatchedClock>::default();
+    let own = Arc::clone(&clock);
+    let make = move |settings: &_| Builder::on(Arc::clone(&own)).settings(settings).shared();
     let ids = lease.settings(waiting(HOUR)).when_idle(Idle::Renew).start(make).unwrap();
     disk.hangs.set(true);
     disk.hangs.wait_until_blocking();
-    eventually(|| ids.try_generate().is_err());
-    thread::scope(|scope| {
-        let blocking = scope.spawn(|| ids.generate());
-        let task = scope.spawn(|| block_on(ids.generate_async()));
-        SystemClock.wait(Duration::from_millis(20));
-        ids.close();
-        for call in [blocking, task] {
-            let error = call.join().unwrap().unwrap_err();
-            assert!(error.to_string().contains("the lease was closed"), "{error}");
-        }
-    });
+    eventually(|| matches!(ids.try_generate(), Err(Stall::WindowEnded { .. })));
+    clock.has_slept.store(false, Ordering::SeqCst);
+    let result = close(&ids, &clock);
     disk.hangs.set(false);
     released_mark(folder.path());
     ids.try_generate().unwrap_err();
+    result
+}
+
+#[test]
+fn closing_ends_the_waits_for_a_store_that_hangs() {
+    while_the_store_hangs(|ids, clock| {
+        let clone = ids.clone();
+        let blocking = thread::spawn(move || clone.generate());
+        eventually(|| clock.has_slept.load(Ordering::SeqCst));
+        let mut task = pin!(ids.generate_async());
+        assert!(task.as_mut().poll(&mut Context::from_waker(Waker::noop())).is_pending());
+        ids.close();
+        eventually(|| blocking.is_finished());
+        for result in [blocking.join().unwrap(), block_on(task)] {
+            let error = result.unwrap_err();
+            assert!(error.to_string().contains("the lease was closed"), "{error}");
+        }
+    });
+}
+
+/// A waker that reports which threads have called it.
+struct ReportingWaker(mpsc::Sender<ThreadId>);
+
+impl Wake for ReportingWaker {
+    fn wake(self: Arc<Self>) {
+        let _ = self.0.send(thread::current().id());
+    }
+}
+
+#[test]
+fn closing_wakes_a_sleeping_task() {
+    let is_woken_by_close = |ids: &Watched, _: &WatchedClock| {
+        let (sender, wakes) = mpsc::channel();
+        let waker = Waker::from(Arc::new(ReportingWaker(sender)));
+        let mut task = pin!(ids.generate_async());
+        assert!(task.as_mut().poll(&mut Context::from_waker(&waker)).is_pending());
+        ids.close();
+        wakes.try_iter().any(|waking| waking == thread::current().id())
+    };
+    // If this thread is paused before `close`, the task's timer comes first. That try proves
+    // nothing.
+    assert!((0..10).any(|_| while_the_store_hangs(is_woken_by_close)), "only the timer woke it");
 }
 
 /// Stops one call after it has read the window, and before it claims its ids.

@@ -1,5 +1,5 @@
 //! The engine of distributed unique ids: bit layouts, clocks, generators and text forms.
-//! Most programs need only the crate `idgen`, which re-exports this one. Depend on this one for a
+//! Most programs need only the crate `idgen`, which re-exports its API. Depend on this one for a
 //! scheme in a crate of its own, or without std.
 //!
 //! An id starts as a *position*: its tick (time step) and sequence number, combined into one
@@ -165,3 +165,29 @@ pub use timebase::{TickError, Timebase, TimebaseError};
 pub use window::{Window, WindowError};
 pub use windowed::Windowed;
 pub use word::Word;
+
+/// The modules that `idgen` has whenever any crate of the program enables their features here. A
+/// `cfg` in `idgen` cannot see that, so it imports this list with `*`. Add nothing to it.
+#[doc(hidden)]
+pub mod released_by_feature {
+    #[cfg(any(
+        feature = "diesel-mysql",
+        feature = "diesel-postgres",
+        feature = "diesel-sqlite",
+        feature = "rusqlite",
+        feature = "rusqlite044",
+        feature = "sea-orm",
+        feature = "sqlx-mysql",
+        feature = "sqlx-postgres",
+        feature = "sqlx-sqlite",
+        feature = "sqlx09-mysql",
+        feature = "sqlx09-postgres",
+        feature = "sqlx09-sqlite",
+        feature = "tokio-postgres"
+    ))]
+    pub use crate::db;
+    #[cfg(all(feature = "alloc", feature = "jiff"))]
+    pub use crate::duration;
+    #[cfg(feature = "serde")]
+    pub use crate::serde;
+}

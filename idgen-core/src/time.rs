@@ -175,6 +175,11 @@ mod system {
 mod calendar {
     use super::{TimeConversionError, UnixTime};
 
+    /// # Example
+    /// ```
+    /// let noon: jiff::Timestamp = "2026-01-01T12:00:00Z".parse().unwrap();
+    /// assert_eq!(idgen_core::UnixTime::from(noon).to_string(), "2026-01-01T12:00:00Z");
+    /// ```
     impl From<jiff::Timestamp> for UnixTime {
         fn from(time: jiff::Timestamp) -> Self {
             Self(time.as_nanosecond())

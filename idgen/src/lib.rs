@@ -56,221 +56,56 @@
 //!
 //! # Features
 //!
-//! `snowflake`: the scheme above and its presets.
+//! These are on by default:
 //!
-//! `sonyflake`: allows more machines than `snowflake`, but fewer ids per second on each.
-//! ```
-//! # #[cfg(all(feature = "sonyflake", feature = "lease"))] {
-//! use idgen::prelude::*;
+//! | feature | adds |
+//! |---|---|
+//! | `snowflake` | [`snowflake`]: 64-bit ids that sort by time, and the layouts of other systems |
+//! | `sonyflake` | [`sonyflake`]: more machines than `snowflake`, but fewer ids a second on each |
+//! | `instagram` | [`instagram`]: ids that contain the shard of their row |
+//! | `uuid` | [`uuid`]: UUIDs of RFC 9562, with conversions for the `uuid` crate |
+//! | `wide`, or `ulid` | [`wide`]: ULIDs, with conversions for the `ulid` crate, and ids with nanoseconds |
+//! | `lamport` | [`lamport`]: logical clocks, whose ids are in causal order |
+//! | `lease` | [`Ids`], [`AnyIds`] and [`lease`]: node ids that are safe across restarts |
+//! | `config` | [`config`]: schemes and settings from TOML |
+//! | `input` | [`input`]: reads ids from lines, CSV, JSON and logs |
+//! | `sql` | [`sql`]: SQL functions that generate ids inside a database |
+//! | `dual` | [`dual`]: writes old and new ids while an app changes its scheme |
 //!
-//! let ids = Ids::<Sonyflake>::from_env()?;
-//! assert_eq!(ids.generate()?.field("machine"), ids.node());
-//! # }
-//! # Ok::<(), Box<dyn std::error::Error>>(())
-//! ```
+//! These are off by default:
 //!
-//! `instagram`: ids that contain the shard of their row.
-//! ```
-//! # #[cfg(all(feature = "instagram", feature = "lease"))] {
-//! use idgen::prelude::*;
-//!
-//! let ids = Ids::<Sharded>::from_env()?; // any process, for any shard
-//! assert_eq!(ids.generate_for(42)?.field("shard"), Some(42));
-//! # }
-//! # Ok::<(), Box<dyn std::error::Error>>(())
-//! ```
-//!
-//! `uuid`: versions 1 to 8, with conversions for the `uuid` crate.
-//! ```
-//! # #[cfg(feature = "uuid")] {
-//! use idgen::uuid::UuidV7;
-//!
-//! assert!(UuidV7::generate().to_string() < UuidV7::generate().to_string());
-//! # }
-//! ```
-//!
-//! `ulid` or `wide` (two names for one feature): ULIDs, with conversions for the `ulid` crate, and
-//! 128-bit ids with a time in nanoseconds.
-//! ```
-//! # #[cfg(all(feature = "wide", feature = "lease"))] {
-//! use idgen::prelude::*;
-//!
-//! assert!(Ulid::generate().to_string() < Ulid::generate().to_string());
-//! let ids = Ids::<Nano128>::from_env()?;
-//! assert!(ids.generate()? < ids.generate()?);
-//! # }
-//! # Ok::<(), Box<dyn std::error::Error>>(())
-//! ```
-//!
-//! `lamport`: logical clocks. Their ids are in causal order.
-//! ```
-//! # #[cfg(all(feature = "lamport", feature = "lease"))] {
-//! use idgen::prelude::*;
-//!
-//! let (here, there) = (Ids::<Hlc>::from_env()?, Ids::<Hlc>::from_env()?);
-//! let sent = here.generate()?;
-//! there.observe(sent)?;
-//! assert!(there.generate()? > sent);
-//! # }
-//! # Ok::<(), Box<dyn std::error::Error>>(())
-//! ```
-//!
-//! All of these are on by default, and so are five more:
-//!
-//! - `lease`: `Ids` and `AnyIds`. Records node ids and reserved ranges of time (windows), so that
-//!   they survive restarts.
-//! - `config`: schemes and settings from TOML.
-//! - `input`: reads ids from lines, CSV, JSON and logs, as the `idgen` command does.
-//! - `sql`: SQL functions that generate ids inside a database.
-//! - `dual`: writes old and new ids while an app changes its scheme, and reads by either.
-//!
-//! The other features are off by default:
-//!
-//! `plan`: chooses a scheme for a given load, and computes the scheme's capacity and cost.
-//!
-//! `private-ip`: the host's private address, which the original Sonyflake uses as a machine id.
-//! ```
-//! # #[cfg(feature = "private-ip")] {
-//! use idgen::sonyflake::{machine_id_from_private_ipv4, private_ipv4};
-//!
-//! match private_ipv4() {
-//!     Ok(address) => println!("machine id {}", machine_id_from_private_ipv4(address)?),
-//!     Err(error) => println!("{error}"),
-//! }
-//! # }
-//! # Ok::<(), Box<dyn std::error::Error>>(())
-//! ```
-//!
-//! `counter`: a clock that reads the processor's time-stamp counter.
-//! ```
-//! # #[cfg(feature = "counter")] {
-//! use idgen::clock::{Clock, CounterClock};
-//!
-//! let clock = CounterClock::new();
-//! assert!(clock.wall().as_millis() > 0);
-//! # }
-//! ```
-//!
-//! `sequence`: named sequences of plain numbers, in a folder or on a server. `sequence-zones` adds
-//! the time zones for a new count each day, month or year.
-//! ```
-//! # #[cfg(feature = "sequence")] {
-//! use idgen::sequence::{FileSequences, Options, Sequences};
-//!
-//! # let folder = tempfile::tempdir()?;
-//! let store = std::sync::Arc::new(FileSequences::new(&folder));
-//! let sequences = Sequences::new(store, Options::new());
-//! assert_eq!(sequences.open_or_create("orders")?.take(1)?.first, 1);
-//! # }
-//! # Ok::<(), Box<dyn std::error::Error>>(())
-//! ```
-//!
-//! `store-postgres`, `store-mysql`, `store-sqlite`, `store-redis`, `store-etcd`, `store-zookeeper`
-//! and `store-kubernetes`: node ids from a server that all machines share. With `store-idgen`, that
-//! server can be `idgen serve`.
-//! ```no_run
-//! # #[cfg(all(feature = "store-postgres", feature = "snowflake"))] {
-//! use idgen::prelude::*;
-//!
-//! let ids = Ids::<Snowflake>::open("postgres://app@db.example.org/shop")?;
-//! println!("{}", ids.generate()?); // made in memory, without a call to the server
-//! # }
-//! # Ok::<(), Box<dyn std::error::Error>>(())
-//! ```
-//!
-//! `gossip`: processes tell each other their node ids and clocks, and find a doubled node id. The
-//! module `gossip` has an example.
-//!
-//! `metrics`: rate, latency, clock skew and more of any generator, for Prometheus.
-//! ```
-//! # #[cfg(all(feature = "metrics", feature = "snowflake"))] {
-//! use idgen::prelude::*;
-//!
-//! let metrics = idgen::metrics::Metrics::new();
-//! let meter = metrics.meter("orders", &idgen::Scheme::of::<Snowflake>());
-//! let ids = idgen::metrics::Metered::new(Ids::<Snowflake>::from_env()?, meter);
-//! ids.generate()?;
-//! assert!(metrics.encode().contains(r#"idgen_ids_total{generator="orders"} 1"#));
-//! # }
-//! # Ok::<(), Box<dyn std::error::Error>>(())
-//! ```
-//!
-//! `serde`: ids are strings in human-readable formats and numbers in binary ones. With
-//! `idgen::serde::number` they are numbers in all formats. Binary data of the crates `uuid` and
-//! `ulid` needs `idgen::serde::bytes` and `idgen::serde::text`.
-//! ```
-//! # #[cfg(feature = "serde")] {
-//! # use core::time::Duration;
-//! # use idgen::{IdScheme, Timebase, UnixTime, layout::{Field, Kind, Layout}, text::Form};
-//! # struct Order;
-//! # impl IdScheme for Order {
-//! #     type Word = u64;
-//! #     const NAME: &'static str = "order";
-//! #     const LAYOUT: Layout = Layout::new(64, &[
-//! #         Field::new(Kind::Unused, 1), Field::new(Kind::Tick, 41),
-//! #         Field::new(Kind::Node, 10), Field::new(Kind::Sequence, 12)]);
-//! #     const TIMEBASE: Option<Timebase> =
-//! #         Some(Timebase::new(UnixTime::EPOCH, Duration::from_millis(1)));
-//! #     const TEXT: Form = Form::Decimal;
-//! # }
-//! let id: idgen::Id<Order> = serde_json::from_str("\"1541815603606036480\"")?;
-//! assert_eq!(serde_json::to_string(&id)?, "\"1541815603606036480\"");
-//! # }
-//! # Ok::<(), Box<dyn std::error::Error>>(())
-//! ```
-//!
-//! `schemars`: the JSON schemas of these strings, for schemars 1.
-//! ```
-//! # #[cfg(feature = "schemars")] {
-//! # use core::time::Duration;
-//! # use idgen::{IdScheme, Timebase, UnixTime, layout::{Field, Kind, Layout}, text::Form};
-//! # struct Order;
-//! # impl IdScheme for Order {
-//! #     type Word = u64;
-//! #     const NAME: &'static str = "order";
-//! #     const LAYOUT: Layout = Layout::new(64, &[
-//! #         Field::new(Kind::Unused, 1), Field::new(Kind::Tick, 41),
-//! #         Field::new(Kind::Node, 10), Field::new(Kind::Sequence, 12)]);
-//! #     const TIMEBASE: Option<Timebase> =
-//! #         Some(Timebase::new(UnixTime::EPOCH, Duration::from_millis(1)));
-//! #     const TEXT: Form = Form::Decimal;
-//! # }
-//! let schema = schemars::SchemaGenerator::default().into_root_schema_for::<idgen::Id<Order>>();
-//! assert_eq!(schema.get("type").and_then(|kind| kind.as_str()), Some("string"));
-//! # }
-//! ```
-//!
-//! `jiff`: conversions between instants and `jiff::Timestamp`, of jiff 0.2.
-//! ```
-//! # #[cfg(feature = "jiff")] {
-//! let noon: jiff::Timestamp = "2026-01-01T12:00:00Z".parse()?;
-//! assert_eq!(idgen::UnixTime::from(noon).to_string(), "2026-01-01T12:00:00Z");
-//! # }
-//! # Ok::<(), Box<dyn std::error::Error>>(())
-//! ```
-//!
-//! `sqlx-postgres`, `sqlx09-postgres` and `diesel-postgres`, and the same for `mysql` and `sqlite`:
-//! ids as values of sqlx 0.8, sqlx 0.9, and diesel 2.3 and 2.4. `tokio-postgres`, `rusqlite` and
-//! `sea-orm` do the same for these libraries, and `rusqlite044` for rusqlite 0.44. Their examples
-//! are in docs/guides/databases.md.
-//!
-//! `utoipa`: OpenAPI schemas of ids. `arbitrary` and `proptest`: ids as input of tests.
-//!
-//! `tracing`: leases log their waits and changes of health.
-//!
-//! `js`: in WebAssembly, takes the time and random bits from JavaScript. See docs/reference/systems.md.
-//!
-//! This crate re-exports all of `idgen-core` under the same names.
+//! | feature | adds |
+//! |---|---|
+//! | `store-postgres`, `store-mysql`, `store-sqlite`, `store-redis`, `store-etcd`, `store-zookeeper`, `store-kubernetes` | the module `store`: node ids from a server that all machines share |
+//! | `store-idgen` | `Lender`: node ids from `idgen serve` |
+//! | `store-tls` | encrypted connections to these servers |
+//! | `sequence` | the module `sequence`: named sequences of plain numbers |
+//! | `sequence-zones` | time zones, for a new count each day, month or year |
+//! | `public` | the module `public`: encrypted texts of ids, for URLs |
+//! | `metrics` | the module `metrics`: rate, latency and clock skew, for Prometheus |
+//! | `gossip` | the module `gossip`: finds a node id that two processes use |
+//! | `tracing` | logs of a lease's waits and changes of health |
+//! | `plan` | the module `plan`: chooses a scheme for a load |
+//! | `serde` | ids as strings in human-readable formats and numbers in binary ones; the module `serde` has other forms |
+//! | `schemars`, `utoipa` | schemas of these strings, for JSON and OpenAPI |
+//! | `sqlx-postgres`, `sqlx-mysql`, `sqlx-sqlite` | ids as values of sqlx 0.8; the module `db` has the column types |
+//! | `sqlx09-postgres`, `sqlx09-mysql`, `sqlx09-sqlite` | the same for sqlx 0.9 |
+//! | `diesel-postgres`, `diesel-mysql`, `diesel-sqlite` | the same for diesel 2.3 and 2.4 |
+//! | `tokio-postgres`, `sea-orm`, `rusqlite`, `rusqlite044` | the same for these libraries; the last is for rusqlite 0.44 |
+//! | `arbitrary`, `proptest` | ids as input of tests |
+//! | `jiff` | conversions between [`UnixTime`] and `jiff::Timestamp` |
+//! | `counter` | `clock::CounterClock`, which reads the processor's time-stamp counter |
+//! | `private-ip` | `sonyflake::private_ipv4`, from which the original Sonyflake takes its machine id |
+//! | `js` | in WebAssembly, the time and random bits of JavaScript |
 //!
 //! The examples in the re-exported modules use the names of their original crates. To use them with
 //! this crate, replace `idgen_core` with `idgen`, and `idgen_uuid` with `idgen::uuid`.
 
 #![cfg_attr(docsrs, feature(doc_cfg))]
 
+mod compat;
 #[cfg(feature = "config")]
 pub mod config;
-#[cfg(feature = "lease")]
-mod connect;
 mod factory;
 #[cfg(feature = "gossip")]
 pub mod gossip;
@@ -296,9 +131,36 @@ pub mod ulid;
 #[cfg(feature = "lease")]
 mod warning;
 
-// The engine's own types have their pages in idgen-core.
+// Few programs need these, so their pages stay in idgen-core.
 #[doc(no_inline)]
-pub use idgen_core::*;
+pub use idgen_core::{
+    ClockSkewError, DatedError, FieldError, Inspection, IntegerError, LayoutEndedError, Line, Name,
+    NameError, NoShardError, ReadyScheme, SequenceOverflowError, Stall, TickError,
+    TimeConversionError, TimeRangeError, TimebaseError, Window, WindowEndedError, WindowError,
+    Windowed, Word, catalog, clock, id, observer, random, restore, succession,
+};
+
+#[cfg(any(
+    feature = "diesel-mysql",
+    feature = "diesel-postgres",
+    feature = "diesel-sqlite",
+    feature = "rusqlite",
+    feature = "rusqlite044",
+    feature = "sea-orm",
+    feature = "sqlx-mysql",
+    feature = "sqlx-postgres",
+    feature = "sqlx-sqlite",
+    feature = "sqlx09-mysql",
+    feature = "sqlx09-postgres",
+    feature = "sqlx09-sqlite",
+    feature = "tokio-postgres"
+))]
+#[doc(no_inline)]
+pub use idgen_core::db;
+#[cfg(feature = "serde")]
+#[doc(no_inline)]
+pub use idgen_core::serde;
+
 #[doc(inline)]
 pub use idgen_core::{
     ErrorKind, FillError, GenerateError, Id, IdScheme, ParseIdError, Scheme, Timebase, UnixTime,
@@ -307,14 +169,8 @@ pub use idgen_core::{
 pub use recipe::Recipe;
 pub use schemes::{catalog, find, presets};
 
-#[cfg(feature = "lease")]
 #[doc(hidden)]
-#[allow(deprecated, reason = "released programs call it")]
-pub use connect::leased_in;
-#[cfg(feature = "store")]
-#[doc(hidden)]
-#[allow(deprecated, reason = "released programs call them")]
-pub use connect::{connect, connect_async};
+pub use compat::*;
 #[cfg(feature = "lease")]
 pub use ids::{AnyId, AnyIds, Ids, IdsBuilder};
 #[cfg(feature = "lease")]
@@ -326,6 +182,19 @@ pub use place::{Place, STORE_VARIABLE};
 #[cfg(feature = "lease")]
 pub use state::{STATE_VARIABLE, state_folder};
 
+/// ULIDs, and 128-bit ids with a time in nanoseconds.
+///
+/// ```
+/// # #[cfg(all(feature = "wide", feature = "lease"))] {
+/// use idgen::prelude::*;
+///
+/// assert!(Ulid::generate().to_string() < Ulid::generate().to_string());
+/// let ids = Ids::<Nano128>::from_env()?;
+/// assert!(ids.generate()? < ids.generate()?);
+/// # }
+/// # Ok::<(), Box<dyn std::error::Error>>(())
+/// ```
+///
 #[cfg(feature = "wide")]
 #[doc(inline)]
 pub use idgen_128 as wide;
@@ -335,15 +204,56 @@ pub use idgen_dual as dual;
 #[cfg(feature = "input")]
 #[doc(inline)]
 pub use idgen_input as input;
+/// Ids that contain the shard of their row.
+///
+/// ```
+/// # #[cfg(all(feature = "instagram", feature = "lease"))] {
+/// use idgen::prelude::*;
+///
+/// let ids = Ids::<Sharded>::from_env()?; // any process, for any shard
+/// assert_eq!(ids.generate_for(42)?.field("shard"), Some(42));
+/// # }
+/// # Ok::<(), Box<dyn std::error::Error>>(())
+/// ```
+///
 #[cfg(feature = "instagram")]
 #[doc(inline)]
 pub use idgen_instagram as instagram;
+/// Logical clocks, whose ids are in causal order.
+///
+/// ```
+/// # #[cfg(all(feature = "lamport", feature = "lease"))] {
+/// use idgen::prelude::*;
+///
+/// let (here, there) = (Ids::<Hlc>::from_env()?, Ids::<Hlc>::from_env()?);
+/// let sent = here.generate()?;
+/// there.observe(sent)?;
+/// assert!(there.generate()? > sent);
+/// # }
+/// # Ok::<(), Box<dyn std::error::Error>>(())
+/// ```
+///
 #[cfg(feature = "lamport")]
 #[doc(inline)]
 pub use idgen_lamport as lamport;
 #[cfg(feature = "lease")]
 #[doc(inline)]
 pub use idgen_lease as lease;
+/// Measurements of a handle, for Prometheus.
+///
+/// ```
+/// # #[cfg(all(feature = "metrics", feature = "snowflake"))] {
+/// use idgen::prelude::*;
+///
+/// let metrics = idgen::metrics::Metrics::new();
+/// let meter = metrics.meter("orders", &idgen::Scheme::of::<Snowflake>());
+/// let ids = idgen::metrics::Metered::new(Ids::<Snowflake>::from_env()?, meter);
+/// ids.generate()?;
+/// assert!(metrics.encode().contains(r#"idgen_ids_total{generator="orders"} 1"#));
+/// # }
+/// # Ok::<(), Box<dyn std::error::Error>>(())
+/// ```
+///
 #[cfg(feature = "metrics")]
 #[doc(inline)]
 pub use idgen_metrics as metrics;
@@ -356,9 +266,33 @@ pub use idgen_range as sequence;
 #[cfg(feature = "snowflake")]
 #[doc(inline)]
 pub use idgen_snowflake as snowflake;
+/// Sonyflake ids, with a leased machine id.
+///
+/// ```
+/// # #[cfg(all(feature = "sonyflake", feature = "lease"))] {
+/// use idgen::prelude::*;
+///
+/// let ids = Ids::<Sonyflake>::from_env()?;
+/// assert_eq!(ids.generate()?.field("machine"), ids.node());
+/// # }
+/// # Ok::<(), Box<dyn std::error::Error>>(())
+/// ```
+///
 #[cfg(feature = "sonyflake")]
 #[doc(inline)]
 pub use idgen_sonyflake as sonyflake;
+/// Node ids from a server that all machines share.
+///
+/// ```no_run
+/// # #[cfg(all(feature = "store-postgres", feature = "snowflake"))] {
+/// use idgen::prelude::*;
+///
+/// let ids = Ids::<Snowflake>::open("postgres://app@db.example.org/shop")?;
+/// println!("{}", ids.generate()?); // made in memory, without a call to the server
+/// # }
+/// # Ok::<(), Box<dyn std::error::Error>>(())
+/// ```
+///
 #[cfg(feature = "store")]
 #[doc(inline)]
 pub use idgen_store as store;

@@ -48,10 +48,5 @@ pub use idgen_sonyflake::Sonyflake;
 #[doc(no_inline)]
 pub use idgen_uuid::{UuidV1, UuidV4, UuidV6, UuidV7};
 
-// Released programs import these from here.
-#[cfg(feature = "lease")]
 #[doc(hidden)]
-#[allow(deprecated, reason = "released programs call it")]
-pub use crate::{lease::Leased, leased_in};
-#[doc(hidden)]
-pub use idgen_core::generator::{Lazy, Shared};
+pub use crate::compat::in_prelude::*;

@@ -11,7 +11,9 @@ use idgen_core::random::{RandomSource, SystemRandom};
 use zerocopy::IntoBytes;
 
 fn main() {
-    let (mut out, mut words, mut written) = (std::io::stdout().lock(), [0; 4_096], 0_u64);
+    let mut out = std::io::stdout().lock();
+    let mut words = [0; 4_096];
+    let mut written = 0_u64;
     loop {
         // Use both `word` and `fill`, because they take different code paths.
         let (single, bulk) = words.split_at_mut(2_000);

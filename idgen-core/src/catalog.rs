@@ -69,7 +69,8 @@ impl Entry {
         source: &'static str,
         rests_on: &'static str,
     ) -> Self {
-        let (scheme, type_name) = (Scheme::of::<S>(), core::any::type_name::<S>);
+        let scheme = Scheme::of::<S>();
+        let type_name = core::any::type_name::<S>;
         Self {
             scheme,
             about,

@@ -104,7 +104,8 @@ impl LaneRun {
         line: &Line<T, O>,
         want: u64,
     ) -> Result<u64, Stall> {
-        let (seen, window) = (line.seen(), self.seen.end);
+        let seen = line.seen();
+        let window = self.seen.end;
         self.update_limit(line, seen, window);
         if let Some(position) = self.take(seen) {
             return Ok(position);
@@ -115,7 +116,8 @@ impl LaneRun {
         // tagged with the old window. That is safe: the rest of the range is just discarded.
         let seen = line.seen();
         let run = line.reserve_slowly(seen.now, want)?;
-        (self.start, self.end) = (run.start + 1, run.end);
+        self.start = run.start + 1;
+        self.end = run.end;
         self.update_limit(line, line.seen(), seen.end);
         Ok(run.start)
     }

@@ -451,7 +451,8 @@ impl<T: Ticks, O: Observer> Line<T, O> {
     /// If the position is past the layout's end.
     pub fn observe(&self, position: u64) -> Result<(), WindowError> {
         if position >= self.axis.end() {
-            let (start, last) = (self.axis.tick_of(position), self.axis.end_tick() - 1);
+            let start = self.axis.tick_of(position);
+            let last = self.axis.end_tick() - 1;
             return Err(WindowError::PastEnd { start, end: start.saturating_add(1), last });
         }
         if position >= self.floor() {

@@ -111,7 +111,8 @@ const fn plain<S: IdScheme>(text: &str) -> u128 {
 
 /// Reads the text of a [`TypedId`], or panics.
 const fn typed<S: IdScheme>(prefix: Prefix<'_>, text: &str) -> u128 {
-    let (prefix, bytes) = (prefix.as_str().as_bytes(), text.as_bytes());
+    let prefix = prefix.as_str().as_bytes();
+    let bytes = text.as_bytes();
     let digits_at = if prefix.is_empty() { 0 } else { prefix.len() + 1 };
     assert!(bytes.len() > digits_at, "the literal is too short for a typed id");
     let mut i = 0;

@@ -25,7 +25,9 @@ struct Description {
 
 impl Description {
     fn of_id<S: IdScheme>() -> Self {
-        let (form, scheme, bits) = (S::TEXT, S::NAME, S::LAYOUT.width());
+        let form = S::TEXT;
+        let scheme = S::NAME;
+        let bits = S::LAYOUT.width();
         Self {
             name: format!("Id_for_{scheme}"),
             title: format!("{scheme} id"),
@@ -40,7 +42,9 @@ impl Description {
     }
 
     fn of_typed_id<E: Entity, S: IdScheme>() -> Self {
-        let (prefix, scheme, bits) = (E::PREFIX, S::NAME, S::LAYOUT.width());
+        let prefix = E::PREFIX;
+        let scheme = S::NAME;
+        let bits = S::LAYOUT.width();
         let before = if prefix.is_empty() { String::new() } else { format!("{prefix}_") };
         // Each base32 digit holds five bits, except the first, which holds the remainder: 4 bits of
         // a 64-bit id, or 3 bits of a 128-bit id.

@@ -147,7 +147,8 @@ impl Sequencer {
             // Gives the claimed position back to the counter, unless another thread has claimed a
             // later position. The position was not issued, and none above it was claimed, so the
             // invariant holds.
-            let (next, ordering) = (claimed + 1, Ordering::Relaxed);
+            let next = claimed + 1;
+            let ordering = Ordering::Relaxed;
             _ = self.next.0.compare_exchange(next, claimed, ordering, ordering);
         }
         None

@@ -72,7 +72,9 @@ impl fmt::Display for UnixTime {
         } else {
             write!(f, "{year:+07}")?;
         }
-        let (hour, minute, second) = (of_day / 3600, of_day / 60 % 60, of_day % 60);
+        let hour = of_day / 3600;
+        let minute = of_day / 60 % 60;
+        let second = of_day % 60;
         write!(f, "-{month:02}-{day:02}T{hour:02}:{minute:02}:{second:02}")?;
         if nanos == 0 {
             f.write_str("Z")

@@ -132,7 +132,8 @@ impl<T: Ticks + Clone> Host<T> {
         let line = generator.line();
         let end_tick = Some(line.window_end()).filter(|&end| end < line.axis().end_tick());
         line.revoke();
-        let (next, axis) = (line.next(), line.axis());
+        let next = line.next();
+        let axis = line.axis();
         let begun = axis.tick_of(next);
         let first_tick = if axis.first_of(begun) == next { begun } else { begun + 1 };
         Ok(Handover { shard, first_tick, end_tick })

@@ -109,7 +109,8 @@ impl Router {
     /// - If the change removes the last server, or a server that shards are pinned to.
     /// - If the change unpins a shard that is not pinned.
     pub fn plan(&self, change: &Change) -> Result<Plan, RouterError> {
-        let (mut servers, mut pins) = (self.servers.clone(), self.pins.clone());
+        let mut servers = self.servers.clone();
+        let mut pins = self.pins.clone();
         match change {
             Change::Add(name) => insert(&mut servers, name)?,
             Change::Remove(name) => {
@@ -370,7 +371,8 @@ mod stored {
             let found = found
                 .filter(|found| found.len() == usize::from(Shard::COUNT))
                 .ok_or(unreadable.clone())?;
-            let (mut servers, mut pins) = (BTreeSet::new(), BTreeMap::new());
+            let mut servers = BTreeSet::new();
+            let mut pins = BTreeMap::new();
             for name in &names {
                 insert(&mut servers, name)?;
             }
@@ -382,7 +384,8 @@ mod stored {
             let expected = assign_servers(&servers, &pins);
             for ((shard, stored), expected) in Shard::all().zip(&found).zip(&expected) {
                 if stored != expected {
-                    let (stored, expected) = (stored.to_string(), expected.to_string());
+                    let stored = stored.to_string();
+                    let expected = expected.to_string();
                     return Err(RouterError::Misplaced { shard, stored, expected });
                 }
             }

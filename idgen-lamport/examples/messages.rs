@@ -70,7 +70,8 @@ fn exchange(node: u64) -> Result<(), Box<dyn Error>> {
     socket.set_read_timeout(Some(Duration::from_millis(300)))?;
     let turns = peers.iter().cycle().skip(usize::try_from(node)?);
     for (_, to) in (0..MESSAGES).zip(turns) {
-        let (count, time) = (lamport.tick()?, hybrid.tick()?);
+        let count = lamport.tick()?;
+        let time = hybrid.tick()?;
         writeln!(out, "sent {count} {time}")?;
         socket.send_to(format!("{count} {time}").as_bytes(), to)?;
         socket.set_nonblocking(true)?;
@@ -135,8 +136,11 @@ fn run_processes() -> Result<Vec<Vec<String>>, Box<dyn Error>> {
 
 /// Checks the order of all events.
 fn report(logs: &[Vec<String>]) -> Result<(), Box<dyn Error>> {
-    let (mut counts, mut times) = (HashSet::new(), HashSet::new());
-    let (mut sent, mut heard, mut ahead) = (0, 0, 0);
+    let mut counts = HashSet::new();
+    let mut times = HashSet::new();
+    let mut sent = 0;
+    let mut heard = 0;
+    let mut ahead = 0;
     for log in logs {
         let mut last: Option<(Id<Lamport>, Id<Hlc>)> = None;
         for line in log {

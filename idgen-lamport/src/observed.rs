@@ -72,12 +72,14 @@ impl Observed {
     pub fn check(self, line: &(impl Windowed + ?Sized)) -> Result<(), ObserveError> {
         let remote = self.tick;
         if self.has_time {
-            let (now, max_drift) = (line.now(), line.max_drift());
+            let now = line.now();
+            let max_drift = line.max_drift();
             if remote > now.saturating_add(max_drift) {
                 return Err(ObserveError::Ahead { remote, now, max_drift });
             }
         } else {
-            let (next, max_leap) = (line.reached(), (line.last_tick() + 1) / LEAPS);
+            let next = line.reached();
+            let max_leap = (line.last_tick() + 1) / LEAPS;
             if remote > next.saturating_add(max_leap) {
                 return Err(ObserveError::Leap { remote, next, max_leap });
             }
@@ -98,7 +100,8 @@ impl Observed {
 /// Returns whether ids sort by tick, then by sequence, then by node id, and have no random or data
 /// fields.
 const fn is_causal(layout: &Layout) -> bool {
-    let (fields, mut i) = (layout.fields(), 0);
+    let fields = layout.fields();
+    let mut i = 0;
     let mut node = false;
     while i < fields.len() {
         match fields[i].kind() {

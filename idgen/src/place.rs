@@ -88,8 +88,8 @@ impl Place {
                 "a server takes its window from its address; add window= there".into(),
             )
         })?;
-        let (initial, mut place) =
-            (InitialStore::Folder(folder.clone().longest_window(window)), self);
+        let initial = InitialStore::Folder(folder.clone().longest_window(window));
+        let mut place = self;
         place.initial = initial;
         #[cfg(feature = "store")]
         place.following.take();

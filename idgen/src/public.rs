@@ -87,7 +87,8 @@ impl<S> PublicIds<S> {
         Prefix::try_new(prefix).ok().filter(|_| !prefix.is_empty()).ok_or(Error::Prefix)?;
         let derive = |text: &str| {
             let master = hex(text.trim()).filter(|key| key.len() >= LEAST_KEY_BYTES)?;
-            let (info, mut key) = (format!("idgen public id 1 {prefix}"), [0; 16]);
+            let info = format!("idgen public id 1 {prefix}");
+            let mut key = [0; 16];
             Hkdf::<Sha256>::new(None, &master).expand(info.as_bytes(), &mut key).ok()?;
             Some(KwpAes128::new(&key.into()))
         };
@@ -100,7 +101,8 @@ impl<S> PublicIds<S> {
     }
 
     fn encrypt<W: Word>(&self, word: W) -> String {
-        let (mut buffer, mut text) = ([0; 24], String::with_capacity(self.prefix.len() + 34));
+        let mut buffer = [0; 24];
+        let mut text = String::with_capacity(self.prefix.len() + 34);
         // This fails only if the buffer is too short.
         let wrapped = self.keys[0].wrap_key(word.to_big_endian().as_ref(), &mut buffer);
         let (head, tail) =
@@ -115,7 +117,8 @@ impl<S> PublicIds<S> {
     fn decrypt<W: Word>(&self, text: &str) -> Option<W> {
         let digits = text.strip_prefix(&self.prefix)?.strip_prefix('_')?;
         let (head, tail) = digits.split_at_checked(digits.len().checked_sub(TAIL_DIGITS)?)?;
-        let (mut all, mut plain) = ([0; 24], W::Bytes::default());
+        let mut all = [0; 24];
+        let mut plain = W::Bytes::default();
         all[8..].copy_from_slice(&Form::Base62.decode::<u128>(tail).ok()?.to_be_bytes());
         let wrapped = match (W::BITS, head.len()) {
             (64, 0) => &all[8..],

@@ -69,7 +69,8 @@ mod tests {
 
     #[test]
     fn only_windows_uses_the_local_application_data() {
-        let (local, home) = (("LOCALAPPDATA", "local"), ("HOME", "home"));
+        let local = ("LOCALAPPDATA", "local");
+        let home = ("HOME", "home");
         assert_eq!(choose(true, &[local]), Some("local/idgen".into()));
         assert_eq!(choose(true, &[local, home]), Some("local/idgen".into()));
         assert_eq!(choose(true, &[local, (STATE_VARIABLE, "own")]), Some("own".into()));

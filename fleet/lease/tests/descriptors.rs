@@ -39,7 +39,8 @@ fn renewals_open_no_files() {
     setrlimit(Resource::Nofile, rustix::process::Rlimit { current: Some(100), ..limit }).unwrap();
     let files: Vec<_> = std::iter::from_fn(|| File::open(folder.path()).ok()).collect();
     assert!(File::open(folder.path()).is_err());
-    let (held, end) = (ids.held(), ids.window_end());
+    let held = ids.held();
+    let end = ids.window_end();
     let deadline = Deadline::start();
     while ids.window_end() < end + 1_000 {
         deadline.check();

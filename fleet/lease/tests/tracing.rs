@@ -84,7 +84,8 @@ struct Careless<T> {
 
 impl<T> Careless<T> {
     fn reach(&self) -> Result<(), StoreError> {
-        let (place, source) = ("redis://me:hunter2@cache".into(), "bad password=hunter2".into());
+        let place = "redis://me:hunter2@cache".into();
+        let source = "bad password=hunter2".into();
         let error = StoreError::Server { doing: "renew", place, source };
         if self.is_down.load(Ordering::Relaxed) { Err(error) } else { Ok(()) }
     }
@@ -133,10 +134,12 @@ impl Hold for Careless<Box<dyn Hold>> {
 
 #[test]
 fn each_change_in_an_outage_is_logged_once_and_without_the_password() {
-    let (folder, is_down) = (tempfile::tempdir().unwrap(), Arc::new(AtomicBool::new(false)));
+    let folder = tempfile::tempdir().unwrap();
+    let is_down = Arc::new(AtomicBool::new(false));
     let clock = Arc::new(ScriptedClock::at(UnixTime::from_seconds(1_700_000_000)));
     let inner = FileStore::on(folder.path(), SystemDisk, Arc::clone(&clock));
-    let (store, own) = (Careless { inner, is_down: Arc::clone(&is_down) }, Arc::clone(&clock));
+    let store = Careless { inner, is_down: Arc::clone(&is_down) };
+    let own = Arc::clone(&clock);
     let make =
         move |settings: &_| Builder::<Snowflake>::on(Arc::clone(&own)).settings(settings).shared();
     let ids = lease("outage", store).node(7).without_keeper().start(make).unwrap();
@@ -152,14 +155,16 @@ fn each_change_in_an_outage_is_logged_once_and_without_the_password() {
         }
         lines("outage").split_off(before)
     };
-    let (failed, waiting) = ("WARN cannot renew the window", "DEBUG calls are waiting");
+    let failed = "WARN cannot renew the window";
+    let waiting = "DEBUG calls are waiting";
     let outage = logged(true);
     assert_begin(&outage, &[failed, waiting, "ERROR calls get no id"]);
     assert!(outage[0].contains("cannot renew at redis://me@cache"), "{outage:#?}");
     assert_begin(&logged(false), &["INFO windows are renewed again", "INFO ids resume"]);
 
     std::fs::remove_dir_all(folder.path()).unwrap();
-    let (lost, homeless) = ("WARN lost the node id", "ERROR cannot get a node id");
+    let lost = "WARN lost the node id";
+    let homeless = "ERROR cannot get a node id";
     assert_begin(&logged(true), &[lost, homeless, waiting, "ERROR calls get no id"]);
     assert_eq!(logged(false).last().unwrap(), "INFO ids resume");
     ids.close();

@@ -46,7 +46,9 @@ fn vectors() -> Vec<Value> {
 fn reference_ulids() {
     let vectors = vectors();
     assert_eq!(vectors.len(), 5);
-    let (mut times, mut nexts, mut invalid) = (0, 0, 0);
+    let mut times = 0;
+    let mut nexts = 0;
+    let mut invalid = 0;
     for vector in vectors {
         if let Some(text) = vector.get("invalid") {
             let error = text.as_str().unwrap().parse::<Id<Ulid>>().unwrap_err();
@@ -148,10 +150,13 @@ fn the_ulid_crate_reads_the_same_text_and_time() {
 #[test]
 fn threads_get_distinct_ids_in_strict_order() {
     let ids = Ulid::generator().unwrap();
-    let (seen, last) = (Mutex::new(HashSet::new()), Mutex::new(ids.generate().unwrap()));
+    let seen = Mutex::new(HashSet::new());
+    let last = Mutex::new(ids.generate().unwrap());
     std::thread::scope(|scope| {
         for batch in [1, 1, 50] {
-            let (ids, seen, last) = (&ids, &seen, &last);
+            let ids = &ids;
+            let seen = &seen;
+            let last = &last;
             scope.spawn(move || {
                 for _ in 0..3_000 {
                     let mut last = last.lock().unwrap();
@@ -194,7 +199,8 @@ fn generated_ids_increase_by_steps_that_vary() {
 #[test]
 fn random_bits_keep_generators_apart() {
     let clock = ScriptedClock::at(millis(NOON));
-    let (generators, ids_of_each) = (1_000_u32, 100_u32);
+    let generators = 1_000_u32;
+    let ids_of_each = 100_u32;
     // Estimate the chance that this test fails by bad luck. Each generator makes 100 consecutive
     // ids from a random start. Two generators collide if their starts are less than 100 apart in
     // either direction, which is about 200 times as likely as equal starts.
@@ -221,7 +227,8 @@ proptest! {
     ) {
         let clock = ScriptedClock::at(millis(NOON));
         let mut ids = Monotonic::<Ulid, _, _>::on(&clock, SystemRandom).unwrap();
-        let (mut now, mut last) = (NOON, ids.try_next().unwrap());
+        let mut now = NOON;
+        let mut last = ids.try_next().unwrap();
         for (jump, count) in jumps {
             now += jump;
             clock.set(millis(now));

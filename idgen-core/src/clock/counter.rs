@@ -80,7 +80,8 @@ impl<C: Clock> CounterClock<C> {
 
     #[cold]
     fn read_wall(&self) -> UnixTime {
-        let (nanos, wall) = (self.nanos(), self.wall.wall());
+        let nanos = self.nanos();
+        let wall = self.wall.wall();
         // Nanoseconds in an `i64` reach only 292 years before and after 1970. A time outside that
         // range is not stored, so the next call reads the reference clock again.
         if let Ok(since_1970) = i64::try_from(wall.as_nanos()) {

@@ -210,7 +210,8 @@ impl<C: Clock, O: ClockObserver> Disciplined<C, O> {
 
     /// How often each kind of event has happened.
     pub fn counts(&self) -> ClockCounts {
-        let (counts, relaxed) = (&self.counts, Ordering::Relaxed);
+        let counts = &self.counts;
+        let relaxed = Ordering::Relaxed;
         ClockCounts {
             small_regressions: counts.small_regressions.load(relaxed),
             large_regressions: counts.large_regressions.load(relaxed),
@@ -422,7 +423,8 @@ impl<C: Clock, O: ClockObserver> Clock for Disciplined<C, O> {
     fn wall_or_estimate(&self) -> UnixTime {
         let now = nanos(self.clock.monotonic());
         let (pace, at) = self.pace_at(now);
-        let (now, percent) = (now.max(at), self.settings.slew_percent);
+        let now = now.max(at);
+        let percent = self.settings.slew_percent;
         // If the pace has expired, we do not know whether the clock is still slewing (running fast
         // or slow to meet wall time). Compute the time for both cases; `steady` is the case in
         // which the slew ended when the pace expired. Return the earlier of the two, because after
@@ -452,7 +454,8 @@ impl<C: Clock, O: ClockObserver> Clock for Disciplined<C, O> {
     }
 
     fn fall_back_to(&self, confirmed: UnixTime) {
-        let (wall, skew) = (self.clock.wall().as_nanos(), self.settings.skew.as_nanos());
+        let wall = self.clock.wall().as_nanos();
+        let skew = self.settings.skew.as_nanos();
         let own = self.wall().as_nanos();
         // A smaller lead closes by slewing, which keeps ids in order.
         let is_far_ahead = own > wall && own.abs_diff(wall) > self.settings.alert.as_nanos();

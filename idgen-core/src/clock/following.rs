@@ -55,7 +55,8 @@ impl ProcessClockView {
 
     /// Returns wall time if it has been far ahead of `shown` for long enough, and otherwise `shown`.
     fn follow_if_due(&self, shown: UnixTime) -> UnixTime {
-        let (wall, least) = (SystemClock.wall(), ProcessClock::global().skew());
+        let wall = SystemClock.wall();
+        let least = ProcessClock::global().skew();
         let gap = Gap::of_nanos(wall.as_nanos() - shown.as_nanos());
         if !matches!(gap, Gap::Ahead(jump) if jump > least && jump <= FARTHEST) {
             DUE.store(0, Relaxed);

@@ -78,7 +78,8 @@ impl fmt::Display for NtpState {
             Self::Unsynchronised => f.write_str("unsynchronised"),
             Self::OffsetUnknown => f.write_str("synchronised, offset unknown"),
             Self::Synchronised { offset_nanos } => {
-                let (nanos, side) = (offset_nanos.unsigned_abs(), offset_nanos >= 0);
+                let nanos = offset_nanos.unsigned_abs();
+                let side = offset_nanos >= 0;
                 let side = if side { "behind" } else { "ahead" };
                 write!(f, "synchronised, {:?} {side}", Duration::from_nanos(nanos))
             }

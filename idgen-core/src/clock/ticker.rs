@@ -221,7 +221,8 @@ impl Cell {
         if !word::wake(&self.tick, tick) || self.alarm.ring() {
             return;
         }
-        let (cell, clock) = (Arc::downgrade(self), Arc::clone(&self.clock));
+        let cell = Arc::downgrade(self);
+        let clock = Arc::clone(&self.clock);
         if idgen_fork::spawn("idgen-ticker", move || run(&cell, &*clock)).is_err() {
             word::fall_asleep(&self.tick);
         }

@@ -286,7 +286,8 @@ pub(super) fn wait_for(
 ) -> Duration {
     let until = timebase.time_of(tick).as_nanos() - clock.wall().as_nanos();
     let until = Duration::from_nanos(u64::try_from(until.max(0)).unwrap_or(u64::MAX));
-    let (before, wait) = (clock.monotonic(), until.min(at_most));
+    let before = clock.monotonic();
+    let wait = until.min(at_most);
     clock.wait(wait);
     let waited = clock.monotonic().saturating_sub(before);
     if waited.is_zero() { wait } else { waited }

@@ -129,7 +129,8 @@ where
         &mut self,
         refill: impl FnOnce(&mut Cursor<S::Word>, &Engine<S::Word, T, O>) -> Result<S::Word, E>,
     ) -> Result<Id<S>, E> {
-        let (engine, Cursor { word, stop, step, .. }) = (&self.shared.engine, self.cursor);
+        let engine = &self.shared.engine;
+        let Cursor { word, stop, step, .. } = self.cursor;
         if word != stop && self.cursor.run.is_current(engine.line.peek()) {
             self.cursor.word = word.plus(step);
             return Ok(Id::from_word_unchecked(word));

@@ -191,7 +191,8 @@ impl<S: IdScheme, T: Ticks, O: Observer> Laned<S, T, O> {
         let mut run = taken.unwrap_or(LaneRun::EMPTY);
         let Engine { line, packer, .. } = &self.shared.engine;
         let refilled = run.refill(line, self.length);
-        let (mut word, mut offset) = (S::Word::default(), [0; 2]);
+        let mut word = S::Word::default();
+        let mut offset = [0; 2];
         match refilled {
             Ok(position) => {
                 run.stop_at(packer.stretch_end(position));

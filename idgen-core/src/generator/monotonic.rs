@@ -228,7 +228,8 @@ pub(super) struct Stepper<'a, S, T, R> {
 impl<'a, S: IdScheme, T: Ticks, R: RandomSource> Stepper<'a, S, T, R> {
     /// The greatest values of the tick and of the random bits.
     const MAX_PARTS: Parts = {
-        let (layout, random) = (S::LAYOUT, S::LAYOUT.payload_mask());
+        let layout = S::LAYOUT;
+        let random = S::LAYOUT.payload_mask();
         let whole = layout.tick_bits() + layout.payload_bits() == layout.width() as u32;
         assert!(
             layout.tick_bits() > 0 && whole && random & (random + 1) == 0,
@@ -299,7 +300,8 @@ impl<'a, S: IdScheme, T: Ticks, R: RandomSource> Stepper<'a, S, T, R> {
     #[cold]
     fn begin(&self, now: u64, last: Option<Last>) -> Result<Last, Stall> {
         let after = last.map_or(0, |last| last.tick.saturating_add(1));
-        let (tick, end) = (now.max(after), Self::MAX_PARTS.tick);
+        let tick = now.max(after);
+        let end = Self::MAX_PARTS.tick;
         if tick > end || last.is_some_and(|last| last.tick >= end) {
             return Err(Stall::LayoutEnded { now, last: end });
         }

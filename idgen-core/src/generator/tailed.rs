@@ -122,7 +122,8 @@ impl<S: IdScheme, T: Ticks, O: Observer, R: RandomSource> Tailed<S, T, O, R> {
 
     #[inline]
     fn try_fill_as<I>(&self, out: &mut [I], wrap: impl Fn(Id<S>) -> I) -> Result<usize, Stall> {
-        let (mut words, mut bits) = ([S::Word::default(); 64], [0; 64]);
+        let mut words = [S::Word::default(); 64];
+        let mut bits = [0; 64];
         let most = out.len().min(words.len());
         let words = &mut words[..most];
         let len = match self.engine.try_fill(words, |word| word) {

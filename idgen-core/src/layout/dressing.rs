@@ -322,7 +322,8 @@ mod tests {
         ) {
             let Ok(dressing) = Dressing::<u64>::new(&layout, node, block) else { return Ok(()) };
             let position = at % (dressing.axis().end() - 1);
-            let (current, next) = (dressing.dress(position), dressing.dress(position + 1));
+            let current = dressing.dress(position);
+            let next = dressing.dress(position + 1);
             prop_assert_ne!(current, next);
             if layout.is_time_ordered() {
                 prop_assert!(current < next, "{layout:?} at {position}");

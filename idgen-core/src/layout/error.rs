@@ -207,7 +207,9 @@ impl RangeError {
     }
 
     pub(super) fn of_field(name: Name, value: u64, min: u64, max: u64) -> Self {
-        let (value, min, max) = (value.into(), min.into(), max.into());
+        let value = value.into();
+        let min = min.into();
+        let max = max.into();
         Self { what: What::Field(name), value, min, max, scheme: None }
     }
 

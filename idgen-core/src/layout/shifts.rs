@@ -136,7 +136,8 @@ impl BitMap {
             let mut i = 0;
             while i < layout.len as usize {
                 let field = &layout.fields[i];
-                let (low, end) = (field.low as u32, field.low as u32 + field.bits as u32);
+                let low = field.low as u32;
+                let end = field.low as u32 + field.bits as u32;
                 if field.kind.role().equals(role) && low <= bit && bit < end {
                     #[expect(clippy::cast_possible_truncation, reason = "below the field's bits")]
                     let above = (bit - low) as u8;

@@ -40,7 +40,8 @@ pub(super) struct Piece {
 impl Unpacker {
     /// The unpacker of this layout.
     pub(crate) const fn for_layout(layout: &Layout) -> Self {
-        let (mut constant, mut expected) = (!mask(layout.width as u32), 0);
+        let mut constant = !mask(layout.width as u32);
+        let mut expected = 0;
         let mut i = 0;
         while i < layout.len as usize {
             let field = &layout.fields[i];
@@ -105,7 +106,9 @@ impl Pieces {
     /// adjacent to the previous piece, both in the id and in the unpacked number, the two are
     /// merged into one piece.
     const fn add(&mut self, field: &Field) {
-        let (from, bits, to) = (field.offset() as u32, field.bits() as u32, field.low as u32);
+        let from = field.offset() as u32;
+        let bits = field.bits() as u32;
+        let to = field.low as u32;
         if let Some(last) = self.len.checked_sub(1) {
             let above = &mut self.pieces[last];
             if above.from == from + bits && above.to == to + bits {

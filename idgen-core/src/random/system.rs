@@ -258,7 +258,8 @@ impl Buffer {
         // discards the words.
         let era = idgen_fork::era();
         self.encrypt(&self.words, Stamp::NONE, identity);
-        let (now, (last, quick)) = (coarse_wall_millis(), self.refills.get());
+        let now = coarse_wall_millis();
+        let (last, quick) = self.refills.get();
         let quick = if now.wrapping_sub(last) <= BUSY_MILLIS { quick + 1 } else { 0 };
         self.refills.set((now, quick.min(BUSY_BUFFERS)));
         self.busy_era.set(if quick >= BUSY_BUFFERS { era } else { 0 });
@@ -273,7 +274,8 @@ impl Buffer {
         // `try_borrow_mut` fails only if this function is re-entered on the same thread. That can
         // happen if a custom memory allocator generates ids. The inner call then uses a temporary,
         // freshly seeded key.
-        let (mut borrowed, mut spare) = (self.keys.try_borrow_mut(), Keys::UNSEEDED);
+        let mut borrowed = self.keys.try_borrow_mut();
+        let mut spare = Keys::UNSEEDED;
         let keys = borrowed.as_deref_mut().unwrap_or(&mut spare);
         keys.key_for(out.len()).fill(groups, stamp, wrap);
     }
@@ -298,7 +300,8 @@ impl Keys {
         if self.era != era {
             // This is the child of a fork or a restored snapshot, so another process may have the
             // same key. Force a new seed, so that the keys differ.
-            (self.words_until_reseed, self.era) = (0, era);
+            self.words_until_reseed = 0;
+            self.era = era;
         }
         if self.words_until_reseed < words {
             self.seed();
@@ -435,7 +438,8 @@ mod tests {
     /// the original until the seed is used up, and different words after that.
     #[test]
     fn a_clone_yields_other_words_once_the_seed_is_used_up() {
-        let (original, clone) = (Buffer::none(), Buffer::none());
+        let original = Buffer::none();
+        let clone = Buffer::none();
         original.word::<false>();
         original.keys.borrow_mut().words_until_reseed = MAX_WORDS_PER_KEY;
         clone.keys.replace(original.keys.borrow().clone());

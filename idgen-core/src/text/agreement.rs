@@ -67,7 +67,8 @@ proptest! {
         of_uuid in "[0-9a-fA-F]{8}(-[0-9a-fA-F]{4}){4}[0-9a-fA-F]{8}",
         of_ulid in "[0-8ILOilo][0-9A-TV-Za-z]{25}",
     ) {
-        let (of_uuid, of_ulid) = (of_uuid.as_bytes(), of_ulid.as_bytes());
+        let of_uuid = of_uuid.as_bytes();
+        let of_ulid = of_ulid.as_bytes();
         assert_eq!(uuid::decode(of_uuid), uuid::read_portably(of_uuid.try_into().unwrap()));
         assert_eq!(base32::decode(of_ulid), base32::read_portably(of_ulid.try_into().unwrap()));
     }

@@ -100,8 +100,8 @@ mod tests {
             assert_eq!(Form::Base32.encode(word), text);
             assert_eq!(Form::Base32.decode(text), Ok(word));
         }
-        let (text, word) =
-            ("014D2PF2DBSQQZXQ5TK1V58CGG", 0x0123_4567_89AB_CDEF_FEDC_BA98_7654_3210);
+        let text = "014D2PF2DBSQQZXQ5TK1V58CGG";
+        let word = 0x0123_4567_89AB_CDEF_FEDC_BA98_7654_3210;
         assert_eq!(Form::Base32.encode::<u128>(word), text);
         assert_eq!(Form::Base32.decode::<u128>(text), Ok(word));
     }

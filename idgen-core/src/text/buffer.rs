@@ -64,7 +64,8 @@ impl TextBuf {
     /// must be zero.
     #[inline(always)]
     pub(super) fn from_padded<const N: usize>(padded: [u8; N], len: u8) -> Self {
-        let (mut bytes, mut last) = ([0; Self::CAPACITY + 1], [0; 8]);
+        let mut bytes = [0; Self::CAPACITY + 1];
+        let mut last = [0; 8];
         last[..N - 32].copy_from_slice(&padded[32..]);
         let last = u64::from_le_bytes(last) | u64::from(len) << 56;
         bytes[..32].copy_from_slice(&padded[..32]);

@@ -145,7 +145,8 @@ mod tests {
         #[test]
         fn prop_rust_formatting(word: u64, shift in 0..64_u32) {
             let word = word >> shift;
-            let (written, expected) = (Form::Decimal.encode(word), word.to_string());
+            let written = Form::Decimal.encode(word);
+            let expected = word.to_string();
             proptest::prop_assert_eq!(written.as_str(), expected);
         }
     }

@@ -215,7 +215,8 @@ impl Form {
             Self::Base58 => 58,
             Self::Base62 => 62,
         };
-        let (mut number, mut index) = (0_u128, 0);
+        let mut number = 0_u128;
+        let mut index = 0;
         while index < text.len() {
             let Some(digit) = self.digit_at(index, text[index] as char) else { return None };
             if text[index] != b'-' {
@@ -384,7 +385,8 @@ mod tests {
     #[test]
     fn each_form_has_its_documented_widths() {
         let widths = |form: Form| {
-            let (narrow, wide) = (form.max_width::<u64>(), form.max_width::<u128>());
+            let narrow = form.max_width::<u64>();
+            let wide = form.max_width::<u128>();
             let fixed = (form.width::<u64>(), form.width::<u128>());
             assert_eq!(form.sorts(), fixed == (Some(narrow), Some(wide)));
             assert_eq!(form.sorts(), fixed != (None, None));

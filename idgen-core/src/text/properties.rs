@@ -161,7 +161,8 @@ fn a_huge_text_is_refused() {
     for character in ["1", "a", "é", "\0"] {
         let huge = character.repeat(1 << 20);
         for form in Form::ALL {
-            let (narrow, wide) = (form.decode::<u64>(&huge), form.decode::<u128>(&huge));
+            let narrow = form.decode::<u64>(&huge);
+            let wide = form.decode::<u128>(&huge);
             assert!(narrow.unwrap_err().at() <= 20 && wide.unwrap_err().at() <= 39);
         }
     }

@@ -100,7 +100,8 @@ impl<const BASE: usize, const PAIRS: usize> Radix<BASE, PAIRS> {
     pub(super) const fn in_either_case(mut self) -> Self {
         let mut letter = b'A';
         while letter <= b'Z' {
-            let (upper, lower) = (letter as usize, letter.to_ascii_lowercase() as usize);
+            let upper = letter as usize;
+            let lower = letter.to_ascii_lowercase() as usize;
             let is_upper = self.values[0][lower] == NOT_A_DIGIT;
             let (from, to) = if is_upper { (upper, lower) } else { (lower, upper) };
             let mut place = 0;
@@ -214,7 +215,8 @@ impl<const BASE: usize, const PAIRS: usize> Radix<BASE, PAIRS> {
     /// The eight characters of a value below [`Self::EIGHT`]. The first is in the lowest byte.
     #[inline]
     fn write_group(&self, value: u64) -> u64 {
-        let (front, back) = (value / Self::FOUR, value % Self::FOUR);
+        let front = value / Self::FOUR;
+        let back = value % Self::FOUR;
         self.write_pair(front / Self::TWO)
             | self.write_pair(front % Self::TWO) << 16
             | self.write_pair(back / Self::TWO) << 32
@@ -232,7 +234,8 @@ impl<const BASE: usize, const PAIRS: usize> Radix<BASE, PAIRS> {
     #[inline]
     fn read_group(&self, group: &[u8; GROUP]) -> Option<u64> {
         let [a, b, c, d, e, f, g, h] = *group;
-        let (front, back) = (self.read_four([a, b, c, d]), self.read_four([e, f, g, h]));
+        let front = self.read_four([a, b, c, d]);
+        let back = self.read_four([e, f, g, h]);
         (front | back < NOT_A_DIGIT).then(|| u64::from(front) * Self::FOUR + u64::from(back))
     }
 
@@ -271,7 +274,8 @@ impl<const BASE: usize, const PAIRS: usize> Radix<BASE, PAIRS> {
     /// Returns `BASE` to the power of `digits`, which must be at most eight.
     const fn values_of(digits: usize) -> u64 {
         assert!(digits <= GROUP);
-        let (mut values, mut digit) = (1, 0);
+        let mut values = 1;
+        let mut digit = 0;
         while digit < digits {
             values *= BASE as u64;
             digit += 1;

@@ -328,12 +328,15 @@ proptest! {
         let mut world = World::new();
         for (millis, jump, quiet) in steps {
             let jump = if quiet { 0 } else { i128::from(jump) * 1_000_000 };
-            let (before, wall, state) = (world.shown, world.wall, world.clock.state());
+            let before = world.shown;
+            let wall = world.wall;
+            let state = world.clock.state();
             let high = before.max(wall);
             world.monotonic += millis * 1_000_000;
             world.wall += i128::from(millis) * 1_000_000 + jump;
             let now = world.step();
-            let (elapsed, rose) = (i128::from(millis) * 1_000_000, world.shown - before);
+            let elapsed = i128::from(millis) * 1_000_000;
+            let rose = world.shown - before;
             let adopted = now == Following && world.shown == world.wall;
             // The clock can rise by less than 90 % of `elapsed` in the step in which it stops
             // following wall time. It then continues from the latest time that a reader can have

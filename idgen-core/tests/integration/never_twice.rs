@@ -387,7 +387,8 @@ fn threads_share_a_generator_and_get_no_id_twice() {
     let all: Vec<_> = std::thread::scope(|scope| {
         let threads: Vec<_> = (0..4)
             .map(|number| {
-                let (shared, laned) = (&shared, &laned);
+                let shared = &shared;
+                let laned = &laned;
                 scope.spawn(move || match number % 2 {
                     0 => collect(&|| shared.try_generate().ok()),
                     _ => collect(&|| laned.try_generate().ok()),

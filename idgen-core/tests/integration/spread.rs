@@ -19,7 +19,8 @@ fn spread(
     layout: &str,
     clock: &Arc<ScriptedClock>,
 ) -> Result<Box<dyn ErasedGenerator>, BuildError> {
-    let (layout, timebase) = (layout.parse().unwrap(), Some(Timebase::new(UnixTime::EPOCH, TICK)));
+    let layout = layout.parse().unwrap();
+    let timebase = Some(Timebase::new(UnixTime::EPOCH, TICK));
     let scheme = Scheme { name: Name::new("mine"), layout, timebase, text: Form::Decimal };
     let builder = Builder::of(scheme).clock(Arc::clone(clock)).max_drift(Duration::ZERO);
     builder.node(3).spread(true).erased()
@@ -41,7 +42,8 @@ fn remainders_are_even_at_every_rate() {
         [(3_600_000, 1), (100, 1), (1, 1), (1, 3), (7, 100), (1, 3_000), (1, 5_000)]
     {
         let clock = clock();
-        let (ids, mut made) = (spread("41:10:12", &clock).unwrap(), Vec::new());
+        let ids = spread("41:10:12", &clock).unwrap();
+        let mut made = Vec::new();
         while made.len() < 50_000 {
             clock.advance(TICK * pause);
             made.extend((0..burst).map(|_| ids.generate_word().unwrap()));

@@ -58,7 +58,8 @@ impl Case {
 
     /// Old ids with their ticks: at both ends, around the layout's end, and in between.
     fn old_ids(&self, random: u64) -> Vec<(u64, u64)> {
-        let ((first, last), end) = (self.ticks, 1 << self.old.layout.tick_bits());
+        let (first, last) = self.ticks;
+        let end = 1 << self.old.layout.tick_bits();
         let ticks = [first, last, end - 1, end, first + random % (last - first + 1)];
         let ticks = ticks.into_iter().filter(|tick| (first..=last).contains(tick));
         let all = ticks.flat_map(|tick| [0, random, u64::MAX].map(|low| (tick, low)));
@@ -91,7 +92,8 @@ fn cases() -> impl Strategy<Value = Case> {
 /// New ids with their times: at the change, at the layout's end, and in between.
 fn new_ids(both: &Succession, random: u64) -> Vec<(UnixTime, u128)> {
     let new = both.successor();
-    let (base, greatest) = (new.timebase.unwrap(), new.layout.unpack(u128::MAX));
+    let base = new.timebase.unwrap();
+    let greatest = new.layout.unpack(u128::MAX);
     let first = base.tick_at(both.change()).unwrap();
     let ticks = [first, greatest.tick, first + random % (greatest.tick - first + 1)];
     let id = |tick, low| (base.time_of(tick), new.pack(Parts { tick, ..low }).unwrap());
@@ -105,7 +107,8 @@ proptest! {
     fn prop_no_old_id_lies_among_the_new_ones(case in cases(), random: u64) {
         for both in case.successions() {
             let new = new_ids(&both, random);
-            let (least, greatest) = (new[0].1, new[3].1);
+            let least = new[0].1;
+            let greatest = new[3].1;
             prop_assert!(greatest.ilog2() < case.wanted.layout.significant_bits());
             for (_, old) in case.old_ids(random) {
                 prop_assert!(!(least..=greatest).contains(&old.into()), "{old} in {both:?}");
@@ -145,7 +148,8 @@ proptest! {
 
 /// A successor whose ids begin at second 5,000, above or below the old ids.
 fn planned(keeps_order: bool) -> Succession {
-    let (change, end) = (UnixTime::from_seconds(5_000), UnixTime::from_seconds(6_000));
+    let change = UnixTime::from_seconds(5_000);
+    let end = UnixTime::from_seconds(6_000);
     let old = Predecessor::until(scheme("41:10:12", 0, 1), 1 << 40, end, AfterEnd::Stop).unwrap();
     let side = if keeps_order { Succession::above } else { Succession::below };
     side(old, scheme("43:10:10", 0, 1), change).unwrap()

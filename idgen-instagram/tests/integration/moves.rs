@@ -77,7 +77,8 @@ impl World {
 /// while the clock is so far behind that window.
 #[test]
 fn a_restart_in_the_next_window_repeats_nothing() {
-    let (clock, shard) = (Arc::new(ScriptedClock::at(UnixTime::from_millis(NOON))), Shard::new(5));
+    let clock = Arc::new(ScriptedClock::at(UnixTime::from_millis(NOON)));
+    let shard = Shard::new(5);
     let shard = shard.unwrap();
     let base = Instagram::TIMEBASE.unwrap();
     let now = base.tick_at(clock.wall()).unwrap();

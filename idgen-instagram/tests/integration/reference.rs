@@ -22,7 +22,9 @@ fn reference_published_example() {
         assert_eq!(id.tick(), number("tick"));
         assert_eq!(id.field("shard"), Some(number("shard")));
         assert_eq!(id.sequence(), number("sequence"));
-        let (tick, node, sequence) = (number("tick"), number("shard"), number("sequence"));
+        let tick = number("tick");
+        let node = number("shard");
+        let sequence = number("sequence");
         let parts = Parts { tick, node, sequence, ..Parts::default() };
         assert_eq!(Id::<Instagram>::from_parts(parts).unwrap().to_string(), text);
         let epoch = Scheme::of::<Instagram>().timebase.unwrap().epoch();

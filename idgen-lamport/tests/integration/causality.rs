@@ -260,7 +260,9 @@ proptest! {
     ) {
         let wall = ScriptedClock::at(UnixTime::from_millis(NOON));
         let clock = hybrid(&wall, 1, Window::from_start(0));
-        let (mut pt, mut l, mut c) = (NOON, 0, 0);
+        let mut pt = NOON;
+        let mut l = 0;
+        let mut c = 0;
         for (passed, message) in events {
             pt += passed;
             wall.set(UnixTime::from_millis(pt));
@@ -330,7 +332,8 @@ fn a_block_of_a_custom_scheme_continues_after_an_observed_id() {
         let builder = Builder::<Short>::on(&wall).window(Window::from_start(0));
         builder.node(node).block(bits).shared().unwrap()
     };
-    let (block, other) = (clock(16, 3), clock(99, 0));
+    let block = clock(16, 3);
+    let other = clock(99, 0);
     for _ in 0..100 {
         let sent = other.tick().unwrap();
         block.observe(sent).unwrap();

@@ -60,7 +60,9 @@ const FRESH_NANOS: i128 = 5_000_000_000;
 
 fn check_time<S: IdScheme>(generate: fn() -> Id<S>) {
     let after = |nanos| UnixTime::from_nanos(SystemClock.wall().as_nanos() + nanos);
-    let (earliest, id, latest) = (after(-FRESH_NANOS), generate(), after(FRESH_NANOS));
+    let earliest = after(-FRESH_NANOS);
+    let id = generate();
+    let latest = after(FRESH_NANOS);
     let time = id.time().unwrap();
     assert!(earliest < time && time < latest, "{id} has the time {time}");
 }

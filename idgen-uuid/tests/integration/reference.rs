@@ -120,7 +120,8 @@ fn the_uuid_crate_agrees() {
     assert!(Id::<UuidV7>::try_from(v6).is_err());
 
     for (name, text) in [("", "empty"), ("www.example.com", "a name"), ("ü€𝄞", "not ASCII")] {
-        let (bytes, dns) = (name.as_bytes(), Namespace::DNS);
+        let bytes = name.as_bytes();
+        let dns = Namespace::DNS;
         let v3 = Uuid::new_v3(&Uuid::NAMESPACE_DNS, bytes);
         let v5 = Uuid::new_v5(&Uuid::NAMESPACE_DNS, bytes);
         assert_eq!(Uuid::from(UuidV3::of_name(dns, bytes)), v3, "{text}");

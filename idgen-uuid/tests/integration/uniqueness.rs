@@ -56,7 +56,8 @@ fn random_bits_keep_generators_apart() {
 
 /// Each random bit is set in about half of the ids, within 6 standard deviations.
 fn check_that_bits_vary<S: IdScheme<Word = u128>>(ids: &[Id<S>], random: u128) {
-    let (count, half) = (ids.len(), ids.len() / 2);
+    let count = ids.len();
+    let half = ids.len() / 2;
     for bit in (0..128).filter(|bit| random >> bit & 1 == 1) {
         let set = ids.iter().filter(|id| id.word() >> bit & 1 == 1).count();
         let distance = set.abs_diff(half);
@@ -80,7 +81,8 @@ fn random_bits_are_random() {
 
 #[test]
 fn a_node_is_no_real_address_unless_given() {
-    let (v1, v6) = (UuidV1::generator().unwrap(), UuidV6::generator().unwrap());
+    let v1 = UuidV1::generator().unwrap();
+    let v6 = UuidV6::generator().unwrap();
     for _ in 0..100 {
         for node in [v1.generate().unwrap().node(), v6.generate().unwrap().node()] {
             assert_eq!(node >> 40 & 1, 1, "{node:012x} has no multicast bit");
@@ -100,7 +102,8 @@ fn version_7_increases_over_threads() {
     let last = std::sync::Mutex::new(ids.generate().unwrap());
     std::thread::scope(|scope| {
         for batch in [1, 1, 7, 100] {
-            let (ids, last) = (&ids, &last);
+            let ids = &ids;
+            let last = &last;
             scope.spawn(move || {
                 for _ in 0..2_000 {
                     let mut last = last.lock().unwrap();
@@ -123,15 +126,18 @@ proptest! {
         let clock = ScriptedClock::at(NOON);
         let v7 = UuidV7::builder().clock(&clock).tailed().unwrap();
         let v6 = UuidV6::builder().clock(&clock).tailed().unwrap();
-        let (mut last7, mut last6) = (v7.generate().unwrap(), v6.generate().unwrap());
+        let mut last7 = v7.generate().unwrap();
+        let mut last6 = v6.generate().unwrap();
         let mut now = NOON.as_nanos();
         for (jump, ids) in jumps {
             now += i128::from(jump) * 1_000_000;
             clock.set(UnixTime::from_nanos(now));
             for _ in 0..ids {
-                let (next7, next6) = (v7.generate().unwrap(), v6.generate().unwrap());
+                let next7 = v7.generate().unwrap();
+                let next6 = v6.generate().unwrap();
                 prop_assert!(last7 < next7 && last6 < next6);
-                (last7, last6) = (next7, next6);
+                last7 = next7;
+                last6 = next6;
             }
         }
     }

@@ -42,7 +42,8 @@ pub(super) fn succession(
         faults.push(Fault::new("predecessor.signed", "true or false is needed", SIGNED.1));
     }
     let mut old = Predecessor::new(scheme?, first_id?, last_id?);
-    (old.is_signed, old.since) = (signed?, since);
+    old.is_signed = signed?;
+    old.since = since;
     let succession = Succession::new(old, successor?, change?);
     succession.map_err(|error| faults.push(Fault::new("predecessor", error, CHANGE.1))).ok()
 }

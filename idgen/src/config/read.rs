@@ -200,7 +200,8 @@ fn field(item: &Value, path: &str, faults: &mut Faults) -> Option<Field> {
     let kind = section.text("kind", EXAMPLE, faults, Kind::from_str);
     section.require(name.is_some(), "name", EXAMPLE, faults);
     section.require(bits.is_some(), "bits", EXAMPLE, faults);
-    let (name, bits) = (name?, u8::try_from(bits?).ok()?);
+    let name = name?;
+    let bits = u8::try_from(bits?).ok()?;
     let kind = match value {
         Some(value) => Some(Kind::Version(value)),
         None => kind.or_else(|| name.as_str().parse().ok()),

@@ -12,7 +12,9 @@ const TOLERANCE: Duration = Duration::from_secs(5);
 
 /// How far wall time is outside of the generator's present tick.
 pub(super) fn gap(ids: &dyn ErasedGenerator) -> Gap {
-    let (before, tick, after) = (SystemClock.wall(), ids.present_tick(), SystemClock.wall());
+    let before = SystemClock.wall();
+    let tick = ids.present_tick();
+    let after = SystemClock.wall();
     let Some((base, tick)) = ids.scheme().timebase.zip(tick) else {
         return Gap::Behind(Duration::ZERO);
     };

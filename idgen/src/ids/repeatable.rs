@@ -45,11 +45,13 @@ impl Repeatable {
     }
 
     fn next(&self) -> Result<u128, Stall> {
-        let (layout, number) = (&self.scheme.layout, self.count.fetch_add(1, Ordering::Relaxed));
+        let layout = &self.scheme.layout;
+        let number = self.count.fetch_add(1, Ordering::Relaxed);
         let ticks = number.checked_shr(layout.sequence_bits()).unwrap_or(0);
         let is_all_random = layout.tick_bits() == 0 && layout.payload_bits() > 0;
         let tick = if is_all_random { 0 } else { self.first_tick.saturating_add(ticks) };
-        let (node, sequence) = (self.seed & self.last.node, number & self.last.sequence);
+        let node = self.seed & self.last.node;
+        let sequence = number & self.last.sequence;
         // Each id has a source of its own, so that its bits do not depend on other threads.
         let [key, _] = idgen_core::Word::halves(ScriptedRandom::new(self.seed).word());
         let random = ScriptedRandom::new(key ^ number).word() & self.random_mask;

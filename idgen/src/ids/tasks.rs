@@ -27,7 +27,8 @@ impl AsyncWaits {
     }
 
     pub(super) async fn fill(&self, ids: &AnyGenerator, out: &mut [u128]) -> Result<(), FillError> {
-        let (mut filled, asked) = (0, out.len());
+        let mut filled = 0;
+        let asked = out.len();
         while filled < asked {
             let part = self.fill_part(ids, &mut out[filled..], |_| self.max_wait).await;
             filled += part.map_err(|error| FillError::new(filled, asked, error))?;

@@ -364,7 +364,8 @@ impl<S: IdScheme> Generator for Ids<S> {
             Dispatch::Static(ids) => return ids.fill(out),
             Dispatch::Dynamic(ids) => ids,
         };
-        let (mut words, asked) = ([0; PIECE], out.len());
+        let mut words = [0; PIECE];
+        let asked = out.len();
         for (number, piece) in out.chunks_mut(PIECE).enumerate() {
             let failed = ids.fill_words(&mut words[..piece.len()]).err();
             let made = failed.as_ref().map_or(piece.len(), |failed| failed.filled);

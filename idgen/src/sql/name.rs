@@ -23,7 +23,8 @@ pub struct NamePart {
 /// ```
 #[must_use]
 pub fn split_name(name: &str) -> Option<Vec<NamePart>> {
-    let (mut parts, mut rest) = (Vec::new(), name.chars().peekable());
+    let mut parts = Vec::new();
+    let mut rest = name.chars().peekable();
     loop {
         let quote = rest.next_if(|first| matches!(first, '"' | '`'));
         let mut text = String::new();

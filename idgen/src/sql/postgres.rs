@@ -155,7 +155,8 @@ impl Postgres {
     pub fn script(&self) -> Result<String, SqlError> {
         let Scheme { name, layout, .. } = self.scheme;
         let plan = Arithmetic::compute(self)?;
-        let (position, era) = (self.object("_position")?, self.object("_era")?);
+        let position = self.object("_position")?;
+        let era = self.object("_era")?;
         let node = (layout.node_bits() > 0).then_some(self.node);
         let of_node = node.map_or(String::new(), |node| format!(" of node {node}"));
         let holder = node.map_or("this scheme".into(), |node| format!("node {node}"));
@@ -301,7 +302,8 @@ pub(super) fn only_field(fields: &[Field], kind: Kind) -> Option<Option<&Field>>
 
 /// Epoch and tick length in microseconds, which is PostgreSQL's resolution.
 pub(super) fn micros(scheme: Name, base: &Timebase) -> Result<(i64, u64), SqlError> {
-    let (epoch, tick) = (base.epoch().as_nanos(), base.tick_nanos());
+    let epoch = base.epoch().as_nanos();
+    let tick = base.tick_nanos();
     if epoch % 1_000 != 0 || tick % 1_000 != 0 {
         return Err(SqlError::TooFine { scheme });
     }

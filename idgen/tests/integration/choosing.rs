@@ -53,7 +53,8 @@ fn the_questions_lead_to_every_scheme_and_no_other() {
 
 /// Returns the page with this table between its markers.
 fn spliced(page: &str, name: &str, table: &str) -> String {
-    let (begin, end) = (format!("<!-- {name} -->\n"), format!("<!-- end of {name} -->"));
+    let begin = format!("<!-- {name} -->\n");
+    let end = format!("<!-- end of {name} -->");
     let (before, rest) = page.split_once(&begin).unwrap_or_else(|| panic!("{begin} is missing"));
     let (_, after) = rest.split_once(&end).unwrap_or_else(|| panic!("{end} is missing"));
     format!("{before}{begin}\n{table}\n{end}{after}")

@@ -160,7 +160,8 @@ fn a_child_does_not_wait_for_a_static_that_is_being_made() {
 #[test]
 fn a_fork_between_two_pieces_gives_the_child_other_words() {
     let (mut reader, mut writer) = pipe().unwrap();
-    let (mut words, mut made) = (Vec::new(), None);
+    let mut words = Vec::new();
+    let mut made = None;
     SystemRandom.pieces(2_000, &mut |piece| match made {
         None => made = Some(fork().unwrap()),
         Some(_) => words.extend_from_slice(piece),
@@ -271,7 +272,8 @@ fn a_child_does_not_wait_for_threads_of_its_parent() {
     for name in ["ulid", "uuid-v7", "uuid-v4"] {
         let ids = generator(idgen::find(name).unwrap());
         let begun = Barrier::new(3);
-        let (over, deadline) = (AtomicBool::new(false), idgen_testkit::Deadline::start());
+        let over = AtomicBool::new(false);
+        let deadline = idgen_testkit::Deadline::start();
         std::thread::scope(|scope| {
             for _ in 0..2 {
                 scope.spawn(|| {

@@ -20,7 +20,9 @@ proptest! {
         for (id, text, length) in [(narrow.into(), ids.encode(narrow), 28), (wide, ids.encode(wide), 39)] {
             prop_assert_eq!((read(&text), text.len()), (Ok(id), length));
             for at in 0..text.len() {
-                let (before, own, after) = (&text[..at], &text[at..=at], &text[at + 1..]);
+                let before = &text[..at];
+                let own = &text[at..=at];
+                let after = &text[at + 1..];
                 let others = (' '..='~').map(String::from).chain(["".into(), "é".into(), format!("0{own}")]);
                 for other in others.filter(|other| other != own) {
                     prop_assert_eq!(read(&format!("{before}{other}{after}")), Err(Error::Text));
@@ -42,7 +44,8 @@ proptest! {
 
 #[test]
 fn the_first_key_encodes_and_all_decode() {
-    let (both, old) = (orders(&format!("{NEW}, {OLD}\n")), orders(OLD).encode(42_u64));
+    let both = orders(&format!("{NEW}, {OLD}\n"));
+    let old = orders(OLD).encode(42_u64);
     assert_eq!((both.decode(&old), both.encode(42_u64)), (Ok(42_u64), orders(NEW).encode(42_u64)));
     assert_eq!(orders(NEW).decode::<u64>(&old), Err(Error::Text));
     assert_eq!(format!("{both:?}"), r#"PublicIds { prefix: "order", .. }"#);

@@ -81,7 +81,8 @@ where
         arguments
     };
     let orders = make();
-    let (json, ids) = (write(&orders), orders.iter().map(|order| order.id).collect::<Vec<_>>());
+    let json = write(&orders);
+    let ids = orders.iter().map(|order| order.id).collect::<Vec<_>>();
     assert_eq!(read(&json), orders);
     [
         step(name, (), move |()| make()),

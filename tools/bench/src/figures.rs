@@ -88,7 +88,8 @@ mod tests {
             ..Figures::new(String::new(), None)
         };
         // In the second round the machine was ten times slower for both.
-        let (own, others) = (figures(&[2.0, 20.0, 2.0]), figures(&[4.0, 40.0, 4.0]));
+        let own = figures(&[2.0, 20.0, 2.0]);
+        let others = figures(&[4.0, 40.0, 4.0]);
         assert!((own.ratio_to(&others) - 0.5).abs() < 1e-9);
         assert!((own.nanos() - 2.0).abs() < 1e-9);
         assert!(median(Vec::new()).abs() < 1e-9);

@@ -227,10 +227,12 @@ mod tests {
         let (old, new) = (Some(Old(1_u8)), Some(New(2_u8)));
         for phase in Phase::ALL {
             let moment = Moment::of(phase);
-            let (retired, early) = (Untimely::Retired { phase }, Untimely::Early { phase });
+            let retired = Untimely::Retired { phase };
+            let early = Untimely::Early { phase };
             let of_old = Known { old, new: None::<New<u8>> };
             let of_new = Known { old: None::<Old<u8>>, new };
-            let (by_old, by_new) = (Either::<u8, u8>::Old(Old(1)), Either::<u8, u8>::New(New(2)));
+            let by_old = Either::<u8, u8>::Old(Old(1));
+            let by_new = Either::<u8, u8>::New(New(2));
             let late = phase >= Phase::OldWritesStopped;
             let has_no_index = phase < Phase::Constrained;
             let after = if late { Err(retired) } else { Ok(of_old) };

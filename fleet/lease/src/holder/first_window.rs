@@ -60,7 +60,8 @@ pub(crate) fn wait_for_start<'a>(
     // clock. So its clock must have reached `from - max_drift`.
     let own = (from > 0).then(|| from.saturating_sub(line.max_drift()));
     let shown = hold.shown(from)?.max(own);
-    let (what, recorded) = (hold.block().to_string(), shown.is_some());
+    let what = hold.block().to_string();
+    let recorded = shown.is_some();
     let early = move || LeaseError::Early {
         what: what.clone(),
         begins: base.map_or(UnixTime::EPOCH, |base| base.time_of(begins)),

@@ -63,12 +63,15 @@ impl<G: ErasedGenerator> Generators<G> {
         lease: &Lease,
         block: Block,
     ) -> Result<BlockGenerator<G>, LeaseError> {
-        let (mut settings, scheme) = (lease.settings, lease.realm.scheme());
-        (settings.node, settings.start) = (Some(block.first()), Start::Nothing);
+        let mut settings = lease.settings;
+        let scheme = lease.realm.scheme();
+        settings.node = Some(block.first());
+        settings.start = Start::Nothing;
         settings.on_jump = lease.store.on_jump();
         let generator = (self.make)(scheme, &settings)?;
         generator.windowed().ok_or(LeaseError::NoLine { scheme: scheme.name })?;
-        let (namespace, order) = (lease.realm.namespace(), lease.order);
+        let namespace = lease.realm.namespace();
+        let order = lease.order;
         Ok(BlockGenerator { generator, namespace, block, order, fork_generation: generation() })
     }
 

@@ -54,8 +54,10 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
         if self.has_ended() {
             return;
         }
-        let (period, rest) = (self.announce_period(), self.rest());
-        let (lease, node) = (&period.lease, period.node());
+        let period = self.announce_period();
+        let rest = self.rest();
+        let lease = &period.lease;
+        let node = period.node();
         let may_rest =
             node.as_ref().filter(|it| it.rest_period.is_some() && self.health().is_good());
         let phase = match may_rest.zip(lease.idle_limit()) {
@@ -131,7 +133,9 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
 
     /// Takes another node id, because this process has none that can issue ids.
     fn replace_node(&self, period: &Period) {
-        let (lease, old, switch) = (&period.lease, period.node(), &self.generators.switch);
+        let lease = &period.lease;
+        let old = period.node();
+        let switch = &self.generators.switch;
         let from = if self.is_inherited() {
             if self.health().is_good() {
                 lease.report(&Event::Forked);
@@ -140,8 +144,8 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
         } else {
             old.as_ref().map_or(0, |old| old.abandon(&self.generators))
         };
-        let (is_restored, waits) =
-            (old.is_some_and(|it| it.is_dropped()), |at| self.report_waiting(at));
+        let is_restored = old.is_some_and(|it| it.is_dropped());
+        let waits = |at| self.report_waiting(at);
         let fails = |error| _ = self.set_health(Health::Homeless { error });
         let ended = &switch.is_closed;
         match LeasedNode::acquire(lease, &self.generators, from, is_restored, ended, &waits, &fails)
@@ -226,7 +230,8 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
         let realm = &self.lease().realm;
         let base = realm.scheme().timebase;
         let time = |ticks| realm.duration(ticks);
-        let (interval, line) = (time(node.interval()), self.line());
+        let interval = time(node.interval());
+        let line = self.line();
         let poll = (interval / 16).clamp(PAUSES.0, PAUSES.1);
         let is_calm = || {
             let is_changing = self.lease().change().is_some_and(|it| it.stage != Stage::Aborted);

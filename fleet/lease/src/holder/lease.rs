@@ -262,7 +262,8 @@ impl Lease {
 
     /// Whether the process would be safe in a store that has forgotten the change, with the reason.
     pub(crate) fn check_settings(&self) -> Result<String, String> {
-        let (window, own) = (self.longest_window(), self.store.changes().map(|it| it.own_window()));
+        let window = self.longest_window();
+        let own = self.store.changes().map(|it| it.own_window());
         if self.succession.is_some() {
             Err("its own settings name an earlier layout".into())
         } else if own.is_some_and(|own| own < window) {
@@ -282,8 +283,8 @@ impl Lease {
             if self.is_typed {
                 return Err("its layout is compiled in".into());
             }
-            (lease.succession, lease.since) =
-                (Some(succession.after(self.since)), Some(succession.change()));
+            lease.succession = Some(succession.after(self.since));
+            lease.since = Some(succession.change());
         }
         Ok(lease)
     }

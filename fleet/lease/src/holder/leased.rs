@@ -91,7 +91,8 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
     #[must_use]
     pub fn can_generate(&self) -> bool {
         let is_good = self.health().is_good();
-        let (state, line) = (self.state(), self.state().line());
+        let state = self.state();
+        let line = self.state().line();
         let hangs = || {
             let node = state.present().node();
             state.rest().phase() == Phase::Awake && node.is_some_and(|it| it.is_renewing())
@@ -133,7 +134,8 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
     /// [rests](Self::is_resting), this tick can be in the past.
     #[must_use]
     pub fn window_end(&self) -> u64 {
-        let (node, switch) = (self.state().present().node(), &self.state().generators.switch);
+        let node = self.state().present().node();
+        let switch = &self.state().generators.switch;
         node.map_or_else(|| switch.end(switch.current()), |node| node.end())
     }
 

@@ -129,7 +129,8 @@ impl LeasedNode {
         let is_wanted =
             || if ended.load(Ordering::Relaxed) { Err(LeaseError::Ended) } else { Ok(()) };
         is_wanted()?;
-        let (fork_generation, era) = (generation(), restore::era());
+        let fork_generation = generation();
+        let era = restore::era();
         let events = |event| match event {
             Event::Failed { error } => announce_failure(error),
             event => lease.report(&event),
@@ -142,7 +143,8 @@ impl LeasedNode {
             .zip(lease.store.changes())
             .map_or(Ok(()), |(succession, store)| store.recall(succession))?;
         let index = generators.index_of(lease, hold.block())?;
-        let (line, reach) = (generators.line(index), lease.reach());
+        let line = generators.line(index);
+        let reach = lease.reach();
         // A line takes no tick twice, even if the store has forgotten that it granted it.
         let from = Some(generators.switch.end(index))
             .filter(|&end| end > hold.begins())
@@ -162,7 +164,8 @@ impl LeasedNode {
         // `ask` returns `None` if the clock was set back after the wait.
         let ask = progress.ask(interval, reach).ok_or_else(early)?;
         let ask = within_layout(line, ask).map_err(|Ask { from: start, length }| {
-            let (end, last) = (start.saturating_add(length), line.last_tick());
+            let end = start.saturating_add(length);
+            let last = line.last_tick();
             WindowError::PastEnd { start, end, last }
         })?;
         let window = hold.grant(ask).inspect_err(|error| fall_back(line, ask, error))?;
@@ -228,15 +231,19 @@ impl LeasedNode {
         lease: &Lease,
         generators: &Generators<impl ErasedGenerator>,
     ) -> Result<Option<Window>, StoreError> {
-        let (line, mut hold) = (generators.line(self.index), lock(&self.hold));
+        let line = generators.line(self.index);
+        let mut hold = lock(&self.hold);
         let Some(hold) = hold.as_mut() else { return Ok(None) };
         self.term.store(hold.term(), Ordering::Relaxed);
-        let (era, end, interval) = (restore::era(), self.end(), self.interval());
+        let era = restore::era();
+        let end = self.end();
+        let interval = self.interval();
         let is_dropped = self.era() != era;
         if is_dropped {
             line.revoke();
         }
-        let (now, reached) = (line.now(), if is_dropped { end } else { line.reached() });
+        let now = line.now();
+        let reached = if is_dropped { end } else { line.reached() };
         // After a dropped window, ask only when the generator can use the next one.
         let is_early = is_dropped && now.saturating_add(line.max_drift()) < end;
         let ask = Progress { now, reached, end }.due(interval, self.reach).filter(|_| !is_early);
@@ -361,7 +368,8 @@ pub(crate) fn intervals(
     line: &dyn Windowed,
     reach: Reach,
 ) -> Result<(u64, u64), LeaseError> {
-    let (base, longest) = (lease.realm.scheme().timebase, reach.ticks());
+    let base = lease.realm.scheme().timebase;
+    let longest = reach.ticks();
     let drift = base.map_or(0, |_| line.max_drift());
     if base.is_some() && (drift > longest / 2 || drift + 2 > longest) {
         let time = |ticks| lease.realm.duration(ticks);

@@ -64,7 +64,8 @@ impl Reserve {
         guard: &SwitchGuard<'_, BlockGenerator<G>>,
     ) -> Option<Block> {
         let (LongWindow { block, index, end, era, .. }, now) = self.usable(lease, generators)?;
-        let (was_in_use, current) = (guard.is_open(index), generators.switch.current());
+        let was_in_use = guard.is_open(index);
+        let current = generators.switch.current();
         let is_alike = generators.current().namespace == lease.realm.namespace();
         let reached = if is_alike && !was_in_use { guard.seal(current) } else { 0 };
         let start = now.max(reached).max(generators.switch.end(index));
@@ -96,7 +97,8 @@ impl Reserve {
             }
             return had_one;
         };
-        let (mut renewal, period) = (lock(&self.renewal), lease.reach().ticks());
+        let mut renewal = lock(&self.renewal);
+        let period = lease.reach().ticks();
         let due =
             *renewal.due.get_or_insert(if is_urgent { now } else { now.saturating_add(period) });
         let is_set_back = due > now.saturating_add(period);
@@ -130,7 +132,8 @@ impl Reserve {
             None => generators.take(lease, (store, realm), &drop)?,
         };
         let (hold, _) = renewal.hold.insert((hold, era));
-        let (block, begins) = (hold.block(), hold.begins());
+        let block = hold.block();
+        let begins = hold.begins();
         let old =
             lock(&self.long_window).filter(|it| (it.block, it.end, it.era) == (block, begins, era));
         if old.is_none() {
@@ -138,7 +141,8 @@ impl Reserve {
             hold.keep()?;
         }
         let index = generators.index_of(lease, block)?;
-        let (line, reach) = (generators.line(index), Reach::of(realm.scheme().timebase, *outage));
+        let line = generators.line(index);
+        let reach = Reach::of(realm.scheme().timebase, *outage);
         let ask = Progress { now: line.now(), reached: 0, end: begins }.ask(reach.ticks(), reach);
         let Some(Ok(ask)) = ask.map(|ask| within_layout(line, ask)) else {
             return Ok(hold.keep()?);
@@ -151,7 +155,8 @@ impl Reserve {
 
     /// Gives the block and the unused stock back to the store.
     pub(crate) fn release(&self, generators: &Generators<impl ErasedGenerator>) {
-        let (mut renewal, guard) = (lock(&self.renewal), generators.switch.lock());
+        let mut renewal = lock(&self.renewal);
+        let guard = generators.switch.lock();
         let reached =
             lock(&self.long_window).take().map_or(0, |long_window| guard.seal(long_window.index));
         drop(guard);
@@ -172,7 +177,8 @@ impl Reserve {
         lease: &Lease,
         generators: &Generators<impl ErasedGenerator>,
     ) -> Option<ReserveHealth> {
-        let (outage, base) = (store_of(lease)?.outage, lease.realm.scheme().timebase?);
+        let outage = store_of(lease)?.outage;
+        let base = lease.realm.scheme().timebase?;
         let usable = self.usable(lease, generators).filter(|_| !generators.switch.has_ended());
         let ticks = usable.map_or(0, |(long_window, now)| long_window.end - now);
         Some(ReserveHealth {

@@ -95,7 +95,8 @@ impl Rest {
             Some(busy) => {
                 let is_idle = seen.now.abs_diff(busy.now) >= after;
                 if is_idle && state.phase == Phase::Awake && !state.is_forbidden {
-                    (state.phase, state.has_rested) = (Phase::Resting, true);
+                    state.phase = Phase::Resting;
+                    state.has_rested = true;
                 }
             }
         }
@@ -133,7 +134,8 @@ impl Rest {
     /// Ends all rests and all waits for good, because the lease has ended.
     pub(crate) fn stop(&self) {
         let mut state = lock(&self.state);
-        (state.is_forbidden, state.phase) = (true, Phase::Awake);
+        state.is_forbidden = true;
+        state.phase = Phase::Awake;
         self.woken.notify_all();
     }
 

@@ -102,11 +102,13 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
         if let Some((parent, child)) = self.lease().store.changes().zip(store.changes()) {
             parent.known().states().for_each(|change| child.known().remember(change));
         }
-        let (lease, reached) = (Lease { store, ..self.lease().clone() }, self.line().reached());
+        let lease = Lease { store, ..self.lease().clone() };
+        let reached = self.line().reached();
         let generators = Generators::new(Arc::clone(&self.generators.make));
         Some(generators.build(&lease, block).map(|mut built| {
             built.fork_generation = built.fork_generation.wrapping_sub(1); // in another process
-            let (index, guard) = (generators.switch.add(built), generators.switch.lock());
+            let index = generators.switch.add(built);
+            let guard = generators.switch.lock();
             guard.open(index, reached..reached.saturating_add(1), idgen_core::restore::era());
             guard.seal(index);
             drop(guard);
@@ -171,7 +173,8 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
     /// Turns to the next configuration if its fence has come. If `needs_window`, also turns to the
     /// reserve unless there is a window. Returns whether there is one now. The call asks no store.
     pub(crate) fn switch_if_due(&self, needs_window: bool) -> bool {
-        let (guard, mut on_reserve) = (self.generators.switch.lock(), None);
+        let guard = self.generators.switch.lock();
+        let mut on_reserve = None;
         let fence =
             || self.lease().change().map_or(0, |it| it.configuration.fence(&self.lease().realm));
         if let Some(next) = self.upcoming().filter(|_| self.line().now() >= fence()) {
@@ -183,7 +186,8 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
                 on_reserve = next.reserve().open(&next.lease, &self.generators, &guard);
             }
         }
-        let (present, now) = (self.present(), self.line().now());
+        let present = self.present();
+        let now = self.line().now();
         if needs_window && !guard.has_window(now) {
             on_reserve = present.reserve().open(&present.lease, &self.generators, &guard);
         }
@@ -251,7 +255,8 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
         if !self.lease().has_keeper {
             return self.release_all();
         }
-        let (state, (done, is_done)) = (Arc::clone(self), mpsc::channel::<()>());
+        let state = Arc::clone(self);
+        let (done, is_done) = mpsc::channel::<()>();
         let last = move || {
             state.release_all();
             drop(done);

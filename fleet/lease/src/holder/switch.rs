@@ -107,7 +107,8 @@ impl<T: HasLine> SwitchGuard<'_, T> {
     /// Makes a line the current one, and gives it the part of `ticks` that follows all earlier ids.
     /// The ticks were requested in the era `asked_in`. Returns the first tick, if the line got any.
     pub(crate) fn open(&self, index: usize, ticks: Range<u64>, asked_in: u64) -> Option<u64> {
-        let (switch, current) = (self.switch, self.switch.current());
+        let switch = self.switch;
+        let current = self.switch.current();
         let Slot { generator, end, .. } = switch.slots.get(index);
         if generator.order() < switch.generator(current).order() || switch.has_ended() {
             return None;

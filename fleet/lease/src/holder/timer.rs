@@ -102,7 +102,8 @@ impl Future for Pause<'_> {
             return Poll::Ready(());
         }
         let signal = self.signal.map(|(signal, _)| signal.address());
-        let (timer, sleeper) = (TIMER.here(), Sleeper { waker: context.waker().clone(), signal });
+        let timer = TIMER.here();
+        let sleeper = Sleeper { waker: context.waker().clone(), signal };
         let mut state = lock(&timer.state);
         if self.signal.is_some_and(|(signal, seen)| signal.count() != seen) {
             return Poll::Ready(());
@@ -172,7 +173,8 @@ impl Timer {
 
     /// Blocks until a sleep ends, and returns its waker. Returns `None` if the thread should end.
     fn next_due(&self) -> Option<Waker> {
-        let (mut state, mut has_lingered) = (lock(&self.state), false);
+        let mut state = lock(&self.state);
+        let mut has_lingered = false;
         loop {
             let now = SystemClock.monotonic();
             let wait = match state.sleepers.first_entry() {

@@ -41,7 +41,8 @@ pub(crate) fn event(realm: &Realm, event: &Event) {
         }
         Event::Granted { start, end } => emit!(TRACE, realm, start, end, "got a window"),
         Event::Failed { error } => {
-            let (error, remedy) = (shown(error), error.remedy());
+            let remedy = error.remedy();
+            let error = shown(error);
             emit!(
                 WARN,
                 realm,

@@ -26,7 +26,8 @@ impl Client {
     /// # Errors
     /// As for [`admit`](Self::admit), and if the namespace belongs to another scheme.
     pub fn init(&self, realm: &Realm) -> Result<Initialised, StoreError> {
-        let (found, others) = (self.fleet()?, self.namespaces.read_all(None)?);
+        let found = self.fleet()?;
+        let others = self.namespaces.read_all(None)?;
         let is_known = self.read(realm, Some(Block::FIRST))?.reading.namespace.is_some();
         let pinned = self.terms.fleet;
         let is_restored = self.restore_identity()?;
@@ -149,7 +150,8 @@ impl Client {
                 self.server().prepare()?;
                 continue;
             };
-            let (realm_text, margins) = (realm.describe(), self.terms.margins);
+            let realm_text = realm.describe();
+            let margins = self.terms.margins;
             // Another store may have used the node ids of a range until now. So grant no past tick,
             // even to a holder whose clock is behind.
             let past = fleet.restricts().then(|| before(reading.now, margins.wait()));

@@ -139,10 +139,8 @@ impl Client {
             if fleet != read {
                 return Err(contended(self));
             }
-            let (nodes, set_at) = (
-                fleet.nodes.or(self.terms.nodes).or(Some(Nodes::All)),
-                fleet.next_set_at(self.wall()),
-            );
+            let nodes = fleet.nodes.or(self.terms.nodes).or(Some(Nodes::All));
+            let set_at = fleet.next_set_at(self.wall());
             Ok(Fleet { nodes, reserve, set_at, ..fleet.clone() })
         })
     }

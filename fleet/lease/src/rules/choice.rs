@@ -230,7 +230,8 @@ mod tests {
         fn prop_each_block_comes_once_starting_at_the_given_node_id(
             bits in 0..=8_u8, size in 0..=8_u32, first: u64,
         ) {
-            let (realm, size) = (realm(bits), size.min(bits.into()));
+            let realm = realm(bits);
+            let size = size.min(bits.into());
             let blocks: Vec<_> = Order::new(&realm, size, first).collect();
             let first = first & realm.last_node();
             prop_assert!((blocks[0].first()..=blocks[0].last()).contains(&first));
@@ -242,7 +243,8 @@ mod tests {
         fn prop_an_order_within_a_range_has_exactly_its_blocks(
             size in 0..=6_u32, first: u64, one in 0..64_u64, other in 0..64_u64,
         ) {
-            let (realm, nodes) = (realm(6), one.min(other)..=one.max(other));
+            let realm = realm(6);
+            let nodes = one.min(other)..=one.max(other);
             let mut blocks: Vec<_> = Order::within(&realm, size, first, &nodes).collect();
             blocks.sort_unstable();
             let is_inside = |it: &Block| nodes.contains(&it.first()) && nodes.contains(&it.last());
@@ -254,7 +256,8 @@ mod tests {
         /// block until the other half is full, apart from the two greatest node ids.
         #[test]
         fn prop_half_of_the_node_ids_stay_whole(bits in 3..=8_u8, first: u64) {
-            let (realm, mut held) = (realm(bits), Vec::new());
+            let realm = realm(bits);
+            let mut held = Vec::new();
             for _ in 0..(1 << (bits - 1)) - 2 {
                 prop_assert!(take(&mut held, Order::new(&realm, 0, first)).is_some());
             }
@@ -266,7 +269,8 @@ mod tests {
         fn prop_the_two_greatest_node_ids_are_taken_last(
             size in 0..=3_u32, first: u64, lowest in 0..=56_u64,
         ) {
-            let (realm, mut held) = (realm(6), Vec::new());
+            let realm = realm(6);
+            let mut held = Vec::new();
             let order = Order::within(&realm, size, first, &(lowest..=63));
             while take(&mut held, order.clone()).is_some() {}
             prop_assert_eq!(held.len(), order.count());
@@ -278,7 +282,8 @@ mod tests {
     /// the chance that they begin at the same node id is 1 in 1,024.
     #[test]
     fn each_node_id_is_equally_likely_to_come_first() {
-        let (realm, mut counts) = (realm(10), [0_u32; 1_024]);
+        let realm = realm(10);
+        let mut counts = [0_u32; 1_024];
         for number in 0..64 * 1_024_u64 {
             let first = Order::new(&realm, 0, number.wrapping_mul(0x9E37_79B9_7F4A_7C15)).next();
             counts[usize::try_from(first.unwrap().first()).unwrap()] += 1;

@@ -81,8 +81,8 @@ impl Configuration {
 
     /// Gives the configuration the namespace that its other fields call for.
     pub(crate) fn with_own_namespace(self) -> Self {
-        let (stem, fingerprint) =
-            (Self::stem(self.replaces.as_str()), crc32fast::hash(self.text().as_bytes()));
+        let stem = Self::stem(self.replaces.as_str());
+        let fingerprint = crc32fast::hash(self.text().as_bytes());
         let name = Name::try_new(&format!("{stem:.*}-c{fingerprint:08x}", Self::LONGEST_STEM));
         Self { namespace: name.unwrap_or(self.replaces), ..self }
     }
@@ -93,9 +93,11 @@ impl Configuration {
         succession: &Succession,
         window: Duration,
     ) -> impl Iterator<Item = Self> {
-        let (old, new, at) =
-            (*succession.predecessor(), *succession.successor(), succession.change());
-        let (namespace, stem) = (new.name, Self::stem(new.name.as_str()));
+        let old = *succession.predecessor();
+        let new = *succession.successor();
+        let at = succession.change();
+        let namespace = new.name;
+        let stem = Self::stem(new.name.as_str());
         let first = Name::try_new(stem).ok().filter(|_| stem.len() < Self::LONGEST_STEM);
         let is_own =
             format!("{:.*}", Self::LONGEST_STEM, Self::stem(old.scheme.name.as_str())) == stem;
@@ -106,7 +108,8 @@ impl Configuration {
         let ids = ids.map(|(gap_ends, timebase)| NewIds { layout: new.layout, timebase, gap_ends });
         let retired = first.into_iter().chain(is_own.then_some(old.scheme.name));
         retired.filter(move |_| ids.is_some()).map(move |replaces| {
-            let (number, old_wait) = (1, window);
+            let number = 1;
+            let old_wait = window;
             Self { number, namespace, replaces, at, window, nodes: None, ids, old_wait }
         })
     }
@@ -122,7 +125,8 @@ impl Configuration {
             old_ms: millis(self.old_wait),
             nodes: self.nodes.clone().map(RangeInclusive::into_inner),
             ids: self.ids.map(|NewIds { layout, timebase, gap_ends }| {
-                let (epoch, tick) = (timebase.epoch().as_nanos(), timebase.tick_nanos());
+                let epoch = timebase.epoch().as_nanos();
+                let tick = timebase.tick_nanos();
                 (layout.to_string(), epoch, tick, seconds(gap_ends))
             }),
         };

@@ -242,7 +242,8 @@ mod tests {
             set_at: u32::MAX.into(),
             door: Door::Open,
         };
-        let (seal, to) = (u64::MAX, "x".repeat(fleet.room_for_address()));
+        let seal = u64::MAX;
+        let to = "x".repeat(fleet.room_for_address());
         assert!(to.len() >= "...01234567".len(), "no room for the hash of an address: {to}");
         fleet.door = Door::Sealed { seal, to, arrival: Some(seal) };
         let text = serde_json::to_string(&fleet).unwrap();

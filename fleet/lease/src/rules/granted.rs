@@ -72,7 +72,8 @@ impl GrantedNodes {
         damaged: usize,
         place: &str,
     ) -> StoreError {
-        let (namespace, nodes) = (realm.namespace(), &self.nodes);
+        let namespace = realm.namespace();
+        let nodes = &self.nodes;
         if Order::within(realm, bits, 0, nodes).next().is_none() {
             let why = format!(
                 "grants only the node ids {nodes:?}, which contain no block of 2^{bits}; use a \

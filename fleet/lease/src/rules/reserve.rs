@@ -186,7 +186,8 @@ mod tests {
     /// The names are stored, so they must stay as they are.
     #[test]
     fn each_reserve_of_each_namespace_has_its_own_name() {
-        let (short, long) = (Name::new("snowflake"), "orders-of-customers-");
+        let short = Name::new("snowflake");
+        let long = "orders-of-customers-";
         let names = [
             hour().namespace(short),
             hour().with_percent(25).unwrap().namespace(short),

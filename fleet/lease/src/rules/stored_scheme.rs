@@ -105,8 +105,8 @@ mod tests {
     #[test]
     fn only_what_makes_ids_equal_counts() {
         let text = |layout, time| format!("orders ids of {layout} in ticks of {time}");
-        let (time, plain) =
-            ("1ms since 2020", "snowflake ids of 41:5:5:12 in ticks of 1ms since 2020");
+        let time = "1ms since 2020";
+        let plain = "snowflake ids of 41:5:5:12 in ticks of 1ms since 2020";
         for same in ["41:10:12", "sign=1:time=41:shard=3:region(node)=7:counter=12"] {
             assert!(is_same_space(plain, &text(same, time)), "{same}");
         }

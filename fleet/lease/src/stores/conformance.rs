@@ -104,7 +104,9 @@ fn block(realm: &Realm, node: u64, bits: u32) -> Block {
 }
 
 fn holders_exclude_each_other<S: Store>(open: &impl Fn() -> S) {
-    let (realm, one, other) = (realm("conformance-holders"), open(), open());
+    let realm = realm("conformance-holders");
+    let one = open();
+    let other = open();
     let seven = block(&realm, 7, 0);
     let hold = take(&one, &realm, Wanted::This(seven));
     assert_eq!(hold.block(), seven, "another block than the one asked for");
@@ -130,7 +132,8 @@ fn holders_exclude_each_other<S: Store>(open: &impl Fn() -> S) {
 fn windows_follow_each_other<S: Store>(open: &impl Fn() -> S) {
     let realm = realm("conformance-windows");
     let wanted = Wanted::This(block(&realm, 3, 0));
-    let (mut end, mut last_term) = (0, 0);
+    let mut end = 0;
+    let mut last_term = 0;
     for length in [10, 1, 5_000] {
         // Each round uses a new client, as after a crash.
         let mut hold = take(&open(), &realm, wanted);
@@ -171,7 +174,8 @@ fn a_release_gives_back_what_was_not_issued<S: Store>(open: &impl Fn() -> S) {
 }
 
 fn blocks_exclude_what_they_overlap<S: Store>(open: &impl Fn() -> S) {
-    let (realm, store) = (realm("conformance-blocks"), open());
+    let realm = realm("conformance-blocks");
+    let store = open();
     let single = take(&store, &realm, Wanted::This(block(&realm, 5, 0)));
     for (node, bits) in [(4, 1), (4, 2), (0, 3)] {
         let refused = store.acquire(&realm, Wanted::This(block(&realm, node, bits)), &drop);

@@ -111,7 +111,8 @@ impl Fences {
     pub(crate) fn refresh(&mut self) -> Result<(), StoreError> {
         let store = &*self.store;
         self.refreshed_at = store.wall();
-        let (mut origins, mut namespace) = (Vec::new(), self.namespace);
+        let mut origins = Vec::new();
+        let mut namespace = self.namespace;
         while let Some(origin) = configuration(store, namespace)? {
             let is_reserve = self.realm.namespace() != self.namespace;
             let lead = if is_reserve { origin.reserve_lead() } else { origin.window };
@@ -199,7 +200,8 @@ impl Fences {
         let start = window.start().max(self.begins);
         let end = window.end().min(start.saturating_add(self.ticks_left(start)?));
         Window::new(start, end).map_err(|_| {
-            let (namespace, begins) = (self.namespace, self.realm.dated(start));
+            let namespace = self.namespace;
+            let begins = self.realm.dated(start);
             let why = format!("grants no ticks of {namespace} before {begins}; wait until then");
             Remedy::Wait.error(&self.store.place(), why)
         })

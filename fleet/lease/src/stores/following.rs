@@ -60,7 +60,8 @@ impl Following {
     pub fn follow(&self) -> Result<bool, StoreError> {
         let Stores { state, has_ever_moved, .. } = &*self.0;
         let seen = self.read_seal().unwrap_or_else(|_| state.load(Ordering::Relaxed));
-        let (seal, is_next) = (seen >> 1, seen & 1 == 1);
+        let seal = seen >> 1;
+        let is_next = seen & 1 == 1;
         let (here, there) = (self.store(is_next), self.store(!is_next));
         let is_noted = |key: String| there.note(&key).map(|note| note.is_some());
         let has_arrived = || {
@@ -115,7 +116,8 @@ impl Following {
 
     /// Looks for a seal on the store in use, and returns the state.
     fn read_seal(&self) -> Result<u64, StoreError> {
-        let (state, old) = (&self.0.state, self.0.state.load(Ordering::Relaxed));
+        let state = &self.0.state;
+        let old = self.0.state.load(Ordering::Relaxed);
         if old <= 1
             && let Door::Sealed { seal, .. } = self.store(old == 1).fleet()?.door
         {
@@ -157,8 +159,11 @@ impl Store for Following {
             is_next = !is_next;
             if self.follow_patiently()? == is_next { take(is_next) } else { Err(error) }
         })?;
-        let (stores, realm, polled_at) = (self.clone(), *realm, Duration::ZERO);
-        let (is_starting, is_waiting) = (true, false);
+        let stores = self.clone();
+        let realm = *realm;
+        let polled_at = Duration::ZERO;
+        let is_starting = true;
+        let is_waiting = false;
         Ok(Box::new(FollowingHold {
             stores,
             realm,
@@ -219,7 +224,8 @@ impl FollowingHold {
         &mut self,
         request: impl Fn(&mut Self) -> Result<T, StoreError>,
     ) -> Result<T, StoreError> {
-        let (stores, block) = (self.stores.clone(), self.hold.block());
+        let stores = self.stores.clone();
+        let block = self.hold.block();
         let (from, to) = (stores.store(self.is_next), stores.store(!self.is_next));
         let is_sealed = !self.is_next && stores.0.state.load(Ordering::Relaxed) != 0;
         let error = if is_sealed || stores.has_moved() != self.is_next {
@@ -246,7 +252,8 @@ impl FollowingHold {
             what: block.to_string(),
             why: format!("the fleet has moved to {}, which cannot grant it", to.place()),
         })?;
-        (self.is_next, self.is_waiting) = (!self.is_next, true);
+        self.is_next = !self.is_next;
+        self.is_waiting = true;
         request(self)
     }
 
@@ -260,14 +267,16 @@ impl FollowingHold {
             self.wait_for_first_window(now)?;
         }
         let window = self.hold.grant(ask)?;
-        (self.is_starting, self.is_waiting) = (false, false);
+        self.is_starting = false;
+        self.is_waiting = false;
         Ok(window)
     }
 
     /// Waits from the tick `now` until the next store's windows begin. Fails at once unless the
     /// lease is starting.
     fn wait_for_first_window(&self, now: u64) -> Result<(), StoreError> {
-        let (to, begins) = (self.stores.store(self.is_next), self.hold.begins());
+        let to = self.stores.store(self.is_next);
+        let begins = self.hold.begins();
         let left = self.realm.duration(begins - now);
         if self.is_starting && left <= to.longest_start() {
             self.stores.0.to.server().clock().wait(left);

@@ -76,7 +76,8 @@ fn retired(store: &dyn Records, namespace: Name) -> Result<Vec<Name>, StoreError
 
 /// This namespace, and all that have led to it. After a loss, those may have no records.
 pub(crate) fn lineage(store: &dyn Records, namespace: Name) -> Result<Vec<Name>, StoreError> {
-    let (mut names, mut unread) = (Vec::new(), vec![namespace]);
+    let mut names = Vec::new();
+    let mut unread = vec![namespace];
     while let Some(name) = unread.pop() {
         if names.contains(&name) {
             continue;
@@ -232,7 +233,8 @@ pub(crate) fn last_mark(
     namespace: Name,
     change: &Change,
 ) -> Result<u64, StoreError> {
-    let (key, about) = (key("ended", namespace), format!("{} {} ", change.serial, change.restored));
+    let key = key("ended", namespace);
+    let about = format!("{} {} ", change.serial, change.restored);
     let old = store.note(&key)?;
     if let Some(mark) = old.as_ref().and_then(|text| text.strip_prefix(&about)?.parse().ok()) {
         return Ok(mark);

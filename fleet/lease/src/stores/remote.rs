@@ -170,7 +170,8 @@ impl Present<'_> {
     #[must_use]
     pub fn found(&self, token: u64) -> Option<Incarnation> {
         let is_present = self.incarnation.is_some_and(|one| one.server == self.server);
-        let (server, first_seen) = (self.server.to_owned(), Some(self.now));
+        let server = self.server.to_owned();
+        let first_seen = Some(self.now);
         (!is_present).then_some(Incarnation { token, server, first_seen })
     }
 

@@ -60,7 +60,8 @@ fn hide_one(message: &str, address: &str) -> String {
     let values = secrets(address).into_iter().map(|secret| secret.value);
     let values: Vec<_> = values.filter(|value| !value.is_empty()).collect();
     let Some(first) = values.iter().map(|value| value.start).min() else { return message.into() };
-    let (mut hidden, mut rest) = (String::new(), message);
+    let mut hidden = String::new();
+    let mut rest = message;
     while let Some(start) = rest.find(&address[..first]) {
         hidden += &rest[..start + first];
         rest = &rest[start + first..];

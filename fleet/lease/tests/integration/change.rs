@@ -28,13 +28,15 @@ fn realm() -> Realm {
 
 fn wider() -> Proposal {
     let mut proposal = Proposal::default();
-    (proposal.layout, proposal.wait) = ("43:10:10".parse().ok(), Duration::from_secs(5));
+    proposal.layout = "43:10:10".parse().ok();
+    proposal.wait = Duration::from_secs(5);
     proposal
 }
 
 fn narrower(first: u64, last: u64) -> Proposal {
     let mut proposal = wider();
-    (proposal.layout, proposal.nodes) = (None, Some(Nodes::Range(first, last)));
+    proposal.layout = None;
+    proposal.nodes = Some(Nodes::Range(first, last));
     proposal
 }
 
@@ -104,11 +106,13 @@ impl Fleet {
 
 #[test]
 fn a_holder_follows_two_changes_without_a_stall_and_each_id_has_its_time() {
-    let (fleet, events) = (Fleet::new(), Arc::new(Mutex::new(Vec::new())));
+    let fleet = Fleet::new();
+    let events = Arc::new(Mutex::new(Vec::new()));
     let seen = Arc::clone(&events);
     let watch = move |event: &Event| seen.lock().unwrap().push(event.clone());
     let ids = fleet.follower(fleet.lease().watch(watch)).unwrap();
-    let (idle, change) = (ids.clone(), fleet.commit(&wider(), &[&ids]));
+    let idle = ids.clone();
+    let change = fleet.commit(&wider(), &[&ids]);
     let both = change.succession(realm().scheme()).unwrap().unwrap();
     let mut made = fleet.pass(&change, &[&ids]);
     made.extend(fleet.pass(&fleet.commit(&narrower(600, 699), &[&ids]), &[&ids]));
@@ -140,8 +144,8 @@ fn a_lease_whose_layout_is_a_successor_dates_no_older_id_after_the_next_change()
 #[test]
 fn a_holder_that_cannot_follow_needs_a_flag_and_a_majority_and_stops_at_the_fence() {
     let fleet = Fleet::new();
-    let (one, compiled) =
-        (fleet.follower(fleet.lease()).unwrap(), fleet.compiled(fleet.lease()).unwrap());
+    let one = fleet.follower(fleet.lease()).unwrap();
+    let compiled = fleet.compiled(fleet.lease()).unwrap();
     assert_eq!(fleet.vote(&wider(), &[&one, &compiled], true).1, Stage::Aborted);
     let two = fleet.follower(fleet.lease()).unwrap();
     let (vote, stage) = fleet.vote(&wider(), &[&one, &compiled, &two], false);
@@ -243,7 +247,8 @@ fn a_forked_child_writes_back_a_change_that_only_its_parent_has_read() {
 
 #[test]
 fn the_second_folder_keeps_a_change_that_a_restore_of_the_first_has_undone() {
-    let (fleet, second) = (Fleet::new(), tempfile::tempdir().unwrap());
+    let fleet = Fleet::new();
+    let second = tempfile::tempdir().unwrap();
     let store = || fleet.store().second(second.path());
     drop(fleet.follower(Lease::new(realm(), store()).without_keeper()).unwrap());
     let vote = Vote::open(&store(), &realm(), &wider()).unwrap();

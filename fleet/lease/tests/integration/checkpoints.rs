@@ -53,7 +53,9 @@ fn run_until_crash(disk: &mut Disk, clock: &Arc<ScriptedClock>, ahead: bool) -> 
 
 fn repeated(ahead: bool) -> usize {
     let clock = Arc::new(ScriptedClock::at(UnixTime::from_seconds(1_700_000_000)));
-    let (mut disk, mut seen, mut repeated) = (Disk::default(), HashSet::new(), 0);
+    let mut disk = Disk::default();
+    let mut seen = HashSet::new();
+    let mut repeated = 0;
     for _ in 0..5 {
         repeated += run_until_crash(&mut disk, &clock, ahead)
             .into_iter()

@@ -205,7 +205,8 @@ impl Fixture {
 /// when the test finishes without reaching the pause. `second` adds a second state folder.
 fn at_every_call(second: bool, test: impl Fn(&Fixture, &Paused, usize)) {
     for calls in 0.. {
-        let (fixture, pause) = (Fixture::new(second), Paused::default());
+        let fixture = Fixture::new(second);
+        let pause = Paused::default();
         test(&fixture, &pause, calls);
         fixture.check(format_args!("paused before call {calls}"));
         if !pause.is_over() {
@@ -308,7 +309,8 @@ fn the_lock_file_of_a_block_around_it_is_removed_in_the_middle_of_a_grant() {
 #[test]
 fn a_holder_restores_one_removed_lock_file_of_the_second_folder() {
     at_every_call(true, |fixture, pause, calls| {
-        let (mut hold, other) = (fixture.renewed(pause), fixture.clone());
+        let mut hold = fixture.renewed(pause);
+        let other = fixture.clone();
         pause.before(calls, move || other.remove("two/snowflake/nodes-6-to-7.lock"));
         fixture.grant(&mut *hold);
         assert!(!pause.is_over() || fixture.grant(&mut *hold));
@@ -329,7 +331,8 @@ fn the_lock_files_in_both_folders_are_removed_in_the_middle_of_a_grant() {
 fn a_folder_created_by_two_processes_at_once_records_the_longest_window() {
     const HOUR: Duration = Duration::from_secs(3_600);
     at_every_call(false, |fixture, pause, calls| {
-        let (others, granted) = (fixture.clone(), Arc::new(Mutex::new(false)));
+        let others = fixture.clone();
+        let granted = Arc::new(Mutex::new(false));
         let is_granted = Arc::clone(&granted);
         pause.before(calls, move || {
             let three = Wanted::This(Fixture::realm().block(3, 0).unwrap());
@@ -374,7 +377,8 @@ fn drafts_of_the_namespaces_record_are_cleaned_up_and_a_lost_one_is_rewritten() 
     let clock = Arc::new(ScriptedClock::at(UnixTime::from_seconds(1_700_000_000)));
     let realm = Realm::of(Scheme::of::<Snowflake>());
     for calls in 0.. {
-        let (folder, paused) = (tempfile::tempdir().unwrap(), Paused::default());
+        let folder = tempfile::tempdir().unwrap();
+        let paused = Paused::default();
         let namespace = folder.path().join("snowflake");
         fs::create_dir(&namespace).unwrap();
         let left = namespace.join("namespace.new-1");

@@ -118,7 +118,8 @@ impl Discipline {
     /// behaves as if wall time had just jumped back from `reading.issued`.
     #[must_use]
     pub fn start(settings: DisciplineSettings, reading: &Reading) -> (Self, ClockEvents) {
-        let (at, wall) = (nanos(reading.monotonic), reading.wall.as_nanos());
+        let at = nanos(reading.monotonic);
+        let wall = reading.wall.as_nanos();
         let track = Track {
             pace: Pace::through(at, wall, Slew::None, settings.slew_percent),
             at,

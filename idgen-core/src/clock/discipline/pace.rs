@@ -93,12 +93,14 @@ mod tests {
             slew in prop::sample::select(&SLEWS[..]), percent in 1..=50_u32,
             later in 0..1_u64 << 60,
         ) {
-            let (time, base) = (i128::from(time / 8), i128::from(base));
+            let time = i128::from(time / 8);
+            let base = i128::from(base);
             let pace = Pace::through(monotonic, time, slew, percent);
             prop_assert_eq!(pace.at(monotonic, percent), time);
             let read = Pace::of_word(pace.word(base), base);
             prop_assert_eq!(read.slew(), slew);
-            let (exact, at) = (pace.at(monotonic, percent), read.at(monotonic, percent));
+            let exact = pace.at(monotonic, percent);
+            let at = read.at(monotonic, percent);
             prop_assert!((exact..exact + 4).contains(&at), "{} became {}", exact, at);
             prop_assert!(read.at(monotonic + later, percent) >= at);
         }

@@ -12,7 +12,8 @@ fn a_child_of_fork_starts_anew() {
     let system = ScriptedClock::at(UnixTime::from_seconds(1_000_000));
     let clock = Disciplined::new(&system);
     clock.guard.store(TAKEN, Ordering::Relaxed);
-    let (pace, high) = (Pace::of_word(u64::MAX / 3, clock.base), i128::MAX / 2);
+    let pace = Pace::of_word(u64::MAX / 3, clock.base);
+    let high = i128::MAX / 2;
     clock.track.store(clock.base, &Track { pace, high, ..clock.track.load(clock.base) });
     clock.guard.store(0, Ordering::Relaxed);
     system.advance(Duration::from_secs(1));

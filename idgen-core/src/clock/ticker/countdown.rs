@@ -39,7 +39,8 @@ impl Countdown {
     /// The tick, unless the clock must be read.
     #[inline(always)]
     pub fn tick_at(&self, count: u64) -> Option<u64> {
-        let (tick, before) = (self.tick.load(Relaxed), self.before.load(Relaxed));
+        let tick = self.tick.load(Relaxed);
+        let before = self.before.load(Relaxed);
         let holds = before.checked_sub(count).is_some_and(|left| left < LONGEST_NANOS)
             && self.after.load(Relaxed) < count
             && self.check.load(Relaxed) == before ^ tick.rotate_left(32);

@@ -67,7 +67,8 @@ impl Shortcut {
         read: impl FnOnce() -> UnixTime,
     ) -> UnixTime {
         let shown = self.shown.load(Ordering::Relaxed);
-        let (monotonic, wall) = (discipline::nanos(system.monotonic()), nanos(system.wall()));
+        let monotonic = discipline::nanos(system.monotonic());
+        let wall = nanos(system.wall());
         if shown > wall && self.closes_at.load(Ordering::Relaxed) != 0 {
             // Wall time was set back, and `clock` has not seen the times that ids have got.
             clock.go_on_from(UnixTime::from_nanos(shown.into()));
@@ -103,7 +104,8 @@ mod tests {
     }
 
     fn opened() -> (Shortcut, ScriptedClock) {
-        let (shortcut, clock) = (Shortcut::default(), ScriptedClock::at(at(0)));
+        let shortcut = Shortcut::default();
+        let clock = ScriptedClock::at(at(0));
         assert_eq!(shortcut.take(&clock), None);
         shortcut.renew(&clock, &clock, Duration::MAX, || at(0));
         (shortcut, clock)

@@ -38,7 +38,8 @@ struct Rig {
 impl Rig {
     /// Starts at second 100.
     fn new() -> Self {
-        let ((step, steps), (waits, waiting)) = (mpsc::channel(), mpsc::channel());
+        let (step, steps) = mpsc::channel();
+        let (waits, waiting) = mpsc::channel();
         let wall = ScriptedClock::at(UnixTime::from_seconds(100));
         let clock = Arc::new(Stepped { wall, waiting: waits, steps: Mutex::new(steps) });
         let seconds = Timebase::new(UnixTime::EPOCH, Duration::from_secs(1));
@@ -158,7 +159,8 @@ fn rare_ids_have_the_right_time_and_let_the_ticker_sleep() {
     let rig = Rig::new();
     rig.wake();
     rig.run_until_asleep();
-    let (ticks, layout) = (&rig.ticks, "41:10:12".parse::<Layout>().unwrap());
+    let ticks = &rig.ticks;
+    let layout = "41:10:12".parse::<Layout>().unwrap();
     let line = Line::new(Dressing::<u64>::new(&layout, 0, 0).unwrap().axis(), ticks, 0);
     line.grant(Window::from_start(0)).unwrap();
     for second in 101..200 {

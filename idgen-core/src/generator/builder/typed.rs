@@ -85,7 +85,8 @@ impl<S: IdScheme, T: Ticks, O: Observer> Builder<S, T, O> {
         self.options.window = Start::Granted(Window::from_start(0));
         // With a limit on the drift, the correction of a mistaken jump would stop the generator.
         if self.options.max_drift.is_none() {
-            (self.options.max_drift, self.options.on_jump) = (Some(Duration::MAX), OnJump::AtOnce);
+            self.options.max_drift = Some(Duration::MAX);
+            self.options.on_jump = OnJump::AtOnce;
         }
         self
     }

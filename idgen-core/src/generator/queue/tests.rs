@@ -67,7 +67,8 @@ fn clock() -> ScriptedClock {
 #[test]
 fn callers_are_served_in_turn_although_the_first_takes_the_rest_of_each_tick() {
     let clock = clock();
-    let (line, queue) = (Full::on(&clock), Queue::new());
+    let line = Full::on(&clock);
+    let queue = Queue::new();
     let mut places: Vec<_> = (0..40).map(|_| Some(queue.join(Wants::One))).collect();
     let mut ids = [None; 40];
     for _ in 0..4 {
@@ -75,7 +76,8 @@ fn callers_are_served_in_turn_although_the_first_takes_the_rest_of_each_tick() {
         for (place, id) in places.iter_mut().zip(&mut ids) {
             let is_awake = |it: &&mut Place<'_>| it.is_first() || it.has_news(Waker::noop());
             if let Some(made) = place.as_mut().filter(is_awake).and_then(|it| line.attempt(it, 1)) {
-                (*place, *id) = (None, Some(made));
+                *place = None;
+                *id = Some(made);
                 _ = line.0.reserve(64);
             }
         }
@@ -87,7 +89,8 @@ fn callers_are_served_in_turn_although_the_first_takes_the_rest_of_each_tick() {
 #[test]
 fn busy_callers_take_turns_at_getting_the_rest_of_a_tick() {
     let clock = clock();
-    let (line, queue) = (Full::on(&clock), Queue::new());
+    let line = Full::on(&clock);
+    let queue = Queue::new();
     let mut places = [(); 4].map(|()| queue.join(Wants::One));
     let firsts = [(); 4].map(|()| {
         clock.wait(TICK);
@@ -106,7 +109,8 @@ fn busy_callers_take_turns_at_getting_the_rest_of_a_tick() {
 #[test]
 fn a_large_batch_serves_the_others_first_and_then_gets_the_rest_of_the_tick() {
     let clock = clock();
-    let (line, queue) = (Full::on(&clock), Queue::new());
+    let line = Full::on(&clock);
+    let queue = Queue::new();
     let [mut batch, mut later_batch, mut single] =
         [1_000, 1_000, 1].map(|count| queue.join(Wants::of(count)));
     clock.wait(TICK);
@@ -119,7 +123,8 @@ fn a_large_batch_serves_the_others_first_and_then_gets_the_rest_of_the_tick() {
 #[test]
 fn a_large_batch_lets_the_others_pass_only_once() {
     let clock = clock();
-    let (line, queue) = (Full::on(&clock), Queue::new());
+    let line = Full::on(&clock);
+    let queue = Queue::new();
     let [mut batch, mut single] = [1_000, 1].map(|count| queue.join(Wants::of(count)));
     assert_eq!(line.attempt(&mut batch, 1_000), None);
     clock.wait(TICK);
@@ -134,7 +139,8 @@ fn a_large_batch_lets_the_others_pass_only_once() {
 #[test]
 fn a_caller_is_woken_when_another_one_makes_it_the_first() {
     let clock = clock();
-    let (line, queue) = (Full::on(&clock), Queue::new());
+    let line = Full::on(&clock);
+    let queue = Queue::new();
     let [first, second, mut third] = [Wants::One; 3].map(|wants| queue.join(wants));
     let woken = [&first, &second].map(|place| {
         let woken = Arc::new(Woken::default());
@@ -161,7 +167,8 @@ fn the_next_caller_is_woken_when_the_first_leaves() {
 #[test]
 fn small_batches_are_served_together_like_single_ids() {
     let clock = clock();
-    let (line, queue) = (Full::on(&clock), Queue::new());
+    let line = Full::on(&clock);
+    let queue = Queue::new();
     let [mut first, mut pair, mut single, mut five, _last] =
         [2, 2, 1, 5, 1].map(|count| queue.join(Wants::of(count)));
     clock.wait(TICK);
@@ -174,7 +181,8 @@ fn small_batches_are_served_together_like_single_ids() {
 #[test]
 fn a_batch_gets_only_the_ids_that_are_left_of_the_tick() {
     let clock = clock();
-    let (line, queue) = (Full::on(&clock), Queue::new());
+    let line = Full::on(&clock);
+    let queue = Queue::new();
     let [mut first, mut five, _last] = [1, 5, 1].map(|count| queue.join(Wants::of(count)));
     clock.wait(TICK);
     line.0.reserve(61).unwrap();
@@ -185,7 +193,8 @@ fn a_batch_gets_only_the_ids_that_are_left_of_the_tick() {
 #[test]
 fn a_caller_holds_back_while_the_queue_moves_unless_its_time_is_over() {
     let clock = clock();
-    let (line, queue) = (Full::on(&clock), Queue::new());
+    let line = Full::on(&clock);
+    let queue = Queue::new();
     let [first, _second, mut third, mut fourth] = [Wants::One; 4].map(|wants| queue.join(wants));
     drop(first);
     clock.wait(TICK);
@@ -197,7 +206,8 @@ fn a_caller_holds_back_while_the_queue_moves_unless_its_time_is_over() {
 #[test]
 fn a_first_caller_that_does_not_run_keeps_its_place_and_holds_up_no_other() {
     let clock = clock();
-    let (line, queue) = (Full::on(&clock), Queue::new());
+    let line = Full::on(&clock);
+    let queue = Queue::new();
     let [mut batch, mut second, mut third, last] =
         [4, 1, 1, 1].map(|count| queue.join(Wants::of(count)));
     assert_eq!(line.attempt(&mut third, 1), None);
@@ -213,7 +223,8 @@ fn a_first_caller_that_does_not_run_keeps_its_place_and_holds_up_no_other() {
 #[test]
 fn no_caller_is_woken_while_others_are_still_being_served() {
     let clock = clock();
-    let (line, queue) = (Full::on(&clock), Queue::new());
+    let line = Full::on(&clock);
+    let queue = Queue::new();
     let [first, mut second, mut third, _last] = [Wants::One; 4].map(|wants| queue.join(wants));
     let greedy = Arc::new(Woken::default());
     assert!(!first.has_news(&Arc::clone(&greedy).into()));
@@ -232,7 +243,8 @@ fn no_caller_is_woken_while_others_are_still_being_served() {
 #[test]
 fn urgent_callers_are_served_wherever_they_are() {
     let clock = clock();
-    let (line, queue) = (Full::on(&clock), Queue::new());
+    let line = Full::on(&clock);
+    let queue = Queue::new();
     let mut places = [(); 40].map(|()| queue.join(Wants::One));
     for place in &mut places[38..] {
         place.set_urgent(true);
@@ -247,7 +259,8 @@ fn urgent_callers_are_served_wherever_they_are() {
 #[test]
 fn an_id_from_before_a_restore_is_not_handed_out() {
     let clock = clock();
-    let (line, queue) = (Full::on(&clock), Queue::new());
+    let line = Full::on(&clock);
+    let queue = Queue::new();
     let [mut first, mut second, third] = [Wants::One; 3].map(|wants| queue.join(wants));
     clock.wait(TICK);
     assert_eq!(line.attempt(&mut first, 1), Some(64));

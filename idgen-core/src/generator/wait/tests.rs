@@ -167,8 +167,10 @@ fn a_caller_is_urgent_after_a_quarter_of_its_time() {
 /// calls have 45 ms. All are tasks, and the clock moves only when each of them sleeps.
 #[test]
 fn single_calls_with_a_short_wait_are_served_beside_bulk_jobs() {
-    let (clock, queue) = (ScriptedClock::at(UnixTime::EPOCH), Queue::new());
-    let (stall, left) = (STALLS[1], Cell::new(0));
+    let clock = ScriptedClock::at(UnixTime::EPOCH);
+    let queue = Queue::new();
+    let stall = STALLS[1];
+    let left = Cell::new(0);
     let take = |wanted: usize| match wanted.min(left.get()) {
         0 => Err(stall),
         made => Ok(made).inspect(|made| left.set(left.get() - made)),
@@ -180,7 +182,8 @@ fn single_calls_with_a_short_wait_are_served_beside_bulk_jobs() {
         };
         let timer =
             Timer { clock: &clock, pause, timebase: Some(Timebase::new(UnixTime::EPOCH, TICK)) };
-        let (wants, words) = (Wants::of(wanted), |words: &mut [u128]| take(words.len()));
+        let wants = Wants::of(wanted);
+        let words = |words: &mut [u128]| take(words.len());
         let call =
             Call { queue: &queue, scheme: SCHEME, stall, wants, words, max_wait: |_| max_wait };
         call.wait(timer, || take(wanted)).await.map(drop)

@@ -159,7 +159,8 @@ fn a_forked_child_keeps_what_was_observed() {
 fn a_restored_snapshot_of_a_hybrid_handle_draws_another_node_id() {
     idgen_testkit::alone(|| {
         let ids = Ids::<Hlc>::builder().max_drift(2 * HOUR).from_env().unwrap();
-        let (before, sent) = (ids.generate().unwrap(), ahead(HOUR));
+        let before = ids.generate().unwrap();
+        let sent = ahead(HOUR);
         ids.observe(sent).unwrap();
         idgen::after_restore();
         let after = ids.generate_batch(2).unwrap();

@@ -81,7 +81,8 @@ fn act_as_clock() {
 /// Three clocks pass a message on. Halfway, `empty` removes all records of the store.
 fn exchange_messages(store: &str, empty: impl Fn()) {
     let mut clocks = [(); 3].map(|()| Process::start(store));
-    let (mut random, mut seen) = (SplitMix64::new(7), HashSet::new());
+    let mut random = SplitMix64::new(7);
+    let mut seen = HashSet::new();
     let mut message: Id<Lamport> = Id::from_word(0).unwrap();
     for step in 1..=120 {
         let clock = &mut clocks[usize::try_from(random.below(3)).unwrap()];
@@ -170,7 +171,8 @@ fn eight_replicas_make_ids_for_all_shards() {
     let folder = tempdir().unwrap();
     let store = folder.path().to_str().unwrap();
     let mut replicas = [(); 8].map(|()| Process::start(store));
-    let (mut seen, mut shards) = (HashSet::new(), HashSet::new());
+    let mut seen = HashSet::new();
+    let mut shards = HashSet::new();
     let mut check = |answer: &str| {
         let (key, id) = answer.split_once(' ').unwrap();
         let id: Id<Sharded> = id.parse().unwrap();

@@ -36,7 +36,9 @@ type Opened = Result<(Box<dyn Send>, Option<u64>), OpenError>;
 type Way<'a> = (&'a str, bool, Option<u64>, Box<dyn Fn() -> Opened + 'a>);
 
 fn ways<S: IdScheme>(given: &str) -> Vec<Way<'_>> {
-    let (name, typed, any) = (S::NAME, Ids::<S>::builder, || AnyIds::builder(S::NAME));
+    let name = S::NAME;
+    let typed = Ids::<S>::builder;
+    let any = || AnyIds::builder(S::NAME);
     macro_rules! ways {
         ($($reads:literal, $node:expr, $call:expr;)*) => {
             vec![$((stringify!($call), $reads, $node, Box::new(move || {
@@ -127,7 +129,8 @@ fn check<S: IdScheme>(root: &Path, store_of_env: &str, node: Node) {
 #[test]
 fn each_way_to_open_a_scheme_takes_the_right_node_id_from_the_right_store() {
     if is_program() {
-        let (root, store) = (env::var("ROOT").unwrap(), env::var("EXPECTED_STORE").unwrap());
+        let root = env::var("ROOT").unwrap();
+        let store = env::var("EXPECTED_STORE").unwrap();
         let (check, node) = SCHEMES[env::var("SCHEME").unwrap().parse::<usize>().unwrap()];
         return check(Path::new(&root), &store, node);
     }
@@ -135,7 +138,8 @@ fn each_way_to_open_a_scheme_takes_the_right_node_id_from_the_right_store() {
     // machine, requests would time out while they wait for the lock of a shared SQLite.
     let runs = (0..SCHEMES.len()).flat_map(|scheme| RUNS.map(|run| (scheme, run)));
     let runs = runs.map(|(scheme, (variables, store))| {
-        let (root, mut program) = (tempdir().unwrap(), program());
+        let root = tempdir().unwrap();
+        let mut program = program();
         program.env("SCHEME", scheme.to_string());
         program.env("ROOT", root.path()).env("EXPECTED_STORE", store);
         program.env("IDGEN_STATE", address(root.path(), "state"));
@@ -159,7 +163,8 @@ fn each_way_to_open_a_scheme_takes_the_right_node_id_from_the_right_store() {
 #[test]
 fn each_way_to_open_reads_the_next_store() {
     if !is_program() {
-        let (folder, mut program) = (tempdir().unwrap(), program());
+        let folder = tempdir().unwrap();
+        let mut program = program();
         program.env("IDGEN_STATE", folder.path()).env("IDGEN_NEXT_STORE", "nonsense://next");
         return assert!(output_of(&mut program).contains("1 passed"));
     }

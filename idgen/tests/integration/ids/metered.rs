@@ -22,7 +22,8 @@ macro_rules! make_ids {
 
 #[test]
 fn every_call_of_both_handles_is_measured() {
-    let (folder, metrics) = (tempfile::tempdir().unwrap(), Metrics::new());
+    let folder = tempfile::tempdir().unwrap();
+    let metrics = Metrics::new();
     let store = folder.path().to_str().unwrap();
     let typed = Ids::<Sharded>::open(store).unwrap();
     let meter = |name| metrics.meter(name, typed.scheme());

@@ -165,7 +165,8 @@ fn both_handles_share_the_records_of_a_scheme() {
     let recipe = Recipe::named("snowflake").unwrap();
     let lease = Lease::new(Realm::of(recipe.scheme), store).node(7);
     let typed = Ids::<Snowflake>::start(lease.clone()).unwrap();
-    let (clone, last) = (typed.clone(), typed.generate().unwrap());
+    let clone = typed.clone();
+    let last = typed.generate().unwrap();
     assert!(AnyIds::start(recipe, lease.clone()).is_err());
 
     typed.close();

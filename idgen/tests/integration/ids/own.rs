@@ -60,7 +60,8 @@ fn recipe_of<S: IdScheme>() -> Recipe {
 /// Opens the type and its file on one folder, and takes ids from both, here and in a forked child.
 #[cfg(unix)]
 fn assert_alike<S: IdScheme>(is_leased: bool) {
-    let (layout, folder) = (S::LAYOUT, tempdir().unwrap());
+    let layout = S::LAYOUT;
+    let folder = tempdir().unwrap();
     let lease = quick_lease(Scheme::of::<S>(), &folder);
     let mut typed = Ids::<S>::start(lease.clone()).unwrap();
     let mut any = AnyIds::start(recipe_of::<S>(), lease).unwrap();

@@ -20,7 +20,8 @@ fn assert_invalid<H>(opened: Result<H, OpenError>, words: &[&str]) {
 #[test]
 fn a_setting_that_the_scheme_cannot_use_is_refused() {
     let folder = tempdir().unwrap();
-    let (store, second) = (folder.path().to_str().unwrap(), Duration::from_secs(1));
+    let store = folder.path().to_str().unwrap();
+    let second = Duration::from_secs(1);
     assert_invalid(Ids::<UuidV7>::builder().node(7).open(store), &["uuid-v7", "node id"]);
     assert_invalid(Ids::<UuidV7>::builder().namespace("a").open(store), &["namespace"]);
     assert_invalid(Ids::<UuidV4>::builder().max_wait(second).open(store), &["wait"]);

@@ -119,7 +119,8 @@ fn no_id_repeats_while_the_clock_steps() {
     let clock = sandbox.scripted_clock("2024-01-01T00:00:00Z");
     let function = sandbox.function(Scheme::of::<Snowflake>(), 1).clock(clock);
     let call = sandbox.install(&function.max_wait(Duration::from_millis(3)));
-    let (done, calls) = (AtomicBool::new(false), AtomicUsize::new(0));
+    let done = AtomicBool::new(false);
+    let calls = AtomicUsize::new(0);
     let session = || {
         let mut client = connect();
         let mut made = Vec::new();
@@ -269,7 +270,8 @@ fn every_positional_64_bit_scheme_works() {
 fn ordinary_roles_can_install_and_use_it() {
     let mut sandbox = Sandbox::new("roles");
     let schema = sandbox.schema.clone();
-    let (owner, user) = ("idgen_test_owner", "idgen_test_user");
+    let owner = "idgen_test_owner";
+    let user = "idgen_test_user";
     for role in [owner, user] {
         let create = format!(
             "DO $$ BEGIN CREATE ROLE {role} NOSUPERUSER; \

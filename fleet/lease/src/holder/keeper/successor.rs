@@ -80,8 +80,10 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
         store: &dyn Changes,
         change: Option<&Change>,
     ) -> Result<(), StoreError> {
-        let (lease, cast) = (&period.lease, &self.process.here().cast);
-        let (held, origin) = (period.node().and_then(|node| node.held()), lease.origin());
+        let lease = &period.lease;
+        let cast = &self.process.here().cast;
+        let held = period.node().and_then(|node| node.held());
+        let origin = lease.origin();
         let (Some((block, term)), Some(about)) = (held, change.or(origin.as_ref())) else {
             return Ok(());
         };
@@ -93,12 +95,14 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
             Some(change) => self.check(lease, store, &change.configuration)?,
             None => lease.check_settings(),
         };
-        let (is_yes, reason) = (verdict.is_ok(), verdict.unwrap_or_else(|why| why));
+        let is_yes = verdict.is_ok();
+        let reason = verdict.unwrap_or_else(|why| why);
         let ballot = Ballot { is_yes, reason, about: (about.serial, term) };
         store.cast(lease.realm.namespace(), block, &ballot)?;
         cast.store(mark, Ordering::Relaxed);
         if let Some(Change { configuration, .. }) = change {
-            let (number, reason) = (configuration.number, ballot.reason);
+            let number = configuration.number;
+            let reason = ballot.reason;
             lease.report(&Event::Voted { number, is_yes, reason });
         }
         Ok(())
@@ -116,7 +120,8 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
             Err(why) => return Ok(Err(why)),
         };
         let nodes = new.share(&store.usual_nodes(&lease.realm)?);
-        let (fixed, bits) = (lease.settings.node, lease.settings.block_bits);
+        let fixed = lease.settings.node;
+        let bits = lease.settings.block_bits;
         let size = 1_u64.checked_shl(bits).unwrap_or(1);
         let first = fixed.or(nodes.start().checked_next_multiple_of(size)).unwrap_or(u64::MAX);
         let fits = |block: &Block| nodes.contains(&block.first()) && nodes.contains(&block.last());
@@ -139,11 +144,14 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
     }
 
     fn follow(&self, period: &Period, store: &dyn Changes, change: &Change, next: Lease) {
-        let (new, lease, built) = (&change.configuration, &period.lease, self.generators.current());
+        let new = &change.configuration;
+        let lease = &period.lease;
+        let built = self.generators.current();
         if built.order() != lease.order {
             return; // a caller has just turned to the next period
         }
-        let (now, fence) = (built.line().now(), new.fence(&lease.realm));
+        let now = built.line().now();
+        let fence = new.fence(&lease.realm);
         let is_due = |lead| Some(now) >= lease.realm.tick_at(before(new.at, lead));
         // By then the old window has reached the fence, and the store can grant the first new one.
         let early = lease.longest_window().min(new.window) / 3;

@@ -27,7 +27,8 @@ fn lease(folder: &tempfile::TempDir) -> Lease {
 
 #[test]
 fn the_keeper_that_runs_is_the_one_that_is_woken() {
-    let (folder, threads) = (tempfile::tempdir().unwrap(), Arc::new(Mutex::new(Vec::new())));
+    let folder = tempfile::tempdir().unwrap();
+    let threads = Arc::new(Mutex::new(Vec::new()));
     let observed = Arc::clone(&threads);
     let state = begun(lease(&folder).watch(move |event: &Event| {
         if matches!(event, Event::Granted { .. }) {
@@ -95,8 +96,10 @@ fn a_dropped_generator_gets_no_other_node_id() {
 /// generator is dropped during that wait, the keeper must stop waiting.
 #[test]
 fn a_wait_ends_when_the_generator_is_dropped() {
-    let (folder, begin) = (tempfile::tempdir().unwrap(), UnixTime::from_seconds(1_700_000_000));
-    let (clock, ended) = (Arc::new(ScriptedClock::at(begin)), Arc::new(AtomicBool::new(false)));
+    let folder = tempfile::tempdir().unwrap();
+    let begin = UnixTime::from_seconds(1_700_000_000);
+    let clock = Arc::new(ScriptedClock::at(begin));
+    let ended = Arc::new(AtomicBool::new(false));
     let store = FileStore::on(folder.path(), SystemDisk, Arc::clone(&clock));
     let observed = Arc::clone(&ended);
     let lease = Lease::of::<Snowflake>(store.longest_window(Duration::from_secs(3_600)));
@@ -130,8 +133,10 @@ fn the_health_names_the_wait_after_a_lost_node_id() {
     let folder = tempfile::tempdir().unwrap();
     let clock = Arc::new(ScriptedClock::at(UnixTime::from_seconds(1_700_000_000)));
     let store = FileStore::on(folder.path(), SystemDisk, Arc::clone(&clock));
-    let (kept, healths) = (Arc::new(Mutex::new(Weak::new())), EventLog::default());
-    let (watched, observed) = (Arc::clone(&kept), Arc::clone(&healths));
+    let kept = Arc::new(Mutex::new(Weak::new()));
+    let healths = EventLog::default();
+    let watched = Arc::clone(&kept);
+    let observed = Arc::clone(&healths);
     let lease =
         Lease::of::<Snowflake>(store).node(1).without_keeper().watch(move |event: &Event| {
             let state: Option<Arc<LeaseState<_>>> = watched.lock().unwrap().upgrade();
@@ -190,7 +195,8 @@ fn ended_at(
 ) -> (Arc<LeaseState<Shared<Snowflake>>>, EventLog) {
     let kept = Arc::new(Mutex::new(None::<Weak<LeaseState<Shared<Snowflake>>>>));
     let events = Arc::new(Mutex::new(Vec::new()));
-    let (dropped, observed) = (Arc::clone(&kept), Arc::clone(&events));
+    let dropped = Arc::clone(&kept);
+    let observed = Arc::clone(&events);
     let state = begun(lease(folder).without_keeper().watch(move |event: &Event| {
         observed.lock().unwrap().push(format!("{event:?}"));
         let kept = dropped.lock().unwrap().clone().filter(|_| is_due(event));
@@ -211,8 +217,11 @@ fn ended_at(
 fn a_child_goes_on_and_tells_its_health_whatever_is_locked() {
     let folder = tempfile::tempdir().unwrap();
     let state = begun(lease(&folder).node(7));
-    let (node, parent) = (state.present().node().unwrap(), state.process.here());
-    let (hold, health, keeper) = (lock(&node.hold), lock(&parent.health), lock(&parent.keeper));
+    let node = state.present().node().unwrap();
+    let parent = state.process.here();
+    let hold = lock(&node.hold);
+    let health = lock(&parent.health);
+    let keeper = lock(&parent.keeper);
     let from_child = in_child(|| {
         state.keep();
         let ids = crate::Leased::new(Arc::clone(&state));

@@ -87,7 +87,8 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
         attempt: impl Fn(&G, &mut [I]) -> Result<usize, Stall>,
         given: fn(u128) -> I,
     ) -> Result<(), FillError> {
-        let (mut filled, asked) = (0, out.len());
+        let mut filled = 0;
+        let asked = out.len();
         while filled < asked {
             let rest = &mut out[filled..];
             filled += match attempt(self.generator(), rest) {

@@ -96,7 +96,8 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
         stall: Stall,
         mut attempt: impl FnMut(&G) -> Result<R, Stall>,
     ) -> Result<R, Stall> {
-        let (tried, lease) = (self.try_successors(stall, &mut attempt), self.state().lease());
+        let tried = self.try_successors(stall, &mut attempt);
+        let lease = self.state().lease();
         if matches!(tried, Err(Stall::WindowEnded { .. }))
             && lease.idle == Idle::Auto
             && !self.is_closed()
@@ -168,7 +169,8 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
     /// has set `max_wait`, the call also waits for the end of a dropped window.
     pub(super) fn max_wait(&self) -> impl Fn(Stall) -> Duration {
         let period = self.state().present();
-        let (lease, era) = (&period.lease, period.node().map(|node| node.era()));
+        let lease = &period.lease;
+        let era = period.node().map(|node| node.era());
         move |_| {
             let is_dropped = || era.is_some_and(|era| era != restore::era());
             if lease.settings.max_wait.is_none() && is_dropped() {

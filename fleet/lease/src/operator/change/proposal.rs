@@ -45,7 +45,8 @@ pub struct Proposal {
 
 impl Default for Proposal {
     fn default() -> Self {
-        let (gap, wait) = (Duration::from_secs(30 * 86_400), Duration::from_secs(30));
+        let gap = Duration::from_secs(30 * 86_400);
+        let wait = Duration::from_secs(30);
         Self { layout: None, tick: None, nodes: None, window: None, at: None, gap, wait }
     }
 }
@@ -87,12 +88,14 @@ impl Proposal {
 
     /// Returns the configuration, or why the proposal cannot work.
     pub(super) fn configuration(&self, present: &Present<'_>) -> Result<Configuration, String> {
-        let (realm, old) = (present.realm, present.realm.scheme());
+        let realm = present.realm;
+        let old = present.realm.scheme();
         let base = old.timebase.ok_or("its ids contain no time, so no fence can separate them")?;
         let window = whole_millis(self.window.unwrap_or_else(|| present.window()));
         self.window.map(Self::check_window).transpose()?;
         let at = self.time(present, window)?;
-        let (layout, tick) = (self.layout.unwrap_or(old.layout), self.tick.unwrap_or(base.tick()));
+        let layout = self.layout.unwrap_or(old.layout);
+        let tick = self.tick.unwrap_or(base.tick());
         if self.layout.is_some_and(|new| new.width() != 64) {
             return Err("the new layout has more than 64 bits; give its fields fewer".into());
         }
@@ -113,7 +116,8 @@ impl Proposal {
                 "it has this configuration; name another layout, tick, range or window".into()
             );
         }
-        let (number, replaces) = (present.origin.map_or(1, |it| it.number + 1), realm.namespace());
+        let number = present.origin.map_or(1, |it| it.number + 1);
+        let replaces = realm.namespace();
         let old_wait = whole_millis(present.contents.reach);
         let new = Configuration {
             number,

@@ -88,7 +88,8 @@ pub fn starting_nodes(
 /// # Errors
 /// If the store cannot be reached.
 pub fn status(store: &dyn Records, realm: &Realm) -> Result<Status, StoreError> {
-    let (mut realm, mut succession) = (*realm, None);
+    let mut realm = *realm;
+    let mut succession = None;
     let change = loop {
         let change = stored(store, realm.namespace())?;
         let Some(binding) = change.as_ref().filter(|it| it.is_binding()) else { break change };
@@ -100,7 +101,8 @@ pub fn status(store: &dyn Records, realm: &Realm) -> Result<Status, StoreError> 
         }
         realm = binding.configuration.realm(&realm);
     };
-    let (namespace, contents) = (realm.namespace(), store.contents(realm.namespace())?);
+    let namespace = realm.namespace();
+    let contents = store.contents(realm.namespace())?;
     let configuration = configuration(store, namespace)?;
     let previous = configuration.as_ref().map(|it| it.replaces);
     let origin = previous.map(|previous| stored(store, previous)).transpose()?.flatten();
@@ -126,7 +128,8 @@ pub fn for_file(both: Succession, given: &Scheme, earlier: Option<Succession>) -
 }
 
 fn left_behind(store: &dyn Records, change: &Change) -> Result<Vec<Voter>, StoreError> {
-    let (old, mut voters) = (change.configuration.replaces, Vec::new());
+    let old = change.configuration.replaces;
+    let mut voters = Vec::new();
     for node in store.contents(old)?.into_iter().flat_map(|it| it.nodes) {
         let ballot = ballot(store, old, &node, change)?;
         if node.record.stamp != 0 || ballot.as_ref().is_some_and(|it| !it.is_yes) {

@@ -38,7 +38,9 @@ impl Vote {
         realm: &Realm,
         proposal: &Proposal,
     ) -> Result<Self, StoreError> {
-        let (fleet, named, realm) = (check_open(store)?, realm, present(store, realm)?);
+        let fleet = check_open(store)?;
+        let named = realm;
+        let realm = present(store, realm)?;
         let namespace = realm.namespace();
         let refuse = |why: &str| cannot(store, "change", namespace, why);
         let contents = store.contents(namespace)?.ok_or_else(|| {
@@ -55,7 +57,8 @@ impl Vote {
                 Remedy::Abort.error(&store.place(), format!("cannot change {namespace}: {why}"))
             );
         }
-        let (origin, now) = (configuration(store, namespace)?, now(store, Some(&contents)));
+        let origin = configuration(store, namespace)?;
+        let now = now(store, Some(&contents));
         let keeps_ids = proposal.layout.is_none() && proposal.tick.is_none();
         let inherited_wait =
             if keeps_ids { forgotten_wait(store, namespace)? } else { Duration::ZERO };
@@ -75,7 +78,8 @@ impl Vote {
         if !replace(store, old.as_ref(), &change)? {
             return Err(refuse("another process has just proposed a change"));
         }
-        let (ends, voters) = (after(now, proposal.wait), Vec::new());
+        let ends = after(now, proposal.wait);
+        let voters = Vec::new();
         Ok(Self { change, realm, lead, opened: now, ends, voters })
     }
 
@@ -152,7 +156,9 @@ impl Vote {
     /// If the store cannot be reached or has forgotten the proposal; count again then. Also if the
     /// change was aborted, or if it is too late for its time.
     pub fn decide(&self, store: &dyn Records, may_leave_behind: bool) -> Result<Stage, StoreError> {
-        let (namespace, yes, all) = (self.realm.namespace(), self.in_favour(), self.voters.len());
+        let namespace = self.realm.namespace();
+        let yes = self.in_favour();
+        let all = self.voters.len();
         let passes = yes == all || (may_leave_behind && 2 * yes > all);
         let is_late = || {
             let now = now(store, store.contents(namespace)?.as_ref());
@@ -188,7 +194,8 @@ impl Vote {
             Some((order, Stage::Voting | Stage::Committed)) if order.is_eq() => return Ok(()),
             Some((order, _)) if order.is_ge() => "the proposal was aborted or replaced meanwhile",
             _ => {
-                let (place, source) = (store.place(), "it has forgotten the proposal".into());
+                let place = store.place();
+                let source = "it has forgotten the proposal".into();
                 return Err(StoreError::Server { doing: "decide the vote", place, source });
             }
         };
@@ -214,7 +221,8 @@ fn forgotten_wait(store: &dyn Records, mut namespace: Name) -> Result<Duration, 
 /// # Errors
 /// If the store cannot be reached, if there is no change, or if a process has begun to follow it.
 pub fn abort(store: &dyn Records, realm: &Realm) -> Result<Change, StoreError> {
-    let (fleet, mut namespace) = (check_open(store)?, realm.namespace());
+    let fleet = check_open(store)?;
+    let mut namespace = realm.namespace();
     while let Some(done) = stored(store, namespace)?.filter(Change::is_binding) {
         // If no process has run since a change, it is only committed, and can have a successor.
         let later = stored(store, done.configuration.namespace)?;

@@ -95,7 +95,8 @@ impl Space {
         }
         let is_ours = is_built_in(scheme) || (!is_plain && scheme == "custom");
         let own_scheme = (!is_ours).then(|| scheme.into());
-        let (layout, is_built_in) = (contents.layout()?, is_plain && is_ours);
+        let layout = contents.layout()?;
+        let is_built_in = is_plain && is_ours;
         Some(Self { name, contents, layout, own_scheme, is_built_in })
     }
 
@@ -110,7 +111,8 @@ impl Space {
             return self.is_in_use() && other.is_in_use();
         }
         let (a, b) = (self.future_ids(), other.future_ids());
-        let (a_mask, b_mask) = (constant_bits(&self.layout), constant_bits(&other.layout));
+        let a_mask = constant_bits(&self.layout);
+        let b_mask = constant_bits(&other.layout);
         self.layout.width() == other.layout.width()
             && (self.layout.stamp(0) ^ other.layout.stamp(0)) & a_mask & b_mask == 0
             && a.start() <= b.end()

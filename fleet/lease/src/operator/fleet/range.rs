@@ -61,7 +61,8 @@ fn effects_of(
         let split = reserve.and_then(|it| it.split(&all)).filter(|_| contents.has_time());
         Ok(split.map_or(all, |(usual, _)| usual))
     };
-    let (mut effects, mut unused) = (Vec::new(), Vec::new());
+    let mut effects = Vec::new();
+    let mut unused = Vec::new();
     for namespace in store.namespaces()?.into_iter().filter(|&it| !Reserve::is_namespace(it)) {
         let Some(contents) = store.contents(namespace)? else { continue };
         let range = granted(&contents);

@@ -64,7 +64,8 @@ impl CopiedNamespace {
         let mut source = from.contents(namespace)?.unwrap_or_else(|| before.clone());
         for held in held {
             if let Some(node) = source.nodes.iter_mut().find(|it| it.block() == held.block()) {
-                (node.record.stamp, node.holder) = (held.record.stamp, held.holder.clone());
+                node.record.stamp = held.record.stamp;
+                node.holder = held.holder.clone();
             }
         }
         Self::write(to, namespace, source).map(Some)
@@ -96,7 +97,8 @@ impl CopiedNamespace {
 
     /// Gives the target's namespace this format and a new incarnation, and returns its record.
     fn rewrite(&self, to: &Client, format: u64) -> Result<Namespace, StoreError> {
-        let (name, realm) = (self.namespace, &self.source.realm);
+        let name = self.namespace;
+        let realm = &self.source.realm;
         for _ in 0..TRIES {
             let read = to.namespaces.read(name, Some(Block::FIRST))?;
             let known = read.reading.namespace.as_ref();
@@ -107,7 +109,8 @@ impl CopiedNamespace {
                 || read.reading.current().is_some_and(|it| it.incarnation.first_seen.is_none());
             let is_written = match &read.reading.server {
                 Some(server) if is_intact && self.is_intact_short_counter() => {
-                    let (token, server) = (to.server().random()?, server.clone());
+                    let token = to.server().random()?;
+                    let server = server.clone();
                     let incarnation = Incarnation { token, server, first_seen: None };
                     let record = Namespace { format, realm: realm.clone(), margins, incarnation };
                     let replaces = known.map(|known| known.incarnation.token);
@@ -167,7 +170,8 @@ impl CopiedNamespace {
     /// Raises the mark of one block, and names its holder if the target has none. A holder that the
     /// folder has forgotten stays.
     fn raise(&self, to: &Client, node: &Node) -> Result<(), StoreError> {
-        let (block, is_held) = (node.block(), node.record.stamp != 0);
+        let block = node.block();
+        let is_held = node.record.stamp != 0;
         for _ in 0..TRIES {
             let reading = to.namespaces.read(self.namespace, Some(block))?.reading;
             let Some(known) = reading.current() else { break };

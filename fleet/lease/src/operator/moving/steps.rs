@@ -135,8 +135,8 @@ fn caught_up(source: &Fleet, to: &Client, door: &Door) -> Option<Door> {
 fn address_in(source: &Fleet, label: &str) -> String {
     let is_plain = |letter: &char| letter.is_ascii_graphic() && !"\"\\".contains(*letter);
     let address: String = label.chars().filter(is_plain).collect();
-    let (room, end) =
-        (source.room_for_address(), format!("...{:08x}", crc32fast::hash(address.as_bytes())));
+    let room = source.room_for_address();
+    let end = format!("...{:08x}", crc32fast::hash(address.as_bytes()));
     if address.len() <= room { address } else { address[..room - end.len()].to_owned() + &end }
 }
 
@@ -171,7 +171,8 @@ fn merged(
     let mut new = target.or_named(theirs.nodes, theirs.reserve);
     if matches!(target.door, Door::Sealed { .. }) {
         // The fleet comes back, so the terms that it has left here are outdated.
-        (new.nodes, new.reserve) = (source.nodes.or(new.nodes), source.reserve);
+        new.nodes = source.nodes.or(new.nodes);
+        new.reserve = source.reserve;
     }
     // A reserve records the range `all` by itself. That is no wish to take other regions' node ids.
     let is_implied = new.reserve.is_some() && (new.nodes, theirs.nodes) == (Some(Nodes::All), None);
@@ -245,7 +246,8 @@ fn close_target(
     to: &Client,
     seal: u64,
 ) -> Result<u64, StoreError> {
-    let (arrival, source) = (to.server().random()?, key_of_source(&from.label()));
+    let arrival = to.server().random()?;
+    let source = key_of_source(&from.label());
     let fleet = update_fleet(to, |fleet| {
         check_target(from, to, fleet, seal)?;
         if matches!(fleet.door, Door::Arriving { .. }) {

@@ -35,7 +35,8 @@ impl Remedy {
     /// A [`StoreError::Fleet`] with this remedy.
     #[doc(hidden)]
     pub fn error(self, place: &str, why: impl Into<String>) -> StoreError {
-        let (why, [latest, older]) = (why.into(), &mut *lock(REMEDIES.here()));
+        let why = why.into();
+        let [latest, older] = &mut *lock(REMEDIES.here());
         if latest.len() == KEPT {
             *older = core::mem::take(latest);
         }

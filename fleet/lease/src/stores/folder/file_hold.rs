@@ -241,7 +241,8 @@ impl FileHold {
             self.stored_scheme = self.folders.allow_windows_of(&*self.clock, longest)?;
             self.longest = None;
         }
-        let (stored_scheme, now) = (self.stored_scheme.clone(), self.clock.wall());
+        let stored_scheme = self.stored_scheme.clone();
+        let now = self.clock.wall();
         // Each write carries a stamp, so that this process can tell its own writes from those of a
         // clone of this machine. The stamp is the current time, because two clones hardly ever
         // write in the same nanosecond. A random number would not work, because the random

@@ -272,7 +272,8 @@ impl<D: Disk> FileStore<D> {
         let granted = GrantedNodes::new(fleet.nodes, &realm.scheme().layout, &self.place())?;
         let granted = granted.within(origin.as_ref())?;
         let longest = origin.map_or(self.longest, |origin| origin.window);
-        let (now, longest) = (clock.wall(), namespace.longest_window().max(longest));
+        let now = clock.wall();
+        let longest = namespace.longest_window().max(longest);
         let fresh = first_after(realm, namespace.created(), longest);
         let reach = Reach::of(realm.scheme().timebase, longest);
         if is_new {
@@ -296,7 +297,8 @@ impl<D: Disk> FileStore<D> {
             return self.take(realm, wanted, events);
         }
         // The block is locked, so no other process changes the records that overlap it.
-        let (mut term, mut recorded) = (0, None);
+        let mut term = 0;
+        let mut recorded = None;
         for other in folders.recorded_blocks()?.into_iter().filter(|other| block.overlaps(*other)) {
             let Some(record) = folders.record(other, events)? else { continue };
             recorded = recorded.max(Some(record.mark));

@@ -118,8 +118,9 @@ impl Locks {
                 continue;
             }
             folders.reopen(index)?;
-            let (locks, folder, realm) =
-                (&mut self.0[index], &folders.all()[index], folders.realm());
+            let locks = &mut self.0[index];
+            let folder = &folders.all()[index];
+            let realm = folders.realm();
             // Our exclusive lock would refuse a second one on the same file.
             let restored = match locks.own.is_in_place() {
                 Ok(true) => locks.lock_around(folder, realm, block),

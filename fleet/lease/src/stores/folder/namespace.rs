@@ -35,7 +35,8 @@ impl Copies {
     /// Reads the record in each folder. If one copy is damaged, the other copy suffices. Each copy
     /// must have the layout, epoch and tick length that this process uses.
     fn read(folders: &Folders, events: &dyn Fn(Event)) -> Result<Self, StoreError> {
-        let (mut copies, mut damaged) = (Vec::new(), None);
+        let mut copies = Vec::new();
+        let mut damaged = None;
         for folder in folders.all() {
             let record = match folder.read::<NamespaceRecord>(RECORD) {
                 Err(error @ StoreError::Damaged { .. }) => {
@@ -186,7 +187,8 @@ impl Folders {
         granted: u64,
     ) -> Result<(), StoreError> {
         let Some(known) = Copies::read(self, &|_| ())?.merged() else { return Ok(()) };
-        let (created, longest) = (known.created(), known.longest_window());
+        let created = known.created();
+        let longest = known.longest_window();
         let mark = self.record(block, &|_| ())?.map_or(0, |record| record.mark);
         if mark.max(first_after(self.realm(), created, longest)) >= granted
             || created >= clock.wall()

@@ -46,7 +46,8 @@ impl<D: Disk> FileStore<D> {
 
     /// The later of a note's copies. If one is damaged, the other suffices.
     fn latest_note(&self, key: &str) -> Result<Option<Note>, StoreError> {
-        let (mut copies, mut failed) = (Vec::new(), None);
+        let mut copies = Vec::new();
+        let mut failed = None;
         for folder in self.existing(NOTES)? {
             match folder.read::<Note>(&format!("{key}.json")) {
                 Ok(copy) => copies.extend(copy),
@@ -78,7 +79,9 @@ impl<D: Disk> FileStore<D> {
                 _ => continue,
             };
             let holder = holder_of(folder, block);
-            let (stamp, mark, term) = (holder.is_some().into(), record.mark, record.term);
+            let stamp = holder.is_some().into();
+            let mark = record.mark;
+            let term = record.term;
             nodes.push(Node {
                 first: block.first(),
                 bits: block.bits(),
@@ -146,7 +149,9 @@ impl<D: Disk> Records for FileStore<D> {
     }
 
     fn contents(&self, namespace: Name) -> Result<Option<Contents>, StoreError> {
-        let (mut realm, mut reach, mut nodes) = (None, self.longest_window(), Vec::new());
+        let mut realm = None;
+        let mut reach = self.longest_window();
+        let mut nodes = Vec::new();
         for folder in self.existing(namespace.as_str())? {
             if let Some(record) = folder.read::<NamespaceRecord>(RECORD)? {
                 realm = Some(record.stored_scheme.describe());
@@ -157,7 +162,9 @@ impl<D: Disk> Records for FileStore<D> {
         // Of a block's two copies, keep the one with the greater mark.
         nodes.sort_unstable_by_key(|node| (node.block(), core::cmp::Reverse(node.record.mark)));
         nodes.dedup_by_key(|node| node.block());
-        let (margins, now, last_loss) = (None, self.clock.wall(), None);
+        let margins = None;
+        let now = self.clock.wall();
+        let last_loss = None;
         Ok(realm.map(|realm| Contents { realm, margins, now, reach, last_loss, nodes }))
     }
 
@@ -202,7 +209,8 @@ impl<D: Disk> Changes for FileStore<D> {
     }
 
     fn set_fenced(&self, namespace: Name, is_fenced: bool) -> Result<(), StoreError> {
-        let (folders, mut is_done) = (self.existing(namespace.as_str())?, true);
+        let folders = self.existing(namespace.as_str())?;
+        let mut is_done = true;
         for folder in &folders {
             let record = folder.read::<NamespaceRecord>(RECORD)?;
             is_done &= record.is_none_or(|record| record.is_fenced() == is_fenced);

@@ -96,6 +96,7 @@ fn own_record(
 /// The error for a block whose high-water mark is ahead of the clock. `folders` are the
 /// command-line arguments that name the store's folders.
 fn ahead(realm: &Realm, block: Block, mark: u64, folders: &str) -> StoreError {
-    let (what, release) = (block.to_string(), realm.release_arguments(block, folders));
+    let what = block.to_string();
+    let release = realm.release_arguments(block, folders);
     StoreError::Ahead { what, until: realm.dated(mark), release }
 }

@@ -36,7 +36,8 @@ impl Disk for SystemDisk {
     }
 
     fn open_folder(&self, folder: &Path) -> io::Result<Box<dyn Folder>> {
-        let (handle, open_record) = (Handle::open(folder)?, RefCell::new(None));
+        let handle = Handle::open(folder)?;
+        let open_record = RefCell::new(None);
         Ok(Box::new(SystemFolder { handle, path: folder.into(), open_record }))
     }
 

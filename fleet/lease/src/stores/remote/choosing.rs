@@ -58,7 +58,8 @@ impl Client {
         // Such a server reads only the record of exactly the block that a request names.
         let (group_bits, growth) =
             if self.server().has_one_block_size() { (bits, 1) } else { (GROUP_BITS, 3) };
-        let (granted, home) = (opened.granted.nodes.clone(), self.home(opened));
+        let granted = opened.granted.nodes.clone();
+        let home = self.home(opened);
         let half_bits = realm.last_node().count_ones() - 1;
         for probes in 0..MOST_PROBES {
             let wide = GROUP_BITS + lost_races + probes * growth;
@@ -70,11 +71,13 @@ impl Client {
             let group = Block::containing(first, group_bits);
             if probes > 0 || opened.block != Some(group) {
                 let reading = self.read(realm, Some(group))?.reading;
-                (opened.now, opened.nodes, opened.block) =
-                    (reading.now, reading.nodes, Some(group));
+                opened.now = reading.now;
+                opened.nodes = reading.nodes;
+                opened.block = Some(group);
             }
             let nodes = group.first().max(low)..=group.last().min(high);
-            let (order, due) = (Order::within(realm, bits, first, &nodes), due(realm, opened));
+            let order = Order::within(realm, bits, first, &nodes);
+            let due = due(realm, opened);
             let free = self.occupancy(opened).free(order, due, false);
             if let Some(block) = free.filter(|&block| !comes_last(realm, block)) {
                 return Ok(Some(block));
@@ -116,7 +119,8 @@ impl Client {
         wider: u32,
         random: u64,
     ) -> u64 {
-        let (nodes, (held, lowest)) = (&opened.granted.nodes, occupancy.holders());
+        let nodes = &opened.granted.nodes;
+        let (held, lowest) = occupancy.holders();
         let blocks = (2 * held).max(SMALLEST_STRETCH).next_power_of_two();
         let stretch = blocks.saturating_mul(1 << wider.min(63));
         if stretch > nodes.end() - nodes.start() {

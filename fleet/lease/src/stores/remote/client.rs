@@ -351,7 +351,8 @@ impl Client {
         if is_same_space(&known.realm, ours) {
             return Ok(());
         }
-        let (theirs, path) = (known.realm.clone(), self.server().place().into());
+        let theirs = known.realm.clone();
+        let path = self.server().place().into();
         Err(StoreError::Foreign { namespace, theirs, ours: ours.into(), path })
     }
 
@@ -404,7 +405,8 @@ impl Client {
     /// A client that leases the node ids of this reserve.
     pub(crate) fn leasing(&self, reserve: Reserve, usual: Name) -> Self {
         let mut client = self.clone();
-        (client.leases, client.terms.takes_over) = (Some((reserve, usual)), false);
+        client.leases = Some((reserve, usual));
+        client.terms.takes_over = false;
         client.terms.requires_window = false;
         client.terms.margins = self.terms.margins.with_window(reserve.outage());
         client

@@ -67,7 +67,10 @@ impl Holding {
         stamp: u64,
         mark: u64,
     ) -> Self {
-        let (first, asked, granted_end, is_paced) = (mark, None, 0, true);
+        let first = mark;
+        let asked = None;
+        let granted_end = 0;
+        let is_paced = true;
         Self {
             realm,
             margins,
@@ -188,7 +191,9 @@ impl Holding {
     /// Call this when the store has accepted the request. Returns the granted window.
     pub fn granted(&mut self) -> Option<Window> {
         let (window, stamp) = self.asked.take()?;
-        (self.stamp, self.mark, self.granted_end) = (stamp, window.end(), window.end());
+        self.stamp = stamp;
+        self.mark = window.end();
+        self.granted_end = window.end();
         Some(window)
     }
 
@@ -214,7 +219,8 @@ impl Holding {
             // A new incarnation means that the store may have lost this client's last writes. So
             // accept the record as it is. Also forget the pending request. It was sent with the old
             // incarnation's token, so the store would refuse it if it still arrived.
-            ((self.stamp, self.mark), self.asked) = (written, None);
+            (self.stamp, self.mark) = written;
+            self.asked = None;
         }
         // The record's stamp names this holder, as checked above. So if the record is not what this
         // client last wrote, it must come from a clone of this machine.
@@ -305,12 +311,14 @@ mod tests {
         }
 
         fn present(&self) -> Present<'_> {
-            let (server, now) = (self.server, time(self.now));
+            let server = self.server;
+            let now = time(self.now);
             Present { server, now, incarnation: Some(&self.incarnation) }
         }
 
         fn take(&mut self, stamp: u64) -> Result<Holding, Conflict> {
-            let (realm, margins) = (realm(), Margins::default());
+            let realm = realm();
+            let margins = Margins::default();
             let block = realm.block(0, 0).unwrap();
             let records = [(block, self.record)];
             let acquisition =
@@ -331,7 +339,8 @@ mod tests {
         }
 
         fn promote(&mut self, server: &'static str, record: Record) {
-            (self.server, self.record) = (server, record);
+            self.server = server;
+            self.record = record;
             self.incarnation = self.present().found(2).unwrap();
         }
     }
@@ -370,7 +379,8 @@ mod tests {
     #[test]
     fn the_second_clone_of_a_machine_to_ask_loses_the_block() {
         let (mut store, mut hold) = Store::new();
-        let (mut clone, mut idle) = (hold.clone(), hold.clone());
+        let mut clone = hold.clone();
+        let mut idle = hold.clone();
         let update = store.ask(&mut hold).unwrap();
         store.carry_out(update).unwrap();
         assert_eq!(idle.look(&store.incarnation, Some(&store.record)), Seen::Lost);
@@ -423,8 +433,10 @@ mod tests {
 
     #[test]
     fn taking_a_part_of_a_larger_block_removes_its_holder() {
-        let (realm, margins) = (realm(), Margins::default());
-        let (large, part) = (realm.block(4, 2).unwrap(), realm.block(5, 0).unwrap());
+        let realm = realm();
+        let margins = Margins::default();
+        let large = realm.block(4, 2).unwrap();
+        let part = realm.block(5, 0).unwrap();
         let (store, _) = Store::new();
         let record = Record { stamp: 7, mark: 60_000, term: 8, written: time(0) };
         let incarnation = &store.incarnation;

@@ -133,7 +133,8 @@ impl Records for Client {
         for node in nodes.iter_mut().filter(|it| it.record.is_free(now, self.terms.time_to_live)) {
             node.record.stamp = 0;
         }
-        let (margins, reach) = (Some(known.margins), known.margins.wait());
+        let margins = Some(known.margins);
+        let reach = known.margins.wait();
         Ok(Some(Contents { realm: known.realm, margins, now, reach, last_loss, nodes }))
     }
 

@@ -94,7 +94,9 @@ impl Lending {
             Ok((cache, loan))
         })?;
         loan.forget_before(cache.now_tick());
-        let (scheme, now, window) = (*cache.realm.scheme(), cache.now(), cache.window());
+        let scheme = *cache.realm.scheme();
+        let now = cache.now();
+        let window = cache.window();
         let again = pause_until_renewal(&cache, &loan);
         self.caches.put(cache);
         Ok(Lent { loan, scheme, now, window, again })

@@ -102,7 +102,8 @@ impl RemoteHold {
         {
             return Err(self.repeated(error));
         }
-        let (failures, result) = (*failures, attempt(self));
+        let failures = *failures;
+        let result = attempt(self);
         self.pause = result.as_ref().err().map_or_else(Pause::default, |error| Pause {
             failures: failures + 1,
             until: self.clock().monotonic() + (PAUSE * (1 << failures.min(5))).min(LONGEST_PAUSE),
@@ -172,7 +173,8 @@ impl RemoteHold {
     /// Opens the namespace. If the server shows less than it has granted to this process, it has
     /// lost writes without noticing. This then records the loss for the whole server.
     fn open_and_detect_loss(&self) -> Result<OpenNamespace, StoreError> {
-        let (client, block) = (&self.client, Some(self.block));
+        let client = &self.client;
+        let block = Some(self.block);
         for _ in 0..TRIES {
             let opened = client.open(&self.realm, block)?;
             let own = opened.node(self.block).map(|node| &node.record);
@@ -230,7 +232,8 @@ impl RemoteHold {
     fn pace(&self, ask: Ask) -> Result<(), StoreError> {
         let ask = Ask { length: ask.length.min(LEAST_COUNT), ..ask };
         let Some(due) = self.holding.counter_due(ask) else { return Ok(()) };
-        let (now, margins) = (self.now(), self.client.terms.margins);
+        let now = self.now();
+        let margins = self.client.terms.margins;
         let left = seconds_until(due, now);
         if due > after(now, margins.max_skew + margins.server_skew + Duration::from_secs(3)) {
             return Err(self.failed(format!(

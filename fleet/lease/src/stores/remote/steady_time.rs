@@ -98,7 +98,8 @@ mod tests {
 
     /// The lender's time after answers with these values of monotonic, wall and the store's time.
     fn time_after(answers: &[(u64, i64, i64)]) -> i64 {
-        let (machine, mut time) = (Machine(Mutex::default()), None);
+        let machine = Machine(Mutex::default());
+        let mut time = None;
         for &(monotonic, wall, store) in answers {
             *machine.0.lock().unwrap() = (wall, monotonic);
             let store = UnixTime::from_seconds(store);

@@ -119,8 +119,8 @@ impl Client {
         for lost_races in 0..ATTEMPTS {
             let begins = opened.incarnation.begins(realm, &opened.margins);
             if realm.tick_at(opened.now).is_some_and(|now| now < begins) {
-                let (begins, fence) =
-                    (realm.dated(begins).time, self.origin(realm).map(|it| it.at));
+                let begins = realm.dated(begins).time;
+                let fence = self.origin(realm).map(|it| it.at);
                 if let Some(begins) = begins.filter(|_| self.leases.is_some() && begins > fence) {
                     let why = format!(
                         "is new or may have lost writes, so its reserve begins at {begins}"
@@ -180,12 +180,14 @@ impl Client {
         opened: &OpenNamespace,
         block: Block,
     ) -> Result<(), StoreError> {
-        let (namespace, place) = (realm.namespace(), self.server().place());
+        let namespace = realm.namespace();
+        let place = self.server().place();
         opened.granted.check(block)?;
         let takes_over = self.terms.takes_over && !self.memory().replaced_in.contains(&namespace);
         let Some(node) = self.holder(opened, block).filter(|_| !takes_over) else { return Ok(()) };
         let Holder { host, process } = Holder::read(&node.holder);
-        let (what, place) = (block.to_string(), format!("{place} of {host}"));
+        let what = block.to_string();
+        let place = format!("{place} of {host}");
         Err(StoreError::Held { what, namespace, process, place })
     }
 
@@ -208,7 +210,8 @@ impl Client {
             if let Some(block) = self.probe(realm, opened, bits, lost_races)? {
                 return Ok(block);
             }
-            (*opened, *is_probing) = (self.open(realm, None)?, false);
+            *opened = self.open(realm, None)?;
+            *is_probing = false;
         }
         let random = self.server().random()?;
         // A window of the reserve is too long to wait for.
@@ -237,7 +240,8 @@ impl Client {
         block: Block,
     ) -> Result<Option<Box<dyn Hold>>, StoreError> {
         let stamp = self.server().random()?;
-        let (margins, incarnation) = (opened.margins, opened.incarnation.clone());
+        let margins = opened.margins;
+        let incarnation = opened.incarnation.clone();
         let records = opened.nodes.iter().map(|node| (node.block(), node.record));
         let acquisition = Acquisition::new(realm, &margins, &incarnation, block, stamp, records);
         let holding = Holding::new(*realm, margins, incarnation, &acquisition);
@@ -287,12 +291,14 @@ impl Store for Client {
             let block = node.block();
             let held = reading.nodes.iter().filter(is_held).filter(|it| it.block().overlaps(block));
             let mut state = NodeState::new(block);
-            (state.term, state.mark) = (node.record.term, node.record.mark);
+            state.term = node.record.term;
+            state.mark = node.record.mark;
             state.written = Some(node.record.written);
             if let Some(held) = held.min_by_key(|it| (it.block() != block, it.block())) {
                 let Holder { host, process } = Holder::read(&held.holder);
-                (state.holder, state.process, state.host) =
-                    (Some(held.block()), process, Some(host));
+                state.holder = Some(held.block());
+                state.process = process;
+                state.host = Some(host);
             }
             state
         };

@@ -9,7 +9,8 @@ fn nodes(store: &FileStore, count: usize) -> Vec<u64> {
 
 #[test]
 fn node_ids_go_upwards_from_the_first() {
-    let (folder, clock) = (tempfile::tempdir().unwrap(), noon());
+    let folder = tempfile::tempdir().unwrap();
+    let clock = noon();
     let made = store(folder.path(), &clock).first_node(1_020);
     assert_eq!(nodes(&made, 4), [1_020, 1_021, 512, 513], "the two greatest come last");
     // The folder's record sets the first node id. The setting of a later process is ignored.
@@ -19,7 +20,8 @@ fn node_ids_go_upwards_from_the_first() {
 
 #[test]
 fn a_folder_of_an_older_version_keeps_its_order() {
-    let (folder, clock) = (tempfile::tempdir().unwrap(), noon());
+    let folder = tempfile::tempdir().unwrap();
+    let clock = noon();
     assert_eq!(nodes(&store(folder.path(), &clock), 1), [0]);
     // Older versions did not write `first_node` to the record. This version omits the field if its
     // value is 0, so this folder looks like an old one.
@@ -32,7 +34,8 @@ fn a_folder_of_an_older_version_keeps_its_order() {
 /// from the remaining folder.
 #[test]
 fn the_first_node_id_outlives_one_of_two_folders() {
-    let (folder, clock) = (tempfile::tempdir().unwrap(), noon());
+    let folder = tempfile::tempdir().unwrap();
+    let clock = noon();
     let [one, two] = ["one", "two"].map(|name| folder.path().join(name));
     let store = |first| store(&one, &clock).second(&two).first_node(first);
     assert_eq!(nodes(&store(700), 1), [700]);
@@ -44,7 +47,8 @@ fn the_first_node_id_outlives_one_of_two_folders() {
 
 #[test]
 fn the_first_node_id_stays_when_marks_of_a_wrong_clock_are_forgotten() {
-    let (folder, clock) = (tempfile::tempdir().unwrap(), noon());
+    let folder = tempfile::tempdir().unwrap();
+    let clock = noon();
     let store = store(folder.path(), &clock).first_node(700);
     assert_eq!(nodes(&store, 1), [700]);
     clock.set(UnixTime::from_seconds(1_600_000_000));
@@ -55,7 +59,8 @@ fn the_first_node_id_stays_when_marks_of_a_wrong_clock_are_forgotten() {
 
 #[test]
 fn any_first_node_id_fits_a_layout_with_few() {
-    let (folder, clock) = (tempfile::tempdir().unwrap(), noon());
+    let folder = tempfile::tempdir().unwrap();
+    let clock = noon();
     let store = store(folder.path(), &clock).first_node(u64::MAX);
     // The store must reduce `u64::MAX` to a valid node id, even in layouts with very few choices.
     // Mastodon's layout has only one node id. The snowflake layout has only two blocks of 512 node

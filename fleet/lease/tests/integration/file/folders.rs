@@ -7,7 +7,8 @@ use super::*;
 /// granted.
 #[test]
 fn a_new_folder_begins_after_what_a_removed_one_granted() {
-    let (folder, clock) = (tempfile::tempdir().unwrap(), noon());
+    let folder = tempfile::tempdir().unwrap();
+    let clock = noon();
     let store = store(folder.path(), &clock);
     let mut hold = any(&store).unwrap();
     clock.advance(HOUR);
@@ -25,7 +26,8 @@ fn a_new_folder_begins_after_what_a_removed_one_granted() {
 /// those too, although the record does not show them.
 #[test]
 fn an_old_record_in_a_new_folder_does_not_count_alone() {
-    let (folder, clock) = (tempfile::tempdir().unwrap(), noon());
+    let folder = tempfile::tempdir().unwrap();
+    let clock = noon();
     let store = store(folder.path(), &clock);
     let record = folder.path().join("snowflake/node-5.json");
     take_node(&store, 5).unwrap().grant(SECOND).unwrap();
@@ -45,7 +47,8 @@ fn an_old_record_in_a_new_folder_does_not_count_alone() {
 /// one id per microsecond.
 #[test]
 fn a_new_folder_of_counters_begins_after_what_a_removed_one_granted() {
-    let (folder, clock) = (tempfile::tempdir().unwrap(), noon());
+    let folder = tempfile::tempdir().unwrap();
+    let clock = noon();
     let store = store(folder.path(), &clock);
     let mut counters = Scheme::of::<Snowflake>();
     let fields =
@@ -71,8 +74,10 @@ fn a_new_folder_of_counters_begins_after_what_a_removed_one_granted() {
 /// must get the value too.
 #[test]
 fn a_longer_window_after_a_restart_is_recorded_first() {
-    let (folder, clock) = (tempfile::tempdir().unwrap(), noon());
-    let (one, two) = (folder.path().join("one"), folder.path().join("two"));
+    let folder = tempfile::tempdir().unwrap();
+    let clock = noon();
+    let one = folder.path().join("one");
+    let two = folder.path().join("two");
     let short = store(&one, &clock).second(&two);
     drop(any(&short).unwrap());
     clock.advance(HOUR);
@@ -100,8 +105,10 @@ fn a_longer_window_after_a_restart_is_recorded_first() {
 /// begin after its previous window.
 #[test]
 fn two_folders_that_are_lost_in_turn_begin_after_the_first_loss() {
-    let (folder, clock) = (tempfile::tempdir().unwrap(), noon());
-    let (one, two) = (folder.path().join("one"), folder.path().join("two"));
+    let folder = tempfile::tempdir().unwrap();
+    let clock = noon();
+    let one = folder.path().join("one");
+    let two = folder.path().join("two");
     let store = store(&one, &clock).second(&two);
     take_node(&store, 0).unwrap().grant(SECOND).unwrap();
     clock.advance(HOUR);
@@ -120,8 +127,10 @@ fn two_folders_that_are_lost_in_turn_begin_after_the_first_loss() {
 /// granted again.
 #[test]
 fn a_window_recorded_only_in_the_lost_folder_is_not_granted_again() {
-    let (folder, clock) = (tempfile::tempdir().unwrap(), noon());
-    let (one, two) = (folder.path().join("one"), folder.path().join("two"));
+    let folder = tempfile::tempdir().unwrap();
+    let clock = noon();
+    let one = folder.path().join("one");
+    let two = folder.path().join("two");
     let both = store(&one, &clock).second(&two);
     take_node(&both, 0).unwrap().grant(SECOND).unwrap();
     clock.advance(HOUR);
@@ -143,8 +152,10 @@ fn a_relative_path_is_made_absolute() {
 /// Either copy of the namespace's record suffices. The damaged copy is written again.
 #[test]
 fn one_undamaged_copy_of_the_namespaces_record_suffices() {
-    let (folder, clock) = (tempfile::tempdir().unwrap(), noon());
-    let (one, two) = (folder.path().join("one"), folder.path().join("two"));
+    let folder = tempfile::tempdir().unwrap();
+    let clock = noon();
+    let one = folder.path().join("one");
+    let two = folder.path().join("two");
     let store = store(&one, &clock).second(&two);
     take_node(&store, 5).unwrap().grant(SECOND).unwrap();
     for (damaged, whole) in [(&one, &two), (&two, &one)] {
@@ -172,8 +183,10 @@ fn one_undamaged_copy_of_the_namespaces_record_suffices() {
 /// holder.
 #[test]
 fn the_holder_is_named_by_the_folder_that_still_has_its_lock() {
-    let (folder, clock) = (tempfile::tempdir().unwrap(), noon());
-    let (one, two) = (folder.path().join("one"), folder.path().join("two"));
+    let folder = tempfile::tempdir().unwrap();
+    let clock = noon();
+    let one = folder.path().join("one");
+    let two = folder.path().join("two");
     let store = store(&one, &clock).second(&two);
     let mut hold = take_node(&store, 5).unwrap();
     hold.grant(SECOND).unwrap();
@@ -191,8 +204,10 @@ fn the_holder_is_named_by_the_folder_that_still_has_its_lock() {
 #[cfg(unix)]
 #[test]
 fn a_second_folder_that_is_the_first_is_refused() {
-    let (folder, clock) = (tempfile::tempdir().unwrap(), noon());
-    let (one, link) = (folder.path().join("one"), folder.path().join("link"));
+    let folder = tempfile::tempdir().unwrap();
+    let clock = noon();
+    let one = folder.path().join("one");
+    let link = folder.path().join("link");
     fs::create_dir(&one).unwrap();
     std::os::unix::fs::symlink(&one, &link).unwrap();
     for other in [one.clone(), link, one.join("../one")] {
@@ -206,8 +221,10 @@ fn a_second_folder_that_is_the_first_is_refused() {
 
 #[test]
 fn of_two_folders_the_higher_mark_wins() {
-    let (folder, clock) = (tempfile::tempdir().unwrap(), noon());
-    let (one, two) = (folder.path().join("one"), folder.path().join("two"));
+    let folder = tempfile::tempdir().unwrap();
+    let clock = noon();
+    let one = folder.path().join("one");
+    let two = folder.path().join("two");
     let store = store(&one, &clock).second(&two);
     let first = take_node(&store, 0).unwrap().grant(SECOND).unwrap();
     let old = fs::read(one.join("snowflake/node-0.json")).unwrap();

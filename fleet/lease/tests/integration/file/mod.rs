@@ -67,7 +67,8 @@ fn with_a_second_folder_it_conforms_too() {
 
 #[test]
 fn the_lowest_node_id_whose_mark_has_passed_is_taken() {
-    let (folder, clock) = (tempfile::tempdir().unwrap(), noon());
+    let folder = tempfile::tempdir().unwrap();
+    let clock = noon();
     let store = store(folder.path(), &clock);
     let crashed: Vec<_> = (0..3).map(|_| any(&store).unwrap()).collect();
     let nodes: Vec<_> = crashed
@@ -87,7 +88,8 @@ fn the_lowest_node_id_whose_mark_has_passed_is_taken() {
 
 #[test]
 fn another_layout_or_epoch_in_the_namespace_is_refused() {
-    let (folder, clock) = (tempfile::tempdir().unwrap(), noon());
+    let folder = tempfile::tempdir().unwrap();
+    let clock = noon();
     let store = store(folder.path(), &clock);
     any(&store).unwrap();
     let twitter = Realm::of(Scheme::of::<Twitter>()).named(Name::new("snowflake"));
@@ -103,10 +105,12 @@ fn another_layout_or_epoch_in_the_namespace_is_refused() {
 /// contains the node id unavailable.
 #[test]
 fn the_holder_of_a_block_is_listed_for_every_block_that_overlaps() {
-    let (folder, clock) = (tempfile::tempdir().unwrap(), noon());
+    let folder = tempfile::tempdir().unwrap();
+    let clock = noon();
     let store = store(folder.path(), &clock);
-    let (block, five, six) =
-        (realm().block(4, 2).unwrap(), realm().block(5, 0).unwrap(), realm().block(6, 0).unwrap());
+    let block = realm().block(4, 2).unwrap();
+    let five = realm().block(5, 0).unwrap();
+    let six = realm().block(6, 0).unwrap();
     for wanted in [block, five, six] {
         store.acquire(&realm(), Wanted::This(wanted), &|_| ()).unwrap().grant(SECOND).unwrap();
     }
@@ -134,14 +138,17 @@ fn the_holder_of_a_block_is_listed_for_every_block_that_overlaps() {
 /// must be listed as the holder all the same.
 #[test]
 fn a_holder_without_a_record_is_listed() {
-    let (folder, clock) = (tempfile::tempdir().unwrap(), noon());
+    let folder = tempfile::tempdir().unwrap();
+    let clock = noon();
     let store = store(folder.path(), &clock);
-    let (_first, _second) = (take_node(&store, 5).unwrap(), take_node(&store, 3).unwrap());
+    let _first = take_node(&store, 5).unwrap();
+    let _second = take_node(&store, 3).unwrap();
     take_node(&store, 4).unwrap().grant(SECOND).unwrap();
     let nodes = store.nodes(&realm()).unwrap();
     let listed: Vec<_> =
         nodes.iter().map(|node| (node.block.first(), node.written, node.process)).collect();
-    let (process, written) = (Some(std::process::id()), Some(clock.wall()));
+    let process = Some(std::process::id());
+    let written = Some(clock.wall());
     assert_eq!(listed, [(3, None, process), (4, written, None), (5, None, process)]);
     assert!(
         nodes.iter().all(|node| !node.damaged && node.holder.is_some() == node.written.is_none())
@@ -170,7 +177,8 @@ impl Clock for Listing {
 /// process fail to take the node id.
 #[test]
 fn listing_the_node_ids_makes_none_unavailable() {
-    let (folder, clock) = (tempfile::tempdir().unwrap(), noon());
+    let folder = tempfile::tempdir().unwrap();
+    let clock = noon();
     let realm = Realm::of(Scheme::of::<Mastodon>());
     let only = realm.block(0, 0).unwrap();
     for wanted in [Wanted::This(only), Wanted::Any { bits: 0 }] {
@@ -229,7 +237,8 @@ impl Folder for ReadOnlyFolder {
 
 #[test]
 fn read_access_suffices_to_list_the_node_ids() {
-    let (folder, clock) = (tempfile::tempdir().unwrap(), noon());
+    let folder = tempfile::tempdir().unwrap();
+    let clock = noon();
     let _hold = any(&store(folder.path(), &clock)).unwrap();
     take_node(&store(folder.path(), &clock), 7).unwrap().grant(SECOND).unwrap();
     let reader = FileStore::on(folder.path(), ReadOnly, Arc::clone(&clock));

@@ -6,7 +6,8 @@ use super::*;
 /// if the clock is set back by an hour, but refused if the clock is set back by two days.
 #[test]
 fn windows_follow_each_other_when_the_clock_is_set_back() {
-    let (folder, clock) = (tempfile::tempdir().unwrap(), noon());
+    let folder = tempfile::tempdir().unwrap();
+    let clock = noon();
     let store = store(folder.path(), &clock);
     let block = realm().block(0, 10).unwrap();
     let take = || store.acquire(&realm(), Wanted::This(block), &|_| ()).unwrap();
@@ -28,7 +29,8 @@ fn windows_follow_each_other_when_the_clock_is_set_back() {
 
 #[test]
 fn a_damaged_record_is_skipped_and_reported() {
-    let (folder, clock) = (tempfile::tempdir().unwrap(), noon());
+    let folder = tempfile::tempdir().unwrap();
+    let clock = noon();
     let store = store(folder.path(), &clock);
     take_node(&store, 0).unwrap().grant(SECOND).unwrap();
     clock.advance(HOUR);
@@ -60,7 +62,8 @@ fn a_damaged_record_is_skipped_and_reported() {
 /// the mark may exist, so `reset` must refuse to lower it. Only `forget` may do that.
 #[test]
 fn only_forget_lowers_a_mark_ahead_of_the_clock() {
-    let (folder, clock) = (tempfile::tempdir().unwrap(), noon());
+    let folder = tempfile::tempdir().unwrap();
+    let clock = noon();
     let store = store(folder.path(), &clock);
     let block = realm().block(7, 0).unwrap();
     let ahead = take_node(&store, 7)
@@ -84,9 +87,11 @@ fn only_forget_lowers_a_mark_ahead_of_the_clock() {
 /// marks of all overlapping blocks.
 #[test]
 fn a_release_checks_all_records_that_overlap() {
-    let (folder, clock) = (tempfile::tempdir().unwrap(), noon());
+    let folder = tempfile::tempdir().unwrap();
+    let clock = noon();
     let store = store(folder.path(), &clock);
-    let (block, node) = (realm().block(4, 2).unwrap(), realm().block(5, 0).unwrap());
+    let block = realm().block(4, 2).unwrap();
+    let node = realm().block(5, 0).unwrap();
     let inside = |error: StoreError, what: &str| {
         let text = error.to_string();
         assert!(matches!(error, StoreError::Ahead { .. }) && text.contains(what), "{text}");
@@ -118,7 +123,8 @@ fn a_release_checks_all_records_that_overlap() {
 /// would be read again from the other folder.
 #[test]
 fn the_remedy_for_a_mark_ahead_names_both_folders() {
-    let (folder, clock) = (tempfile::tempdir().unwrap(), noon());
+    let folder = tempfile::tempdir().unwrap();
+    let clock = noon();
     let (first, second) = (folder.path().join("first disk"), folder.path().join("it's"));
     let store = store(&first, &clock).second(&second);
     let ahead = Ask { from: now(&clock) + 60_000, length: 10 };
@@ -135,7 +141,8 @@ fn the_remedy_for_a_mark_ahead_names_both_folders() {
 /// once the clock is corrected. `forget` must repair this, although no node id has a record yet.
 #[test]
 fn forget_also_corrects_a_folder_created_by_a_clock_ahead() {
-    let (folder, clock) = (tempfile::tempdir().unwrap(), noon());
+    let folder = tempfile::tempdir().unwrap();
+    let clock = noon();
     let store = store(folder.path(), &clock);
     clock.advance(365 * 24 * HOUR);
     drop(any(&store).unwrap());
@@ -153,9 +160,10 @@ fn forget_also_corrects_a_folder_created_by_a_clock_ahead() {
 /// must start its window an hour ahead, despite its own setting.
 #[test]
 fn a_shorter_window_after_a_restart_begins_after_the_longer_ones() {
-    let (folder, clock) = (tempfile::tempdir().unwrap(), noon());
-    let (long, short) =
-        (store(folder.path(), &clock).longest_window(HOUR), store(folder.path(), &clock));
+    let folder = tempfile::tempdir().unwrap();
+    let clock = noon();
+    let long = store(folder.path(), &clock).longest_window(HOUR);
+    let short = store(folder.path(), &clock);
     take_node(&long, 0).unwrap().grant(SECOND).unwrap();
     let window = take_node(&short, 5).unwrap().grant(SECOND).unwrap();
     assert_eq!(
@@ -179,7 +187,8 @@ fn a_shorter_window_after_a_restart_begins_after_the_longer_ones() {
 /// its last, and must refuse any window to a new process.
 #[test]
 fn a_holder_gets_windows_when_wall_time_is_set_back_by_days() {
-    let (folder, clock) = (tempfile::tempdir().unwrap(), noon());
+    let folder = tempfile::tempdir().unwrap();
+    let clock = noon();
     let store = store(folder.path(), &clock);
     let mut hold = take_node(&store, 5).unwrap();
     let first = hold.grant(Ask { from: now(&clock), length: 2_000 }).unwrap();
@@ -196,12 +205,14 @@ fn a_holder_gets_windows_when_wall_time_is_set_back_by_days() {
 /// a process with shorter windows. A mark farther ahead is refused.
 #[test]
 fn a_mark_within_the_longest_window_is_accepted() {
-    let (folder, clock) = (tempfile::tempdir().unwrap(), noon());
+    let folder = tempfile::tempdir().unwrap();
+    let clock = noon();
     let short = store(folder.path(), &clock);
     let long = short.clone().longest_window(48 * HOUR);
     drop(any(&long).unwrap());
     clock.advance(48 * HOUR);
-    let (mut hold, day) = (take_node(&long, 5).unwrap(), 24 * 3_600_000);
+    let mut hold = take_node(&long, 5).unwrap();
+    let day = 24 * 3_600_000;
     hold.grant(Ask { from: now(&clock), length: 2 * day }).unwrap();
     let next = hold.grant(Ask { from: 0, length: day }).unwrap();
     assert_eq!(next.start(), now(&clock) + 2 * day);
@@ -213,7 +224,8 @@ fn a_mark_within_the_longest_window_is_accepted() {
 
 #[test]
 fn a_record_copied_from_another_node_id_is_refused() {
-    let (folder, clock) = (tempfile::tempdir().unwrap(), noon());
+    let folder = tempfile::tempdir().unwrap();
+    let clock = noon();
     let store = store(folder.path(), &clock);
     take_node(&store, 7).unwrap().grant(SECOND).unwrap();
     let namespace = folder.path().join("snowflake");
@@ -224,8 +236,10 @@ fn a_record_copied_from_another_node_id_is_refused() {
 
 #[test]
 fn the_error_tells_a_damaged_record_from_a_held_node_id() {
-    let (folder, clock) = (tempfile::tempdir().unwrap(), noon());
-    let (store, realm) = (store(folder.path(), &clock), Realm::of(Scheme::of::<Mastodon>()));
+    let folder = tempfile::tempdir().unwrap();
+    let clock = noon();
+    let store = store(folder.path(), &clock);
+    let realm = Realm::of(Scheme::of::<Mastodon>());
     let any = || store.acquire(&realm, Wanted::Any { bits: 0 }, &|_| ());
     any().unwrap().grant(SECOND).unwrap();
     fs::write(folder.path().join("mastodon/node-0.json"), "damaged").unwrap();
@@ -235,7 +249,8 @@ fn the_error_tells_a_damaged_record_from_a_held_node_id() {
 
 #[test]
 fn an_old_record_is_used_and_reported() {
-    let (folder, clock) = (tempfile::tempdir().unwrap(), noon());
+    let folder = tempfile::tempdir().unwrap();
+    let clock = noon();
     let store = store(folder.path(), &clock);
     take_node(&store, 5).unwrap().grant(SECOND).unwrap();
     clock.advance(25 * HOUR);
@@ -253,7 +268,8 @@ fn an_old_record_is_used_and_reported() {
 /// An old record is restored from a backup while the node id has a holder.
 #[test]
 fn a_holder_whose_record_was_replaced_loses_the_node_id() {
-    let (folder, clock) = (tempfile::tempdir().unwrap(), noon());
+    let folder = tempfile::tempdir().unwrap();
+    let clock = noon();
     let store = store(folder.path(), &clock);
     let path = folder.path().join("snowflake/node-5.json");
     let mut hold = take_node(&store, 5).unwrap();

@@ -52,7 +52,8 @@ impl Folder for ForeignFolder {
 /// folder's ordinary user cannot open those files, and must get node id 3 instead.
 #[test]
 fn node_ids_with_files_of_another_user_are_skipped() {
-    let (folder, clock) = (tempfile::tempdir().unwrap(), noon());
+    let folder = tempfile::tempdir().unwrap();
+    let clock = noon();
     let root = store(folder.path(), &clock);
     let _user = take_node(&root, 0).unwrap();
     for node in [1, 2] {
@@ -76,7 +77,8 @@ fn node_ids_with_files_of_another_user_are_skipped() {
 /// file system, because creating such a folder needs no special rights.
 #[test]
 fn a_node_id_with_a_folder_for_a_lock_file_is_skipped() {
-    let (folder, clock) = (tempfile::tempdir().unwrap(), noon());
+    let folder = tempfile::tempdir().unwrap();
+    let clock = noon();
     let store = store(folder.path(), &clock);
     let _first = any(&store).unwrap();
     fs::create_dir(folder.path().join("snowflake/node-1.lock")).unwrap();
@@ -88,7 +90,8 @@ fn a_node_id_with_a_folder_for_a_lock_file_is_skipped() {
 /// has many.
 #[test]
 fn a_folder_that_is_not_writable_is_an_error_at_the_first_node_id() {
-    let (folder, clock) = (tempfile::tempdir().unwrap(), noon());
+    let folder = tempfile::tempdir().unwrap();
+    let clock = noon();
     drop(any(&store(folder.path(), &clock)).unwrap());
     fs::remove_file(folder.path().join("snowflake/node-0.lock")).unwrap();
     let files = Foreign(&["node-0.lock"]); // it cannot be created

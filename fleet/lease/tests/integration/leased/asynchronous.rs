@@ -37,7 +37,8 @@ fn batches_wait_for_ticks_and_windows() {
     let lease = Lease::of::<Snowflake>(store).settings(waiting(HOUR));
     let start = lease.start_async(|settings| Builder::new().settings(settings).shared());
     let ids: Leased<Shared<Snowflake>> = block_on(start).unwrap();
-    let (mut out, mut words) = (vec![ids.generate().unwrap(); 200_000], vec![0; 200_000]);
+    let mut out = vec![ids.generate().unwrap(); 200_000];
+    let mut words = vec![0; 200_000];
     let (id, word) = block_on(sendable(&ids, (&mut out, &mut words)));
     let all = out.into_iter().map(u128::from).chain(words).chain([id.into(), word]);
     assert!(all.is_sorted_by(|earlier, later| earlier < later));
@@ -48,7 +49,8 @@ fn tasks_wait_for_a_store_that_hangs_while_their_thread_runs_others() {
     let Scripted { ids, disk, .. } = &Scripted::hanging(HOUR);
     let polls = Arc::new(AtomicU64::new(0));
     let task = || {
-        let (ids, polls) = (ids.clone(), Arc::clone(&polls));
+        let ids = ids.clone();
+        let polls = Arc::clone(&polls);
         tokio::spawn(async move {
             let mut id = pin!(ids.generate_async());
             let counted = poll_fn(|context| {
@@ -90,7 +92,8 @@ fn a_new_window_wakes_a_waiting_task_at_once() {
     let is_woken_by_keep = |_| {
         clock.advance(HOUR);
         let (sender, woken_by) = mpsc::channel();
-        let (mut id, waker) = (pin!(ids.generate_async()), Waker::from(Arc::new(Noted(sender))));
+        let mut id = pin!(ids.generate_async());
+        let waker = Waker::from(Arc::new(Noted(sender)));
         assert!(id.as_mut().poll(&mut Context::from_waker(&waker)).is_pending());
         ids.keep();
         let woken_by = woken_by.recv().unwrap();
@@ -130,7 +133,8 @@ fn a_call_after_a_rest_does_not_block_and_the_lease_rests_again() {
 
 #[test]
 fn a_cancelled_start_stops_waiting_and_frees_its_node_id() {
-    let (folder, (sender, events)) = (tempfile::tempdir().unwrap(), mpsc::channel());
+    let folder = tempfile::tempdir().unwrap();
+    let (sender, events) = mpsc::channel();
     let store = FileStore::new(folder.path()).longest_window(Duration::from_secs(100));
     let lease = Lease::of::<Snowflake>(store.clone())
         .watch(move |event: &Event| sender.send(event.clone()).unwrap());

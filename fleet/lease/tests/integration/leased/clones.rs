@@ -10,7 +10,8 @@ use super::{clock, started};
 
 #[test]
 fn only_the_last_clone_gives_back_what_was_not_issued() {
-    let (folder, clock) = (tempfile::tempdir().unwrap(), clock());
+    let folder = tempfile::tempdir().unwrap();
+    let clock = clock();
     let ids = started(folder.path(), &clock, Some(7)).unwrap();
     let clone = ids.clone();
     drop(ids);
@@ -26,7 +27,8 @@ fn only_the_last_clone_gives_back_what_was_not_issued() {
 
 #[test]
 fn clones_on_threads_make_no_id_twice() {
-    let (folder, clock) = (tempfile::tempdir().unwrap(), clock());
+    let folder = tempfile::tempdir().unwrap();
+    let clock = clock();
     let ids = started(folder.path(), &clock, Some(7)).unwrap();
     let threads: Vec<_> = (0..4)
         .map(|_| {
@@ -40,9 +42,11 @@ fn clones_on_threads_make_no_id_twice() {
 
 #[test]
 fn an_abandoned_lease_issues_nothing_more_and_gives_nothing_back() {
-    let (folder, clock) = (tempfile::tempdir().unwrap(), clock());
+    let folder = tempfile::tempdir().unwrap();
+    let clock = clock();
     let ids = started(folder.path(), &clock, Some(7)).unwrap();
-    let (clone, last) = (ids.clone(), ids.generate().unwrap());
+    let clone = ids.clone();
+    let last = ids.generate().unwrap();
     let end = ids.window_end();
     ids.abandon();
     assert!(clone.try_generate().is_err());

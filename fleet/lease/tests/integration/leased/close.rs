@@ -27,11 +27,13 @@ fn released_mark(folder: &Path) -> u64 {
 #[test]
 fn closing_gives_back_the_rest_and_all_clones_fail_at_once() {
     let Scripted { ids, clock, folder, .. } = &Scripted::new(|lease| lease);
-    let (clone, last) = (ids.clone(), ids.generate().unwrap());
+    let clone = ids.clone();
+    let last = ids.generate().unwrap();
     ids.close();
     assert_eq!(released_mark(folder.path()), last.tick() + 1);
     let next = started(folder.path(), clock, Some(last.node())).unwrap();
-    let (taken, before) = (mark(folder.path()), clock.monotonic());
+    let taken = mark(folder.path());
+    let before = clock.monotonic();
     clone.close();
     assert_eq!(mark(folder.path()), taken);
     assert!(clone.is_closed() && clone.held().is_none() && clone.try_generate().is_err());
@@ -161,8 +163,9 @@ impl Ticks for Stopping {
 
 #[test]
 fn a_call_that_has_read_the_window_gets_nothing_that_was_given_back() {
-    let (folder, clock, ticks) =
-        (tempfile::tempdir().unwrap(), clock(), Arc::<Stopping>::default());
+    let folder = tempfile::tempdir().unwrap();
+    let clock = clock();
+    let ticks = Arc::<Stopping>::default();
     let store = FileStore::on(folder.path(), SystemDisk, Arc::clone(&clock));
     let own = Arc::clone(&ticks);
     // The first lease takes the wait for the new folder.
@@ -201,7 +204,8 @@ fn a_thread_that_is_ending_can_close() {
     }
     thread_local!(static CLOSER: RefCell<Option<Closer>> = const { RefCell::new(None) });
     let Scripted { ids, folder, .. } = &Scripted::new(|lease| lease);
-    let (closer, last) = (Closer(ids.clone()), ids.generate().unwrap());
+    let closer = Closer(ids.clone());
+    let last = ids.generate().unwrap();
     let ending = thread::spawn(|| {
         CLOSER.set(Some(closer));
         // The standard library's thread-locals are made now, and so destroyed before `CLOSER`.

@@ -107,8 +107,10 @@ impl Folder for FlakyFolder {
 
 #[test]
 fn a_full_disk_stalls_ids_at_the_windows_end_and_the_error_says_why() {
-    let (folder, clock) = (tempfile::tempdir().unwrap(), clock());
-    let (disk, events) = (Flaky::default(), Arc::new(Mutex::new(Vec::new())));
+    let folder = tempfile::tempdir().unwrap();
+    let clock = clock();
+    let disk = Flaky::default();
+    let events = Arc::new(Mutex::new(Vec::new()));
     let full = Arc::clone(&disk.full);
     let store = FileStore::on(folder.path(), disk, Arc::clone(&clock)).longest_window(LONGEST);
     let log = Arc::clone(&events);
@@ -147,8 +149,10 @@ fn a_full_disk_stalls_ids_at_the_windows_end_and_the_error_says_why() {
 #[test]
 fn only_the_keeper_waits_for_a_disk_that_hangs() {
     for gives_back in [true, false] {
-        let (folder, clock) = (tempfile::tempdir().unwrap(), clock());
-        let (disk, (sender, events)) = (Flaky::default(), mpsc::channel());
+        let folder = tempfile::tempdir().unwrap();
+        let clock = clock();
+        let disk = Flaky::default();
+        let (sender, events) = mpsc::channel();
         let hangs = Arc::clone(&disk.hangs);
         let store = FileStore::on(folder.path(), disk, Arc::clone(&clock)).longest_window(LONGEST);
         let lease = Lease::of::<Snowflake>(store.clone()).node(7).watch(move |event: &Event| {
@@ -158,7 +162,8 @@ fn only_the_keeper_waits_for_a_disk_that_hangs() {
         let ids = lease.start(move |settings| {
             Builder::<Snowflake>::on(Arc::clone(&own_clock)).settings(settings).shared()
         });
-        let (ids, (done, is_done)) = (ids.unwrap(), mpsc::channel());
+        let ids = ids.unwrap();
+        let (done, is_done) = mpsc::channel();
         ids.generate().unwrap();
         hangs.set(true);
         clock.advance(Duration::from_millis(600));
@@ -190,7 +195,9 @@ fn only_the_keeper_waits_for_a_disk_that_hangs() {
 
 #[test]
 fn the_error_says_if_the_disk_hangs() {
-    let (folder, clock, disk) = (tempfile::tempdir().unwrap(), clock(), Flaky::default());
+    let folder = tempfile::tempdir().unwrap();
+    let clock = clock();
+    let disk = Flaky::default();
     let hangs = Arc::clone(&disk.hangs);
     let store = FileStore::on(folder.path(), disk, Arc::clone(&clock)).longest_window(LONGEST);
     let own_clock = Arc::clone(&clock);
@@ -215,7 +222,8 @@ fn the_error_says_if_the_disk_hangs() {
 /// before its first window, so it could grant ticks that were granted before.
 #[test]
 fn renewals_that_fail_half_way_reach_no_farther() {
-    let (folder, clock) = (tempfile::tempdir().unwrap(), clock());
+    let folder = tempfile::tempdir().unwrap();
+    let clock = clock();
     let disk = Flaky::default();
     let unsynced = Arc::clone(&disk.unsynced);
     let store = FileStore::on(folder.path(), disk, Arc::clone(&clock)).longest_window(LONGEST);
@@ -259,9 +267,12 @@ impl IdScheme for Short {
 
 #[test]
 fn past_the_layouts_end_nothing_more_is_recorded() {
-    let (folder, clock) = (tempfile::tempdir().unwrap(), clock());
-    let (disk, ended) = (Flaky::default(), Arc::new(AtomicU64::new(0)));
-    let (writes, end) = (Arc::clone(&disk.writes), Arc::clone(&ended));
+    let folder = tempfile::tempdir().unwrap();
+    let clock = clock();
+    let disk = Flaky::default();
+    let ended = Arc::new(AtomicU64::new(0));
+    let writes = Arc::clone(&disk.writes);
+    let end = Arc::clone(&ended);
     let store = FileStore::on(folder.path(), disk, Arc::clone(&clock)).longest_window(LONGEST);
     let lease = Lease::of::<Short>(store).without_keeper().watch(move |event: &Event| {
         if let Event::Granted { end: granted, .. } = event {

@@ -67,7 +67,8 @@ fn a_child_of_a_lease_for_one_node_id_gets_errors() {
 /// when the parent drops its lease, the node id must be free, even if the child is still running.
 #[test]
 fn a_living_child_does_not_keep_its_parents_node_id() {
-    let (folder, clock) = (tempfile::tempdir().unwrap(), clock());
+    let folder = tempfile::tempdir().unwrap();
+    let clock = clock();
     let ids = started(folder.path(), &clock, Some(7)).unwrap();
     let (mut dropped, mut has_dropped) = pipe().unwrap();
     let (mut end, to_end) = pipe().unwrap();
@@ -97,7 +98,8 @@ fn a_living_child_does_not_keep_its_parents_node_id() {
 /// the child must get an error.
 #[test]
 fn a_fork_during_a_start_leaves_the_node_id_to_the_parent() {
-    let (folder, clock) = (tempfile::tempdir().unwrap(), clock());
+    let folder = tempfile::tempdir().unwrap();
+    let clock = clock();
     let store =
         FileStore::on(folder.path(), SystemDisk, Arc::clone(&clock)).longest_window(LONGEST);
     let forked = Arc::new(Mutex::new(None));
@@ -129,7 +131,8 @@ fn a_fork_during_a_start_leaves_the_node_id_to_the_parent() {
 /// the record for its own.
 #[test]
 fn after_a_failed_renewal_the_second_clone_to_renew_loses_the_node_id() {
-    let (folder, clock) = (tempfile::tempdir().unwrap(), clock());
+    let folder = tempfile::tempdir().unwrap();
+    let clock = clock();
     let disk = flaky::Flaky::default();
     let store = FileStore::on(folder.path(), disk.clone(), Arc::clone(&clock));
     let realm = Realm::of(Scheme::of::<Snowflake>());
@@ -155,7 +158,8 @@ fn after_a_failed_renewal_the_second_clone_to_renew_loses_the_node_id() {
 /// node id.
 #[test]
 fn the_second_clone_of_a_machine_to_renew_loses_the_node_id() {
-    let (folder, clock) = (tempfile::tempdir().unwrap(), clock());
+    let folder = tempfile::tempdir().unwrap();
+    let clock = clock();
     let store = FileStore::on(folder.path(), SystemDisk, Arc::clone(&clock));
     let realm = Realm::of(Scheme::of::<Snowflake>());
     let mut hold = store.acquire(&realm, Wanted::Any { bits: 0 }, &|_| ()).unwrap();

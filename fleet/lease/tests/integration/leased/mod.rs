@@ -70,7 +70,8 @@ fn tick(clock: &ScriptedClock) -> u64 {
 
 #[test]
 fn ids_stop_at_the_windows_end_and_go_on_when_it_is_renewed() {
-    let (folder, clock) = (tempfile::tempdir().unwrap(), clock());
+    let folder = tempfile::tempdir().unwrap();
+    let clock = clock();
     let ids = started(folder.path(), &clock, None).unwrap();
     let first = ids.generate().unwrap();
     assert_eq!((first.node(), ids.held().unwrap().1), (0, 1));
@@ -93,7 +94,8 @@ fn ids_stop_at_the_windows_end_and_go_on_when_it_is_renewed() {
 
 #[test]
 fn restarts_repeat_nothing_whatever_the_clock_does() {
-    let (folder, clock) = (tempfile::tempdir().unwrap(), clock());
+    let folder = tempfile::tempdir().unwrap();
+    let clock = clock();
     let mut seen = HashSet::new();
     for round in 0..50 {
         let ids = started(folder.path(), &clock, Some(7)).unwrap();
@@ -111,7 +113,8 @@ fn restarts_repeat_nothing_whatever_the_clock_does() {
 
 #[test]
 fn what_was_not_issued_is_given_back() {
-    let (folder, clock) = (tempfile::tempdir().unwrap(), clock());
+    let folder = tempfile::tempdir().unwrap();
+    let clock = clock();
     let last = started(folder.path(), &clock, Some(7)).unwrap().generate().unwrap();
     let waited = clock.monotonic();
     let next = started(folder.path(), &clock, Some(7)).unwrap().generate().unwrap();
@@ -122,7 +125,8 @@ fn what_was_not_issued_is_given_back() {
 
 #[test]
 fn a_clock_far_behind_the_last_window_is_an_error_with_a_remedy() {
-    let (folder, clock) = (tempfile::tempdir().unwrap(), clock());
+    let folder = tempfile::tempdir().unwrap();
+    let clock = clock();
     started(folder.path(), &clock, Some(3)).unwrap();
     clock.advance(Duration::from_secs(7_200));
     started(folder.path(), &clock, Some(7)).unwrap().generate().unwrap();
@@ -137,7 +141,8 @@ fn a_clock_far_behind_the_last_window_is_an_error_with_a_remedy() {
 /// Repeated failed starts must not raise the high-water mark of the node id.
 #[test]
 fn starts_that_fail_do_not_raise_the_mark() {
-    let (folder, clock) = (tempfile::tempdir().unwrap(), clock());
+    let folder = tempfile::tempdir().unwrap();
+    let clock = clock();
     started(folder.path(), &clock, Some(7)).unwrap().generate().unwrap();
     clock.set(UnixTime::from_seconds(1_700_000_000 - 3_600));
     for _ in 0..100 {
@@ -159,12 +164,14 @@ fn starts_that_fail_do_not_raise_the_mark() {
 /// The test covers a new folder, crashes, and ids that are drawn as fast as the drift allows.
 #[test]
 fn no_window_reaches_farther_ahead_than_the_longest() {
-    let (folder, clock) = (tempfile::tempdir().unwrap(), clock());
+    let folder = tempfile::tempdir().unwrap();
+    let clock = clock();
     let farthest = Arc::new(AtomicU64::new(0));
     for round in 0..40 {
         let store =
             FileStore::on(folder.path(), SystemDisk, Arc::clone(&clock)).longest_window(LONGEST);
-        let (now, most) = (Arc::clone(&clock), Arc::clone(&farthest));
+        let now = Arc::clone(&clock);
+        let most = Arc::clone(&farthest);
         let watch = move |event: &Event| {
             if let Event::Granted { end, .. } = event {
                 most.fetch_max(end - tick(&now), Ordering::Relaxed);
@@ -185,7 +192,8 @@ fn no_window_reaches_farther_ahead_than_the_longest() {
 /// continue from the time at which the first run stopped.
 #[test]
 fn a_disciplined_clock_continues_from_the_last_window() {
-    let (folder, clock) = (tempfile::tempdir().unwrap(), clock());
+    let folder = tempfile::tempdir().unwrap();
+    let clock = clock();
     let start = || {
         let store =
             FileStore::on(folder.path(), SystemDisk, Arc::clone(&clock)).longest_window(LONGEST);
@@ -214,7 +222,8 @@ fn a_disciplined_clock_continues_from_the_last_window() {
 
 #[test]
 fn a_holder_whose_folder_was_removed_takes_another_node_id() {
-    let (folder, clock) = (tempfile::tempdir().unwrap(), clock());
+    let folder = tempfile::tempdir().unwrap();
+    let clock = clock();
     let ids = started(folder.path(), &clock, None).unwrap();
     let mut last = ids.generate().unwrap();
     std::fs::remove_dir_all(folder.path()).unwrap();
@@ -239,7 +248,8 @@ fn a_holder_whose_folder_was_removed_takes_another_node_id() {
 /// `idgen node release`, as the error message suggests.
 #[test]
 fn a_holder_whose_record_is_damaged_takes_another_node_id() {
-    let (folder, clock) = (tempfile::tempdir().unwrap(), clock());
+    let folder = tempfile::tempdir().unwrap();
+    let clock = clock();
     let ids = started(folder.path(), &clock, None).unwrap();
     let last = ids.generate().unwrap();
     let record = folder.path().join("snowflake/node-0.json");
@@ -259,7 +269,8 @@ fn a_holder_whose_record_is_damaged_takes_another_node_id() {
 
 #[test]
 fn an_interval_must_fit_the_stores_windows() {
-    let (folder, clock) = (tempfile::tempdir().unwrap(), clock());
+    let folder = tempfile::tempdir().unwrap();
+    let clock = clock();
     let store =
         || FileStore::on(folder.path(), SystemDisk, Arc::clone(&clock)).longest_window(LONGEST);
     let start = |interval| {
@@ -282,7 +293,8 @@ fn an_interval_must_fit_the_stores_windows() {
 #[test]
 fn a_drift_near_the_longest_window_is_refused() {
     let start = |drift| {
-        let (folder, clock) = (tempfile::tempdir().unwrap(), clock());
+        let folder = tempfile::tempdir().unwrap();
+        let clock = clock();
         let store = FileStore::on(folder.path(), SystemDisk, Arc::clone(&clock));
         let mut settings = Settings::default();
         settings.max_drift = Some(Duration::from_millis(drift));
@@ -325,7 +337,8 @@ impl IdScheme for Number {
 
 /// Asks for `count` ids before each renewal. Returns how many it got each time.
 fn drawn(count: u64) -> Vec<u64> {
-    let (folder, clock) = (tempfile::tempdir().unwrap(), clock());
+    let folder = tempfile::tempdir().unwrap();
+    let clock = clock();
     let store = FileStore::on(folder.path(), SystemDisk, Arc::clone(&clock));
     let lease = Lease::of::<Number>(store).without_keeper();
     let make = move |settings: &_| {
@@ -386,11 +399,14 @@ fn the_keeper_keeps_up_with_threads() {
 /// When a window is granted, the event callback asks the generator which node id it holds.
 #[test]
 fn a_watcher_may_ask_what_is_held() {
-    let (folder, clock) = (tempfile::tempdir().unwrap(), clock());
+    let folder = tempfile::tempdir().unwrap();
+    let clock = clock();
     let store =
         FileStore::on(folder.path(), SystemDisk, Arc::clone(&clock)).longest_window(LONGEST);
-    let (asked, held) = (Arc::new(OnceBox::<Leased<Clocked>>::new()), Arc::new(Mutex::new(None)));
-    let (ids, seen) = (Arc::clone(&asked), Arc::clone(&held));
+    let asked = Arc::new(OnceBox::<Leased<Clocked>>::new());
+    let held = Arc::new(Mutex::new(None));
+    let ids = Arc::clone(&asked);
+    let seen = Arc::clone(&held);
     let started = started_on(store, &clock, Some(7), move |event: &Event| {
         if let (Event::Granted { .. }, Some(ids)) = (event, ids.get()) {
             *seen.lock().unwrap() = ids.held();
@@ -413,7 +429,8 @@ fn a_watcher_may_ask_what_is_held() {
 /// continue.
 #[test]
 fn ids_continue_after_a_watcher_panics() {
-    let (folder, granted) = (tempfile::tempdir().unwrap(), AtomicU64::new(0));
+    let folder = tempfile::tempdir().unwrap();
+    let granted = AtomicU64::new(0);
     let store = FileStore::new(folder.path()).longest_window(Duration::from_millis(100));
     // Let callers wait up to a minute for the keeper. On a busy machine, the keeper can take
     // seconds to print the backtrace of the panic.

@@ -72,8 +72,10 @@ impl Fixture {
         let mut settings = Settings::default();
         settings.max_drift = Some(self.drift);
         settings.max_wait = Some(Duration::ZERO);
-        let (scheme, wall) = (self.scheme, Arc::clone(&self.clock));
-        let (granted, behind) = (Arc::clone(&self.granted), Arc::clone(&self.behind));
+        let scheme = self.scheme;
+        let wall = Arc::clone(&self.clock);
+        let granted = Arc::clone(&self.granted);
+        let behind = Arc::clone(&self.behind);
         let lease = Lease::new(Realm::of(scheme), self.store()).settings(settings);
         let lease = lease.without_keeper().watch(move |event: &Event| match event {
             Event::Granted { start, end } => {
@@ -155,7 +157,8 @@ fn a_new_folder_moves_no_clock() {
 fn a_clock_that_was_set_back_returns_to_where_it_was() {
     let fixture = Fixture::new(Duration::from_millis(1), LONGEST, Duration::from_millis(10));
     let ids = fixture.start().unwrap();
-    let (left, had_been) = (ids.window_end(), fixture.now());
+    let left = ids.window_end();
+    let had_been = fixture.now();
     ids.abandon();
     fixture.clock.set(UnixTime::from_seconds(1_700_000_000 - 3_600));
     let clock = Arc::new(Disciplined::new(Arc::clone(&fixture.clock)));
@@ -216,7 +219,8 @@ fn a_folder_of_minutes_begins_two_minutes_after_a_removed_one() {
     assert_eq!(distinct.len(), 6, "{made:?}");
     ids.abandon();
     // A released node id has the same delay.
-    let (realm, store) = (Realm::of(fixture.scheme), fixture.store());
+    let realm = Realm::of(fixture.scheme);
+    let store = fixture.store();
     store.forget(&realm, realm.block(0, 0).unwrap()).unwrap();
     let hold = store.acquire(&realm, Wanted::Any { bits: 0 }, &|_| ()).unwrap();
     assert_eq!(hold.begins(), fixture.now() + 2);
@@ -249,7 +253,8 @@ fn a_used_up_tick_makes_no_window_reach_farther() {
 #[test]
 fn ticks_longer_than_a_wait_are_waited_for() {
     let fixture = Fixture::new(Duration::from_secs(2), Duration::from_secs(4), Duration::ZERO);
-    let (scheme, clock) = (fixture.scheme, Arc::clone(&fixture.clock));
+    let scheme = fixture.scheme;
+    let clock = Arc::clone(&fixture.clock);
     let lease = Lease::new(Realm::of(scheme), fixture.store()).without_keeper();
     let make = move |settings: &_| {
         Builder::of(scheme).clock(Arc::clone(&clock)).settings(settings).erased()
@@ -287,7 +292,8 @@ proptest! {
         let drift = nanos((reach / 2).min(reach - 2) * drift / 99, 0);
         let fixture = Fixture::new(nanos(1, 0), longest, drift);
         fixture.clock.advance(Duration::from_nanos(tick / 1_000_000 * part));
-        let (mut last, mut old) = (None, Vec::new());
+        let mut last = None;
+        let mut old = Vec::new();
         for (what, far) in steps {
             let far = Duration::from_nanos(reach * tick / 16) * far;
             match what {

@@ -26,7 +26,9 @@ pub(super) struct Scripted {
 
 impl Scripted {
     pub(super) fn new(set: impl FnOnce(Lease) -> Lease) -> Self {
-        let (folder, clock, disk) = (tempfile::tempdir().unwrap(), clock(), Flaky::default());
+        let folder = tempfile::tempdir().unwrap();
+        let clock = clock();
+        let disk = Flaky::default();
         let store = FileStore::on(folder.path(), disk.clone(), Arc::clone(&clock));
         let lease = Lease::of::<Snowflake>(store.longest_window(LONGEST));
         let own_clock = Arc::clone(&clock);
@@ -93,7 +95,8 @@ fn wait_for_rest(ids: &Leased<impl ErasedGenerator>) {
 #[test]
 fn a_resting_lease_writes_nothing_and_the_next_id_takes_one_grant() {
     let lease @ Scripted { ids, clock, disk, .. } = &Scripted::resting();
-    let (held, written) = (ids.held(), disk.writes.load(Ordering::Relaxed));
+    let held = ids.held();
+    let written = disk.writes.load(Ordering::Relaxed);
     lease.idle(100);
     assert_eq!(disk.writes.load(Ordering::Relaxed), written);
     assert!(ids.health().is_good() && ids.held() == held);
@@ -203,7 +206,8 @@ fn a_lease_in_trouble_does_not_rest() {
 /// the store's, and the store must still grant it a window.
 #[test]
 fn ids_continue_after_days_of_rest_with_wall_time_set_back() {
-    let (folder, clock) = (tempfile::tempdir().unwrap(), clock());
+    let folder = tempfile::tempdir().unwrap();
+    let clock = clock();
     let store = FileStore::on(folder.path(), SystemDisk, Arc::clone(&clock));
     let own = Arc::new(Disciplined::new(Arc::clone(&clock)));
     let lease = Lease::of::<Snowflake>(store).without_keeper().when_idle(Idle::Rest);

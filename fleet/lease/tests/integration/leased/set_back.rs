@@ -46,7 +46,8 @@ fn set_back(clock: &ScriptedClock, by: Duration) {
 /// any node id. In two rounds out of three it crashes, and in the third it releases its node id.
 #[test]
 fn a_hundred_restarts_an_hour_before_the_folder_was_made_repeat_nothing() {
-    let (folder, clock) = (tempfile::tempdir().unwrap(), clock());
+    let folder = tempfile::tempdir().unwrap();
+    let clock = clock();
     let mut seen = HashSet::new();
     process(folder.path(), &clock, None).unwrap().abandon();
     for round in 0..100 {
@@ -69,7 +70,8 @@ fn a_hundred_restarts_an_hour_before_the_folder_was_made_repeat_nothing() {
 /// five processes that get unused node ids must learn from those records how far the clock had got.
 #[test]
 fn eight_processes_start_with_a_clock_set_back_before_the_folder_was_made() {
-    let (folder, clock) = (tempfile::tempdir().unwrap(), clock());
+    let folder = tempfile::tempdir().unwrap();
+    let clock = clock();
     let crashed: Vec<_> = (0..3).map(|_| process(folder.path(), &clock, None).unwrap()).collect();
     crashed.into_iter().for_each(Leased::abandon);
     set_back(&clock, HOUR);
@@ -96,7 +98,8 @@ fn eight_processes_start_with_a_clock_set_back_before_the_folder_was_made() {
 /// the new ids ahead of the clock, and the test would prove nothing.
 #[test]
 fn a_process_with_a_new_clock_and_node_id_continues_where_it_was() {
-    let (folder, clock) = (tempfile::tempdir().unwrap(), clock());
+    let folder = tempfile::tempdir().unwrap();
+    let clock = clock();
     process(folder.path(), &clock, None).unwrap().abandon();
     clock.advance(24 * HOUR);
     let source = Arc::clone(&clock);
@@ -107,7 +110,8 @@ fn a_process_with_a_new_clock_and_node_id_continues_where_it_was() {
             Builder::<Snowflake>::on(own).settings(settings).shared()
         })
         .unwrap();
-    let (held, last) = (ids.held().unwrap().0.first(), ids.generate().unwrap());
+    let held = ids.held().unwrap().0.first();
+    let last = ids.generate().unwrap();
     set_back(&clock, HOUR);
     std::fs::remove_file(folder.path().join(format!("snowflake/node-{held}.lock"))).unwrap();
     let other = process(folder.path(), &clock, Some(held)).unwrap();
@@ -130,7 +134,8 @@ fn a_process_with_a_new_clock_and_node_id_continues_where_it_was() {
 /// fail to start.
 #[test]
 fn without_a_record_no_clock_is_moved() {
-    let (folder, clock) = (tempfile::tempdir().unwrap(), clock());
+    let folder = tempfile::tempdir().unwrap();
+    let clock = clock();
     let realm = Realm::of(Scheme::of::<Snowflake>());
     drop(store(folder.path(), &clock).acquire(&realm, Wanted::Any { bits: 0 }, &|_| ()));
     set_back(&clock, HOUR);
@@ -143,7 +148,8 @@ fn without_a_record_no_clock_is_moved() {
 /// unused node id, so the process must pick one.
 #[test]
 fn a_start_that_has_to_wait_takes_a_new_node_id() {
-    let (folder, clock) = (tempfile::tempdir().unwrap(), clock());
+    let folder = tempfile::tempdir().unwrap();
+    let clock = clock();
     started(folder.path(), &clock, None).unwrap().abandon();
     set_back(&clock, Duration::from_secs(8));
     let began = clock.monotonic();
@@ -156,7 +162,8 @@ fn a_start_that_has_to_wait_takes_a_new_node_id() {
 /// move its clock forward by that day.
 #[test]
 fn a_record_too_far_ahead_is_skipped() {
-    let (folder, clock) = (tempfile::tempdir().unwrap(), clock());
+    let folder = tempfile::tempdir().unwrap();
+    let clock = clock();
     process(folder.path(), &clock, Some(0)).unwrap().abandon();
     let realm = Realm::of(Scheme::of::<Snowflake>());
     let wanted = Wanted::This(realm.block(0, 0).unwrap());
@@ -172,8 +179,9 @@ fn a_record_too_far_ahead_is_skipped() {
 /// move the clock forward, because other leases of the process use the same clock.
 #[test]
 fn a_record_too_far_ahead_moves_no_clock() {
-    let (folder, other, clock) =
-        (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap(), clock());
+    let folder = tempfile::tempdir().unwrap();
+    let other = tempfile::tempdir().unwrap();
+    let clock = clock();
     clock.advance(48 * HOUR);
     process(folder.path(), &clock, Some(7)).unwrap().abandon();
     set_back(&clock, 48 * HOUR);
@@ -189,7 +197,8 @@ fn a_record_too_far_ahead_moves_no_clock() {
 /// Then the clock was corrected. The store cannot tell this case from a clock that is wrong now.
 #[test]
 fn the_error_names_the_remedy_after_a_first_start_with_a_clock_ahead() {
-    let (folder, clock) = (tempfile::tempdir().unwrap(), clock());
+    let folder = tempfile::tempdir().unwrap();
+    let clock = clock();
     clock.advance(3 * 365 * 24 * HOUR);
     process(folder.path(), &clock, None).unwrap().generate().unwrap();
     set_back(&clock, 3 * 365 * 24 * HOUR);

@@ -51,7 +51,8 @@ fn too_early(
     let mut settings = Settings::default();
     settings.max_drift = Some(Duration::ZERO);
     let early = Arc::new(AtomicU64::new(0));
-    let (most, now) = (Arc::clone(&early), Arc::clone(time));
+    let most = Arc::clone(&early);
+    let now = Arc::clone(time);
     let watch = move |event: &Event| {
         if let Event::Granted { start, .. } = event {
             let now = Nanos::TIMEBASE.unwrap().nearest_tick(now.wall());
@@ -119,7 +120,9 @@ fn a_start_whose_clock_slews_is_not_given_up() {
 /// reached. The lease must give up after a few thousand sleeps.
 #[test]
 fn a_start_whose_clock_creeps_is_given_up() {
-    let (folder, clock, looks) = (tempfile::tempdir().unwrap(), clock(), AtomicU64::new(0));
+    let folder = tempfile::tempdir().unwrap();
+    let clock = clock();
+    let looks = AtomicU64::new(0);
     let looks = Arc::new(looks);
     let store =
         FileStore::on(folder.path(), SystemDisk, Arc::clone(&clock)).longest_window(LONGEST);
@@ -167,7 +170,8 @@ impl Clock for Stopped {
 /// and resumed. The wait must not time out because of that.
 #[test]
 fn time_in_which_the_process_stood_still_does_not_count_as_waited() {
-    let (folder, clock) = (tempfile::tempdir().unwrap(), clock());
+    let folder = tempfile::tempdir().unwrap();
+    let clock = clock();
     let store = FileStore::on(folder.path(), SystemDisk, Arc::clone(&clock));
     let stopped = Arc::new(Stopped { clock, waits: AtomicU64::new(0), keep: OnceBox::new() });
     let own_clock = Arc::clone(&stopped);

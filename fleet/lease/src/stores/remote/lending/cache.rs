@@ -58,7 +58,8 @@ impl Caches {
         // An emptied store gets back the margins that running holders have, not the address's.
         let mut opener = Client::clone(client);
         if let Some(cache) = &kept {
-            (opener.terms.margins, opener.terms.requires_window) = (cache.opened.margins, false);
+            opener.terms.margins = cache.opened.margins;
+            opener.terms.requires_window = false;
         }
         let new = || Fences::new(Arc::clone(client) as _, realm, realm.namespace());
         let mut fences = kept.map_or_else(new, |cache| cache.fences);
@@ -206,7 +207,8 @@ impl NamespaceCache {
     /// Casts the borrower's ballot about the latest change, unless the loan shows it. If that fails,
     /// the next request tries again.
     pub(super) fn vote(&self, loan: &mut Loan) {
-        let (known, namespace) = (self.client.known(), self.realm.namespace());
+        let known = self.client.known();
+        let namespace = self.realm.namespace();
         let change = known.next(namespace).filter(|change| change.stage != Stage::Aborted);
         let Some(about) = change.clone().or_else(|| known.origin(namespace)) else { return };
         let subject = [about.serial, about.restored, loan.term].map(u64::to_le_bytes);

@@ -58,7 +58,8 @@ impl Lending {
                 cache.release(&loan)?;
                 continue;
             }
-            let (owned, now) = (first_owned(realm, term), cache.now_tick());
+            let owned = first_owned(realm, term);
+            let now = cache.now_tick();
             if mark > owned {
                 return Ok(self.caches.repeat(&cache, loan, owned.max(now))?);
             }
@@ -89,7 +90,8 @@ impl Lending {
             Suggestion::Taken(block) => block,
             Suggestion::Free(acquisition) => {
                 let Acquisition { block, stamp, mark, term, .. } = acquisition;
-                let (server, name) = (client.server(), borrower.recorded());
+                let server = client.server();
+                let name = borrower.recorded();
                 if let Some(written) = server.acquire(realm.namespace(), acquisition, name)? {
                     return Ok(Some((cache, block, Record { stamp, mark, term, written })));
                 }
@@ -143,7 +145,8 @@ pub(super) fn present(client: &Client, first: &Realm) -> Realm {
 
 /// The record that an earlier copy of this request has taken.
 fn own<'a>(nodes: &'a [Node], borrower: &Borrower<'_>) -> Result<Option<&'a Node>, LendError> {
-    let (stamp, recorded) = (borrower.stamp(), borrower.recorded());
+    let stamp = borrower.stamp();
+    let recorded = borrower.recorded();
     match nodes.iter().find(|it| holder(it.record.stamp) == holder(stamp) && it.holder == recorded)
     {
         // The borrower has had its answer, and has renewed since.
@@ -170,8 +173,8 @@ fn suggest(
     }
     list.check_cap(cache, borrower)?;
     let NamespaceCache { client, realm, fences, .. } = cache;
-    let (opened, now) =
-        (OpenNamespace { now: cache.now(), ..cache.opened.clone() }, cache.now_tick());
+    let opened = OpenNamespace { now: cache.now(), ..cache.opened.clone() };
+    let now = cache.now_tick();
     let check = |is_later, why| match is_later && must_begin_now {
         true => Err(LendError::NotYet(why)),
         false => Ok(()),
@@ -185,7 +188,8 @@ fn suggest(
     // The node id of a holder that has probably ended is better than a refusal.
     let block = choose(false).or_else(|_| choose(true))?;
     let records = list.occupancy.overlapping(block).map(|node| (node.block(), node.record));
-    let (margins, incarnation) = (&opened.margins, &opened.incarnation);
+    let margins = &opened.margins;
+    let incarnation = &opened.incarnation;
     let acquisition =
         Acquisition::new(realm, margins, incarnation, block, borrower.stamp(), records);
     check(acquisition.mark > now, "the windows of earlier holders have not ended")?;

@@ -81,7 +81,8 @@ impl RecordLists {
 impl RecordList {
     /// `nodes` are all records, and were read together with the book.
     pub(super) fn new(cache: &NamespaceCache, nodes: Vec<Node>) -> Self {
-        let (mut counts, mut borrowers) = (BTreeMap::<_, Count>::new(), BTreeMap::new());
+        let mut counts = BTreeMap::<_, Count>::new();
+        let mut borrowers = BTreeMap::new();
         let now = cache.now_tick();
         for node @ Node { record, .. } in &nodes {
             let Some(tag) = tag_in(&node.holder) else { continue };
@@ -123,7 +124,8 @@ impl RecordList {
     }
 
     pub(super) fn usage(&self, cache: &NamespaceCache, borrower: &Borrower<'_>) -> Usage {
-        let (granted, count) = (&cache.opened.granted.nodes, self.count(borrower));
+        let granted = &cache.opened.granted.nodes;
+        let count = self.count(borrower);
         let half = (granted.end() - granted.start()).div_ceil(2).max(1);
         Usage { lent: count.read + count.added, cap: borrower.cap.unwrap_or(half) }
     }

@@ -143,7 +143,8 @@ impl Loan {
 
     /// Adds a window of the loan's node id.
     pub(super) fn add(&mut self, window: Window) {
-        let (node, until) = (self.node, window.end());
+        let node = self.node;
+        let until = window.end();
         match self.windows.last_mut() {
             Some(last) if last.node == node && last.until == window.start() => last.until = until,
             last => {

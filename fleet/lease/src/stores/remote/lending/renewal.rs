@@ -103,7 +103,8 @@ fn realm_to_follow(cache: &NamespaceCache, loan: &Loan) -> Result<Option<Realm>,
     let Some(change @ Change { configuration: next, .. }) = cache.fences.end() else {
         return Ok(None);
     };
-    let (now, keeps_layout) = (cache.now(), next.ids.is_none());
+    let now = cache.now();
+    let keeps_layout = next.ids.is_none();
     if now >= next.at {
         return Err(match keeps_layout {
             true => LendError::Outdated,

@@ -1,4 +1,5 @@
-//! Begins each quiet tick at another sequence number, so that `id % n` is even at low rates.
+//! Begins each quiet tick at another sequence number, so that `id % n` is evenly distributed at low
+//! rates. A tick is *quiet* if the one before it was far from full.
 
 use crate::layout::Axis;
 

@@ -1,5 +1,4 @@
-//! `GeneratorFactory`: the one decision on what builds a scheme's generator, and whether it needs a
-//! lease.
+//! Decides what builds a scheme's generator, and whether that generator needs a lease.
 
 use idgen_core::Scheme;
 use idgen_core::blueprint::Blueprint;
@@ -11,6 +10,7 @@ use crate::schemes::built_in;
 pub(crate) enum GeneratorFactory {
     /// A built-in scheme follows its standard. For example, `uuid-v6` draws its node id.
     Catalog(&'static Entry),
+    /// For any other scheme, the layout decides.
     Layout(Box<Blueprint>),
 }
 

@@ -1,5 +1,5 @@
-//! Finds doubled node ids and wrong clocks, by gossip between the processes of a fleet.
-//! `docs/guides/gossip.md` is the manual.
+//! Finds wrong clocks, and node ids that two processes use, by gossip between the processes of a
+//! fleet. `docs/guides/gossip.md` is the manual.
 //!
 //! ```
 //! # #[cfg(feature = "snowflake")] {
@@ -24,8 +24,8 @@ use idgen_lease::Lease;
 
 use crate::{Place, Recipe};
 
-/// A lease from `place` under the fleet's watch, for [`Ids::start`](crate::Ids::start) or
-/// [`AnyIds::start`](crate::AnyIds::start). If the place is a folder, the member's log gets the
+/// A lease from `place` that announces its node id by gossip, for [`Ids::start`](crate::Ids::start)
+/// or [`AnyIds::start`](crate::AnyIds::start). If the place is a folder, the member's log gets the
 /// [`promise`].
 pub fn lease(gossip: &Gossip, recipe: Recipe, place: &Place) -> Lease {
     if place.folder().is_some() && recipe.needs_node() {

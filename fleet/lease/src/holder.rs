@@ -18,7 +18,7 @@ pub(crate) mod timer;
 #[cfg(feature = "tracing")]
 mod trace;
 
-/// What the switch is built on. Its test under loom has a module of this name too.
+/// The atomics and locks of `switch.rs`. Its test under loom supplies its own module of this name.
 mod sync {
     pub(super) use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering, fence};
     pub(super) use std::sync::{Mutex, MutexGuard};

@@ -1,4 +1,7 @@
 //! Builds the generator of each method. Fields for the caller's data stay 0.
+//!
+//! `self.line` is the layout as the generator fills it. It can have a sequence where the scheme has
+//! random bits.
 
 use super::method::is_wide;
 use super::{Blueprint, Method};
@@ -21,7 +24,7 @@ impl Blueprint {
     pub fn generator(&self, settings: &Settings) -> Built {
         self.refuse_unused(settings)?;
         let mut settings = *settings;
-        // Ids that end in random bits are even already.
+        // `spread` evens out `id % n`. Ids that end in random bits do not need that.
         let line = Scheme { layout: self.line, ..self.scheme };
         settings.spread = settings.spread && line.spread_offsets()? > 1;
         (self.build)(self, &settings)
@@ -47,6 +50,7 @@ impl Blueprint {
         }
     }
 
+    /// Builds the generator of a scheme that is known only at run time.
     pub(super) fn build_erased(&self, settings: &Settings) -> Built {
         let builder = Builder::of(self.scheme).settings(settings);
         if self.method == Method::Timeless {

@@ -4,7 +4,7 @@ use crate::Scheme;
 use crate::generator::BuildError;
 use crate::layout::{Field, Kind, Layout};
 
-/// How the ids of a layout are made. A lease keeps apart those of the first four methods.
+/// How the ids of a layout are made. The first four methods need a leased node id for unique ids.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Method {
     /// Time, and neither random bits nor data. One counter holds the tick and the sequence.

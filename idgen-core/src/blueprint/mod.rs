@@ -1,5 +1,6 @@
-//! From a layout to its generator. The handles, the configuration files and the testkit all ask
-//! here. The module serves idgen's own crates, and may change in any release.
+//! Chooses and builds the generator for a layout. The handles, the configuration files and the
+//! testkit all use this one decision. The module serves idgen's own crates, and may change in any
+//! release.
 //!
 //! **Invariant:** the layout and the timebase alone choose the [`Method`], so a type and a file with
 //! the same layout need the same lease.
@@ -28,6 +29,7 @@ const RANDOM_BITS_WITH_TIME: u32 = 48;
 pub struct Blueprint {
     scheme: Scheme,
     method: Method,
+    /// The layout as the generator fills it: see [`line`](Self::line).
     line: Layout,
     /// Whether the sequence of `line` is the user's choice.
     has_own_sequence: bool,
@@ -84,7 +86,8 @@ impl Blueprint {
         if is_apart { self.line.without_sequence() } else { self.line }
     }
 
-    /// `own` is a type's [`IdScheme::LINE`].
+    /// Decides which layout the generator fills. `own` is the one that the scheme suggests: a
+    /// type's [`IdScheme::LINE`].
     fn with_line(scheme: Scheme, method: Method, own: Layout) -> Result<Self, BuildError> {
         let layout = scheme.layout;
         let has_own_sequence = own.sequence_bits() > 0;
@@ -117,6 +120,8 @@ impl Scheme {
     }
 }
 
+/// Turns as many random bits into a sequence as the layout can spare.
+///
 /// Without a counter, each id would take a tick, and time would run ahead.
 fn with_widest_counter(layout: &Layout) -> Option<Layout> {
     let spare = layout.mask_of(Kind::Random).count_ones().saturating_sub(RANDOM_BITS_WITH_TIME);

@@ -1,9 +1,10 @@
-//! What can go wrong with a layout that relies on chance.
+//! Warnings for a layout whose ids are unique only by their random bits.
 
 use super::{Blueprint, Method, RANDOM_BITS_WITH_TIME};
 use crate::layout::Kind;
 
-/// Ids without a time should have at least this many random bits, because any two of them can meet.
+/// Ids without a time should have at least this many random bits, because any two of them can
+/// collide.
 const RANDOM_BITS_WITHOUT_TIME: u32 = 96;
 
 /// A counter that the user did not choose should allow at least this many ids a second.

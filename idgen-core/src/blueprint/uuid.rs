@@ -1,4 +1,4 @@
-//! Keeps a file or a flag from making UUIDs whose version is false.
+//! Refuses a configured scheme whose ids claim a UUID version, but have another epoch or tick.
 //!
 //! Source: RFC 9562, sections 4.1, 4.2 and 5.
 

@@ -1,8 +1,9 @@
-//! Gives each kind of generator its own answer to a jump of wall time forwards.
+//! Decides for each kind of generator ([`OnJump`]) whether it follows a jump of wall time forwards.
 //!
 //! Such a jump is nearly always a sleep or a correction. But if it is a mistake, a generator with a
 //! static node id that followed it would repeat those ticks after a restart. So the clock of the
-//! process holds, and the others follow beside it.
+//! process ignores the jump. Leased generators follow it on a separate copy of that clock, and
+//! generators with random bits read wall time directly.
 
 use core::time::Duration;
 use std::boxed::Box;
@@ -39,6 +40,7 @@ impl ProcessClockView {
         HAS_STATIC.fetch_or(self.0 == OnJump::Hold, Relaxed);
     }
 
+    /// Where this kind keeps its separate clock. `None` if it never has one.
     fn separate_slot(&self) -> Option<&'static OnceBox<ProcessClock>> {
         match self.0 {
             OnJump::Confirmed => Some(&SEPARATE_CLOCKS[0]),
@@ -100,7 +102,8 @@ impl Clock for ProcessClockView {
         let process = ProcessClock::global();
         let gap = Gap::of_nanos(SystemClock.wall().as_nanos() - process.wall().as_nanos());
         let has_jumped = matches!(gap, Gap::Ahead(jump) if jump > process.skew());
-        // A server's word may move the whole process, which then leaves its alert.
+        // If a server confirms the jump and no node id is static, the clock of the process follows
+        // too.
         let is_alone = self.0 == OnJump::Delayed || HAS_STATIC.load(Relaxed);
         if let Some(separate_slot) = self.separate_slot().filter(|_| has_jumped && is_alone) {
             separate_slot.get_or_init(|| Box::new(process.separate_copy()));

@@ -1,4 +1,4 @@
-//! `Tailed` for a scheme that is known only at run time.
+//! The generator of ids that end in random bits, for a scheme that is known only at run time.
 
 use core::marker::PhantomData;
 
@@ -10,6 +10,7 @@ use crate::observer::Observer;
 use crate::text::Form;
 use crate::{FillError, GenerateError, IdScheme, Scheme, Stall, Timebase, Word};
 
+/// Wraps a generator for the placeholder scheme [`AnyWord`], and reports the real scheme instead.
 pub(super) struct CustomRandomTail<W: Word, T, O> {
     pub(super) ids: Tailed<AnyWord<W>, T, O>,
     pub(super) scheme: Scheme,

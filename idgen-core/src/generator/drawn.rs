@@ -7,8 +7,8 @@ use super::{ErasedGenerator, Generator};
 use crate::random::{RandomSource, SystemRandom};
 use crate::{FillError, GenerateError, Id, IdScheme, Scheme, Stall};
 
-/// Generates ids in which all bits are random, apart from constant fields. The ids have no order.
-/// Any number of threads can share the generator, and no thread ever waits.
+/// A generator of random ids: all their bits are random, apart from constant fields. The ids have
+/// no order. Any number of threads can share the generator, and no thread ever waits.
 ///
 /// Ids are unique only with high probability; see
 /// [`collision_probability`](crate::random::collision_probability). With [`SystemRandom`], the

@@ -1,7 +1,7 @@
 //! The common core of all generators. It has three parts:
 //!
 //! - A `Line` is the counter. It issues *positions*: a tick and a sequence, as one number.
-//! - A `Dressing` turns a position into an id.
+//! - A packer (`Dressing`) turns a position into an id.
 //! - `max_wait` limits how long a call may wait for an id.
 
 use core::marker::PhantomData;
@@ -40,7 +40,7 @@ pub(super) struct Engine<W, T, O> {
     pub(super) uses_const_shifts: bool,
 }
 
-/// Provides a `Shifts` as a constant. A `Shifts` holds the shifts and masks that move the bits of a
+/// Provides `Shifts` as a constant. `Shifts` holds the shifts and masks that move the bits of a
 /// position to their places in the id. The shifts are faster if the compiler knows them.
 pub(super) trait ConstShifts {
     const SHIFTS: Option<Shifts>;
@@ -67,7 +67,7 @@ impl<S: IdScheme> ConstShifts for TickShifts<S> {
     };
 }
 
-/// No `Shifts` is known at compile time.
+/// No value of `Shifts` is known at compile time.
 pub(super) enum RunTimeShifts {}
 
 impl ConstShifts for RunTimeShifts {
@@ -242,7 +242,7 @@ impl<W: Word, T: Ticks, O: Observer> Engine<W, T, O> {
         self.wait_in_queue(Wants::One, stall, words, attempt).map(|served| served.or_given(given))
     }
 
-    /// Like `wait_for_one`, for a generator whose ids are nothing but dressed positions.
+    /// Like `wait_for_one`, for a generator whose ids are nothing but packed positions.
     #[cold]
     #[inline(never)]
     pub(super) fn wait_for_packed<R>(

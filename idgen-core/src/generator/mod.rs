@@ -6,10 +6,10 @@
 //! | [`Laned`] | within each thread | `&self` | a thread-local look-up |
 //! | [`Lane`] | within this one handle | `&mut self`, one owner | a plain addition |
 //! | [`Ticked`] | strict; each call starts a new tick | `&self` | one atomic addition |
-//! | `Tailed` | strict | `&self` | an atomic addition, and random bits |
+//! | `Tailed`, for ids that end in random bits | strict | `&self` | an atomic addition, and random bits |
 //! | `Monotonic` | within the generator | `&mut self` | an addition; random bits once a tick |
 //! | `SharedMonotonic` | strict | `&self` | as for `Monotonic`, and a short lock on the last id |
-//! | `Drawn` | none | `&self` | random bits |
+//! | `Drawn`, for random ids | none | `&self` | random bits |
 //!
 //! `Tailed`, `Monotonic`, `SharedMonotonic` and `Drawn` come with the feature `random`.
 //!

@@ -1,4 +1,5 @@
-//! Decides which layouts can be spread, and how far.
+//! Decides which layouts allow the setting `spread`. It begins the sequence of a tick at a varying
+//! *offset*, so that `id % n` is evenly distributed.
 
 use super::BuildError;
 use crate::Scheme;

@@ -48,7 +48,8 @@ pub struct Queue(PerProcess<Mutex<Waiting>>);
 struct Waiting {
     /// The callers by their tickets, which count upwards.
     callers: BTreeMap<u64, Caller>,
-    /// The ids for callers that have not woken up yet, with the era in which they were made.
+    /// The ids for callers that have not woken up yet, with the era in which they were made. The
+    /// era changes in a fork and in a restored snapshot.
     given: BTreeMap<u64, (Vec<u128>, u64)>,
     next_ticket: u64,
 }

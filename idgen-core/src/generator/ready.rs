@@ -9,10 +9,10 @@ use crate::{Id, IdScheme};
 /// A generator that needs no settings and can be stored in a `static`. It works for schemes whose
 /// ids end in random bits, such as UUID version 7.
 ///
-/// It makes the same ids as [`Tailed`]: they are strictly increasing across all threads, and the
-/// child of a fork continues with its own random bits. `generate` returns an id instead of a
-/// `Result`, because once the generator has started, it can fail only when the scheme runs out of
-/// ticks.
+/// It makes the same ids as [`Tailed`], the generator for random tails: they are strictly
+/// increasing across all threads, and the child of a fork continues with its own random bits.
+/// `generate` returns an id instead of a `Result`, because once the generator has started, it can
+/// fail only when the scheme runs out of ticks.
 ///
 /// At ordinary rates the generator reads the clock for each id, and starts no thread: see
 /// [`Ticker`](crate::clock::Ticker).

@@ -10,9 +10,9 @@ use crate::observer::{Observer, Silent};
 use crate::random::{RandomSource, Seeded, SystemRandom, word_after};
 use crate::{FillError, GenerateError, Id, IdScheme, Scheme, Stall, Word};
 
-/// A generator of ids that each consist of a tick, a sequence and new random bits. The ids are in
-/// strict order, like the ids of [`Shared`](super::Shared), and any number of threads can make them
-/// without locks.
+/// A generator of ids with a random tail: each consists of a tick, a sequence and new random bits.
+/// The ids are in strict order, like the ids of [`Shared`](super::Shared), and any number of
+/// threads can make them without locks.
 ///
 /// Two things make collisions between independent generators unlikely. One is the random bits. The
 /// other is that in each tick the sequence starts at a random value.

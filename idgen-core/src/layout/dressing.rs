@@ -1,4 +1,4 @@
-//! Turns positions (tick and sequence as one number) into ids, as `u64` or `u128`. All generators
+//! Packs positions (tick and sequence as one number) into ids, as `u64` or `u128`. All generators
 //! make their ids here.
 
 use core::fmt;
@@ -11,8 +11,8 @@ use crate::Word;
 use crate::word::Plain;
 use crate::wraps::wraps;
 
-/// Turns one node's positions (tick and sequence as one number) into ids. It shifts the tick and
-/// the sequence into their fields, and adds the node id and the constant bits.
+/// A packer: it packs one node's positions (tick and sequence as one number) into ids. It shifts
+/// the tick and the sequence into their fields, and adds the node id and the constant bits.
 ///
 /// A generator may own a block of 2^k node ids, to make more ids in each tick. Its positions then
 /// have k extra bits, which select a node id from the block. In the id, these bits become the low
@@ -73,7 +73,7 @@ impl<W: Word> Dressing<W> {
         self.shifts.axis
     }
 
-    /// Turns a position into an id. The position must be below [`Axis::end`], as all positions that
+    /// Packs a position into an id. The position must be below [`Axis::end`], as all positions that
     /// a generator issues are.
     #[must_use]
     #[inline]
@@ -88,7 +88,7 @@ impl<W: Word> Dressing<W> {
     pub(crate) fn pack_with(&self, shifts: Shifts, position: u64) -> W {
         debug_assert!(
             position < self.shifts.axis.end() && shifts == self.shifts,
-            "another layout's cut"
+            "another layout's shifts"
         );
         shifts.pack(self.base, position)
     }

@@ -3,8 +3,9 @@
 //! A layout is a plain constant. It packs [`Parts`] into an id and takes ids apart. It also
 //! computes its capacity ([`Capacity`]) and draws itself ([`Layout::picture`]).
 //!
-//! Hot loops use two faster types instead of the layout. [`Dressing`] makes an id from a
-//! generator's position (its tick and sequence as one number). [`Undressing`] takes ids apart.
+//! Hot loops use two faster types instead of the layout. The packer, [`Dressing`], makes an id from
+//! a generator's position (its tick and sequence as one number). The unpacker, [`Undressing`],
+//! takes ids apart.
 //!
 //! **Invariant:** this module never truncates a value. If a value does not fit, it returns an error
 //! that names the value and the allowed range. No other module shifts the bits of an id.

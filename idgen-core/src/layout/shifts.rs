@@ -1,7 +1,7 @@
 //! Computes the shifts and masks that move the bits of a position (tick and sequence as one number)
 //! to their places in the id. A *run* is a group of adjacent bits that move together.
 //!
-//! A `Shifts` holds these shifts and masks. For a scheme's own layout, it is computed at compile
+//! For a scheme's own layout, `Shifts` is computed at compile
 //! time, because constant shifts take half as long as shifts whose distances are loaded from
 //! memory. For any other layout, it is computed once, when the generator is made.
 
@@ -192,7 +192,7 @@ impl BitMap {
             from = to;
         }
         if len < 2 {
-            // The position could not be split in two, but a `Shifts` needs two runs. Add an empty
+            // The position could not be split in two, but `Shifts` needs two runs. Add an empty
             // second run that starts just above the position's bits.
             #[expect(clippy::cast_possible_truncation, reason = "at most 63")]
             let end = clamp(self.len, 0, 63) as u32;

@@ -5,7 +5,8 @@ use super::unpacker::{Piece, Pieces, Unpacker};
 use super::{Layout, LayoutError, MAX_FIELDS, WordError, mask};
 use crate::Word;
 
-/// Takes the ids of one layout apart, with shifts and masks that are computed once.
+/// An unpacker: it reads tick, node id and sequence from the ids of one layout, with shifts and
+/// masks that are computed once.
 ///
 /// # Example
 /// ```

@@ -1,7 +1,7 @@
-//! The time of an `Hlc` handle without a lease.
+//! The time of a hybrid logical clock (`Hlc`) without a lease.
 //!
-//! The clock of the process holds when wall time jumps forwards. Peers with the new time would then be
-//! refused for good. So if an observed id confirms the jump, the handle follows it.
+//! The clock of the process ignores a large jump of wall time forwards. Peers with the new time
+//! would then be refused for good. So if an observed id confirms the jump, the handle follows it.
 //!
 //! **Invariant:** the handle's own clock never goes back, and never moves that of the process.
 

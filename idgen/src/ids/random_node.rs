@@ -1,7 +1,7 @@
 //! The generator of an `Hlc` handle that has no lease.
 //!
 //! **Invariant:** each process, and each copy of a restored snapshot, draws a node id of its own. All of
-//! them go on from the line that they have inherited, so they keep what was observed.
+//! them go on from the counter that they have inherited, so they keep what was observed.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -22,7 +22,7 @@ pub(super) struct RandomNode {
     node: ForkCell,
 }
 
-/// Makes ids with the node id 0. A fork or a restore revokes its window. Clones share the line.
+/// Makes ids with the node id 0. A fork or a restore revokes its window. Clones share the counter.
 #[derive(Clone)]
 pub(super) struct HybridLine(Arc<Shared<Hlc, HybridTicks>>);
 

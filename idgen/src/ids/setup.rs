@@ -49,7 +49,7 @@ pub(super) fn recipe(scheme: &str) -> Result<Recipe, OpenError> {
     )))
 }
 
-/// Fails if the entry's ids are hashes of names.
+/// Fails if the scheme has no generator, because its ids are hashes of names.
 pub(super) fn require_generator(entry: &Entry) -> Result<(), OpenError> {
     if entry.generates() || entry.scheme.layout.shard_field().is_some() {
         return Ok(());

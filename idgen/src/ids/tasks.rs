@@ -12,6 +12,7 @@ use idgen_core::{ErrorKind, FillError, GenerateError, Scheme, Stall};
 const NO_LEASE: &str = "this handle has no lease, so it makes no ids in a forked child or a \
     restored snapshot; open it with a store";
 
+/// The queue and the time limit of the tasks that wait for an id.
 pub(super) struct AsyncWaits {
     /// For a generator that has no queue of its own.
     queue: Queue,

@@ -42,9 +42,11 @@ const PIECE: usize = 256;
 /// ```
 pub struct Ids<S: IdScheme>(pub(super) Dispatch<S>);
 
+/// How the calls of an `Ids` reach its generator.
 pub(super) enum Dispatch<S: IdScheme> {
     /// For ids of a time, a node id and a sequence. The compiler can inline this generator.
     Static(Leased<Shared<S>>),
+    /// For all other schemes, and for tests.
     Dynamic(AnyIds),
 }
 
@@ -304,7 +306,8 @@ impl<S: IdScheme> Ids<S> {
         installed::get()
     }
 
-    /// The handle that takes this value. A plain scheme has none.
+    /// The inner handle, which can fill data fields. A `Static` one has none, so the value is
+    /// refused.
     #[inline(always)]
     fn handle_for_field(&self, name: &str, value: u64) -> Result<&AnyIds, GenerateError> {
         match &self.0 {

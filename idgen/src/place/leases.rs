@@ -12,7 +12,7 @@ use crate::node_variable::{NODE_VARIABLE, assigned_node};
 use crate::warning::warn;
 
 impl Place {
-    /// Puts the place's leases under the watch of a fleet's gossip.
+    /// Makes the place's leases announce their node ids by gossip, which finds conflicts.
     #[cfg(feature = "gossip")]
     #[must_use]
     pub fn with_gossip(self, gossip: idgen_gossip::Gossip) -> Self {

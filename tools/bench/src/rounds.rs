@@ -158,7 +158,8 @@ pub fn compare(
     figures
 }
 
-/// Keeps the compiler from optimising a value away, without moving the value.
+/// [`black_box`] by reference: keeps the compiler from optimising a value away, without moving the
+/// value.
 ///
 /// Passing the value itself to [`black_box`] would copy it, and the copy can cost more than making
 /// an id. The reason is that a 128-bit id is written to memory in two halves, and reading it back

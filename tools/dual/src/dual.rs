@@ -279,7 +279,7 @@ impl Error for MintError {
     }
 }
 
-/// One stay in a phase. It differs from an earlier stay in the same phase, so that a pass of the
+/// A phase, with a count of the changes so far. By the count, a pass of the
 /// backfill notices a change there and back.
 ///
 /// The low four bits are the phase's index in `Phase::ALL`. The others count the changes of phase.

@@ -18,7 +18,7 @@ pub(crate) struct CounterLimit {
     /// The limit by the store's clock, minus the microseconds of the monotonic clock. It is 0 if the
     /// store tells no time.
     lead: AtomicU64,
-    /// The greatest mark that was read from the store.
+    /// The greatest end of a granted window that was read from the store.
     mark: AtomicU64,
 }
 

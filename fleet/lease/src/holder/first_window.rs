@@ -48,7 +48,8 @@ pub(crate) fn wait_for_start<'a>(
 ) -> Result<impl Fn() -> LeaseError + use<'a>, LeaseError> {
     let begins = hold.begins().max(from);
     let base = lease.realm.scheme().timebase;
-    // After the fence, the reserve may be in use, and an early window would end that too soon.
+    // After a voted change has taken effect (its fence), the reserve may be in use, and an early
+    // window would end that too soon.
     let is_at_fence =
         lease.origin().is_some_and(|it| it.configuration.fence(&lease.realm) >= begins);
     let early = base.filter(|_| is_at_fence).map_or(0, |base| base.ticks_in(lease.early));

@@ -1,4 +1,7 @@
 //! Takes node ids, and finds or builds their generators.
+//!
+//! A generator never changes its node id. So a lease builds another one after a fork, after it has
+//! lost its node id, and for its reserve. The [`Switch`] says which one is in use.
 
 use std::sync::Arc;
 
@@ -29,6 +32,7 @@ pub(crate) struct BlockGenerator<G> {
     pub(crate) generator: G,
     pub(crate) namespace: Name,
     block: Block,
+    /// How many changes of configuration the lease had followed when it built the generator.
     order: u32,
     /// The fork generation of the process that built it.
     pub(crate) fork_generation: u64,
@@ -53,6 +57,7 @@ impl<G: ErasedGenerator> Generators<G> {
         self.switch.generator(self.switch.current())
     }
 
+    /// The counter of the generator with this index, which takes its windows.
     pub(crate) fn line(&self, index: usize) -> &dyn Windowed {
         self.switch.generator(index).line()
     }

@@ -85,6 +85,8 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
         period.reserve().health(&period.lease, &self.generators)
     }
 
+    /// Renews the window of a node id, or only keeps the node id if the lease rests. Updates the
+    /// health.
     fn keep_node(&self, period: &Period, node: &LeasedNode, phase: Phase) {
         let lease = &period.lease;
         if phase != Phase::Resting && node.is_dropped() {
@@ -223,8 +225,9 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
 
     /// Returns how long the keeper thread sleeps before its next check.
     ///
-    /// A link reserves a certain time ahead of its ids, called its interval. The pause is a sixteenth
-    /// of that, clamped to `PAUSES`. If all is calm, it begins only when a renewal can be due.
+    /// A lease reserves a certain time ahead of its ids, called its interval. The pause is a
+    /// sixteenth of that, clamped to `PAUSES`. If all is calm, it begins only when a renewal can be
+    /// due.
     fn pause(&self) -> Duration {
         let Some(node) = self.present().node() else { return PAUSES.1 };
         let realm = &self.lease().realm;

@@ -56,6 +56,7 @@ pub struct Lease {
     pub(crate) interval: Option<Interval>,
     pub(crate) max_start_wait: Duration,
     pub(crate) watch: Option<Arc<dyn Watch>>,
+    /// Whether a background thread renews the windows.
     pub(crate) has_keeper: bool,
     pub(crate) takes_reserve: bool,
     pub(crate) idle: Idle,

@@ -24,7 +24,8 @@ const GROWTH: u64 = 64;
 /// How often a lease begins its start if the node id is lost before the first window.
 const STARTS: u32 = 3;
 
-/// A usual node id that this process has leased. A forked child never sees its parent's links.
+/// A node id that this process has leased, outside the reserve. A forked child never sees those of
+/// its parent.
 pub(crate) struct LeasedNode {
     /// The generator's index in the switch.
     pub(crate) index: usize,
@@ -44,8 +45,8 @@ pub(crate) struct LeasedNode {
     block: Block,
     /// The block's [term](Hold::term), which grows when the hold follows a move. Synchronised like `end`.
     term: AtomicU64,
-    /// Whether this link has given up its node id. The flag is set before the store is told, so the
-    /// store might still list the node id as held.
+    /// Whether the process has given up this node id. The flag is set before the store is told, so
+    /// the store might still list the node id as held.
     ///
     /// `release` must not give back any ticks of an abandoned node id, so it has to see this flag.
     /// Relaxed ordering is enough, because of the mutex `hold`: `abandon` sets the flag before it
@@ -102,7 +103,7 @@ impl LeasedNode {
 
     /// Takes a node id, builds a generator, waits until the first window may begin, and requests
     /// that window. The window begins at the tick `from` or later, and the generator gets it from
-    /// [`open`](Self::open). `is_restored` says that the previous link has
+    /// [`open`](Self::open). `is_restored` says that the previous node id has
     /// [dropped](Self::is_dropped) its window.
     ///
     /// While the call waits, `announce_wait` gets the time of the first window, and

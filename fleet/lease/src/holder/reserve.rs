@@ -1,8 +1,10 @@
 //! A lease's reserve: a second node id with a long window, for the time without a usual window.
 //!
-//! The keeper thread extends the long window, the *stock*, while the store answers. A caller whose
-//! usual window has ended cuts a short *slice* from the stock for the reserve's generator. That needs
-//! no request, so it works while the keeper thread hangs.
+//! *Usual* node ids and windows are those outside the reserve.
+//!
+//! The keeper thread extends the long window while the store answers. A caller whose
+//! usual window has ended cuts a short *slice* from the long window for the reserve's generator.
+//! That needs no request, so it works while the keeper thread hangs.
 
 use core::time::Duration;
 use std::sync::{Arc, Mutex};
@@ -26,7 +28,7 @@ pub(crate) struct Reserve {
     /// Held during calls to the store, so callers never lock it.
     renewal: Mutex<Renewal>,
     long_window: Mutex<Option<LongWindow>>,
-    /// Why the stock was not extended.
+    /// Why the long window was not extended.
     error: Mutex<Option<Arc<StoreError>>>,
 }
 
@@ -39,7 +41,7 @@ struct LongWindow {
     start: u64,
     end: u64,
     /// The [era](restore::era) in which the block was requested. In a later one, several copies of
-    /// the process may have the stock.
+    /// the process may have the long window.
     era: u64,
 }
 
@@ -78,8 +80,8 @@ impl Reserve {
         (!was_in_use).then_some(block)
     }
 
-    /// Takes a block of the reserve and extends its stock, if that is due at the tick `now`. Returns
-    /// whether it has tried that, or has given up a reserve that the store has ended.
+    /// Takes a block of the reserve and extends its long window, if that is due at the tick `now`.
+    /// Returns whether it has tried that, or has given up a reserve that the store has ended.
     ///
     /// Unless `is_urgent`, the first attempt comes a window later. So a short job takes no reserve:
     /// if it is killed, its block is lost for the whole outage.
@@ -153,7 +155,7 @@ impl Reserve {
         Ok(())
     }
 
-    /// Gives the block and the unused stock back to the store.
+    /// Gives the block and the unused long window back to the store.
     pub(crate) fn release(&self, generators: &Generators<impl ErasedGenerator>) {
         let mut renewal = lock(&self.renewal);
         let guard = generators.switch.lock();
@@ -161,12 +163,12 @@ impl Reserve {
             lock(&self.long_window).take().map_or(0, |long_window| guard.seal(long_window.index));
         drop(guard);
         if let Some((hold, _)) = renewal.hold.take().filter(|(_, era)| *era == restore::era()) {
-            // If this fails, the block is free when the stock has ended, as after a crash.
+            // If this fails, the block is free when the long window has ended, as after a crash.
             let _ = hold.release(reached);
         }
     }
 
-    /// Frees the block without giving back any of the stock.
+    /// Frees the block without giving back any of the long window.
     pub(crate) fn abandon(&self) {
         lock(&self.renewal).hold = None;
     }
@@ -192,7 +194,7 @@ impl Reserve {
         })
     }
 
-    /// The stock and the present tick, if the reserve may issue that tick.
+    /// The long window and the present tick, if the reserve may issue that tick.
     fn usable(
         &self,
         lease: &Lease,

@@ -1,4 +1,8 @@
 //! The state of a running lease, shared by the program's threads and the keeper thread.
+//!
+//! A lease has one [`Period`] for each configuration of its fleet, and so usually just one. The
+//! *fence* is the time at which a voted [change](crate::change) takes effect. The next period
+//! begins there.
 
 use core::time::Duration;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -64,7 +68,7 @@ pub(crate) struct Process {
 }
 
 impl Period {
-    /// This process's latest usual node id.
+    /// This process's latest node id outside the reserve.
     pub(crate) fn node(&self) -> Option<Arc<LeasedNode>> {
         lock(&self.held.here().0).clone()
     }
@@ -170,8 +174,9 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
         }
     }
 
-    /// Turns to the next configuration if its fence has come. If `needs_window`, also turns to the
-    /// reserve unless there is a window. Returns whether there is one now. The call asks no store.
+    /// Switches to the next configuration if its fence has come. If `needs_window`, also switches
+    /// to the reserve unless there is a window. Returns whether there is one now. The call asks no
+    /// store.
     pub(crate) fn switch_if_due(&self, needs_window: bool) -> bool {
         let guard = self.generators.switch.lock();
         let mut on_reserve = None;
@@ -199,6 +204,7 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
         has_window
     }
 
+    /// Notes the layout of the next period for `later_scheme`, if it is a new one.
     fn add_layout(&self, next: &Period) {
         if let Some(succession) =
             next.lease.succession.filter(|&it| Some(it) != self.lease().succession)

@@ -1,5 +1,10 @@
 //! The switch: decides which generator of a lease issues ids.
 //!
+//! A lease has one generator for each node id that it has held. A *line* is the counter of one
+//! generator, and a *window* is the range of ticks that it may issue. To *seal* a line is to end
+//! its window and to note its first unused tick. The *era* is a number that changes in a fork and
+//! in a restored snapshot.
+//!
 //! A fork, a restored snapshot, a lost node id, the reserve and a vote all end in
 //! [`SwitchGuard::open`].
 //!

@@ -1,8 +1,8 @@
 //! Changes the layout, tick, range or windows of a namespace by vote, while its processes run.
 //!
 //! Each [`Configuration`] has a namespace of its own, so the rules of the stores apply to it
-//! unchanged. A note says which configuration follows a namespace, and how far that [`Change`] has
-//! come:
+//! unchanged. The *fence* is the time at which a change takes effect. A note (a short text in the
+//! store) says which configuration follows a namespace, and how far that [`Change`] has come:
 //!
 //! | [stage](Stage) | written by | old namespace | new namespace |
 //! |---|---|---|---|

@@ -1,4 +1,5 @@
-//! What a store records about its whole fleet: an identity, a range, a reserve and a seal.
+//! What a store records about its whole fleet: an identity, a range, a reserve, and its state in a
+//! move.
 //!
 //! Ids are unique as long as one set of records covers each id space. The [`Fleet`] record keeps a
 //! second set from beginning by accident:
@@ -37,7 +38,7 @@ pub use crate::rules::reserve::Reserve;
 pub use crate::rules::terms::{Difference, FleetTerms, Term};
 use crate::stores::notes::stored;
 
-/// Reads the terms that a store has. Writes nothing.
+/// Reads the settings on which all processes of the store's fleet must agree. Writes nothing.
 ///
 /// # Errors
 /// If the store cannot be reached.

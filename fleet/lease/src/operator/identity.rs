@@ -1,4 +1,8 @@
 //! Gives a server the identity of its fleet.
+//!
+//! The identity is a random number that the server and each address carry, so a process notices a
+//! wrong or emptied server. A *loss* means that the server may have forgotten writes, as after a
+//! failover or a restore. New windows must then wait for the forgotten ones.
 
 use core::time::Duration;
 

@@ -1,5 +1,8 @@
 //! Moves a fleet's records to another server, while its processes run.
 //!
+//! A *sealed* store grants nothing more. To *fence* a namespace is to make the next renewal of each
+//! holder fail. A node id's *mark* is the end of its last window.
+//!
 //! [`run`] is the operator's part, and [`Following`] is the part of a process that goes along.
 //!
 //! | step | source | target |

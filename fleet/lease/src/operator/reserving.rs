@@ -1,4 +1,8 @@
 //! Opens and ends a server's [reserve](crate::fleet::Reserve).
+//!
+//! The reserve is a part of the node ids with windows that outlast an outage. The others are the
+//! *usual* node ids. A *loss* means that the server may have forgotten writes, as after a failover
+//! or a restore.
 
 use core::time::Duration;
 
@@ -61,6 +65,8 @@ impl Client {
         reserve.filter(|_| !is_settled).map_or(Ok(()), |it| client.set_aside(it).map(drop))
     }
 
+    /// Takes the reserve's node ids out of usual use, creates its namespaces, and records it as
+    /// open.
     fn set_aside(&self, reserve: Reserve) -> Result<UnixTime, StoreError> {
         let fleet = check_open(self)?;
         if fleet.reserve().is_some_and(|other| other != reserve) {
@@ -145,6 +151,7 @@ impl Client {
         })
     }
 
+    /// Makes every holder read the fleet's record before its next window.
     pub(super) fn fence_all(&self, fleet: &Fleet) -> Result<(), StoreError> {
         self.namespaces()?.into_iter().try_for_each(|namespace| self.fence(namespace, fleet))
     }

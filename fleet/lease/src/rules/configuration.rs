@@ -1,4 +1,7 @@
 //! The numbered configurations of a namespace, and what a process knows of them.
+//!
+//! The *fence* is the time at which a voted [change](crate::change) takes effect. A store keeps
+//! each configuration as a *note*, a short text under a key.
 
 use core::fmt;
 use core::ops::RangeInclusive;

@@ -82,11 +82,11 @@ pub struct Fleet {
     /// When the range or the reserve was last set, in Unix seconds, or 0. It grows with each change,
     /// so a running process can tell a newer record from one that a restore has brought back.
     pub(crate) set_at: u64,
-    /// Whether the store grants anything.
+    /// The store's state in a move, which decides whether it grants anything.
     pub door: Door,
 }
 
-/// A store's part in a [move](crate::moving). A store grants nothing unless its door is open.
+/// A store's state in a [move](crate::moving) of its fleet. Only an `Open` store grants anything.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 #[non_exhaustive]
@@ -196,7 +196,7 @@ impl Fleet {
         if self.restricts() { FENCED } else { PLAIN }
     }
 
-    /// Fails unless the door of the store at `place` is open.
+    /// Fails if the store at `place` is the source of a move, or the target of an unfinished one.
     pub(crate) fn check_not_moving(&self, place: &str) -> Result<(), StoreError> {
         match &self.door {
             Door::Open => Ok(()),

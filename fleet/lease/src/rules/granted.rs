@@ -11,6 +11,7 @@ use super::reserve::Reserve;
 use crate::text::shell::flag_for;
 use crate::{Block, Realm, Remedy, StoreError};
 
+/// A range of node ids. `place` is the store's path or address, for errors.
 #[derive(Clone, Debug)]
 pub(crate) struct GrantedNodes {
     pub(crate) nodes: RangeInclusive<u64>,

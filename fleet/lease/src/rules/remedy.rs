@@ -4,7 +4,7 @@ use super::nodes::Nodes;
 use super::reserve::Reserve;
 use crate::text::shell::quoted;
 
-/// A way out of an error.
+/// The step that resolves an error, such as a retry or an operator's command.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Remedy {

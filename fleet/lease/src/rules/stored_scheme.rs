@@ -26,7 +26,8 @@ impl StoredScheme {
         }
     }
 
-    /// Whether a process with the charter `other` may use records that have this charter.
+    /// Whether a process with the stored scheme `other` may use records that have this stored
+    /// scheme.
     pub(crate) fn is_compatible_with(&self, other: &Self) -> bool {
         self == other
             || (self.namespace == other.namespace

@@ -1,4 +1,5 @@
-//! A fleet's terms, and how those of an address differ from those of its store.
+//! The settings on which a fleet must agree, its *terms*, and how those of an address differ from
+//! those of its store.
 
 use core::time::Duration;
 

@@ -1,5 +1,5 @@
-//! The verdict on what a store has kept. Leases, the reserve and sequences all act on it, and
-//! `idgen store check` and `idgen store recover` report it.
+//! Decides whether a store may have lost writes. Leases, the reserve and sequences all act on this
+//! verdict, and `idgen store check` and `idgen store recover` report it.
 //!
 //! A server cannot tell a crash from a restore of its files. So the operator chooses with
 //! `durable=true` what a change of the server means. Only three things overrule that choice: a
@@ -23,7 +23,7 @@ pub enum Sign {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Verdict {
-    /// Nothing speaks for a loss.
+    /// There is no sign of a loss.
     Kept,
     /// The server has changed, and the operator has declared that it keeps every write.
     Trusted,

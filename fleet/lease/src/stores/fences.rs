@@ -1,4 +1,8 @@
-//! The fence: keeps the windows of a hold within the time of their configuration.
+//! Keeps the windows of a hold within the time of their configuration.
+//!
+//! A *fence* is the time at which a voted [change](crate::change) takes effect. A namespace can
+//! have two: one where it begins, and one where it ends. The store keeps them in *notes*, short
+//! texts that a holder reads after each grant.
 
 use core::time::Duration;
 use std::sync::Arc;
@@ -18,13 +22,14 @@ const IDLE_REFRESH: Duration = Duration::from_secs(15);
 /// A holder whose window has reached the fence reads them this often, to notice an abort.
 const FENCED_REFRESH: Duration = Duration::from_millis(500);
 
-/// Takes a block with `take`, and puts its windows behind the fences of its configuration.
+/// Takes a block with `take`, and cuts its windows at the fences of its configuration.
 ///
 /// `namespace` is that of `realm`, or for a reserve the usual namespace.
 ///
-/// The store may lose its notes between a grant and the look at them. On a server, a holder has read
-/// them since the last [`interrupt`](crate::change::Changes::interrupt). A folder has no token, so it sets
-/// `rechecks`: the holder then checks after the look that its record is still there.
+/// The store may lose its notes between a grant and the reading of the notes. On a server, a holder
+/// has read them since the last [`interrupt`](crate::change::Changes::interrupt). A folder has no
+/// token, so it sets `rechecks`: the holder then checks after the reading that its record is still
+/// there.
 pub(crate) fn acquire_fenced(
     store: impl Records + 'static,
     realm: &Realm,
@@ -48,6 +53,7 @@ pub(crate) fn acquire_fenced(
     Ok(Box::new(FencedHold { hold, fences, rechecks, unchecked: None }))
 }
 
+/// Wraps a hold, and cuts its windows at the fences.
 #[derive(Debug)]
 struct FencedHold {
     hold: Box<dyn Hold>,
@@ -102,12 +108,14 @@ impl Fences {
         self.end.as_ref()
     }
 
-    /// Makes the next look judge the namespace's record again, which may have been created only now.
+    /// Makes the next refresh check the namespace's record again, which may have been created only
+    /// now.
     pub(crate) fn recheck_at_next_refresh(&mut self) {
         self.excludes_old_releases = false;
         self.origins.retain(|origin| origin.restored == 0);
     }
 
+    /// Reads the changes that begin and end the namespace.
     pub(crate) fn refresh(&mut self) -> Result<(), StoreError> {
         let store = &*self.store;
         self.refreshed_at = store.wall();
@@ -295,7 +303,7 @@ impl Hold for FencedHold {
     fn keep(&mut self) -> Result<(), StoreError> {
         self.hold.keep()?;
         if self.fences.is_older_than(IDLE_REFRESH) {
-            // No window depends on this look.
+            // No window depends on this refresh.
             let _ = self.fences.refresh();
         }
         Ok(())

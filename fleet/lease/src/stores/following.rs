@@ -1,4 +1,7 @@
-//! A store that goes along when its fleet moves.
+//! A store that switches to a second store when an operator [moves](crate::moving) the fleet there.
+//!
+//! The move first *seals* its source, which then grants nothing. The seal is a random number that
+//! identifies the move. When the copy is complete, the target gets a note with that number.
 
 use core::time::Duration;
 use std::sync::Arc;
@@ -200,7 +203,7 @@ impl Store for Following {
     }
 }
 
-/// A block that goes along.
+/// A hold that takes the same block of node ids on the other store after a move.
 #[derive(Debug)]
 struct FollowingHold {
     stores: Following,

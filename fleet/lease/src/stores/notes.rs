@@ -1,5 +1,9 @@
 //! Reads and writes the notes of a change, and writes back those that the store has forgotten.
 //!
+//! A *note* is a short text that a store keeps under a key. A voted [change](crate::change) ends
+//! one namespace, and begins another. It is *recalled* if a process has rebuilt it from its
+//! configuration file, because the store had lost it.
+//!
 //! | key | text |
 //! |---|---|
 //! | `next-HASH` | the [`State`] of the change that ends the namespace with this hash |

@@ -28,8 +28,8 @@
 //!    the store knows by when all forgotten windows must have ended, and it starts no new window
 //!    before then ([`Incarnation::begins`]). Every write also names the incarnation that the client
 //!    read, so the store can refuse writes that were prepared before the loss.
-//! 4. A store can also forget writes without noticing, as after some restores. Every holder is a
-//!    witness: if its record shows less than it was granted, it begins the new incarnation
+//! 4. A store can also forget writes without noticing, as after some restores. Every holder checks
+//!    for that: if its record shows less than it was granted, it begins the new incarnation
 //!    ([`Holding::forgotten`]).
 //!
 //! These rules do not depend on the holders' clocks, on how long holders are paused, or on how soon

@@ -1,5 +1,7 @@
 //! Uses the processor's counter to tell that the tick cannot have changed.
 //!
+//! A *count* is a reading of that time-stamp counter, which is cheaper than a reading of the clock.
+//!
 //! The counter only decides when to read the clock. If it is wrong, an id can get an old time, but
 //! it is still unique.
 //!

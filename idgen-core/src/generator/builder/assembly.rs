@@ -25,7 +25,7 @@ impl<S, T: Ticks, O: Observer> Builder<S, T, O> {
         self.engine_over(&layout)
     }
 
-    /// Builds an engine that counts only ticks, and the dressing that adds a sequence to its ids.
+    /// Builds an engine that counts only ticks, and the packer that adds a sequence to its ids.
     #[expect(clippy::type_complexity, reason = "both callers take the pair apart at once")]
     pub(super) fn engine_of_ticks<W: Word>(
         self,

@@ -41,6 +41,8 @@ pub(in crate::generator) fn block_alone<R>(
     drive(wait, Alone, |_| max_wait, wait_for, Duration::MAX, |_, _| Some(attempt()))
 }
 
+/// Sleeps and retries until `attempt` succeeds or the time is over. `poll` limits each sleep for a
+/// tick. `attempt` returns `None` if it is not the caller's turn.
 fn drive<P: Turn, R>(
     mut wait: Wait,
     mut place: P,

@@ -22,6 +22,7 @@ const LONGEST_OVERRUN: Duration = Duration::from_millis(10);
 /// each sleep counts as at least a millionth of `max_wait`, within these limits.
 const LEAST_COUNTED: (Duration, Duration) = (Duration::from_nanos(1), Duration::from_micros(1));
 
+/// One call that has found no id, and how long it has waited.
 #[derive(Debug)]
 pub(super) struct Wait {
     scheme: Name,
@@ -37,7 +38,7 @@ pub(super) enum Until {
     Tick(u64),
     /// A new window.
     Window,
-    /// News from the callers ahead.
+    /// Another caller has served this one, or has made it the first in the queue.
     Turn,
 }
 

@@ -1,4 +1,5 @@
-//! The generator behind an `AnyIds`, with or without a lease. Its words have no data yet.
+//! The generator behind an `AnyIds`, with or without a lease. It makes ids as integers (*words*).
+//! The handle then adds the caller's data, such as a shard.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -22,15 +23,15 @@ pub(in crate::ids) enum Backend {
     },
 }
 
-/// What takes an observed id in a handle without a lease.
+/// Where a logical clock without a lease records the ids that it observes.
 #[derive(Clone)]
 pub(in crate::ids) enum Observer {
-    /// The generator's line.
+    /// The generator's counter.
     Line,
-    /// The line of an `Hlc`, which can follow a jump of wall time.
+    /// The counter of an `Hlc`, which can follow a jump of wall time.
     #[cfg(feature = "lamport")]
     Hybrid(crate::ids::random_node::HybridLine),
-    /// In a handle for tests, a clone of the generator. It has no line.
+    /// In a handle for tests, a clone of the generator. It has no counter.
     #[cfg_attr(not(feature = "lamport"), expect(dead_code, reason = "only clocks observe"))]
     Repeatable(Arc<Repeatable>),
 }

@@ -1,6 +1,9 @@
 //! The keeper's part in a [change of configuration](crate::change): it votes, and takes node ids in
 //! the new namespace shortly before the fence.
 //!
+//! The *fence* is the time at which the change takes effect. A [`Period`] is the lease's state in
+//! one configuration.
+//!
 //! Nothing here keeps ids unique. The store's fence does that, also for a process that never follows.
 
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher, Hash};
@@ -18,7 +21,8 @@ use crate::rules::margins::before;
 use crate::{Block, Event, Health, Lease, LeaseError, StoreError};
 
 impl<G: ErasedGenerator + 'static> LeaseState<G> {
-    /// Returns the period that is in force. If it has just begun, reports it, and leaves the others.
+    /// Returns the period that is in force. If it has just begun, reports it, and frees the node
+    /// ids of earlier ones.
     pub(super) fn announce_period(&self) -> &Period {
         if self.upcoming().is_some() {
             self.switch_if_due(false);
@@ -143,6 +147,8 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
         }))
     }
 
+    /// Prepares the namespace of a committed change. Shortly before the fence, takes a node id
+    /// there.
     fn follow(&self, period: &Period, store: &dyn Changes, change: &Change, next: Lease) {
         let new = &change.configuration;
         let lease = &period.lease;

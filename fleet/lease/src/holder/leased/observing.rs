@@ -1,6 +1,9 @@
 //! The lease's part in a logical clock. These calls serve the handles of `idgen`, and may change in any
 //! release.
 //!
+//! To *observe* an id is to make all later ids greater. A *position* is a tick and a sequence as
+//! one number, and the *floor* is the least position that the generator may still issue.
+//!
 //! **Invariant:** an observed id raises the floor, and never widens a window.
 
 use idgen_core::generator::ErasedGenerator;
@@ -9,7 +12,8 @@ use idgen_core::{WindowError, Windowed};
 use super::Leased;
 
 impl<G: ErasedGenerator + 'static> Leased<G> {
-    /// The line that this clone has used last. Use it only to read the clock and the layout.
+    /// The counter of the generator that this clone has used last. Use it only to read the clock
+    /// and the layout.
     #[doc(hidden)]
     #[inline]
     pub fn line(&self) -> &dyn Windowed {

@@ -33,7 +33,8 @@ const CLOSED: &str = "the lease was closed; start a new lease for more ids";
 
 impl<G: ErasedGenerator + 'static> Leased<G> {
     /// Handles a stall by trying the switch's current generator, which later calls then try first. If
-    /// that has no window either, turns the switch, and wakes the keeper thread.
+    /// that has no window either, switches to the reserve or to the next configuration, and wakes
+    /// the keeper thread.
     #[cold]
     fn try_successors<R>(
         &self,

@@ -1,4 +1,8 @@
 //! What an operator proposes, and the configuration that follows from it.
+//!
+//! The *fence* is the time at which a voted [change](crate::change) takes effect. A *holder* is a
+//! process with a node id. A *loss* means that the server may have forgotten writes, as after a
+//! failover or a restore.
 
 use core::time::Duration;
 

@@ -1,4 +1,7 @@
 //! Reads the configuration of a namespace, the votes, and which holders have applied it.
+//!
+//! A *holder* is a process with a node id; the `stamp` in its record is not 0. A [`Realm`] is a
+//! namespace with its scheme.
 
 use core::ops::RangeInclusive;
 

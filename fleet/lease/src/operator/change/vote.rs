@@ -1,4 +1,8 @@
 //! The operator's part of a change: proposes it, counts the votes, and commits or aborts.
+//!
+//! The *fence* is the time at which a voted [change](crate::change) takes effect. A *holder* is a
+//! process with a node id. A *loss* means that the server may have forgotten writes, as after a
+//! failover or a restore.
 
 use core::time::Duration;
 

@@ -1,4 +1,7 @@
 //! Compares the ranges that votes have given to namespaces with a store's range and reserve.
+//!
+//! A store grants a range of node ids, and may set a part aside as a *reserve* for outages. The
+//! rest are its *usual* node ids. A vote can narrow one namespace to a *share* of the range.
 
 use core::ops::RangeInclusive;
 

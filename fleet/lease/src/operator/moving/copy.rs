@@ -1,4 +1,7 @@
 //! Copies one namespace to the target of a move.
+//!
+//! A record's *mark* is the end of its last window, and its *stamp* identifies its holder, or is 0.
+//! [The parent module](super) lists the steps of a move.
 
 use idgen_core::{Name, UnixTime};
 

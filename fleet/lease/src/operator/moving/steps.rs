@@ -1,4 +1,7 @@
 //! The steps of a move, in their order.
+//!
+//! [The parent module](super) lists them. Each store records its state in the move, a [`Door`]. Two
+//! random numbers keep moves apart: `seal` identifies the move, and `arrival` its target.
 
 use super::copy::{Copied, CopiedNamespace, begin_other};
 use super::votes::check_votes;
@@ -118,7 +121,7 @@ fn seal_to_use(
 }
 
 /// A failover can take the target back to an earlier attempt of this move. If the source has named
-/// the target's address, returns the door of the attempt that it has named.
+/// the target's address, returns the target's state for the attempt that it has named.
 fn caught_up(source: &Fleet, to: &Client, door: &Door) -> Option<Door> {
     match (&source.door, door) {
         (
@@ -225,7 +228,7 @@ fn check(from: &dyn Records, to: &Client) -> Result<(), StoreError> {
         .try_for_each(|namespace| CopiedNamespace::check(from, to, namespace))
 }
 
-/// Step 1.
+/// Step 1: makes the source stop granting.
 fn seal_source(from: &dyn Records, to: &Client, ours: u64) -> Result<Fleet, StoreError> {
     update_fleet(from, |fleet| match fleet.door {
         Door::Sealed { seal, arrival: Some(_), .. } if seal == ours => Ok(fleet.clone()),
@@ -239,7 +242,8 @@ fn seal_source(from: &dyn Records, to: &Client, ours: u64) -> Result<Fleet, Stor
     })
 }
 
-/// Step 2. Returns the number that identifies the target.
+/// Step 2: keeps the target from granting during the copy. Returns the number that identifies the
+/// target.
 fn close_target(
     from: &dyn Records,
     sealed: &Fleet,
@@ -264,7 +268,7 @@ fn close_target(
     Ok(if let Door::Arriving { arrival, .. } = fleet.door { arrival } else { arrival })
 }
 
-/// Step 4.
+/// Step 4: records in the source that only this target may open.
 fn name_target(from: &dyn Records, to: &Client, ours: u64, target: u64) -> Result<(), StoreError> {
     let named = update_fleet(from, |fleet| match &fleet.door {
         Door::Sealed { seal, arrival, .. }
@@ -305,7 +309,7 @@ fn begin_target(
     Ok(namespaces)
 }
 
-/// Returns the target's record with an open door. Fails unless the target awaits this arrival.
+/// Returns the target's record in the state `Open`. Fails unless the target awaits this arrival.
 fn opened(to: &Client, fleet: &Fleet, ours: u64) -> Result<Fleet, StoreError> {
     match fleet.door {
         Door::Arriving { arrival, .. } if arrival == ours => {

@@ -1,4 +1,7 @@
 //! Checks that the votes of two stores can be joined by a move.
+//!
+//! Each store may have recorded a [`Change`] that ends a namespace. The move keeps the later of the
+//! two, so it must not drop one that processes already follow.
 
 use idgen_core::{Name, UnixTime};
 

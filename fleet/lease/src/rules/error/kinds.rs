@@ -9,8 +9,9 @@ use super::{LeaseError, StoreError};
 use crate::process::lock;
 use crate::{ErrorKind, PerProcess, Remedy};
 
-/// The remedies of the latest [`StoreError::Fleet`]s, and of those before them, by a hash of the error.
-/// Programs match on that variant's two fields, so it cannot get a third.
+/// The remedy of each recent [`StoreError::Fleet`], by a hash of the error. When the first map is
+/// full, it replaces the second. Programs match on that variant's two fields, so it cannot get a
+/// third.
 static REMEDIES: PerProcess<Mutex<[BTreeMap<u64, Remedy>; 2]>> = PerProcess::new();
 
 /// An error keeps its remedy while the process makes at least this many different ones.

@@ -52,7 +52,7 @@ pub(super) struct FileHold {
     /// The longest window length that is allowed. It must be stored in the namespace's record
     /// before the first window is granted. `None` once that is done.
     longest: Option<Duration>,
-    /// The charter in the namespace's record, once that has been read.
+    /// The stored scheme in the namespace's record, once that has been read.
     stored_scheme: StoredScheme,
     /// Makes the names of this holder's drafts unique. A draft is a record's temporary file.
     draft: String,
@@ -127,7 +127,7 @@ impl FileHold {
     /// process, also records that loss for all other processes.
     fn check(&mut self) -> Result<(), StoreError> {
         let checked = self.check_record();
-        // A restored snapshot is no witness: the original may have given the window back.
+        // A restored snapshot cannot prove a loss: the original may have given the window back.
         if checked.as_ref().is_err_and(StoreError::is_lost) && self.recorded_in == restore::era() {
             // The block is lost in any case, and that is what the caller must learn.
             let present = self.folders.at_present();

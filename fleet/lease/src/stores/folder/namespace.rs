@@ -76,8 +76,8 @@ impl Copies {
         Some(merged.fenced(self.is_fenced()))
     }
 
-    /// The charter for new records: the recorded one, if there is one. Its names may differ from
-    /// this process's, and earlier versions refuse a record with other names than their own.
+    /// The stored scheme for new records: the recorded one, if there is one. Its names may differ
+    /// from this process's, and earlier versions refuse a record with other names than their own.
     fn stored_scheme(&self, folders: &Folders) -> StoredScheme {
         let recorded = self.0.iter().flatten().next();
         recorded.map_or_else(|| folders.realm().stored_scheme(), |copy| copy.stored_scheme.clone())
@@ -140,7 +140,7 @@ impl Folders {
     }
 
     /// Records in each folder that windows may be as long as `longest`, unless the folder's record
-    /// already allows that length. Returns the charter for the records of these windows.
+    /// already allows that length. Returns the stored scheme for the records of these windows.
     pub(super) fn allow_windows_of(
         &self,
         clock: &dyn Clock,

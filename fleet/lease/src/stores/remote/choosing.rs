@@ -4,7 +4,8 @@
 //! *stretch* of node ids, which grows with their number.
 //!
 //! A start in a large namespace does not read all records. It *probes*: it reads a small group of
-//! node ids at the namespace's home, and if none of them is free, a random group in a wider stretch.
+//! node ids at the *home*, a node id on which all clients agree, and if none of them is free, a
+//! random group in a wider stretch.
 
 use core::ops::RangeInclusive;
 

@@ -1,4 +1,8 @@
 //! The client of a server: its settings, and how it opens a namespace and obeys the fleet's record.
+//!
+//! A *loss* means that the server may have forgotten writes, as after a failover or a restore. The
+//! client then records a new *incarnation* of the namespace, whose windows begin after all
+//! forgotten ones. A *seal* marks a store whose fleet has moved away.
 
 use core::time::Duration;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};

@@ -1,4 +1,7 @@
-//! A server as an operator sees it: its notes, and all its namespaces.
+//! Implements the operator's traits, [`Records`] and [`Changes`], for a server.
+//!
+//! They list and read whole namespaces, and keep *notes*: short texts under a key. To *fence* a
+//! namespace is to make the next renewal of each holder fail, so that it reads the notes again.
 
 use core::ops::RangeInclusive;
 use core::time::Duration;

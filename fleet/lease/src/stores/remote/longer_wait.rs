@@ -1,5 +1,9 @@
 //! Makes the wait after a loss cover a longer window than the namespace's record shows.
 //!
+//! A *loss* means that the server may have forgotten writes, as after a failover or a restore. New
+//! windows then wait for the forgotten ones. The wait counts from `first_seen` in the namespace's
+//! record, and lasts for the sum of its *margins*.
+//!
 //! A backup can be older than a vote for a longer window. Such windows may still be in use, and only
 //! the addresses tell of them. The margins never change, and all clients compute the wait from the
 //! record. So a client raises the incarnation's `first_seen` by the difference of the windows.

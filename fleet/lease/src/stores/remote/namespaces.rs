@@ -1,4 +1,9 @@
 //! Reads a namespace on a server, and changes its record.
+//!
+//! A *loss* means that the server may have forgotten writes, as after a failover or a restore. The
+//! client then records a new *incarnation* of the namespace, whose windows begin after all
+//! forgotten ones. Each write names the incarnation's *token*, so a new token makes all holders
+//! read the record again.
 
 use core::time::Duration;
 use std::sync::Arc;

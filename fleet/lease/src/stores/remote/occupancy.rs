@@ -1,4 +1,7 @@
 //! The records of a namespace as they were read, indexed for the search for a free block.
+//!
+//! A *lender* is a server that leases node ids on behalf of other processes, its *borrowers*. A
+//! block has *lapsed* if its holder has let its window end without a renewal.
 
 use core::time::Duration;
 use std::collections::BTreeMap;

@@ -178,7 +178,7 @@ impl RemoteHold {
         for _ in 0..TRIES {
             let opened = client.open(&self.realm, block)?;
             let own = opened.node(self.block).map(|node| &node.record);
-            // A restored snapshot is no witness: the original may have given the window back.
+            // A restored snapshot cannot prove a loss: the original may have given the window back.
             if self.granted_in != restore::era() {
                 return Ok(opened);
             }
@@ -189,7 +189,8 @@ impl RemoteHold {
                 }
                 return Ok(opened);
             };
-            // Once this namespace shows the loss, no holder in it is a witness. So it comes last.
+            // Once this namespace shows the loss, no holder in it can detect it any more. So it
+            // comes last.
             let others = client.namespaces.read_all(Some(self.realm.namespace()))?;
             client.namespaces.record_loss_in(&others)?;
             let read = client.read(&self.realm, block)?;

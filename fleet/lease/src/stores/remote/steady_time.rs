@@ -1,9 +1,12 @@
 //! The time by which a lender grants windows: the store's, without its jumps.
 //!
-//! A direct holder asks for windows by its own clock, so a jump of the store's clock moves no mark.
-//! A lender cannot rely on its own clock, which may be an hour off. It therefore follows the store's
-//! clock as long as that runs steadily, and follows a jump only on further evidence. The
-//! answers to its own lease count too, so a replica that has lent nothing yet also notices a jump.
+//! A *lender* is a server that leases node ids on behalf of other processes, its *borrowers*.
+//!
+//! A direct holder asks for windows by its own clock, so a jump of the store's clock does not move
+//! its windows. A lender cannot rely on its own clock, which may be an hour off. It therefore
+//! follows the store's clock as long as that runs steadily, and follows a jump only on further
+//! evidence. The answers to its own lease count too, so a replica that has lent nothing yet also
+//! notices a jump.
 //!
 //! Uniqueness does not depend on this. The store checks each window against its own clock.
 

@@ -28,10 +28,10 @@ const TAKE_WITHIN: Duration = Duration::from_secs(30);
 /// The most attempts to take a node id or to free one.
 const ATTEMPTS: u32 = 10_000;
 
-/// The time between two looks at a move that is under way.
+/// The time between two checks of a move that is under way.
 pub(crate) const MOVE_POLL_PERIOD: Duration = Duration::from_millis(200);
 
-/// How many looks a starting lease spends on such a move: about ten seconds.
+/// How many checks a starting lease spends on such a move: about ten seconds.
 pub(crate) const MOVE_POLLS_AT_START: u32 = 50;
 
 impl Client {

@@ -1,7 +1,9 @@
-//! Decides when a process records what it knows of a run of the server.
+//! Records *visits*, by which a copy of a store is told from the original. A visit is a note that
+//! the server with a given identity is the fleet's own store. The identity changes whenever the
+//! server may have lost writes.
 //!
-//! Only a process whose address was printed for this very place knows that the server is the fleet's
-//! own store and no copy, or an operator does. Any process with `durable=true` can judge its settings.
+//! Only an operator may record a visit, or a process whose address `idgen store setup` printed for
+//! this very host and database. Any process with `durable=true` can judge its settings.
 
 use super::client::Client;
 use super::server::Reading;

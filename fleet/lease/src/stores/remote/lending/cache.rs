@@ -1,7 +1,9 @@
 //! What a lender has read of a namespace, and the writes that it bases on that.
 //!
-//! A book is only a cache. Each write names the incarnation in the book, so the store refuses the
-//! write if the book is outdated.
+//! Each write names the cached [incarnation](crate::remote::Incarnation), so the store refuses the
+//! write if the cache is outdated. A [`Loan`] is a borrower's copy of its record. A record's *mark*
+//! is the end of its last window, and its *stamp* identifies its holder, or is 0. The *fence* is
+//! the time at which a voted [change](crate::change) takes effect.
 
 use core::time::Duration;
 use std::sync::{Arc, Mutex};
@@ -17,7 +19,7 @@ use crate::stores::remote::client::OpenNamespace;
 use crate::stores::remote::{Client, Holding, Node, ServerClock, Update, after};
 use crate::{Ask, Block, Realm, StoreError};
 
-/// The latest book of each namespace.
+/// The latest cache of each namespace.
 #[derive(Debug, Default)]
 pub(super) struct Caches(Mutex<Vec<NamespaceCache>>);
 
@@ -33,7 +35,7 @@ pub(super) struct NamespaceCache {
 }
 
 impl Caches {
-    /// The kept book of a namespace. Its requests go through `client`.
+    /// A copy of the cache of a namespace. Its requests go through `client`.
     pub(super) fn get(&self, client: &Arc<Client>, realm: &Realm) -> Option<NamespaceCache> {
         let cache = lock(&self.0).iter().find(|cache| cache.realm == *realm).cloned()?;
         let fences = cache.fences.through(Arc::clone(client) as _);
@@ -63,7 +65,7 @@ impl Caches {
         }
         let new = || Fences::new(Arc::clone(client) as _, realm, realm.namespace());
         let mut fences = kept.map_or_else(new, |cache| cache.fences);
-        // The node ids and the margins depend on the configuration, so the look comes first.
+        // The node ids and the margins depend on the configuration, so the fences are read first.
         fences.refresh()?;
         let mut opened = opener.open(realm, block)?;
         if token != Some(opened.incarnation.token) {

@@ -1,5 +1,7 @@
 //! Spreads a lender's requests over its connections to the store.
 //!
+//! A *lender* is a server that leases node ids on behalf of other processes, its *borrowers*.
+//!
 //! A server that is short of connections refuses the spare ones, while the first one works. So no
 //! request waits for a spare connection to open. If all open connections are busy, the request queues
 //! on one of them, and a thread opens another for the later requests.

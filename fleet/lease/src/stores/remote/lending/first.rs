@@ -1,6 +1,7 @@
 //! Takes a node id for a borrower that has none in the namespace.
 //!
-//! The stamp is the digest of the request. So a repeated request finds the node id that it has taken.
+//! A record's *stamp* identifies its holder, and its *mark* is the end of its last window. Here the
+//! stamp is a hash of the request. So a repeated request finds the node id that it has taken.
 
 use std::sync::Arc;
 

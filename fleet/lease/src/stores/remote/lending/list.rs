@@ -1,5 +1,7 @@
 //! A lender's list of a namespace's records, and of how many node ids each account has.
 //!
+//! An *account* is a group of borrowers, and its *cap* is the most node ids that it may have.
+//!
 //! The list saves a start the reading of all records. It only suggests a node id: the write still
 //! names the incarnation and the overlapping records, so the store refuses an outdated suggestion.
 //!
@@ -79,7 +81,7 @@ impl RecordLists {
 }
 
 impl RecordList {
-    /// `nodes` are all records, and were read together with the book.
+    /// `nodes` are all records, and were read together with the cache.
     pub(super) fn new(cache: &NamespaceCache, nodes: Vec<Node>) -> Self {
         let mut counts = BTreeMap::<_, Count>::new();
         let mut borrowers = BTreeMap::new();

@@ -1,4 +1,9 @@
 //! Extends the windows of a loan, and takes it through a vote.
+//!
+//! A [`Loan`] is the borrower's copy of its record. A record's *mark* is the end of its last
+//! window, and its *stamp* identifies its holder, or is 0. The *fence* is the time at which a voted
+//! [change](crate::change) takes effect. The *cap* is the most node ids that the borrower's account
+//! may have.
 
 use std::sync::Arc;
 
@@ -21,7 +26,7 @@ enum Finding {
 }
 
 impl Lending {
-    /// Answers a request with a loan. Usually that takes one write, and one look at the fences.
+    /// Answers a request with a loan. Usually that takes one write, and one reading of the fences.
     pub(super) fn renew(
         &self,
         client: &Arc<Client>,
@@ -31,7 +36,7 @@ impl Lending {
     ) -> Result<(NamespaceCache, Loan), LendError> {
         let block = loan.block();
         let stamp = with_holder(borrower.stamp(), loan.stamp);
-        // Near a fence, the book is read again, because an operator may have aborted the change.
+        // Near a fence, the cache is read again, because an operator may have aborted the change.
         let mut cache = match self.caches.get(client, realm) {
             Some(cache) if !cache.is_near_fence() && cache.check_fleet(loan).is_ok() => cache,
             _ => self.caches.open(client, realm, Some(block))?.0,

@@ -304,7 +304,7 @@ pub(super) fn only_field(fields: &[Field], kind: Kind) -> Option<Option<&Field>>
 pub(super) fn micros(scheme: Name, base: &Timebase) -> Result<(i64, u64), SqlError> {
     let epoch = base.epoch().as_nanos();
     let tick = base.tick_nanos();
-    if epoch % 1_000 != 0 || tick % 1_000 != 0 {
+    if epoch % 1_000 != 0 || !tick.is_multiple_of(1_000) {
         return Err(SqlError::TooFine { scheme });
     }
     let epoch = i64::try_from(epoch / 1_000).map_err(|_| SqlError::TooFine { scheme })?;

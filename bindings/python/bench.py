@@ -12,6 +12,7 @@ from collections.abc import Callable
 from functools import partial
 from pathlib import Path
 from statistics import median
+from typing import Annotated
 
 import idgen
 import numpy
@@ -19,6 +20,8 @@ import sonyflake_turbo
 import ulid_transform
 import uuid_utils
 import uuid_utils.compat
+from idgen.pydantic import AS_TEXT, Id64
+from pydantic import TypeAdapter
 
 CALLS = 100_000
 PACED_CALLS = 50
@@ -44,6 +47,7 @@ CASES = [
     ("v7 as `uuid.UUID`", "uuid7()", "uuid-utils", "their_uuid7()", uuid.UUID),
     ("v4 as `uuid.UUID`", "uuid4()", "uuid-utils", "their_uuid4()", uuid.UUID),
     ("v7 as `str`", "v7_texts.generate()", "uuid-utils", "str(their_own_uuid7())", str),
+    ("v7 through `str()`", "str(uuid7())", "uuid-utils", "str(their_own_uuid7())", str),
     ("ULID as `str`", "ulid()", "ulid-transform", "their_ulid()", str),
 ]
 
@@ -85,6 +89,16 @@ def batches(batch: Callable[[], object], rounds: int) -> float:
     return median(timeit.repeat(batch, prepare, number=1, repeat=rounds)) * 1e9
 
 
+def json_ratio(rounds: int) -> float:
+    """The time in which `Id64` writes JSON, divided by that of a serializer that ignores unions. The goal is 2."""
+    values = list(range(2**62, 2**62 + 1000))
+    ours = partial(TypeAdapter(list[Id64]).dump_json, values)
+    plain = partial(TypeAdapter(list[Annotated[int, AS_TEXT]]).dump_json, values)
+    assert ours() == plain()
+    seconds = partial(timeit.timeit, timer=time.process_time, number=20)
+    return median(seconds(ours) / seconds(plain) for _ in range(rounds))
+
+
 def main(rounds: int) -> None:
     for _, ours, _, theirs, id_type in CASES:
         for expression in (ours, theirs):
@@ -106,6 +120,7 @@ def main(rounds: int) -> None:
     print(f"1,000 ids into a list: {batches(partial(ids.generate_batch, 1000), rounds) / 1000:.1f}")
     print(f"{ARRAY:,} ids into a NumPy array: {batches(partial(ids.fill, array), rounds) / ARRAY:.2f}")
     assert (array[1:] > array[:-1]).all()
+    print(f"`Id64` to JSON: {json_ratio(rounds):.2f} times as long as with a plain serializer")
 
 
 if __name__ == "__main__":

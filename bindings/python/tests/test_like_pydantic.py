@@ -5,6 +5,7 @@ import json
 from collections import deque
 from collections.abc import Mapping, Sequence
 from decimal import Decimal
+from enum import IntEnum
 from itertools import product
 from typing import Annotated, Any, Generic, Literal, NamedTuple, TypeVar
 from uuid import UUID
@@ -56,6 +57,17 @@ def computed(hole, value):
     return Computed, Computed()
 
 
+def wrapped(hole, value):
+    class Wrapped(BaseModel):
+        id: hole
+
+        @pydantic.field_serializer("*", mode="wrap")
+        def unchanged(self, value, usual):
+            return usual(value)
+
+    return Wrapped, Wrapped(id=value)
+
+
 # Each takes a type and its value, and returns a type around it and its value.
 CONTAINERS = {
     "bare": lambda hole, value: (hole, value),
@@ -73,6 +85,7 @@ CONTAINERS = {
     "dataclass": dataclass,
     "named tuple": named_tuple,
     "computed": computed,
+    "wrapped": wrapped,
 }
 
 OTHERS = [
@@ -98,6 +111,7 @@ def members(id):
     yield dict[id | str, int], {ID: 1, "slug": 2}
     for extra in (Field(gt=0), Field(strict=False), pydantic.AfterValidator(abs)):
         yield Annotated[id, extra], ID
+    yield Annotated[id, pydantic.WrapSerializer(lambda value, usual: usual(value))], ID
     for other, value in OTHERS:
         yield from product([id | other, other | id], [ID, value])
 
@@ -146,6 +160,19 @@ def test_the_differences_that_the_guide_lists():
     assert Page[Id64](item=5).model_dump_json(serialize_as_any=True) == '{"item":5}'
     assert TypeAdapter(Annotated[Id64, Field(strict=True)]).validate_python("5") == 5
     assert TypeAdapter(dict[str, Any]).dump_json({"id": TypeAdapter(Id64).validate_python(5)}) == b'{"id":5}'
+
+
+@pytest.mark.parametrize("value", [IntEnum("Known", {"ROOT": ID}).ROOT, type("OrderId", (int,), {})(ID)])
+@pytest.mark.parametrize("strict", [False, True])
+def test_a_subclass_of_int_becomes_what_it_does_in_an_int(value, strict):
+    ours, plain = TypeAdapter(Id64), TypeAdapter(int)
+    assert type(ours.validate_python(value, strict=strict)) is type(plain.validate_python(value, strict=strict))
+    assert type(ours.dump_python(value)) is type(plain.dump_python(value))
+    assert json.loads(ours.dump_json(value)) == str(ID)
+
+
+def test_a_validator_in_place_of_ours_keeps_the_string():
+    assert TypeAdapter(Annotated[Id64, pydantic.PlainValidator(int)]).dump_json(5) == b'"5"'
 
 
 def test_a_model_that_was_not_validated_is_dumped():

@@ -6,7 +6,7 @@ import traceback
 from dataclasses import dataclass
 from functools import cache
 from itertools import islice
-from typing import Annotated, Any, SupportsIndex, get_args
+from typing import Annotated, Any, get_args
 
 from pydantic import PlainSerializer, WithJsonSchema
 from pydantic_core import core_schema
@@ -64,9 +64,9 @@ class Bits:
         as_text = core_schema.wrap_serializer_function_ser_schema(
             serialize_if_int, schema=core_schema.int_schema(), info_arg=True
         )
-        return core_schema.with_info_before_validator_function(
-            self.check, core_schema.int_schema(), serialization=as_text
-        )
+        # A serializer of the app replaces that of the outer schema. If it wraps, it then calls the inner one.
+        number = core_schema.int_schema(serialization=as_text)
+        return core_schema.with_info_before_validator_function(self.check, number, serialization=as_text)
 
 
 def has_bits(*annotations: object) -> bool:
@@ -96,8 +96,10 @@ def serialize(value: int, info: core_schema.SerializationInfo) -> Any:
 def serialize_if_int(
     value: object, as_int: core_schema.SerializerFunctionWrapHandler, info: core_schema.SerializationInfo
 ) -> object:
+    if type(value) is int:
+        return str(value) if info.mode_is_json() else serialize(value, info)
     # A model that was not validated, such as a table of SQLModel, may hold an integer of NumPy.
-    if isinstance(value, SupportsIndex) and not isinstance(value, int):
+    if hasattr(value, "__index__") and not isinstance(value, int):
         value = value.__index__()
     plain = as_int(value)
     return serialize(plain, info) if type(plain) is int else plain

@@ -18,6 +18,7 @@ PROJECT = {
         INSTALLED_APPS = ["django.contrib.auth", "django.contrib.contenttypes", "shop"]
         DATABASES = {"default": {"ENGINE": "django.db.backends.sqlite3", "NAME": "shop.db"}}
         AUTH_USER_MODEL = "shop.User"
+        REST_FRAMEWORK = {"DEFAULT_SCHEMA_CLASS": "drf_spectacular.openapi.AutoSchema"}
     """,
     "shop/__init__.py": "",
     "shop/models.py": """
@@ -34,6 +35,78 @@ PROJECT = {
             user = models.ForeignKey(User, models.CASCADE)
             readers = models.ManyToManyField(User, related_name="+")
             count = models.BigIntegerField(default=3)
+
+        class Parcel(models.Model):
+            code = IdField(unique=True)
+
+        class Scan(models.Model):
+            id = IdField(primary_key=True)
+            parcel = models.ForeignKey(Parcel, models.CASCADE, to_field="code")
+            kind = IdField(choices=[(2**62, "usual")], default=2**62, editable=True)
+            user = models.ForeignKey(User, models.CASCADE, null=True)
+    """,
+    "shop/views.py": """
+        from rest_framework import serializers, viewsets
+        from shop.models import Parcel, Scan
+
+        class ScanSerializer(serializers.ModelSerializer):
+            user = serializers.PrimaryKeyRelatedField(read_only=True)
+            class Meta:
+                model, fields = Scan, "__all__"
+
+        class Scans(viewsets.ModelViewSet):
+            queryset, serializer_class = Scan.objects.all(), ScanSerializer
+
+        class Parcels(Scans):
+            queryset = Parcel.objects.all()
+    """,
+    "to_field.py": """
+        import idgen
+        from unittest import TestCase
+        from django.db import connection
+        from rest_framework import test
+        from shop.models import Parcel, Scan, User
+        from shop.views import Scans
+
+        with connection.schema_editor() as editor:
+            for model in (User, Parcel, Scan):
+                editor.create_model(model)
+
+        def post(code):
+            request = test.APIRequestFactory().post("/", {"parcel": code}, format="json")
+            return Scans.as_view({"post": "create"})(request).data["parcel"]
+
+        idgen.install(idgen.Ids.for_test("snowflake"))
+        with TestCase().assertNoLogs("idgen"):
+            for code in (2**62, 2**62 + 5, 7, -7):
+                Parcel.objects.create(code=code)
+                assert post(code) == post(str(code)) == str(code)
+        assert "as a string" in post(float(2**62 + 5))[0]
+        assert [post(wrong)[0].code for wrong in (7.5, [7], 2**70)] == ["invalid", "invalid", "max_value"]
+        with TestCase().assertLogs("idgen", "WARNING"):
+            assert post(4611686018427388000)[0].code == "does_not_exist"  # 2^62 + 5 from JavaScript
+    """,
+    "schema.py": """
+        from django.test import override_settings
+        from django.urls import path
+        from drf_spectacular.generators import SchemaGenerator
+        from rest_framework import routers
+        from shop.views import Parcels, Scans
+
+        router = routers.SimpleRouter()
+        router.register("scans", Scans)
+        router.register("parcels", Parcels)
+        urls = [*router.urls, path("own/<str:pk>/", Scans.as_view({"get": "retrieve"}))]
+
+        for numbers, expected, choice in [(False, "string", str(2**62)), (True, "integer", 2**62)]:
+            with override_settings(IDGEN_JSON_NUMBERS=numbers):
+                schema = SchemaGenerator(patterns=urls).get_schema(public=True)
+            types = schema["components"]["schemas"]
+            scan = types["Scan"]["properties"]
+            assert [scan[name]["type"] for name in ("id", "parcel", "user")] == [expected, expected, "integer"], scan
+            assert (types["KindEnum"]["type"], types["KindEnum"]["enum"]) == (expected, [choice]), types
+            keys = [schema["paths"][f"/{it}/{{id}}/"]["get"]["parameters"][0] for it in ("scans", "parcels", "own")]
+            assert [key["schema"]["type"] for key in keys] == [expected, "integer", "string"], keys
     """,
     "use.py": """
         import copy, json, pickle
@@ -175,6 +248,16 @@ def test_the_rest_framework_writes_ids_and_references_as_strings(tmp_path):
     manage(tmp_path, "makemigrations", "shop")
     manage(tmp_path, "migrate")
     manage(tmp_path, "shell", "--command", "import use")
+
+
+def test_a_to_field_key_reads_an_exact_number(tmp_path):
+    write(tmp_path, PROJECT)
+    manage(tmp_path, "shell", "--command", "import to_field")
+
+
+def test_the_openapi_schema_has_the_types_that_are_written(tmp_path):
+    write(tmp_path, PROJECT)
+    manage(tmp_path, "shell", "--command", "import schema")
 
 
 def test_each_relation_behaves_as_with_a_plain_bigint(tmp_path):

@@ -1,7 +1,11 @@
 """Makes Django REST framework write 64-bit ids as strings. A model with an `IdField` imports this."""
 
+import logging
+import sys
 from collections.abc import Iterator
 from contextvars import ContextVar
+from decimal import Decimal
+from importlib.util import find_spec
 from typing import Any
 
 from django.core.exceptions import FieldDoesNotExist
@@ -16,6 +20,7 @@ __all__ = ["IdField"]
 LARGEST = (1 << 63) - 1
 # The classes that the framework chooses for an id. Earlier versions have no BigIntegerField.
 USUAL = (serializers.IntegerField, serializers.ReadOnlyField, getattr(serializers, "BigIntegerField", None))
+HAS_SPECTACULAR = find_spec("drf_spectacular") is not None
 
 # The large numbers in the last JSON body, by their identity: an equal number from Python is exact.
 sent: ContextVar[dict[int, int]] = ContextVar("sent")
@@ -36,10 +41,20 @@ class IdField(serializers.CharField):
 
 
 class IdSlugField(serializers.SlugRelatedField):  # type: ignore[type-arg]
-    """A foreign key whose `to_field` is an id."""
+    """A foreign key whose `to_field` is an id. Unlike `IdField`, it also reads a large JSON integer."""
+
+    def __init__(self, *args: Any, **kwargs: Any) -> None:
+        super().__init__(*args, **kwargs)
+        describe(self, str)
 
     def to_internal_value(self, data: Any) -> Any:
-        return super().to_internal_value(IdField().to_internal_value(data))
+        if isinstance(data, float) and abs(data) > SAFE_INTEGER:
+            raise serializers.ValidationError(ROUNDED)
+        number: Any = serializers.IntegerField(min_value=-LARGEST - 1, max_value=LARGEST).run_validation(data)
+        # JavaScript writes the shortest digits of the nearest float. A few exact ids look the same.
+        if id(data) in sent.get({}) and Decimal(repr(float(number))) == number:
+            logging.getLogger("idgen").warning("the field %s has got %d: %s", self.field_name, number, ROUNDED)
+        return super().to_internal_value(number)
 
     def to_representation(self, value: Any) -> Any:
         id = super().to_representation(value)
@@ -47,12 +62,25 @@ class IdSlugField(serializers.SlugRelatedField):  # type: ignore[type-arg]
 
 
 class IdChoiceField(serializers.ChoiceField):
+    def __init__(self, *args: Any, **kwargs: Any) -> None:
+        super().__init__(*args, **kwargs)
+        texts = [(text, self.choices[value]) for text, value in self.choice_strings_to_values.items()]
+        describe(self, serializers.ChoiceField(texts, allow_null=self.allow_null))
+
     def to_representation(self, value: Any) -> Any:
         return str(super().to_representation(value))
 
 
 # The other classes that the framework can choose for an id, and ours in their place.
 OURS: dict[type, Any] = {serializers.SlugRelatedField: IdSlugField, serializers.ChoiceField: IdChoiceField}
+
+
+def describe(field: Any, like: Any) -> None:
+    """Gives a field its type in drf-spectacular, which would take the integer of the model."""
+    if HAS_SPECTACULAR:
+        from drf_spectacular.utils import extend_schema_field
+
+        extend_schema_field(like)(field)
 
 
 def holds_ids(model: Any, source: str) -> bool:
@@ -92,6 +120,15 @@ def get_fields(self: Any) -> Any:
     return fields
 
 
+def build_field(self: Any, field_name: str, info: Any, model_class: Any, nested_depth: int) -> Any:
+    """drf-spectacular asks a bare serializer for the type of a column. For a URL's parameter it has no direction."""
+    if type(self) is serializers.ModelSerializer:
+        is_parameter = sys._getframe(1).f_locals.get("direction", "") is None
+        if is_parameter and holds_ids(model_class, field_name) and not allows_json_numbers():
+            return IdField, {"help_text": model_class._meta.get_field(field_name).help_text}
+    return usual_field(self, field_name, info, model_class, nested_depth)
+
+
 def as_text(field: Any) -> IdField:
     options = {**vars(field)["_kwargs"], "read_only": field.read_only}
     least, greatest = options.pop("min_value", None), options.pop("max_value", None)
@@ -129,3 +166,6 @@ Request._parse = parse  # type: ignore[attr-defined]
 # The framework's table of field types would miss foreign keys, and names such as `pk` and `order_id`.
 usual_fields = serializers.ModelSerializer.get_fields
 serializers.ModelSerializer.get_fields = get_fields  # type: ignore[method-assign]
+
+usual_field = serializers.ModelSerializer.build_field
+serializers.ModelSerializer.build_field = build_field  # type: ignore[method-assign]

@@ -88,6 +88,24 @@ def test_a_default_of_the_app_wins():
     assert id_column(default=5).column.default.arg == id_column(insert_default=5).column.default.arg == 5
 
 
+@pytest.mark.parametrize("bases", [(), (orm.MappedAsDataclass,)])
+@pytest.mark.parametrize("key", [id_column, counted_key])
+def test_a_default_of_zero_is_inserted_as_in_a_counted_key(bases, key):
+    class Base(*bases, orm.DeclarativeBase):
+        pass
+
+    class Order(Base):
+        __tablename__ = "orders"
+        id: Mapped[int] = key(default=0)
+
+    engine = sqlalchemy.create_engine("sqlite://")
+    Base.metadata.create_all(engine)
+    with orm.Session(engine) as session:
+        session.add(Order())
+        assert session.scalars(select(Order.id)).all() == [0]
+    engine.dispose()
+
+
 def test_one_id_for_the_rows_of_a_select_is_refused():
     tables = sqlalchemy.MetaData()
     events = Table("events", tables, Column("id", BigInteger, default=default()), Column("n", Integer))

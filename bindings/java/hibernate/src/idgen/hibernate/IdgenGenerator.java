@@ -37,7 +37,8 @@ public class IdgenGenerator implements BeforeExecutionGenerator, AnnotationBased
 
     @Override
     public Object generate(SharedSessionContractImplementor session, Object entity, Object value, EventType event) {
-        Object preset = preset(session, entity, value);
+        // An insert of HQL or criteria has no entity.
+        Object preset = entity == null ? null : preset(session, entity, value);
         // A primitive id that was never set is 0.
         if (preset != null && !preset.equals(0L)) {
             return preset;

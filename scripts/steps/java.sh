@@ -88,7 +88,7 @@ step_spring() {
         local -x SHOP_DATABASE=${IDGEN_TEST_POSTGRES%/*}/shop${boot::1}
         local -x SPRING_DATASOURCE_URL=jdbc:postgresql://${SHOP_DATABASE#*@} SPRING_DATASOURCE_USERNAME=idgen
         psql -qd "$IDGEN_TEST_POSTGRES" -c "CREATE DATABASE shop${boot::1}"
-        # This also runs the tests of slices, which must leave the new database alone.
+        # This also runs the tests of slices and of inserts, which must leave the new database empty.
         maven -f "$shop" package
         psql -qd "$SHOP_DATABASE" -f "$shop/schema.sql"
         run python "$shop/replicas.py" "$shop/target/shop-1.jar" "$target_dir/debug/idgen" "$redis"
@@ -102,6 +102,7 @@ shop_on_boot3() {
         -e 's/starter-data-jpa-test/starter-test/; s/boot-starter-data-jdbc-test/boot-test-autoconfigure/' \
         -e 's/(idgen-spring-boot-starter.*<version>)[0-9.]+/\10.1.1/' "$shop/pom.xml"
     sed -i -e 's/boot.data.jpa.test.autoconfigure/boot.test.autoconfigure.orm.jpa/' \
+        -e 's/tools.jackson/com.fasterxml.jackson/; s/Jackson3/Jackson2/' \
         -e 's/boot.data.jdbc.test.autoconfigure/boot.test.autoconfigure.data.jdbc/' "$shop"/test/slices/*/*.java
 }
 

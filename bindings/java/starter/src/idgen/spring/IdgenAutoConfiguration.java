@@ -76,7 +76,7 @@ public class IdgenAutoConfiguration {
     }
 
     @Configuration(proxyBeanMethods = false)
-    @ConditionalOnClass({IdentifierGenerator.class, com.fasterxml.jackson.databind.Module.class})
+    @ConditionalOnClass(com.fasterxml.jackson.databind.Module.class)
     static class Jackson2 {
         @Bean
         com.fasterxml.jackson.databind.Module idgenJackson2Module() {
@@ -85,7 +85,7 @@ public class IdgenAutoConfiguration {
     }
 
     @Configuration(proxyBeanMethods = false)
-    @ConditionalOnClass({IdentifierGenerator.class, tools.jackson.databind.JacksonModule.class})
+    @ConditionalOnClass(tools.jackson.databind.JacksonModule.class)
     static class Jackson3 {
         @Bean
         tools.jackson.databind.JacksonModule idgenJackson3Module() {

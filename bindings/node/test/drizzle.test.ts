@@ -4,11 +4,13 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
 import { resolve } from "node:path";
-import test from "node:test";
+import test, { after } from "node:test";
 import { PGlite } from "@electric-sql/pglite";
-import { between } from "drizzle-orm";
+import { between, eq } from "drizzle-orm";
 import { drizzle } from "drizzle-orm/pglite";
-import { openIds, orders } from "./schema.js";
+import * as schema from "./schema.js";
+
+const { exact, openIds, orders, users } = schema;
 
 /** Returns the SQL that drizzle-kit writes for the schema. */
 function generateMigration(): string {
@@ -20,11 +22,13 @@ function generateMigration(): string {
   return readFileSync("migrations/0000_orders.sql", "utf8");
 }
 
-test("drizzle-kit loads the schema; Drizzle fills in ids, and finds rows by their time", async () => {
-  const client = new PGlite();
-  await client.exec(generateMigration());
-  const ids = await openIds();
-  const db = drizzle(client);
+const client = new PGlite();
+await client.exec(generateMigration());
+const ids = await openIds();
+const db = drizzle(client, { schema });
+after(() => client.close());
+
+test("Drizzle fills in ids, and finds rows by their time", async () => {
   await db.insert(orders).values({ id: 1n, item: "old" });
 
   const added = await db
@@ -41,5 +45,25 @@ test("drizzle-kit loads the schema; Drizzle fills in ids, and finds rows by thei
   assert.equal(added.length, 2);
   assert.deepEqual(recent, added);
   assert.equal(ids.inspect(added[0].id).node, ids.health().node);
-  await client.close();
+});
+
+test("the ids of related rows are exact, or the query fails", async () => {
+  const [{ id: userId }] = await db.insert(users).values({}).returning();
+  const rows = Array.from({ length: 20 }, () => ({ userId, item: "tea" }));
+  const added = await db.insert(orders).values(rows).returning();
+
+  const user = await db.query.users.findFirst({
+    with: {
+      orders: {
+        columns: { id: false, userId: false },
+        extras: (order) => ({ id: exact(order.id), userId: exact(order.userId) }),
+      },
+    },
+  });
+  const joined = await db.select().from(users).innerJoin(orders, eq(orders.userId, users.id));
+
+  const texts = added.map((order) => ({ ...order, id: `${order.id}`, userId: `${userId}` }));
+  assert.deepEqual(new Set(user?.orders), new Set(texts));
+  assert.deepEqual(new Set(joined.map((row) => row.orders)), new Set(added));
+  await assert.rejects(db.query.users.findFirst({ with: { orders: true } }), /may be rounded/);
 });

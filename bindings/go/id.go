@@ -14,7 +14,7 @@ import (
 // above 2^53, and a BIGINT in SQL. For ids of other layouts, use [AnyID].
 //
 // A type that is defined as `type OrderID idgen.ID` has none of these methods, and is a number in JSON.
-// Embed the ID in a struct instead.
+// Give it the three methods of the example IntegerType.
 type ID int64
 
 // ParseID reads the decimal text of an id.

@@ -80,3 +80,18 @@ func TestUUIDsAreStoredAsGoogleStoresThem(t *testing.T) {
 	same(t, []uuid.UUID{uuid.UUID(idgen.NamespaceDNS), uuid.UUID(idgen.NamespaceURL), uuid.UUID(idgen.NamespaceOID), uuid.UUID(idgen.NamespaceX500)},
 		[]uuid.UUID{uuid.NameSpaceDNS, uuid.NameSpaceURL, uuid.NameSpaceOID, uuid.NameSpaceX500})
 }
+
+// The guide warns of this. If a later version follows RFC 9562, name that version there.
+func TestOnlyGoogleReadsTheTimeOfItsUUIDv6(t *testing.T) {
+	start := time.Now()
+	id := idgen.UUID(must(uuid.NewV6()))
+	if ours, _ := id.Timestamp(); ours.Year() < 1610 || ours.Year() > 1620 {
+		t.Errorf("%v has the time %v", id, ours)
+	}
+	// The version overwrites four bits of the time.
+	const slack = 7 * time.Millisecond
+	theirs := time.Unix(uuid.UUID(id).Time().UnixTime())
+	if theirs.Before(start.Add(-slack)) || theirs.After(time.Now().Add(slack)) {
+		t.Errorf("the other library reads %v as %v", id, theirs)
+	}
+}

@@ -223,11 +223,11 @@ impl<S: IdScheme, T: Ticks, O: Observer> Generator for Laned<S, T, O> {
     #[inline(always)]
     fn generate(&self) -> Result<Id<S>, GenerateError> {
         self.generate_or(|stall| {
-            let given = |word| {
+            let from_other_thread = |word| {
                 self.forget_lane();
                 Id::from_word_unchecked(word)
             };
-            self.shared.engine.wait_for_packed(stall, || self.try_generate(), given)
+            self.shared.engine.wait_for_packed(stall, || self.try_generate(), from_other_thread)
         })
     }
 

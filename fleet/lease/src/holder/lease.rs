@@ -275,7 +275,7 @@ impl Lease {
     }
 
     /// The lease in a new configuration, or why the process cannot have it.
-    pub(crate) fn following(&self, new: &Configuration) -> Result<Self, String> {
+    pub(crate) fn for_configuration(&self, new: &Configuration) -> Result<Self, String> {
         let mut lease =
             Self { realm: new.realm(&self.realm), order: self.order + 1, ..self.clone() };
         if let Some(succession) =

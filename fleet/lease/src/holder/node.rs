@@ -88,8 +88,9 @@ impl LeasedNode {
                 // The store has lost its records while this process waited for its first window.
                 Err(LeaseError::Store(error)) if error.is_lost() && tries.next().is_some() => {}
                 Err(LeaseError::Store(error)) if error.is_replaced() => {
-                    let next =
-                        lease.change().and_then(|it| lease.following(&it.configuration).ok());
+                    let next = lease
+                        .change()
+                        .and_then(|it| lease.for_configuration(&it.configuration).ok());
                     lease = next.ok_or(LeaseError::Store(error))?;
                 }
                 node => {

@@ -118,7 +118,7 @@ pub(crate) fn health(realm: &Realm, before: &Health, now: &Health) {
 #[derive(Default)]
 pub(crate) struct Calls {
     has_waited: AtomicBool,
-    has_lacked_window: AtomicBool,
+    has_failed_without_window: AtomicBool,
     has_failed_otherwise: AtomicBool,
 }
 
@@ -131,7 +131,7 @@ impl Calls {
 
     pub(crate) fn failed(&self, realm: &Realm, error: &GenerateError) {
         let flag = match error.is_window_ended() {
-            true => &self.has_lacked_window,
+            true => &self.has_failed_without_window,
             false => &self.has_failed_otherwise,
         };
         if !flag.swap(true, Ordering::Relaxed) {
@@ -142,7 +142,7 @@ impl Calls {
     pub(crate) fn got_window(&self, realm: &Realm) {
         self.has_waited.store(false, Ordering::Relaxed);
         self.has_failed_otherwise.store(false, Ordering::Relaxed);
-        if self.has_lacked_window.swap(false, Ordering::Relaxed) {
+        if self.has_failed_without_window.swap(false, Ordering::Relaxed) {
             emit!(INFO, realm, "ids resume");
         }
     }

@@ -27,7 +27,7 @@ const STALLS: [Stall; 3] = [
 
 #[derive(Clone, Copy, Debug)]
 enum Driver {
-    Alone,
+    WithoutQueue,
     Blocking,
     /// As a lease blocks.
     Polling,
@@ -37,7 +37,7 @@ enum Driver {
 
 impl Driver {
     const ALL: [Self; 5] =
-        [Self::Alone, Self::Blocking, Self::Polling, Self::Task, Self::TaskBehindAnother];
+        [Self::WithoutQueue, Self::Blocking, Self::Polling, Self::Task, Self::TaskBehindAnother];
 
     /// Waits for a generator that has an id from the time `ready_at` on. Returns the result, and how
     /// long the call took.
@@ -65,7 +65,7 @@ impl Driver {
             max_wait: |_| max_wait,
         };
         let result = match self {
-            Self::Alone => block_alone(SCHEME, stall, max_wait, wait_for, own),
+            Self::WithoutQueue => block_alone(SCHEME, stall, max_wait, wait_for, own),
             Self::Blocking => call.block(wait_for, Duration::MAX, own).map(drop),
             Self::Polling => call.block(wait_for, Duration::from_millis(1), own).map(drop),
             Self::Task | Self::TaskBehindAnother => {

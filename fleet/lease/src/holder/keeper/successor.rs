@@ -55,7 +55,7 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
     /// Whether the lease has a reason to expect ids although its namespace ends at a fence.
     pub(super) fn expects_ids(&self, lease: &Lease) -> bool {
         lease.change().is_some_and(|Change { configuration, .. }| {
-            lease.following(&configuration).is_ok()
+            lease.for_configuration(&configuration).is_ok()
                 || self.line().now() < configuration.fence(&lease.realm)
         })
     }
@@ -70,7 +70,7 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
         }
         if let Some(change) = change.filter(Change::is_binding)
             && self.upcoming().and_then(Period::node).is_none()
-            && let Ok(next) = period.lease.following(&change.configuration)
+            && let Ok(next) = period.lease.for_configuration(&change.configuration)
         {
             self.follow(period, store, &change, next);
         }
@@ -85,14 +85,14 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
         change: Option<&Change>,
     ) -> Result<(), StoreError> {
         let lease = &period.lease;
-        let cast = &self.process.here().cast;
+        let last_ballot = &self.process.here().cast;
         let held = period.node().and_then(|node| node.held());
         let origin = lease.origin();
         let (Some((block, term)), Some(about)) = (held, change.or(origin.as_ref())) else {
             return Ok(());
         };
-        let mark = fingerprint((about.serial, about.restored, lease.order, block, term));
-        if cast.load(Ordering::Relaxed) == mark {
+        let hash = fingerprint((about.serial, about.restored, lease.order, block, term));
+        if last_ballot.load(Ordering::Relaxed) == hash {
             return Ok(());
         }
         let verdict = match change {
@@ -103,7 +103,7 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
         let reason = verdict.unwrap_or_else(|why| why);
         let ballot = Ballot { is_yes, reason, about: (about.serial, term) };
         store.cast(lease.realm.namespace(), block, &ballot)?;
-        cast.store(mark, Ordering::Relaxed);
+        last_ballot.store(hash, Ordering::Relaxed);
         if let Some(Change { configuration, .. }) = change {
             let number = configuration.number;
             let reason = ballot.reason;
@@ -119,7 +119,7 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
         store: &dyn Changes,
         new: &Configuration,
     ) -> Result<Result<String, String>, StoreError> {
-        let lease = match old.following(new) {
+        let lease = match old.for_configuration(new) {
             Ok(next) => next,
             Err(why) => return Ok(Err(why)),
         };
@@ -167,8 +167,8 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
             }
             // Close to the fence, each renewal checks again that the store has lost nothing.
             let end = period.node().filter(|_| is_due(3 * new.window)).map(|node| node.end());
-            let mark = fingerprint((change.serial, change.restored, end));
-            if self.process.here().prepared.swap(mark, Ordering::Relaxed) != mark {
+            let hash = fingerprint((change.serial, change.restored, end));
+            if self.process.here().prepared.swap(hash, Ordering::Relaxed) != hash {
                 // If this fails, the first window comes later.
                 let _ = store.prepare(&next.realm);
             }

@@ -26,8 +26,8 @@ thread_local! {
 
 /// The lanes of one thread. The lane that was refilled last comes first.
 ///
-/// The usual lane thus has a fixed address. If its address were computed from the generator, each id
-/// would have to wait for the loads that find the generator, and a lease adds one of those.
+/// That lane serves most calls, and has a fixed address. If its address were computed from the
+/// generator, each id would first follow the pointers to the generator. A lease adds one more pointer.
 struct Lanes([Slot; SLOTS]);
 
 impl Lanes {
@@ -99,7 +99,7 @@ impl Slot {
     }
 
     /// Returns the next reserved position, and the `offset` that turns it into an id. Returns
-    /// `None` if the range is used up or out of date.
+    /// `None` if the range is used up or out of date. `seen` is a snapshot of the shared counter.
     #[inline(always)]
     fn take(&self, seen: LineState) -> Option<(u64, [u64; 2])> {
         let position = self.next.get();
@@ -160,6 +160,7 @@ impl<S: IdScheme, T: Ticks, O: Observer> Laned<S, T, O> {
         /// so relaxed ordering is enough.
         static LAST: AtomicU64 = AtomicU64::new(0);
         let number = LAST.fetch_add(1, Ordering::Relaxed) + 1;
+        // The axis tells how many positions a tick has.
         let length = run_length(shared.engine.packer.axis());
         Self { shared, number, length }
     }
@@ -195,6 +196,7 @@ impl<S: IdScheme, T: Ticks, O: Observer> Laned<S, T, O> {
         let mut offset = [0; 2];
         match refilled {
             Ok(position) => {
+                // One offset packs all positions up to the next carry into another field.
                 run.stop_at(packer.stretch_end(position));
                 word = packer.dress(position);
                 offset = word.minus(packer.shifts().shift_low(position)).halves();

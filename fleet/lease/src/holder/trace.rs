@@ -90,6 +90,7 @@ pub(crate) fn event(realm: &Realm, event: &Event) {
         Event::Configured { number, unsettled: None, .. } => {
             emit!(INFO, realm, number, "uses a later configuration");
         }
+        // The lease has switched, but the settings of the process still name the old configuration.
         Event::Configured { number, unsettled: Some(why), .. } => {
             emit!(WARN, realm, number, why, "follows a change; see `idgen fleet status`");
         }
@@ -123,6 +124,7 @@ pub(crate) struct Calls {
 }
 
 impl Calls {
+    /// Reports that a call begins to wait for a window.
     pub(crate) fn lacks_window(&self, realm: &Realm) {
         if !self.has_waited.swap(true, Ordering::Relaxed) {
             emit!(DEBUG, realm, "calls are waiting for a window");

@@ -78,7 +78,7 @@ pub trait Store: Send + Sync + fmt::Debug {
         self.longest_window()
     }
 
-    /// When the store's generators follow a jump of wall time forwards.
+    /// The policy by which the store's generators accept a forward jump of wall time.
     #[doc(hidden)]
     fn on_jump(&self) -> OnJump {
         OnJump::Confirmed
@@ -106,7 +106,8 @@ pub struct ReserveStore {
     pub store: Arc<dyn Store>,
     /// The reserve's own namespace.
     pub realm: Realm,
-    /// How far ahead of the clock its windows may end.
+    /// The longest outage of the store that the reserve covers. Its windows may end this far ahead of
+    /// the clock.
     pub outage: Duration,
     /// No id may have this time or an earlier one.
     pub from: UnixTime,
@@ -156,8 +157,8 @@ pub trait Hold: Send + fmt::Debug {
     /// The store's time plus the skew that it allows, as far as this process knows. The call sends no
     /// request.
     ///
-    /// A Lamport clock limits the counters that it observes by this time. With the default, `None`, it
-    /// accepts only counters below the [marks](NodeState::mark) of the node ids.
+    /// A Lamport clock accepts a received counter up to this time, in microseconds since 1970. With the
+    /// default, `None`, it accepts only counters below the [marks](NodeState::mark) of the node ids.
     fn latest_time(&self) -> Option<UnixTime> {
         None
     }
@@ -168,8 +169,8 @@ pub trait Hold: Send + fmt::Debug {
     /// and has `ask.length` ticks. If that is too far ahead of the store's clock, the store may
     /// grant an earlier or a shorter window. It never starts before `begins`.
     ///
-    /// A store that sets the pace itself may have nothing new yet. After the first window, it can
-    /// then return the last one again. The lease keeps its window, and soon asks again.
+    /// A store that grants windows on its own schedule may not have the next one yet. After the first
+    /// window, it can then return the last one again. The lease keeps its window, and soon asks again.
     ///
     /// # Errors
     /// If the block was lost ([`StoreError::is_lost`]), the clock is too far behind, or the store

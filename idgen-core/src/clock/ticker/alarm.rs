@@ -11,8 +11,8 @@ use once_cell::race::OnceBox;
 /// than waking the thread for each tick.
 pub(super) const READINGS: u64 = 8_192;
 
-/// A period has 2^24 ns, about 17 ms. Where the processor's counter makes readings cheaper, it has
-/// as many counts. That raises the rate to 1 to 2 million.
+/// A period has 2^24 ns, about 17 ms. If the clock reads the processor's cycle counter, which is
+/// cheaper, a period has 2^24 cycles instead. The thread then wakes at 1 to 2 million readings a second.
 pub(super) const PERIOD_BITS: u32 = 24;
 
 #[derive(Default)]
@@ -56,8 +56,10 @@ impl Alarm {
         count == READINGS
     }
 
-    /// Counts a reading in the period of the last one. If the reading could wake the thread, returns
-    /// `false` instead, and the caller must use [`count`](Self::count).
+    /// Counts a reading as if the period had not changed since the previous reading.
+    ///
+    /// If the reading could wake the thread, returns `false` instead. The caller
+    /// must use [`count`](Self::count).
     #[inline(always)]
     pub(super) fn count_unless_due(&self) -> bool {
         let after = self.readings.load(Ordering::Relaxed) + 1;

@@ -1,4 +1,5 @@
-//! Runs the machine and its drivers on a clock that moves only while they sleep.
+//! Tests the state machine `Wait`, and the blocking and asynchronous loops that drive it. The clock
+//! moves only while they sleep.
 
 #![allow(clippy::unwrap_used, reason = "a test that cannot be set up should panic")]
 
@@ -29,7 +30,7 @@ const STALLS: [Stall; 3] = [
 enum Driver {
     WithoutQueue,
     Blocking,
-    /// As a lease blocks.
+    /// Blocks and retries every millisecond, as a leased generator does.
     Polling,
     Task,
     TaskBehindAnother,
@@ -45,6 +46,7 @@ impl Driver {
         let clock = ScriptedClock::at(UnixTime::EPOCH);
         let began = clock.monotonic();
         let elapsed = || clock.monotonic() - began;
+        // `own` tries to make this caller's id. `words` below would make ids for other waiting callers.
         let own = || if elapsed() >= ready_at { Ok(()) } else { Err(stall) };
         let wait_for = |_, at_most: Duration| {
             clock.wait(at_most.min(TICK));
@@ -114,7 +116,7 @@ proptest! {
         }
     }
 
-    /// No driver can sleep through a limit of centuries, so this begins shortly before its end.
+    /// No driver can sleep through a limit of centuries, so the test begins with at most 1 s left.
     #[test]
     fn prop_the_machine_counts_each_sleep_in_full_and_no_more(
         stall in proptest::sample::select(&STALLS[..]),
@@ -163,8 +165,9 @@ fn a_caller_is_urgent_after_a_quarter_of_its_time() {
     assert_eq!(urgency, [false, true, true]);
 }
 
-/// Ten bulk jobs keep the queue busy, and each takes a whole tick of 1,024 ids. Between them, 100 single
-/// calls have 45 ms. All are tasks, and the clock moves only when each of them sleeps.
+/// Ten bulk jobs keep the queue busy, and each takes a whole tick of 1,024 ids. 100 calls for a single
+/// id queue among them, and each may wait 45 ms. All are tasks, and
+/// the clock moves only when each of them sleeps.
 #[test]
 fn single_calls_with_a_short_wait_are_served_beside_bulk_jobs() {
     let clock = ScriptedClock::at(UnixTime::EPOCH);

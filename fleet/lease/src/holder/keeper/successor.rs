@@ -4,7 +4,8 @@
 //! The *fence* is the time at which the change takes effect. A [`Period`] is the lease's state in
 //! one configuration.
 //!
-//! Nothing here keeps ids unique. The store's fence does that, also for a process that never follows.
+//! Nothing here keeps ids unique. The store keeps the ids of the old namespace before the fence, also
+//! for a process that never switches to the new one.
 
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher, Hash};
 use std::sync::Arc;
@@ -31,6 +32,7 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
         if is_announced.swap(true, Ordering::Relaxed) {
             return period;
         }
+        // The first configuration began with no change, so there is nothing to report.
         let Some(Change { configuration, .. }) = lease.origin() else { return period };
         lease.report(&Event::Configured {
             number: configuration.number,
@@ -46,13 +48,15 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
             let start = configuration.fence(&lease.realm).max(node.first);
             lease.report(&Event::Granted { start, end: node.end() });
         }
+        // An idle lease must renew its windows again.
         self.rest().interrupt();
         self.notify_new_window();
         earlier().for_each(|old| self.release_period(old));
         period
     }
 
-    /// Whether the lease has a reason to expect ids although its namespace ends at a fence.
+    /// Whether more ids can come although the namespace ends at a fence. That is so if the lease can
+    /// switch to the new configuration, or if the fence is still ahead.
     pub(super) fn expects_ids(&self, lease: &Lease) -> bool {
         lease.change().is_some_and(|Change { configuration, .. }| {
             lease.for_configuration(&configuration).is_ok()
@@ -76,8 +80,8 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
         }
     }
 
-    /// Casts a ballot about `change`. Without one, says whether the settings name the present
-    /// configuration. Does nothing if that is recorded.
+    /// Casts a ballot about `change`. If no change is pending, the ballot tells the store whether the
+    /// settings of this process match the present configuration. No ballot is cast twice.
     fn vote(
         &self,
         period: &Period,
@@ -91,6 +95,8 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
         let (Some((block, term)), Some(about)) = (held, change.or(origin.as_ref())) else {
             return Ok(());
         };
+        // If the store has lost the change and a process has written it back, `restored` differs. The
+        // ballot was lost too, and is cast again.
         let hash = fingerprint((about.serial, about.restored, lease.order, block, term));
         if last_ballot.load(Ordering::Relaxed) == hash {
             return Ok(());
@@ -123,6 +129,7 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
             Ok(next) => next,
             Err(why) => return Ok(Err(why)),
         };
+        // The node ids outside the reserve that the new configuration keeps.
         let nodes = new.share(&store.usual_nodes(&lease.realm)?);
         let fixed = lease.settings.node;
         let bits = lease.settings.block_bits;
@@ -135,6 +142,7 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
                 None => format!("its block of {size} node ids does not fit into {nodes:?}"),
             }));
         };
+        // Build a generator on trial, and check that its renewals fit the new length of a window.
         let reach = Reach::of(lease.realm.scheme().timebase, new.window);
         let tried = match self.generators.build(&lease, block) {
             // The new epoch may still lie in the future.
@@ -159,20 +167,23 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
         let now = built.line().now();
         let fence = new.fence(&lease.realm);
         let is_due = |lead| Some(now) >= lease.realm.tick_at(before(new.at, lead));
-        // By then the old window has reached the fence, and the store can grant the first new one.
+        // This long before the fence, the old window already extends to it. The store can then grant
+        // the first new window.
         let early = lease.longest_window().min(new.window) / 3;
         if !is_due(early) {
             if !self.health().is_good() {
                 return;
             }
-            // Close to the fence, each renewal checks again that the store has lost nothing.
+            // Close to the fence, each renewal changes `end`. So `prepare` runs again, in case the
+            // store has lost the new namespace.
             let end = period.node().filter(|_| is_due(3 * new.window)).map(|node| node.end());
             let hash = fingerprint((change.serial, change.restored, end));
             if self.process.here().prepared.swap(hash, Ordering::Relaxed) != hash {
                 // If this fails, the first window comes later.
                 let _ = store.prepare(&next.realm);
             }
-            // The old reserve ends at the fence, so a loss just before it needs the new one.
+            // The old reserve ends at the fence. Get the new one early, in case the store fails just
+            // before the fence.
             if let Some(reserve) = self.reserve_health().filter(|it| it.block.is_some())
                 && is_due(new.reserve_lead().min(reserve.outage / 2))
                 && let Some(now) = lease.realm.dated(now).time.and_then(|it| next.realm.tick_at(it))
@@ -183,7 +194,8 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
             return;
         }
         if now >= fence {
-            // A paused process may have got a window past the fence, for which others would wait.
+            // After a pause, the old record may extend past the fence. Other processes would wait for
+            // its end, so release it.
             period.node().inspect(|node| node.release(lease, &self.generators));
         }
         let next = Lease { early, is_quiet: true, ..next };

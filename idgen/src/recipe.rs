@@ -95,7 +95,10 @@ impl Recipe {
     }
 
     /// [`check`](Self::check) for a handle, which can take data.
-    pub(crate) fn check_settings(&self) -> Result<(), BuildError> {
+    ///
+    /// # Errors
+    /// If a setting does not fit the scheme, or the current time is outside the scheme's.
+    pub fn check_settings(&self) -> Result<(), BuildError> {
         let mut settings = self.settings;
         if self.needs_node() {
             settings.node.get_or_insert(0);

@@ -71,6 +71,18 @@ impl AnyIds {
         }
         observe(&self.backend, Observed::in_scheme(scheme, remote.word()))
     }
+
+    /// Whether [`observe`](Self::observe) returns for this id without asking the store. If not, an
+    /// asynchronous program should make that call on a thread that may block.
+    #[must_use]
+    pub fn observes_in_memory(&self, remote: AnyId) -> bool {
+        match &self.backend {
+            Backend::Leased(leased) if self.scheme().timebase.is_none() => {
+                leased.knows_counter(remote.parts().tick)
+            }
+            _ => true,
+        }
+    }
 }
 
 fn is_logical_clock(scheme: &Scheme) -> bool {

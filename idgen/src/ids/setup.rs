@@ -25,6 +25,15 @@ impl Recipe {
         recipe.scheme.refuse_data()?;
         Ok(recipe)
     }
+
+    /// Like [`load`](Self::load), but also accepts a scheme whose ids need data. Only an
+    /// [`AnyIds`](crate::AnyIds) can make such ids.
+    ///
+    /// # Errors
+    /// If there is no such scheme or file, or the file is wrong, or the ids are made from names.
+    pub fn load_with_data(scheme: &str) -> Result<Self, OpenError> {
+        recipe(scheme)
+    }
 }
 
 /// Finds a scheme by its name, or else reads the configuration file with this path.

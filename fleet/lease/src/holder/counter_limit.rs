@@ -33,14 +33,19 @@ impl CounterLimit {
         }
     }
 
-    /// The first counter that the clock must refuse. The call reads the marks of all node ids only if it
-    /// would otherwise refuse `counter`.
-    pub(crate) fn limit(&self, lease: &Lease, counter: u64) -> Result<u64, StoreError> {
+    /// The first counter that needs a request to the store.
+    pub(crate) fn known(&self) -> u64 {
         let by_clock = match self.lead.load(Ordering::Relaxed) {
             0 => 0,
             lead => lead.saturating_add(monotonic_micros()),
         };
-        let known = by_clock.max(self.mark.load(Ordering::Relaxed));
+        by_clock.max(self.mark.load(Ordering::Relaxed))
+    }
+
+    /// The first counter that the clock must refuse. The call reads the marks of all node ids only if it
+    /// would otherwise refuse `counter`.
+    pub(crate) fn limit(&self, lease: &Lease, counter: u64) -> Result<u64, StoreError> {
+        let known = self.known();
         if counter < known {
             return Ok(known);
         }

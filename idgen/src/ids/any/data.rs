@@ -139,9 +139,11 @@ impl AnyIds {
         }
     }
 
-    /// One attempt. After `None`, call `wait_for_word_for`.
+    /// The first attempt of `generate_for`. It wakes no lease, so call that method after `None`.
+    #[doc(hidden)]
+    #[must_use]
     #[inline(always)]
-    pub(in crate::ids) fn try_word_for(&self, shard: u64) -> Option<u128> {
+    pub fn try_word_for(&self, shard: u64) -> Option<u128> {
         let shards = self.data.as_ref()?.shards.as_ref().filter(|shards| shard <= shards.last)?;
         Some(
             self.backend.try_word_now()? | shards.others | u128::place(shard, shards.offset.into()),

@@ -43,6 +43,15 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
         }
     }
 
+    /// Whether `counter_limit` accepts this counter without asking the store.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn knows_counter(&self, counter: u64) -> bool {
+        let generators = &self.state().generators;
+        counter < generators.switch.end(generators.switch.current())
+            || counter < generators.counter_limit.known()
+    }
+
     /// Makes all later ids follow this position, also in a forked child and with another node id. If the
     /// position is beyond the window, the keeper thread asks for a later one.
     #[doc(hidden)]

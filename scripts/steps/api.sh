@@ -1,8 +1,8 @@
 # The step `api`: programs written for the release still compile. Sourced by scripts/test.
 
 # The releases whose commands run beside this one, the oldest first. The API is compared with the
-# last, which has everything that the earlier ones had. All but the first have packages.
-releases=(c8a9c35 ec6ade7 5182362f 1cded443 4708cc9d)
+# last, and with the paths of all releases in released-paths.txt. All but the first have packages.
+releases=(c8a9c35 ec6ade7 5182362f 1cded443 4708cc9d d2df35aa)
 
 # Changes that the check reports, but that break no program. A reported line is ignored if it begins
 # with one of these entries. Give the reason for each entry in a comment.
@@ -27,7 +27,7 @@ step_api() {
     need_cargo cargo-semver-checks semver-checks
     describe "$old" "$scratch/released"
     describe . "$scratch/present"
-    run python3 scripts/steps/names.py "$scratch/released" "$scratch/present" >"$scratch/breaks"
+    run python3 scripts/steps/names.py check "$scratch/released" "$scratch/present" >"$scratch/breaks"
     for library in "$scratch"/released/*.json; do
         compare "$(basename "$library" .json)" >>"$scratch/breaks"
         count=$((count + 1))
@@ -40,8 +40,15 @@ step_api() {
         done
         lost+=("$line")
     done <"$scratch/breaks"
-    ((${#lost[@]} == 0)) || fail "programs written for $released may no longer compile:" "${lost[@]}"
+    ((${#lost[@]} == 0)) || fail "programs written for a release may no longer compile:" "${lost[@]}"
     echo "$count libraries still have everything that they had at $released"
+}
+
+# record_paths COMMIT: adds the paths that a release documents to released-paths.txt.
+record_paths() {
+    unpack_release "$1" "$target_dir/api/released"
+    describe "$target_dir/api/released" "$scratch/released"
+    run python3 scripts/steps/names.py record "$scratch/released"
 }
 
 # compare LIBRARY: prints the reports of cargo-semver-checks, as `LIBRARY LINT: ITEM`.

@@ -99,7 +99,7 @@ step_docs() {
     run python3 scripts/book/generate.py --check "$target_dir/debug/idgen"
     run python3 scripts/steps/pages.py
     check_book
-    lint_python scripts/steps/structure.py scripts/monitor/panels.py scripts/clients/django_cache.py \
+    lint_python scripts/steps/{names,structure}.py scripts/monitor/panels.py scripts/clients/django_cache.py \
         scripts/fixtures/surface.py scripts/platforms/trial.py scripts/picture.py scripts/orm/neighbours.py \
         scripts/book/*.py
     run ruff format --no-cache --line-length 120 --diff scripts/orm

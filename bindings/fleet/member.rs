@@ -1,5 +1,8 @@
 //! A member of the mixed fleet: see `fleet.py`. It forks after its first id, unless it gets the flag
-//! `--no-fork`. With `--slow`, it makes an id every 10 ms instead of every millisecond.
+//! `--no-fork`. With `--slow`, it makes an id every 10 ms instead of every millisecond. With `--relay`,
+//! it joins the ring instead.
+
+mod relay;
 
 use std::io::Write as _;
 use std::time::Duration;
@@ -8,11 +11,14 @@ use idgen::clock::{Clock as _, SystemClock};
 use idgen::prelude::*;
 
 fn main() -> Result<(), Box<dyn std::error::Error>> {
+    let has_flag = |flag| std::env::args().any(|argument| argument == flag);
+    if has_flag("--relay") {
+        return relay::run();
+    }
     let ids = Ids::<Snowflake>::from_env()?;
     let print =
         |id| std::io::stdout().write_all(format!("{} {id}\n", std::process::id()).as_bytes());
     print(ids.generate()?)?;
-    let has_flag = |flag| std::env::args().any(|argument| argument == flag);
     let pause = Duration::from_millis(if has_flag("--slow") { 10 } else { 1 });
     if !has_flag("--no-fork") {
         // SAFETY: the only other threads are idgen's, and idgen is made for a fork.

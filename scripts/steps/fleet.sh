@@ -1,4 +1,4 @@
-# The step `fleet`: processes of five languages on one Redis. Sourced by scripts/test.
+# The step `fleet`: processes of five languages in a ring, and on one Redis. Sourced by scripts/test.
 
 # Puts redis-server into PATH.
 enter_redis() {
@@ -13,15 +13,16 @@ step_fleet() {
     local jar members=$scratch/members
     enter_redis
     mkdir "$members"
-    cp bindings/fleet/member.{mjs,py} "$members"
+    cp bindings/fleet/{member,relay}.{mjs,py} "$members"
 
     build_with_tests
     enter_python
     install_for_node "$members"
     build_jar
-    compile_java "$jar" bindings/fleet/Member.java
+    compile_java "$jar" bindings/fleet/{Member,Relay}.java
     enter_c
     compile_c bindings/fleet/member.c $(pkg-config --libs idgen)
+    compile_c bindings/fleet/relay.c $(pkg-config --libs idgen)
 
     need_debian cppcheck cppcheck
     run cppcheck --quiet --error-exitcode=1 --enable=warning,portability bindings/fleet
@@ -29,6 +30,12 @@ step_fleet() {
     run ruff check --no-cache --line-length 120 bindings/fleet
     run mypy --strict --cache-dir /dev/null bindings/fleet
 
+    run timeout --foreground 600 python3 -B bindings/fleet/ring.py "$target_dir/debug/idgen" \
+        "rust=$(printf %q "$target_dir/debug/idgen-fleet-member") --relay" \
+        "python=python $members/relay.py" \
+        "node=node $members/relay.mjs" \
+        "java=java -XX:+UseSerialGC -XX:-UsePerfData -cp $jar:$scratch/classes Relay" \
+        "c=$scratch/relay"
     run python3 -B bindings/fleet/fleet.py "$scratch" "$(form 2 10)" \
         "rust=$(printf %q "$target_dir/debug/idgen-fleet-member")" \
         "python=python $members/member.py" \

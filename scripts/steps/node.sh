@@ -8,7 +8,7 @@ step_node() {
     node_project test
     node_platform_project "$scratch/test"
     local tools=$scratch/test/node_modules/.bin
-    (cd bindings/node && run "$tools/biome" ci --error-on-warnings --colors off . ../fleet/member.mjs ../../scripts/orm/drizzle)
+    (cd bindings/node && run "$tools/biome" ci --error-on-warnings --colors off . ../fleet/*.mjs ../../scripts/orm/drizzle)
     run "$tools/tsc" --noEmit --strict --checkJs --module node16 --types node bindings/node/build.mjs
     node_page "$scratch/test"
     node_block . web.mjs >"$scratch/test/web.mjs"

@@ -99,6 +99,19 @@ bool idgen_try_generate(const idgen_ids *ids, idgen_id *id);
 idgen_status idgen_fill64(const idgen_ids *ids, uint64_t *out, size_t count, idgen_error *error);
 idgen_status idgen_fill(const idgen_ids *ids, idgen_id *out, size_t count, idgen_error *error);
 
+/* Each makes one id for this shard, in a scheme such as "sharded". */
+idgen_status idgen_generate64_for(const idgen_ids *ids, uint64_t shard, uint64_t *id, idgen_error *error);
+idgen_status idgen_generate_for(const idgen_ids *ids, uint64_t shard, idgen_id *id, idgen_error *error);
+
+/* Makes a handle on the same lease, whose ids all have this value in a data field, such as "shard". Free it with
+ * idgen_free. The lease ends at idgen_close of the handle that was opened, or when all its handles are freed. */
+idgen_status idgen_with_field(const idgen_ids *ids, const char *name, uint64_t value, idgen_ids **made,
+                              idgen_error *error);
+
+/* Makes all later ids of a "lamport" or "hlc" handle greater than this id of another process. The call waits only
+ * if a Lamport counter is ahead of the store's clock. An id that is too far ahead gives IDGEN_REFUSED. */
+idgen_status idgen_observe(const idgen_ids *ids, idgen_id id, idgen_error *error);
+
 typedef enum idgen_state {
     IDGEN_GOOD = 0,     /* the store renews the lease, or the scheme needs none */
     IDGEN_DEGRADED = 1, /* the last renewal failed, or the time in ids is wrong */
@@ -192,6 +205,10 @@ typedef struct idgen_range {
 /* Finds the least and the greatest id whose time is at or after `from`, and before `to`. */
 idgen_status idgen_between(const idgen_scheme *scheme, idgen_time from, idgen_time to, idgen_range *range,
                            idgen_error *error);
+
+/* Finds the shard of a key of `size` bytes. It is the same in every language. */
+idgen_status idgen_shard_of_key(const idgen_scheme *scheme, const void *key, size_t size, uint64_t *shard,
+                                idgen_error *error);
 
 /* Makes the UUID of a name: version 3 (MD5), 5 (SHA-1) or 8 (SHA-256). `space` is "dns", "url", "oid",
  * "x500", or the text of a UUID. */

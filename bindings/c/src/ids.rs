@@ -133,6 +133,45 @@ extern "C" fn idgen_fill(
 }
 
 #[unsafe(no_mangle)]
+extern "C" fn idgen_generate64_for(
+    ids: Option<&Ids>,
+    shard: u64,
+    id: Out<'_, u64>,
+    error: Out<'_, Failure>,
+) -> Status {
+    answer(id, error, || one_for(checked(ids, true)?, shard).map(low_half))
+}
+
+#[unsafe(no_mangle)]
+extern "C" fn idgen_generate_for(
+    ids: Option<&Ids>,
+    shard: u64,
+    id: Out<'_, Id>,
+    error: Out<'_, Failure>,
+) -> Status {
+    answer(id, error, || one_for(checked(ids, false)?, shard).map(Id::from))
+}
+
+#[unsafe(no_mangle)]
+extern "C" fn idgen_with_field(
+    ids: Option<&Ids>,
+    name: Text,
+    value: u64,
+    made: Out<'_, Option<Box<Ids>>>,
+    error: Out<'_, Failure>,
+) -> Status {
+    handle(made, error, || required(ids, "ids")?.with_field(name.required("name")?, value))
+}
+
+#[unsafe(no_mangle)]
+extern "C" fn idgen_observe(ids: Option<&Ids>, id: Id, error: Out<'_, Failure>) -> Status {
+    status(error, || {
+        let ids = required(ids, "ids")?;
+        if ids.try_observe(id.into())? { Ok(()) } else { deep(|| ids.observe(id.into()).block()) }
+    })
+}
+
+#[unsafe(no_mangle)]
 extern "C" fn idgen_get_health(
     ids: Option<&Ids>,
     health: Out<'_, Health>,
@@ -196,6 +235,11 @@ fn one<T>(
         };
         Ok(())
     })
+}
+
+#[inline(always)]
+fn one_for(ids: &Ids, shard: u64) -> Result<u128, Error> {
+    ids.try_generate_for(shard).map_or_else(|| deep(|| ids.generate_for(shard).block()), Ok)
 }
 
 #[cold]

@@ -161,6 +161,21 @@ extern "C" fn idgen_between(
 }
 
 #[unsafe(no_mangle)]
+extern "C" fn idgen_shard_of_key(
+    scheme: Option<&Scheme>,
+    key: Array<u8>,
+    size: usize,
+    shard: Out<'_, u64>,
+    error: Out<'_, Failure>,
+) -> Status {
+    answer(shard, error, || {
+        // SAFETY: the header asks for `size` bytes that last for the call.
+        let key = unsafe { std::slice::from_raw_parts(key.start(size, "key")?, size) };
+        required(scheme, "scheme")?.shard_of_key(key)
+    })
+}
+
+#[unsafe(no_mangle)]
 extern "C" fn idgen_uuid_of_name(
     version: u32,
     space: Text,

@@ -227,10 +227,29 @@ static void a_stack_of_64_kib_is_enough(void) {
     CHECK(pthread_create(&thread, &small, use_everything, NULL) == 0 && pthread_join(thread, NULL) == 0);
 }
 
+static void shards_and_observed_ids_are_checked(void) {
+    idgen_ids *ids, *derived;
+    uint64_t id;
+    OK(idgen_open("sharded", &options, &ids, &error));
+    FAILS(IDGEN_INVALID, "idgen_with_field", idgen_generate64(ids, &id, &error));
+    FAILS(IDGEN_INVALID, "0..=1023", idgen_generate64_for(ids, 1024, &id, &error));
+    FAILS(IDGEN_INVALID, "no logical clock", idgen_observe(ids, (idgen_id){0}, &error));
+    OK(idgen_with_field(ids, "shard", 42, &derived, &error));
+    idgen_free(ids);
+    OK(idgen_generate64(derived, &id, &error));
+    CHECK(id % 1024 == 42);
+    idgen_free(derived);
+
+    OK(idgen_open("lamport", &options, &ids, &error));
+    FAILS(IDGEN_REFUSED, "ahead", idgen_observe(ids, (idgen_id){.low = INT64_MAX}, &error));
+    idgen_free(ids);
+}
+
 int main(int count, char **arguments) {
     CHECK(count == 2 && entries("/proc/self/task") == 3); /* ".", ".." and this thread */
     options.store = arguments[1];
     RUN(wrong_arguments_are_errors);
+    RUN(shards_and_observed_ids_are_checked);
     RUN(threads_and_forked_children_repeat_nothing);
     RUN(a_stack_of_64_kib_is_enough);
     RUN(a_handle_can_be_closed_while_it_is_used);

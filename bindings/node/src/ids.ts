@@ -60,6 +60,8 @@ export class Ids<T extends string | bigint = string> implements AsyncDisposable 
   /**
    * Returns the next id. It never waits for the store: if the lease has run out, it throws
    * `ERR_IDGEN_UNAVAILABLE`. It needs no `this`, so it can be passed as a callback.
+   *
+   * Only a counter such as `lamport` waits for its next window, and only while `health` is good.
    */
   readonly generate: () => T;
   /** Reads and writes this handle's ids, until the handle is closed. */
@@ -119,7 +121,7 @@ export class Ids<T extends string | bigint = string> implements AsyncDisposable 
     return new Ids(ids, isBigint);
   }
 
-  /** Returns up to 10,000,000 ids. Like `generate`, it never waits for the store. */
+  /** Returns up to 10,000,000 ids. It treats the store as `generate` does. */
   generateBatch(size: number): T[] {
     return this.#native.generateBatch(count("the size of a batch", size)) as T[];
   }
@@ -132,6 +134,55 @@ export class Ids<T extends string | bigint = string> implements AsyncDisposable 
   /** Returns up to 10,000,000 ids. It waits as `generateAsync` does. */
   async generateBatchAsync(size: number): Promise<T[]> {
     return (await this.#native.generateBatchAsync(count("the size of a batch", size))) as T[];
+  }
+
+  /** Returns the next id for this shard. Like `generate`, it never waits for the store. */
+  generateFor(shard: Integer): T {
+    return this.#native.generateFor(integer("shard", shard)) as T;
+  }
+
+  /** Returns the next id for this shard. It waits as `generateAsync` does. */
+  async generateForAsync(shard: Integer): Promise<T> {
+    const id = this.#native.tryGenerateFor(integer("shard", shard)) as T | null;
+    return id ?? (await this.forShard(shard).generateAsync());
+  }
+
+  /**
+   * A handle on the same lease, whose ids all have this value in a data field. It needs no `close`,
+   * and is closed together with the handle that was opened.
+   */
+  withField(name: string, value: Integer): Ids<T> {
+    const ids = this.#native.withField(text("the field's name", name), integer(name, value));
+    return new Ids(ids, this.#isBigint);
+  }
+
+  /** The same as `withField("shard", shard)`. */
+  forShard(shard: Integer): Ids<T> {
+    return this.withField("shard", shard);
+  }
+
+  /** The shard of a key, which is the same in every language. A string means its UTF-8 bytes. */
+  shardOfKey(key: string | Uint8Array): number {
+    return this.scheme.shardOfKey(key);
+  }
+
+  /**
+   * Makes all later ids of a `lamport` or `hlc` handle greater than this id of another process. If
+   * a Lamport counter is ahead of the store's clock, the call blocks while the store checks it.
+   */
+  observe(id: string | bigint): void {
+    const number = this.scheme.numberOf(id);
+    if (!this.#native.tryObserve(number)) {
+      this.#native.observe(number);
+    }
+  }
+
+  /** Observes an id without blocking. Await it before you make the next id. */
+  async observeAsync(id: string | bigint): Promise<void> {
+    const number = this.scheme.numberOf(id);
+    if (!this.#native.tryObserve(number)) {
+      await this.#native.observeAsync(number);
+    }
   }
 
   /** Takes an id apart. */

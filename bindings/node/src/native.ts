@@ -9,6 +9,12 @@ export interface NativeIds {
   generateBatch(count: number): (string | bigint)[];
   tryGenerate(): string | bigint | null;
   generateBatchAsync(count: number): Promise<(string | bigint)[]>;
+  generateFor(shard: bigint): string | bigint;
+  tryGenerateFor(shard: bigint): string | bigint | null;
+  withField(name: string, value: bigint): NativeIds;
+  tryObserve(id: bigint): boolean;
+  observe(id: bigint): void;
+  observeAsync(id: bigint): Promise<void>;
   scheme(): NativeScheme;
   health(): {
     state: "good" | "degraded" | "homeless";
@@ -38,6 +44,7 @@ export interface NativeScheme {
   toBytes(id: bigint): number[];
   readBytes(bytes: Uint8Array): bigint;
   at(millis: number): bigint;
+  shardOfKey(key: Uint8Array): bigint;
   between(from: number, to: number): [bigint, bigint] | null;
 }
 

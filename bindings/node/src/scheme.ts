@@ -75,12 +75,12 @@ export class Scheme<T extends string | bigint = string> {
 
   /** Writes an id in this text form, or in the scheme's own. */
   format(id: string | bigint, form?: Form): string {
-    return this.#native.format(this.#number(id), optional(text, "the form", form));
+    return this.#native.format(this.numberOf(id), optional(text, "the form", form));
   }
 
   /** Takes an id apart. */
   inspect(id: string | bigint): Inspection<T> {
-    const found = this.#native.inspect(this.#number(id));
+    const found = this.#native.inspect(this.numberOf(id));
     const fields = found.fields.map(([name, value]) => [name, shown(value, this.#isBigint)]);
     return {
       scheme: found.scheme,
@@ -105,6 +105,18 @@ export class Scheme<T extends string | bigint = string> {
     );
   }
 
+  /** The shard of a key, which is the same in every language. A string means its UTF-8 bytes. */
+  shardOfKey(key: string | Uint8Array): number {
+    if (!isUint8Array(key) && /\p{Surrogate}/u.test(text("a key that is no Uint8Array", key))) {
+      throw invalid("the key has half of a surrogate pair, and so has no UTF-8 bytes");
+    }
+    const shard = Number(this.#native.shardOfKey(isUint8Array(key) ? key : Buffer.from(key)));
+    if (!Number.isSafeInteger(shard)) {
+      throw invalid(`the shards of ${this.name} have more than the 53 bits of a number`);
+    }
+    return shard;
+  }
+
   /** Whether the value is an id of this scheme. */
   isValid(id: unknown): boolean {
     try {
@@ -119,7 +131,7 @@ export class Scheme<T extends string | bigint = string> {
 
   /** The id's 8 or 16 bytes, the highest first. */
   toBytes(id: string | bigint): Uint8Array {
-    return Uint8Array.from(this.#native.toBytes(this.#number(id)));
+    return Uint8Array.from(this.#native.toBytes(this.numberOf(id)));
   }
 
   /** Reads an id from the result of `toBytes`. */
@@ -134,7 +146,8 @@ export class Scheme<T extends string | bigint = string> {
     return (this.#isBigint ? id : this.#native.format(id)) as T;
   }
 
-  #number(id: string | bigint): bigint {
+  /** @internal */
+  numberOf(id: string | bigint): bigint {
     if (typeof id === "number") {
       throw invalid("an id must be a string or a bigint, because a number may have been rounded");
     }

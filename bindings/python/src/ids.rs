@@ -10,7 +10,7 @@ use pyo3::types::{PyDict, PyList, PyTuple};
 
 use crate::call::{Arguments, Reduced, Result, coroutine, helper, invalid, wait};
 use crate::scheme::{Scheme, path_text, store_text};
-use crate::value::IdType;
+use crate::value::{self, IdType};
 use crate::{array, fast, process};
 
 type Any<'py> = Bound<'py, PyAny>;
@@ -29,6 +29,8 @@ pub(crate) struct Ids {
     pub(crate) id_type: IdType,
     options: Options,
     source: Source,
+    /// In a handle from `with_field`: the handle, the name and the value of that call.
+    made_by: Option<(Py<Ids>, String, u64)>,
 }
 
 /// Where a handle has come from.
@@ -67,7 +69,7 @@ fn options(
 impl Ids {
     fn of(ids: shared::Ids, id_type: Option<IdType>, options: Options, source: Source) -> Self {
         let id_type = id_type.unwrap_or_else(|| IdType::default_of(&ids.scheme()));
-        Self { ids, id_type, options, source }
+        Self { ids, id_type, options, source, made_by: None }
     }
 
     fn check_can_travel(&self) -> Result<()> {
@@ -76,6 +78,12 @@ impl Ids {
             return Err(PyTypeError::new_err(why).into());
         }
         if self.closed() { Err(shared::Error::closed().into()) } else { Ok(()) }
+    }
+
+    fn one_async<'py>(&self, py: Python<'py>, call: Pending<u128>) -> Result<Any<'py>> {
+        let ids = self.ids.clone();
+        let id_type = self.id_type;
+        coroutine(py, call, move |py, id| id_type.make(py, id, || ids.text(id)).map(Bound::unbind))
     }
 
     fn closing(&self) -> Pending<()> {
@@ -147,10 +155,56 @@ impl Ids {
 
     /// Returns the next id, without blocking the event loop.
     fn generate_async<'py>(&self, py: Python<'py>) -> Result<Any<'py>> {
-        let (ids, id_type) = (self.ids.clone(), self.id_type);
-        coroutine(py, ids.generate(), move |py, id| {
-            id_type.make(py, id, || ids.text(id)).map(Bound::unbind)
-        })
+        self.one_async(py, self.ids.generate())
+    }
+
+    /// Returns the next id for this shard.
+    fn generate_for<'py>(&self, py: Python<'py>, shard: &Any<'_>) -> Result<Any<'py>> {
+        let shard = value::of_field("shard", shard)?;
+        let id = match self.ids.try_generate_for(shard) {
+            Some(id) => id,
+            None => wait(py, self.ids.generate_for(shard))?,
+        };
+        Ok(self.id_type.make(py, id, || self.ids.text(id))?)
+    }
+
+    /// Returns the next id for this shard, without blocking the event loop.
+    fn generate_for_async<'py>(&self, py: Python<'py>, shard: &Any<'_>) -> Result<Any<'py>> {
+        self.one_async(py, self.ids.generate_for(value::of_field("shard", shard)?))
+    }
+
+    /// Returns a handle on the same lease, whose ids all have this value in a data field.
+    ///
+    /// It needs no `close`, and is closed together with the handle that was opened.
+    fn with_field(this: Bound<'_, Self>, name: &str, value: &Any<'_>) -> Result<Self> {
+        let value = value::of_field(name, value)?;
+        let Self { ids, id_type, options, source, .. } = this.get();
+        let mut made =
+            Self::of(ids.with_field(name, value)?, Some(*id_type), options.clone(), *source);
+        made.made_by = Some((this.unbind(), name.into(), value));
+        Ok(made)
+    }
+
+    /// The same as `with_field("shard", shard)`.
+    fn for_shard(this: Bound<'_, Self>, shard: &Any<'_>) -> Result<Self> {
+        Self::with_field(this, "shard", shard)
+    }
+
+    /// Returns the shard of a key, as `Scheme.shard_of_key` does.
+    fn shard_of_key(&self, key: &Any<'_>) -> Result<u64> {
+        self.scheme().shard_of_key(key)
+    }
+
+    /// Makes all later ids of a lamport or hlc handle greater than this id of another process.
+    fn observe(&self, py: Python<'_>, id: &Any<'_>) -> Result<()> {
+        let id = value::read(id, &self.ids.scheme())?;
+        if self.ids.try_observe(id)? { Ok(()) } else { wait(py, self.ids.observe(id)) }
+    }
+
+    /// Observes an id without blocking the event loop.
+    fn observe_async<'py>(&self, py: Python<'py>, id: &Any<'_>) -> Result<Any<'py>> {
+        let id = value::read(id, &self.ids.scheme())?;
+        coroutine(py, self.ids.observe(id), |py, ()| Ok(py.None()))
     }
 
     /// Returns a list of ids; at most 10,000,000.
@@ -286,6 +340,10 @@ impl Ids {
     fn __reduce__<'py>(&self, py: Python<'py>) -> Result<Reduced<'py>> {
         let it = &self.options;
         self.check_can_travel()?;
+        if let Some((ids, name, value)) = &self.made_by {
+            let with_field = py.get_type::<Self>().getattr("with_field")?;
+            return Ok((with_field, (ids, name, value).into_pyobject(py)?));
+        }
         let origin = match self.source {
             Source::Pickle | Source::ForTest => it.origin.clone(),
             Source::Opened { pickle_password } => {

@@ -2,7 +2,10 @@
 
 use std::path::PathBuf;
 
+use pyo3::exceptions::PyTypeError;
 use pyo3::prelude::*;
+use pyo3::pybacked::PyBackedBytes;
+use pyo3::types::PyString;
 
 use crate::call::{Result, helper, invalid};
 use crate::value::{self, IdType};
@@ -116,6 +119,19 @@ impl Scheme {
     fn at<'py>(&self, time: &Bound<'py, PyAny>) -> Result<Id<'py>> {
         let nanos = helper(time.py(), "unix_ns")?.call1((time,))?.extract()?;
         self.make(time.py(), self.scheme.at(nanos)?)
+    }
+
+    /// Returns the shard of a key, which is the same in every language. A str means its UTF-8 bytes.
+    pub(crate) fn shard_of_key(&self, key: &Bound<'_, PyAny>) -> Result<u64> {
+        if let Ok(text) = key.cast::<PyString>() {
+            return Ok(self.scheme.shard_of_key(text.to_cow()?.as_bytes())?);
+        }
+        let bytes = key.extract::<PyBackedBytes>().map_err(|_| {
+            PyTypeError::new_err(
+                "a key is a str or bytes; for a number, pass number.to_bytes(8, 'big')",
+            )
+        })?;
+        Ok(self.scheme.shard_of_key(&bytes)?)
     }
 
     /// Returns whether the value is an id of this scheme.

@@ -1,7 +1,7 @@
 //! Converts ids to and from `int`, `str` and `uuid.UUID`.
 
 use idgen_binding::{Form, Scheme, TextBuf};
-use pyo3::exceptions::{PyRuntimeError, PyTypeError};
+use pyo3::exceptions::{PyOverflowError, PyRuntimeError, PyTypeError};
 use pyo3::ffi;
 use pyo3::prelude::*;
 use pyo3::sync::PyOnceLock;
@@ -87,6 +87,16 @@ pub(crate) fn read(id: &Bound<'_, PyAny>, scheme: &Scheme) -> Result<u128> {
     }
     let number = id.call_method0("__index__")?;
     number.extract().map_err(|_| invalid("an id is not negative, and has at most 128 bits"))
+}
+
+/// Reads the value for a data field.
+pub(crate) fn of_field(name: &str, value: &Bound<'_, PyAny>) -> Result<u64> {
+    value.extract().map_err(|error: PyErr| {
+        match error.is_instance_of::<PyOverflowError>(value.py()) {
+            true => invalid(format_args!("{name} {value} is negative, or has more than 64 bits")),
+            false => error.into(),
+        }
+    })
 }
 
 #[inline(always)]

@@ -3,8 +3,9 @@
 use std::fmt;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
+use idgen::lamport::ObserveError;
 use idgen::lease::{ErrorKind, LeaseError, StoreError};
-use idgen::{GenerateError, OpenError, sequence};
+use idgen::{GenerateError, Name, OpenError, sequence};
 
 /// What the caller can do about an [`Error`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -169,11 +170,38 @@ impl From<ErrorKind> for Kind {
 
 impl From<GenerateError> for Error {
     fn from(error: GenerateError) -> Self {
+        match error {
+            GenerateError::NoShard(it) if it.shard.is_some() => return Self::invalid(it),
+            GenerateError::NoShard(it) => return missing_value(it.scheme, "shard"),
+            // `with_field` reports a wrong name or value itself.
+            GenerateError::Field(it) => {
+                return missing_value(it.scheme, it.field.as_ref().map_or("data", Name::as_str));
+            }
+            _ => {}
+        }
         match error.kind() {
             ErrorKind::Refused if error.is_layout_ended() => Self::new(Kind::Refused, error),
             ErrorKind::Refused => Self::new(Kind::Refused, error).released_as_unavailable(),
             // The handles report themselves that they are closed.
             ErrorKind::Unavailable | ErrorKind::Invalid => Self::new(Kind::Unavailable, error),
+        }
+    }
+}
+
+/// The library's own message names the calls of Rust.
+fn missing_value(scheme: Name, field: &str) -> Error {
+    Error::invalid(format_args!(
+        "{scheme}: each id needs a value for the field '{field}'; use the handle from \
+         with_field(\"{field}\", value), which is withField in Node and Java, and idgen_with_field in C"
+    ))
+}
+
+impl From<ObserveError> for Error {
+    fn from(error: ObserveError) -> Self {
+        match error.kind() {
+            // An id that is too far ahead comes from a wrong clock, or is a corrupt argument.
+            ErrorKind::Refused => Self::new(Kind::Refused, error).formerly(Kind::Invalid),
+            kind => Self::new(kind.into(), error),
         }
     }
 }

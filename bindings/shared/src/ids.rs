@@ -1,5 +1,9 @@
 //! `Ids`: a generator that can be closed.
 
+mod data;
+mod observing;
+mod without_store;
+
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -8,14 +12,14 @@ use idgen::clock::{Clock as _, SystemClock};
 use idgen::generator::ErasedGenerator;
 use idgen::metrics::{Meter, Metered, Metrics};
 use idgen::succession::Succession;
-use idgen::{AnyIds, Place, Recipe, Stall, lease};
+use idgen::{AnyIds, GenerateError, Place, Recipe, lease};
 
 use crate::ending::Ending;
 use crate::exit::{Close, Listed};
 use crate::options::widened;
 use crate::origin::{self, Home};
 use crate::sharers::Sharers;
-use crate::{Error, Health, Options, Pending, SLICE, Scheme, TextBuf, log};
+use crate::{Error, Health, Options, Pending, Scheme, TextBuf, log};
 
 /// How many ids [`Ids::fill`] makes at a time. They fit into the processor's first cache.
 const CHUNK: usize = 1_024;
@@ -37,6 +41,8 @@ struct Shared {
     /// `None` if the scheme needs no store.
     home: Option<Arc<Home>>,
     sharers: Arc<Sharers>,
+    /// In a handle from `with_field`: the handle that was opened, and that closes the lease.
+    owner: Option<Ids>,
     /// It must be the last field, so that it is dropped after the other clones of `ids`.
     ending: Arc<Ending>,
 }
@@ -57,7 +63,7 @@ impl Ids {
     fn opening(mut options: Options, metrics: Option<Metrics>) -> Pending<Self> {
         Pending::new(async move {
             log::subscribe();
-            let mut recipe = Recipe::load(&options.scheme)?;
+            let mut recipe = Recipe::load_with_data(&options.scheme)?;
             recipe.settings.node = options.node.or(recipe.settings.node);
             recipe.settings.max_wait = options.max_wait.or(recipe.settings.max_wait);
             recipe.settings.spread |= options.spread;
@@ -114,6 +120,7 @@ impl Ids {
             measured,
             home: home.map(Arc::new),
             sharers: Arc::new(Sharers::one()),
+            owner: None,
             ending: Arc::new(ending),
         })
     }
@@ -144,26 +151,16 @@ impl Ids {
     #[must_use]
     pub fn share(&self) -> Option<Self> {
         // The new handle may be gone when a forked child exits.
-        self.0.listed.ensure(&self.0);
-        self.0.sharers.join().then(|| {
-            Self::listed(Shared {
-                ids: self.0.ids.clone(),
-                is_closed: false.into(),
-                listed: Listed::default(),
-                measured: None,
-                home: self.0.home.clone(),
-                sharers: Arc::clone(&self.0.sharers),
-                ending: Arc::clone(&self.0.ending),
-                ..*self.0
-            })
-        })
+        self.enlist();
+        self.0.sharers.join().then(|| Self::listed(self.0.on_same_lease(self.0.ids.clone())))
     }
 
     /// The next id, if there is one now. After `None`, call [`generate`](Self::generate).
     #[must_use]
     #[inline(always)]
     pub fn try_generate(&self) -> Option<u128> {
-        if self.is_closed() {
+        // A handle with an owner has data, and so always gets to `try_again`, which checks the owner.
+        if self.0.is_closed.load(Ordering::Relaxed) {
             return None;
         }
         self.0.ids.try_generate_word_now().or_else(|| self.try_again())
@@ -176,25 +173,6 @@ impl Ids {
             let mut word = [0];
             this.fill_async(&mut word).await.map(|()| word[0])
         })
-    }
-
-    /// The next id, for a thread that must not wait for the store. If the ids of this tick are used
-    /// up, the call waits in turn for the clock, for about one [`SLICE`] at most. Call
-    /// [`never_rest`](Self::never_rest) first.
-    ///
-    /// # Errors
-    /// If the handle is closed, or there is no id within that time.
-    #[inline(always)]
-    pub fn generate_without_store(&self) -> Result<u128, Error> {
-        match self.try_generate() {
-            Some(id) => Ok(id),
-            None => self.wait_for_clock(),
-        }
-    }
-
-    /// Keeps the window renewed while no ids are made, also in a folder.
-    pub fn never_rest(&self) {
-        self.0.ids.never_rest();
     }
 
     /// Fills the front of `out` with the ids that there are now, and returns their number.
@@ -318,7 +296,8 @@ impl Ids {
     /// # Errors
     /// Only after a panic.
     pub fn close(&self) -> Result<(), Error> {
-        let is_last = !self.0.is_closed.swap(true, Ordering::Relaxed) && self.0.sharers.leave();
+        let was_open = !self.0.is_closed.swap(true, Ordering::Relaxed);
+        let is_last = was_open && self.0.owner.is_none() && self.0.sharers.leave();
         if is_last { crate::guard(|| self.0.close()) } else { Ok(()) }
     }
 
@@ -326,57 +305,48 @@ impl Ids {
     #[must_use]
     #[inline(always)]
     pub fn is_closed(&self) -> bool {
-        self.0.is_closed.load(Ordering::Relaxed)
+        self.0.is_closed.load(Ordering::Relaxed) || self.owner().0.is_closed.load(Ordering::Relaxed)
     }
 
     /// Whether this is the only clone, so that dropping it would close the handle.
     #[must_use]
     pub fn is_last(&self) -> bool {
-        Arc::strong_count(&self.0) == 1
+        self.0.owner.is_none() && Arc::strong_count(&self.0) == 1
     }
 
     async fn fill_async(&self, out: &mut [u128]) -> Result<(), Error> {
+        let begun = self.begin_call()?;
+        let filled = self.0.ids.fill_words_async(out).await;
+        self.end_call(begun, filled.map(|()| &*out).map_err(|failed| failed.error))
+    }
+
+    /// Prepares a call that may wait. Returns the monotonic time if the handle is measured.
+    fn begin_call(&self) -> Result<Option<Duration>, Error> {
         self.check_open()?;
         self.enlist();
-        let meter = self.0.measured.as_ref().map(|(_, ids)| (ids.meter(), SystemClock.monotonic()));
-        let filled = self.0.ids.fill_words_async(out).await;
-        if let Some((meter, begun)) = meter {
-            match filled {
-                Ok(()) => meter.issued(out, SystemClock.monotonic().saturating_sub(begun)),
-                Err(_) => meter.failed(),
+        Ok(self.0.measured.as_ref().map(|_| SystemClock.monotonic()))
+    }
+
+    /// Counts the result of such a call. It fails if the handle was closed meanwhile.
+    fn end_call(
+        &self,
+        begun: Option<Duration>,
+        made: Result<&[u128], GenerateError>,
+    ) -> Result<(), Error> {
+        if let Some(((_, ids), begun)) = self.0.measured.as_ref().zip(begun) {
+            match made {
+                Ok(made) => ids.meter().issued(made, SystemClock.monotonic().saturating_sub(begun)),
+                Err(_) => ids.meter().failed(),
             }
         }
         self.check_open()?;
-        filled.map_err(|failed| failed.error.into())
-    }
-
-    #[cold]
-    fn wait_for_clock(&self) -> Result<u128, Error> {
-        self.check_open()?;
-        let ids = self.0.ids.clone();
-        // Another thread can be ahead in the queue, and use up one more tick.
-        let tick = ids.scheme().timebase.map_or(Duration::ZERO, |base| base.tick());
-        let limit = SLICE + tick.min(SLICE);
-        let max_wait = move |stall: Stall| stall.retry_tick().map_or(Duration::ZERO, |_| limit);
-        let in_turn = Pending::new(async move {
-            let mut word = [0];
-            ids.fill_part_async(&mut word, max_wait).await?;
-            Ok(word[0])
-        });
-        let made = in_turn.block();
-        self.check_open()?;
-        made.map_err(|mut error| {
-            let health = self.0.ids.health();
-            if !health.is_good() {
-                error.message += &format!("; {health}");
-            }
-            error
-        })
+        Ok(made.map(drop)?)
     }
 
     #[cold]
     #[inline(never)]
     fn try_again(&self) -> Option<u128> {
+        self.check_open().ok()?;
         self.enlist();
         self.0.ids.try_generate_word().ok()
     }
@@ -388,7 +358,30 @@ impl Ids {
     /// The first call of a forked child makes it lease a node id, which its exit must give back.
     #[cold]
     fn enlist(&self) {
-        self.0.listed.ensure(&self.0);
+        let owner = &self.owner().0;
+        owner.listed.ensure(owner);
+    }
+
+    #[inline(always)]
+    fn owner(&self) -> &Self {
+        self.0.owner.as_ref().unwrap_or(self)
+    }
+}
+
+impl Shared {
+    /// The state of another open handle on this lease, without metrics.
+    fn on_same_lease(&self, ids: AnyIds) -> Self {
+        Self {
+            ids,
+            is_closed: false.into(),
+            listed: Listed::default(),
+            measured: None,
+            home: self.home.clone(),
+            sharers: Arc::clone(&self.sharers),
+            owner: None,
+            ending: Arc::clone(&self.ending),
+            ..*self
+        }
     }
 }
 

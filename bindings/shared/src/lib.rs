@@ -20,7 +20,7 @@
 //! # What a package must do
 //!
 //! - Run each call from its language inside [`guard`], unless its framework catches panics.
-//! - Call a `try_` method first. It never waits, and never says why it has failed. The method of
+//! - Call a `try_` method first. It never waits, and need not say why it has failed. The method of
 //!   the same name without `try_` returns a [`Pending`], which waits and has the [`Error`].
 //! - Open handles [within](Pending::within) its language's view of the environment.
 //! - Map each [`Kind`] of error to one exception. A handler for [`Error::former`] must catch the

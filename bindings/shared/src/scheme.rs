@@ -43,14 +43,13 @@ impl Scheme {
         if let Some(entry) = idgen::find(scheme) {
             return Ok(Self::new(entry.scheme, None));
         }
-        let recipe = Recipe::load(scheme)?;
+        let recipe = Recipe::load_with_data(scheme)?;
         Ok(Self::new(recipe.scheme, recipe.succession))
     }
 
-    /// The names of the built-in schemes, without those whose ids need a shard. No package makes these.
+    /// The names of the built-in schemes.
     pub fn names() -> impl Iterator<Item = &'static str> {
-        let schemes = idgen::catalog().iter().chain(idgen::presets()).map(|entry| &entry.scheme);
-        schemes.filter(|it| it.layout.shard_field().is_none()).map(|it| it.name.as_str())
+        idgen::catalog().iter().chain(idgen::presets()).map(|entry| entry.scheme.name.as_str())
     }
 
     pub(crate) const fn new(scheme: idgen::Scheme, succession: Option<Succession>) -> Self {
@@ -180,6 +179,20 @@ impl Scheme {
     /// If the layout has no such time, or too few random bits: its ids would repeat.
     pub fn at(&self, time: i128) -> Result<u128, Error> {
         self.scheme.at(UnixTime::from_nanos(time)).map_err(Error::invalid)
+    }
+
+    /// The shard of a key: its [hash](idgen::instagram::hash_of_key) modulo the number of shards.
+    ///
+    /// # Errors
+    /// If the layout has no field `shard`.
+    pub fn shard_of_key(&self, key: &[u8]) -> Result<u64, Error> {
+        let field = self.scheme.layout.field("shard").ok_or_else(|| {
+            Error::invalid(format_args!(
+                "{} ids have no shard; use the scheme sharded",
+                self.name()
+            ))
+        })?;
+        Ok(idgen::instagram::hash_of_key(key) & field.max())
     }
 
     /// The scheme that decodes this id.

@@ -7,9 +7,11 @@ use std::time::Duration;
 use idgen_binding::{Error, Ids, Options, guard};
 use jni::objects::{JByteBuffer, JClass, JLongArray, JString};
 use jni::sys::{jboolean, jint, jlong};
-use jni::{EnvUnowned, jni_mangle};
+use jni::{Env, EnvUnowned, jni_mangle};
 
-use crate::call::{Failure, Strings, halves, longs, optional_text, run, strings, text, wait};
+use crate::call::{
+    Failure, Strings, halves, longs, optional_text, run, strings, text, wait, whole,
+};
 use crate::handle::{Address, Handle};
 use crate::slot::Slot;
 
@@ -157,6 +159,71 @@ fn fill_at_once(
     // SAFETY: the JVM has passed `env` and `out`, and checks the array's bounds. `longs` has `made` ids.
     unsafe { ((**env).v1_1.SetLongArrayRegion)(env, out.as_raw(), 0, made, longs.as_ptr()) };
     Some(made)
+}
+
+#[jni_mangle("idgen.Native")]
+pub fn next_long_for(env: EnvUnowned<'_>, _: JClass<'_>, ids: Address, shard: jlong) -> jlong {
+    let at_once = || ids.pinned_ids()?.try_generate_for(shard.cast_unsigned());
+    let id = catch_unwind(AssertUnwindSafe(at_once)).ok().flatten();
+    halves(id.unwrap_or_else(|| run(env, |env| next_for(env, ids, shard))))[1]
+}
+
+#[jni_mangle("idgen.Native")]
+pub fn next_halves_for<'local>(
+    env: EnvUnowned<'local>,
+    _: JClass<'local>,
+    ids: Address,
+    shard: jlong,
+) -> JLongArray<'local> {
+    run(env, |env| {
+        let id = next_for(env, ids, shard)?;
+        longs(env, &halves(id))
+    })
+}
+
+fn next_for(env: &mut Env<'_>, ids: Address, shard: jlong) -> Result<u128, Failure> {
+    let ids = ids.ids()?.get()?;
+    let unsigned = shard.cast_unsigned();
+    let Some(id) = ids.try_generate_for(unsigned) else {
+        return wait(env, ids.generate_for(unsigned)).map_err(|it| with_sign(it, shard));
+    };
+    Ok(id)
+}
+
+#[jni_mangle("idgen.Native")]
+pub fn with_field(
+    env: EnvUnowned<'_>,
+    _: JClass<'_>,
+    ids: Address,
+    name: JString<'_>,
+    value: jlong,
+    is_measured: jboolean,
+) -> Address {
+    run(env, |env| {
+        let ids = ids.ids()?.get()?.with_field(&text(env, &name)?, value.cast_unsigned());
+        let ids = ids.map_err(|error| with_sign(error.into(), value))?;
+        Ok(Address::of(Handle::Ids(if is_measured { Slot::measured(ids) } else { Slot::new(ids) })))
+    })
+}
+
+/// Shows a refused value as the caller wrote it. Only a field of 64 bits takes a negative `long`.
+fn with_sign(mut failure: Failure, value: jlong) -> Failure {
+    if let Failure::Idgen(error) = &mut failure {
+        error.message =
+            error.message.replace(&value.cast_unsigned().to_string(), &value.to_string());
+    }
+    failure
+}
+
+#[jni_mangle("idgen.Native")]
+pub fn observe(env: EnvUnowned<'_>, _: JClass<'_>, ids: Address, high: jlong, low: jlong) {
+    run(env, |env| {
+        let id = whole(high, low);
+        match ids.ids()?.with(|ids| ids.try_observe(id))?? {
+            true => Ok(()),
+            false => wait(env, ids.ids()?.get()?.observe(id)),
+        }
+    });
 }
 
 #[jni_mangle("idgen.Native")]

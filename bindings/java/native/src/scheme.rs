@@ -100,6 +100,11 @@ pub fn between<'local>(
 }
 
 #[jni_mangle("idgen.Native")]
+pub fn shard_of_key(env: EnvUnowned<'_>, _: JClass<'_>, of: Address, key: JByteArray<'_>) -> jlong {
+    run(env, |env| Ok(of.scheme()?.shard_of_key(&env.convert_byte_array(&key)?)?.cast_signed()))
+}
+
+#[jni_mangle("idgen.Native")]
 pub fn uuid_of_name<'local>(
     env: EnvUnowned<'local>,
     _: JClass<'local>,

@@ -35,12 +35,19 @@ public final class Ids implements AutoCloseable, LongSupplier, Serializable {
     /** Null in a handle for tests. */
     private final transient Settings settings;
     private final transient boolean isShared;
+    /** Null unless {@link #withField} has made this handle. */
+    private final transient WithField madeBy;
 
     Ids(long address, Settings settings, boolean isShared) {
+        this(address, settings, isShared, null);
+    }
+
+    private Ids(long address, Settings settings, boolean isShared, WithField madeBy) {
         handle = new Handle(address);
         scheme = new Scheme(handle);
         this.settings = settings;
         this.isShared = isShared;
+        this.madeBy = madeBy;
     }
 
     /**
@@ -149,6 +156,62 @@ public final class Ids implements AutoCloseable, LongSupplier, Serializable {
         return batch(count, this::nextString);
     }
 
+    /** Returns the next id for this shard, in a scheme with 64 bits. */
+    public long nextLongFor(long shard) {
+        scheme.require(Long.SIZE);
+        try {
+            return Native.nextLongFor(handle.address, shard);
+        } finally {
+            Reference.reachabilityFence(handle);
+        }
+    }
+
+    /** Returns the next id for this shard, in a scheme with 128 bits. */
+    public UUID nextUuidFor(long shard) {
+        scheme.require(2 * Long.SIZE);
+        long[] id = handle.call(ids -> Native.nextHalvesFor(ids, shard));
+        return new UUID(id[0], id[1]);
+    }
+
+    /** Returns the next id for this shard, in the scheme's text form. */
+    public String nextStringFor(long shard) {
+        return scheme.bits() == Long.SIZE ? scheme.format(nextLongFor(shard)) : scheme.format(nextUuidFor(shard));
+    }
+
+    /**
+     * Returns a handle on the same lease, whose ids all have this value in a data field. It is closed together
+     * with the handle that was opened. Closing it earlier frees its native memory, and closes no other handle.
+     */
+    public Ids withField(String name, long value) {
+        Objects.requireNonNull(name, "name");
+        boolean isMeasured = settings != null && settings.measured();
+        long address = handle.call(ids -> Native.withField(ids, name, value, isMeasured));
+        return new Ids(address, settings, false, new WithField(this, name, value));
+    }
+
+    /** The same as {@code withField("shard", shard)}. */
+    public Ids forShard(long shard) {
+        return withField("shard", shard);
+    }
+
+    /**
+     * Makes all later ids of a {@code lamport} handle greater than this id of another process. The call waits only
+     * if the id is ahead of the store's clock. An id that is too far ahead causes an {@link IdgenException}.
+     */
+    public void observe(long id) {
+        observeHalves(scheme.halves(id));
+    }
+
+    /** Does for {@code hlc} what {@link #observe(long)} does for {@code lamport}. */
+    public void observe(UUID id) {
+        observeHalves(scheme.halves(id));
+    }
+
+    /** Observes an id of {@code lamport} or {@code hlc} that is given in the scheme's text form. */
+    public void observe(String id) {
+        observeHalves(scheme.halves(id));
+    }
+
     /**
      * Returns the scheme, which reads, writes and inspects this handle's ids until the handle is closed.
      * It follows if the fleet changes its layout.
@@ -207,7 +270,18 @@ public final class Ids implements AutoCloseable, LongSupplier, Serializable {
         return address == 0 ? null : new Ids(address, copy, true);
     }
 
+    private void observeHalves(long[] id) {
+        try {
+            Native.observe(handle.address, id[0], id[1]);
+        } finally {
+            Reference.reachabilityFence(handle);
+        }
+    }
+
     private Object writeReplace() throws NotSerializableException {
+        if (madeBy != null) {
+            return madeBy;
+        }
         if (settings == null) {
             throw new NotSerializableException("each copy of a handle for tests would make the same ids");
         }

@@ -48,6 +48,14 @@ final class Native {
 
     static native long[] nextHalves(long ids);
 
+    static native long nextLongFor(long ids, long shard);
+
+    static native long[] nextHalvesFor(long ids, long shard);
+
+    static native long withField(long ids, String name, long value, boolean isMeasured);
+
+    static native void observe(long ids, long high, long low);
+
     static native String metrics(long handle);
 
     static native String[] health(long ids);
@@ -71,6 +79,8 @@ final class Native {
     static native String[] inspect(long scheme, long high, long low);
 
     static native long[] between(long scheme, long fromSeconds, int fromNanos, long toSeconds, int toNanos);
+
+    static native long shardOfKey(long scheme, byte[] key);
 
     static native long[] uuidOfName(int version, String namespace, byte[] name);
 

@@ -1,5 +1,6 @@
 package idgen;
 
+import java.nio.charset.StandardCharsets;
 import java.time.Instant;
 import java.util.List;
 import java.util.Locale;
@@ -95,7 +96,7 @@ public final class Scheme {
 
     /** Takes an id apart that is given in the scheme's text form. */
     public Inspection inspect(String text) {
-        return takeApart(parse(bits, text, null));
+        return takeApart(halves(text));
     }
 
     /** Returns the ids whose time is at or after {@code from}, and before {@code to}, if there are any. */
@@ -106,6 +107,20 @@ public final class Scheme {
     /** Returns the ids whose time is at or after {@code from}, and before {@code to}, if there are any. */
     public Optional<Range<UUID>> uuidsBetween(Instant from, Instant to) {
         return between(2 * Long.SIZE, from, to).map(ends -> new Range<>(uuid(ends, 0), uuid(ends, 2)));
+    }
+
+    /** Returns the shard of a key's UTF-8 bytes, which is the same in every language. */
+    public long shardOfKey(String key) {
+        if (!StandardCharsets.UTF_8.newEncoder().canEncode(key)) {
+            throw new IllegalArgumentException("the key has half of a surrogate pair, and so has no UTF-8 bytes");
+        }
+        return shardOfKey(key.getBytes(StandardCharsets.UTF_8));
+    }
+
+    /** Returns the shard of a key, which is the same in every language. */
+    public long shardOfKey(byte[] key) {
+        Objects.requireNonNull(key, "key");
+        return handle.call(scheme -> Native.shardOfKey(scheme, key));
     }
 
     void require(int width) {
@@ -137,12 +152,16 @@ public final class Scheme {
         return ends.length == 0 ? Optional.empty() : Optional.of(ends);
     }
 
-    private long[] halves(long id) {
+    long[] halves(String text) {
+        return parse(bits, text, null);
+    }
+
+    long[] halves(long id) {
         require(Long.SIZE);
         return new long[] {0, id};
     }
 
-    private long[] halves(UUID id) {
+    long[] halves(UUID id) {
         require(2 * Long.SIZE);
         return new long[] {id.getMostSignificantBits(), id.getLeastSignificantBits()};
     }

@@ -133,7 +133,7 @@ impl NativeIds {
 
     #[napi(catch_unwind)]
     pub fn try_generate(&self) -> Option<Id> {
-        let ids = self.slot.0.borrow();
+        let ids = self.slot.handle.borrow();
         let ids = ids.as_ref()?;
         Some(value(ids, ids.try_generate()?, self.is_bigint))
     }
@@ -150,6 +150,48 @@ impl NativeIds {
             Ok(Pending::new(async move { Ok(values(&ids, words.await?, is_bigint)) }))
         };
         self.slot.promise(env, call, |values| values)
+    }
+
+    #[napi]
+    pub fn generate_for(&self, env: &Env, shard: BigInt) -> napi::Result<Id> {
+        guard(|| {
+            let ids = self.slot.get()?;
+            let shard = unsigned("shard", &shard)?;
+            let id = match ids.try_generate_for(shard) {
+                Some(id) => id,
+                None => ids.with_field("shard", shard)?.generate_without_store()?,
+            };
+            Ok(value(&ids, id, self.is_bigint))
+        })
+        .map_err(|error| rejection(*env, error))
+    }
+
+    #[napi(catch_unwind)]
+    pub fn try_generate_for(&self, shard: BigInt) -> Option<Id> {
+        let ids = self.slot.get().ok()?;
+        Some(value(&ids, ids.try_generate_for(unsigned("shard", &shard).ok()?)?, self.is_bigint))
+    }
+
+    #[napi]
+    pub fn with_field(&self, name: String, value: BigInt) -> napi::Result<NativeIds, Code> {
+        let ids = throwing(|| self.slot.get()?.with_field(&name, unsigned(&name, &value)?))?;
+        let slot = Slot::derived(ids, &self.slot);
+        Ok(Self { slot: Rc::new(slot), is_bigint: self.is_bigint })
+    }
+
+    #[napi]
+    pub fn try_observe(&self, id: BigInt) -> napi::Result<bool, Code> {
+        throwing(|| self.slot.get()?.try_observe(unsigned("the id", &id)?))
+    }
+
+    #[napi]
+    pub fn observe(&self, id: BigInt) -> napi::Result<(), Code> {
+        throwing(|| self.slot.get()?.observe(unsigned("the id", &id)?).block())
+    }
+
+    #[napi(catch_unwind)]
+    pub fn observe_async<'env>(&self, env: &'env Env, id: BigInt) -> napi::Result<Object<'env>> {
+        self.slot.promise(env, |ids| Ok(ids.observe(unsigned("the id", &id)?)), |()| ())
     }
 
     #[napi(catch_unwind)]

@@ -54,7 +54,7 @@ unsafe extern "C" fn generate<const IS_BIGINT: bool>(
         &*slot.cast::<Slot<Ids>>()
     };
     let made = guard(|| {
-        let ids = slot.0.borrow();
+        let ids = slot.handle.borrow();
         let ids = ids.as_ref().ok_or_else(Error::closed)?;
         let id = ids.generate_without_store()?;
         // SAFETY: Node opens a handle scope for each call.

@@ -110,6 +110,11 @@ impl NativeScheme {
         throwing(|| self.now()?.at(i128::from(millis) * NANOS_PER_MILLI).map(Id::Number))
     }
 
+    #[napi]
+    pub fn shard_of_key(&self, key: &[u8]) -> napi::Result<u128, Code> {
+        throwing(|| self.now()?.shard_of_key(key).map(u128::from))
+    }
+
     /// The times are milliseconds since 1970.
     #[napi]
     pub fn between(&self, from: i64, to: i64) -> napi::Result<Option<(u128, u128)>, Code> {

@@ -1,6 +1,7 @@
 //! `Slot`: the handle behind a JavaScript object.
 
 use std::cell::RefCell;
+use std::rc::Rc;
 
 use idgen_binding::{Error, Pending};
 use napi::Env;
@@ -11,15 +12,25 @@ use crate::value::rejection;
 
 /// Holds a handle until it is closed. Closing frees the handle's memory and connection, and
 /// does not leave them to the garbage collector.
-pub(crate) struct Slot<T: Send + 'static>(pub(crate) RefCell<Option<T>>);
+pub(crate) struct Slot<T: Send + 'static> {
+    pub(crate) handle: RefCell<Option<T>>,
+    /// The slot that owns the lease. It is dropped later, so dropping this handle never waits.
+    owner: Option<Rc<Self>>,
+}
 
 impl<T: Clone + Send + 'static> Slot<T> {
     pub(crate) fn new(handle: T) -> Self {
-        Self(Some(handle).into())
+        Self { handle: Some(handle).into(), owner: None }
+    }
+
+    /// A slot for a handle on the lease of `source`. A program may make one for each id.
+    pub(crate) fn derived(handle: T, source: &Rc<Self>) -> Self {
+        let owner = source.owner.as_ref().unwrap_or(source);
+        Self { handle: Some(handle).into(), owner: Some(Rc::clone(owner)) }
     }
 
     pub(crate) fn get(&self) -> Result<T, Error> {
-        self.0.borrow().clone().ok_or_else(Error::closed)
+        self.handle.borrow().clone().ok_or_else(Error::closed)
     }
 
     /// Starts a call on the handle, as [`promise`] does.
@@ -38,14 +49,14 @@ impl<T: Clone + Send + 'static> Slot<T> {
         env: &'env Env,
         close: fn(&T) -> Result<(), Error>,
     ) -> napi::Result<Object<'env>> {
-        let handle = self.0.take();
+        let handle = self.handle.take();
         promise(env, Pending::blocking(move || handle.as_ref().map_or(Ok(()), close)), |()| ())
     }
 }
 
 impl<T: Send + 'static> Drop for Slot<T> {
     fn drop(&mut self) {
-        if let Some(handle) = self.0.take() {
+        if let Some(handle) = self.handle.take().filter(|_| self.owner.is_none()) {
             discard(handle);
         }
     }

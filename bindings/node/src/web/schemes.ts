@@ -28,6 +28,7 @@ const SCHEMES: Record<string, Scheme> = {
   sonyflake: snowflake(63, 24, "2014-09-01T00:00:00Z", 10),
   "sonyflake-v2": snowflake(63, 24, "2025-01-01T00:00:00Z", 10),
   instagram: snowflake(64, 23, "2011-08-24T21:07:01.721Z"),
+  sharded: snowflake(63, 22, "2020-01-01T00:00:00Z"),
   "unix-snowflake": snowflake(64, 22, "1970-01-01T00:00:00Z"),
   yitter: snowflake(63, 12, "2020-02-19T18:20:02Z"),
   "yitter-dotnet": snowflake(63, 12, "2020-02-20T02:20:02.020Z"),

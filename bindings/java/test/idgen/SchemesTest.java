@@ -1,0 +1,62 @@
+package idgen;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.time.Duration;
+import java.util.UUID;
+import java.util.stream.LongStream;
+import org.junit.jupiter.api.Test;
+
+/** Shards and logical clocks. */
+class SchemesTest {
+    @Test
+    void eachIdHasItsShard() throws Exception {
+        Ids one;
+        try (Ids ids = builder("sharded").open()) {
+            one = ids.forShard(42);
+            ids.forShard(1).close();
+            // So many calls pin the handle.
+            assertTrue(LongStream.range(0, 110_000).allMatch(n -> ids.nextLongFor(n % 1024) % 1024 == n % 1024));
+            assertEquals(2_000, LongStream.of(one.nextLongs(2_000)).filter(id -> id % 1024 == 42).distinct().count());
+            Ids copy = Traveller.read(Traveller.write(one));
+            assertEquals(42, copy.nextLong() % 1024);
+        }
+        assertThrows(IllegalStateException.class, one::nextLong);
+    }
+
+    @Test
+    void metricsCountTheIdsOfAllShards() {
+        try (Ids ids = builder("sharded").measured(true).open()) {
+            ids.nextLongFor(1);
+            ids.forShard(2).nextLongs(76);
+            assertTrue(ids.metrics().lines().anyMatch(line -> line.matches(".*_total\\{.*} 77")), ids.metrics());
+        }
+    }
+
+    @Test
+    void aWrongOrMissingShardIsAnIllegalArgument() {
+        try (Ids ids = builder("sharded").open()) {
+            assertThrows(IllegalArgumentException.class, ids::nextLong);
+            assertThrows(IllegalArgumentException.class, () -> ids.forShard(1024));
+            assertThrows(IllegalArgumentException.class, () -> ids.scheme().shardOfKey("\ud83e"));
+            assertEquals("shard -1 is not in 0..=1023 for the sharded layout",
+                assertThrows(IllegalArgumentException.class, () -> ids.nextLongFor(-1)).getMessage());
+        }
+    }
+
+    @Test
+    void aClockRefusesAWrongId() {
+        try (Ids lamport = builder("lamport").open(); Ids hlc = Ids.open("hlc")) {
+            assertThrows(IdgenException.class, () -> lamport.observe(Long.MAX_VALUE));
+            assertThrows(IdgenException.class, () -> hlc.observe(new UUID(1L << 62, 0)));
+            assertThrows(IllegalArgumentException.class, () -> lamport.observe("no id"));
+            assertThrows(IllegalArgumentException.class, () -> lamport.observe(-1));
+        }
+    }
+
+    private static Ids.Builder builder(String scheme) {
+        return Ids.builder(scheme).maxWait(Duration.ofMinutes(1));
+    }
+}

@@ -1,0 +1,47 @@
+//! Ids with data from the caller, such as a shard.
+
+use std::sync::Arc;
+
+use idgen::metrics::Metered;
+
+use super::{Ids, Shared};
+use crate::{Error, Pending};
+
+impl Ids {
+    /// A handle on the same lease, whose ids all have this value in a data field. Closing it closes no
+    /// other handle. It is closed together with the handle that was opened.
+    ///
+    /// # Errors
+    /// If the layout has no such data field, the value does not fit it, or the handle is closed.
+    pub fn with_field(&self, name: &str, value: u64) -> Result<Self, Error> {
+        self.check_open()?;
+        let ids = self.0.ids.with_field(name, value).map_err(Error::invalid)?;
+        let measured = self.0.measured.as_ref().map(|(all, metered)| {
+            (all.clone(), Metered::new(ids.clone(), metered.meter().clone()))
+        });
+        let owner = Some(self.owner().clone());
+        Ok(Self(Arc::new(Shared { measured, owner, ..self.0.on_same_lease(ids) })))
+    }
+
+    /// The next id for this shard, if there is one now. After `None`, call
+    /// [`generate_for`](Self::generate_for). Metrics count only that call.
+    #[must_use]
+    #[inline(always)]
+    pub fn try_generate_for(&self, shard: u64) -> Option<u128> {
+        if self.is_closed() || self.0.measured.is_some() {
+            return None;
+        }
+        self.0.ids.try_word_for(shard)
+    }
+
+    /// The next id for this shard. The call waits as [`generate`](Self::generate) does.
+    pub fn generate_for(&self, shard: u64) -> Pending<u128> {
+        let this = self.clone();
+        Pending::new(async move {
+            let begun = this.begin_call()?;
+            let made = this.0.ids.generate_for_async(shard).await.map(|id| id.word());
+            this.end_call(begun, made.as_ref().map(std::slice::from_ref).map_err(|error| *error))?;
+            Ok(made?)
+        })
+    }
+}

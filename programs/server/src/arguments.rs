@@ -8,8 +8,9 @@ use std::time::Duration;
 use clap::builder::{BoolishValueParser, TypedValueParser};
 use clap::parser::ValueSource;
 use clap::{Arg, Command};
-use idgen::Recipe;
 use idgen::config::parse_window;
+
+use crate::names::built_in_named;
 
 /// The text that follows the flags in `--help`.
 pub const EXAMPLES: &str = "\
@@ -142,7 +143,7 @@ impl Arguments {
     /// The values of `--generator`. Commas separate values only if each is a scheme or a file. So a
     /// file's name may have one, and an error quotes a wrong value whole, with any password hidden.
     pub(crate) fn generators(&self) -> Vec<&str> {
-        let is_scheme = |part: &str| idgen_guess::own_name(part).and_then(Recipe::named).is_some();
+        let is_scheme = |part: &str| idgen_guess::own_name(part).and_then(built_in_named).is_some();
         let is_known = |part: &str| is_scheme(part) || Path::new(part).exists();
         let values = self.generators.iter().flat_map(|value| {
             value.splitn(if value.split(',').all(is_known) { usize::MAX } else { 1 }, ',')

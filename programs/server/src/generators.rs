@@ -15,8 +15,9 @@ use tracing::{info, warn};
 
 use crate::arguments::Arguments;
 use crate::config::text;
+use crate::data::{self, USUAL_PARAMETERS};
 use crate::error::Error;
-use crate::names::{first_name, renamed};
+use crate::names::{built_in, built_in_named, first_name, renamed};
 use crate::refusal::{Reason, Refusal};
 use crate::served::Served;
 
@@ -80,7 +81,9 @@ impl Generators {
         let named: Vec<_> = named.collect::<Result<_, Error>>()?;
         for &(value, recipe) in &named {
             if arguments.node().is_some() {
-                recipe.check().map_err(|error| Error::usage(format!("--node: {error}")))?;
+                recipe
+                    .check_settings()
+                    .map_err(|error| Error::usage(format!("--node: {error}")))?;
             }
             // The operator may serve an old layout beside its successor.
             let first = first_name(&recipe);
@@ -93,7 +96,7 @@ impl Generators {
                 return Err(Error::usage(message));
             }
         }
-        for recipe in Recipe::built_in() {
+        for recipe in built_in() {
             generators.add(recipe.scheme.name, with_node(recipe));
         }
         Ok(generators)
@@ -243,16 +246,22 @@ impl Generators {
 /// Reads a value of `--generator`: the name of a scheme, or else the path of a file.
 fn recipe(value: &str) -> Result<Recipe, Error> {
     let path = Path::new(value);
-    match Recipe::named(value) {
+    match built_in_named(value) {
         Some(recipe) => Ok(recipe),
         None if path.exists() => {
             let recipe = validate_config(&text::read(path)?);
             let recipe = recipe.map_err(|error| text::fault(path, error))?;
-            // No request can give data.
-            recipe.scheme.refuse_data().map_err(|error| text::fault(path, error))?;
-            Ok(recipe)
+            match USUAL_PARAMETERS.iter().find(|name| data::has_field(&recipe.scheme, name)) {
+                Some(name) => Err(text::fault(
+                    path,
+                    format!(
+                        "the data field '{name}' has the name of a parameter of /v1/ids; rename it"
+                    ),
+                )),
+                None => Ok(recipe),
+            }
         }
-        None => own_name(value).and_then(Recipe::named).ok_or_else(|| {
+        None => own_name(value).and_then(built_in_named).ok_or_else(|| {
             Error::usage(format!(
                 "--generator: '{value}' is neither a file nor a scheme with a generator; see \
              `idgen schemes`"

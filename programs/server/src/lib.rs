@@ -33,6 +33,7 @@ mod advice;
 mod arguments;
 mod borrowers;
 mod config;
+mod data;
 mod departure;
 mod error;
 mod generators;

@@ -6,6 +6,16 @@
 
 use idgen::{Name, Recipe};
 
+/// The built-in schemes that the server makes, also those whose requests must give data.
+pub(crate) fn built_in() -> impl Iterator<Item = Recipe> {
+    let entries = idgen::catalog().iter().chain(idgen::presets());
+    entries.filter_map(|entry| Recipe::load_with_data(entry.scheme.name.as_str()).ok())
+}
+
+pub(crate) fn built_in_named(name: &str) -> Option<Recipe> {
+    built_in().find(|recipe| recipe.scheme.name.as_str() == name)
+}
+
 /// The name that a generator had before its first change of layout.
 pub(crate) fn first_name(recipe: &Recipe) -> Name {
     let own = recipe.scheme.name;

@@ -1,5 +1,6 @@
 //! A running generator, which fills requests without blocking a thread.
 
+use std::borrow::Cow;
 use std::time::Duration;
 
 use idgen::clock::{Clock, SystemClock};
@@ -32,6 +33,8 @@ pub(crate) struct Order<'a> {
     pub(crate) caller: &'a Caller,
     pub(crate) charge: Charge<'a>,
     pub(crate) served: &'a Served,
+    /// The generator's handle, with the request's data.
+    pub(crate) ids: Cow<'a, AnyIds>,
     pub(crate) count: usize,
     pub(crate) max_wait: Duration,
 }
@@ -63,7 +66,7 @@ impl Served {
         if recipe.needs_node() {
             // The lease has started, so a store that cannot list its namespaces is no reason to
             // fail.
-            let is_built_in = |name: &str| Recipe::named(name).is_some();
+            let is_built_in = |name: &str| idgen::find(name).is_some();
             let warnings = overlaps(place.records(), Some(recipe.scheme.name), &is_built_in);
             warnings.unwrap_or_default().iter().for_each(|warning| warn!("{warning}"));
         }
@@ -81,6 +84,14 @@ impl Served {
         recipe.scheme = Scheme { name: recipe.scheme.name, ..*self.ids.scheme() };
         recipe.succession = self.ids.succession().copied().or(recipe.succession);
         recipe
+    }
+
+    /// The handle whose ids have these values in their data fields.
+    pub(crate) fn ids_with(&self, values: &[(Name, u64)]) -> Result<Cow<'_, AnyIds>, Refusal> {
+        values.iter().try_fold(Cow::Borrowed(&self.ids), |ids, (name, value)| {
+            let ids = ids.with_field(name.as_str(), *value);
+            ids.map(Cow::Owned).map_err(|error| Reason::BadRequest.because(error))
+        })
     }
 
     pub(crate) fn health(&self) -> Health {
@@ -140,7 +151,7 @@ impl<'a> Order<'a> {
 
     /// Makes the ids, and passes them to `write` piece by piece. No piece is empty.
     pub(crate) async fn fill(self, mut write: impl FnMut(&[u128])) -> Result<(), Refusal> {
-        let Served { ids, meter, .. } = self.served;
+        let Self { ids, served: Served { meter, .. }, .. } = &self;
         let (mut single, mut piece) = ([0], Vec::new());
         let words: &mut [u128] = if self.count == 1 {
             &mut single
@@ -170,7 +181,7 @@ impl<'a> Order<'a> {
     /// Waits in the generator's queue, and returns how many ids the front of `piece` has then. All
     /// waits of a request share one `max_wait`.
     async fn wait(&self, first_stall: Instant, piece: &mut [u128]) -> Result<usize, Refusal> {
-        let Served { ids, meter, .. } = self.served;
+        let Self { ids, served: Served { meter, .. }, .. } = &self;
         let left = self.max_wait.saturating_sub(first_stall.elapsed());
         let max_wait = |stall| match stall {
             // The store is failing. Refuse at once, so that the client can try another replica.

@@ -23,6 +23,7 @@ use crate::access::{Caller, Source};
 use crate::advice::Advice;
 use crate::arguments::Arguments;
 use crate::config::{Config, Limits};
+use crate::data::{self, Parameter};
 use crate::error::Error;
 use crate::generators::Generators;
 use crate::leftovers::{Leftovers, earlier_folder};
@@ -129,15 +130,19 @@ impl Service {
         caller: &'a Caller,
         namespace: &str,
         count: u64,
+        data: &[Parameter<'_>],
     ) -> Result<Order<'a>, Refusal> {
         let refused = |refusal| caller.refused(refusal);
         let namespace = self.generators.own_name(namespace);
         caller.check_namespace(namespace).map_err(refused)?;
         let limits = self.config().limits;
         let size = batch_size(count, &limits).map_err(refused)?;
+        let recipe = self.generators.recipe(namespace).map_err(refused)?;
+        let values = data::values(&recipe.scheme, data).map_err(refused)?;
         let served = self.generators.get(namespace, limits.max_wait).await.map_err(refused)?;
+        let ids = served.ids_with(&values).map_err(refused)?;
         let charge = caller.charge(count).map_err(refused)?;
-        Ok(Order { caller, charge, served, count: size, max_wait: limits.max_wait })
+        Ok(Order { caller, charge, served, ids, count: size, max_wait: limits.max_wait })
     }
 
     /// Takes `count` consecutive numbers from a sequence, after checking the caller's rights and

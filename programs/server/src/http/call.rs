@@ -16,6 +16,7 @@ use tokio::time::timeout;
 
 use super::source;
 use crate::access::{Caller, Source};
+use crate::data::Parameter;
 use crate::refusal::{Reason, Refusal};
 use crate::service::Service;
 use crate::taken::{Form, Taken};
@@ -139,10 +140,23 @@ impl Call {
         &self,
         names: [&str; N],
     ) -> Result<[Option<Cow<'_, str>>; N], Refusal> {
+        self.parameters_and(names, |_| false)
+    }
+
+    /// Like [`parameters`](Self::parameters), but offers each other parameter to `take`, which returns
+    /// whether it knows that one.
+    pub(super) fn parameters_and<'a, const N: usize>(
+        &'a self,
+        names: [&str; N],
+        mut take: impl FnMut(Parameter<'a>) -> bool,
+    ) -> Result<[Option<Cow<'a, str>>; N], Refusal> {
         let mut values = [const { None }; N];
         // Some clients add a parameter `_` with a random value to get past caches.
         for (key, value) in self.pairs().filter(|(key, _)| key != "_") {
             let Some(index) = names.iter().position(|name| *name == key) else {
+                if take((key.clone(), value)) {
+                    continue;
+                }
                 let (key, names) = (excerpt(&key), names.join(", "));
                 let message = format!("there is no parameter '{key}'; this route takes: {names}");
                 return Err(Reason::BadRequest.because(message));

@@ -9,6 +9,7 @@ use serde_json::{Value, json};
 use super::answer::{self, Answer};
 use super::call::{self, Call, Format, Name};
 use crate::config::MAX_ID_BYTES;
+use crate::data::{self, USUAL_PARAMETERS};
 use crate::memory::Buffer;
 use crate::refusal::{Reason, Refusal};
 
@@ -40,7 +41,16 @@ pub(super) async fn describe(Name(namespace): Name, call: Call) -> Answer {
 /// Makes the ids that a request asks for, and returns the content type and the body.
 pub(super) async fn batch(call: &Call, namespace: &str) -> Result<(HeaderValue, Buffer), Refusal> {
     let caller = call.caller()?;
-    let [count, format, form] = call.parameters(["count", "format", "form"])?;
+    let mut data = Vec::new();
+    let [count, format, form] = call.parameters_and(USUAL_PARAMETERS, |parameter| {
+        let generators = &call.service.generators;
+        let name = generators.own_name(namespace);
+        // `order` refuses a namespace that is unknown or forbidden, and tells nothing of its fields.
+        let recipe = generators.recipe(name).ok().filter(|_| caller.may_use(name));
+        let is_taken = recipe.is_none_or(|it| data::has_field(&it.scheme, &parameter.0));
+        data.push(parameter);
+        is_taken
+    })?;
     let count = call::count("count", count.as_deref())?;
     let format = call.format(format.as_deref())?;
     let form = form.map(|form| form.parse::<Form>()).transpose();
@@ -48,7 +58,7 @@ pub(super) async fn batch(call: &Call, namespace: &str) -> Result<(HeaderValue, 
 
     // One id shows a probe that the generator works.
     let count = if call.is_probe() { count.min(1) } else { count };
-    let order = call.service.order(&caller, namespace, count).await?;
+    let order = call.service.order(&caller, namespace, count, &data).await?;
     let scheme = order.scheme();
     let writer = Writer { scheme, format, form: form.unwrap_or(scheme.text) };
     let mut buffer = call.service.buffer(count, writer.id_bytes())?;
@@ -125,6 +135,7 @@ fn description(recipe: &Recipe) -> Value {
         "scheme": name.as_str(),
         "bits": layout.width(),
         "layout": layout.to_string(),
+        "data": layout.data_fields().map(|field| field.name().to_string()).collect::<Vec<_>>(),
         "form": text.name(),
         "epoch_unix_nanos": timebase.map(|base| base.epoch().as_nanos().to_string()),
         "tick_nanos": timebase.map(|base| base.tick_nanos()),

@@ -29,6 +29,6 @@ async fn segment(Name(key): Name, call: Call) -> Answer {
 async fn snowflake(call: Call) -> Answer {
     let mut id = 0;
     let caller = call.caller()?;
-    call.service.order(&caller, LEAF, 1).await?.fill(|words| id = words[0]).await?;
+    call.service.order(&caller, LEAF, 1, &[]).await?.fill(|words| id = words[0]).await?;
     Ok(answer::with_type(answer::TEXT, id.to_string()))
 }

@@ -41,22 +41,54 @@ fn schemes_have_the_names_that_the_command_knows() {
 fn every_scheme_of_the_catalog_is_served() {
     let server = Server::start("");
     let check = |scheme: idgen::Scheme| {
-        let reply = server.get(&format!("/v1/ids/{}?count=300&format=text", scheme.name));
+        let data: String =
+            scheme.layout.data_fields().map(|it| format!("&{}=1", it.name())).collect();
+        let reply = server.get(&format!("/v1/ids/{}?count=300&format=text{data}", scheme.name));
+        if ["uuid-v3", "uuid-v5", "uuid-v8"].contains(&scheme.name.as_str()) {
+            return reply.assert_refused(404, "no generator");
+        }
         if scheme.name.as_str() == "baidu" {
             return reply.assert_refused(410, "has ended");
         }
         let ids: HashSet<_> = reply.text().lines().map(|id| scheme.parse(id).expect(id)).collect();
         assert_eq!(ids.len(), 300);
-        let binary = server.get(&format!("/v1/ids/{}?format=binary", scheme.name)).body;
+        let binary = server.get(&format!("/v1/ids/{}?format=binary{data}", scheme.name)).body;
         let word = binary.iter().fold(0, |word, byte| word << 8 | u128::from(*byte));
         assert_eq!(binary.len() as u64 * 8, u64::from(scheme.layout.width()));
         assert_eq!(scheme.parse(&scheme.format(word)), Ok(word));
     };
     thread::scope(|scope| {
-        for entry in idgen::catalog().iter().filter(|entry| entry.generates()) {
+        for entry in idgen::catalog() {
             scope.spawn(|| check(entry.scheme));
         }
     });
+}
+
+#[test]
+fn a_request_must_give_each_data_field_once() {
+    let folder = TempDir::new().unwrap();
+    let scheme = "[scheme]\nname = 'pins'\nepoch = 2024-01-01\ntick = '1ms'\n\
+                  layout = 'tick=41:node=6:sequence=6:kind(data)=2:shard(data)=8'";
+    fs::write(folder.path().join("pins.toml"), scheme).unwrap();
+    let server = Server::start_in(folder, "", &["--generator", "pins.toml,sharded", "--node", "3"]);
+    assert_eq!(server.get("/v1/generators/pins").json()["data"], json!(["kind", "shard"]));
+    // So many ids have to wait for the clock.
+    let many = server.get("/v1/ids?shard=42&kind=2&count=5000&format=text");
+    let one = server.request("POST /v1/ids/pins", "", r#"{"shard":42,"kind":2,"format":"text"}"#);
+    let texts = many.text().lines().chain(one.text().lines());
+    let ids: HashSet<u64> = texts.map(|id| id.parse().unwrap()).collect();
+    assert!(ids.len() == 5_001 && ids.iter().all(|id| id % 1_024 == 2 << 8 | 42));
+    for (rest, message) in [
+        ("sharded", "add the parameter shard=N, with N in 0..=1023"),
+        ("pins?shard=1", "add the parameter kind=N"),
+        ("sharded?shard=1024", "'1024' is not a whole number in 0..=1023"),
+        ("sharded?shard=-1", "'-1' is not"),
+        ("sharded?shard=1&shard=2", "given twice"),
+        ("sharded?shard=1&kind=2", "no parameter 'kind'"),
+        ("instagram?shard=1", "no parameter 'shard'"),
+    ] {
+        server.get(&format!("/v1/ids/{rest}")).assert_refused(400, message);
+    }
 }
 
 #[test]

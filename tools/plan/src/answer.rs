@@ -14,6 +14,7 @@ use crate::fleet::Fleet;
 use crate::load::{Architecture, Load};
 use crate::properties::column;
 use crate::spelling::{amount, chance, counted, dollars, rate, span};
+use crate::store_limits;
 use crate::wish::Wish;
 
 /// A way to generate the ids for a workload, such as the recommended one or the runner-up.
@@ -116,7 +117,11 @@ fn reason(judged: &Judged, load: &Load) -> String {
             };
             let nodes = if candidate.has_shard() { "shard" } else { "generator" };
             let (nodes, each) = (counted(node.available, nodes), rate(burst.sustained_rate, "id"));
-            format!("It has room for {nodes} with {each} each, {until}, and {gain}.")
+            let shards = candidate.shards_as_data().map(|shards| {
+                format!(" Each generator makes ids for any of {}.", counted(shards, "shard"))
+            });
+            let shards = shards.unwrap_or_default();
+            format!("It has room for {nodes} with {each} each, {until}, and {gain}.{shards}")
         }
         (Basis::NodeIds, None) => {
             format!("It counts events in causal order without a clock, in {bits} bits, {until}.")
@@ -185,6 +190,9 @@ fn advantage(best: &Judged, other: &Judged, load: &Load) -> String {
         Basis::NodeIds if theirs.is_wide() => {
             "you cannot foresee the size of the fleet, the peak rate or the lifetime".into()
         }
+        Basis::NodeIds if theirs.has_shard() && ours.shards_as_data().is_some() => {
+            "each shard has only one writer".into()
+        }
         Basis::NodeIds if theirs.max_generators() > ours.max_generators() => {
             format!("you may grow to {} node ids", amount(theirs.max_generators().unwrap_or(1.0)))
         }
@@ -207,11 +215,24 @@ fn advantage(best: &Judged, other: &Judged, load: &Load) -> String {
 fn instead(wish: Wish, judged: &Judged, load: &Load) -> String {
     let Judged { candidate, capacity, collisions, .. } = judged;
     let (bits, fleet) = (candidate.bits, Fleet::compute(candidate, load));
+    let store_limit = match wish {
+        Wish::Peak => store_limits::of_peak(candidate, load),
+        Wish::Machines if capacity.node.is_some_and(|room| room.fits()) => {
+            store_limits::of_fleet(candidate, load)
+        }
+        _ => None,
+    };
+    if let Some(sentence) = store_limit {
+        return sentence;
+    }
     match wish {
         Wish::JavaScript => format!("Ids have {bits} bits, not 53: send them as strings."),
         Wish::Sorted => "Sort by a column with the time instead.".into(),
+        Wish::Architecture if load.architecture == Some(Architecture::TicketServer) && !candidate.can_be_served(load) => {
+            "A server observes no id and holds no shard's node id, so your processes make these ids.".into()
+        }
         Wish::Architecture => format!(
-            "It cannot make these ids at this peak, so the plan uses another: {}.",
+            "It cannot make such ids, or not at this peak, so the plan uses another: {}.",
             architecture_for(candidate, load)
         ),
         Wish::Sequential => "Ids are large and far apart.".into(),
@@ -220,7 +241,10 @@ fn instead(wish: Wish, judged: &Judged, load: &Load) -> String {
             let needed = counter.map_or(bits, |room| room.bits_needed);
             format!("These ids take {needed} bits, and {} are allowed.", load.column_bits())
         }
-        Wish::Sharded => "Keep the shard in a column of its own.".into(),
+        Wish::Sharded => match candidate.shards_as_data() {
+            Some(shards) => format!("There is room for {}.", counted(shards, "shard")),
+            None => "Keep the shard in a column of its own.".into(),
+        },
         Wish::Risk => format!(
             "The chance of a collision is up to {}: keep a unique index, and retry.",
             chance(collisions.as_ref().map_or(0.0, |it| it.lifetime_in_peaks))
@@ -236,7 +260,7 @@ fn instead(wish: Wish, judged: &Judged, load: &Load) -> String {
             amount(load.burst as f64)
         ),
         Wish::Peak => {
-            let in_process = capacity.burst.map(|burst| (burst.sustained_rate, fleet.busiest_rate));
+            let in_process = capacity.burst.map(|burst| (burst.sustained_rate, fleet.needed_rate(load)));
             let (most, needed) = in_process.unwrap_or((load.server_rate, load.peak));
             format!("A generator makes {}, and needs {}.", rate(most, "id"), rate(needed, "id"))
         }

@@ -114,18 +114,31 @@ impl Deployment {
 /// The architecture that the load asks for, if the candidate can run there. Otherwise the
 /// candidate's usual architecture.
 pub(crate) fn architecture_for(candidate: &Candidate, load: &Load) -> Architecture {
-    // `idgen sql` writes functions for PostgreSQL only.
+    // `idgen sql` writes functions for PostgreSQL only, and they take no data.
     let runs_in_shards = candidate.has_shard()
+        && candidate.data_fields().next().is_none()
         && load.database == Database::Postgres
         && Fleet::compute(candidate, load).busiest_rate <= load.server_rate;
     match (candidate.basis, load.architecture) {
         (Basis::Sequence, _) => Architecture::DatabaseSequence,
         (Basis::Names(_), _) => Architecture::Embedded,
+        (_, Some(Architecture::TicketServer)) if !candidate.can_be_served(load) => {
+            Architecture::Embedded
+        }
         (_, Some(asked @ (Architecture::Embedded | Architecture::TicketServer))) => asked,
         (Basis::Ranges, _) => Architecture::TicketServer,
         _ if runs_in_shards => Architecture::ShardedDatabase,
         _ => Architecture::Embedded,
     }
+}
+
+/// Whether the generators need a server that grants their node ids or ranges.
+pub(crate) fn needs_store(candidate: &Candidate, load: &Load) -> bool {
+    let is_shared = match architecture_for(candidate, load) {
+        Architecture::Embedded => load.machines > 1,
+        other => other == Architecture::TicketServer,
+    };
+    is_shared && matches!(candidate.basis, Basis::NodeIds | Basis::Ranges)
 }
 
 fn order(candidate: &Candidate) -> String {
@@ -144,6 +157,7 @@ fn reveals(candidate: &Candidate) -> String {
         Basis::Random(_) if candidate.timebase().is_none() => "nothing".into(),
         Basis::Random(_) | Basis::Sequence | Basis::Ranges => format!("{when}, rate"),
         _ if candidate.has_shard() => format!("{when}, rate, shard"),
+        _ if candidate.shards_as_data().is_some() => format!("{when}, rate, machine, shard"),
         _ => format!("{when}, rate, machine"),
     }
 }

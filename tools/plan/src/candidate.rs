@@ -4,11 +4,12 @@ use std::time::Duration;
 
 use idgen_core::blueprint::Method;
 use idgen_core::catalog::{Entry, Settings};
-use idgen_core::layout::{Kind, Layout};
+use idgen_core::layout::{Field, Kind, Layout};
 use idgen_core::{Scheme, Timebase, UnixTime};
 
 use crate::bits::values_of;
 use crate::load::{Database, Load};
+use crate::wish::Wish;
 
 /// UUIDv7 and ULID have 48 bits for the time, but our generators count ticks in only 44 of them.
 const COUNTED_TICK_BITS: u32 = 44;
@@ -58,6 +59,7 @@ impl Candidate {
         let own = Self::of_scheme(entry.scheme);
         let layout = &entry.scheme.layout;
         let basis = match entry.scheme.name.as_str() {
+            _ if layout.data_fields().next().is_some() => Basis::NodeIds,
             _ if !entry.generates() => Basis::Names(layout.payload_bits()),
             _ if entry.needs_node() => Basis::NodeIds,
             // Treat the counter's bits as random, because the counter starts at a random value. In
@@ -144,13 +146,37 @@ impl Candidate {
         self.layout().is_some_and(|it| it.width() == 64 && it.fields()[0].kind() == Kind::Tick)
     }
 
+    /// The fields that the caller fills with each id.
+    pub(crate) fn data_fields(&self) -> impl Iterator<Item = &Field> {
+        self.layout().into_iter().flat_map(Layout::data_fields)
+    }
+
+    /// The number of shards, if the shard is data. Any generator then makes ids for any of them.
+    pub(crate) fn shards_as_data(&self) -> Option<f64> {
+        let field = self.data_fields().find(|field| field.name().as_str() == "shard")?;
+        Some(values_of(field.bits().into()))
+    }
+
+    /// Whether the shard is the node id, so that each shard has one generator.
     pub(crate) fn has_shard(&self) -> bool {
         self.layout().is_some_and(|it| it.fields().iter().any(|field| field.kind() == Kind::Shard))
     }
 
-    /// The number of shards that the load asks for, or `None` if the layout has no shard field.
+    /// The number of shards that the load asks for, or `None` if the shard is not the node id.
     pub(crate) fn shards(&self, load: &Load) -> Option<u64> {
         load.shards.filter(|_| self.has_shard())
+    }
+
+    /// Whether the generator is a leased counter without time, such as Lamport's clock.
+    pub(crate) fn is_leased_counter(&self) -> bool {
+        self.basis == Basis::NodeIds && self.timebase().is_none()
+    }
+
+    /// Whether a ticket server can make these ids. It observes no id, and leases any node id instead of
+    /// a shard's.
+    pub(crate) fn can_be_served(&self, load: &Load) -> bool {
+        let must_observe = load.wants(Wish::Causal) && self.is_one_of(&["hlc", "lamport"]);
+        !must_observe && self.shards(load).is_none()
     }
 
     pub(crate) fn is_wide(&self) -> bool {

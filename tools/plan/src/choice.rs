@@ -12,9 +12,10 @@ use crate::candidate::{Basis, Candidate};
 use crate::capacity::{Capacity, Room};
 use crate::collisions::Collisions;
 use crate::cost::{price_of_store, price_of_width};
-use crate::design::design;
+use crate::design::{design, design_with_shard_as_data};
 use crate::fleet::Fleet;
-use crate::load::{JAVASCRIPT_BITS, Load};
+use crate::load::{Architecture, JAVASCRIPT_BITS, Load};
+use crate::store_limits;
 use crate::wish::Wish;
 
 /// With fewer random bits, an id counts as guessable.
@@ -57,7 +58,10 @@ impl Judged {
             Wish::Bits => {
                 candidate.bits - u32::from(candidate.has_tick_in_sign_bit()) <= load.column_bits()
             }
-            Wish::Sharded => candidate.has_shard(),
+            Wish::Sharded => {
+                candidate.has_shard()
+                    || candidate.shards_as_data() >= load.shards.map(|it| it as f64)
+            }
             Wish::Risk => collisions.as_ref().is_none_or(|it| it.lifetime_in_peaks <= load.risk),
             Wish::NoCoordination => collisions.is_some() || load.machines == 1,
             Wish::Causal => basis == Basis::Sequence || candidate.is_one_of(&["hlc", "lamport"]),
@@ -71,8 +75,12 @@ impl Judged {
             Wish::FromNames => matches!(basis, Basis::Names(_)),
             Wish::Years => fits(capacity.time) && fits(capacity.counter),
             Wish::Peak if basis == Basis::Sequence => load.peak <= load.server_rate,
-            Wish::Peak => fits(capacity.sequence),
-            Wish::Machines => fits(capacity.node),
+            Wish::Peak => {
+                fits(capacity.sequence) && store_limits::of_peak(candidate, load).is_none()
+            }
+            Wish::Machines => {
+                fits(capacity.node) && store_limits::of_fleet(candidate, load).is_none()
+            }
         }
     }
 }
@@ -141,7 +149,14 @@ fn candidates(catalog: &[Entry], load: &Load, today: UnixTime) -> Vec<Candidate>
     let integers: Vec<_> = if load.shards.is_some() {
         // Instagram's ids overflow a signed 64-bit integer in 2046, so prefer a custom layout,
         // which has a recent epoch.
-        designed.chain(named(&["instagram"])).collect()
+        let one_for_each_shard = designed.chain(named(&["instagram"]));
+        // Outside the database, those need a process for each shard, and a shard as data does not.
+        let (in_database, in_processes): (Vec<_>, _) = one_for_each_shard
+            .partition(|it| architecture_for(it, load) == Architecture::ShardedDatabase);
+        let sharded = named(&["sharded"]).into_iter().map(|it| with_block(it, load));
+        let others = widths.iter().filter_map(|&bits| design_with_shard_as_data(load, today, bits));
+        let as_data = sharded.chain(others.map(Candidate::of_scheme)).collect();
+        [in_database, as_data, in_processes].concat()
     } else {
         let usual = named(&["snowflake", "js53"]).into_iter().map(|it| with_block(it, load));
         usual.chain(named(&["sonyflake-v2"])).chain(designed).collect()

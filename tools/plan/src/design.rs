@@ -50,6 +50,20 @@ pub(crate) fn design(load: &Load, today: UnixTime, bits: u32) -> Option<Scheme> 
     too_short.into_iter().filter(|it| !it.has_ended(today)).max_by_key(|it| it.capacity().last)
 }
 
+/// Designs a layout whose lowest bits take the shard as data, as those of `sharded` do.
+pub(crate) fn design_with_shard_as_data(load: &Load, today: UnixTime, bits: u32) -> Option<Scheme> {
+    let shard = bits_for(load.shards? as f64).max(1);
+    let rest = design(&Load { shards: None, ..load.clone() }, today, bits.checked_sub(shard)?)?;
+    let fields = format!(
+        "tick={}:node={}:sequence={}:shard(data)={shard}",
+        rest.layout.tick_bits(),
+        rest.layout.node_bits(),
+        rest.layout.sequence_bits()
+    );
+    let name = Name::try_new(&format!("{}-{shard}", rest.name)).ok()?;
+    Some(Scheme { name, layout: fields.parse().ok()?, ..rest })
+}
+
 /// The bits that the load needs for the node id and for the sequence.
 pub(crate) fn needed_bits(load: &Load, tick: Duration) -> [u32; 2] {
     let fleet = Fleet::as_wished(load);

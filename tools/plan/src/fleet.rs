@@ -11,6 +11,10 @@ use crate::load::{Architecture, Load};
 /// If a process stops renewing its lease, the store by default frees its node id after this time.
 const TIME_TO_LIVE_SECONDS: f64 = 60.0;
 
+/// A ticket server must make a batch within this time. That is half of its default `max-wait`, because
+/// other requests take turns with it.
+const BATCH_SECONDS: f64 = 2.5;
+
 /// How many generators and node ids a load needs, and how often they write to the store.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize)]
 #[non_exhaustive]
@@ -41,17 +45,28 @@ impl Fleet {
         self.node_ids <= available - (available / 2.0).floor()
     }
 
+    /// The ids a second that one generator must be able to make.
+    pub(crate) fn needed_rate(&self, load: &Load) -> f64 {
+        match load.architecture {
+            Some(Architecture::TicketServer) => {
+                self.busiest_rate.max(load.batch as f64 / BATCH_SECONDS)
+            }
+            _ => self.busiest_rate,
+        }
+    }
+
     /// How many ids a tick must hold for the busiest generator, and for the load's burst. A burst
     /// may also use the ticks within the `drift`.
     pub(crate) fn ids_per_tick(&self, load: &Load, tick: Duration, drift: Duration) -> f64 {
         let ticks = (drift.as_nanos() / tick.as_nanos() + 1) as f64;
-        (self.busiest_rate * tick.as_secs_f64()).max(load.burst as f64 / ticks)
+        (self.needed_rate(load) * tick.as_secs_f64()).max(load.burst as f64 / ticks)
     }
 
     /// Computes the fleet for a candidate. If the load has shards, each shard counts as one
     /// generator, but only if the candidate's layout has a shard field.
     pub(crate) fn compute(candidate: &Candidate, load: &Load) -> Self {
-        Self::as_wished(&Load { shards: candidate.shards(load), ..load.clone() })
+        let architecture = load.architecture.filter(|_| candidate.can_be_served(load));
+        Self::as_wished(&Load { shards: candidate.shards(load), architecture, ..load.clone() })
     }
 
     /// Computes the fleet from the load alone. Unlike `compute`, this assumes that the scheme has a

@@ -43,6 +43,7 @@ mod rust_code;
 mod setup;
 mod spelling;
 mod storage;
+mod store_limits;
 mod successor;
 mod successor_plan;
 mod wish;

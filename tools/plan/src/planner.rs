@@ -103,13 +103,6 @@ impl<'a> Planner<'a> {
         settings: Settings,
     ) -> Result<Plan, LoadError> {
         let load = load.completed()?;
-        let is_built_in = self.catalog.iter().any(|entry| entry.scheme == scheme);
-        if is_built_in && scheme.layout.shard_field().is_some() {
-            return Err(LoadError(format!(
-                "the planner has no model of {} ids; `idgen schemes {0}` shows their limits",
-                scheme.name
-            )));
-        }
         if let Some(base) = scheme.timebase.filter(|base| base.epoch() > self.today) {
             let [epoch, today] = [base.epoch(), self.today].map(day);
             let message = format!("the epoch {epoch} is after {today}; choose an earlier epoch");
@@ -129,6 +122,14 @@ impl<'a> Planner<'a> {
         // A shard has a fixed node id, which a reserve could set aside.
         let has_reserve = candidate.shards(&load).is_none()
             && best.capacity.node.is_none_or(|room| fleet.has_room_for_reserve(room.available));
+        let deployment = |architecture| {
+            let mut deployment = Deployment::new(architecture, candidate, &load);
+            if architecture == answer.architecture {
+                deployment.carries_peak &=
+                    ![Wish::Peak, Wish::Machines].iter().any(|it| best.unmet.contains(it));
+            }
+            deployment
+        };
         Plan {
             checked: false,
             runner_up: runner_up(best, ranking).map(|other| Answer::runner_up(best, other, &load)),
@@ -138,7 +139,7 @@ impl<'a> Planner<'a> {
             collisions: best.collisions.clone(),
             collisions_of_others: self.collisions_of_others(&answer.name, &load),
             fleet,
-            architectures: Architecture::ALL.map(|it| Deployment::new(it, candidate, &load)).into(),
+            architectures: Architecture::ALL.map(deployment).into(),
             cost: Cost::compute(
                 candidate,
                 answer.architecture,
@@ -190,10 +191,9 @@ impl<'a> Planner<'a> {
 }
 
 impl Plan {
-    /// Whether the load is sharded, and the chosen scheme puts the shard's number in its ids.
-    pub(crate) fn is_sharded(&self) -> bool {
-        self.load.shards.is_some()
-            && self.answer.gives_way.iter().all(|it| it.wish != Wish::Sharded)
+    /// Whether the load is sharded, and the chosen scheme has the shard as its node id.
+    pub(crate) fn has_generator_for_each_shard(&self) -> bool {
+        self.answer.scheme.and_then(|it| Candidate::of_scheme(it).shards(&self.load)).is_some()
     }
 
     /// Records the median time to get one id in an architecture. `method` says what was measured.

@@ -75,7 +75,7 @@ pub(crate) fn column(scheme: Option<&Scheme>, bits: u32, database: Database) -> 
 
 fn table(catalog: &[Entry], head: &[&str], cells: &dyn Fn(&Entry) -> Vec<String>) -> String {
     let mut table = format!("| {} |\n|{}\n", head.join(" | "), "---|".repeat(head.len()));
-    // The planner leaves out a scheme whose ids take a shard from the caller.
+    // The entry of a scheme whose ids take a shard has no generator, and so gives no sample.
     for entry in catalog.iter().filter(|entry| entry.scheme.layout.shard_field().is_none()) {
         table += &format!("| `{}` | {} |\n", entry.scheme.name, cells(entry).join(" | "));
     }

@@ -34,6 +34,7 @@ pub(crate) fn leased(candidate: &Candidate, file: Option<&str>, load: &Load) -> 
     let scheme = type_path(candidate).filter(|_| file.is_none());
     let file = file.unwrap_or_default();
     let is_sharded = candidate.shards(load).is_some();
+    let generate = leased_call(candidate);
     let Some(window) = load.other_window() else {
         let mut code = String::new();
         if load.machines > 1 {
@@ -48,7 +49,7 @@ pub(crate) fn leased(candidate: &Candidate, file: Option<&str>, load: &Load) -> 
             Some(scheme) => format!("Ids::<{scheme}>::from_env()"),
             None => format!("AnyIds::from_env({file:?})"),
         };
-        return format!("{code}let ids = idgen::{ids}?;\n{GENERATE}");
+        return format!("{code}let ids = idgen::{ids}?;\n{generate}");
     };
     // The environment has no variable for the length of a window.
     let (source, realm, settings, ids) = match scheme {
@@ -73,8 +74,24 @@ pub(crate) fn leased(candidate: &Candidate, file: Option<&str>, load: &Load) -> 
     format!(
         "use idgen::lease::*;\n{source}\n{store}\n\
          let lease = Lease::new(Realm::of({realm}), store){settings}{shard};\n\
-         let ids = idgen::{ids}?;\n{GENERATE}"
+         let ids = idgen::{ids}?;\n{generate}"
     )
+}
+
+/// The lines that get an id from the leased handle `ids`.
+fn leased_call(candidate: &Candidate) -> String {
+    let names =
+        candidate.data_fields().map(|field| field.name()).filter(|it| it.as_str() != "shard");
+    let mut code: String =
+        names.map(|name| format!("let ids = ids.with_field(\"{name}\", 0)?;\n")).collect();
+    code += match candidate.shards_as_data() {
+        Some(_) => "let id = ids.generate_for(0)?; // the shard of the row",
+        None => GENERATE,
+    };
+    if candidate.is_one_of(&["lamport"]) {
+        code += " // and ids.observe(id)? for each received id";
+    }
+    code
 }
 
 /// Returns Rust code that takes a number from a sequence directly, without an idgen server.

@@ -8,6 +8,7 @@ use idgen_core::shell::quoted;
 use serde::Serialize;
 
 use crate::answer::Answer;
+use crate::architecture::needs_store;
 use crate::candidate::{Basis, Candidate};
 use crate::load::{Architecture, Database, Load};
 use crate::rust_code;
@@ -44,11 +45,7 @@ impl Setup {
         file: &str,
         has_reserve: bool,
     ) -> Self {
-        let is_shared = match answer.architecture {
-            Architecture::Embedded => load.machines > 1,
-            other => other == Architecture::TicketServer,
-        };
-        let needs_store = is_shared && matches!(candidate.basis, Basis::NodeIds | Basis::Ranges);
+        let needs_store = needs_store(candidate, load);
         let store = if needs_store { " --store \"$IDGEN_STORE\"" } else { "" };
         let init = |scheme: &str| match needs_store {
             true => store_setup(load.database, has_reserve, scheme),
@@ -56,7 +53,11 @@ impl Setup {
         };
         let serve = |flags: &str, path: &str| {
             let batch = load.batch;
-            format!("idgen serve{store}{flags}\ncurl '127.0.0.1:7474/v1/{path}?count={batch}'")
+            let data: String =
+                candidate.data_fields().map(|it| format!("&{}=0", it.name())).collect();
+            format!(
+                "idgen serve{store}{flags}\ncurl '127.0.0.1:7474/v1/{path}?count={batch}{data}'"
+            )
         };
         let Some(scheme) = &candidate.scheme else {
             if candidate.basis == Basis::Sequence {
@@ -77,10 +78,8 @@ impl Setup {
                 Some(format!("{}idgen sequence create orders{limit}{place}\n{take}", init("")));
             return Self { shell, rust: Some(rust), needs_store, ..Self::default() };
         };
-        // The file below has an epoch, and the commands give no data.
-        let is_generated = Blueprint::new(*scheme).is_ok()
-            && scheme.refuse_data().is_ok()
-            && scheme.timebase.is_some();
+        // The file below has an epoch.
+        let is_generated = Blueprint::new(*scheme).is_ok() && scheme.timebase.is_some();
         if !candidate.in_catalog && !is_generated {
             return Self::default();
         }
@@ -91,7 +90,6 @@ impl Setup {
         } else {
             (format!(" {name}"), String::new())
         };
-        let shard = if candidate.shards(load).is_some() { " --node 0" } else { "" };
         let from_names = matches!(candidate.basis, Basis::Names(_));
         let shell = match answer.architecture {
             _ if from_names => format!("idgen name {name} --namespace dns example.org"),
@@ -107,9 +105,11 @@ impl Setup {
             Architecture::ShardedDatabase => {
                 format!("idgen sql{selected} --node 0 # each shard's number")
             }
-            _ => format!("idgen generate{selected}{shard}{store}"),
+            _ => format!("idgen generate{selected}{}{store}", field_flags(candidate, load)),
         };
         let rust = match (answer.architecture, candidate.basis) {
+            // The client prefetches ids, and so cannot give data.
+            (Architecture::TicketServer, _) if candidate.data_fields().next().is_some() => None,
             (Architecture::TicketServer, _) => Some(rust_code::served_ids(candidate, scheme, load)),
             (Architecture::Embedded, Basis::NodeIds) => {
                 Some(rust_code::leased(candidate, needs_file.then_some(file), load))
@@ -124,6 +124,15 @@ impl Setup {
         let shell = Some(init(if needs_file { &own } else { "" }) + &shell);
         Self { configuration, needs_file, needs_store, shell, rust, sql: None }
     }
+}
+
+/// The flags of `idgen generate` that give the shard and any other data.
+fn field_flags(candidate: &Candidate, load: &Load) -> String {
+    let data = candidate.data_fields().map(|field| match field.name().as_str() {
+        "shard" => " --shard 0".into(),
+        name => format!(" --data {name}=0"),
+    });
+    candidate.shards(load).map(|_| " --node 0".into()).into_iter().chain(data).collect()
 }
 
 /// The lines that prepare the store. `scheme` has the flag for a scheme that is not built in.

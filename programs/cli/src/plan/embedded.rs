@@ -38,6 +38,9 @@ pub(super) fn measure(plan: &mut Plan) -> Result<(), Failure> {
         recipe.settings.start = Start::Granted(Window::from_start(0));
     }
     let ids = AnyIds::without_lease(recipe).map_err(|error| failed_start(&scheme, error))?;
+    let mut fields = scheme.layout.data_fields();
+    let ids =
+        fields.try_fold(ids, |ids, it| ids.with_field(it.name().as_str(), 0)).map_err(stalled)?;
 
     // Keep a batch small enough for one tick, so that waiting for the next tick is not counted as
     // latency.

@@ -34,12 +34,6 @@ pub(super) fn answer(plan: &Plan) -> Section {
         fact("column", answer.column.clone()),
         fact("cost", format!("{cost} a year, of which storage is {storage}")),
     ]);
-    let writes = plan.fleet.store_writes_per_second;
-    if plan.setup.needs_store && plan.capacity.node.is_some() && writes > plan.load.server_rate {
-        let remedy = "try a longer --window, or --architecture ticket-server";
-        let text = format!("{} are too many for one store; {remedy}", rate(writes, "write"));
-        facts.push(fact("warning", text));
-    }
     facts.extend(speed(plan).map(|text| fact("speed", text)));
     let reason = (!is_rejected(plan)).then(|| Block::Paragraph(answer.reason.clone()));
     let blocks = reason.into_iter().chain([Block::Facts(facts)]).collect();
@@ -73,15 +67,16 @@ pub(super) fn setup(plan: &Plan) -> Option<Section> {
 /// Returns advice if a generator makes too few ids in a tick to reach each of 64 shards.
 fn spread_note(plan: &Plan) -> Option<String> {
     let (scheme, load) = (plan.answer.scheme?, &plan.load);
-    if plan.setup.configuration.as_ref().is_some_and(|it| it.contains("spread = true")) {
+    if plan.answer.settings.spread || scheme.layout.data_fields().next().is_some() {
         return None;
     }
     let generators = load.machines as f64 * load.processes as f64;
     let in_a_tick = load.rate / generators * scheme.timebase?.tick().as_secs_f64();
-    (scheme.spread_offsets().ok()? > 1 && in_a_tick < 64.0 && !plan.is_sharded()).then(|| {
-        "At this rate, id % n is uneven. To shard by it, set spread = true under [generator]."
-            .into()
-    })
+    (scheme.spread_offsets().ok()? > 1 && in_a_tick < 64.0 && !plan.has_generator_for_each_shard())
+        .then(|| {
+            "At this rate, id % n is uneven. To shard by it, set spread = true under [generator]."
+                .into()
+        })
 }
 
 /// Returns a warning if the plan assumes lease windows of another length than the default. The
@@ -120,7 +115,7 @@ fn is_rejected(plan: &Plan) -> bool {
 fn place(plan: &Plan) -> &'static str {
     match plan.answer.architecture {
         Architecture::Embedded | Architecture::TicketServer
-            if plan.is_sharded() && plan.capacity.node.is_some() =>
+            if plan.has_generator_for_each_shard() && plan.capacity.node.is_some() =>
         {
             "in one process for each shard. No other process can hold that shard's node id, so \
              route each new row to that process"

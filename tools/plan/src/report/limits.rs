@@ -102,12 +102,12 @@ pub(super) fn fleet(plan: &Plan) -> Option<Section> {
     );
     let mut facts = vec![fact("node ids", node_ids), fact("store", writes)];
     let waiting = 2.0 * fleet.generators - room.available;
-    if waiting > 0.0 && room.fits() && !plan.is_sharded() {
+    if waiting > 0.0 && room.fits() && !plan.has_generator_for_each_shard() {
         let waiting = amount(waiting);
         let text = format!("if all are killed at once, {waiting} find no node id for up to {wait}");
         facts.push(fact("outage", text));
     }
-    if plan.capacity.time.is_some() && !plan.is_sharded() {
+    if plan.capacity.time.is_some() && !plan.has_generator_for_each_shard() {
         facts.push(fact("reserve", reserve(plan, room.available)));
     }
     Some(Section::new("Fleet", vec![Block::Facts(facts)]))

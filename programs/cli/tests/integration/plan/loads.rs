@@ -198,7 +198,45 @@ fn shards_make_their_own_ids() {
     let plan = assert_answer("--rate 10k/s --shards 2000", "41:11:11", &[]);
     assert_eq!(plan["answer"]["architecture"], "sharded-database");
     assert_eq!(plan["runner_up"]["name"], "instagram");
-    assert!(text("--rate 10k/s --shards 16 --database mysql").contains("one process for each"));
+    assert!(
+        text("--rate 10k/s --shards 1M --machines 5k --database mysql")
+            .contains("one process for each")
+    );
+}
+
+/// `sharded` has 1,024 shards and 64 node ids, each with 64,000 ids a second.
+#[test]
+fn replicas_that_write_to_any_shard_get_sharded_while_it_has_room() {
+    let load = "--shards 256 --database mysql --architecture embedded";
+    for (rest, shell) in [
+        ("--rate 5k/s --machines 20", "STORE\"\nidgen generate sharded --shard 0"),
+        ("--rate 5k/s --machines 40", "--no-reserve\nidgen generate sharded --shard 0"),
+        ("--rate 200k/s --machines 2", "idgen generate --config idgen.toml --shard 0"),
+    ] {
+        let plan = assert_answer(&format!("{load} {rest}"), "sharded", &[]);
+        assert!(plan["setup"]["shell"].as_str().unwrap().contains(shell), "{}", plan["setup"]);
+    }
+    for rest in ["--rate 5k/s --machines 60", "--rate 5M/s --machines 20"] {
+        let load = format!("{load} {rest}");
+        assert!(text(&load).contains("shard(data)=8"), "{rest}");
+        configuration_works(&load);
+    }
+}
+
+#[test]
+fn a_load_does_not_fit_if_the_printed_setup_cannot_sustain_it() {
+    for (fits, fails, load) in [
+        ("--rate 64k/s", "--rate 65k/s", "--scheme sharded"),
+        ("--batch 100k", "--batch 1M", "--scheme sharded --rate 1 --architecture ticket"),
+        ("--shards 1024", "--shards 1025", "--scheme sharded --rate 1"),
+        ("--rate 1M/s", "--rate 2M/s", "--scheme lamport --machines 2"),
+        ("--window 60s", "--window 10s", "--scheme nano128 --rate 1 --machines 200k"),
+        ("--sorted", "--causal", "--scheme hlc --rate 1 --architecture ticket"),
+        ("--scheme sharded", "--scheme instagram", "--shards 8 --rate 1 --architecture ticket"),
+    ] {
+        assert!(text(&format!("{load} {fits}")).starts_with("This load fits"), "{load}");
+        assert!(text(&format!("{load} {fails}")).starts_with("This load does not fit"), "{load}");
+    }
 }
 
 /// Integer ids would save $3,240 a year in storage. But they need node ids, and each of the 5
@@ -207,7 +245,9 @@ fn shards_make_their_own_ids() {
 #[test]
 fn millions_of_sensors_are_not_worth_a_store() {
     assert_answer("--rate 1k/s --machines 5M", "uuid-v7", &[]);
-    assert!(text("--rate 1k/s --machines 5M --bits 64").contains("too many for one store"));
+    assert_answer("--rate 1k/s --machines 5M --bits 64", "database sequence", &[]);
+    let leased = json("--rate 1k/s --machines 5M --scheme nano128");
+    assert!(leased["answer"]["gives_way"].to_string().contains("too many for one store"));
 }
 
 /// With 100 machines and 20,000 ids in each millisecond, the chance of a collision is:
@@ -333,7 +373,8 @@ fn configuration_works(load: &str) {
     let mut config =
         validate_config(&fs::read_to_string(folder.path().join("ids.toml")).unwrap()).unwrap();
     let node = if config.scheme.layout.node_bits() > 0 { " --stateless --node 0" } else { "" };
-    config.scheme.parse(run(&format!("generate --config ids.toml{node}")).trim()).unwrap();
+    let shard = config.scheme.layout.shard_field().map_or("", |_| " --shard 0");
+    config.scheme.parse(run(&format!("generate --config ids.toml{node}{shard}")).trim()).unwrap();
 
     // Only 64-bit layouts with a time field limit the rate, so skip the others. Allow no drift, so
     // that the generator cannot reach the rate by borrowing ids from later ticks.
@@ -341,6 +382,7 @@ fn configuration_works(load: &str) {
         return;
     };
     config.settings.max_drift = Some(Duration::ZERO);
+    config.scheme.layout = config.scheme.layout.without_payload();
     let (ids, clock) = scripted(config.scheme, &config.settings);
     let per_tick = plan["fleet"]["busiest_rate"].as_f64().unwrap() * base.tick().as_secs_f64();
     for _ in 0..3 {

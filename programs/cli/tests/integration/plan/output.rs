@@ -23,7 +23,7 @@ fn the_manual_shows_what_the_command_prints() {
 #[test]
 fn every_scheme_has_finite_figures_at_the_limits() {
     let loads = ["1e-9 --years 0.001", "1e12 --machines 1e10 --processes 1e4 --years 1000"];
-    for entry in idgen::catalog().iter().filter(|it| it.scheme.name.as_str() != "sharded") {
+    for entry in idgen::catalog() {
         for load in loads {
             let text = text(&format!("--scheme {} --rate {load}", entry.scheme.name));
             assert!(!text.contains("NaN") && !text.contains("inf"), "{text}");

@@ -8,7 +8,7 @@ use idgen_128::{Nano128, Ulid};
 use idgen_core::layout::{Field, Kind, Layout};
 use idgen_core::text::Form;
 use idgen_core::{IdScheme, Scheme};
-use idgen_instagram::Instagram;
+use idgen_instagram::{Instagram, Sharded};
 use idgen_lamport::{Hlc, Lamport};
 use idgen_snowflake::{Baidu, Discord, Js53, Leaf, Mastodon, Snowflake, Twitter};
 use idgen_sonyflake::{Sonyflake, SonyflakeV2};
@@ -119,6 +119,9 @@ static SCHEMES: &[Format] = &[
         .ours()
         .copied()
         .spelled(&[(Spelling::Base64, 0.6), (Spelling::WithUser, 3.0)]),
+    // It has the clock of `snowflake`, and its shard fits any low bits. With this weight, it takes
+    // several ids to put it before another system.
+    ours::<Sharded>().weight(0.01),
     scheme::<UuidV1>(10.0).since(1990).spelled(&[
         (Spelling::Swapped(Swap::Mysql, Form::Hex), 3.0),
         (Spelling::Swapped(Swap::Mysql, Form::Uuid), 6.0),

@@ -8,8 +8,8 @@ use idgen_guess::{Certainty, Guesser, Reading, find};
 use crate::samples::Random;
 use crate::{NOW, NOW_MILLIS, texts};
 
-const OURS: [&str; 7] =
-    ["snowflake", "js53", "sonyflake", "sonyflake-v2", "instagram", "hlc", "nano128"];
+const OURS: [&str; 8] =
+    ["snowflake", "js53", "sonyflake", "sonyflake-v2", "instagram", "hlc", "nano128", "sharded"];
 
 const MINUTE: u64 = 60_000;
 const DAY: u64 = 24 * 60 * MINUTE;
@@ -33,7 +33,9 @@ fn id(scheme: &Scheme, age_millis: u64, node: u64, sequence: u64) -> String {
     let nanos = i128::from(NOW_MILLIS - age_millis) * 1_000_000 - base.epoch().as_nanos();
     let tick = u64::try_from(nanos / i128::from(base.tick_nanos())).unwrap();
     let parts = Parts { tick, node, sequence, ..Parts::default() };
-    scheme.format(scheme.layout.pack(parts).unwrap()).as_str().into()
+    // A shard has the lowest bits.
+    let shard = scheme.layout.shard_field().map_or(0, |field| age_millis % field.max());
+    scheme.format(scheme.layout.pack(parts).unwrap() | u128::from(shard)).as_str().into()
 }
 
 /// Whether the first reading has the right time, whether it or a rival has, and whether the first is
@@ -69,6 +71,16 @@ fn a_recent_set_is_named_unless_one_of_its_ids_rules_that_out() {
     assert!(crate::verdict(&ids).certainty.rivals.contains(&"snowflake"));
     ids.push("1541815603606036480".into());
     assert!(!crate::verdict(&ids).certainty.rivals.contains(&"snowflake"));
+}
+
+#[test]
+fn sharded_ids_of_a_few_node_ids_are_not_taken_for_discords() {
+    let sharded = scheme("sharded");
+    for first in 0..62 {
+        let ids: Vec<_> =
+            (0..20).map(|n| id(&sharded, DAY + n * 3_600_007, first + n % 3, 0)).collect();
+        assert_eq!(crate::verdict(&ids).format.name(), "sharded", "{first}");
+    }
 }
 
 #[test]

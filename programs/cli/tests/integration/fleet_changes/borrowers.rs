@@ -14,7 +14,9 @@ use idgen::{AnyIds, Ids, Lender, Name, Place, Recipe};
 use idgen_rig::wait_until;
 use idgen_testkit::{alone, in_child};
 
-use super::machine::{Machine, Replica, assert_unique, millis_of, node_of, now, parsed};
+use super::machine::{
+    Machine, Replica, assert_unique, millis_of, node_of, now, parsed, request_with,
+};
 
 const TOKEN: &str = "the-token-of-the-borrowers";
 
@@ -69,9 +71,15 @@ impl Lenders {
         (Ids::start(self.place().lease(recipe).watch(watch)).unwrap(), events)
     }
 
-    /// Each handle begins at a random replica, so of this many, each replica has some.
+    /// Each handle begins at a random replica. This opens no more than it takes for each replica to have
+    /// one, because on a slow machine their renewals would keep the store too busy for a start.
     fn at_both_replicas(&self) -> Vec<Watched> {
-        (0..24).map(|_| self.watched()).collect()
+        let mut handles = Vec::new();
+        wait_until("each replica has lent a node id", || {
+            handles.push(self.watched());
+            self.replicas.iter().all(has_lent)
+        });
+        handles
     }
 
     fn run(&self, line: &str) -> Output {
@@ -82,6 +90,13 @@ impl Lenders {
     fn lent(&self) -> usize {
         self.machine.ok(&format!("node list --store {}", self.store)).matches("lent to").count()
     }
+}
+
+fn has_lent(replica: &Replica) -> bool {
+    let token = format!("Authorization: Bearer {TOKEN}\r\n");
+    let metrics = request_with(&replica.address, "GET", "/metrics", &token).unwrap();
+    let is_served = |it: &&str| it.starts_with("idgen_token_requests") && it.contains("\"ok\"");
+    !metrics.lines().find(is_served).unwrap().ends_with(" 0")
 }
 
 fn run(machine: &Machine, address: &str, line: &str) -> Output {

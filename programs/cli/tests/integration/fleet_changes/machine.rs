@@ -232,8 +232,18 @@ fn post(address: &str, path: &str) -> Option<Vec<u64>> {
 }
 
 pub(crate) fn request(address: &str, method: &str, path: &str) -> Option<String> {
+    request_with(address, method, path, "")
+}
+
+/// Each of the `headers` has its line end.
+pub(crate) fn request_with(
+    address: &str,
+    method: &str,
+    path: &str,
+    headers: &str,
+) -> Option<String> {
     let (mut connection, mut answer) = (TcpStream::connect(address).ok()?, String::new());
-    let head = "Host: localhost\r\nConnection: close\r\nContent-Length: 0";
+    let head = format!("{headers}Host: localhost\r\nConnection: close\r\nContent-Length: 0");
     connection.write_all(format!("{method} {path} HTTP/1.1\r\n{head}\r\n\r\n").as_bytes()).ok()?;
     connection.read_to_string(&mut answer).ok()?;
     let (head, body) = answer.split_once("\r\n\r\n")?;

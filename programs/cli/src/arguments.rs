@@ -151,7 +151,7 @@ pub(crate) fn is_preset(format: &Format) -> bool {
     PRESETS.iter().any(|preset| preset.name() == format.name())
 }
 
-/// Whether the scheme can generate ids today.
+/// Whether the scheme can generate ids today, without a name or other data.
 pub(crate) fn generates(entry: &Entry) -> bool {
     entry.generates() && !has_ended(&entry.scheme)
 }

@@ -55,9 +55,10 @@ pub(crate) fn is_from_names(entry: &Entry) -> bool {
     !entry.generates() && entry.scheme.layout.shard_field().is_none()
 }
 
-/// Fails if each id needs data, such as a shard. No subcommand that makes ids takes any.
+/// Fails if each id needs data, such as a shard. Only `generate` takes any, and only for the present time.
 pub(crate) fn refuse_data(scheme: &Scheme) -> Result<(), Failure> {
-    scheme.refuse_data().map_err(usage)
+    let way = "for ids of the present time, `idgen generate` takes --shard and --data";
+    scheme.refuse_data().map_err(|error| usage(format!("{error}; {way}")))
 }
 
 /// Classifies a build error for the exit code. Bad settings are usage errors; a wrong clock is not.

@@ -5,6 +5,7 @@ use std::num::ParseIntError;
 use std::time::Duration;
 
 use clap::Args;
+use idgen::catalog::Entry;
 use idgen::generator::ErasedGenerator;
 use idgen::lamport::Hlc;
 use idgen::lease::Realm;
@@ -13,8 +14,9 @@ use idgen::{AnyIds, Recipe, Scheme};
 use idgen_loops::{Line, optimised};
 use indicatif::ProgressBar;
 
-use crate::arguments::{Custom, SchemeNames, form, form_names, generates, is_preset, names};
+use crate::arguments::{Custom, SchemeNames, form, form_names, has_ended, is_preset, names};
 use crate::backdated::Backdated;
+use crate::data::DataFlags;
 use crate::exit::Failure;
 use crate::{choice, state, stdout};
 
@@ -34,6 +36,7 @@ Examples:
   idgen generate twitter -n 3 --node 378 --form base32
   idgen generate -n 100000 --node 7 --json
   idgen generate --layout 41:5:5:12 --epoch 2024-01-01 --tick 1ms -n 3
+  idgen generate sharded --shard 42
   idgen generate --node 32 --block 5 -n 3
   idgen generate uuid-v7 --prefix order
   idgen generate ulid --at 2024-01-01 -n 3
@@ -56,7 +59,7 @@ Exit codes:
 #[derive(Args, Debug)]
 pub(crate) struct Arguments {
     /// Scheme of the ids [default: snowflake]
-    #[arg(value_parser = SchemeNames(|| names(generates, is_preset)), conflicts_with_all = ["config", "layout"])]
+    #[arg(value_parser = SchemeNames(|| names(is_offered, is_preset)), conflicts_with_all = ["config", "layout"])]
     pub(crate) scheme: Option<String>,
     /// Number of ids
     #[arg(short = 'n', long, value_name = "N", default_value_t = 1, value_parser = grouped)]
@@ -64,6 +67,8 @@ pub(crate) struct Arguments {
     /// Node id of this generator [default: a free one from the state folder]
     #[arg(long, value_name = "N")]
     pub(crate) node: Option<u64>,
+    #[command(flatten)]
+    data_flags: DataFlags,
     /// Use a block of 2^BITS node ids, which yields up to 2^BITS times as many ids
     #[arg(long, value_name = "BITS")]
     pub(crate) block: Option<u32>,
@@ -112,13 +117,15 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let mut line = Line::new(&scheme, form(&arguments.form), arguments.json);
     line.prefix = prefix;
     if arguments.backdated.is_wanted()? {
+        choice::refuse_data(&scheme)?;
         return arguments.backdated.run(&scheme, arguments.count, &line, arguments.json);
     }
+    arguments.data_flags.check(&scheme)?;
     if arguments.stateless {
         recipe.settings.node = stateless_node(&recipe)?;
     }
     // Report mistakes before the command waits for a node id or records anything.
-    recipe.check().map_err(|error| choice::failure(&scheme, error))?;
+    recipe.check_settings().map_err(|error| choice::failure(&scheme, error))?;
     if arguments.count == 0 {
         return Ok(());
     }
@@ -132,6 +139,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     } else {
         crate::namespace::lease(recipe, original, &arguments.state, arguments.window)?
     };
+    let ids = arguments.data_flags.apply(ids)?;
     #[cfg(all(unix, feature = "stores"))]
     let _ending = arguments.state.address().map(|_| crate::signals::close_on_signal(&ids));
     let progress = progress(arguments.count);
@@ -139,6 +147,10 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
         write_ids(optimised(&ids), arguments.count, &line, &mut stdout::Lines::new(), &progress);
     progress.finish_and_clear();
     done
+}
+
+fn is_offered(entry: &Entry) -> bool {
+    !choice::is_from_names(entry) && !has_ended(&entry.scheme)
 }
 
 /// Reads a number whose digits may be in groups of three, such as 1,000 or 1_000_000.
@@ -152,7 +164,6 @@ fn grouped(text: &str) -> Result<u64, ParseIntError> {
 fn recipe(arguments: &Arguments) -> Result<(Recipe, Option<Scheme>), Failure> {
     let name = arguments.scheme.as_deref().unwrap_or("snowflake");
     let (mut recipe, mut original) = choice::recipe(name, &arguments.custom)?;
-    choice::refuse_data(&recipe.scheme)?;
     if let Some(bits) = arguments.node_bits {
         if recipe.scheme.timebase.is_none() {
             return Err(Failure::Usage(format!("{name} ids have no time; leave out --node-bits")));

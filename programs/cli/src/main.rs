@@ -8,6 +8,7 @@ mod choice;
 mod cli;
 mod convert;
 mod count;
+mod data;
 mod errors;
 mod exit;
 mod file;

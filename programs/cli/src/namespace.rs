@@ -57,7 +57,8 @@ fn spelled_out(scheme: Scheme, original: Scheme) -> Option<Scheme> {
         return Some(original);
     }
     // A scheme from a file has its own namespaces.
-    let built_in = Recipe::built_in().filter(|_| is_built_in(original.name.as_str()));
+    let built_in = idgen::catalog().iter().chain(idgen::presets());
+    let built_in = built_in.filter(|_| is_built_in(original.name.as_str()));
     // twitter and leaf differ only in the names of their fields. Let those decide.
     built_in.map(|it| it.scheme).filter(is_same).min_by_key(|it| it.layout != scheme.layout)
 }

@@ -55,6 +55,13 @@ pub(crate) fn swap_advice(ids: &[Text<'_>]) -> Option<String> {
     Some(format!("the bytes look swapped; see idgen convert --from-bytes {order}"))
 }
 
+/// The name of an id's scheme, if the guess is likely and the id has that scheme's own text form.
+pub(crate) fn likely_scheme(id: &str) -> Option<String> {
+    let verdict = Guesser::at(SystemClock.wall()).verdict(&[id.into()])?;
+    let is_native = verdict.spelling == Spelling::Form(verdict.format.scheme?.text);
+    (is_native && verdict.certainty.is_likely()).then(|| verdict.format.name().into())
+}
+
 /// Names the command that explains an id, if an argument looks like one.
 pub(crate) fn inspect_hint(argument: &str) -> Option<String> {
     let digits = argument.matches(char::is_numeric).count();

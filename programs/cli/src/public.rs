@@ -78,7 +78,7 @@ pub(crate) fn run(Arguments { action }: &Arguments) -> Result<(), Failure> {
     let scheme = match idgen_guess::find(name).and_then(|format| format.scheme) {
         _ if given.custom.has_scheme() => choice::recipe(name, &given.custom)?.0.scheme,
         Some(scheme) => scheme,
-        None => idgen::Recipe::load(name).map_err(|error| usage(&error))?.scheme,
+        None => idgen::Recipe::load_with_data(name).map_err(|error| usage(&error))?.scheme,
     };
     let is_chosen = given.scheme.is_some() || given.custom.has_scheme();
     let hint = if is_chosen { "" } else { "; ids that are not decimal need --scheme" };

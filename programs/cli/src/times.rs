@@ -91,8 +91,11 @@ pub(crate) fn of_flag(times: &Times, flag: &str, text: &str) -> Result<UnixTime,
 
 /// Names the right flag, if an argument after `--times` is a time instead of a file.
 pub(crate) fn at_hint(argument: &str) -> Option<String> {
-    let is_time = Times::new(Rules::default(), SystemClock.wall()).read(argument).is_ok();
-    is_time.then(|| "--times reads a file; for a single time, use --at".into())
+    is_time(argument).then(|| "--times reads a file; for a single time, use --at".into())
+}
+
+pub(crate) fn is_time(text: &str) -> bool {
+    Times::new(Rules::default(), SystemClock.wall()).read(text).is_ok()
 }
 
 /// Prints the reader's warning, if it has one.

@@ -19,6 +19,11 @@ const AREAS: &str =
 
 /// Whether the text is a date or a time in words or with separators. A plain number is neither.
 pub(crate) fn looks_like_time(text: &str) -> bool {
+    // Mail and JavaScript put the zone's name after the offset, as in `09:15:30 -0700 (PDT)`.
+    let text = match text.strip_suffix(')').and_then(|rest| rest.rsplit_once(" (")) {
+        Some((time, _)) if time.contains(':') => time,
+        _ => text,
+    };
     let numbers = text.split(|other: char| !other.is_ascii_digit()).filter(|it| !it.is_empty());
     let least = if text.contains(char::is_alphabetic) { 2 } else { 3 };
     matches!(text, "now" | "today" | "yesterday")

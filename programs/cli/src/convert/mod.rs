@@ -10,6 +10,7 @@ use idgen::clock::{Clock, SystemClock};
 use idgen::input::excerpt;
 use idgen::text::Form;
 use idgen::uuid::AnyUuid;
+use idgen::wide::Ulid;
 use idgen_guess::{Codec, Format, Guesser, Spelling, Swap, Text, is_usual_uuid};
 use idgen_loops::Quick;
 use idgen_loops::convert::{Converter, Side};
@@ -210,15 +211,18 @@ fn warning(arguments: &Arguments, from: &Side, ids: &[&str]) -> Option<String> {
     }
     let may_be_swapped = from.scheme.name.as_str() == "uuid" && arguments.from_bytes.is_none();
     let ids: Vec<_> = ids.iter().filter(|_| may_be_swapped).map(|&id| id.into()).collect();
-    // A valid UUID can look more usual after a swap, by chance.
-    swap_advice(&ids).filter(|_| !ids.iter().all(|it| is_valid_uuid(it.id)))
+    // A correct id can look more usual after a swap, by chance.
+    swap_advice(&ids).filter(|_| !ids.iter().all(|it| is_correct_as_written(it.id)))
 }
 
-/// Whether a text is a UUID with the variant of RFC 9562, and a version that it defines.
-fn is_valid_uuid(text: &str) -> bool {
+/// Whether a text is a UUID with the variant and a version of RFC 9562, or a ULID from the past.
+fn is_correct_as_written(text: &str) -> bool {
+    let now = SystemClock.wall();
     let any = Format::of(Scheme::of::<AnyUuid>());
-    let word = idgen_guess::read(&any, text.into(), SystemClock.wall()).and_then(|it| it.word);
-    word.is_some_and(|word| (word >> 62) & 0b11 == 0b10 && matches!((word >> 76) & 0xf, 1..=8))
+    idgen_guess::read(&any, text.into(), now).and_then(|it| it.word).is_some_and(|word| {
+        let is_uuid = (word >> 62) & 0b11 == 0b10 && matches!((word >> 76) & 0xf, 1..=8);
+        is_uuid || Scheme::of::<Ulid>().time(word).is_some_and(|time| time <= now)
+    })
 }
 
 /// Parses an id as its side writes it. It also accepts what cannot be mistaken for that: the UUID

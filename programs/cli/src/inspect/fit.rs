@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use idgen::UnixTime;
 use idgen::clock::{Clock, SystemClock};
-use idgen::input::{Error, Options, Reader, Record, excerpt};
+use idgen::input::{Error, Fault, Options, Reader, Record, excerpt};
 use idgen_guess::{Dated, Fit, Text, fit};
 use idgen_loops::time::{Reading, Times};
 use serde_json::json;
@@ -16,7 +16,7 @@ use super::text::{BOLD, percent};
 use crate::arguments::form;
 use crate::count::counted;
 use crate::exit::{Failure, note};
-use crate::input::{self, Id, Source, unreadable};
+use crate::input::{self, Id, Source, refusal, unreadable};
 use crate::stdout;
 use crate::times::{in_full, note_doubt};
 use crate::width::{columns, hanging};
@@ -128,6 +128,10 @@ fn of_table(source: &Source, name: &str, parser: &Times) -> Result<Vec<(Id, Reco
         .and_then(|table| column(&source.with(&format!("{table}.{name}")), Options::times()).ok());
     let times = beside.map_or_else(|| column(&source.with(name), Options::times()), Ok);
     let (ids, times) = (ids.map_err(failed)?, times.map_err(failed)?);
+    let invalid = ids.iter().find_map(|record| {
+        let invalid = record.value.as_ref().err().filter(|it| it.fault != Fault::Empty)?;
+        Some(format!("record {}: {}", record.number, in_full(&refusal(invalid))))
+    });
     let rows = paired(ids, times);
     let step = rows.len().div_ceil(MAX_ROWS).max(1);
     let (mut pairs, mut faults) = (Vec::new(), Vec::new());
@@ -140,7 +144,8 @@ fn of_table(source: &Source, name: &str, parser: &Times) -> Result<Vec<(Id, Reco
     match faults.first() {
         Some(fault) if faults.len() >= pairs.len() => Err(Failure::Data(fault.clone())),
         None if pairs.is_empty() => {
-            Err(Failure::Data(format!("no row has both an id and a time in '{}'", excerpt(name))))
+            let no_row = || format!("no row has both an id and a time in '{}'", excerpt(name));
+            Err(Failure::Data(invalid.unwrap_or_else(no_row)))
         }
         _ => Ok(pairs),
     }

@@ -194,6 +194,7 @@ impl<'a> Inspector<'a> {
             (Some(guesser), _) => guesser.rank_each(&texts),
         };
         ranked.iter_mut().for_each(|readings| idgen_guess::put_layout_first(readings));
+        self.column.see(&ranked);
         let answer = |i: usize| {
             if let Some(both) = &self.succession {
                 return self.of_either(both, texts[i]);

@@ -14,8 +14,10 @@ use std::ffi::OsString;
 use clap::error::{ContextKind, ContextValue};
 use clap::{ArgMatches, Command};
 
-use self::table::{FLAGS, Meaning, NAME_FLAGS, Row, SUBCOMMANDS, not_generated};
+use self::table::{FLAGS, HEX_NAME, Meaning, NAME_FLAGS, Row, SIDES, SUBCOMMANDS, not_generated};
 use crate::grammar;
+use crate::plausible::likely_scheme;
+use crate::times::is_time;
 
 /// Tries `words` again in our words, which then replace them. Or adds advice to their error.
 pub(crate) fn answer(
@@ -84,6 +86,8 @@ struct Translation {
     lacks_generate: bool,
     /// The scheme that a flag has chosen.
     scheme: Option<String>,
+    /// The values of `--from` and `--to` in `convert`.
+    sides: [Option<String>; 2],
 }
 
 impl Translation {
@@ -111,7 +115,20 @@ impl Translation {
             }
             line.words.insert(1, scheme);
         }
+        line.insert_sides();
         line
+    }
+
+    /// Makes `--from` and `--to` the first arguments. Without `--from`, the first id may tell it.
+    fn insert_sides(&mut self) {
+        let [from, to] = std::mem::take(&mut self.sides);
+        let guessed = || likely_scheme(self.words.get(1).filter(|_| to.is_some())?);
+        if let Some(from) = from.or_else(guessed) {
+            self.words.insert(1, from);
+        }
+        if let Some(to) = to {
+            self.words.insert(self.words.len().min(2), to);
+        }
     }
 
     /// Puts our subcommand at the start of `given`. Most other tools have none, and only generate.
@@ -147,6 +164,15 @@ impl Translation {
             self.fit = self.fit.max(Fit::Near);
             return self.words.extend(take_value());
         }
+        if command.get_name() == "name" && matches!(name, "--hex" | "-x") {
+            self.take(HEX_NAME);
+            return;
+        }
+        if command.get_name() == "convert" && matches!(name, "--from" | "--to") {
+            self.take(SIDES);
+            self.sides[usize::from(name == "--to")] = take_value();
+            return;
+        }
         let own = find_flag(command, name);
         if let Some(scheme) = name.strip_prefix("--").and_then(idgen_guess::own_name)
             && own.is_none()
@@ -155,9 +181,11 @@ impl Translation {
             self.fit = self.fit.max(Fit::Near);
             return self.words.extend(["--scheme".into(), scheme.into()]);
         }
-        let with_value = format!("{name} {}", kind_of(next.as_deref().unwrap_or_default()));
+        let next = next.unwrap_or_default();
         let applies = |meaning: &Meaning| applies(*meaning, command);
-        let by_value = meanings(FLAGS, &with_value).find(applies);
+        let with_kind = |kind| meanings(FLAGS, &format!("{name} {kind}")).find(applies);
+        let with_time = || with_kind("T").filter(|_| is_time(&next));
+        let by_value = with_kind(kind_of(&next)).or_else(with_time);
         let by_name = || meanings(FLAGS, name).find(applies).filter(|_| own.is_none());
         let Some(meaning) = by_value.or_else(by_name) else {
             let has_value = own.is_some_and(|it| it.get_action().takes_values());

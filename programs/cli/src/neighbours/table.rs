@@ -39,8 +39,8 @@ pub(super) const SUBCOMMANDS: &[Row] = &[
 
 /// A row applies only if the subcommand has the flag that it leads to, and the first such row counts.
 ///
-/// A flag may be followed by the value that it must have. `N` is any number, and `@` is uuidgen's name
-/// of a namespace.
+/// A flag may be followed by the value that it must have. `N` is any number, `T` is a time, and `@` is
+/// uuidgen's name of a namespace.
 pub(super) const FLAGS: &[Row] = &[
     ("--num, --number, --amount, --quantity, -C, -c N", Same("--count {}")),
     ("--type, --kind, --algorithm", Same("--scheme {}")),
@@ -56,10 +56,11 @@ pub(super) const FLAGS: &[Row] = &[
     ("--braces", Nothing("pipe UUIDs through `idgen convert uuid uuid --braces`")),
     ("--lowercase, --lower", Nothing("UUIDs are in lower case; pipe ULIDs through tr A-Z a-z")),
     ("--monotonic", Near("", "the ids of one run ascend already, if their scheme has a time")),
+    ("--port, -p", Near("--listen 127.0.0.1:{}", "for other machines, listen on 0.0.0.0")),
     // Times.
     ("--tz, --timezone, --time-zone", Same("--zone {}")),
     ("--tz, --timezone, --time-zone, --local, -l", Nothing(ONLY_UTC)),
-    ("--timestamp, --date, --seed-time", Near("--at {}", "")),
+    ("--timestamp, --date, --seed-time, --time T, -t T", Near("--at {}", "")),
     // Versions of UUIDs.
     ("--random, -r", Scheme("uuid-v4")),
     ("--time, -t", Scheme("uuid-v1")),
@@ -76,6 +77,7 @@ pub(super) const FLAGS: &[Row] = &[
     ("--worker-id, --worker, --workerId, --worker_id, -w", Near("--node {}", WHOLE_NODE)),
     ("--machine-id, --machine, --machineId, --instance", Near("--node {}", WHOLE_NODE)),
     ("--node-id, --nodeId", Near("--node {}", WHOLE_NODE)),
+    ("--shard-id", Near("--shard {}", SHARDS)),
     ("--shard, --shard-id", Nothing(SHARDS)),
     ("--datacenter-id, --datacenter, --datacenterId, --dc, --process-id", Nothing(WHOLE_NODE)),
     ("--start-time, --custom-epoch, --twepoch, --base-time", Near("--epoch {}", ONE_EPOCH)),
@@ -84,11 +86,21 @@ pub(super) const FLAGS: &[Row] = &[
 /// These give `idgen name` its names.
 pub(super) const NAME_FLAGS: [&str; 2] = ["--name", "-N"];
 
+/// `--hex` means the digits of the result in some tools, and those of the name in uuidgen.
+pub(super) const HEX_NAME: Meaning = Nothing(
+    "in uuidgen, --hex gives the name's bytes in hex, but `idgen name` hashes only text. To print \
+     the UUID without hyphens, give --form hex",
+);
+
+/// For `--from` and `--to` in `idgen convert`.
+pub(super) const SIDES: Meaning =
+    Near("", "FROM and TO are the first two arguments, and have no flags");
+
 const OUTPUTS: &str = "idgen prints lines, or JSON with --json, on standard output; --form chooses \
     how ids are written";
 
-const SHARDS: &str = "in instagram, the shard is the node id, so give --node; ids of the scheme \
-    sharded come only from a Rust program";
+const SHARDS: &str = "in instagram, the shard is the node id, so give --node; for the scheme \
+    sharded, idgen generate takes --shard";
 
 const NO_NANOID: &str = "idgen makes no NanoIDs, and no ids of a free length or alphabet; for a \
     short random id, run `idgen generate uuid-v4 --form base62`";

@@ -174,3 +174,39 @@ fn damaged_ids_do_not_pass_as_texts() {
     }
     expect("verify", "2024-03-01\n2024-03-02\n", 0, "note: no scheme fits values such as '2024-03");
 }
+
+#[test]
+fn a_ulid_in_the_form_of_a_uuid_is_not_called_swapped() {
+    for id in ["019b76da-a800-9b53-9e71-a1857388d2ad", "019b76da-a800-dd3b-ae1e-6346cd183fc5"] {
+        assert!(!expect(&format!("convert uuid ulid {id}"), "", 0, "01K").contains("swapped"));
+    }
+}
+
+#[test]
+fn serial_numbers_among_snowflakes_get_no_time() {
+    let command = "inspect --column id --add-column made";
+    let table = |serials: u64, tweets: u64| {
+        let ids = (0..serials)
+            .map(|n| 1_697_000_000 + n)
+            .chain((0..tweets).map(|n| TWEET - (n << 55) - ((5 * n) << 12) + n % 3));
+        "name,id\n".to_owned() + &lines(ids.map(|id| format!("a,{id}")))
+    };
+    let shown = expect(command, table(2, 10), 0, "2 cells stayed empty");
+    assert!(shown.contains("a,1697000001,\n") && shown.contains("2022-06-28"), "{shown}");
+    expect(command, table(2, 0), 0, "a,1697000000,2023-10-11");
+}
+
+#[test]
+fn a_time_with_the_name_of_its_zone_is_no_table() {
+    for zone in ["PDT", "Pacific Daylight Time"] {
+        let times = format!("Fri, 15 Mar 2024 09:15:30 -0700 ({zone})\n").repeat(2);
+        let shown = expect("generate uuid-v7 --times", times, 0, "");
+        assert_eq!(shown.matches("018e42e5-").count(), 2, "{shown}");
+    }
+}
+
+#[test]
+fn the_search_for_a_layout_names_ids_that_a_spreadsheet_has_rounded() {
+    let table = "id,at\n8.92E+17,2024-01-01\n8.93E+17,2024-01-02\n";
+    expect("inspect --time-column at", table, 1, "spreadsheet");
+}

@@ -85,6 +85,15 @@ fn other_words_of_other_tools_get_the_command_that_does_the_job() {
         ("ulid --monotonic -n 3", "generate ulid -n 3"),
         ("decode 175928847299117063 --discord", "inspect 175928847299117063 --scheme discord"),
         ("-f unix 01ARZ3NDEKTSV4RRFFQ69G5FAV", "inspect 01ARZ3NDEKTSV4RRFFQ69G5FAV"),
+        ("generate sharded --shard-id 5", "generate sharded --shard 5"),
+        ("generate ulid --time 2024-01-01", "generate ulid --at 2024-01-01"),
+        ("generate ulid --time 1704067200000", "generate ulid --at 1704067200000"),
+        (
+            "convert 01ARZ3NDEKTSV4RRFFQ69G5FAV --to uuid",
+            "convert ulid uuid 01ARZ3NDEKTSV4RRFFQ69G5FAV",
+        ),
+        ("convert ids.txt --to hex --from=twitter", "convert twitter hex ids.txt"),
+        ("convert twitter ids.txt --to hex", "convert twitter hex ids.txt"),
         ("dedupe ids.txt", "verify ids.txt"),
         ("generate nanoid", "generate uuid-v4 --form base62"),
         ("nanoid --size 10", "generate uuid-v4 --form base62"),
@@ -96,6 +105,13 @@ fn other_words_of_other_tools_get_the_command_that_does_the_job() {
     }
 }
 
+#[cfg(feature = "serve")]
+#[test]
+fn a_port_gets_the_flag_for_an_address() {
+    let advice = run(&tempdir().unwrap(), "serve --port 8080", 2).1;
+    assert!(advice.contains("`idgen serve --listen 127.0.0.1:8080`"), "{advice}");
+}
+
 #[test]
 fn a_word_that_has_no_command_gets_a_reason() {
     let folder = tempdir().unwrap();
@@ -103,7 +119,8 @@ fn a_word_that_has_no_command_gets_a_reason() {
         // `--node 3` would be the node id of another worker.
         ("generate --datacenter-id 1 --worker-id 3", "32 times the datacenter"),
         (&format!("inspect {ID} --tz Europe/Berlin"), "only in UTC"),
-        ("generate sharded --shard 5", "only from a Rust program"),
+        ("--sha1 --namespace @dns --name 0102ff --hex", "hashes only text"),
+        ("convert ids.txt --to uuid", "the first two arguments"),
         ("ulid --lowercase", "begin with `idgen generate`"),
         ("verify --local", "only in UTC"),
         ("generate --format csv", "--json"),

@@ -19,20 +19,25 @@ fn failure(arguments: &str) -> (Option<i32>, String) {
 
 #[test]
 fn no_subcommand_makes_an_id_without_its_shard() {
-    for arguments in [
-        "generate sharded",
-        "generate sharded --stateless --node 7",
-        "generate sharded --at 2026-01-01",
-        "generate --layout tick=41:node=6:sequence=6:shard(data)=10 --epoch 2020-01-01",
-        "bench --scheme sharded",
-        "sql sharded",
-        "torture --scheme sharded",
+    let own =
+        "generate --layout tick=41:node=6:sequence=6:kind(data)=2:shard(data)=8 --epoch 2020-01-01";
+    for (arguments, advice) in [
+        ("generate sharded", "give --shard N, with N in 0..=1023"),
+        ("generate sharded --stateless --node 7", "give --shard N"),
+        ("generate sharded --shard 1024", "shard 1024 is not in 0..=1023"),
+        ("generate sharded --shard 1 --data shard=2", "given twice"),
+        ("generate instagram --shard 5", "give --node"),
+        ("generate --shard 5", "use the scheme sharded"),
+        (&format!("{own} --shard 1"), "give --data kind=N"),
+        (&format!("{own} --data Kind=1"), "'Kind'; give --data kind=N --shard N"),
+        ("generate sharded --at 2026-01-01", "generate_for"),
+        ("bench --scheme sharded", "generate_for"),
+        ("sql sharded", "generate_for"),
+        ("torture --scheme sharded", "generate_for"),
     ] {
         let (code, error) = failure(arguments);
-        assert!(code == Some(2) && error.contains("generate_for"), "{arguments}: {error}");
+        assert!(code == Some(2) && error.contains(advice), "{arguments}: {error}");
     }
-    let (code, error) = failure("plan --rate 10 --scheme sharded");
-    assert!(code == Some(2) && error.contains("idgen schemes sharded"), "{error}");
 }
 
 #[test]

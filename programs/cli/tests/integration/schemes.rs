@@ -103,10 +103,26 @@ fn run(arguments: &str, input: &str) -> String {
 }
 
 #[test]
-fn every_scheme_of_the_catalog_but_sharded_can_be_guessed() {
+fn every_scheme_of_the_catalog_can_be_guessed() {
     for scheme in idgen::catalog().iter().map(|entry| entry.scheme) {
         let guessed = idgen_guess::find(scheme.name.as_str()).and_then(|format| format.scheme);
-        assert_eq!(guessed, (scheme.name.as_str() != "sharded").then_some(scheme));
+        assert_eq!(guessed, Some(scheme));
+    }
+}
+
+#[test]
+fn each_generated_id_has_the_data_of_the_flags() {
+    for line in [
+        "generate sharded --shard 554",
+        "generate sharded --shard 554 --block 2",
+        "generate --layout tick=41:node=6:sequence=6:kind(data)=2:shard(data)=8 --epoch 2024-01-01 \
+         --data kind=2 --shard 42 --stateless --node 1",
+    ] {
+        let arguments: Vec<_> = line.split(' ').chain(["-n", "5000"]).collect();
+        let ids: Vec<u64> =
+            idgen(&arguments, Vec::new()).lines().map(|id| id.parse().unwrap()).collect();
+        assert!(ids.len() == 5_000 && ids.is_sorted_by(|id, next| id < next), "{line}");
+        assert!(ids.iter().all(|id| id % 1_024 == 554), "{line}");
     }
 }
 

@@ -1,0 +1,87 @@
+//! The flags of `idgen generate` that fill the data fields of a layout, such as a shard.
+
+use clap::Args;
+use idgen::input::excerpt;
+use idgen::layout::{Field, Kind};
+use idgen::{AnyIds, Scheme};
+
+use crate::exit::Failure;
+
+const SHARD: &str = "shard";
+
+#[derive(Args, Debug)]
+pub(crate) struct DataFlags {
+    /// Shard of the ids, for a scheme such as sharded
+    #[arg(long, value_name = "N", allow_negative_numbers = true, conflicts_with_all = ["at", "times"])]
+    shard: Option<u64>,
+    /// Value of a data field of your layout, such as kind=2; give it once for each field
+    #[arg(long, value_name = "NAME=N", value_parser = pair, value_delimiter = ',')]
+    #[arg(conflicts_with_all = ["at", "times"])]
+    data: Vec<(String, u64)>,
+}
+
+impl DataFlags {
+    /// Fails unless the flags give one value for each data field, and nothing else.
+    pub(crate) fn check(&self, scheme: &Scheme) -> Result<(), Failure> {
+        let is_known = |name| scheme.layout.data_fields().any(|it| it.name().as_str() == name);
+        if let Some((name, _)) = self.values().find(|(name, _)| !is_known(*name)) {
+            return Err(Failure::Usage(unknown(scheme, name)));
+        }
+        let mut fields = scheme.layout.data_fields();
+        fields.try_for_each(|field| self.check_field(scheme, field)).map_err(Failure::Usage)
+    }
+
+    /// The handle whose ids have these values.
+    pub(crate) fn apply(&self, ids: AnyIds) -> Result<AnyIds, Failure> {
+        let filled = self.values().try_fold(ids, |ids, (name, value)| ids.with_field(name, value));
+        filled.map_err(|error| Failure::Usage(error.to_string()))
+    }
+
+    fn values(&self) -> impl Iterator<Item = (&str, u64)> {
+        let named = self.data.iter().map(|(name, value)| (name.as_str(), *value));
+        named.chain(self.shard.map(|shard| (SHARD, shard)))
+    }
+
+    fn check_field(&self, scheme: &Scheme, field: &Field) -> Result<(), String> {
+        let scheme = scheme.name;
+        let name = field.name();
+        let last = field.max();
+        let mut values = self.values().filter(|it| it.0 == name.as_str()).map(|it| it.1);
+        match (values.next(), values.next()) {
+            (Some(value), None) if value <= last => Ok(()),
+            (Some(value), None) => {
+                Err(format!("{name} {value} is not in 0..={last} for the {scheme} layout"))
+            }
+            (Some(_), Some(_)) => Err(format!("{name} is given twice")),
+            (None, _) => Err(format!(
+                "each {scheme} id needs a value for '{name}'; give {}, with N in 0..={last}",
+                flag(field)
+            )),
+        }
+    }
+}
+
+/// The flag that fills a data field.
+fn flag(field: &Field) -> String {
+    match field.name().as_str() {
+        SHARD => "--shard N".into(),
+        name => format!("--data {name}=N"),
+    }
+}
+
+/// The message for a value that the scheme does not take.
+fn unknown(scheme: &Scheme, name: &str) -> String {
+    let flags: Vec<_> = scheme.layout.data_fields().map(flag).collect();
+    let way = match scheme.layout.field(name).map(Field::kind) {
+        Some(Kind::Shard | Kind::Node) => "it belongs to the node id, so give --node".into(),
+        _ if !flags.is_empty() => format!("give {}", flags.join(" ")),
+        _ if name == SHARD => "use the scheme sharded".into(),
+        _ => "in a layout, write such a field as NAME(data)=BITS".into(),
+    };
+    format!("{} ids take no value for '{}'; {way}", scheme.name, excerpt(name))
+}
+
+fn pair(text: &str) -> Result<(String, u64), &'static str> {
+    let read = |(name, value): (&str, &str)| Some((name.trim().into(), value.trim().parse().ok()?));
+    text.split_once('=').and_then(read).ok_or("write a name and a whole number, such as kind=2")
+}

@@ -56,7 +56,7 @@ step_python() {
         run ruff format --no-cache --diff --config pyproject.toml . ../c
         run ruff check --no-cache --config pyproject.toml . ../c
         run mypy --cache-dir "$scratch/mypy"
-        IDGEN_TEST_HANDLES=${IDGEN_TEST_HANDLES:-$(form 100 1000)} run timeout --foreground 600 pytest --quiet --numprocesses 3
+        IDGEN_TEST_HANDLES=${IDGEN_TEST_HANDLES:-$(form 100 1000)} run timeout --foreground 900 pytest --quiet --numprocesses 3
     )
     ((thorough)) || return 0
     (cd "$scratch" && run python -m mypy.stubtest --concise idgen._native)

@@ -5,12 +5,12 @@ mod sides;
 use std::cell::Cell;
 
 use clap::{Args, ValueEnum};
-use idgen::Scheme;
 use idgen::clock::{Clock, SystemClock};
 use idgen::input::excerpt;
 use idgen::text::Form;
 use idgen::uuid::AnyUuid;
 use idgen::wide::Ulid;
+use idgen::{Scheme, UnixTime};
 use idgen_guess::{Codec, Format, Guesser, Spelling, Swap, Text, is_usual_uuid};
 use idgen_loops::Quick;
 use idgen_loops::convert::{Converter, Side};
@@ -26,6 +26,9 @@ use crate::rows::{NewColumn, Rows};
 
 /// The number of ids at the start of the input that decide about alphabets and warnings.
 const FIRST_IDS: usize = 100;
+
+/// The start of 2000. A backfill gives ULIDs to old rows, but seldom to older ones.
+const OLDEST_ULID: UnixTime = UnixTime::from_seconds(946_684_800);
 
 pub(crate) const EXAMPLES: &str = "\
 Examples:
@@ -215,13 +218,16 @@ fn warning(arguments: &Arguments, from: &Side, ids: &[&str]) -> Option<String> {
     swap_advice(&ids).filter(|_| !ids.iter().all(|it| is_correct_as_written(it.id)))
 }
 
-/// Whether a text is a UUID with the variant and a version of RFC 9562, or a ULID from the past.
+/// Whether a text is a UUID with the variant and a version of RFC 9562, or a ULID with a likely time.
 fn is_correct_as_written(text: &str) -> bool {
     let now = SystemClock.wall();
     let any = Format::of(Scheme::of::<AnyUuid>());
     idgen_guess::read(&any, text.into(), now).and_then(|it| it.word).is_some_and(|word| {
         let is_uuid = (word >> 62) & 0b11 == 0b10 && matches!((word >> 76) & 0xf, 1..=8);
-        is_uuid || Scheme::of::<Ulid>().time(word).is_some_and(|time| time <= now)
+        is_uuid
+            || Scheme::of::<Ulid>()
+                .time(word)
+                .is_some_and(|time| (OLDEST_ULID..=now).contains(&time))
     })
 }
 

@@ -199,7 +199,7 @@ fn shards_make_their_own_ids() {
     assert_eq!(plan["answer"]["architecture"], "sharded-database");
     assert_eq!(plan["runner_up"]["name"], "instagram");
     assert!(
-        text("--rate 10k/s --shards 1M --machines 5k --database mysql")
+        text("--rate 10k/s --shards 16 --database mysql --scheme instagram")
             .contains("one process for each")
     );
 }

@@ -111,23 +111,22 @@ fn only_the_replicas_of_one_fleet_have_the_same_identity() {
 }
 
 #[test]
-fn random_bits_are_served_but_not_lent_and_data_is_refused() {
+fn random_bits_and_data_are_served_but_not_lent() {
     let folder = TempDir::new().unwrap();
     for kind in ["random", "data"] {
         let layout = format!("tick=41:node=6:sequence=8:tail({kind})=8");
-        let file = format!("[scheme]\nname = 'own'\nlike = 'snowflake'\nlayout = '{layout}'");
+        let file = format!("[scheme]\nname = '{kind}'\nlike = 'snowflake'\nlayout = '{layout}'");
         fs::write(folder.path().join(kind), file).unwrap();
     }
-    let output = command(folder.path()).args(["--listen", "0", "--generator", "data"]).output();
-    let error = String::from_utf8(output.unwrap().stderr).unwrap();
-    assert!(error.contains("a value for the field 'tail'"), "{error}");
-
     fs::write(folder.path().join("key"), KEY).unwrap();
     let store = "sqlite:ids.db?mode=rwc&window=1s";
-    let flags = ["--generator", "random", "--lend-key-file", "key", "--store", store];
+    let flags = ["--generator", "random,data", "--lend-key-file", "key", "--store", store];
     let server = Server::start_in(folder, TOKENS, &flags);
-    eventually(|| server.get("/v1/ids/own").status == 200);
     let header = "authorization: Bearer shop-secret\r\n";
-    let reply = server.request("POST /v1/leases/own", header, &first().to_string());
-    reply.assert_refused(400, "random bits or data");
+    for (name, query) in [("random", ""), ("data", "?tail=7")] {
+        eventually(|| server.get(&format!("/v1/ids/{name}{query}")).status == 200);
+        let reply =
+            server.request(&format!("POST /v1/leases/{name}"), header, &first().to_string());
+        reply.assert_refused(400, "random bits or data");
+    }
 }

@@ -2,9 +2,9 @@
 
 use core::fmt;
 
-use crate::Name;
 use crate::layout::Field;
 use crate::stall::MissingDataAdvice;
+use crate::{Name, NameError};
 
 /// The call gave no value for a data field, or a value or a name that the layout does not have.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -21,7 +21,17 @@ pub struct FieldError {
 enum Mistake {
     Missing,
     Unknown,
+    InvalidName(Excerpt),
     TooGreat { value: u64, last: u64 },
+}
+
+/// The start of a text. An error is `Copy`, so it cannot own a `String`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+struct Excerpt {
+    /// With more bytes, the error would grow.
+    start: [u8; 22],
+    /// The length of the whole text in bytes, up to 255.
+    len: u8,
 }
 
 /// For the handles of `idgen`.
@@ -34,7 +44,12 @@ impl FieldError {
 
     #[must_use]
     pub fn unknown(scheme: Name, field: &str) -> Self {
-        Self { scheme, field: Name::try_new(field).ok(), mistake: Mistake::Unknown }
+        match Name::try_new(field) {
+            Ok(name) => Self { scheme, field: Some(name), mistake: Mistake::Unknown },
+            Err(_) => {
+                Self { scheme, field: None, mistake: Mistake::InvalidName(Excerpt::of(field)) }
+            }
+        }
     }
 
     #[must_use]
@@ -47,14 +62,17 @@ impl FieldError {
 impl fmt::Display for FieldError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let scheme = self.scheme;
-        let field = self.field.as_ref().map_or("of this name", Name::as_str);
+        let field = self.field.as_ref().map_or("", Name::as_str);
         match self.mistake {
             Mistake::Missing => write!(f, "{scheme}: {}", MissingDataAdvice(self.field)),
             Mistake::Unknown => write!(
                 f,
-                "{scheme} ids take no value for a field {field}; name a field of the kind data, in \
-                 a layout with a time and a node id"
+                "{scheme} ids take no value for a field '{field}'; name a field of the kind data, \
+                 in a layout with a time and a node id"
             ),
+            Mistake::InvalidName(text) => {
+                write!(f, "{scheme} ids take no value for a field '{text}'; {NameError}")
+            }
             Mistake::TooGreat { value, last } => {
                 write!(f, "{field} {value} is not in 0..={last} for the {scheme} layout")
             }
@@ -63,3 +81,21 @@ impl fmt::Display for FieldError {
 }
 
 impl core::error::Error for FieldError {}
+
+impl Excerpt {
+    fn of(text: &str) -> Self {
+        let start = core::array::from_fn(|i| text.as_bytes().get(i).copied().unwrap_or(0));
+        Self { start, len: u8::try_from(text.len()).unwrap_or(u8::MAX) }
+    }
+}
+
+impl fmt::Display for Excerpt {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let len = usize::from(self.len);
+        let bytes = &self.start[..len.min(self.start.len())];
+        // The last character may be incomplete.
+        let text = bytes.utf8_chunks().next().map_or("", |chunk| chunk.valid());
+        let rest = if text.len() < len { "..." } else { "" };
+        write!(f, "{}{rest}", text.escape_debug())
+    }
+}

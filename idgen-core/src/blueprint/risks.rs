@@ -59,8 +59,8 @@ impl Blueprint {
         is_low.then(|| {
             format!(
                 "the time in {} ids runs ahead of the clock if a generator makes more than \
-                 {ids_per_tick} in {tick:?}; give the layout a sequence, which can have 64 bits \
-                 together with the tick",
+                 {ids_per_tick} in {tick:?}; give the layout a sequence, and shorten the tick if \
+                 the two have more than 64 bits",
                 self.scheme.name
             )
         })

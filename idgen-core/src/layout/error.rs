@@ -99,9 +99,14 @@ impl fmt::Display for LayoutError {
         match self {
             Self::Width { width } => write!(f, "an id is 64 or 128 bits wide, not {width}"),
             Self::FieldCount { count } => write!(f, "a layout has 1 to 12 fields, not {count}"),
-            Self::FieldBits { name, bits } => {
-                write!(f, "field '{name}' has {bits} bits; a field has 1 to 64")
+            Self::FieldBits { name, bits: 0 } => {
+                write!(f, "field '{name}' has 0 bits; a field has 1 to 64")
             }
+            Self::FieldBits { name, bits } => write!(
+                f,
+                "field '{name}' has {bits} bits; a field has 1 to 64, so shorten it, or split it \
+                 as in 'high(random)=16:low(random)=64'"
+            ),
             Self::Sum { sum, width } => write!(
                 f,
                 "the fields have {sum} bits, but the id has {width}; add or remove bits, or put \
@@ -158,7 +163,7 @@ impl LayoutError {
         match self {
             Self::Width { .. } => "an id is 64 or 128 bits wide",
             Self::FieldCount { .. } => "a layout has 1 to 12 fields",
-            Self::FieldBits { .. } => "a field has 1 to 64 bits",
+            Self::FieldBits { .. } => "a field has 1 to 64 bits; split a wider one in two",
             Self::Sum { .. } => "the fields do not fill the id exactly",
             Self::DuplicateName { .. } => "two fields have the same name",
             Self::Version { .. } => "a version does not fit its field",

@@ -109,6 +109,9 @@ fn named_field(item: &str, at: usize) -> Result<Field, LayoutError> {
             })?,
         },
     };
+    if let Some(Ok(bits @ 65..)) = number(count).map(u8::try_from) {
+        return Err(LayoutError::FieldBits { name, bits });
+    }
     Ok(Field::new(kind, bits(count, at)?).with_name(name))
 }
 
@@ -158,6 +161,7 @@ mod tests {
             ("tick=41:region(node=5", "layout text at 8: expected a closing bracket"),
             ("tick=41:v(=x)=5", "layout text at 8: expected a constant"),
             ("tick=41:v(=32)=5", "version 32 does not fit in the 5-bit field 'v'"),
+            ("tick=48:random=80", "field 'random' has 80 bits; a field has 1 to 64, so shorten"),
             ("tick=41:tick=5", "two fields are named 'tick'"),
             ("64:64:64", "the fields have 192 bits, but the id has 128"),
             ("a(tick)=40:b(tick)=40", "the tick has 80 bits in all its fields"),

@@ -148,6 +148,8 @@ fn each_data_field_needs_a_value_that_fits() {
         boards.generate_for(9),
         block_on(boards.generate_for_async(9)),
         boards.for_shard(6).unwrap().generate_for(9),
+        boards.for_shard(6).unwrap().for_shard(9).unwrap().generate(),
+        boards.for_shard(9).unwrap().with_field("kind", 2).unwrap().generate(),
         boards.with_field("shard", 9).unwrap().generate(),
     ];
     let made = made.map(Result::unwrap);
@@ -162,8 +164,9 @@ fn each_data_field_needs_a_value_that_fits() {
         (boards.generate().err(), "generate_for"),
         (boards.generate_for(256).err(), "shard 256 is not in 0..=255"),
         (ids.with_field("kind", 4).err(), "kind 4 is not in 0..=3 for the own layout"),
-        (ids.with_field("node", 1).err(), "no value for a field node"),
-        (ids.with_field("Kind!", 1).err(), "no value for a field of this name"),
+        (ids.with_field("node", 1).err(), "no value for a field 'node'"),
+        (ids.with_field("Kind", 1).err(), "no value for a field 'Kind'; a name has"),
+        (ids.with_field(&"€".repeat(100), 1).err(), "a field '€€€€€€€...'"),
     ] {
         let error = error.unwrap();
         assert!(error.kind() == ErrorKind::Invalid && error.to_string().contains(part), "{error}");

@@ -143,7 +143,7 @@ impl<S: IdScheme> Ids<S> {
     /// # Errors
     /// If the scheme has no such shard.
     pub fn for_shard(&self, shard: u64) -> Result<Self, GenerateError> {
-        self.with_field(SHARD, shard)
+        Ok(Self(Dispatch::Dynamic(self.handle_for_field(SHARD, shard)?.for_shard(shard)?)))
     }
 
     /// A clone whose ids all have this value in a [data field](idgen_core::layout::Layout::data_fields).

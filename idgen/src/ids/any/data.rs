@@ -33,7 +33,7 @@ pub(super) struct Data {
     shards: Option<Shards>,
 }
 
-/// What the fast path of `generate_for` needs.
+/// What the fast paths of `generate_for` and `for_shard` need.
 #[derive(Clone, Copy)]
 #[repr(Rust, packed(8))] // as for `Values`
 struct Shards {
@@ -89,6 +89,15 @@ impl Data {
         });
         Self { values, missing: values.first_missing(layout), shards, ..self }
     }
+
+    /// Sets the shard without searching the layout, because a program may call `for_shard` for each
+    /// id. `None` unless `shards` is known and has room for this shard.
+    fn completed_by(self, shard: u64) -> Option<Self> {
+        let Shards { others, offset, last } = self.shards.filter(|shards| shard <= shards.last)?;
+        let mask = self.values.mask | u128::place(last, offset.into());
+        let bits = others | u128::place(shard, offset.into());
+        Some(Self { values: Values { mask, bits }, missing: None, ..self })
+    }
 }
 
 impl AnyIds {
@@ -113,7 +122,10 @@ impl AnyIds {
     /// # Errors
     /// If the scheme has no such shard.
     pub fn for_shard(&self, shard: u64) -> Result<Self, GenerateError> {
-        self.with_field(SHARD, shard)
+        match self.data.and_then(|data| data.completed_by(shard)) {
+            Some(data) => Ok(Self { data: Some(data), ..self.clone() }),
+            None => self.with_field(SHARD, shard),
+        }
     }
 
     /// Returns the next id for this shard, as [`Ids::generate_for`](crate::Ids::generate_for) does.

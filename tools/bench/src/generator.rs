@@ -13,6 +13,9 @@ use crate::{Contender, look, timed, verify};
 /// Number of ids that are checked for duplicates before the measurement.
 const CHECKED: u64 = 10_000;
 
+/// The number of ids that show whether a generator counts in random bits. Each may take a whole tick.
+const PROBED: u64 = 4;
+
 /// The shortest sleep before a turn.
 const SHORTEST_SLEEP: Duration = Duration::from_millis(1);
 
@@ -61,8 +64,12 @@ impl<'c> Contender<'c> {
     pub fn generating<G: Issuer + ?Sized>(ids: &'c G) -> Self {
         let scheme = ids.issued_scheme();
         let name = scheme.name;
-        let (calls_per_turn, rest) = burst(scheme);
-        let checked = |_| ids.issue().unwrap_or_else(|error| panic!("{name}: {error}")).into();
+        let checked = |_: u64| -> u128 {
+            ids.issue().unwrap_or_else(|error| panic!("{name}: {error}")).into()
+        };
+        let limit = calls_per_second(scheme)
+            .filter(|_| !counts_in_random_bits(scheme, (0..PROBED).map(checked)));
+        let (calls_per_turn, rest) = burst(scheme, limit);
         let mut words: Vec<u128> = (0..calls_per_turn.min(CHECKED)).map(checked).collect();
         if let Err(fault) = verify::distinct(&mut words) {
             panic!("{name}: {fault}");
@@ -76,13 +83,13 @@ impl<'c> Contender<'c> {
             timed(|| (0..calls).for_each(|_| one()))
         };
         let mut contender = Self::timing(name.as_str(), 1, turn).at_most(calls_per_turn);
-        contender.layout_limit = calls_per_second(scheme);
+        contender.layout_limit = limit;
         contender
     }
 }
 
-/// The most single ids a second that the layout allows for one node id. A layout without time or with
-/// random bits has no limit.
+/// The most single ids a second that the layout allows for one node id. A layout without time has no
+/// limit, and nor has one with random bits and no node id.
 fn calls_per_second(scheme: &Scheme) -> Option<f64> {
     let capacity = Scheme { layout: scheme.layout.counted(), ..*scheme }.capacity();
     let is_limited = Method::of(scheme).is_ok_and(Method::needs_lease);
@@ -90,11 +97,21 @@ fn calls_per_second(scheme: &Scheme) -> Option<f64> {
     Some(capacity.ids_per_tick as f64 / tick.as_secs_f64())
 }
 
+/// Whether two neighbouring ids differ only in their random bits. Their generator then has a counter
+/// that the layout does not show, so the layout's limit does not apply.
+fn counts_in_random_bits(scheme: &Scheme, words: impl Iterator<Item = u128>) -> bool {
+    if scheme.capacity().random_bits == 0 {
+        return false;
+    }
+    let counted: Vec<_> = words.map(|word| word & !scheme.layout.payload_mask()).collect();
+    counted.windows(2).any(|pair| pair[0] == pair[1])
+}
+
 /// Returns how many ids one turn of the measurement can make without waiting for the next tick or
 /// window, and how long to sleep before each turn.
 #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "the cast saturates")]
-fn burst(scheme: &Scheme) -> (u64, Duration) {
-    match (calls_per_second(scheme), scheme.timebase) {
+fn burst(scheme: &Scheme, limit: Option<f64>) -> (u64, Duration) {
+    match (limit, scheme.timebase) {
         (Some(rate), Some(base)) => {
             let rest = base.tick().max(SHORTEST_SLEEP);
             (((rate * rest.as_secs_f64() / 2.0).round() as u64).max(1), rest)
@@ -136,13 +153,21 @@ mod tests {
 
     #[test]
     fn a_turn_takes_half_of_a_tick() {
-        assert_eq!(burst(&Scheme::of::<Few>()), (8, Duration::from_millis(1)));
+        assert_eq!(burst(&Scheme::of::<Few>(), Some(16_000.0)), (8, Duration::from_millis(1)));
         let ids = Shared::<Few>::builder().node(1).shared().unwrap();
         let mut contenders = [Contender::generating(&ids)];
         let figures = compare(&mut contenders, &Plan::QUICK, || ());
         assert!(figures[0].name() == "few" && figures[0].nanos() > 0.0);
         assert_eq!(figures[0].layout_limit(), Some(16_000.0));
         assert_eq!(figures[0].a_second(), (1e9 / figures[0].nanos()).min(16_000.0));
+    }
+
+    #[test]
+    fn a_counter_in_random_bits_is_told_from_a_new_tick() {
+        let layout = "tick=41:node=6:random=16".parse().unwrap();
+        let scheme = Scheme { layout, ..Scheme::of::<Few>() };
+        assert!(counts_in_random_bits(&scheme, [0x40_ff00, 0x80_0012, 0x80_0134].into_iter()));
+        assert!(!counts_in_random_bits(&scheme, [0x40_ff00, 0x80_0012, 0xc0_0134].into_iter()));
     }
 
     /// Always returns the same id.

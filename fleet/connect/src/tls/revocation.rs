@@ -26,12 +26,16 @@ pub(super) fn newest(
         let list = CertificateList::from_der(der).ok()?;
         // An authority can keep its name when it gets a new key.
         let signer = trusted.iter().position(|it| it.has_signed(&list, algorithms));
+        // If only the server has the signer's certificate, the list itself must name the key.
+        let key =
+            extension(&list, rfc5280::ID_CE_AUTHORITY_KEY_IDENTIFIER).filter(|_| signer.is_none());
         let part = extension(&list, rfc5280::ID_CE_ISSUING_DISTRIBUTION_POINT);
         // In DER, a greater number has greater bytes.
         let number = extension(&list, rfc5280::ID_CE_CRL_NUMBER);
         let list = list.tbs_cert_list;
         let period = seconds(list.this_update)..list.next_update.map_or(u64::MAX, seconds);
-        Some(((list.issuer, signer, part), (period.contains(&now.as_secs()), period.start, number)))
+        let scope = (list.issuer, signer, key, part);
+        Some((scope, (period.contains(&now.as_secs()), period.start, number)))
     };
     let ranked: Vec<_> = lists.iter().map(scope_and_rank).collect();
     let is_replaced =

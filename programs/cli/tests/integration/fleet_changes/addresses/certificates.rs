@@ -60,6 +60,9 @@ const SCRIPT: &str = r#"
     ca ca -revoke signed.pem; ca ca -revoke middle.pem; ca ca -gencrl -crldays 2 -out newer.crl
     cat older.crl newer.crl >rising.crl; cat newer.crl older.crl >falling.crl
     cat older.crl middle.crl >chain_good.crl; cat newer.crl middle.crl >chain_revoked.crl
+    printf '%s\n' '[keyed]' authorityKeyIdentifier=keyid >>conf
+    new rekeyed middle $ec $by_ca; cp older.crl two_keys.crl
+    for name in middle rekeyed; do ca $name -gencrl -crldays 2 -crlexts keyed >>two_keys.crl; done
     cat ca.pem middle.pem >both.pem
     chmod 600 *.key; cp signed.pem server.crt; cp signed.key server.key"#;
 
@@ -303,6 +306,7 @@ fn lists_revoke_the_same_certificates_as_in_psql() {
         ("chain", "both", "chain_good", true),
         ("chain", "both", "chain_revoked", false),
         ("chain", "ca", "chain_revoked", false),
+        ("chain", "ca", "two_keys", true),
     ] {
         let options = format!("sslmode=verify-ca sslrootcert=@/{trusted}.pem sslcrl=@/{lists}.crl");
         let case = server.case_with(shown, &format!("{options} channel_binding=disable"), &[]);

@@ -69,7 +69,8 @@ impl Testimony for MySql {
     /// transaction that its primary lacks, an errant GTID. Reading the engine opens no table.
     fn harms_replica(prefix: &str) -> Option<String> {
         Some(format!(
-            "SELECT table_name FROM information_schema.tables WHERE @@read_only <> 0 \
+            "SELECT table_name FROM information_schema.tables \
+             WHERE CONCAT(@@read_only) NOT IN ('0', 'OFF') \
              AND table_schema = DATABASE() AND table_name = '{prefix}_server' AND engine = 'MEMORY'"
         ))
     }

@@ -34,9 +34,9 @@ def test_every_call_puts_the_data_into_its_ids(pins):
 def test_wrong_or_missing_data_is_a_value_error(pins):
     boards = pins.with_field("kind", 2)
     for call, words in [
-        (boards.generate, "field 'shard'"),
+        (boards.generate, "field 'shard'; call generate_for"),
         (lambda: boards.generate_batch(2), "field 'shard'"),
-        (lambda: pins.generate_for(1), "field 'kind'"),
+        (lambda: pins.generate_for(1), "field 'kind'; use the handle from with_field"),
         (lambda: boards.generate_for(256), "0..=255"),
         (lambda: boards.generate_for(-1), "negative"),
         (lambda: pins.with_field("node", 1), "no value for"),

@@ -190,8 +190,15 @@ impl From<GenerateError> for Error {
 
 /// The library's own message names the calls of Rust.
 fn missing_value(scheme: Name, field: &str) -> Error {
+    let for_one_id = match field {
+        "shard" => {
+            "call generate_for(shard), which is generateFor in Node, nextLongFor or nextUuidFor in \
+             Java, and idgen_generate_for in C; or "
+        }
+        _ => "",
+    };
     Error::invalid(format_args!(
-        "{scheme}: each id needs a value for the field '{field}'; use the handle from \
+        "{scheme}: each id needs a value for the field '{field}'; {for_one_id}use the handle from \
          with_field(\"{field}\", value), which is withField in Node and Java, and idgen_with_field in C"
     ))
 }

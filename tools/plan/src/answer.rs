@@ -91,6 +91,9 @@ impl Answer {
             kept => format!("Better if you need {kept}"),
         };
         match other.unmet.iter().find(|wish| !best.unmet.contains(wish)) {
+            Some(&wish) if other.only_overloads_store() => {
+                reason += &format!(". But {}", instead(wish, other, load));
+            }
             Some(&wish) => {
                 let lost = only_unmet_by(other, best);
                 reason += &format!(", and can do without {lost}. {}", instead(wish, other, load));

@@ -83,6 +83,11 @@ impl Judged {
             }
         }
     }
+
+    /// Whether the candidate would meet every wish if the store could renew all its leases.
+    pub(crate) fn only_overloads_store(&self) -> bool {
+        self.unmet == [Wish::Machines] && self.capacity.node.is_some_and(|room| room.fits())
+    }
 }
 
 /// Returns all candidates, best first. The list is never empty, because it always includes number
@@ -99,7 +104,8 @@ pub(crate) fn ranking(catalog: &[Entry], load: &Load, today: UnixTime) -> Vec<Ju
 
 /// Chooses an alternative to `best`. In order of preference, that is:
 ///
-/// 1. a candidate that meets the most important wish that `best` misses;
+/// 1. a candidate that meets the most important wish that `best` misses, and if possible all
+///    others, even if its leases then need a longer window;
 /// 2. a candidate of another width that meets the same wishes. If `best` meets all wishes, a
 ///    candidate that misses only `Wish::JavaScript` also qualifies;
 /// 3. the next candidate in the ranking.
@@ -114,7 +120,13 @@ pub(crate) fn runner_up<'a>(best: &Judged, ranking: &'a [Judged]) -> Option<&'a 
         (other.unmet == best.unmet && has_other_width)
             || (best.unmet.is_empty() && other.unmet == [Wish::JavaScript])
     };
-    others().find(keeps_wish).or_else(|| others().find(is_other_kind)).or_else(|| others().next())
+    let suits = |other: &&Judged| other.unmet.is_empty() || other.only_overloads_store();
+    others()
+        .filter(keeps_wish)
+        .find(suits)
+        .or_else(|| others().find(keeps_wish))
+        .or_else(|| others().find(is_other_kind))
+        .or_else(|| others().next())
 }
 
 /// Whether a candidate of at most 64 bits meets every wish that `best` meets.

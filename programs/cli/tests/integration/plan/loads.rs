@@ -239,6 +239,15 @@ fn a_load_does_not_fit_if_the_printed_setup_cannot_sustain_it() {
     }
 }
 
+#[test]
+fn a_plan_says_so_if_a_longer_window_would_meet_every_wish() {
+    let load = "--rate 100M/s --machines 100k --sorted";
+    let plan = json(load);
+    let reason = plan["runner_up"]["reason"].as_str().unwrap();
+    assert!(reason.contains("try a longer --window"), "{reason}");
+    assert!(text(&format!("{load} --window 60s")).starts_with("Use layout"));
+}
+
 /// Integer ids would save $3,240 a year in storage. But they need node ids, and each of the 5
 /// million machines would renew its lease every 5 s. Those writes to the store would cost $3.2
 /// million.

@@ -96,7 +96,8 @@ impl Column {
         if let Doubt { ids, first: Some(first) } = &*self.serial.borrow() {
             let cells = counted(*ids, "cell");
             note(&format!(
-                "{cells} stayed empty: ids such as {first} look serial, and hold no time"
+                "{cells} stayed empty: ids such as {first} look serial, and hold no time; if they \
+                 are Unix times, give --scheme unix-time"
             ));
         }
         if let Doubt { ids, first: Some(first) } = &*self.dated_early.borrow()

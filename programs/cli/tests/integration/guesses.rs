@@ -193,6 +193,8 @@ fn serial_numbers_among_snowflakes_get_no_time() {
     };
     let shown = expect(command, table(2, 10), 0, "2 cells stayed empty");
     assert!(shown.contains("a,1697000001,\n") && shown.contains("2022-06-28"), "{shown}");
+    expect(command, table(2, 10), 0, "--scheme unix-time");
+    expect(&format!("{command} --scheme unix-time"), table(2, 10), 0, "a,1697000000,2023-10-11");
     expect(command, table(2, 0), 0, "a,1697000000,2023-10-11");
 }
 

@@ -4,7 +4,7 @@ use super::adopting::Adopting;
 use super::reader::{Answer, Dependents};
 use super::step::Step;
 use super::table_copies::TableCopies;
-use crate::schema::{Breakage, Carrier, Catalog, Column, Finding, Plan, Repair};
+use crate::schema::{Breakage, Carrier, Catalog, Column, Finding, Index, Plan, Repair};
 use crate::session::Session;
 use crate::target::Lanes;
 use crate::{Error, Phase};
@@ -87,6 +87,12 @@ pub(crate) trait Method: Sync {
     /// If steps create tables again from their planned SQL, lists the objects whose SQL has changed,
     /// each with its change.
     fn changed_definitions(&self, _plan: &Plan, _catalog: &Catalog) -> Vec<(String, String)> {
+        Vec::new()
+    }
+
+    /// If steps create twins again from the SQL of their originals, lists the indexes whose twins
+    /// now have other SQL.
+    fn unlike_their_twins<'a>(&self, _plan: &'a Plan, _catalog: &Catalog) -> Vec<&'a Index> {
         Vec::new()
     }
 

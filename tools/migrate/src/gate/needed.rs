@@ -69,8 +69,11 @@ fn columns(state: &State, to: Option<Phase>) -> Vec<(usize, String)> {
             let replaces_triggers = matches!(to, Phase::Backfilled | Phase::ReadingNew);
             (replaces_triggers, replaces_triggers)
         }
-        // After the swap, triggers that have followed a rename can stay to the end.
-        Some(to) => (true, to <= Phase::Swapped || !facts.triggers_need_columns),
+        // Triggers that have followed a rename can stay to the end, once no phase names the time.
+        Some(to) => {
+            let last_use = if plan.keep_key { Phase::Verified } else { Phase::Swapped };
+            (true, to <= last_use || !facts.triggers_need_columns)
+        }
         None => (true, true),
     };
     if needs_type {

@@ -128,7 +128,7 @@ fn advice(state: &State, difference: &Difference) -> Option<String> {
                 && difference.drops.is_none()
                 && difference.addition.is_none() =>
         {
-            "undo it until the migration has ended, or roll back to backfilled, which keeps the new ids".into()
+            Difference::REBUILD_TWINS.into()
         }
         Remedy::Adopt | Remedy::Reconcile | Remedy::Undo => {
             format!("undo it until the migration has ended, or {}", plan.goal().starting_again)

@@ -36,6 +36,8 @@ impl Migration {
     pub(super) async fn follow_locks(&mut self, evidence: &mut Evidence) -> Result<(), Error> {
         let phase = evidence.from.max(evidence.to);
         let tables = gate::locks::altered_tables(&self.state, phase);
+        // Only the way into `constrained` sets NOT NULL, which can need a lock of its own.
+        let phase = if phase == Phase::Constrained { evidence.to } else { phase };
         let plan = &mut self.state.plan;
         let checks =
             gate::locks::checks(&mut self.session, plan, &tables, phase, &self.options).await?;

@@ -183,12 +183,12 @@ impl Dialect for Postgres {
         format!("{expression}::{}", column.stored_type())
     }
 
-    /// The server records no dependency on the text of a function. The planner puts that text into
-    /// the caller's query, so a lookup uses the index.
     fn normalized(&self, printed: &str) -> String {
         spelling::normalized(printed)
     }
 
+    /// The server records no dependency on the text of a function. The planner puts that text into
+    /// the caller's query, so a lookup uses the index.
     fn pairs_function(&self, plan: &Plan, name: &str, query: &str) -> Option<String> {
         Some(format!(
             "CREATE OR REPLACE FUNCTION {name}() RETURNS TABLE (old_id {}, new_id {}) LANGUAGE sql STABLE AS {}",

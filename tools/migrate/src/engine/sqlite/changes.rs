@@ -5,17 +5,13 @@ use super::index::{self, uses_value_of};
 use super::parser::parse;
 use super::table::{self, Form};
 use super::tokens::tokens;
-use crate::schema::{Catalog, Made, Plan, Property};
+use crate::schema::{Catalog, Index, Made, Plan, Property};
 
 /// Lists each changed object, with its change.
 pub(super) fn find(plan: &Plan, catalog: &Catalog) -> Vec<(String, String)> {
-    let sql_of = |what: Made, name: &str| {
-        let found = catalog.definitions.iter().find(|it| it.what == what && it.name == name);
-        found.map(|definition| definition.sql.as_str())
-    };
     let mut changes = Vec::new();
     for (number, table) in plan.tables.iter().enumerate().filter(|_| plan.is_rebuilt()) {
-        let found = sql_of(Made::Table, &table.name).and_then(|sql| parse(sql).ok());
+        let found = sql_of(catalog, Made::Table, &table.name).and_then(|sql| parse(sql).ok());
         let found = found.map(|it| items(plan, number, &it)).unwrap_or_default();
         // An interrupted command leaves either form, so the one that fits better counts.
         let forms = [Form::Original, Form::Both];
@@ -30,19 +26,36 @@ pub(super) fn find(plan: &Plan, catalog: &Catalog) -> Vec<(String, String)> {
         );
     }
     for planned in plan.indexes.iter().filter(|_| plan.is_rebuilt()) {
-        let table = &plan.tables[planned.table].name;
-        let Some(original) = sql_of(Made::Index, &planned.name) else { continue };
-        let (twin, twin_sql) = index::twin(plan, planned);
-        let subject = format!("index {} of {table}", planned.name);
-        if plan.carriers_of(planned.table).any(|it| uses_value_of(original, &it.column.name)) {
+        let original = sql_of(catalog, Made::Index, &planned.name);
+        if original.is_some_and(|sql| uses_old_values(plan, planned.table, sql)) {
+            let subject = format!("index {} of {}", planned.name, plan.tables[planned.table].name);
             changes.push((subject, "began to use the values of old ids".into()));
-        } else if plan.has(Property::WholeDefinitions)
-            && sql_of(Made::Index, &twin).is_some_and(|found| words(found) != words(&twin_sql))
-        {
-            changes.push((subject, format!("began to differ from {twin}")));
         }
     }
     changes
+}
+
+/// Lists the indexes that can have a twin, but whose twin has other SQL than a step would give it.
+pub(super) fn unlike_their_twins<'a>(plan: &'a Plan, catalog: &Catalog) -> Vec<&'a Index> {
+    if !plan.is_rebuilt() || !plan.has(Property::WholeDefinitions) {
+        return Vec::new();
+    }
+    let differs = |planned: &&Index| {
+        let original = sql_of(catalog, Made::Index, &planned.name);
+        let (twin, twin_sql) = index::twin(plan, planned);
+        original.is_some_and(|sql| !uses_old_values(plan, planned.table, sql))
+            && sql_of(catalog, Made::Index, &twin).is_some_and(|sql| words(sql) != words(&twin_sql))
+    };
+    plan.indexes.iter().filter(differs).collect()
+}
+
+fn sql_of<'a>(catalog: &'a Catalog, what: Made, name: &str) -> Option<&'a str> {
+    let found = catalog.definitions.iter().find(|it| it.what == what && it.name == name);
+    found.map(|definition| definition.sql.as_str())
+}
+
+fn uses_old_values(plan: &Plan, table: usize, index_sql: &str) -> bool {
+    plan.carriers_of(table).any(|it| uses_value_of(index_sql, &it.column.name))
 }
 
 /// The columns, constraints and options that a table has in this form.

@@ -6,7 +6,7 @@ use crate::engine::fired::Firing;
 use crate::engine::method::Method;
 use crate::engine::reader::{Answer, Dependents, Reader};
 use crate::engine::{cascade_order, programs};
-use crate::schema::{Breakage, Catalog, Finding, Plan};
+use crate::schema::{Breakage, Catalog, Finding, Index, Plan};
 use crate::session::Session;
 use crate::target::Lanes;
 use crate::{Error, Phase};
@@ -89,6 +89,10 @@ impl Method for NewIds {
 
     fn changed_definitions(&self, plan: &Plan, catalog: &Catalog) -> Vec<(String, String)> {
         changes::find(plan, catalog)
+    }
+
+    fn unlike_their_twins<'a>(&self, plan: &'a Plan, catalog: &Catalog) -> Vec<&'a Index> {
+        changes::unlike_their_twins(plan, catalog)
     }
 
     fn expected_triggers(&self, plan: &Plan) -> Option<(String, Vec<String>)> {

@@ -131,6 +131,10 @@ impl Comparison<'_> {
         };
         match shape {
             Some(shape) => format!("{kind}{}", in_old_names(self.plan, index.table, shape)),
+            // SQLite's catalog mixes the columns of a condition or an expression with the others.
+            None if self.has_table_sql() => {
+                format!("a {kind}definition that names {}", index.columns.join(" and "))
+            }
             None => format!("{kind}({})", index.columns.join(", ")),
         }
     }

@@ -68,6 +68,10 @@ pub(crate) enum Remedy {
 }
 
 impl Difference {
+    /// The advice for a changed index, if no adoption can follow it.
+    pub(crate) const REBUILD_TWINS: &'static str = "undo it until the migration has ended, or roll \
+        back to backfilled, which drops the twins and keeps the new ids";
+
     fn new(subject: String, change: impl Into<String>, remedy: Remedy) -> Self {
         Self {
             subject,
@@ -226,6 +230,15 @@ impl Comparison<'_> {
             },
             ..Difference::new(subject, change, Remedy::Undo)
         });
-        each.collect()
+        let unlike = self.plan.method().unlike_their_twins(self.plan, self.catalog);
+        let unlike = unlike.into_iter().map(|index| Difference {
+            blocks: Some(Phase::Swapped),
+            ..Difference::advised(
+                index_fact(&index.name, &self.plan.tables[index.table]),
+                format!("began to differ from {}", self.plan.twin_name(&index.name)),
+                Difference::REBUILD_TWINS.into(),
+            )
+        });
+        each.chain(unlike).collect()
     }
 }

@@ -288,10 +288,37 @@ async fn sqlite_a_changed_index_is_followed_after_the_advised_rollback() {
     let mut migration = begin(&trial, &[]).await;
     advance_to(&mut migration, Phase::Swapped).await;
     trial.run("DROP INDEX by_user; CREATE INDEX by_user ON orders (user_id, title)").await;
-    assert!(closed(&mut migration).await.contains("roll back to backfilled"));
+    let reasons = closed(&mut migration).await;
+    assert!(reasons.contains("a definition that names user_id and title"), "{reasons}");
+    assert!(reasons.contains("roll back to backfilled"), "{reasons}");
+    assert_eq!(reasons.matches("roll back to").count(), 1, "{reasons}");
     while migration.phase() > Phase::Backfilled {
         migration.roll_back().await.unwrap();
     }
     advance_to(&mut migration, Phase::Contracted).await;
     assert_eq!(trial.count("pragma_index_info('by_user')").await, 2);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn sqlite_a_kept_key_needs_no_time_of_creation_after_verified() {
+    let schema = "CREATE TABLE p (id INTEGER PRIMARY KEY, created_at INTEGER NOT NULL); \
+        INSERT INTO p VALUES (1, 1700000000)";
+    let mut trial = Trial::new(Engine::Sqlite, schema).await;
+    trial.wish.keep_key = true;
+    let mut migration = trial.begin(&[]).await;
+    assert_eq!(migration.plan().order_columns()[0].name, "created_at");
+    advance_to(&mut migration, Phase::Verified).await;
+    trial.run("ALTER TABLE p RENAME created_at TO born").await;
+    advance_to(&mut migration, Phase::ReadingNew).await;
+    trial.run("INSERT INTO p (born) VALUES (1700000001); UPDATE p SET born = born + 1").await;
+    assert_eq!(trial.count("p WHERE id_new IS NOT NULL").await, 2);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs a MariaDB: scripts/test schemas"]
+async fn mariadb_a_rollback_needs_no_lock_for_a_stored_column() {
+    let (mut trial, mut migration) = at(Engine::MariaDb, Phase::Verified).await;
+    trial.run("ALTER TABLE users ADD twice INT AS (n * 2) STORED").await;
+    back_to_planned(&mut migration).await;
+    assert_eq!(trial.count("users WHERE twice = n * 2").await, 3);
 }

@@ -168,6 +168,12 @@ fn recipe(arguments: &Arguments) -> Result<(Recipe, Option<Scheme>), Failure> {
         if recipe.scheme.timebase.is_none() {
             return Err(Failure::Usage(format!("{name} ids have no time; leave out --node-bits")));
         }
+        if let Some(field) = recipe.scheme.layout.data_fields().next() {
+            return Err(Failure::Usage(format!(
+                "--node-bits would remove the field '{}' from {name} ids; use --layout instead",
+                field.name()
+            )));
+        }
         original.get_or_insert(recipe.scheme);
         let layout = format!("41:{bits}:{}", 22 - bits).parse();
         recipe.scheme.layout = layout.map_err(|error| Failure::Usage(format!("{error}")))?;

@@ -77,6 +77,7 @@ fn rejected_command_lines_record_nothing() {
         ("--layout tick=41:tenant(data)=22 --epoch 2020-01-01", 2, "needs a node id"),
         ("--layout tick=41:node=6:tenant(data)=16 --epoch 2020-01-01", 2, "'tenant'"),
         ("lamport --node-bits 5", 2, "lamport ids have no time"),
+        ("sharded --node-bits 8", 2, "would remove the field 'shard'"),
         ("mastodon --node 5", 2, "node id 5 is given, but the mastodon layout has no node id"),
         ("uuid-v7 --node 5", 2, "uuid-v7 generators have no node id; leave it out"),
         ("uuid-v4 --node 0", 2, "uuid-v4 generators have no node id"),

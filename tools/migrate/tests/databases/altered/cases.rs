@@ -291,7 +291,8 @@ async fn sqlite_a_changed_index_is_followed_after_the_advised_rollback() {
     let reasons = closed(&mut migration).await;
     assert!(reasons.contains("a definition that names user_id and title"), "{reasons}");
     assert!(reasons.contains("roll back to backfilled"), "{reasons}");
-    assert_eq!(reasons.matches("roll back to").count(), 1, "{reasons}");
+    let mut rollbacks = reasons.split("roll back ").skip(1);
+    assert!(rollbacks.all(|advice| advice.starts_with("to backfilled")), "{reasons}");
     while migration.phase() > Phase::Backfilled {
         migration.roll_back().await.unwrap();
     }

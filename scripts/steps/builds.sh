@@ -78,13 +78,14 @@ find_program() {
 }
 
 # run_tests SOURCE ARGUMENT...: runs a test program in its crate's folder, as Cargo does, but with a
-# deadline. `within` may hold a command prefix.
+# deadline. `within` may hold a command prefix, and `time_limit` another limit for the short form.
 run_tests() {
     local binary crate=${1%%/src/*}
     crate=${crate%%/tests/*} && crate=${crate%%/examples/*}
     find_program "$1"
     [[ " $* " != *ignored\ * ]] || test_names "$binary" "${@:2}" | sed "s|^|$1 |" >>"$scratch/selected"
-    run "${within[@]}" env -C "$crate" timeout --foreground --verbose "$(form 45m 5h)" "$binary" "${@:2}"
+    run "${within[@]}" env -C "$crate" timeout --foreground --verbose \
+        "$(form "${time_limit:-45m}" 5h)" "$binary" "${@:2}"
 }
 
 # tests CRATE ARGUMENT...: runs those integration tests of a crate that the arguments select.

@@ -33,6 +33,9 @@ migration_tests() {
 }
 
 step_schemas() {
+    # Beside the other queues, these tests can take over 45 minutes on two slow processors.
+    # shellcheck disable=SC2034 # run_tests reads it
+    local time_limit=2h
     need_debian mariadb-client mariadb-dump
     start_standby
     start_publisher

@@ -160,6 +160,11 @@ fn in_each_phase_of_a_migration() {
                  CREATE TABLE o (id INT PRIMARY KEY, acc_id INT, FOREIGN KEY (acc_id) REFERENCES acc (id)); \
                  INSERT INTO o VALUES (71, 1)"
             ));
+            if server == Some("IDGEN_TEST_POSTGRES") {
+                // A plan has a key for each column with settings. d2df35aa also took an internal
+                // option of some servers for a setting, so the columns get real ones.
+                database.run("COMMENT ON COLUMN acc.id IS 'a'; COMMENT ON COLUMN o.acc_id IS 'b'");
+            }
             script.variable = Some(("IDGEN_DATABASE", database.address.clone()));
             let start = "migrate start acc --to snowflake --json";
             script.run_or(start, &format!("{start} --accept unlinked"));

@@ -109,17 +109,19 @@ fn named_field(item: &str, at: usize) -> Result<Field, LayoutError> {
             })?,
         },
     };
-    if let Some(Ok(bits @ 65..)) = number(count).map(u8::try_from) {
-        return Err(LayoutError::FieldBits { name, bits });
-    }
     Ok(Field::new(kind, bits(count, at)?).with_name(name))
 }
 
 fn bits(text: &str, at: usize) -> Result<u8, LayoutError> {
-    number(text)
-        .and_then(|bits| u8::try_from(bits).ok())
-        .filter(|bits| (1..=64).contains(bits))
-        .ok_or(LayoutError::Text { at, expected: "expected a number of bits, 1 to 64" })
+    let expected = match number(text).map(u8::try_from) {
+        Some(Ok(bits @ 1..=64)) => return Ok(bits),
+        Some(Ok(65..=128)) => {
+            "expected a number of bits, 1 to 64; split a wider field in two, as in \
+             'high(random)=16:low(random)=64'"
+        }
+        _ => "expected a number of bits, 1 to 64",
+    };
+    Err(LayoutError::Text { at, expected })
 }
 
 /// Accepts only digits. The check is needed because `u64::from_str` also accepts a plus sign.
@@ -161,7 +163,7 @@ mod tests {
             ("tick=41:region(node=5", "layout text at 8: expected a closing bracket"),
             ("tick=41:v(=x)=5", "layout text at 8: expected a constant"),
             ("tick=41:v(=32)=5", "version 32 does not fit in the 5-bit field 'v'"),
-            ("tick=48:random=80", "field 'random' has 80 bits; a field has 1 to 64, so shorten"),
+            ("tick=48:random=80", "layout text at 8: expected a number of bits, 1 to 64; split"),
             ("tick=41:tick=5", "two fields are named 'tick'"),
             ("64:64:64", "the fields have 192 bits, but the id has 128"),
             ("a(tick)=40:b(tick)=40", "the tick has 80 bits in all its fields"),

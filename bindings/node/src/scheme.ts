@@ -55,7 +55,7 @@ export class Scheme<T extends string | bigint = string> {
     return new Scheme(native().findScheme(text("the scheme", scheme)), checkOptions(options));
   }
 
-  /** The names of the built-in schemes. */
+  /** The names of the built-in schemes, except `sharded`, whose ids need a shard. */
   static names(): string[] {
     return native().schemeNames();
   }

@@ -37,7 +37,7 @@ test("both entries read numbers of every length alike, in every scheme", () => {
     const hash = BigInt(`0x${createHash("sha256").update(String(bits)).digest("hex")}`);
     return BigInt.asUintN(bits, hash) | (1n << BigInt(bits));
   });
-  for (const scheme of native.Scheme.names()) {
+  for (const scheme of [...native.Scheme.names(), "sharded"]) {
     const version = BigInt(/^uuid-v(\d)/.exec(scheme)?.[1] ?? 0);
     const marks = (version << 76n) | (2n << 62n);
     const uuids = version ? numbers.map((id) => (id & ~((15n << 76n) | (3n << 62n))) | marks) : [];

@@ -53,7 +53,7 @@ impl Scheme {
         Ok(Self { scheme, id_type: IdType::of(id_type)?.unwrap_or(IdType::default_of(&scheme)) })
     }
 
-    /// Returns the names of the built-in schemes.
+    /// Returns the names of the built-in schemes, except `sharded`, whose ids need a shard.
     #[staticmethod]
     fn names() -> Vec<&'static str> {
         idgen_binding::Scheme::names().collect()

@@ -55,6 +55,10 @@ def test_reference_shards_of_keys(pins):
     assert pins.shard_of_key("user-42") == 938 % 256
 
 
+def test_a_loop_over_the_names_meets_no_scheme_that_needs_a_shard():
+    assert {"instagram", "sharded"} & set(idgen.Scheme.names()) == {"instagram"}
+
+
 def test_only_the_opened_handle_closes_the_lease():
     assert idgen.Ids("sharded", max_wait=20).for_shard(3).generate() % 1024 == 3
     with idgen.Ids("sharded", max_wait=20) as ids:

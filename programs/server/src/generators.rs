@@ -119,6 +119,14 @@ impl Generators {
         self.slots.iter().map(|slot| &slot.recipe)
     }
 
+    /// The [`recipes`](Self::recipes) that clients are told of. A client may ask each of them for an id
+    /// without giving data, so one that needs data is listed only if the operator has named it.
+    pub(crate) fn listed(&self) -> impl Iterator<Item = &Recipe> {
+        let others = self.recipes().skip(self.required);
+        let without_data = others.filter(|it| it.scheme.layout.data_fields().next().is_none());
+        self.recipes().take(self.required).chain(without_data)
+    }
+
     pub(crate) fn recipe(&self, namespace: &str) -> Result<&Recipe, Refusal> {
         Ok(&self.slot(namespace)?.recipe)
     }
@@ -210,7 +218,7 @@ impl Generators {
     fn slot(&self, namespace: &str) -> Result<&Arc<Slot>, Refusal> {
         self.slots.iter().find(|slot| slot.is_named(namespace)).ok_or_else(|| {
             let name = excerpt(namespace);
-            let message = format!("there is no generator '{name}'; /v1/generators lists them all");
+            let message = format!("there is no generator '{name}'; see /v1/generators");
             Reason::NotFound.because(message)
         })
     }

@@ -29,7 +29,7 @@ public final class Scheme {
         return new Scheme(new Handle(Native.findScheme(Objects.requireNonNull(scheme, "scheme"))));
     }
 
-    /** Returns the names of the built-in schemes. */
+    /** Returns the names of the built-in schemes, except {@code sharded}, whose ids need a shard. */
     public static List<String> names() {
         return List.of(Native.schemeNames());
     }

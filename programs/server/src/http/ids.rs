@@ -24,7 +24,7 @@ pub(super) async fn by_name(Name(namespace): Name, call: Call) -> Answer {
 pub(super) async fn list(call: Call) -> Answer {
     let caller = call.caller()?;
     let generators = &call.service.generators;
-    let names = generators.recipes().map(|recipe| recipe.scheme.name.as_str());
+    let names = generators.listed().map(|recipe| recipe.scheme.name.as_str());
     let allowed =
         names.filter(|name| caller.may_use(name)).flat_map(|name| generators.present(name));
     let usable = allowed.filter(|recipe| !recipe.scheme.has_ended(SystemClock.wall()));

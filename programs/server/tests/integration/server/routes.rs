@@ -92,6 +92,14 @@ fn a_request_must_give_each_data_field_once() {
 }
 
 #[test]
+fn a_generator_that_needs_data_is_listed_only_if_the_operator_names_it() {
+    let lists_sharded = |server: Server| server.get("/v1/generators").text().contains("sharded");
+    assert!(!lists_sharded(Server::start("")));
+    let flags = ["--generator", "snowflake,sharded"];
+    assert!(lists_sharded(Server::start_in(TempDir::new().unwrap(), "", &flags)));
+}
+
+#[test]
 fn a_layout_that_has_ended_is_not_listed_and_raises_no_alert() {
     let server = Server::start("");
     server.get("/v1/ids/baidu").assert_refused(410, "exhausted");

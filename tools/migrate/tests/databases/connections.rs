@@ -92,9 +92,12 @@ async fn postgres_workers_reconnect() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs a MariaDB: scripts/test schemas"]
 async fn mariadb_workers_reconnect() {
+    // While another test's connection reads the triggers of all databases, MariaDB lists it under
+    // each of them in turn. It must not be killed.
     survives(
         Engine::MariaDb,
-        "SELECT id FROM information_schema.processlist WHERE db = DATABASE() AND id > CONNECTION_ID()",
+        "SELECT id FROM information_schema.processlist WHERE db = DATABASE() AND id > CONNECTION_ID() \
+         AND coalesce(info, '') NOT LIKE '%information_schema%'",
     )
     .await;
 }

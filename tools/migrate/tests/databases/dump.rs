@@ -42,7 +42,7 @@ pub(crate) async fn schema(database: &Database) -> String {
                 text += "\n";
             }
             let triggers = "SELECT trigger_name, action_statement FROM information_schema.triggers \
-                WHERE trigger_schema = DATABASE()";
+                WHERE event_object_schema = DATABASE()";
             text + &rows(&mut session, triggers).await.join("\n")
         }
         Engine::Sqlite => {
@@ -80,7 +80,7 @@ pub(crate) async fn schema_with_triggers(database: &Database) -> String {
         }
         Engine::MariaDb => {
             "SELECT trigger_name, event_object_table, action_statement FROM information_schema.triggers \
-             WHERE trigger_schema = DATABASE()"
+             WHERE event_object_schema = DATABASE()"
         }
         Engine::Sqlite => {
             "SELECT name, replace(sql, '\"', '') FROM sqlite_schema WHERE type = 'trigger'"

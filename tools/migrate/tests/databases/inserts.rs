@@ -200,7 +200,7 @@ async fn mariadb_the_apps_triggers_see_no_blanks() {
     advance_to(&mut migration, Phase::Contracted).await;
     assert_eq!(trial.count("a JOIN p ON p.id_new = a.p_new AND p.n = a.id").await, 3);
     assert_eq!(
-        trial.count("information_schema.triggers WHERE trigger_schema = DATABASE()").await,
+        trial.count("information_schema.triggers WHERE event_object_schema = DATABASE()").await,
         0
     );
 }

@@ -10,7 +10,7 @@ use crate::store::State;
 use crate::survey::{self, Difference, Remedy, sharing};
 use crate::{Error, Phase};
 
-const MATCHES: &str = "the schema matches the plan";
+pub(crate) const MATCHES: &str = "the schema matches the plan";
 
 /// Checks, before the first step, that the schema is exactly the one for which the plan was made.
 pub(crate) async fn as_planned(session: &mut Session, plan: &Plan) -> Result<Check, Error> {

@@ -99,10 +99,15 @@ impl Migration {
         let fill = references.map(|it| backfill::fill_reference(&plan, *it, "1 = 1")).collect();
         let step = plan.method().restore(&plan, &catalog, fill, self.state.phase)?;
         let Some(step) = step.filter(|_| !restored.is_empty() && *links == Links::default()) else {
+            // The advice for a known difference may keep the new ids.
+            let advice = if others.found == gate::schema::MATCHES {
+                format!("undo the change, or {}", plan.goal().starting_again)
+            } else {
+                others.found
+            };
             return Err(Error::Schema(format!(
-                "{} can take nothing in, as a widening or on SQLite: undo the change, or {}",
-                plan.name,
-                plan.goal().starting_again
+                "{} can take nothing in, because it is a widening or runs on SQLite: {advice}",
+                plan.name
             )));
         };
         gate::require("adopted", &[others], &self.options)?;

@@ -291,8 +291,11 @@ async fn sqlite_a_changed_index_is_followed_after_the_advised_rollback() {
     let reasons = closed(&mut migration).await;
     assert!(reasons.contains("a definition that names user_id and title"), "{reasons}");
     assert!(reasons.contains("roll back to backfilled"), "{reasons}");
-    let mut rollbacks = reasons.split("roll back ").skip(1);
-    assert!(rollbacks.all(|advice| advice.starts_with("to backfilled")), "{reasons}");
+    let refusal = migration.adopt(&Links::default()).await.unwrap_err().to_string();
+    for message in [reasons, refusal] {
+        let mut rollbacks = message.split("roll back ").skip(1);
+        assert!(rollbacks.all(|advice| advice.starts_with("to backfilled")), "{message}");
+    }
     while migration.phase() > Phase::Backfilled {
         migration.roll_back().await.unwrap();
     }

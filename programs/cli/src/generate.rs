@@ -170,7 +170,8 @@ fn recipe(arguments: &Arguments) -> Result<(Recipe, Option<Scheme>), Failure> {
         }
         if let Some(field) = recipe.scheme.layout.data_fields().next() {
             return Err(Failure::Usage(format!(
-                "--node-bits would remove the field '{}' from {name} ids; use --layout instead",
+                "--node-bits would remove the field '{}' from {name} ids; leave out that flag and \
+                 the scheme, and give --layout and --epoch; `idgen schemes {name}` shows the present ones",
                 field.name()
             )));
         }

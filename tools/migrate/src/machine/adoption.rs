@@ -99,7 +99,7 @@ impl Migration {
         let fill = references.map(|it| backfill::fill_reference(&plan, *it, "1 = 1")).collect();
         let step = plan.method().restore(&plan, &catalog, fill, self.state.phase)?;
         let Some(step) = step.filter(|_| !restored.is_empty() && *links == Links::default()) else {
-            // The advice for a known difference may keep the new ids.
+            // Prefer the gate's advice, which may name a rollback that keeps the new ids.
             let advice = if others.found == gate::schema::MATCHES {
                 format!("undo the change, or {}", plan.goal().starting_again)
             } else {

@@ -9,7 +9,7 @@
 use std::collections::HashSet;
 use std::env;
 use std::error::Error;
-use std::io::{self, BufRead, BufReader, Write};
+use std::io::{self, BufRead, BufReader, Read, Write};
 use std::net::{SocketAddr, UdpSocket};
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
@@ -24,7 +24,14 @@ const MESSAGES: u64 = 200;
 
 fn main() -> Result<(), Box<dyn Error>> {
     match env::args().nth(1) {
-        None => report(&run_processes()?),
+        None => {
+            let program = env::current_exe()?;
+            report(&run_processes(|node| {
+                let mut command = Command::new(&program);
+                command.arg(node.to_string());
+                command
+            })?)
+        }
         Some(node) => exchange(node.parse()?),
     }
 }
@@ -50,7 +57,7 @@ impl Clock for WrongBy {
 
 /// Runs one process. It sends messages to the others in turn, receives their messages, and prints a
 /// log.
-fn exchange(node: u64) -> Result<(), Box<dyn Error>> {
+pub(crate) fn exchange(node: u64) -> Result<(), Box<dyn Error>> {
     let lamport = Lamport::builder().node(node).window(Window::from_start(0)).shared()?;
     let wrong = WrongBy(40 * (i64::try_from(node)? - 2));
     let hybrid = Builder::<Hlc>::on(wrong).max_drift(Hlc::MAX_OFFSET).node(node);
@@ -102,22 +109,23 @@ fn receive(
 // ---- the process that starts them --------------------------------------------------
 
 /// Starts the processes, sends the list of all addresses to each process, and collects their logs.
-fn run_processes() -> Result<Vec<Vec<String>>, Box<dyn Error>> {
-    let start = |node: u64| {
-        let mut command = Command::new(env::current_exe()?);
-        command.arg(node.to_string()).stdin(Stdio::piped()).stdout(Stdio::piped()).spawn()
-    };
+/// `command` gives the command that runs `exchange` for a node id.
+pub(crate) fn run_processes(
+    command: impl Fn(u64) -> Command,
+) -> Result<Vec<Vec<String>>, Box<dyn Error>> {
+    let start = |node| command(node).stdin(Stdio::piped()).stdout(Stdio::piped()).spawn();
     let mut processes = (0..PROCESSES).map(start).collect::<io::Result<Vec<Child>>>()?;
     let mut readers = Vec::new();
-    let mut addresses = String::new();
+    let mut addresses = Vec::new();
     for process in &mut processes {
         let mut reader = BufReader::new(process.stdout.take().ok_or("no output")?);
-        reader.read_line(&mut addresses)?;
+        let mut lines = reader.by_ref().lines().map_while(Result::ok);
+        addresses.push(lines.find(|line| line.parse::<SocketAddr>().is_ok()).ok_or("no address")?);
         readers.push(reader);
     }
     for process in &mut processes {
         let mut input = process.stdin.take().ok_or("no input")?;
-        writeln!(input, "{}", addresses.replace('\n', " "))?;
+        writeln!(input, "{}", addresses.join(" "))?;
     }
     // A process blocks when its output pipe is full, so read all pipes at the same time.
     let logs: io::Result<Vec<_>> = std::thread::scope(|scope| {
@@ -135,7 +143,7 @@ fn run_processes() -> Result<Vec<Vec<String>>, Box<dyn Error>> {
 }
 
 /// Checks the order of all events.
-fn report(logs: &[Vec<String>]) -> Result<(), Box<dyn Error>> {
+pub(crate) fn report(logs: &[Vec<String>]) -> Result<(), Box<dyn Error>> {
     let mut counts = HashSet::new();
     let mut times = HashSet::new();
     let mut sent = 0;

@@ -20,6 +20,17 @@ unpack_release() {
     git archive "$1" | tar -xC "$2"
 }
 
+# clean_our_crates WORKSPACE TARGET_FOLDER: removes what was built from the members of the workspace, and keeps
+# their dependencies. The releases' crates have equal names and versions, so Cargo would mistake them for each other.
+clean_our_crates() {
+    local members
+    need_debian jq jq
+    members=$(cargo metadata --locked --no-deps --format-version 1 --manifest-path "$1/Cargo.toml" |
+        jq -r '.packages[] | "--package=\(.name)"')
+    # shellcheck disable=SC2086 # words
+    run cargo clean --locked --manifest-path "$1/Cargo.toml" --target-dir "$2" $members
+}
+
 step_api() {
     local released=${releases[-1]} old=$target_dir/api/released library line start count=0 lost=()
     need_debian python3 python3
@@ -81,9 +92,8 @@ describe() {
     libraries=$(cut -d ' ' -f 2 "$scratch/libraries" | paste -sd,)
     mapfile -t packages < <(sed 's/^/--package=/; s/ .*//' "$scratch/libraries")
     [[ -n $libraries ]] || fail "cargo metadata names no library in $1"
-    # Remove earlier output. Our crates have the same names in the released and the present
-    # workspace, so Cargo would reuse the output of one for the other.
-    rm -rf "$target_dir/api/doc" "$target_dir"/api/debug/.fingerprint/idgen*
+    rm -rf "$target_dir/api/doc"
+    clean_our_crates "$1" "$target_dir/api"
     # The JSON is an unstable option of rustdoc. Only these libraries may use unstable options;
     # dependencies are built as usual.
     RUSTC_BOOTSTRAP=$libraries RUSTDOCFLAGS='-Z unstable-options --output-format=json --document-private-items

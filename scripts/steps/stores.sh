@@ -70,8 +70,7 @@ step_released() {
 build_release() {
     local built=$target_dir/released
     unpack_release "$1" "$built/source"
-    # The releases share their dependencies. Cargo would also mistake their crates for each other.
-    rm -rf "$built"/debug/.fingerprint/idgen*
+    clean_our_crates "$built/source" "$built"
     run cargo build --locked --manifest-path "$built/source/Cargo.toml" --target-dir "$built" --bin idgen
     install -D "$built/debug/idgen" "$scratch/$1/idgen"
 }

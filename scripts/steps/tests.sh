@@ -18,8 +18,8 @@ every_test() {
     need_debian openssl openssl
     need_debian faketime faketime
     once "build_$1"
-    # These two crates have steps of their own.
-    for source in $(cut -d ' ' -f 1 "$common/programs-$1" | grep -Ev '^testing/(databases|models)/'); do
+    # The first two crates have steps of their own. The tests of the third need Cargo's runner.
+    for source in $(cut -d ' ' -f 1 "$common/programs-$1" | grep -Ev '^testing/(databases|models|rig)/'); do
         # Many tests only wait for clocks and locks.
         run_tests "$source" --test-threads "$(($(nproc) * 4))" || failed+=("$source")
     done
@@ -37,6 +37,20 @@ step_masked() {
 step_doctest() {
     once build_libraries
     on_libraries test --target-dir "$target_dir/libraries" --doc
+}
+
+# Runs `cargo test` in the folders of Rust 1.100 and later, as a user with a store and a state folder.
+step_layout() {
+    local user=$scratch/user before
+    export CARGO_TARGET_DIR=$target_dir/layout RUSTC_BOOTSTRAP=1 CARGO_UNSTABLE_BUILD_DIR_NEW_LAYOUT=true
+    list_programs layout run cargo test --locked --no-run
+    ! grep /deps/ "$common/programs-layout" || fail "Cargo has not used the new layout"
+    mkdir "$user"
+    export IDGEN_STORE=sqlite:$user/store.db IDGEN_STATE=$user/state
+    run "$CARGO_TARGET_DIR/debug/idgen" store setup "$IDGEN_STORE?mode=rwc" --no-reserve
+    before=$(tar -cC "$user" . | cksum)
+    run cargo test --locked --no-fail-fast
+    [[ $(tar -cC "$user" . | cksum) == "$before" ]] || fail "a test has written to the user's store or state folder"
 }
 
 step_lease() {

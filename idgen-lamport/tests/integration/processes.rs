@@ -1,24 +1,29 @@
-//! Runs the example `messages` with its real processes.
+//! Runs the example `messages` with real processes. Each of them is this test program again.
 
-use std::path::PathBuf;
-use std::process::Command;
+use std::env;
+use std::process::{self, Command};
 
-/// The path of an example. Cargo builds examples with the tests, in a folder next to that of the
-/// tests.
-fn example(name: &str) -> PathBuf {
-    let test = std::env::current_exe().unwrap();
-    let path = test.ancestors().nth(2).unwrap().join("examples").join(name);
-    path.with_extension(std::env::consts::EXE_EXTENSION)
-}
+#[path = "../../examples/messages.rs"]
+#[expect(dead_code, reason = "the test takes the place of the example's `main`")]
+mod messages;
+
+/// The variable that makes the test one of the processes, with this node id.
+const NODE: &str = "IDGEN_TEST_NODE";
 
 #[test]
 fn processes_that_exchange_messages_keep_the_causal_order() {
-    let path = example("messages");
-    let output = Command::new(&path).output().unwrap_or_else(|error| {
-        panic!("{}: {error}; cargo build --example messages", path.display())
-    });
-    let errors = String::from_utf8_lossy(&output.stderr);
-    assert!(output.status.success(), "{errors}");
-    let shown = String::from_utf8_lossy(&output.stdout);
-    assert!(shown.starts_with("5 processes sent 1000 messages and heard "), "{shown}");
+    if let Ok(node) = env::var(NODE) {
+        messages::exchange(node.parse().unwrap()).unwrap();
+        // The test harness would append its result to the log.
+        process::exit(0);
+    }
+    let logs = messages::run_processes(|node| {
+        let mut command = Command::new(env::current_exe().unwrap());
+        command.args(["--quiet", "processes_that_exchange_messages"]).env(NODE, node.to_string());
+        command
+    })
+    .unwrap();
+    messages::report(&logs).unwrap();
+    assert_eq!(logs.len(), 5);
+    assert_eq!(logs.iter().flatten().filter(|line| line.starts_with("sent ")).count(), 1000);
 }

@@ -9,6 +9,8 @@ use std::time::Duration;
 
 use idgen::clock::{Clock as _, SystemClock};
 use idgen::prelude::*;
+// The manifest says why we depend on this crate. Without this line, Cargo warns that it is unused.
+use idgen_binding as _;
 
 fn main() -> Result<(), Box<dyn std::error::Error>> {
     let has_flag = |flag| std::env::args().any(|argument| argument == flag);

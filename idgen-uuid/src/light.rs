@@ -61,6 +61,7 @@ fn v7() -> Id<UuidV7> {
 }
 
 /// Returns the id that follows `last`. `millis` is `None` if the clock is before 1970.
+#[allow(deprecated, reason = "`try_update` needs Rust 1.95")]
 fn next_v7(last: &AtomicU64, millis: Option<u128>, bits: u128) -> Id<UuidV7> {
     assert!(
         millis.is_some() || last.load(Ordering::Relaxed) != 0,

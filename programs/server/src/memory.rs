@@ -31,6 +31,7 @@ impl Memory {
     }
 
     /// Reserves bytes, unless all reservations together would exceed `limit`.
+    #[allow(deprecated, reason = "`try_update` needs Rust 1.95")]
     pub(crate) fn reserve(&self, bytes: usize, limit: usize) -> Result<Reservation, Refusal> {
         let add = |reserved: usize| reserved.checked_add(bytes).filter(|sum| *sum <= limit);
         match self.0.fetch_update(Relaxed, Relaxed, add) {

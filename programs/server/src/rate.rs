@@ -43,6 +43,7 @@ impl Rate {
     }
 
     /// If the bucket is empty, returns how long to wait.
+    #[allow(deprecated, reason = "`try_update` needs Rust 1.95")]
     fn take(&self, count: u64, now: Duration) -> Result<(), Duration> {
         let now = u64::try_from(now.as_nanos()).unwrap_or(u64::MAX);
         let cost = self.cost(count);
@@ -55,6 +56,7 @@ impl Rate {
     }
 
     /// Puts ids that were taken, but not issued, back into the bucket.
+    #[allow(deprecated, reason = "`try_update` needs Rust 1.95")]
     pub(crate) fn refund(&self, count: u64) {
         let cost = self.cost(count);
         _ = self.full_at.fetch_update(Relaxed, Relaxed, |at| Some(at.saturating_sub(cost)));

@@ -66,6 +66,7 @@ impl<O, N> Dual<O, N> {
     }
 
     /// Enters `to` if `may_leave` accepts the present phase. Returns the phase that it saw.
+    #[allow(deprecated, reason = "`try_update` needs Rust 1.95")]
     fn change_phase(&self, to: Phase, may_leave: impl Fn(Phase) -> bool) -> Phase {
         let change = |word| {
             may_leave(VersionedPhase(word).phase()).then(|| VersionedPhase(word).followed_by(to).0)

@@ -126,7 +126,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let chosen = Chosen(Cell::new(all.first().filter(|_| all.len() == 1)));
     let quick: &dyn Quick = if all.len() == 1 { &all[0] } else { &chosen };
     let (mut first, mut rounding) = (Vec::new(), Watch::default());
-    let quick = Some(quick).filter(|_| !arguments.json);
+    let quick = (!arguments.json).then_some(quick);
     let output = arguments.new_column.output(arguments.json, !arguments.ids.is_empty())?;
     let rows =
         Rows { output, quick, advice: "check FROM, and --column or --key", ..Rows::default() };

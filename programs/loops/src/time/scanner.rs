@@ -199,7 +199,7 @@ impl<'a> Scanner<'a> {
         let (value, digits) = self.number()?;
         let next = self.peek(0);
         if self.has_date() || (digits <= 2 && next == Some(b':')) {
-            return self.time_of_day(Some(value).filter(|_| digits <= 2 && self.clock.is_none())?);
+            return self.time_of_day((digits <= 2 && self.clock.is_none()).then_some(value)?);
         }
         self.numbers[self.count] = (value, digits);
         self.count += 1;

@@ -81,7 +81,7 @@ impl Remote {
         }
         let token = if self.lacks(Part::Token) { state.server } else { state.draw() };
         let server = state.server.to_string();
-        let known = Some(&state.incarnation).filter(|_| !is_same_server);
+        let known = (!is_same_server).then_some(&state.incarnation);
         let present = Present { server: &server, now: time(state.now), incarnation: known };
         let Some(found) = present.found(token) else { return };
         // After lost writes, new windows begin only at `first_seen` plus three safety margins. To

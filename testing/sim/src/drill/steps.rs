@@ -79,7 +79,7 @@ impl Drill {
             self.range = RANGES[0];
             address += &self.range.option();
         }
-        let reserve = Some(Reserve::new(OUTAGE)?).filter(|_| self.chance(3));
+        let reserve = self.chance(3).then_some(Reserve::new(OUTAGE)?);
         if self.chance(4) {
             (self.window, address) = (LONG, address + "&window=30s");
         }

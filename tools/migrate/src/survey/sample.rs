@@ -84,7 +84,7 @@ async fn old_ids(
     let (sql, key) = (dialect(plan.engine), &plan.key().column);
     let constant = |value: &str| match key.kind {
         Kind::Integer => value.parse::<i128>().ok().map(|number| number.to_string()),
-        Kind::Text => Some(sql.constant(value, key)).filter(|_| !value.contains('\0')),
+        Kind::Text => (!value.contains('\0')).then(|| sql.constant(value, key)),
         _ if is_uuid(value) || key.kind == Kind::Bytes && value.starts_with("\\x") => {
             Some(sql.constant(value, key))
         }

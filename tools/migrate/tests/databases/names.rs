@@ -23,7 +23,10 @@ async fn names_of_any_characters_go_through_all_phases(engine: Engine) {
     );
     let mut trial = Trial::new(engine, &schema).await;
     (trial.wish.table, trial.wish.suffix) = (format!("p{ODD}"), ODD.into());
-    if engine == Engine::Postgres {
+    // PostgreSQL 19 no longer lets a session turn this setting off.
+    if engine == Engine::Postgres
+        && trial.session.number("SHOW server_version_num", &[]).await.unwrap() < 190_000
+    {
         trial.run("SET standard_conforming_strings = off").await;
     }
     let mut migration = trial.begin(&[]).await;

@@ -81,7 +81,7 @@ fn is_recalled_from(
     change: &Change,
     other: &Change,
 ) -> Result<bool, StoreError> {
-    let mut link = Some(other.clone()).filter(|_| change.serial == RECALLED);
+    let mut link = (change.serial == RECALLED).then(|| other.clone());
     while let Some(Change { configuration, serial, .. }) = link.filter(Change::is_binding) {
         if serial == RECALLED || configuration.namespace == change.configuration.namespace {
             return Ok(true);

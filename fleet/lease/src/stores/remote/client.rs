@@ -360,6 +360,7 @@ impl Client {
         Err(StoreError::Foreign { namespace, theirs, ours: ours.into(), path })
     }
 
+    #[allow(deprecated, reason = "`try_update` needs Rust 1.95")]
     fn opened(
         &self,
         realm: &Realm,

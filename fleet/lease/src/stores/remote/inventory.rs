@@ -75,7 +75,7 @@ impl Records for Client {
 
     fn named_terms(&self) -> FleetTerms {
         let Terms { fleet: id, nodes, reserve, margins, requires_window, place, .. } = self.terms;
-        let window = Some(margins.longest_window).filter(|_| requires_window);
+        let window = requires_window.then_some(margins.longest_window);
         FleetTerms { id, nodes, reserve, window, place }
     }
 

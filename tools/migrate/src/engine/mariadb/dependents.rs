@@ -17,12 +17,12 @@ impl Reader for MariaDb {
     fn fired<'a>(&self, session: &'a mut Session, plan: &'a Plan) -> Answer<'a, Vec<Firing>> {
         Box::pin(async {
             let mut found = Vec::new();
-            for table in 0..plan.tables.len() {
+            for (table, planned) in plan.tables.iter().enumerate() {
                 let query = format!(
                     "SELECT CONCAT('trigger ', trigger_name) FROM information_schema.triggers \
                      WHERE {} AND FIND_IN_SET('UPDATE', event_manipulation) > 0 \
                      AND LEFT(trigger_name, {}) <> '{PREFIX}' ORDER BY trigger_name",
-                    is_trigger_of(&plan.tables[table].name),
+                    is_trigger_of(&planned.name),
                     PREFIX.len()
                 );
                 for what in session.texts(&query).await? {

@@ -23,12 +23,7 @@ unpack_release() {
 # clean_our_crates WORKSPACE TARGET_FOLDER: removes what was built from the members of the workspace, and keeps
 # their dependencies. The releases' crates have equal names and versions, so Cargo would mistake them for each other.
 clean_our_crates() {
-    local members
-    need_debian jq jq
-    members=$(cargo metadata --locked --no-deps --format-version 1 --manifest-path "$1/Cargo.toml" |
-        jq -r '.packages[] | "--package=\(.name)"')
-    # shellcheck disable=SC2086 # words
-    run cargo clean --locked --manifest-path "$1/Cargo.toml" --target-dir "$2" $members
+    run cargo clean --locked --workspace --manifest-path "$1/Cargo.toml" --target-dir "$2"
 }
 
 step_api() {

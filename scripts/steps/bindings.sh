@@ -171,7 +171,7 @@ c_from_go() (
     first_block go docs/guides/c.md >"$scratch/go/main.go"
     cp bindings/c/tests/main_test.go "$scratch/go"
     cd "$scratch/go"
-    export GOCACHE=$scratch/go-cache GOPATH=$scratch/go-path GOPROXY=off
+    export GOPATH=$scratch/go-path GOPROXY=off
     run sh -c "$(grep '^go mod init' "$OLDPWD/docs/guides/c.md")" | grep -E '[0-9]{18}'
     [[ -z $(gofmt -d . | tee /dev/stderr) ]] || fail "the Go code is not formatted"
     run go vet .

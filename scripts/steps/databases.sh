@@ -23,6 +23,18 @@ migration_promises=(
     released:: rollback:: segments:: silence:: snapshots:: views::generated::
 )
 
+# The sample of the first tier leaves out these long tests. Each of them still runs on another engine.
+# The step `whole` runs them all.
+beyond_the_sample=(
+    course::{mariadb,sqlite}::uuid_to_snowflake
+    course::{postgres,sqlite}::sequence_to_snowflake
+    course::{postgres,mariadb}::snowflake_to_uuid
+    crashes::mariadb::killed
+    crashes::sqlite::killed_at_random
+    races::postgres::
+    rollback::{postgres,mariadb}::a_rollback_restores_the_schema
+)
+
 # migration_tests ARGUMENT...: runs eight tests at a time. Each has its own database, and mostly waits for
 # the server. The tests on SQLite need no server, so `cargo test` runs all but the slow ones.
 migration_tests() {
@@ -47,10 +59,10 @@ step_schemas() {
 step_migrate() {
     local shop=$target_dir/debug/examples/shop
     need_debian pgbouncer /usr/sbin/pgbouncer
-    # The short form leaves out two long tests that also run on the other engines.
+    # `cargo test` goes on with the migrations of every release, on SQLite.
     # shellcheck disable=SC2046 # words
-    migration_tests "${migration_promises[@]}" \
-        $(skipped crashes::mariadb::killed rollback::mariadb::a_rollback_restores_the_schema)
+    IDGEN_TEST_MIGRATE_RELEASES=${IDGEN_TEST_MIGRATE_RELEASES:-$(size "d2ba41d ${releases[-1]}" '' '')} \
+        migration_tests "${migration_promises[@]}" $(skipped $(size "${beyond_the_sample[*]}" '' ''))
     tests programs/cli --ignored --test-threads 8 migrate:: migrate_killed:: --skip last_release::
     run psql -qd "$IDGEN_TEST_POSTGRES" -c "CREATE DATABASE idgen_shop"
     run "$shop" "${IDGEN_TEST_POSTGRES%/*}/idgen_shop"

@@ -7,7 +7,14 @@ step_fmt() {
     run cargo fmt --all -- --check
 }
 
+# Gives the step's builds a folder of their own. Cargo locks a folder while it builds, and these steps have a
+# low priority. In the common folder, they would hold up the steps that build packages for many minutes.
+enter_lints_folder() {
+    export CARGO_TARGET_DIR=$target_dir/lints
+}
+
 step_clippy() {
+    enter_lints_folder
     on_workspace clippy --all-targets -- -D warnings
     run cargo clippy --locked -p idgen-core $(form --lib --all-targets) --no-default-features -- -D warnings
     run cargo clippy --locked -p idgen-uuid --no-default-features --features light -- -D warnings
@@ -81,6 +88,7 @@ only_crates() {
 }
 
 step_nostd() {
+    enter_lints_folder
     run cargo check --locked -p idgen-core --no-default-features
 }
 
@@ -106,18 +114,19 @@ step_docs() {
     run ruff check --no-cache --line-length 120 scripts/orm
     python3 scripts/picture.py | cmp - benches/picture.svg || fail "run scripts/report picture"
     need_debian shellcheck shellcheck
-    run shellcheck -x scripts/{package,release,licences} scripts/platforms/{*.sh,link-windows} bindings/*/package \
-        bindings/java/add-libraries
+    run shellcheck -x .ci/run testing/rig/without-settings scripts/{package,release,licences} \
+        scripts/platforms/{*.sh,link-windows} bindings/*/package bindings/java/add-libraries
     # Leave out the command's binary, because it is also called `idgen` and its pages would
     # overwrite the library's. Include the examples, so that dependencies get the same features as
     # in the step `clippy`, and Cargo can reuse that step's results.
-    rm -rf "$target_dir/doc"
+    enter_lints_folder
+    rm -rf "$CARGO_TARGET_DIR/doc"
     RUSTDOCFLAGS='-D warnings' on_workspace doc --no-deps --lib --examples
     # The crate `idgen` re-exports items from the other crates. Check that a few of these items have
     # their own pages in the documentation of `idgen`.
     local page
     for page in generator/struct.Shared snowflake/enum.Snowflake uuid/enum.UuidV7 ulid/enum.Ulid; do
-        [[ -f $target_dir/doc/idgen/$page.html ]] || fail "the documentation of idgen has no page $page"
+        [[ -f $CARGO_TARGET_DIR/doc/idgen/$page.html ]] || fail "the documentation of idgen has no page $page"
     done
     check_aliases
     check_advice
@@ -164,7 +173,7 @@ TOML
 use {idgen_core::Id, idgen_core::generator::Generator, idgen_snowflake::Snowflake};
 pub fn guess() -> Id<Snowflake> { $call }
 RUST
-        errors=$(cargo check --manifest-path "$folder/Cargo.toml" --target-dir "$target_dir" 2>&1) || true
+        errors=$(cargo check --manifest-path "$folder/Cargo.toml" 2>&1) || true
         [[ $errors == *'Ids::<Snowflake>::from_env()'* ]] || fail "the error for $call does not name Ids:" "$errors"
     done
 }

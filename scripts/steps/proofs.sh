@@ -22,10 +22,12 @@ step_models() {
 
 step_simulate() {
     local sim=$target_dir/$(form debug release)/idgen-sim mutation
+    local hours=${IDGEN_SIM_NODE_HOURS:-$(size 1000 5000 1000000)}
     if ((thorough)); then run cargo build --locked --release -p idgen-sim; else build_with_tests; fi
-    run "$sim" --node-hours "${IDGEN_SIM_NODE_HOURS:-$(form 5000 1000000)}"
-    run "$sim" --server --node-hours "${IDGEN_SIM_NODE_HOURS:-$(form 5000 1000000)}"
-    run "$sim" --from 18 --drills "$(form 30 2000)"
+    # The simulator's own tests run the seeds before these.
+    run "$sim" --from 40 --node-hours "$hours"
+    run "$sim" --from 40 --node-hours "$hours" --server
+    run "$sim" --from 18 --drills "$(size 6 30 2000)"
     ((thorough)) || return 0
     # A mutation is a deliberate bug that the simulator must find. Read the names of all mutations
     # from the help text. The help wraps that list over several lines, so join the lines first.
@@ -42,15 +44,24 @@ step_fuzz() {
     local target count=0
     export IDGEN_FUZZ_CORPUS=$scratch
     # A short search would spend most of its time in the optimiser.
-    ((thorough)) || export CARGO_PROFILE_RELEASE_OPT_LEVEL=1
+    CARGO_PROFILE_RELEASE_OPT_LEVEL=$(size 0 1 3)
+    export CARGO_PROFILE_RELEASE_OPT_LEVEL
     run scripts/fuzz --canary
     for target in $(scripts/fuzz --list); do
         # With a fixed seed, a target that passes here passes in another clone too. To search for
         # something new, run scripts/fuzz yourself.
-        run scripts/fuzz "$target" "${IDGEN_FUZZ_SECONDS:-$(form 3 300)}" -- -seed=1
+        run scripts/fuzz "$target" "${IDGEN_FUZZ_SECONDS:-$(form 3 300)}" -- -seed=1 -timeout="$(size 60 10 10)"
         count=$((count + 1))
     done
     ((count > 0)) || fail "testing/fuzz/fuzz_targets has no target"
+}
+
+step_whole() {
+    # shellcheck disable=SC2034 # `size` and `form` read them
+    local is_whole=1 thorough=0
+    step_migrate
+    step_simulate
+    step_fuzz
 }
 
 # on_benches SUBCOMMAND ARGUMENT...

@@ -25,13 +25,18 @@ struct Left {
     pairs: BTreeSet<String>,
 }
 
-/// Restores each release's dump of a migration in this phase.
+/// Restores each release's dump of a migration in this phase. If `IDGEN_TEST_MIGRATE_RELEASES` names
+/// commits, restores only theirs.
 async fn left(engine: Engine, phase: Phase) -> Vec<Left> {
+    let named = std::env::var("IDGEN_TEST_MIGRATE_RELEASES").unwrap_or_default();
+    let mut releases: Vec<_> = named.split_whitespace().map(|it| fixtures().join(it)).collect();
+    if releases.is_empty() {
+        let entries = fs::read_dir(fixtures()).unwrap().map(|entry| entry.unwrap().path());
+        releases.extend(entries.filter(|path| path.is_dir()));
+    }
     let mut left = Vec::new();
-    for release in fs::read_dir(fixtures()).unwrap().map(|entry| entry.unwrap().path()) {
-        if release.is_dir() {
-            left.push(restore(engine, &release, phase.name()).await);
-        }
+    for release in releases {
+        left.push(restore(engine, &release, phase.name()).await);
     }
     assert!(!left.is_empty(), "no release has fixtures");
     left

@@ -8,6 +8,8 @@ use crate::generator::{AnyGenerator, Builder};
 use crate::generator::{BuildError, ErasedGenerator};
 use crate::{IdScheme, Scheme};
 
+#[doc(hidden)]
+pub use crate::generator::settings::Overrides;
 pub use crate::generator::settings::{Setting, Settings};
 
 /// A scheme with a description for people, and a way to generate its ids.
@@ -139,6 +141,14 @@ impl Entry {
     #[must_use]
     pub const fn generates(&self) -> bool {
         self.make.is_some()
+    }
+
+    /// Whether a handle can make the scheme's ids. That includes ids that need data from the caller,
+    /// for which the entry itself has no generator.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn makes_ids(&self) -> bool {
+        self.generates() || self.scheme.layout.data_fields().next().is_some()
     }
 
     /// A generator of the scheme, or `None` if the entry cannot build one.

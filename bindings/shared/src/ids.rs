@@ -64,9 +64,7 @@ impl Ids {
         Pending::new(async move {
             log::subscribe();
             let mut recipe = Recipe::load_with_data(&options.scheme)?;
-            recipe.settings.node = options.node.or(recipe.settings.node);
-            recipe.settings.max_wait = options.max_wait.or(recipe.settings.max_wait);
-            recipe.settings.spread |= options.spread;
+            recipe.settings = recipe.settings.overridden_by(options.overrides());
             if let Some(origin) = options.origin.take() {
                 let environment = crate::Environment::current();
                 let finding = Pending::blocking(move || origin::store_of(&origin));

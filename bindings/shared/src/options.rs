@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use idgen::Recipe;
+use idgen::catalog::Overrides;
 
 /// What to open.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -31,6 +32,17 @@ impl Options {
     /// This scheme, with the defaults.
     pub fn of(scheme: impl Into<String>) -> Self {
         Self { scheme: scheme.into(), ..Self::default() }
+    }
+
+    /// The options that replace the settings of a configuration file.
+    pub(crate) fn overrides(&self) -> Overrides {
+        Overrides {
+            node: self.node,
+            block_bits: None, // only a wish: see `widened`
+            max_drift: None,
+            max_wait: self.max_wait,
+            spread: self.spread.then_some(true),
+        }
     }
 }
 

@@ -47,11 +47,11 @@ impl Scheme {
         Ok(Self::new(recipe.scheme, recipe.succession))
     }
 
-    /// The names of the built-in schemes, except those whose ids need a shard. Programs loop over these
-    /// names and make ids without one.
+    /// The names of the built-in schemes, except those whose ids need data, such as a shard. Programs
+    /// loop over these names and make ids without any.
     pub fn names() -> impl Iterator<Item = &'static str> {
         let schemes = idgen::catalog().iter().chain(idgen::presets()).map(|entry| &entry.scheme);
-        schemes.filter(|it| it.layout.shard_field().is_none()).map(|it| it.name.as_str())
+        schemes.filter(|it| it.refuse_data().is_ok()).map(|it| it.name.as_str())
     }
 
     pub(crate) const fn new(scheme: idgen::Scheme, succession: Option<Succession>) -> Self {

@@ -8,13 +8,12 @@ mod typed;
 use core::marker::PhantomData;
 use core::time::Duration;
 
-#[cfg(feature = "alloc")]
 use super::settings::Settings;
 use super::tick_source::clock_ticks;
 use super::{BuildError, DefaultTicks, Start};
 #[cfg(feature = "std")]
 use super::{Shared, tick_source::system_ticks};
-use crate::clock::{Clock, ClockTicks, OnJump, Ticks};
+use crate::clock::{Clock, ClockTicks, Ticks};
 use crate::layout::Layout;
 use crate::observer::{Observer, Silent};
 use crate::{IdScheme, Scheme, UnixTime, Window};
@@ -85,24 +84,11 @@ use crate::{IdScheme, Scheme, UnixTime, Window};
 #[must_use = "settings make no generator before `shared`, `laned` or `erased` is called"]
 pub struct Builder<S, T = DefaultTicks, O = Silent> {
     scheme: Scheme,
-    options: Options,
+    settings: Settings,
+    refined: Option<Layout>,
     ticks: Result<T, BuildError>,
     observer: O,
     marker: PhantomData<fn() -> S>,
-}
-
-/// The settings that do not change a builder's type.
-#[derive(Debug, Default)]
-struct Options {
-    node: Option<u64>,
-    block_bits: u32,
-    max_drift: Option<Duration>,
-    max_wait: Option<Duration>,
-    not_before: Option<UnixTime>,
-    window: Start,
-    refined: Option<Layout>,
-    spread: bool,
-    on_jump: OnJump,
 }
 
 /// Stands in for the scheme's type if the scheme is known only at run time. See [`Builder::of`].
@@ -158,7 +144,8 @@ impl<S, T: Ticks> Builder<S, T> {
         Self {
             ticks: ticks(&scheme),
             scheme,
-            options: Options::default(),
+            settings: Settings::default(),
+            refined: None,
             observer: Silent,
             marker: PhantomData,
         }
@@ -169,7 +156,7 @@ impl<S, T: Ticks, O: Observer> Builder<S, T, O> {
     /// The node id, which names this generator. No other generator may have the same node id at the
     /// same time.
     pub fn node(mut self, node: u64) -> Self {
-        self.options.node = Some(node);
+        self.settings.node = Some(node);
         self
     }
 
@@ -177,21 +164,21 @@ impl<S, T: Ticks, O: Observer> Builder<S, T, O> {
     /// times as many ids per tick. The block starts at [`node`](Self::node), which must be a
     /// multiple of 2^`bits`.
     pub fn block(mut self, bits: u32) -> Self {
-        self.options.block_bits = bits;
+        self.settings.block_bits = bits;
         self
     }
 
     /// Sets how far the time in an id may be ahead of the clock. Ids get ahead when a tick's
     /// sequence is used up, or when the clock steps back. The drift is rounded down to whole ticks.
     pub fn max_drift(mut self, drift: Duration) -> Self {
-        self.options.max_drift = Some(drift);
+        self.settings.max_drift = Some(drift);
         self
     }
 
     /// How long a call may wait for its next id. A batch can wait longer in total, because the
     /// limit starts again whenever the batch gets more ids.
     pub fn max_wait(mut self, wait: Duration) -> Self {
-        self.options.max_wait = Some(wait);
+        self.settings.max_wait = Some(wait);
         self
     }
 
@@ -200,7 +187,7 @@ impl<S, T: Ticks, O: Observer> Builder<S, T, O> {
     /// While the clock is before this time, building the generator fails. If the clock steps back
     /// later, the generator stalls instead of issuing an earlier tick, whatever its window is.
     pub fn not_before(mut self, time: UnixTime) -> Self {
-        self.options.not_before = Some(time);
+        self.settings.not_before = Some(time);
         self
     }
 
@@ -211,7 +198,7 @@ impl<S, T: Ticks, O: Observer> Builder<S, T, O> {
     /// generator keeps its capacity. Building fails unless the ids end in random bits, or in a
     /// sequence of at least 7 bits.
     pub fn spread(mut self, spread: bool) -> Self {
-        self.options.spread = spread;
+        self.settings.spread = spread;
         self
     }
 
@@ -221,14 +208,14 @@ impl<S, T: Ticks, O: Observer> Builder<S, T, O> {
     /// generator further windows, grant them to its [`Line`](crate::Line), the counter from which
     /// it draws ids.
     pub fn window(mut self, window: Window) -> Self {
-        self.options.window = Start::Granted(window);
+        self.settings.start = Start::Granted(window);
         self
     }
 
     /// Starts without a window. The generator issues no ids until you grant one to its
     /// [`Line`](crate::Line).
     pub fn no_window(mut self) -> Self {
-        self.options.window = Start::Nothing;
+        self.settings.start = Start::Nothing;
         self
     }
 
@@ -239,23 +226,14 @@ impl<S, T: Ticks, O: Observer> Builder<S, T, O> {
     /// use some of the random bits as a sequence. The value of [`node`](Self::node) goes into the
     /// node field of the finer layout.
     pub fn refined(mut self, layout: Layout) -> Self {
-        self.options.refined = Some(layout);
+        self.refined = Some(layout);
         self
     }
 
     /// Applies all of these settings at once.
     #[cfg(feature = "alloc")]
     pub fn settings(mut self, settings: &Settings) -> Self {
-        self.options.node = settings.node;
-        self.options.block_bits = settings.block_bits;
-        self.options.max_drift = settings.max_drift.or(self.options.max_drift);
-        self.options.max_wait = settings.max_wait.or(self.options.max_wait);
-        self.options.not_before = settings.not_before.max(self.options.not_before);
-        self.options.spread |= settings.spread;
-        if settings.start != Start::Static {
-            self.options.on_jump = settings.on_jump;
-            self.options.window = settings.start;
-        }
+        self.settings = settings.on_top_of(self.settings);
         self
     }
 
@@ -275,13 +253,13 @@ impl<S, T: Ticks, O: Observer> Builder<S, T, O> {
         self,
         map: impl FnOnce(Result<T, BuildError>) -> Result<U, BuildError>,
     ) -> Builder<S, U, O> {
-        let Self { scheme, options, ticks, observer, marker } = self;
-        Builder { scheme, options, ticks: map(ticks), observer, marker }
+        let Self { scheme, settings, refined, ticks, observer, marker } = self;
+        Builder { scheme, settings, refined, ticks: map(ticks), observer, marker }
     }
 
     /// Sets the observer, which is notified of what the generator does.
     pub fn observer<P: Observer>(self, observer: P) -> Builder<S, T, P> {
-        let Self { scheme, options, ticks, marker, .. } = self;
-        Builder { scheme, options, ticks, observer, marker }
+        let Self { scheme, settings, refined, ticks, marker, .. } = self;
+        Builder { scheme, settings, refined, ticks, observer, marker }
     }
 }

@@ -47,7 +47,10 @@ mod patience;
 pub mod queue;
 #[cfg(feature = "random")]
 mod ready;
-#[cfg(feature = "alloc")]
+#[cfg_attr(
+    not(feature = "alloc"),
+    allow(dead_code, unreachable_pub, reason = "only the catalog exports the settings")
+)]
 pub(crate) mod settings;
 mod shared;
 #[cfg(feature = "random")]

@@ -1,4 +1,7 @@
 //! The settings that generators of all schemes have in common.
+//!
+//! **Invariant:** only this file merges two sets of settings. Each such function names every field,
+//! so a new setting does not compile until each has a rule for it.
 
 use core::time::Duration;
 
@@ -38,6 +41,60 @@ impl Settings {
         Self { node: Some(node), ..Self::default() }
     }
 
+    /// These settings, with each value that the user has chosen in its place.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn overridden_by(self, chosen: Overrides) -> Self {
+        let Self { node, block_bits, max_drift, max_wait, start, not_before, spread, on_jump } =
+            self;
+        Self {
+            node: chosen.node.or(node),
+            block_bits: chosen.block_bits.unwrap_or(block_bits),
+            max_drift: chosen.max_drift.or(max_drift),
+            max_wait: chosen.max_wait.or(max_wait),
+            spread: chosen.spread.unwrap_or(spread),
+            start,
+            not_before,
+            on_jump,
+        }
+    }
+
+    /// These settings, which come from a lease, with what `other` demands of the ids themselves.
+    /// The lease alone decides the node id, the windows and the waits.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_demands_of(self, other: Self) -> Self {
+        let Self {
+            not_before,
+            spread,
+            node: _,
+            block_bits: _,
+            max_drift: _,
+            max_wait: _,
+            start: _,
+            on_jump: _,
+        } = other;
+        Self { not_before: self.not_before.max(not_before), spread: self.spread || spread, ..self }
+    }
+
+    /// These settings on top of those that a builder has already.
+    #[cfg(feature = "alloc")]
+    pub(super) fn on_top_of(self, earlier: Self) -> Self {
+        let Self { node, block_bits, max_drift, max_wait, start, not_before, spread, on_jump } =
+            self;
+        let has_start = start != Start::Static;
+        Self {
+            node,
+            block_bits,
+            max_drift: max_drift.or(earlier.max_drift),
+            max_wait: max_wait.or(earlier.max_wait),
+            start: if has_start { start } else { earlier.start },
+            not_before: not_before.max(earlier.not_before),
+            spread: spread || earlier.spread,
+            on_jump: if has_start { on_jump } else { earlier.on_jump },
+        }
+    }
+
     /// Returns an error if one of the listed settings is set.
     ///
     /// A scheme calls this with the settings that its generators cannot use. The user then gets an
@@ -70,6 +127,18 @@ impl Settings {
     }
 }
 
+/// The settings that a user has given in flags or arguments. Each one replaces that of a
+/// configuration file, and `None` leaves it.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Overrides {
+    pub node: Option<u64>,
+    pub block_bits: Option<u32>,
+    pub max_drift: Option<Duration>,
+    pub max_wait: Option<Duration>,
+    pub spread: Option<bool>,
+}
+
 /// Names one field of [`Settings`]. A scheme uses these names to tell [`Settings::refuse`] which
 /// settings it does not support.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -93,5 +162,53 @@ impl Setting {
             Self::MaxDrift => "drift",
             Self::MaxWait => "wait",
         }
+    }
+}
+
+#[cfg(all(test, feature = "alloc"))]
+mod tests {
+    use super::*;
+    use crate::clock::OnJump;
+
+    /// Settings in which no field has its default, and whose numbers are all `n`.
+    fn all_set(n: u32) -> Settings {
+        Settings {
+            node: Some(n.into()),
+            block_bits: n,
+            max_drift: Some(Duration::from_millis(n.into())),
+            max_wait: Some(Duration::from_secs(n.into())),
+            start: Start::Nothing,
+            not_before: Some(UnixTime::from_seconds(n.into())),
+            spread: true,
+            on_jump: OnJump::AtOnce,
+        }
+    }
+
+    #[test]
+    fn only_a_chosen_value_replaces_that_of_the_file() {
+        let file = all_set(1);
+        assert_eq!(file.overridden_by(Overrides::default()), file);
+        let Settings { node, max_drift, max_wait, .. } = all_set(2);
+        let chosen =
+            Overrides { node, block_bits: Some(2), max_drift, max_wait, spread: Some(false) };
+        let expected = Settings { spread: false, not_before: file.not_before, ..all_set(2) };
+        assert_eq!(file.overridden_by(chosen), expected);
+    }
+
+    #[test]
+    fn demands_add_the_spread_and_the_later_time() {
+        let Settings { not_before, .. } = all_set(2);
+        let demanded = Settings { not_before, spread: true, ..Settings::default() };
+        assert_eq!(Settings::default().with_demands_of(all_set(2)), demanded);
+        assert_eq!(all_set(3).with_demands_of(all_set(2)), all_set(3));
+        assert_eq!(all_set(3).with_demands_of(Settings::default()), all_set(3));
+    }
+
+    #[test]
+    fn a_builder_keeps_what_later_settings_leave_open_except_its_node_ids() {
+        let kept = Settings { node: None, block_bits: 0, ..all_set(2) };
+        assert_eq!(Settings::default().on_top_of(all_set(2)), kept);
+        let replaced = Settings { not_before: kept.not_before, ..all_set(1) };
+        assert_eq!(all_set(1).on_top_of(all_set(2)), replaced);
     }
 }

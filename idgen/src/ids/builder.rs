@@ -5,7 +5,7 @@ use std::marker::PhantomData;
 use std::time::Duration;
 
 use idgen_core::Name;
-use idgen_core::catalog::Setting;
+use idgen_core::catalog::{Overrides, Setting};
 
 use super::opening::Opening;
 use super::setup;
@@ -42,11 +42,8 @@ pub struct IdsBuilder<H> {
 /// The settings that the program has made.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Choices {
-    node: Option<u64>,
     namespace: Option<String>,
-    max_wait: Option<Duration>,
-    max_drift: Option<Duration>,
-    spread: Option<bool>,
+    settings: Overrides,
 }
 
 /// Where a handle takes its node id.
@@ -65,7 +62,7 @@ impl<H> IdsBuilder<H> {
     /// Takes exactly this node id, whatever `IDGEN_NODE` says. The store records it, and refuses it while
     /// another process holds it. For `Instagram`, the node id is the shard.
     pub fn node(mut self, node: u64) -> Self {
-        self.choices.node = Some(node);
+        self.choices.settings.node = Some(node);
         self
     }
 
@@ -80,21 +77,21 @@ impl<H> IdsBuilder<H> {
 
     /// Sets how long a call may wait for an id. The default is 1 s, and at least two ticks.
     pub fn max_wait(mut self, wait: Duration) -> Self {
-        self.choices.max_wait = Some(wait);
+        self.choices.settings.max_wait = Some(wait);
         self
     }
 
     /// Sets how far the time in an id may be ahead of the clock. The default is 10 ms for 64-bit ids, and
     /// 500 ms for `Hlc`, which also observes no id that is further ahead.
     pub fn max_drift(mut self, drift: Duration) -> Self {
-        self.choices.max_drift = Some(drift);
+        self.choices.settings.max_drift = Some(drift);
         self
     }
 
     /// Makes `id % n` even for every n up to 64, also at low rates: see
     /// [`Builder::spread`](idgen_core::generator::Builder::spread).
     pub fn spread(mut self, spread: bool) -> Self {
-        self.choices.spread = Some(spread);
+        self.choices.settings.spread = Some(spread);
         self
     }
 }
@@ -108,11 +105,8 @@ impl Choices {
     ) -> Result<Opening, OpenError> {
         let recipe = &mut opening.recipe;
         let settings = &mut recipe.settings;
-        settings.node = self.node.or(settings.node);
-        settings.max_wait = self.max_wait.or(settings.max_wait);
-        settings.max_drift = self.max_drift.or(settings.max_drift);
-        settings.spread = self.spread.unwrap_or(settings.spread);
-        if self.max_drift.is_some() && recipe.scheme.timebase.is_none() {
+        *settings = settings.overridden_by(self.settings);
+        if self.settings.max_drift.is_some() && recipe.scheme.timebase.is_none() {
             settings.refuse(recipe.scheme.name, &[Setting::MaxDrift])?;
         }
         let namespace = self.namespace.as_deref().map(namespace).transpose()?;
@@ -127,7 +121,7 @@ impl Choices {
         }
         let lease = match origin {
             Origin::Environment => {
-                if self.node.is_none() {
+                if self.settings.node.is_none() {
                     settings.node = assigned_node(recipe.scheme)?.or(settings.node);
                 }
                 setup::lease_from_env(*recipe)?

@@ -7,7 +7,7 @@ use idgen_core::blueprint::Method;
 use idgen_core::catalog::Settings;
 use idgen_core::generator::{AnyGenerator, BuildError};
 use idgen_core::{IdScheme, Scheme};
-use idgen_lease::{Lease, LeaseError, Leased, PerProcess};
+use idgen_lease::{Lease, LeaseError, Leased, PerProcess, Realm};
 
 use super::setup;
 use crate::factory::GeneratorFactory;
@@ -91,11 +91,13 @@ impl Opening {
         // A handle keeps the data fields of its start, and a borrower fills no random bits.
         let has_payload = |scheme| Method::of(scheme) == Ok(Method::WithPayload);
         if self.recipe.entry().is_some() || has_payload(own) || has_payload(scheme) {
+            // Flags can spell out the lease's scheme with other names for its fields.
+            if Realm::of(*own).has_same_ids(&Realm::of(*scheme)) {
+                return self.build(settings);
+            }
             return Err(BuildError::NoSetting { scheme: own.name, setting: "another layout" });
         }
-        let mut settings = *settings;
-        settings.spread |= self.recipe.settings.spread;
-        GeneratorFactory::new(scheme)?.generator(&settings)
+        GeneratorFactory::new(scheme)?.generator(&self.recipe.completed(settings))
     }
 }
 

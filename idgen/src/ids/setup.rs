@@ -60,7 +60,7 @@ pub(super) fn recipe(scheme: &str) -> Result<Recipe, OpenError> {
 
 /// Fails if the scheme has no generator, because its ids are hashes of names.
 pub(super) fn require_generator(entry: &Entry) -> Result<(), OpenError> {
-    if entry.generates() || entry.scheme.layout.shard_field().is_some() {
+    if entry.makes_ids() {
         return Ok(());
     }
     let scheme = entry.scheme.name;

@@ -52,7 +52,7 @@ pub(crate) fn recipe(name: &str, custom: &Custom) -> Result<(Recipe, Option<Sche
 
 /// Whether the scheme's ids are hashes of names, so that no generator makes them.
 pub(crate) fn is_from_names(entry: &Entry) -> bool {
-    !entry.generates() && entry.scheme.layout.shard_field().is_none()
+    !entry.makes_ids()
 }
 
 /// Fails if each id needs data, such as a shard. Only `generate` takes any, and only for the present time.

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use clap::Args;
 use idgen::catalog::Entry;
+use idgen::catalog::Overrides;
 use idgen::generator::ErasedGenerator;
 use idgen::lamport::Hlc;
 use idgen::lease::Realm;
@@ -180,12 +181,13 @@ fn recipe(arguments: &Arguments) -> Result<(Recipe, Option<Scheme>), Failure> {
         recipe.scheme.layout = layout.map_err(|error| Failure::Usage(format!("{error}")))?;
         recipe.scheme.name = choice::CUSTOM;
     }
-    let settings = &mut recipe.settings;
-    settings.node = arguments.node.or(settings.node);
-    settings.block_bits = arguments.block.unwrap_or(settings.block_bits);
-    settings.max_drift = arguments.max_drift.or(settings.max_drift);
-    settings.max_wait = arguments.max_wait.or(settings.max_wait);
-    settings.spread |= arguments.spread;
+    recipe.settings = recipe.settings.overridden_by(Overrides {
+        node: arguments.node,
+        block_bits: arguments.block,
+        max_drift: arguments.max_drift,
+        max_wait: arguments.max_wait,
+        spread: arguments.spread.then_some(true),
+    });
     Ok((recipe, original))
 }
 

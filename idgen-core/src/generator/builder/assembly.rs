@@ -42,27 +42,27 @@ impl<S, T: Ticks, O: Observer> Builder<S, T, O> {
         layout: &Layout,
     ) -> Result<Engine<W, T, O>, BuildError> {
         let Scheme { name, timebase, .. } = self.scheme;
-        let node = match self.options.node {
+        let node = match self.settings.node {
             None if layout.node_bits() > 0 => {
                 let max = u64::MAX >> (64 - layout.node_bits());
                 return Err(BuildError::NodeMissing { scheme: name, max });
             }
             node => node.unwrap_or(0),
         };
-        let packer = Dressing::new(layout, node, self.options.block_bits);
+        let packer = Dressing::new(layout, node, self.settings.block_bits);
         let packer = packer.map_err(|error| self.packing_error(error))?;
         let finer = Scheme { layout: *layout, ..self.scheme };
-        let offsets = if self.options.spread { finer.spread_offsets()? } else { 1 };
+        let offsets = if self.settings.spread { finer.spread_offsets()? } else { 1 };
         if let Ok(ticks) = &mut self.ticks
-            && (self.options.on_jump != OnJump::Hold || self.options.window == Start::Static)
+            && (self.settings.on_jump != OnJump::Hold || self.settings.start == Start::Static)
         {
-            ticks.set_on_jump(self.options.on_jump);
+            ticks.set_on_jump(self.settings.on_jump);
         }
         let first_tick = self.first_tick()?;
         let ticks = self.ticks?;
         // If the scheme has no time, drift does not apply, and only the window limits the
         // generator.
-        let max_drift = self.options.max_drift.unwrap_or(MAX_DRIFT);
+        let max_drift = self.settings.max_drift.unwrap_or(MAX_DRIFT);
         let drift = timebase.map_or(u64::MAX, |base| base.ticks_in(max_drift));
         let two_ticks = timebase.map_or(Duration::ZERO, |base| base.tick() * 2);
         let mut line = Line::observed(packer.axis(), ticks, drift, self.observer);
@@ -70,7 +70,7 @@ impl<S, T: Ticks, O: Observer> Builder<S, T, O> {
         if let Some(tick) = first_tick {
             line.begin_at(tick);
         }
-        match self.options.window {
+        match self.settings.start {
             Start::Static if timebase.is_none() => {
                 return Err(BuildError::WindowMissing { scheme: name });
             }
@@ -78,7 +78,7 @@ impl<S, T: Ticks, O: Observer> Builder<S, T, O> {
             Start::Granted(window) => line.grant(window)?,
             Start::Nothing => {}
         }
-        let max_wait = self.options.max_wait.unwrap_or(default_max_wait(timebase));
+        let max_wait = self.settings.max_wait.unwrap_or(default_max_wait(timebase));
         Ok(Engine {
             line,
             packer,
@@ -93,7 +93,7 @@ impl<S, T: Ticks, O: Observer> Builder<S, T, O> {
     /// Returns the layout that the generator uses: the finer layout if one was set, else the
     /// scheme's.
     pub(super) fn layout(&self) -> Result<Layout, BuildError> {
-        let Some(finer) = self.options.refined else { return Ok(self.scheme.layout) };
+        let Some(finer) = self.refined else { return Ok(self.scheme.layout) };
         if finer.refines(&self.scheme.layout) {
             Ok(finer)
         } else {
@@ -103,7 +103,7 @@ impl<S, T: Ticks, O: Observer> Builder<S, T, O> {
 
     /// Returns the first tick that `not_before` allows, or an error if the clock is before it.
     fn first_tick(&self) -> Result<Option<u64>, BuildError> {
-        let (Some(first), scheme) = (self.options.not_before, self.scheme.name) else {
+        let (Some(first), scheme) = (self.settings.not_before, self.scheme.name) else {
             return Ok(None);
         };
         let base = self.scheme.timebase.ok_or(BuildError::NoTimebase { scheme })?;

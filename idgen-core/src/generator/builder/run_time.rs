@@ -70,9 +70,9 @@ impl<T: Ticks + 'static, O: Observer + 'static> Builder<AtRunTime, T, O> {
 
     #[cfg(feature = "random")]
     fn random_tail_of_width<W: Word>(self) -> Result<Box<dyn ErasedGenerator>, BuildError> {
-        let Self { scheme, options, ticks, observer, .. } = self;
+        let Self { scheme, settings, refined, ticks, observer, .. } = self;
         let marker = PhantomData::<fn() -> AnyWord<W>>;
-        let ids = Builder { scheme, options, ticks, observer, marker }.tailed()?;
+        let ids = Builder { scheme, settings, refined, ticks, observer, marker }.tailed()?;
         Ok(Box::new(CustomRandomTail { ids, scheme }))
     }
 }

@@ -56,7 +56,7 @@ impl<S: IdScheme, T: Ticks, O: Observer> Builder<S, T, O> {
     #[cfg(feature = "random")]
     pub fn tailed_from<R: RandomSource>(self, random: R) -> Result<Tailed<S, T, O, R>, BuildError> {
         let layout = self.layout()?;
-        let unbounded = matches!(self.options.window, Start::Static);
+        let unbounded = matches!(self.settings.start, Start::Static);
         let settings = if unbounded { self.unbounded() } else { self };
         // In each tick, the sequence starts at a random value in the lower half of its range. This
         // leaves at least half of the range for the ids of that tick.
@@ -82,11 +82,11 @@ impl<S: IdScheme, T: Ticks, O: Observer> Builder<S, T, O> {
     /// once.
     #[cfg(feature = "random")]
     fn unbounded(mut self) -> Self {
-        self.options.window = Start::Granted(Window::from_start(0));
+        self.settings.start = Start::Granted(Window::from_start(0));
         // With a limit on the drift, the correction of a mistaken jump would stop the generator.
-        if self.options.max_drift.is_none() {
-            self.options.max_drift = Some(Duration::MAX);
-            self.options.on_jump = OnJump::AtOnce;
+        if self.settings.max_drift.is_none() {
+            self.settings.max_drift = Some(Duration::MAX);
+            self.settings.on_jump = OnJump::AtOnce;
         }
         self
     }

@@ -60,6 +60,7 @@
 //!
 //! | feature | adds |
 //! |---|---|
+//! | `all-schemes` | each family of schemes; the following features select single ones |
 //! | `snowflake` | [`snowflake`]: 64-bit ids that sort by time, and the layouts of other systems |
 //! | `sonyflake` | [`sonyflake`]: more machines than `snowflake`, but fewer ids a second on each |
 //! | `instagram` | [`instagram`]: ids that contain the shard of their row |
@@ -79,6 +80,7 @@
 //! | `store-postgres`, `store-mysql`, `store-sqlite`, `store-redis`, `store-etcd`, `store-zookeeper`, `store-kubernetes` | the module `store`: node ids from a server that all machines share |
 //! | `store-idgen` | `Lender`: node ids from `idgen serve` |
 //! | `store-tls` | encrypted connections to these servers |
+//! | `all-stores` | all of these `store-*` features |
 //! | `sequence` | the module `sequence`: named sequences of plain numbers |
 //! | `sequence-zones` | time zones, for a new count each day, month or year |
 //! | `public` | the module `public`: encrypted texts of ids, for URLs |

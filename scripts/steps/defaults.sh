@@ -31,15 +31,14 @@ step_defaults() {
 
 # The app is no member of the workspace, where its features would reach every other test.
 build_app() {
-    local root=$PWD features=store-tls kind
-    for kind in postgres mysql sqlite redis etcd zookeeper kubernetes idgen; do features+=,store-$kind; done
+    local root=$PWD
     run rustfmt --check --edition 2024 scripts/defaults/main.rs
     mkdir -p "$scratch/app/src"
     cp scripts/defaults/main.rs "$scratch/app/src"
     cp Cargo.lock "$scratch/app"
     cd "$scratch/app" || return
     printf '%s\n' '[package]' 'name = "defaults"' 'edition = "2024"' '[profile.dev]' 'debug = false' >Cargo.toml
-    run cargo add -q idgen --path "$root/idgen" --features "$features"
+    run cargo add -q idgen --path "$root/idgen" --features all-stores
     run cargo add -q rustls reqwest tokio --features tokio/full
     # Clippy runs as the compiler of this package alone, so the dependencies are compiled once.
     RUSTC_WORKSPACE_WRAPPER=$(command -v clippy-driver) \

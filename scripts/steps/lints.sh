@@ -14,25 +14,20 @@ step_clippy() {
 }
 
 step_purity() {
-    local feature most allowed crates
-    # Each line has a feature, the most crates that it may compile, and its crates of ours.
-    while read -r feature most allowed; do
+    local feature most allowed crates families
+    # The most crates that a feature may compile, unless that is 15.
+    local -A budgets=([instagram]=17 [uuid]=31 [wide]=26 [lamport]=25 [lease]=38)
+    families=$(enabled_by all-schemes)
+    for feature in $families lease dual; do
+        most=${budgets[$feature]:-15}
+        allowed=$(enabled_by "$feature" | sed -n 's/^dep://p' | xargs)
         only_crates "idgen idgen-core idgen-fork idgen-ntp idgen-stream $allowed" \
             -p idgen --no-default-features --features "$feature"
         crates=$(cargo tree --locked -p idgen --no-default-features --features "$feature" -e normal,build \
             --prefix none -f '{p}' | cut -d ' ' -f 1,2 | sort -u)
-        (($(wc -l <<<"$crates") <= most)) || fail "the feature $feature compiles more than $most crates:" "$crates"
-    done <<'FEATURES'
-snowflake 15 idgen-snowflake
-sonyflake 15 idgen-sonyflake
-instagram 17 idgen-instagram
-uuid 31 idgen-uuid
-wide 26 idgen-128
-ulid 26 idgen-128
-lamport 25 idgen-lamport
-lease 38 idgen-lease
-dual 15 idgen-dual
-FEATURES
+        (($(wc -l <<<"$crates") <= most)) || fail "the feature $feature compiles more than $most crates;" \
+            "if it must, raise its budget in scripts/steps/lints.sh:" "$crates"
+    done
     # An app that writes two ids needs few crates and no runtime or driver.
     local dual
     dual=$(cargo tree --locked -p idgen --no-default-features --features dual,snowflake,uuid \
@@ -52,6 +47,13 @@ FEATURES
         --prefix none -f '{p}' | cut -d ' ' -f 1 | LC_ALL=C sort -u | xargs)
     [[ $light == "$expected" ]] || fail "the feature light compiles $light; it should compile $expected"
     check_one_build
+}
+
+# enabled_by FEATURE: prints what this feature of the crate idgen enables, one entry on each line.
+enabled_by() {
+    awk -F '"' -v start="$1 = [" 'index($0, start) == 1 { is_inside = 1 }
+        is_inside { for (i = 2; i < NF; i += 2) print $i }
+        is_inside && /]/ { exit }' idgen/Cargo.toml
 }
 
 # The further tests of this script must not change the features of any crate that `cargo test` builds.

@@ -29,17 +29,49 @@ pub(crate) const SYNONYMS: [([&str; 2], u16); 4] = [
 ];
 
 impl Kind {
+    /// Every kind. An address of a kind that is missing here is refused.
+    #[doc(hidden)]
+    pub const ALL: &[Self] = &[
+        Self::Postgres,
+        Self::MySql,
+        Self::Sqlite,
+        Self::Redis,
+        Self::Etcd,
+        Self::ZooKeeper,
+        Self::Kubernetes,
+    ];
+
+    /// How its addresses usually begin.
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn prefix(self) -> &'static str {
+        match self {
+            Self::Postgres => "postgres://",
+            Self::MySql => "mysql://",
+            Self::Sqlite => "sqlite:",
+            Self::Redis => "redis://",
+            Self::Etcd => "etcd://",
+            Self::ZooKeeper => "zookeeper://",
+            Self::Kubernetes => "kubernetes:",
+        }
+    }
+
+    /// Its usual scheme, which is also the name of its Cargo feature in `idgen-store`.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn name(self) -> &'static str {
+        self.prefix().trim_end_matches([':', '/'])
+    }
+
     pub(crate) fn of_scheme(scheme: &str) -> Option<Self> {
-        Some(match scheme {
-            "postgres" | "postgresql" => Self::Postgres,
-            "mysql" | "mariadb" => Self::MySql,
-            "sqlite" => Self::Sqlite,
-            _ if is_redis(scheme) => Self::Redis,
-            "etcd" | "etcds" => Self::Etcd,
-            "zookeeper" => Self::ZooKeeper,
-            "kubernetes" | "kubernetess" => Self::Kubernetes,
-            _ => return None,
-        })
+        match scheme {
+            "postgresql" => Some(Self::Postgres),
+            "mariadb" => Some(Self::MySql),
+            _ if is_redis(scheme) => Some(Self::Redis),
+            "etcds" => Some(Self::Etcd),
+            "kubernetess" => Some(Self::Kubernetes),
+            _ => Self::ALL.iter().copied().find(|kind| kind.name() == scheme),
+        }
     }
 }
 

@@ -59,25 +59,18 @@ impl RemoteStore {
     }
 
     fn of_address(address: Address) -> Result<Self, Fault> {
-        let feature = match address.kind() {
-            Some(Kind::Postgres) => "postgres",
-            Some(Kind::MySql) => "mysql",
-            Some(Kind::Sqlite) => "sqlite",
-            Some(Kind::Redis) => "redis",
-            Some(Kind::Etcd) => "etcd",
-            Some(Kind::ZooKeeper) => "zookeeper",
-            Some(Kind::Kubernetes) => "kubernetes",
-            _ => {
-                return Err("the address must begin with postgres://, mysql://, sqlite:, \
-                     redis://, etcd://, zookeeper:// or kubernetes:"
-                    .into());
-            }
-        };
-        match feature {
+        let kind = address.kind().ok_or_else(|| {
+            let mut prefixes: Vec<_> = Kind::ALL.iter().map(|kind| kind.prefix()).collect();
+            let last = prefixes.pop().unwrap_or_default();
+            format!("the address must begin with {} or {last}", prefixes.join(", "))
+        })?;
+        match kind {
             #[cfg(feature = "postgres")]
-            "postgres" => Self::of_database::<sqlx::Postgres>(address, crate::sql::postgres_host),
+            Kind::Postgres => {
+                Self::of_database::<sqlx::Postgres>(address, crate::sql::postgres_host)
+            }
             #[cfg(feature = "mysql")]
-            "mysql" => Self::of_database::<sqlx::MySql>(address, |address| {
+            Kind::MySql => Self::of_database::<sqlx::MySql>(address, |address| {
                 let options = idgen_connect::mysql::options(address)?;
                 // Vitess rejects both modes, and no statement of the store needs them.
                 let options = options.pipes_as_concat(false).no_engine_substitution(false);
@@ -87,7 +80,7 @@ impl RemoteStore {
                 }))
             }),
             #[cfg(feature = "sqlite")]
-            "sqlite" => Self::of_database::<sqlx::Sqlite>(address, |address| {
+            Kind::Sqlite => Self::of_database::<sqlx::Sqlite>(address, |address| {
                 let options: sqlx::sqlite::SqliteConnectOptions = address.url().parse()?;
                 let options = options
                     // With a weaker setting, a power failure could lose the record of a granted
@@ -101,25 +94,26 @@ impl RemoteStore {
                 Ok(crate::sql::direct::<sqlx::Sqlite>(options))
             }),
             #[cfg(feature = "redis")]
-            "redis" => Ok(Self::new(address, crate::redis::RedisClient::connect)),
+            Kind::Redis => Ok(Self::new(address, crate::redis::RedisClient::connect)),
             #[cfg(feature = "etcd")]
-            "etcd" => {
+            Kind::Etcd => {
                 let http = http(address.scheme(), "etcds");
                 Ok(Self::new(address, move |address| crate::etcd::Etcd::connect(http, address)))
             }
             #[cfg(feature = "zookeeper")]
-            "zookeeper" => Ok(Self::new(address, |address| {
+            Kind::ZooKeeper => Ok(Self::new(address, |address| {
                 let Parts { login, hosts, path } = address.parts();
                 crate::zookeeper::ZooKeeper::connect(hosts, path, login, address.prefix())
             })),
             #[cfg(feature = "kubernetes")]
-            "kubernetes" => {
+            Kind::Kubernetes => {
                 let http = http(address.scheme(), "kubernetess");
                 Ok(Self::new(address, move |address| {
                     crate::kubernetes::Kubernetes::connect(http, address)
                 }))
             }
             _ => {
+                let feature = kind.name();
                 let way = format!("build the program with `store-{feature}` of idgen");
                 Err(format!("it needs the feature `{feature}` of idgen-store; {way}").into())
             }
@@ -128,12 +122,12 @@ impl RemoteStore {
 }
 
 /// Returns `https` if `scheme` equals `encrypted`, and `http` otherwise.
-#[cfg(any(feature = "etcd", feature = "kubernetes"))]
+#[cfg(feature = "http")]
 fn http(scheme: &str, encrypted: &str) -> &'static str {
     if scheme == encrypted { "https" } else { "http" }
 }
 
-#[cfg(any(feature = "postgres", feature = "mysql", feature = "sqlite"))]
+#[cfg(feature = "sql")]
 mod databases {
     use idgen_connect::Address;
     use idgen_lease::PerProcess;

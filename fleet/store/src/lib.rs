@@ -72,7 +72,7 @@
 pub struct Readme;
 
 mod advice;
-#[cfg(any(feature = "etcd", feature = "kubernetes", feature = "zookeeper"))]
+#[cfg(feature = "by-version")]
 mod by_version;
 pub mod check;
 mod client;
@@ -82,7 +82,7 @@ mod deployment;
 #[cfg(feature = "etcd")]
 mod etcd;
 mod examination;
-#[cfg(any(feature = "etcd", feature = "kubernetes"))]
+#[cfg(feature = "http")]
 mod http;
 #[cfg(feature = "kubernetes")]
 mod kubernetes;
@@ -94,7 +94,7 @@ mod request;
 mod runtime;
 mod sequences;
 mod sharing;
-#[cfg(any(feature = "postgres", feature = "mysql", feature = "sqlite"))]
+#[cfg(feature = "sql")]
 mod sql;
 mod store;
 mod suspicion;

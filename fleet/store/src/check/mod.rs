@@ -10,7 +10,7 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 
-#[cfg(any(feature = "etcd", feature = "kubernetes", feature = "zookeeper"))]
+#[cfg(feature = "by-version")]
 pub(crate) mod consensus;
 pub(crate) mod durability;
 mod finding;

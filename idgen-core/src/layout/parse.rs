@@ -3,6 +3,7 @@
 //! ```text
 //! layout = bits ":" bits ":" bits               tick, node, sequence
 //!        | bits ":" bits ":" bits ":" bits      tick, datacenter, worker, sequence
+//!        | "1:" bits 2*3( ":" bits )            the same below a sign bit, if all 64 or 128 bits are given
 //!        | field *( ":" field )
 //! field  = name [ "(" kind / "=" value ")" ] "=" bits
 //! ```
@@ -28,6 +29,9 @@ impl FromStr for Layout {
         if items > MAX_FIELDS {
             return Err(LayoutError::FieldCount { count: items });
         }
+        if let Some(layout) = below_sign_bit(text) {
+            return Ok(layout);
+        }
         let bare = bare_fields(items);
         let mut at = 0;
         for (i, item) in text.split(':').enumerate() {
@@ -35,7 +39,8 @@ impl FromStr for Layout {
             fields[i] = match bare {
                 Some(bare) if is_number => Field { bits: bits(item, at)?, ..bare[i] },
                 None if is_number => {
-                    let expected = "expected 3 or 4 numbers, or named fields";
+                    let expected = "expected 3 or 4 numbers without the unused bits, or named \
+                                    fields, as in 'unused=1:tick=41:node=10:sequence=12'";
                     return Err(LayoutError::Text { at, expected });
                 }
                 _ => named_field(item, at)?,
@@ -44,6 +49,16 @@ impl FromStr for Layout {
         }
         complete(&mut fields, items)
     }
+}
+
+/// Reads a layout as articles write it, such as `1:41:10:12`. The first number is the sign bit, because
+/// a tick of one bit would end at once.
+fn below_sign_bit(text: &str) -> Option<Layout> {
+    let rest = text.strip_prefix("1:")?;
+    let is_bare = rest.split(':').all(|item| number(item).is_some());
+    let layout: Layout = is_bare.then(|| rest.parse().ok())??;
+    let top = layout.fields()[0];
+    (top.kind == Kind::Unused && top.bits == 1).then_some(layout)
 }
 
 /// Adds the unused bits at the top if the text left them out, and checks the layout.
@@ -147,6 +162,16 @@ mod tests {
         assert_eq!((small.width(), small.significant_bits()), (64, 53));
         let wide: Layout = "64:48:16".parse().unwrap();
         assert_eq!((wide.width(), wide.fields().len()), (128, 3));
+    }
+
+    #[test]
+    fn a_leading_one_is_the_sign_bit_if_the_numbers_fill_the_id() {
+        for rest in ["41:10:12", "41:5:5:12", "28:22:13", "63:48:16"] {
+            assert_eq!(format!("1:{rest}").parse::<Layout>(), rest.parse(), "{rest}");
+        }
+        for text in ["1:41:10:13", "1:41:10:11", "1:41:22"] {
+            assert_eq!(text.parse::<Layout>().unwrap().tick_bits(), 1, "{text}");
+        }
     }
 
     #[test]

@@ -9,7 +9,7 @@ use idgen::succession::Succession;
 use idgen::text::Form;
 use idgen::{Name, Recipe, Scheme, Timebase, UnixTime};
 
-use crate::arguments::Custom;
+use crate::arguments::{Custom, has_ended};
 use crate::exit::{Failure, note};
 use crate::input::configuration;
 
@@ -47,6 +47,9 @@ pub(crate) fn recipe(name: &str, custom: &Custom) -> Result<(Recipe, Option<Sche
         recipe.scheme.timebase = Some(timebase(&recipe.scheme, custom)?);
     }
     note_unrounded_epoch(&recipe.scheme);
+    if custom.layout.is_some() {
+        note_short_tick(&recipe.scheme);
+    }
     Ok((recipe, (custom.sets_time() || custom.layout.is_some()).then_some(original)))
 }
 
@@ -55,7 +58,7 @@ pub(crate) fn is_from_names(entry: &Entry) -> bool {
     !entry.makes_ids()
 }
 
-/// Fails if each id needs data, such as a shard. Only `generate` takes any, and only for the present time.
+/// Fails if each id needs data, such as a shard. `generate` takes it only for the present time.
 pub(crate) fn refuse_data(scheme: &Scheme) -> Result<(), Failure> {
     let way = "for ids of the present time, `idgen generate` takes --shard and --data";
     scheme.refuse_data().map_err(|error| usage(format!("{error}; {way}")))
@@ -142,6 +145,21 @@ fn note_unrounded_epoch(scheme: &Scheme) {
         note(&format!(
             "Sony's library rounds its start time down to a whole tick; if it makes ids of this \
              scheme too, give the epoch {rounded}, or times are late and ids can repeat"
+        ));
+    }
+}
+
+/// Names the likely mistake if `--layout` begins with the number of its unused bits, as in `11:41:4:8`.
+/// That number is then read as a tick, which ends almost at the epoch.
+fn note_short_tick(scheme: &Scheme) {
+    let mut fields = scheme.layout.fields().iter().filter(|field| field.kind() != Kind::Unused);
+    let (Some(first), Some(second)) = (fields.next(), fields.next()) else { return };
+    let (bits, next_bits) = (first.bits(), second.bits());
+    let is_swapped = (first.kind(), second.kind()) == (Kind::Tick, Kind::Node) && bits < next_bits;
+    if is_swapped && has_ended(scheme) {
+        note(&format!(
+            "the first number of --layout is the tick, and {bits} is too few bits to reach today; if \
+             those bits are unused, name the fields, as in unused={bits}:tick={next_bits}:node=…"
         ));
     }
 }

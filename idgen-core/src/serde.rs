@@ -18,6 +18,9 @@
 //! such as bincode and postcard do not mark types. Without the adapter, they can read such data as
 //! other ids, and report no error.
 //!
+//! **In CSV, use [`text`] or no adapter.** With [`text_or_number`], the crate `csv` takes a hex id that
+//! has only digits for a decimal number, and so reads another id.
+//!
 //! # Types that are generic over the scheme
 //! Serde's derive would require the scheme itself to be serialisable. Add `#[serde(bound = "")]` to a
 //! type such as `struct Row<S: IdScheme> { id: Id<S> }`.

@@ -90,6 +90,11 @@ pub mod bytes {
 ///
 /// **JavaScript rounds numbers above 2^53**, and nearly all snowflakes are that large. A rounded id is
 /// another valid id, so this adapter cannot notice the change. Clients in JavaScript must send strings.
+///
+/// **Do not use it with a format that guesses types from the text**, such as the crate `csv`, unless the
+/// scheme's form is decimal. An id in hex or another base can consist of digits alone. The format then
+/// offers `0583405129001000` as a decimal number, which is another valid id. The same holds for YAML
+/// without quotes. In such formats use [`text`](super::text), or no adapter: both ask for a string.
 pub mod text_or_number {
     use super::{Adaptable, Deserializer, Serializer, TEXT_OR_NUMBER};
 

@@ -42,6 +42,7 @@ mod sequence;
 mod serve;
 #[cfg(all(unix, feature = "stores"))]
 mod signals;
+mod spelling;
 mod sql;
 mod state;
 mod stdout;

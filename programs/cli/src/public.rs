@@ -1,6 +1,7 @@
 //! `idgen public`: encrypted texts of ids.
 
 use clap::{Args, Subcommand};
+use idgen::input::excerpt;
 use idgen::public::{KEYS_VARIABLE, Numbers, PublicIds};
 
 use crate::arguments::{Custom, scheme_or_other};
@@ -9,6 +10,7 @@ use crate::exit::Failure;
 use crate::input::{self, Source};
 use crate::rounding::Watch;
 use crate::rows::{NewColumn, Rows};
+use crate::spelling::{Unread, word_of};
 use crate::stdout;
 
 pub(crate) const EXAMPLES: &str = "\
@@ -46,7 +48,7 @@ struct Conversion {
     /// The kind of entity, such as order
     prefix: String,
     /// Ids, texts or files; without any, reads standard input
-    #[arg(conflicts_with_all = ["column", "key", "encoding"])]
+    #[arg(allow_negative_numbers = true, conflicts_with_all = ["column", "key", "encoding"])]
     ids: Vec<String>,
     /// Scheme of the ids, or its file; uuid accepts every version [default: decimal, up to 64 bits]
     #[arg(long, value_name = "NAME", value_parser = scheme_or_other)]
@@ -88,8 +90,13 @@ pub(crate) fn run(Arguments { action }: &Arguments) -> Result<(), Failure> {
     };
     let convert = |id: &input::Id| match action {
         Action::Encode(_) => {
-            let word = scheme.parse_as(&id.text, id.form.unwrap_or(scheme.text));
-            let word = word.map_err(|error| format!("{error}{hint}"))?;
+            let word = word_of(id, &scheme, false).map_err(|why| match why {
+                Unread::MayBeHex => format!(
+                    "'{}' may be hex; write 0x before it, or leave out leading zeros",
+                    excerpt(&id.text)
+                ),
+                Unread::Invalid(error) => format!("{error}{hint}"),
+            })?;
             let text = idgen_loops::public::encode(&public, &scheme, word);
             Ok(line(&id.text, &text, &text))
         }

@@ -23,6 +23,7 @@ use crate::input::{self, Id, Source};
 use crate::plausible::swap_advice;
 use crate::rounding::Watch;
 use crate::rows::{NewColumn, Rows};
+use crate::spelling::{Unread, word_of};
 
 /// The number of ids at the start of the input that decide about alphabets and warnings.
 const FIRST_IDS: usize = 100;
@@ -231,14 +232,13 @@ fn is_correct_as_written(text: &str) -> bool {
     })
 }
 
-/// Parses an id as its side writes it. It also accepts what cannot be mistaken for that: the UUID
-/// form and hex for 128-bit ids, and Instagram's own notations.
+/// Parses an id as its side writes it.
 fn read(side: &Side, id: &Id, is_explicitly_decimal: bool) -> Result<(u128, u32), String> {
     // With `--from-bytes`, the version bits of a given UUID are not in their usual place. So parse
     // it as a UUID of any version. The converter checks the version after it has undone the swap.
     let layout = side.swap.map_or(side.scheme.layout, |_| Scheme::of::<AnyUuid>().layout);
     let scheme = Scheme { layout, ..side.scheme };
-    let (name, form) = (scheme.name.as_str(), id.form.unwrap_or(scheme.text));
+    let name = scheme.name.as_str();
     let is_other = |recorded: &&str| *recorded != name && idgen_guess::find(recorded).is_some();
     if let Some(recorded) = id.scheme.as_deref().filter(is_other)
         && !matches!(name, "uuid" | "number")
@@ -251,29 +251,13 @@ fn read(side: &Side, id: &Id, is_explicitly_decimal: bool) -> Result<(u128, u32)
             || format!("'{}' is not a valid {} id{}", shown(), codec.name, other_codec(id));
         return codec.parse(&id.text).ok_or_else(refusal);
     }
-    let word = scheme.parse_as(&id.text, form).or_else(|error| {
-        if form == Form::Decimal
-            && !is_explicitly_decimal
-            && Form::Hex.decode::<u64>(&id.text).is_ok()
-        {
-            return Err(format!("'{}' may be hex; use hex or decimal as FROM", shown()));
-        }
-        let format = idgen_guess::find(name).filter(|_| side.swap.is_none());
-        let format = format.copied().unwrap_or(Format::of(scheme));
-        let forms = [form, Form::Uuid, Form::Hex];
-        let forms = if scheme.layout.width() == 128 { &forms[..] } else { &forms[..1] };
-        let text = |form| Text { id: &id.text, form };
-        let read = |form| idgen_guess::read(&format, text(form), SystemClock.wall());
-        let own = || {
-            let is_own = |it: Spelling| matches!(it, Spelling::Base64 | Spelling::WithUser);
-            read(None).filter(|it| form == Form::Decimal && is_own(it.spelling))
-        };
-        let found = forms.iter().find_map(|form| read(Some(*form))).or_else(own);
-        found.and_then(|reading| reading.word).ok_or_else(|| {
-            let advice =
-                swap_advice(&[text(None)]).map_or_else(|| other_codec(id), |it| format!("; {it}"));
+    let word = word_of(id, &scheme, is_explicitly_decimal).map_err(|why| match why {
+        Unread::MayBeHex => format!("'{}' may be hex; use hex or decimal as FROM", shown()),
+        Unread::Invalid(error) => {
+            let advice = swap_advice(&[id.text.as_str().into()]);
+            let advice = advice.map_or_else(|| other_codec(id), |it| format!("; {it}"));
             format!("'{}' is not a valid {name} id: {error}{advice}", shown())
-        })
+        }
     })?;
     Ok((word, 0))
 }

@@ -58,3 +58,27 @@ fn reference_texts() {
         }
     }
 }
+
+#[test]
+fn encode_reads_the_notations_that_convert_reads() {
+    let key = "5e".repeat(32);
+    for (scheme, plain, notations) in [
+        (
+            "number",
+            "925803180261056512",
+            "925803180261056512.0 0925803180261056512 925803180261056512L",
+        ),
+        ("twitter", "925803180261056512", "925,803,180,261,056,512 0xcd91d165b632000"),
+        ("discord", "10765081853159430247", "-7681662220550121369"),
+        ("uuid-v7", "017f22e2-79b0-7cc3-98c4-dc0c0c07398f", "017f22e279b07cc398c4dc0c0c07398f"),
+    ] {
+        let encode = format!("encode order --scheme {scheme}");
+        let expected = printed(public(&key, &encode, plain));
+        for id in notations.split(' ') {
+            assert_eq!(printed(public(&key, &encode, id)), expected, "{id}");
+            assert_eq!(printed(public(&key, &format!("{encode} {id}"), "")), expected, "{id}");
+        }
+    }
+    let unclear = public(&key, "encode order 0583405129001000", "").code(1);
+    assert!(String::from_utf8_lossy(&unclear.get_output().stderr).contains("may be hex"));
+}

@@ -104,8 +104,9 @@ impl fmt::Display for SequenceOverflowError {
         write!(
             f,
             "{scheme}: sequence exhausted up to tick {last} (now {now}), and waiting {waited:?} \
-             was not enough; spread the load over more node ids, take a block of them, choose a \
-             layout with more sequence bits, or allow a longer wait"
+             was not enough; spread the load over more node ids, take a block of them, allow a \
+             longer wait, or resize the sequence: more bits help while tick and sequence have at \
+             most 64 together, and beyond that each call takes a whole tick"
         )
     }
 }

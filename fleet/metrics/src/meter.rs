@@ -234,6 +234,10 @@ impl Meter {
 }
 
 impl Watch for Meter {
+    fn shows_waits(&self) -> bool {
+        false
+    }
+
     fn event(&self, event: &Event) {
         let state = &mut *lock(&self.0.state);
         let lease = state.lease.get_or_insert_default();

@@ -1,5 +1,6 @@
-//! Warnings for a layout whose ids are unique only by their random bits.
+//! Warnings for a layout that is slower than it looks, or whose random bits can repeat.
 
+use super::method::is_wide;
 use super::{Blueprint, Method, RANDOM_BITS_WITH_TIME};
 use crate::layout::Kind;
 
@@ -15,12 +16,26 @@ impl Blueprint {
     #[must_use]
     pub fn warnings(&self) -> Vec<String> {
         if self.method.needs_lease() {
-            return Vec::new();
+            return Vec::from_iter(self.whole_ticks());
         }
         [self.random_data(), self.few_random_bits(), self.low_rate()]
             .into_iter()
             .flatten()
             .collect()
+    }
+
+    fn whole_ticks(&self) -> Option<String> {
+        let tick = self.scheme.timebase?.tick();
+        let bits = self.line.tick_bits() + self.line.sequence_bits();
+        let is_slow = is_wide(&self.line) && tick.as_secs_f64() * LEAST_RATE > 1.0;
+        is_slow.then(|| {
+            format!(
+                "a {} generator makes only one single id in {tick:?}: tick and sequence have {bits} \
+                 bits together, so each call takes a whole tick, and only a batch uses the sequence; \
+                 give the two at most 64 bits, or shorten the tick",
+                self.scheme.name
+            )
+        })
     }
 
     fn random_data(&self) -> Option<String> {

@@ -31,6 +31,9 @@ pub struct Capacity {
     /// How many ids one node can make per second without running ahead of the clock. `None` if the
     /// scheme keeps no time.
     pub ids_per_second: Option<u128>,
+    /// The same if each call makes one id. It is lower if tick and sequence have more than 64 bits
+    /// together: each call then takes a whole tick, and only a batch uses the sequence.
+    pub single_ids_per_second: Option<u128>,
     /// Nodes that can generate at the same time, 1 to 2^64.
     pub nodes: u128,
     /// First instant that an id can have: the epoch.
@@ -56,10 +59,14 @@ impl Capacity {
         let ids_per_tick = 1 << layout.sequence_bits();
         let timebase = timebase.filter(|_| layout.tick_bits() > 0);
         let last_tick = highest(layout.tick_bits());
+        let is_wide = layout.tick_bits() + layout.sequence_bits() > u64::BITS;
+        let per_second = |per_tick: u128| {
+            timebase.map(|base| per_tick * 1_000_000_000 / u128::from(base.tick_nanos()))
+        };
         Self {
             ids_per_tick,
-            ids_per_second: timebase
-                .map(|base| ids_per_tick * 1_000_000_000 / u128::from(base.tick_nanos())),
+            ids_per_second: per_second(ids_per_tick),
+            single_ids_per_second: per_second(if is_wide { 1 } else { ids_per_tick }),
             nodes: 1 << layout.node_bits(),
             first: timebase.map(Timebase::epoch),
             last: timebase.map(|base| base.time_of(last_tick)),

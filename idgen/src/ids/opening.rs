@@ -5,7 +5,7 @@ use std::sync::{Mutex, PoisonError};
 
 use idgen_core::blueprint::Method;
 use idgen_core::catalog::Settings;
-use idgen_core::generator::{AnyGenerator, BuildError};
+use idgen_core::generator::{AnyGenerator, BuildError, Start};
 use idgen_core::{IdScheme, Scheme};
 use idgen_lease::{Lease, LeaseError, Leased, PerProcess, Realm};
 
@@ -53,6 +53,7 @@ impl Opening {
     }
 
     pub(super) fn start(self, lease: Lease) -> Result<Leased<AnyGenerator>, LeaseError> {
+        self.warn_of_layout();
         match self.is_typed {
             true => lease.start(move |settings| self.build(settings)),
             false => lease.start_any(move |scheme, settings| self.build_for(scheme, settings)),
@@ -63,19 +64,43 @@ impl Opening {
         self,
         lease: Lease,
     ) -> Result<Leased<AnyGenerator>, LeaseError> {
+        self.warn_of_layout();
         if self.is_typed {
             return lease.start_async(move |settings| self.build(settings)).await;
         }
         lease.start_any_async(move |scheme, settings| self.build_for(scheme, settings)).await
     }
 
-    /// Builds the generator of a handle without a lease, and warns of the layout's risks.
+    /// Builds the generator of a handle without a lease.
     pub(super) fn unleased(&self) -> Result<AnyGenerator, BuildError> {
+        self.warn_of_long_tick()?;
         let generator = self.build(&self.recipe.settings)?;
+        self.warn_of_layout();
+        Ok(generator)
+    }
+
+    fn warn_of_layout(&self) {
         if let GeneratorFactory::Layout(blueprint) = &self.factory {
             blueprint.warnings().iter().filter(|it| is_new(it)).for_each(|warning| warn(warning));
         }
-        Ok(generator)
+    }
+
+    /// A generator with a static node id waits for the next tick while it is built.
+    fn warn_of_long_tick(&self) -> Result<(), BuildError> {
+        let Recipe { scheme, settings, .. } = &self.recipe;
+        let waits = self.factory.needs_lease() && settings.start == Start::Static;
+        if let Some(tick) = scheme.timebase.map(|base| base.tick())
+            && waits
+            && tick > Lease::LONG_WAIT
+        {
+            self.recipe.check_settings()?;
+            warn(&format!(
+                "{}: waiting up to {tick:?} for the next tick, so that no id of an earlier process \
+                 can repeat",
+                scheme.name
+            ));
+        }
+        Ok(())
     }
 
     fn build(&self, settings: &Settings) -> Result<AnyGenerator, BuildError> {

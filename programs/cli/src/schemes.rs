@@ -248,7 +248,13 @@ pub(crate) fn describe(scheme: &Scheme) -> String {
         shown += &format!("  nodes       {}\n", grouped(counts.nodes));
         shown += &format!("  ids/tick    {} per node\n", grouped(counts.per_tick));
         if let Some(rate) = counts.per_second {
-            shown += &format!("  ids/s       {} per node\n", grouped(rate));
+            let single = capacity.single_ids_per_second.filter(|single| *single < rate);
+            let single = single.map(|it| format!(" in batches, {} one by one", grouped(it)));
+            shown += &format!(
+                "  ids/s       {} per node{}\n",
+                grouped(rate),
+                single.unwrap_or_default()
+            );
         }
     }
     let yes_no = |fits| if fits { "yes" } else { "no" };

@@ -90,6 +90,7 @@ pub(crate) fn wait_for_start<'a>(
     let Some(base) = base.filter(|_| !wait.is_zero()) else { return Ok(early) };
     announce(base.time_of(begins));
     lease.report(&Event::Waiting { seconds: wait.as_secs_f64() });
+    lease.warn_of_wait(wait, base.time_of(first));
     let stall = |now| Stall::ClockRegressed { now, last: begins, retry: first };
     let reached = || match line.now() {
         now if now < first && !ended.load(Ordering::Relaxed) => Err(stall(now)),

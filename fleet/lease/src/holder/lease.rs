@@ -28,7 +28,7 @@ const REST_AFTER: Duration = Duration::from_secs(5);
 /// | [`max_start_wait`](Self::max_start_wait) | 10 s |
 /// | [`when_idle`](Self::when_idle) | [`Idle::Auto`]: an idle lease normally stops renewing |
 /// | [`rest_after`](Self::rest_after) | 5 s |
-/// | [`watch`](Self::watch) | events go only to `tracing`, if that feature is on |
+/// | [`watch`](Self::watch) | events go only to `tracing`, if that feature is on; a wait of over 15 s also to standard error |
 /// | [`without_keeper`](Self::without_keeper) | not set: a background thread renews the windows |
 ///
 /// # Example
@@ -80,6 +80,10 @@ pub struct Lease {
 }
 
 impl Lease {
+    /// A start that waits longer says so. With the default window, a new server waits 12 s.
+    #[doc(hidden)]
+    pub const LONG_WAIT: Duration = Duration::from_secs(15);
+
     /// A lease of a node id of the scheme `S`, in the namespace that has the scheme's name.
     pub fn of<S: IdScheme>(store: impl Store + 'static) -> Self {
         Self::new(Realm::of(Scheme::of::<S>()), store)
@@ -303,6 +307,31 @@ impl Lease {
         super::trace::event(&self.realm, event);
         if let Some(watch) = &self.watch {
             watch.event(event);
+        }
+    }
+
+    /// Tells the operator why the start will wait so long. A program without a log would seem to hang.
+    pub(crate) fn warn_of_wait(&self, wait: Duration, until: UnixTime) {
+        if wait <= Self::LONG_WAIT || self.is_quiet {
+            return;
+        }
+        let cause = match self.two_ticks() {
+            ticks if ticks > self.longest_start() => format!("two ticks of {:?}", ticks / 2),
+            _ => "the store's longest window".into(),
+        };
+        let message = format!(
+            "waiting {} s, until {until}, so that no id of an earlier process or of a lost store can \
+             repeat; a start can wait for {cause}",
+            wait.as_secs()
+        );
+        #[cfg(feature = "tracing")]
+        if super::trace::warning(&self.realm, &message) {
+            return;
+        }
+        if !self.watch.as_ref().is_some_and(|watch| watch.shows_waits()) {
+            // Unlike `eprintln!`, this does not panic if standard error is closed.
+            let line = format!("idgen: {}: {message}\n", self.realm.namespace());
+            let _ = std::io::Write::write_all(&mut std::io::stderr(), line.as_bytes());
         }
     }
 }

@@ -100,6 +100,12 @@ pub(crate) fn event(realm: &Realm, event: &Event) {
     }
 }
 
+/// Reports a warning that has no [`Event`]. Returns whether a subscriber takes it.
+pub(crate) fn warning(realm: &Realm, message: &str) -> bool {
+    emit!(WARN, realm, "{message}");
+    tracing::event_enabled!(target: "idgen_lease", Level::WARN)
+}
+
 /// Reports that the process gets no node id, which has no [`Event`]. The keeper thread retries many
 /// times a second, so only a new kind of error is reported.
 pub(crate) fn health(realm: &Realm, before: &Health, now: &Health) {

@@ -221,6 +221,13 @@ pub enum Event {
 pub trait Watch: Send + Sync {
     /// Handles one event.
     fn event(&self, event: &Event);
+
+    /// Whether the program shows [`Event::Waiting`] in its own way. Otherwise the lease writes a long
+    /// wait to standard error.
+    #[doc(hidden)]
+    fn shows_waits(&self) -> bool {
+        true
+    }
 }
 
 impl<F: Fn(&Event) + Send + Sync> Watch for F {

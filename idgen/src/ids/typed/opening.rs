@@ -19,7 +19,9 @@ impl<S: IdScheme> Ids<S> {
     }
 
     /// Takes the node id from where the environment says. The call blocks until the first id can be
-    /// made: 2 s in a new folder, and 12 s on a new server without `idgen store setup`.
+    /// made: 2 s in a new folder, and 12 s on a new server without `idgen store setup`. A scheme
+    /// with long ticks waits for up to two ticks, also after a restart. A wait of over 15 s gives a
+    /// warning with its length, through `tracing` or else on standard error.
     ///
     /// | variable | the node id is |
     /// |---|---|

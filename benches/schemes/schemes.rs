@@ -1,9 +1,11 @@
-//! Compares the schemes with criterion, and prints one table.
+//! Compares the schemes with criterion, and prints one table. If several schemes from one crate share a
+//! generator, one stands for all. A test of `idgen` names a kind of scheme that has no row.
 //!
 //! A layout has room for only so many ids in a tick. The measurement pauses before a tick is full,
 //! so it shows the cost of the generator. The table shows the layout's limit beside it. With few ids
 //! in a tick, as Sonyflake has, the first id after each pause weighs more in the average.
 
+use std::cell::Cell;
 use std::error::Error;
 use std::time::Duration;
 
@@ -11,10 +13,12 @@ use criterion::measurement::WallTime;
 use criterion::{BenchmarkGroup, Criterion, SamplingMode};
 use idgen_128::{Nano128, Ulid};
 use idgen_bench::{Contender, digits, median};
-use idgen_core::generator::{Generator, Shared};
-use idgen_core::{Scheme, Window};
-use idgen_instagram::Instagram;
-use idgen_lamport::Lamport;
+use idgen_core::blueprint::{Blueprint, Method};
+use idgen_core::catalog::Settings;
+use idgen_core::generator::{AnyGenerator, BuildError, ErasedGenerator, Issuer, Shared};
+use idgen_core::{GenerateError, IdScheme, Scheme, Window};
+use idgen_instagram::{Instagram, Sharded};
+use idgen_lamport::{Hlc, Lamport};
 use idgen_snowflake::Snowflake;
 use idgen_sonyflake::Sonyflake;
 use idgen_uuid::{UuidV4, UuidV6, UuidV7};
@@ -24,6 +28,36 @@ const SAMPLES: usize = 30;
 
 /// A scheme, and the median time of its ids in nanoseconds.
 type Row = (Scheme, f64);
+
+/// Makes ids with other data in each, such as a shard. Like a handle, it adds the data to the words of
+/// the layout's generator.
+struct WithData {
+    generator: AnyGenerator,
+    mask: u128,
+    data: Cell<u128>,
+}
+
+impl WithData {
+    fn new<S: IdScheme>() -> Result<Self, BuildError> {
+        let generator = Blueprint::of::<S>()?.generator(&Settings::with_node(7))?;
+        Ok(Self { generator, mask: S::LAYOUT.data_mask(), data: Cell::new(0) })
+    }
+}
+
+impl Issuer for WithData {
+    type Id = u128;
+
+    fn issued_scheme(&self) -> &Scheme {
+        self.generator.scheme()
+    }
+
+    #[inline(always)]
+    fn issue(&self) -> Result<u128, GenerateError> {
+        // Adds 1 to the number that the mask's bits make up.
+        self.data.set(self.data.get().wrapping_sub(self.mask) & self.mask);
+        Ok(self.generator.generate_word()? | self.data.get())
+    }
+}
 
 fn main() -> Result<(), Box<dyn Error>> {
     let mut criterion = Criterion::default()
@@ -37,10 +71,12 @@ fn main() -> Result<(), Box<dyn Error>> {
         measure(&mut group, &Shared::<Snowflake>::builder().node(7).shared()?),
         measure(&mut group, &Shared::<Sonyflake>::builder().node(7).shared()?),
         measure(&mut group, &Shared::<Instagram>::builder().node(7).shared()?),
+        measure(&mut group, &WithData::new::<Sharded>()?),
         measure(&mut group, &UuidV4::generator()),
         measure(&mut group, &UuidV6::generator()?),
         measure(&mut group, &UuidV7::generator()?),
         measure(&mut group, &Lamport::builder().node(7).window(Window::from_start(0)).shared()?),
+        measure(&mut group, &Hlc::clock()?),
         measure(&mut group, &Nano128::builder().node(7).ticked()?),
         measure(&mut group, &Ulid::generator()?),
     ];
@@ -51,7 +87,7 @@ fn main() -> Result<(), Box<dyn Error>> {
 
 /// Checks that a generator's ids are distinct, and measures it. Returns `None` if criterion took no
 /// samples, as when its filter leaves the scheme out.
-fn measure<G: Generator>(group: &mut BenchmarkGroup<'_, WallTime>, ids: &G) -> Option<Row> {
+fn measure(group: &mut BenchmarkGroup<'_, WallTime>, ids: &impl Issuer) -> Option<Row> {
     let mut contender = Contender::generating(ids);
     let mut nanos = Vec::new();
     group.bench_function(contender.name().to_owned(), |bencher| {
@@ -63,7 +99,7 @@ fn measure<G: Generator>(group: &mut BenchmarkGroup<'_, WallTime>, ids: &G) -> O
     });
     // The calls before the samples only warm up.
     let samples = nanos.last_chunk::<SAMPLES>()?;
-    Some((Scheme::of::<G::Scheme>(), median(samples.to_vec())))
+    Some((*ids.issued_scheme(), median(samples.to_vec())))
 }
 
 fn print_table(rows: &[Row]) {
@@ -84,9 +120,9 @@ fn print_table(rows: &[Row]) {
 
 /// Says how many ids a second the layout allows, if that is fewer than the generator could make.
 fn limit(scheme: &Scheme, nanos: f64) -> String {
-    let timed = scheme.timebase.filter(|_| scheme.layout.payload_bits() == 0);
-    let a_second = timed.map(|it| scheme.capacity().ids_per_tick as f64 / it.tick().as_secs_f64());
-    match a_second.filter(|a_second| *a_second < 1e9 / nanos) {
+    let is_limited = Method::of(scheme).is_ok_and(Method::needs_lease);
+    let a_second = scheme.capacity().single_ids_per_second.map(|rate| rate as f64);
+    match a_second.filter(|a_second| is_limited && *a_second < 1e9 / nanos) {
         Some(a_second) => format!("{} ids a second", digits(a_second)),
         None => "the processor".into(),
     }

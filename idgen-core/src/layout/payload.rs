@@ -22,6 +22,13 @@ impl Layout {
         self.fields().iter().filter(move |field| is_leased && field.kind == Kind::Data)
     }
 
+    /// The bits of an id that belong to the [data fields](Self::data_fields).
+    #[doc(hidden)]
+    #[must_use]
+    pub fn data_mask(&self) -> u128 {
+        if self.data_fields().next().is_some() { self.mask_of(Kind::Data) } else { 0 }
+    }
+
     /// The same layout with all random bits and data always 0.
     #[doc(hidden)]
     #[must_use]

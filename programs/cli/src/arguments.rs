@@ -156,6 +156,11 @@ pub(crate) fn generates(entry: &Entry) -> bool {
     entry.generates() && !has_ended(&entry.scheme)
 }
 
+/// Whether a handle can make the scheme's ids today, perhaps with data such as a shard.
+pub(crate) fn makes_ids(entry: &Entry) -> bool {
+    entry.makes_ids() && !has_ended(&entry.scheme)
+}
+
 /// Whether the scheme's last tick has passed, by this machine's clock.
 pub(crate) fn has_ended(scheme: &Scheme) -> bool {
     scheme.has_ended(SystemClock.wall())

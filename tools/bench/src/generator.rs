@@ -25,6 +25,7 @@ const COUNTER_BURST: u64 = 4_096;
 impl<'c> Contender<'c> {
     /// Makes a contender that measures this generator, one id per call. The contender has the name
     /// of the scheme. `ids` is a `Generator` such as `Ids`, an `AnyIds`, or a `dyn ErasedGenerator`.
+    /// If the ids need data, give a handle that has it, such as `ids.for_shard(7)`.
     ///
     /// A layout has room for a fixed number of ids per tick. A generator that has used them up
     /// waits for the next tick. To keep this wait out of the result, each turn of the measurement

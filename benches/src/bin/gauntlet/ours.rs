@@ -11,11 +11,11 @@ use idgen::generator::{
     Builder, Drawn, ErasedGenerator, Generator, Laned, Monotonic, Shared, SharedMonotonic, Tailed,
     Ticked,
 };
-use idgen::lease::{FileStore, Lease, Leased, Realm};
+use idgen::lease::{FileStore, Lease, Realm};
 use idgen::snowflake::Snowflake;
 use idgen::uuid::{UuidV4, UuidV7};
 use idgen::wide::{Nano128, Ulid};
-use idgen::{IdScheme, UnixTime};
+use idgen::{AnyIds, IdScheme, Recipe, UnixTime};
 
 use crate::subject::{Copying, End, IsClone, Next, Nodes, Not, Subject};
 
@@ -28,7 +28,7 @@ const LONGEST_WINDOW: Duration = Duration::from_millis(500);
 const BEFORE_THE_END: i64 = 1_577_836_800_000;
 
 pub fn subjects() -> Vec<Subject> {
-    let generating = idgen::catalog().iter().filter(|entry| entry.generates());
+    let generating = idgen::catalog().iter().filter(|entry| entry.makes_ids());
     let mut all: Vec<_> = generating.map(of_entry).collect();
     // idgen's guarantees do not cover this generator. It has no lease that records the ticks it has
     // used, so it can repeat ids if it restarts with the clock set back.
@@ -62,7 +62,7 @@ fn of_entry(entry: &'static Entry) -> Subject {
         name: format!("idgen {}", scheme.name),
         package: "idgen",
         build: if entry.needs_node() {
-            Box::new(move |node, folder| leased(entry, node, folder).map(words))
+            Box::new(move |node, folder| leased(entry, node, folder).map(with_varied_data))
         } else {
             Box::new(move |_, _| {
                 let made = entry.generator(&Settings::default()).ok_or("no generator")?;
@@ -84,7 +84,7 @@ fn of_entry(entry: &'static Entry) -> Subject {
         copying: if entry.needs_node() {
             Copying::Made(Box::new(move |folder| {
                 let ids = leased(entry, None, folder).expect("a lease");
-                [ids.clone(), ids].map(words)
+                [ids.clone(), ids].map(with_varied_data)
             }))
         } else {
             Copying::Refused
@@ -93,17 +93,28 @@ fn of_entry(entry: &'static Entry) -> Subject {
 }
 
 /// A leased generator. Its clones share one generator.
-fn leased(
-    entry: &'static Entry,
-    node: Option<u64>,
-    folder: &Path,
-) -> Result<Leased<Box<dyn ErasedGenerator>>, String> {
+fn leased(entry: &Entry, node: Option<u64>, folder: &Path) -> Result<AnyIds, String> {
     let store = FileStore::new(folder).longest_window(LONGEST_WINDOW);
     let settings = node.map_or_else(Settings::default, Settings::with_node);
     let lease = Lease::new(Realm::of(entry.scheme), store).settings(settings);
-    let made =
-        lease.start(move |settings| entry.generator(settings).expect("a scheme that makes ids"));
-    made.map_err(|error| error.to_string())
+    AnyIds::start(Recipe::of(entry.scheme), lease).map_err(|error| error.to_string())
+}
+
+/// If the ids need data, gives each call other values. The data is checked and then set to 0, so that
+/// it cannot hide a duplicate.
+fn with_varied_data(ids: AnyIds) -> Next {
+    let mask = ids.scheme().layout.data_mask();
+    if mask == 0 {
+        return words(ids);
+    }
+    let mut calls = 0;
+    Box::new(move || {
+        calls += 1;
+        let (ids, data) = ids.with_any_data(calls);
+        let word = ids.generate_word().map_err(|error| error.to_string())?;
+        assert_eq!(word & mask, data, "the id has other data than its call gave");
+        Ok(word & !mask)
+    })
 }
 
 fn words(ids: impl ErasedGenerator + 'static) -> Next {

@@ -99,9 +99,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_scheme_with_a_generator_has_exactly_one_row() {
+    fn every_scheme_that_makes_ids_has_exactly_one_row() {
         let mut names: Vec<_> = subjects().into_iter().map(|subject| subject.name).collect();
-        for entry in idgen::catalog().iter().filter(|entry| entry.generates()) {
+        for entry in idgen::catalog().iter().filter(|entry| entry.makes_ids()) {
             let name = format!("idgen {}", entry.scheme.name);
             assert!(names.contains(&name), "{name} has no row");
         }

@@ -128,6 +128,23 @@ impl AnyIds {
         }
     }
 
+    /// A clone whose ids have some value in each data field, for benchmarks and tests. Neighbouring
+    /// seeds give scattered values. Also returns these values, as bits of an id.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_any_data(&self, seed: u64) -> (Self, u128) {
+        /// 2^128 divided by the golden ratio, made odd.
+        const SCATTER: u128 = 0x9e37_79b9_7f4a_7c15_f39c_c060_5ced_c835;
+        let layout = &self.scheme.layout;
+        let word = SCATTER.wrapping_mul(seed.into());
+        let with = |values: Values, field| values.with(field, Field::of(field, word));
+        let values = layout.data_fields().fold(Values::default(), with);
+        (
+            Self { data: self.data.map(|data| data.with(layout, values)), ..self.clone() },
+            values.bits,
+        )
+    }
+
     /// Returns the next id for this shard, as [`Ids::generate_for`](crate::Ids::generate_for) does.
     ///
     /// # Errors

@@ -1,18 +1,20 @@
 //! Measures single ids, batches, several threads, and text forms.
 
+use std::cell::Cell;
 use std::time::Duration;
 
 use idgen::blueprint::{Blueprint, Method};
 use idgen::catalog::{Entry, Settings};
 use idgen::clock::{Clock, SystemClock};
 use idgen::generator::{ErasedGenerator, Start};
+use idgen::layout::Capacity;
 use idgen::text::Form;
 use idgen::{AnyIds, Recipe, Scheme, Window};
 use idgen_bench::{Contender, Figures, Plan, compare, median, verify};
 use idgen_loops::timing::{self, FirstError};
 use indicatif::ProgressBar;
 
-use crate::choice::refuse_data;
+use crate::choice::is_from_names;
 use crate::count::counted;
 use crate::exit::Failure;
 
@@ -21,6 +23,9 @@ const BATCH: usize = 256;
 
 /// How many ids are checked before a scheme is measured. Fewer are checked if its capacity is low.
 const CHECKED: u64 = 100_000;
+
+/// The checked ids come in this many batches, each with other data.
+const CHECKED_BATCHES: usize = 8;
 
 /// Numbers of threads for the measurement of steady rates.
 pub(super) const THREADS: [u32; 4] = [1, 2, 4, 8];
@@ -39,8 +44,7 @@ pub(super) struct Subject {
 
 impl Subject {
     pub(super) fn of(entry: &'static Entry) -> Result<Self, Failure> {
-        refuse_data(&entry.scheme)?;
-        if !entry.generates() {
+        if is_from_names(entry) {
             return Err(Failure::Usage(format!(
                 "{} ids are made from names, which idgen bench does not measure",
                 entry.scheme.name
@@ -49,18 +53,18 @@ impl Subject {
         Ok(Self { scheme: entry.scheme, about: entry.about, needs_node: entry.needs_node() })
     }
 
-    /// The highest rate that the layout allows for one node id, in ids per second. It is `None` if the
-    /// scheme keeps no time, or uses random bits instead of node ids.
+    /// The highest rate that the layout allows for one node id, in single ids per second. It is `None`
+    /// if the scheme keeps no time, or uses random bits instead of node ids.
     fn limit(self) -> Option<f64> {
-        self.scheme.capacity().ids_per_second.filter(|_| self.needs_node).map(|rate| rate as f64)
+        let rate = self.scheme.capacity().single_ids_per_second;
+        rate.filter(|_| self.needs_node).map(|rate| rate as f64)
     }
 
     /// A scheme from a file or from flags.
     pub(super) fn own(scheme: Scheme) -> Result<Self, Failure> {
-        refuse_data(&scheme)?;
         // The generator may take a sequence from the random bits.
         let layout = Blueprint::new(scheme).map_or(scheme.layout, |it| *it.line());
-        let rate = Scheme { layout, ..scheme }.capacity().ids_per_second;
+        let rate = Scheme { layout, ..scheme }.capacity().single_ids_per_second;
         let is_slow = scheme.timebase.is_some_and(|base| base.tick() > LONGEST_TICK)
             || rate.is_some_and(|it| it < LEAST_IDS_PER_SECOND);
         if is_slow {
@@ -140,6 +144,8 @@ struct Candidate {
     subject: Subject,
     ids: AnyIds,
     checked: usize,
+    /// How many turns it has had.
+    turns: Cell<u64>,
 }
 
 /// Measures the schemes. They take turns, so that every scheme runs once in each round.
@@ -159,7 +165,7 @@ pub(super) fn schemes(
         match generator(subject) {
             Ok(ids) => {
                 let checked = check(&subject.scheme, &ids)?;
-                candidates.push(Candidate { subject, ids, checked });
+                candidates.push(Candidate { subject, ids, checked, turns: Cell::new(0) });
             }
             Err(Failure::Data(why)) if !named => left_out.push(why),
             Err(failure) => return Err(failure),
@@ -169,17 +175,18 @@ pub(super) fn schemes(
     progress.set_message("single ids");
     let addition = timing::addition();
     let (one, addition) = in_rounds(&candidates, quick, progress, addition, |candidate| {
-        let (ids, errors) = (&candidate.ids, &errors);
-        let make = move |calls| timing::single_ids(ids, calls, errors);
-        Contender::timing(candidate.name(), 1, make).at_most(burst(candidate.subject))
+        let errors = &errors;
+        let make = move |calls| timing::single_ids(&candidate.next_turn(), calls, errors);
+        Contender::timing(candidate.name(), 1, make).at_most(single_burst(candidate.subject))
     });
     progress.set_message("batches");
     let memset = timing::memset(BATCH);
     let (bulk, memset) = in_rounds(&candidates, quick, progress, memset, |candidate| {
         let burst = burst(candidate.subject);
         let batch = usize::try_from(burst).map_or(BATCH, |burst| burst.min(BATCH));
-        let (ids, errors, mut words) = (&candidate.ids, &errors, vec![0; batch]);
-        let fill = move |calls| timing::batches(ids, &mut words, calls, errors);
+        let errors = &errors;
+        let mut words = vec![0; batch];
+        let fill = move |calls| timing::batches(&candidate.next_turn(), &mut words, calls, errors);
         Contender::timing(candidate.name(), batch as u64, fill).at_most(burst / batch as u64)
     });
     let mut schemes = Vec::new();
@@ -189,7 +196,7 @@ pub(super) fn schemes(
             progress.set_message(format!("{} on {}", candidate.name(), counted(threads, "thread")));
             progress.inc(1);
             // A short run can exceed the limit, because its ids may run ahead of the clock.
-            let rate = sustained(&candidate.ids, &errors, threads, sustained_time(quick));
+            let rate = sustained(&candidate.next_turn(), &errors, threads, sustained_time(quick));
             limit.map_or(rate, |limit| rate.min(limit))
         });
         let Candidate { subject, checked, .. } = *candidate;
@@ -215,6 +222,12 @@ pub(super) fn schemes(
 impl Candidate {
     fn name(&self) -> String {
         self.subject.scheme.name.to_string()
+    }
+
+    /// The handle for the next turn. If the ids need data, it has other values than the last one.
+    fn next_turn(&self) -> AnyIds {
+        self.turns.set(self.turns.get() + 1);
+        self.ids.with_any_data(self.turns.get()).0
     }
 }
 
@@ -277,9 +290,21 @@ fn burst(subject: Subject) -> u64 {
     }
 }
 
-/// Generates some ids and checks that they are distinct and contain the current time. Returns how
-/// many ids were checked.
-fn check(scheme: &Scheme, ids: &dyn ErasedGenerator) -> Result<usize, Failure> {
+/// [`burst`] for single ids. If each call takes a whole tick, a burst has half the ticks of a
+/// millisecond.
+fn single_burst(subject: Subject) -> u64 {
+    let Capacity { ids_per_second, single_ids_per_second, .. } = subject.scheme.capacity();
+    match single_ids_per_second {
+        Some(rate) if subject.needs_node && Some(rate) < ids_per_second => {
+            u64::try_from(rate / 2_000).unwrap_or(u64::MAX).max(1)
+        }
+        _ => burst(subject),
+    }
+}
+
+/// Generates some ids and checks that they contain the current time and their data, and are distinct
+/// even without the data. Returns how many ids were checked.
+fn check(scheme: &Scheme, ids: &AnyIds) -> Result<usize, Failure> {
     let is_limited = Method::of(scheme).is_ok_and(Method::needs_lease);
     let rate = scheme.capacity().ids_per_second.filter(|_| is_limited);
     // Check at most as many ids as the layout allows in 1/8 s.
@@ -287,7 +312,15 @@ fn check(scheme: &Scheme, ids: &dyn ErasedGenerator) -> Result<usize, Failure> {
     let count = usize::try_from(count.clamp(1, CHECKED)).unwrap_or(1);
     let mut words = vec![0; count];
     let failed = |fault: String| Failure::Data(format!("{}: {fault}", scheme.name));
-    ids.fill_words(&mut words).map_err(|error| failed(error.error.to_string()))?;
+    let data_mask = scheme.layout.data_mask();
+    for (part, seed) in words.chunks_mut(count.div_ceil(CHECKED_BATCHES)).zip(1..) {
+        let (ids, data) = ids.with_any_data(seed);
+        ids.fill_words(part).map_err(|error| failed(error.error.to_string()))?;
+        if let Some(word) = part.iter().find(|word| *word & data_mask != data) {
+            return Err(failed(format!("the id {word} has other data than its call gave")));
+        }
+        part.iter_mut().for_each(|word| *word &= !data_mask);
+    }
     let last = words[count - 1];
     if let Some(time) = scheme.time(last) {
         let millis = u64::try_from(time.as_millis()).unwrap_or(0);

@@ -13,7 +13,7 @@ use clap::Args;
 use idgen_bench::{Machine, digits};
 use indicatif::{ProgressBar, ProgressFinish};
 
-use crate::arguments::{Custom, SchemeNames, generates, names_that};
+use crate::arguments::{Custom, SchemeNames, makes_ids, names_that};
 use crate::choice::{self, entry};
 use crate::exit::Failure;
 use crate::file::{self, cannot_write};
@@ -31,7 +31,8 @@ This takes less than two minutes, or about ten seconds with --quick. The ids are
 no node id is locked. Other work on the machine slows all schemes down equally, because they take \
 turns. For comparison, the command also measures an atomic addition and filling memory.
 
-Your own scheme is measured with the default settings, beside the schemes that you name.
+Your own scheme is measured with the default settings, beside the schemes that you name. If \
+ids need data, such as a shard, each turn has other values.
 
 Exit codes:
   0  success
@@ -44,7 +45,7 @@ pub(crate) struct Arguments {
     #[arg(long)]
     pub(crate) quick: bool,
     /// Measure only this scheme. Repeat the flag for several schemes
-    #[arg(long, value_name = "NAME", value_parser = SchemeNames(|| names_that(generates)))]
+    #[arg(long, value_name = "NAME", value_parser = SchemeNames(|| names_that(makes_ids)))]
     pub(crate) scheme: Vec<String>,
     #[command(flatten)]
     pub(crate) custom: Custom,
@@ -125,7 +126,7 @@ fn subjects(Arguments { scheme: names, custom, .. }: &Arguments) -> Result<Vec<S
         (true, true) => Ok(vec![own("snowflake")?]),
         (false, true) => names.iter().map(|name| own(name)).collect(),
         (true, false) => {
-            idgen::catalog().iter().filter(|it| it.generates()).map(Subject::of).collect()
+            idgen::catalog().iter().filter(|it| it.makes_ids()).map(Subject::of).collect()
         }
         (false, false) => names.iter().map(built_in).collect(),
     }

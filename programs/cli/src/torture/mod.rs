@@ -19,7 +19,7 @@ use indicatif::{ProgressBar, ProgressFinish};
 use rand::rngs::SmallRng;
 use rand::{RngExt, SeedableRng};
 
-use crate::arguments::{Custom, SchemeNames, generates, has_ended, names_that};
+use crate::arguments::{Custom, SchemeNames, has_ended, makes_ids, names_that};
 use crate::choice;
 use crate::exit::Failure;
 use crate::input::{configuration_text, parsed_configuration};
@@ -43,6 +43,9 @@ libfaketime is installed (Debian's package libfaketime), some clocks are wrong b
 The command uses its own state folder, not yours. With --store it keeps its records under the name \
 idgen_torture, and leaves them on the server. The command keeps all ids until the end, which takes \
 about 30 MB per second for 64-bit ids on two cores. Of a configuration file, it takes only the scheme.
+
+If the ids need data, such as a shard, the processes vary it. They check it in each id, and then \
+set it to 0, so that other data cannot hide a duplicate.
 
 Exit codes:
   0  no duplicates and no disorder
@@ -130,7 +133,6 @@ fn with_copied_file(custom: &Custom, folder: &Path) -> Result<Custom, Failure> {
 /// The scheme to test. It must have node ids, and must not have ended.
 fn scheme(name: &str, custom: &Custom) -> Result<Scheme, Failure> {
     let scheme = choice::recipe(name, custom)?.0.scheme;
-    choice::refuse_data(&scheme)?;
     let name = scheme.name;
     if has_ended(&scheme) {
         return Err(Failure::Usage(format!("{name} ids have come to an end; see idgen schemes")));
@@ -145,7 +147,7 @@ fn scheme(name: &str, custom: &Custom) -> Result<Scheme, Failure> {
 
 /// Whether the scheme's generators use node ids.
 fn has_node_ids(entry: &Entry) -> bool {
-    generates(entry) && entry.needs_node()
+    makes_ids(entry) && entry.needs_node()
 }
 
 fn torture(

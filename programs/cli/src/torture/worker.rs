@@ -133,7 +133,10 @@ fn open(arguments: &Arguments, life: u32) -> Result<File, Failure> {
 }
 
 /// Generates some ids, one by one or in a batch, and writes them as binary integers.
+///
+/// It writes them without their data, because a generator promises that the other fields are unique.
 fn burst(ids: &AnyIds, file: &mut File, random: &mut SmallRng) -> Result<(), Failure> {
+    let (ids, data) = ids.with_any_data(random.random());
     let mut words = vec![0; random.random_range(1..=MAX_BURST)];
     let mut made = 0;
     if random.random_ratio(1, 4) {
@@ -149,10 +152,14 @@ fn burst(ids: &AnyIds, file: &mut File, random: &mut SmallRng) -> Result<(), Fai
             Err(error) => error.filled,
         };
     }
-    let width = usize::from(ids.scheme().layout.width()) / 8;
+    let layout = &ids.scheme().layout;
+    let width = usize::from(layout.width()) / 8;
+    let data_mask = layout.data_mask();
     let mut bytes = Vec::with_capacity(made * width);
     for word in &words[..made] {
-        bytes.extend_from_slice(&word.to_le_bytes()[..width]);
+        // The parent reports a panic. It would take an error for a process that got no node id.
+        assert_eq!(word & data_mask, data, "the id {word} has other data than its call gave");
+        bytes.extend_from_slice(&(word & !data_mask).to_le_bytes()[..width]);
     }
     Ok(file.write_all(&bytes)?)
 }

@@ -69,3 +69,12 @@ fn unsuitable_schemes_and_files_are_errors() {
         idgen(&["bench", "--json", "/nowhere/f.json"]).assert().code(1).get_output().clone();
     assert!(String::from_utf8(output.stderr).unwrap().contains("/nowhere/f.json"));
 }
+
+#[test]
+fn a_layout_whose_calls_take_whole_ticks_has_the_limit_of_single_ids() {
+    let layout = "tick=60:node=16:sequence=20:kind(data)=32";
+    let line = format!("bench --layout {layout} --epoch 2023-01-01 --tick 10us --quick --json");
+    let output = idgen(&Vec::from_iter(line.split(' '))).output().unwrap();
+    let figures: Value = serde_json::from_slice(&output.stdout).unwrap();
+    assert_eq!(figures["schemes"][0]["capacity_per_second"], 100_000.0);
+}

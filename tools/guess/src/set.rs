@@ -13,7 +13,10 @@
 //! - The generators have a similar load. A sequence number about as large as an earlier number
 //!   costs little.
 //! - Ids that were made in one burst are nearly identical, so only the first of them counts.
+//! - A generator gives each id another tick or sequence number. So two ids that differ only in their
+//!   data, such as a shard, speak against a format that has data in these bits.
 
+use std::collections::BTreeSet;
 use std::hash::{DefaultHasher, Hash, Hasher};
 
 use idgen_core::Scheme;
@@ -53,6 +56,10 @@ const RANDOM_COST: f64 = 2.0;
 /// applies only to formats whose sequence keeps counting across ticks. In other formats, 0 is
 /// normal.
 const STANDSTILL_COST: f64 = 12.0;
+
+/// The penalty for an id that differs from another one only in its data. It takes two processes with
+/// one node id to make such ids.
+const TWIN_COST: f64 = 8.0;
 
 /// Roughly log2 of the sum of all formats' weights. A weight says how common a format is, and
 /// dividing it by the sum gives a probability. For a cost in bits, adding this constant does that
@@ -130,7 +137,8 @@ pub(crate) fn origins(ids: &[Member<'_>]) -> Vec<Reading<'static>> {
     if sample.len() <= 1 {
         return origins;
     }
-    let mut costs: Vec<_> = origins.iter().map(|origin| cost(origin, &sample)).collect();
+    let whole_cost = |origin| cost(origin, &sample) + twins_cost(origin, ids);
+    let mut costs: Vec<_> = origins.iter().map(whole_cost).collect();
     costs.push(unrelated_cost(&origins, &sample));
     let total = either(&costs);
     for (origin, cost) in origins.iter_mut().zip(costs) {
@@ -186,6 +194,20 @@ fn cost(origin: &Reading<'static>, sample: &[&Single]) -> f64 {
     let bits = f64::from(apparent.node_bits() + apparent.sequence_bits()) * nodes.len() as f64;
     let labelled = labelled_cost(&nodes, &sequences, apparent);
     cost + either(&[generators_cost(&nodes, &sequences, apparent), RANDOM_COST + bits, labelled])
+}
+
+/// The penalty for the ids that differ from another one only in their data, if they are read as
+/// `origin`. It takes the whole set, because the sample has only one id from each burst.
+fn twins_cost(origin: &Reading<'_>, ids: &[Member<'_>]) -> f64 {
+    let data_mask = origin.format.scheme.as_ref().map_or(0, |scheme| scheme.layout.data_mask());
+    if data_mask == 0 {
+        return 0.0;
+    }
+    let spelled = ids.iter().flat_map(|id| &id.text.words);
+    let words: BTreeSet<_> =
+        spelled.filter(|it| it.spelling == origin.spelling).map(|it| it.word).collect();
+    let without_data: BTreeSet<_> = words.iter().map(|word| word & !data_mask).collect();
+    TWIN_COST * (words.len() - without_data.len()).min(SAMPLE) as f64
 }
 
 /// How improbable bits without documentation are, if their end is a label with few values, such as a

@@ -179,7 +179,7 @@ fn check(arguments: &Arguments, requested: Option<Scheme>) -> Result<Outcome, Fa
         input.check(&mut checker, format).map_err(data)?;
     }
     if let Some(first) = &guess
-        && let Some(second) = scheme::second_guess(first, &checker.sample(), form)
+        && let Some(second) = scheme::second_guess(first, &inputs, &checker.sample(), form)
     {
         if !second.reads_as(first) {
             scheme = second.scheme;

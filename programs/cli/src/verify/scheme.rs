@@ -20,6 +20,10 @@ use crate::times::in_full;
 /// Greatest number of ids from which a guess is made.
 const GUESS_IDS: usize = 1_000;
 
+/// This many of the first ids join a sample of a large input, whose other ids are far apart. The
+/// steps between neighbours show where the sequence lies.
+const NEIGHBOURS: usize = 32;
+
 /// An id's text, with its form if that is known.
 type Text = (String, Option<Form>);
 
@@ -190,7 +194,12 @@ pub(super) fn judge_texts(sample: &Sample) -> Result<String, Failure> {
 /// The input was parsed with the scheme of the `first` guess. So the sample has two parts: the
 /// records that were valid in that scheme, and the others. Each part is used in proportion to its
 /// share of the input.
-pub(super) fn second_guess(first: &Guess, sample: &Sample, form: Option<Form>) -> Option<Guess> {
+pub(super) fn second_guess(
+    first: &Guess,
+    inputs: &[Input],
+    sample: &Sample,
+    form: Option<Form>,
+) -> Option<Guess> {
     let any = Scheme::of::<AnyUuid>();
     let all = u128::from(sample.all_ids + sample.all_others).max(1);
     let share = |count: u64| usize::try_from(GUESS_IDS as u128 * u128::from(count) / all);
@@ -200,6 +209,10 @@ pub(super) fn second_guess(first: &Guess, sample: &Sample, form: Option<Form>) -
     // Forget the text form. It came from the first guess, and would bias this one.
     ids.iter_mut().for_each(|(_, form)| *form = None);
     ids.extend(spread(&sample.others, share(sample.all_others).ok()?));
+    if first.notation.is_none() && sample.all_ids > GUESS_IDS as u64 {
+        let neighbours = values(inputs).take(NEIGHBOURS).map(|value| (value.text.clone(), None));
+        ids.extend(neighbours.filter(|id| first.reads(id)));
+    }
     let guess = Guess::of_ids(&ids, form)?;
     // Other formats need a majority. One UUID must not make a file of codes invalid.
     let is_outvoted = match (first.notation, guess.notation) {

@@ -1,5 +1,7 @@
 //! What the commands conclude from ids whose scheme or order they do not know.
 
+use idgen::clock::{Clock, SystemClock};
+
 use crate::input::expect;
 
 const U: &str = "018f94d4-3fb2-7123-8123-4567890abcde";
@@ -211,4 +213,26 @@ fn a_time_with_the_name_of_its_zone_is_no_table() {
 fn the_search_for_a_layout_names_ids_that_a_spreadsheet_has_rounded() {
     let table = "id,at\n8.92E+17,2024-01-01\n8.93E+17,2024-01-02\n";
     expect("inspect --time-column at", table, 1, "spreadsheet");
+}
+
+/// At full load, the ids of the node id 880 also read as sharded ids with the node id 55.
+#[test]
+fn neighbours_that_differ_by_one_are_not_sharded() {
+    let scheme = idgen::find("snowflake").unwrap().scheme;
+    let now = scheme.timebase.unwrap().tick_at(SystemClock.wall()).unwrap();
+    // The ids after the first are far apart, as in the sample of a very large file.
+    let first = (0..200).map(|sequence| (now - 60_000, sequence));
+    let later = (1..2_000).map(|n| (now - 60_000 + 25 * n, n * 2_531 % 4_096));
+    let ids = first.chain(later).map(|(tick, sequence)| tick << 22 | 880 << 12 | sequence);
+    expect("verify", &lines(ids), 0, "2,199 snowflake ids");
+}
+
+#[test]
+fn a_layout_may_begin_with_its_sign_bit() {
+    let inspect =
+        |layout| format!("inspect 1157939227653046272 --layout {layout} --epoch 1288834974657");
+    expect(&inspect("1:41:10:12"), "", 0, "2019-08-04");
+    expect(&inspect("1:41:5:5:12"), "", 0, "2019-08-04");
+    expect(&inspect("2:40:10:12"), "", 0, "unused=2:tick=40");
+    expect(&inspect("2:40:5:5:12"), "", 2, "unused=1");
 }

@@ -63,3 +63,40 @@ static FAMILIES: &[&&[Entry]] = &[
     #[cfg(feature = "lamport")]
     &idgen_lamport::COMPILED_CATALOG,
 ];
+
+/// Repeats a check for the type of each scheme in the [`catalog`], which it names `$scheme`. This serves
+/// the tests that need types. The test `lists` compares it with the catalog.
+///
+/// A first word selects a group: `narrow` ids have 64 bits and leave the sign bit 0, `full` ids use all
+/// 64 bits, and `wide` ids have 128.
+#[cfg(feature = "all-schemes")]
+#[doc(hidden)]
+#[macro_export]
+macro_rules! each_scheme {
+    (narrow $scheme:ident => $check:expr) => {{
+        $crate::each_scheme!(@ $scheme => $check; snowflake: Snowflake Twitter Leaf Baidu Js53);
+        $crate::each_scheme!(@ $scheme => $check; sonyflake: Sonyflake SonyflakeV2);
+        $crate::each_scheme!(@ $scheme => $check; instagram: Sharded);
+        $crate::each_scheme!(@ $scheme => $check; lamport: Lamport);
+    }};
+    (full $scheme:ident => $check:expr) => {{
+        $crate::each_scheme!(@ $scheme => $check; snowflake: Discord Mastodon);
+        $crate::each_scheme!(@ $scheme => $check; instagram: Instagram);
+    }};
+    (wide $scheme:ident => $check:expr) => {{
+        $crate::each_scheme!(@ $scheme => $check; uuid: UuidV1 UuidV3 UuidV4 UuidV5 UuidV6 UuidV7 UuidV8);
+        $crate::each_scheme!(@ $scheme => $check; wide: Nano128 Ulid);
+        $crate::each_scheme!(@ $scheme => $check; lamport: Hlc);
+    }};
+    ($scheme:ident => $check:expr) => {{
+        $crate::each_scheme!(narrow $scheme => $check);
+        $crate::each_scheme!(full $scheme => $check);
+        $crate::each_scheme!(wide $scheme => $check);
+    }};
+    (@ $scheme:ident => $check:expr; $family:ident: $($name:ident)+) => {
+        $({
+            type $scheme = $crate::$family::$name;
+            $check
+        })+
+    };
+}

@@ -1,6 +1,7 @@
-//! Makes a generator for any scheme of the catalog. Several tests use it.
+//! What the tests that take each scheme of the catalog share.
 
 use idgen::UnixTime;
+use idgen::blueprint::Method;
 use idgen::catalog::{Entry, Settings};
 use idgen::clock::ScriptedClock;
 use idgen::generator::{BuildError, Builder, ErasedGenerator};
@@ -19,4 +20,26 @@ pub(crate) fn generator(entry: &Entry) -> Box<dyn ErasedGenerator> {
         }
         made => made.unwrap(),
     }
+}
+
+/// The crate and the name of the entry's type, such as `idgen_uuid` and `UuidV7`.
+pub(crate) fn crate_and_type(entry: &Entry) -> (&'static str, &'static str) {
+    let path = entry.type_name();
+    (path.split_once("::").unwrap().0, path.rsplit_once("::").unwrap().1)
+}
+
+/// Whether two schemes are from one crate, and make their ids in the same way.
+pub(crate) fn is_same_kind(one: &Entry, other: &Entry) -> bool {
+    let kind = |it: &Entry| {
+        (crate_and_type(it).0, Method::of(&it.scheme).ok(), it.needs_node(), it.makes_ids())
+    };
+    kind(one) == kind(other)
+}
+
+/// The entry of this scheme, if it makes ids and is the first of its kind in the catalog. Slow tests
+/// take only these.
+pub(crate) fn first_of_its_kind(name: &str) -> Option<&'static Entry> {
+    let entry = idgen::find(name).filter(|entry| entry.makes_ids())?;
+    let first = idgen::catalog().iter().find(|other| is_same_kind(entry, other))?;
+    (first.scheme == entry.scheme).then_some(entry)
 }

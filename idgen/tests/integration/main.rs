@@ -11,6 +11,7 @@ mod first_tries;
 #[cfg(unix)]
 mod fork;
 mod ids;
+mod lists;
 mod postgres;
 #[cfg(feature = "public")]
 mod public;

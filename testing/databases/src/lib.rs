@@ -1,8 +1,8 @@
 //! Provides ids for tests on databases, and runs the examples of three guides.
 //! Users do not need this crate: it tests idgen itself.
 //!
-//! Each library has one module in `tests/`, which checks each scheme on each database. To add a
-//! scheme, add its name to [`each_narrow`], [`each_full`] or [`each_wide`].
+//! Each library has one module in `tests/`, which checks each scheme on each database. The
+//! schemes come from the macro `each_scheme!` in `idgen/src/schemes.rs`.
 
 use idgen::layout::Parts;
 use idgen::typed::Entity;
@@ -23,43 +23,6 @@ pub struct GivenTime;
 #[cfg(doctest)]
 #[doc = include_str!("../../../docs/guides/typed-ids.md")]
 pub struct TypedIds;
-
-/// Runs a check for each 64-bit scheme that leaves the sign bit 0.
-#[macro_export]
-macro_rules! each_narrow {
-    ($scheme:ident => $check:expr) => {{
-        use idgen::lamport::Lamport;
-        use idgen::snowflake::{Baidu, Js53, Leaf, Snowflake, Twitter};
-        use idgen::sonyflake::{Sonyflake, SonyflakeV2};
-        $crate::each_narrow!(@ $scheme => $check; Snowflake Twitter Leaf Baidu Js53);
-        $crate::each_narrow!(@ $scheme => $check; Sonyflake SonyflakeV2 Lamport);
-    }};
-    (@ $scheme:ident => $check:expr; $($of:ident)+) => {
-        $({ type $scheme = $of; $check })+
-    };
-}
-
-/// Runs a check for each 64-bit scheme that uses the sign bit.
-#[macro_export]
-macro_rules! each_full {
-    ($scheme:ident => $check:expr) => {{
-        use idgen::instagram::Instagram;
-        use idgen::snowflake::{Discord, Mastodon};
-        $crate::each_narrow!(@ $scheme => $check; Discord Mastodon Instagram);
-    }};
-}
-
-/// Runs a check for each 128-bit scheme.
-#[macro_export]
-macro_rules! each_wide {
-    ($scheme:ident => $check:expr) => {{
-        use idgen::lamport::Hlc;
-        use idgen::uuid::{UuidV1, UuidV3, UuidV4, UuidV5, UuidV6, UuidV7, UuidV8};
-        use idgen::wide::{Nano128, Ulid};
-        $crate::each_narrow!(@ $scheme => $check; UuidV1 UuidV3 UuidV4 UuidV5 UuidV6 UuidV7 UuidV8);
-        $crate::each_narrow!(@ $scheme => $check; Nano128 Ulid Hlc);
-    }};
-}
 
 /// Returns the time at which the [`generated`] ids begin. That is 2025-06-01, or 2023-06-01 for a
 /// scheme whose time field has run out by the later date.

@@ -6,9 +6,10 @@
 mod diesel_checks;
 
 use diesel::prelude::*;
+use idgen::each_scheme;
 use idgen::snowflake::{Discord, Snowflake};
 use idgen::uuid::UuidV7;
-use idgen_databases::{any, each_full, each_narrow, each_wide, fits_signed};
+use idgen_databases::{any, fits_signed};
 
 checks!(postgres_integers: PgConnection, u64, BigInt);
 checks!(postgres_uuids: PgConnection, u128, Uuid);
@@ -25,9 +26,9 @@ fn connect<C: Connection>(variable: &str) -> C {
 #[ignore = "needs servers: scripts/test databases"]
 fn postgres_each_scheme_in_its_column() {
     let db = &mut connect("IDGEN_TEST_POSTGRES");
-    each_narrow!(S => postgres_integers::all::<S>(db, "BIGINT", any));
-    each_full!(S => postgres_integers::all::<S>(db, "BIGINT", fits_signed));
-    each_wide!(S => postgres_uuids::all::<S>(db, "UUID", any));
+    each_scheme!(narrow S => postgres_integers::all::<S>(db, "BIGINT", any));
+    each_scheme!(full S => postgres_integers::all::<S>(db, "BIGINT", fits_signed));
+    each_scheme!(wide S => postgres_uuids::all::<S>(db, "UUID", any));
 }
 
 #[test]
@@ -46,12 +47,12 @@ fn postgres_foreign_values_are_refused() {
 #[ignore = "needs servers: scripts/test databases"]
 fn mysql_each_scheme_in_its_column() {
     let db = &mut connect("IDGEN_TEST_MYSQL");
-    each_narrow!(S => mysql_integers::all::<S>(db, "BIGINT", any));
-    each_full!(S => mysql_integers::all::<S>(db, "BIGINT", fits_signed));
-    each_narrow!(S => mysql_unsigned::all::<S>(db, "BIGINT UNSIGNED", any));
-    each_full!(S => mysql_unsigned::all::<S>(db, "BIGINT UNSIGNED", any));
-    each_wide!(S => mysql_binary::all::<S>(db, "BINARY(16)", any));
-    each_wide!(S => mysql_binary::all::<S>(db, "VARBINARY(16)", any));
+    each_scheme!(narrow S => mysql_integers::all::<S>(db, "BIGINT", any));
+    each_scheme!(full S => mysql_integers::all::<S>(db, "BIGINT", fits_signed));
+    each_scheme!(narrow S => mysql_unsigned::all::<S>(db, "BIGINT UNSIGNED", any));
+    each_scheme!(full S => mysql_unsigned::all::<S>(db, "BIGINT UNSIGNED", any));
+    each_scheme!(wide S => mysql_binary::all::<S>(db, "BINARY(16)", any));
+    each_scheme!(wide S => mysql_binary::all::<S>(db, "VARBINARY(16)", any));
 }
 
 #[test]

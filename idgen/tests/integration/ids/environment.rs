@@ -11,6 +11,7 @@ use tempfile::tempdir;
 
 use super::block_on;
 use super::program::{is_program, output_of, program};
+use crate::every_scheme::first_of_its_kind;
 
 /// The node id in `IDGEN_NODE`, and the one that a builder is given.
 const ASSIGNED: u64 = 7;
@@ -74,19 +75,19 @@ enum Node {
 
 type Check = fn(&Path, &str, Node);
 
-const SCHEMES: [(Check, Node); 11] = [
-    (check::<Snowflake>, Node::Needs),
-    (check::<Sonyflake>, Node::Needs),
-    (check::<Instagram>, Node::Needs),
-    (check::<Sharded>, Node::Needs),
-    (check::<Nano128>, Node::Needs),
-    (check::<Lamport>, Node::Needs),
-    (check::<Hlc>, Node::Takes),
-    (check::<UuidV6>, Node::Takes),
-    (check::<UuidV4>, Node::Refuses),
-    (check::<UuidV7>, Node::Refuses),
-    (check::<Ulid>, Node::Refuses),
-];
+/// The check for each kind of scheme in the catalog.
+fn schemes() -> Vec<(Check, Node)> {
+    let mut all: Vec<(Check, Node)> = Vec::new();
+    idgen::each_scheme!(S => if let Some(entry) = first_of_its_kind(S::NAME) {
+        let node = match (entry.needs_node(), entry.scheme.layout.node_bits()) {
+            (true, _) => Node::Needs,
+            (false, 1..) => Node::Takes,
+            (false, 0) => Node::Refuses,
+        };
+        all.push((check::<S>, node));
+    });
+    all
+}
 
 fn address(root: &Path, store: &str) -> String {
     let path = root.join(store).display().to_string();
@@ -131,12 +132,12 @@ fn each_way_to_open_a_scheme_takes_the_right_node_id_from_the_right_store() {
     if is_program() {
         let root = env::var("ROOT").unwrap();
         let store = env::var("EXPECTED_STORE").unwrap();
-        let (check, node) = SCHEMES[env::var("SCHEME").unwrap().parse::<usize>().unwrap()];
+        let (check, node) = schemes()[env::var("SCHEME").unwrap().parse::<usize>().unwrap()];
         return check(Path::new(&root), &store, node);
     }
     // New stores wait for seconds, so all runs wait at once. Each has stores of its own: on a busy
     // machine, requests would time out while they wait for the lock of a shared SQLite.
-    let runs = (0..SCHEMES.len()).flat_map(|scheme| RUNS.map(|run| (scheme, run)));
+    let runs = (0..schemes().len()).flat_map(|scheme| RUNS.map(|run| (scheme, run)));
     let runs = runs.map(|(scheme, (variables, store))| {
         let root = tempdir().unwrap();
         let mut program = program();

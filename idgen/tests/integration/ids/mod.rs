@@ -18,6 +18,7 @@ mod program;
 mod settings;
 mod shards;
 mod values;
+mod warnings;
 
 use std::collections::HashSet;
 use std::time::Duration;
@@ -30,6 +31,8 @@ use idgen::prelude::*;
 use idgen::text::Form;
 use idgen::{Recipe, Scheme, Timebase, UnixTime, clock::Clock, clock::SystemClock};
 use tempfile::{TempDir, tempdir};
+
+use crate::every_scheme::first_of_its_kind;
 
 fn block_on<T>(future: impl Future<Output = T> + Send) -> T {
     tokio::runtime::Builder::new_current_thread().build().unwrap().block_on(future)
@@ -79,6 +82,12 @@ scheme!(
     Layout::new(128, &[TICK, Field::new(Kind::Sequence, 20), RANDOM])
 );
 
+/// The handle with the greatest value in each data field.
+fn with_data<S: IdScheme>(ids: &Ids<S>) -> Ids<S> {
+    let with = |ids: Ids<S>, field: &Field| ids.with_field(field.name().as_str(), field.max());
+    S::LAYOUT.data_fields().try_fold(ids.clone(), with).unwrap()
+}
+
 /// Opens two handles on one folder, and takes ids from them in every way.
 fn check<S: IdScheme>(needs_node: bool) {
     let folder = tempdir().unwrap();
@@ -87,6 +96,7 @@ fn check<S: IdScheme>(needs_node: bool) {
     let other = block_on(Ids::<S>::open_async(store)).unwrap();
     let mut all = Vec::new();
     for ids in [&one, &one.clone(), &other, &Ids::for_test(1)] {
+        let ids = &with_data(ids);
         all.extend([ids.generate().unwrap(), block_on(ids.generate_async()).unwrap()]);
         all.extend(ids.generate_batch(600).unwrap());
         all.extend(block_on(ids.generate_batch_async(600)).unwrap());
@@ -101,23 +111,15 @@ fn check<S: IdScheme>(needs_node: bool) {
 
 #[test]
 fn every_kind_of_scheme_has_the_same_calls() {
-    let checks: [(fn(bool), bool); 15] = [
-        (check::<Snowflake>, true),
+    let mut checks: Vec<(fn(bool), bool)> = vec![
         (check::<idgen::snowflake::others::Yitter>, true),
-        (check::<Sonyflake>, true),
-        (check::<Instagram>, true),
-        (check::<Nano128>, true),
-        (check::<Lamport>, true),
-        (check::<Hlc>, false),
-        (check::<UuidV1>, false),
-        (check::<UuidV6>, false),
-        (check::<UuidV4>, false),
-        (check::<UuidV7>, false),
-        (check::<Ulid>, false),
         (check::<OwnPlain>, true),
         (check::<OwnWide>, true),
         (check::<OwnRandom>, false),
     ];
+    idgen::each_scheme!(S => if let Some(entry) = first_of_its_kind(S::NAME) {
+        checks.push((check::<S>, entry.needs_node()));
+    });
     // A new folder waits two seconds, so wait for all of them at once.
     thread::scope(|scope| {
         for (check, needs_node) in checks {
@@ -130,10 +132,12 @@ fn every_kind_of_scheme_has_the_same_calls() {
 fn every_built_in_scheme_opens_by_its_name() {
     let folder = tempdir().unwrap();
     let store = folder.path().to_str().unwrap();
-    let schemes = Recipe::built_in().map(|recipe| recipe.scheme);
+    let entries = idgen::catalog().iter().chain(idgen::presets());
+    let schemes = entries.filter(|entry| entry.makes_ids()).map(|entry| entry.scheme);
     let open = |scheme: Scheme| match AnyIds::open(scheme.name.as_str(), store) {
         Err(error) => assert!(scheme.has_ended(SystemClock.wall()), "{error}"),
         Ok(ids) => {
+            let (ids, _) = ids.with_any_data(7);
             let mut all = ids.generate_batch(300).unwrap();
             all.extend([ids.generate().unwrap(), block_on(ids.generate_async()).unwrap()]);
             assert!(all.iter().all(|&id| ids.parse(&id.to_string()) == Ok(id)));

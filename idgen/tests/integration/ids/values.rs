@@ -32,16 +32,17 @@ fn a_type_that_is_generic_over_the_scheme_has_the_standard_derives() {
         id: Id<S>,
     }
 
+    // Only a concrete scheme has the traits that the derives ask for.
     macro_rules! check {
-        ($($Scheme:ty),*) => {$(
+        ($Scheme:ty) => {{
             let row = Row::<$Scheme> { id: Id::stamped(7) };
             assert_eq!((HashSet::from([row, row]).len(), BTreeSet::from([row, row]).len()), (1, 1));
             #[cfg(feature = "serde")]
             assert_eq!(serde_json::from_value(serde_json::json!(row)).ok(), Some(row));
-        )*};
+        }};
     }
-    check!(Snowflake, idgen::snowflake::Twitter, idgen::snowflake::others::Yitter, Sonyflake);
-    check!(Instagram, Sharded, Lamport, Hlc, UuidV1, UuidV4, UuidV6, UuidV7, Ulid, Nano128);
+    idgen::each_scheme!(S => check!(S));
+    check!(idgen::snowflake::others::Yitter);
 }
 
 #[test]

@@ -229,14 +229,15 @@ fn schemes_are_listed_and_described() {
     // if its ids are computed from names or need a shard.
     for scheme in list.as_array().unwrap() {
         let name = scheme["name"].as_str().unwrap();
-        let random =
-            ["ulid", "uuid-v3", "uuid-v4", "uuid-v5", "uuid-v7", "uuid-v8"].contains(&name);
+        let entry = idgen::find(name).unwrap();
+        let layout = &entry.scheme.layout;
+        let random = layout.payload_bits() > 0 && layout.node_bits() == 0;
         for key in ["nodes", "ids_per_tick"] {
             assert_eq!(scheme[key].is_null(), random, "{name}: {key}");
         }
-        assert_eq!(scheme["ids_per_second"].is_null(), random || name == "lamport", "{name}");
-        let ends = ["baidu", "sharded", "uuid-v3", "uuid-v5", "uuid-v8"].contains(&name);
-        assert_eq!(scheme["generates"], !ends, "{name}");
+        let has_no_time = entry.scheme.timebase.is_none();
+        assert_eq!(scheme["ids_per_second"].is_null(), random || has_no_time, "{name}");
+        assert_eq!(scheme["generates"], entry.generates() && name != "baidu", "{name}");
     }
 }
 

@@ -5,9 +5,10 @@
 mod diesel_checks;
 
 use diesel::prelude::*;
+use idgen::each_scheme;
 use idgen::snowflake::Snowflake;
 use idgen::uuid::UuidV7;
-use idgen_databases::{any, each_full, each_narrow, each_wide, fits_signed};
+use idgen_databases::{any, fits_signed};
 
 checks!(sqlite_integers: SqliteConnection, u64, BigInt);
 checks!(sqlite_blobs: SqliteConnection, u128, Binary);
@@ -22,9 +23,9 @@ mod sqlite {
     #[test]
     fn each_scheme_in_its_column() {
         let db = &mut connect();
-        each_narrow!(S => sqlite_integers::all::<S>(db, "INTEGER", any));
-        each_full!(S => sqlite_integers::all::<S>(db, "INTEGER", fits_signed));
-        each_wide!(S => sqlite_blobs::all::<S>(db, "BLOB", any));
+        each_scheme!(narrow S => sqlite_integers::all::<S>(db, "INTEGER", any));
+        each_scheme!(full S => sqlite_integers::all::<S>(db, "INTEGER", fits_signed));
+        each_scheme!(wide S => sqlite_blobs::all::<S>(db, "BLOB", any));
     }
 
     #[test]

@@ -1,10 +1,11 @@
 //! Tests storing and loading ids with rusqlite.
 
+use idgen::each_scheme;
 use idgen::snowflake::Snowflake;
 use idgen::typed::TypedId;
 use idgen::uuid::UuidV7;
 use idgen::{Id, IdScheme};
-use idgen_databases::{Order, each_full, each_narrow, each_wide, edges, fits_signed, shuffled};
+use idgen_databases::{Order, edges, fits_signed, shuffled};
 use rusqlite::Connection;
 
 /// The ids that fit come back equal and in order, plain or typed. The others are refused.
@@ -39,9 +40,9 @@ fn refuses<S: IdScheme>(value: &str, expected: &str) {
 
 #[test]
 fn each_scheme_in_its_column() {
-    each_narrow!(S => all::<S>("INTEGER"));
-    each_full!(S => all::<S>("INTEGER"));
-    each_wide!(S => all::<S>("BLOB"));
+    each_scheme!(narrow S => all::<S>("INTEGER"));
+    each_scheme!(full S => all::<S>("INTEGER"));
+    each_scheme!(wide S => all::<S>("BLOB"));
 }
 
 #[test]

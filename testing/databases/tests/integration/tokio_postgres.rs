@@ -2,13 +2,12 @@
 
 use std::error::Error;
 
+use idgen::each_scheme;
 use idgen::snowflake::Snowflake;
 use idgen::typed::TypedId;
 use idgen::uuid::UuidV7;
 use idgen::{Id, IdScheme};
-use idgen_databases::{
-    Order, address, each_full, each_narrow, each_wide, edges, fits_signed, shuffled,
-};
+use idgen_databases::{Order, address, edges, fits_signed, shuffled};
 use tokio_postgres::{Client, NoTls};
 
 async fn connect() -> Client {
@@ -54,9 +53,9 @@ async fn refuses<S: IdScheme>(db: &Client, value: &str, expected: &str) {
 #[ignore = "needs servers: scripts/test databases"]
 async fn each_scheme_in_its_column() {
     let db = &connect().await;
-    each_narrow!(S => all::<S>(db, "BIGINT").await);
-    each_full!(S => all::<S>(db, "BIGINT").await);
-    each_wide!(S => all::<S>(db, "UUID").await);
+    each_scheme!(narrow S => all::<S>(db, "BIGINT").await);
+    each_scheme!(full S => all::<S>(db, "BIGINT").await);
+    each_scheme!(wide S => all::<S>(db, "UUID").await);
 }
 
 #[tokio::test]

@@ -3,13 +3,13 @@
 
 use std::fmt::Debug;
 
+use idgen::each_scheme;
 use idgen::snowflake::{Discord, Snowflake};
 use idgen::typed::TypedId;
 use idgen::uuid::UuidV7;
 use idgen::{Id, IdScheme};
 use idgen_databases::{
-    Order, address, after_begin, any, each_full, each_narrow, each_wide, edges, fits_signed,
-    generated, has_ranges, shuffled,
+    Order, address, after_begin, any, edges, fits_signed, generated, has_ranges, shuffled,
 };
 use sqlx::{Connection, Row};
 
@@ -173,9 +173,9 @@ mod postgres {
     #[tokio::test]
     #[ignore = "needs servers: scripts/test databases"]
     async fn each_scheme_in_its_column() {
-        each_narrow!(S => all::<S>(&mut connect().await, "BIGINT", any).await);
-        each_full!(S => all::<S>(&mut connect().await, "BIGINT", fits_signed).await);
-        each_wide!(S => all::<S>(&mut connect().await, "UUID", any).await);
+        each_scheme!(narrow S => all::<S>(&mut connect().await, "BIGINT", any).await);
+        each_scheme!(full S => all::<S>(&mut connect().await, "BIGINT", fits_signed).await);
+        each_scheme!(wide S => all::<S>(&mut connect().await, "UUID", any).await);
     }
 
     #[tokio::test]
@@ -234,11 +234,11 @@ mod mysql {
     #[tokio::test]
     #[ignore = "needs servers: scripts/test databases"]
     async fn each_scheme_in_its_column() {
-        each_narrow!(S => all::<S>(&mut connect().await, "BIGINT", any).await);
-        each_narrow!(S => all::<S>(&mut connect().await, "BIGINT UNSIGNED", any).await);
-        each_full!(S => all::<S>(&mut connect().await, "BIGINT UNSIGNED", any).await);
-        each_wide!(S => all::<S>(&mut connect().await, "BINARY(16)", any).await);
-        each_wide!(S => all::<S>(&mut connect().await, "VARBINARY(16)", any).await);
+        each_scheme!(narrow S => all::<S>(&mut connect().await, "BIGINT", any).await);
+        each_scheme!(narrow S => all::<S>(&mut connect().await, "BIGINT UNSIGNED", any).await);
+        each_scheme!(full S => all::<S>(&mut connect().await, "BIGINT UNSIGNED", any).await);
+        each_scheme!(wide S => all::<S>(&mut connect().await, "BINARY(16)", any).await);
+        each_scheme!(wide S => all::<S>(&mut connect().await, "VARBINARY(16)", any).await);
     }
 
     #[tokio::test]
@@ -286,10 +286,10 @@ mod sqlite {
 
     #[tokio::test]
     async fn each_scheme_in_its_column() {
-        each_narrow!(S => all::<S>(&mut connect().await, "INTEGER", any).await);
-        each_narrow!(S => all::<S>(&mut connect().await, "BIGINT", any).await);
-        each_full!(S => all::<S>(&mut connect().await, "INTEGER", fits_signed).await);
-        each_wide!(S => all::<S>(&mut connect().await, "BLOB", any).await);
+        each_scheme!(narrow S => all::<S>(&mut connect().await, "INTEGER", any).await);
+        each_scheme!(narrow S => all::<S>(&mut connect().await, "BIGINT", any).await);
+        each_scheme!(full S => all::<S>(&mut connect().await, "INTEGER", fits_signed).await);
+        each_scheme!(wide S => all::<S>(&mut connect().await, "BLOB", any).await);
     }
 
     #[tokio::test]

@@ -13,14 +13,14 @@
 //! - The generators have a similar load. A sequence number about as large as an earlier number
 //!   costs little.
 //! - Ids that were made in one burst are nearly identical, so only the first of them counts.
-//! - A generator gives each id another tick or sequence number. So two ids that differ only in their
-//!   data, such as a shard, speak against a format that has data in these bits.
+//! - Neighbours show where the sequence lies. If a format has data, such as a shard, ids that differ only
+//!   in that data speak against it, and ids that differ only by one step of its sequence speak for it.
 
 use std::collections::BTreeSet;
 use std::hash::{DefaultHasher, Hash, Hasher};
 
 use idgen_core::Scheme;
-use idgen_core::layout::Layout;
+use idgen_core::layout::{Layout, Parts};
 
 use crate::habits::{either, values_of};
 use crate::member::{Member, Single};
@@ -57,9 +57,8 @@ const RANDOM_COST: f64 = 2.0;
 /// normal.
 const STANDSTILL_COST: f64 = 12.0;
 
-/// The penalty for an id that differs from another one only in its data. It takes two processes with
-/// one node id to make such ids.
-const TWIN_COST: f64 = 8.0;
+/// The weight of two neighbours that speak for or against a format with data.
+const NEIGHBOURS_COST: f64 = 8.0;
 
 /// Roughly log2 of the sum of all formats' weights. A weight says how common a format is, and
 /// dividing it by the sum gives a probability. For a cost in bits, adding this constant does that
@@ -135,9 +134,17 @@ pub(crate) fn origins(ids: &[Member<'_>]) -> Vec<Reading<'static>> {
         }
     }
     if sample.len() <= 1 {
+        // The ids are from one burst, so they count as one id. Only their steps add evidence.
+        let mut total = 1.0;
+        for origin in &mut origins {
+            let weighed = origin.probability * (-neighbours_cost(origin, ids)).exp2();
+            total += weighed - origin.probability;
+            origin.probability = weighed;
+        }
+        origins.iter_mut().for_each(|origin| origin.probability /= total);
         return origins;
     }
-    let whole_cost = |origin| cost(origin, &sample) + twins_cost(origin, ids);
+    let whole_cost = |origin| cost(origin, &sample) + neighbours_cost(origin, ids);
     let mut costs: Vec<_> = origins.iter().map(whole_cost).collect();
     costs.push(unrelated_cost(&origins, &sample));
     let total = either(&costs);
@@ -196,18 +203,23 @@ fn cost(origin: &Reading<'static>, sample: &[&Single]) -> f64 {
     cost + either(&[generators_cost(&nodes, &sequences, apparent), RANDOM_COST + bits, labelled])
 }
 
-/// The penalty for the ids that differ from another one only in their data, if they are read as
-/// `origin`. It takes the whole set, because the sample has only one id from each burst.
-fn twins_cost(origin: &Reading<'_>, ids: &[Member<'_>]) -> f64 {
-    let data_mask = origin.format.scheme.as_ref().map_or(0, |scheme| scheme.layout.data_mask());
-    if data_mask == 0 {
+/// What neighbouring ids add to the cost of `origin`, if its format has data. The result is negative if
+/// they speak for it. It takes the whole set, because the sample has only one id from each burst.
+fn neighbours_cost(origin: &Reading<'_>, ids: &[Member<'_>]) -> f64 {
+    let has_data = |scheme: &&Scheme| scheme.layout.data_mask() != 0;
+    let Some(Scheme { layout, .. }) = origin.format.scheme.as_ref().filter(has_data) else {
         return 0.0;
-    }
+    };
     let spelled = ids.iter().flat_map(|id| &id.text.words);
     let words: BTreeSet<_> =
         spelled.filter(|it| it.spelling == origin.spelling).map(|it| it.word).collect();
-    let without_data: BTreeSet<_> = words.iter().map(|word| word & !data_mask).collect();
-    TWIN_COST * (words.len() - without_data.len()).min(SAMPLE) as f64
+    // It takes two processes with one node id to make ids that differ only in their data.
+    let data_mask = layout.data_mask();
+    let twins = words.len() - BTreeSet::from_iter(words.iter().map(|word| word & !data_mask)).len();
+    let parts: Vec<_> = words.iter().map(|&word| layout.unpack(word)).collect();
+    let is_step = |pair: &&[Parts]| Parts { sequence: pair[0].sequence + 1, ..pair[0] } == pair[1];
+    let steps = parts.windows(2).filter(is_step).count();
+    NEIGHBOURS_COST * (twins.min(SAMPLE) as f64 - steps.min(SAMPLE) as f64)
 }
 
 /// How improbable bits without documentation are, if their end is a label with few values, such as a

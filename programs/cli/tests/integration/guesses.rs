@@ -228,6 +228,16 @@ fn neighbours_that_differ_by_one_are_not_sharded() {
 }
 
 #[test]
+fn neighbours_in_one_shard_are_sharded() {
+    let scheme = idgen::find("sharded").unwrap().scheme;
+    let begin = scheme.timebase.unwrap().tick_at(SystemClock.wall()).unwrap() - 60_000;
+    for count in [100, 50_000] {
+        let ids = (0..count).map(|n| (begin + n / 64) << 22 | 55 << 16 | (n % 64) << 10 | 7);
+        expect("verify", &lines(ids), 0, " sharded ids");
+    }
+}
+
+#[test]
 fn a_layout_may_begin_with_its_sign_bit() {
     let inspect =
         |layout| format!("inspect 1157939227653046272 --layout {layout} --epoch 1288834974657");

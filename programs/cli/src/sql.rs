@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use clap::{Args, ValueEnum};
 use idgen::catalog::Entry;
+use idgen::catalog::Overrides;
 use idgen::clock::{Clock, SystemClock};
 use idgen::generator::BuildError;
 use idgen::lease::Realm;
@@ -169,6 +170,13 @@ fn postgres(
     arguments: &Arguments,
     &Recipe { scheme, settings, .. }: &Recipe,
 ) -> Result<String, Failure> {
+    let settings = settings.overridden_by(Overrides {
+        node: arguments.node,
+        block_bits: None,
+        max_drift: arguments.max_drift,
+        max_wait: arguments.max_wait,
+        spread: arguments.spread.then_some(true),
+    });
     if let Some(first) = settings.not_before {
         if SystemClock.wall() < first {
             return Err(choice::failure(
@@ -187,7 +195,7 @@ fn postgres(
     } else {
         Leases::Unnamed
     };
-    let node = match arguments.node.or(settings.node) {
+    let node = match settings.node {
         None if bits > 0 => {
             let max = u64::MAX >> (u64::BITS - bits);
             let mut why =
@@ -204,13 +212,13 @@ fn postgres(
     if let (Some(table), Some(column)) = (&arguments.table, &arguments.column) {
         function = function.column(table, column);
     }
-    if let Some(drift) = arguments.max_drift.or(settings.max_drift) {
+    if let Some(drift) = settings.max_drift {
         function = function.max_drift(drift);
     }
-    if let Some(wait) = arguments.max_wait.or(settings.max_wait) {
+    if let Some(wait) = settings.max_wait {
         function = function.max_wait(wait);
     }
-    let function = function.spread(arguments.spread || settings.spread);
+    let function = function.spread(settings.spread);
     let script = function.script().map_err(|error| unsuitable(&error))?;
     match ended_at(&scheme) {
         None => {

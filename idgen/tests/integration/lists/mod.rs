@@ -135,7 +135,7 @@ fn each_kind_of_store_has_a_feature_in_all_stores() {
         );
         // This only reads the address.
         #[cfg(feature = "all-stores")]
-        if let Err(error) = idgen::store::RemoteStore::connect(&format!("{}ids", kind.prefix())) {
+        if let Err(error) = idgen::store::RemoteStore::connect(&format!("{name}://127.0.0.1:1")) {
             panic!("add {kind:?} to of_address in fleet/store/src/connect.rs: {error}");
         }
     }

@@ -58,8 +58,20 @@ _IntScheme: TypeAlias = Literal[
     "edb",
     "edb-timeshard",
 ]
-_UuidScheme: TypeAlias = Literal["uuid-v1", "uuid-v3", "uuid-v4", "uuid-v5", "uuid-v6", "uuid-v7"]
-_StrScheme: TypeAlias = Literal["nano128", "ulid", "hlc"]
+_UuidScheme: TypeAlias = Literal[
+    "uuid-v1",
+    "uuid-v3",
+    "uuid-v4",
+    "uuid-v5",
+    "uuid-v6",
+    "uuid-v7",
+    "uuid-v8",
+]
+_StrScheme: TypeAlias = Literal[
+    "nano128",
+    "ulid",
+    "hlc",
+]
 
 @final
 class Ids(Generic[_T]):

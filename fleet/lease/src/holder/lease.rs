@@ -320,8 +320,8 @@ impl Lease {
             _ => "the store's longest window".into(),
         };
         let message = format!(
-            "waiting {} s, until {until}, so that no id of an earlier process or of a lost store can \
-             repeat; a start can wait for {cause}",
+            "waiting up to {} s, until {until}, so that no id of an earlier process or of a lost \
+             store can repeat; a start can wait for {cause}",
             wait.as_secs()
         );
         #[cfg(feature = "tracing")]

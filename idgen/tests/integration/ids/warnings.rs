@@ -44,7 +44,7 @@ fn a_long_wait_for_a_lease_says_why_and_how_long() {
         return drop(open("tick=30:node=10:sequence=22", "200s"));
     }
     let warning = first_warning();
-    assert!(warning.starts_with("idgen: own: waiting 3"), "{warning}");
+    assert!(warning.starts_with("idgen: own: waiting up to 400 s, until 2"), "{warning}");
     assert!(warning.contains("can repeat") && warning.ends_with("two ticks of 200s"), "{warning}");
 }
 

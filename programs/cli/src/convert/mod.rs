@@ -11,7 +11,7 @@ use idgen::text::Form;
 use idgen::uuid::AnyUuid;
 use idgen::wide::Ulid;
 use idgen::{Scheme, UnixTime};
-use idgen_guess::{Codec, Format, Guesser, Spelling, Swap, Text, is_usual_uuid};
+use idgen_guess::{Codec, Format, Guesser, Swap, is_usual_uuid};
 use idgen_loops::Quick;
 use idgen_loops::convert::{Converter, Side};
 use serde::Serialize;

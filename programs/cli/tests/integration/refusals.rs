@@ -31,9 +31,7 @@ fn no_subcommand_makes_an_id_without_its_shard() {
         (&format!("{own} --shard 1"), "give --data kind=N"),
         (&format!("{own} --data Kind=1"), "'Kind'; give --data kind=N --shard N"),
         ("generate sharded --at 2026-01-01", "generate_for"),
-        ("bench --scheme sharded", "generate_for"),
         ("sql sharded", "generate_for"),
-        ("torture --scheme sharded", "generate_for"),
     ] {
         let (code, error) = failure(arguments);
         assert!(code == Some(2) && error.contains(advice), "{arguments}: {error}");

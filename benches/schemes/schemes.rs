@@ -121,7 +121,7 @@ fn print_table(rows: &[Row]) {
 /// Says how many ids a second the layout allows, if that is fewer than the generator could make.
 fn limit(scheme: &Scheme, nanos: f64) -> String {
     let is_limited = Method::of(scheme).is_ok_and(Method::needs_lease);
-    let a_second = scheme.capacity().single_ids_per_second.map(|rate| rate as f64);
+    let a_second = scheme.capacity().ids_per_second.map(|rate| rate as f64);
     match a_second.filter(|a_second| is_limited && *a_second < 1e9 / nanos) {
         Some(a_second) => format!("{} ids a second", digits(a_second)),
         None => "the processor".into(),

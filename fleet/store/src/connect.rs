@@ -127,7 +127,7 @@ fn http(scheme: &str, encrypted: &str) -> &'static str {
     if scheme == encrypted { "https" } else { "http" }
 }
 
-#[cfg(feature = "sql")]
+#[cfg(any(feature = "postgres", feature = "mysql", feature = "sqlite"))]
 mod databases {
     use idgen_connect::Address;
     use idgen_lease::PerProcess;

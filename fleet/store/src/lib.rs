@@ -94,7 +94,7 @@ mod request;
 mod runtime;
 mod sequences;
 mod sharing;
-#[cfg(feature = "sql")]
+#[cfg(any(feature = "postgres", feature = "mysql", feature = "sqlite"))]
 mod sql;
 mod store;
 mod suspicion;

@@ -108,7 +108,7 @@ pub(crate) async fn queue<T>(turn: impl Future<Output = T>) -> T {
 }
 
 /// Notes where the running request can learn why it has no connection.
-#[cfg(feature = "sql")]
+#[cfg(any(feature = "postgres", feature = "mysql", feature = "sqlite"))]
 pub(crate) fn set_obstacle(obstacle: &Obstacle) {
     _ = REQUEST.try_with(|request| request.obstacle.set(Some(Arc::clone(obstacle))));
 }

@@ -4,10 +4,10 @@ use std::borrow::Cow;
 use std::io::Write;
 
 use clap::Args;
-use idgen::Scheme;
 use idgen::blueprint::Method;
 use idgen::catalog::Entry;
 use idgen::layout::Capacity;
+use idgen::{Recipe, Scheme};
 use idgen_guess::Format;
 use idgen_input::prose::wrapped;
 use serde_json::{Value, json};
@@ -248,7 +248,9 @@ pub(crate) fn describe(scheme: &Scheme) -> String {
         shown += &format!("  nodes       {}\n", grouped(counts.nodes));
         shown += &format!("  ids/tick    {} per node\n", grouped(counts.per_tick));
         if let Some(rate) = counts.per_second {
-            let single = capacity.single_ids_per_second.filter(|single| *single < rate);
+            // The generators of UUIDs need no node id, and count in their own way.
+            let is_lower = |single: &u128| *single < rate && Recipe::of(*scheme).needs_node();
+            let single = capacity.single_ids_per_second.filter(is_lower);
             let single = single.map(|it| format!(" in batches, {} one by one", grouped(it)));
             shown += &format!(
                 "  ids/s       {} per node{}\n",

@@ -72,7 +72,7 @@
 pub struct Readme;
 
 mod advice;
-#[cfg(any(feature = "etcd", feature = "kubernetes", feature = "zookeeper"))]
+#[cfg(feature = "by-version")]
 mod by_version;
 pub mod check;
 mod client;
@@ -82,7 +82,7 @@ mod deployment;
 #[cfg(feature = "etcd")]
 mod etcd;
 mod examination;
-#[cfg(any(feature = "etcd", feature = "kubernetes"))]
+#[cfg(feature = "http")]
 mod http;
 #[cfg(feature = "kubernetes")]
 mod kubernetes;

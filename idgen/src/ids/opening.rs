@@ -5,9 +5,9 @@ use std::sync::{Mutex, PoisonError};
 
 use idgen_core::blueprint::Method;
 use idgen_core::catalog::Settings;
-use idgen_core::generator::{AnyGenerator, BuildError};
+use idgen_core::generator::{AnyGenerator, BuildError, Start};
 use idgen_core::{IdScheme, Scheme};
-use idgen_lease::{Lease, LeaseError, Leased, PerProcess};
+use idgen_lease::{Lease, LeaseError, Leased, PerProcess, Realm};
 
 use super::setup;
 use crate::factory::GeneratorFactory;
@@ -53,6 +53,7 @@ impl Opening {
     }
 
     pub(super) fn start(self, lease: Lease) -> Result<Leased<AnyGenerator>, LeaseError> {
+        self.warn_of_layout();
         match self.is_typed {
             true => lease.start(move |settings| self.build(settings)),
             false => lease.start_any(move |scheme, settings| self.build_for(scheme, settings)),
@@ -63,19 +64,43 @@ impl Opening {
         self,
         lease: Lease,
     ) -> Result<Leased<AnyGenerator>, LeaseError> {
+        self.warn_of_layout();
         if self.is_typed {
             return lease.start_async(move |settings| self.build(settings)).await;
         }
         lease.start_any_async(move |scheme, settings| self.build_for(scheme, settings)).await
     }
 
-    /// Builds the generator of a handle without a lease, and warns of the layout's risks.
+    /// Builds the generator of a handle without a lease.
     pub(super) fn unleased(&self) -> Result<AnyGenerator, BuildError> {
+        self.warn_of_long_tick()?;
         let generator = self.build(&self.recipe.settings)?;
+        self.warn_of_layout();
+        Ok(generator)
+    }
+
+    fn warn_of_layout(&self) {
         if let GeneratorFactory::Layout(blueprint) = &self.factory {
             blueprint.warnings().iter().filter(|it| is_new(it)).for_each(|warning| warn(warning));
         }
-        Ok(generator)
+    }
+
+    /// A generator with a static node id waits for the next tick while it is built.
+    fn warn_of_long_tick(&self) -> Result<(), BuildError> {
+        let Recipe { scheme, settings, .. } = &self.recipe;
+        let waits = self.factory.needs_lease() && settings.start == Start::Static;
+        if let Some(tick) = scheme.timebase.map(|base| base.tick())
+            && waits
+            && tick > Lease::LONG_WAIT
+        {
+            self.recipe.check_settings()?;
+            warn(&format!(
+                "{}: waiting up to {tick:?} for the next tick, so that no id of an earlier process \
+                 can repeat",
+                scheme.name
+            ));
+        }
+        Ok(())
     }
 
     fn build(&self, settings: &Settings) -> Result<AnyGenerator, BuildError> {
@@ -91,11 +116,13 @@ impl Opening {
         // A handle keeps the data fields of its start, and a borrower fills no random bits.
         let has_payload = |scheme| Method::of(scheme) == Ok(Method::WithPayload);
         if self.recipe.entry().is_some() || has_payload(own) || has_payload(scheme) {
+            // Flags can spell out the lease's scheme with other names for its fields.
+            if Realm::of(*own).has_same_ids(&Realm::of(*scheme)) {
+                return self.build(settings);
+            }
             return Err(BuildError::NoSetting { scheme: own.name, setting: "another layout" });
         }
-        let mut settings = *settings;
-        settings.spread |= self.recipe.settings.spread;
-        GeneratorFactory::new(scheme)?.generator(&settings)
+        GeneratorFactory::new(scheme)?.generator(&self.recipe.completed(settings))
     }
 }
 

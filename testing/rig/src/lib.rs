@@ -6,6 +6,7 @@
 //! | the same for another program | `Daemon` |
 //! | a fault of the network | [`Proxy`] |
 //! | to start one of our programs | [`isolated`] |
+//! | every scheme, built in or not | [`every_scheme`] |
 //! | to wait | [`wait_until`] |
 //! | numbers from a seed | `SplitMix64` of `idgen-testkit` |
 //!
@@ -21,6 +22,7 @@
 mod environment;
 mod port;
 mod proxy;
+mod schemes;
 #[cfg(unix)]
 mod servers;
 mod wait;
@@ -28,6 +30,7 @@ mod wait;
 pub use environment::{isolated, zone_at_noon};
 pub use port::free_port;
 pub use proxy::{Chunk, Fate, Proxy};
+pub use schemes::{Listed, every_scheme};
 #[cfg(unix)]
 pub use servers::*;
 pub use wait::{PATIENCE, wait_until};

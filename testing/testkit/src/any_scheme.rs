@@ -8,7 +8,9 @@ use idgen_core::generator::{BuildError, Builder, ErasedGenerator, Lane};
 use idgen_core::layout::Layout;
 use idgen_core::{IdScheme, Scheme};
 
-use crate::views::{AsType, WithoutPayload};
+use crate::drawn::drawn_erased;
+use crate::scheme::check_without_type;
+use crate::views::WithoutPayload;
 use crate::{Promise, drawn, erased, generator, lane, scheme};
 
 /// Checks a scheme, and the generators that idgen makes for its layout.
@@ -37,21 +39,29 @@ pub fn any_scheme<S: IdScheme>() {
     match blueprint.method() {
         Method::Shared | Method::Ticked | Method::Timeless => {
             typed_generators::<S>(&blueprint);
-            without_payload::<S>(&blueprint);
             // A UUIDv6 has a node id, but its usual generator draws those bits.
-            if Method::of(&with_layout::<S>(S::LINE)) == Ok(Method::Tailed) {
+            if Method::of(&Scheme { layout: S::LINE, ..Scheme::of::<S>() }) == Ok(Method::Tailed) {
                 independent_generators::<S>(S::LINE);
             }
         }
-        Method::WithPayload => without_payload::<S>(&blueprint),
-        Method::Tailed => {
-            without_payload::<S>(&blueprint);
-            independent_generators::<S>(*blueprint.line());
-        }
-        Method::Drawn => {
-            drawn(None, |_| blueprint.generator(&Settings::default()).map(AsType::<S>::new));
-        }
+        Method::Tailed => independent_generators::<S>(*blueprint.line()),
+        Method::WithPayload | Method::Drawn => {}
     }
+    erased_generator(Scheme::of::<S>(), &blueprint);
+}
+
+/// The checks of [`any_scheme`] that need no type, for the tests of idgen itself.
+///
+/// # Panics
+/// As that function.
+#[doc(hidden)]
+pub fn any_layout(scheme: Scheme) {
+    check_without_type(&scheme);
+    let blueprint = Blueprint::new(scheme).unwrap_or_else(|error| panic!("{error}"));
+    if blueprint.method() == Method::Tailed {
+        drawn_erased(&scheme, |ticks| blueprint.generator_from(Builder::of(scheme).ticks(ticks)));
+    }
+    erased_generator(scheme, &blueprint);
 }
 
 /// Another name for [`any_scheme`].
@@ -80,10 +90,13 @@ fn typed_generators<S: IdScheme>(blueprint: &Blueprint) {
 }
 
 /// Checks the generator of `AnyIds`. Random bits could hide a repeated tick and sequence.
-fn without_payload<S: IdScheme>(blueprint: &Blueprint) {
+fn erased_generator(scheme: Scheme, blueprint: &Blueprint) {
+    if blueprint.method() == Method::Drawn {
+        return drawn_erased(&scheme, |_| blueprint.generator(&Settings::default()));
+    }
     let line = blueprint.line();
-    erased(with_layout::<S>(line.without_payload()), promise(blueprint), |setup| {
-        let ids = blueprint.generator_from(setup.configure(Builder::of(Scheme::of::<S>())));
+    erased(Scheme { layout: line.without_payload(), ..scheme }, promise(blueprint), |setup| {
+        let ids = blueprint.generator_from(setup.configure(Builder::of(scheme)));
         ids.map(|ids| Box::new(WithoutPayload::new(ids, line)) as Box<dyn ErasedGenerator>)
     });
 }
@@ -106,8 +119,4 @@ fn promise(blueprint: &Blueprint) -> Promise {
 /// Whether each call begins a new tick, and skips the rest of the previous one.
 fn is_ticked(blueprint: &Blueprint) -> bool {
     blueprint.counted() != *blueprint.line()
-}
-
-fn with_layout<S: IdScheme>(layout: Layout) -> Scheme {
-    Scheme { layout, ..Scheme::of::<S>() }
 }

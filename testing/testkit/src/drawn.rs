@@ -6,14 +6,15 @@ use core::time::Duration;
 use std::sync::Arc;
 use std::thread;
 
-use idgen_core::generator::Generator;
-use idgen_core::{Id, IdScheme, UnixTime};
+use idgen_core::generator::{AnyGenerator, BuildError, ErasedGenerator, Generator};
+use idgen_core::{Scheme, UnixTime};
 
 use crate::crowd::{self, ENOUGH_INTERRUPTIONS};
 use crate::interrupt::{self, Pace};
 use crate::log::{Log, check_distinct};
+use crate::schedule::Limits;
 use crate::violation::ensure;
-use crate::worker::{Caller, Typed};
+use crate::worker::{Caller, End, Erased, Typed, Worker};
 use crate::{Call, Order, Report, ScriptedTicks, SplitMix64, Violation};
 
 /// How many generators exist at the same time. They stand for processes that do not coordinate.
@@ -67,27 +68,56 @@ where
     G: Generator,
     E: fmt::Debug,
 {
-    let ticks = ticks::<G::Scheme>();
-    let make = || match make(Arc::clone(&ticks)) {
-        Ok(ids) => ids,
-        Err(error) => panic!("no generator was made: {error:?}"),
-    };
-    match check(&make, &ticks, order) {
+    run(&Scheme::of::<G::Scheme>(), order, |ticks| {
+        let ids = Arc::new(made(make(ticks)));
+        Box::new(move || Box::new(Typed::over(Arc::clone(&ids))))
+    });
+}
+
+/// [`drawn`] for a scheme that is known only at run time. Its generators promise no order.
+pub(crate) fn drawn_erased(
+    scheme: &Scheme,
+    make: impl Fn(Arc<ScriptedTicks>) -> Result<AnyGenerator, BuildError>,
+) {
+    run(scheme, None, |ticks| {
+        let ids: Arc<dyn ErasedGenerator> = Arc::new(made(make(ticks)));
+        Box::new(move || Box::new(Erased(Arc::clone(&ids))))
+    });
+}
+
+/// A generator under test. Each call returns another worker for it.
+type Subject<'a> = Box<dyn Fn() -> Box<dyn Worker + Send + 'a> + 'a>;
+
+fn made<G>(generator: Result<G, impl fmt::Debug>) -> G {
+    generator.unwrap_or_else(|error| panic!("no generator was made: {error:?}"))
+}
+
+fn run<'a>(
+    scheme: &Scheme,
+    order: Option<Order>,
+    make: impl Fn(Arc<ScriptedTicks>) -> Subject<'a>,
+) {
+    let ticks = ticks(scheme);
+    match check(scheme, &|| make(Arc::clone(&ticks)), &ticks, order) {
         Ok(report) => report.print(),
         Err(violation) => panic!("{violation}"),
     }
 }
 
-fn check<G: Generator>(
-    make: &impl Fn() -> G,
+fn check<'a>(
+    scheme: &Scheme,
+    make: &dyn Fn() -> Subject<'a>,
     ticks: &ScriptedTicks,
     order: Option<Order>,
 ) -> Result<Report, Violation> {
-    let mut report = Report::new(G::Scheme::NAME);
+    let mut report = Report::new(scheme.name);
     let mut logs = Vec::new();
-    independent(make, ticks, &mut logs)?;
-    let ids = Arc::new(make());
-    let rounds = threads(&*ids, ticks, order, &mut logs);
+    independent(scheme, make, ticks, &mut logs)?;
+    let shared = make();
+    let caller = |name| Caller { worker: shared(), log: Log::new(format!("thread {name}")) };
+    let mut callers: Vec<_> = (1..=THREADS).map(caller).collect();
+    let rounds = threads(scheme, &mut callers, ticks, order);
+    logs.extend(callers.into_iter().map(|caller| caller.log));
     // A repeated id is the worst fault, so it is reported in place of any other.
     report.ids = check_distinct(&logs)?;
     rounds?;
@@ -95,7 +125,7 @@ fn check<G: Generator>(
         logs.iter().try_for_each(Log::check_order)?;
     }
     for _ in 0..INTERRUPTED_ROUNDS {
-        let workers = (0..crowd::THREADS).map(|_| Box::new(Typed::over(Arc::clone(&ids))) as _);
+        let workers = (0..crowd::THREADS).map(|_| shared());
         interrupt::round(Caller::for_threads(workers.collect()), ticks, Pace::Fast, &mut report)?;
         if report.interruptions >= ENOUGH_INTERRUPTIONS {
             break;
@@ -104,26 +134,31 @@ fn check<G: Generator>(
     Ok(report)
 }
 
-/// Makes a scripted clock that starts in 2023, so that it can jump in both directions.
-fn ticks<S: IdScheme>() -> Arc<ScriptedTicks> {
-    let length = S::TIMEBASE.map_or(Duration::from_millis(1), |base| base.tick());
+/// Makes a scripted clock that starts in 2023, so that it can jump in both directions. If the layout
+/// ends before that or soon after, the clock starts in the middle of the layout's ticks.
+fn ticks(scheme: &Scheme) -> Arc<ScriptedTicks> {
+    let length = scheme.timebase.map_or(Duration::from_millis(1), |base| base.tick());
     let noon = UnixTime::from_seconds(1_700_000_000);
-    Arc::new(ScriptedTicks::new(S::TIMEBASE.map_or(0, |base| base.nearest_tick(noon)), length))
+    let middle = Limits::for_scheme(scheme, 0).middle();
+    let start = scheme.timebase.map_or(0, |base| base.nearest_tick(noon).min(middle));
+    Arc::new(ScriptedTicks::new(start, length))
 }
 
-fn independent<G: Generator>(
-    make: &impl Fn() -> G,
+fn independent<'a>(
+    scheme: &Scheme,
+    make: &dyn Fn() -> Subject<'a>,
     ticks: &ScriptedTicks,
     logs: &mut Vec<Log>,
 ) -> Result<(), Violation> {
     let mut random = SplitMix64::new(1);
-    let start = |index: u64| (Log::new(format!("generator {}", index + 1)), make());
-    let mut alive: Vec<(Log, G)> = (0..GENERATORS).map(start).collect();
+    let start =
+        |index: u64| Caller { worker: make()(), log: Log::new(format!("generator {}", index + 1)) };
+    let mut alive: Vec<_> = (0..GENERATORS).map(start).collect();
     for life in GENERATORS.. {
         for _ in 0..EVENTS / 20 {
             let which = random.below(GENERATORS);
-            let (log, ids) = &mut alive[usize::try_from(which).unwrap_or(0)];
-            one_or_several(ids, ticks, &mut random, log)?;
+            let caller = &mut alive[usize::try_from(which).unwrap_or(0)];
+            one_or_several(scheme, caller, ticks, &mut random)?;
             match random.below(30) {
                 0 => ticks.advance(1 + random.below(3)),
                 1 => ticks.back(random.below(3)),
@@ -140,62 +175,54 @@ fn independent<G: Generator>(
             ticks.back(u64::try_from(hour).unwrap_or(0));
         }
         let which = usize::try_from(random.below(GENERATORS)).unwrap_or(0);
-        logs.push(core::mem::replace(&mut alive[which], start(life)).0);
+        logs.push(core::mem::replace(&mut alive[which], start(life)).log);
     }
-    logs.extend(alive.into_iter().map(|(log, _)| log));
+    logs.extend(alive.into_iter().map(|caller| caller.log));
     Ok(())
 }
 
 /// Generates one id or a batch, and logs it.
-fn one_or_several<G: Generator>(
-    ids: &G,
+fn one_or_several(
+    scheme: &Scheme,
+    caller: &mut Caller<'_>,
     ticks: &ScriptedTicks,
     random: &mut SplitMix64,
-    log: &mut Log,
 ) -> Result<(), Violation> {
-    let failed = |error: &dyn fmt::Display| Violation::new(format!("no id was generated: {error}"));
-    let call = if random.below(4) == 0 { Call::Batch } else { Call::Generate };
-    log.begin(call, ticks.shown());
-    let made = match call {
-        Call::Batch => ids
-            .generate_batch(1 + usize::try_from(random.below(100)).unwrap_or(0))
-            .map_err(|error| failed(&error))?,
-        _ => vec![ids.generate().map_err(|error| failed(&error))?],
+    let first = caller.log.ids.len();
+    let end = match random.below(4) {
+        0 => {
+            caller.call(Call::Batch, 1 + usize::try_from(random.below(100)).unwrap_or(0), ticks)?
+        }
+        _ => caller.call(Call::Generate, 1, ticks)?,
     };
-    for id in made {
-        log.ids.push(word_of(id)?);
+    if let End::Failed { error, .. } = end {
+        return Err(Violation::new(format!("no id was generated: {error}")));
+    }
+    for &word in &caller.log.ids[first..] {
+        let checked = scheme.layout.check(word);
+        ensure!(checked.is_ok(), "{word} is not a {} id: {checked:?}", scheme.name);
     }
     Ok(())
 }
 
-fn word_of<S: IdScheme>(id: Id<S>) -> Result<u128, Violation> {
-    let word = id.word().into();
-    let checked = S::LAYOUT.check(word);
-    ensure!(checked.is_ok(), "{word} is not a {} id: {checked:?}", S::NAME);
-    Ok(word)
-}
-
-fn threads<G: Generator>(
-    ids: &G,
+fn threads(
+    scheme: &Scheme,
+    callers: &mut [Caller<'_>],
     ticks: &ScriptedTicks,
     order: Option<Order>,
-    logs: &mut Vec<Log>,
 ) -> Result<(), Violation> {
-    let first_log = logs.len();
-    logs.extend((1..=THREADS).map(|thread| Log::new(format!("thread {thread}"))));
-    let logs = &mut logs[first_log..];
     let mut highest = 0;
     for round in 0..ROUNDS {
-        let firsts: Vec<usize> = logs.iter().map(|log| log.ids.len()).collect();
+        let firsts: Vec<usize> = callers.iter().map(|caller| caller.log.ids.len()).collect();
         thread::scope(|scope| {
             let threads: Vec<_> = (0..THREADS)
-                .zip(&mut *logs)
-                .map(|(thread, log)| {
+                .zip(&mut *callers)
+                .map(|(thread, caller)| {
                     scope.spawn(move || {
                         let mut random = SplitMix64::new(round << 32 | thread);
-                        let end = log.ids.len() + CALLS;
-                        while log.ids.len() < end {
-                            one_or_several(ids, ticks, &mut random, log)?;
+                        let end = caller.log.ids.len() + CALLS;
+                        while caller.log.ids.len() < end {
+                            one_or_several(scheme, caller, ticks, &mut random)?;
                             if random.below(100) == 0 {
                                 ticks.advance(1);
                             }
@@ -210,8 +237,8 @@ fn threads<G: Generator>(
             })
         })?;
         let before = highest;
-        for (log, first) in logs.iter().zip(firsts) {
-            for &word in &log.ids[first..] {
+        for (caller, first) in callers.iter().zip(firsts) {
+            for &word in &caller.log.ids[first..] {
                 ensure!(
                     order != Some(Order::Strict) || word > before,
                     "id {word} is out of order: its thread began after {before} was issued"

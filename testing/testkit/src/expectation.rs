@@ -38,6 +38,8 @@ pub(crate) struct Expectation {
     /// How many positions (see `Grid`) a failed batch has used up. Their ids were never returned,
     /// so the next id may skip them.
     lost: u128,
+    /// The greatest position from which that batch can have counted. The clock may step back later.
+    lost_from: u128,
     /// One past the greatest position that was issued. Before the first id, it is the start of the
     /// window.
     frontier: u128,
@@ -92,6 +94,7 @@ impl Expectation {
             tick_length: Duration::ZERO,
             slack: 0,
             lost: 0,
+            lost_from: 0,
             frontier: 0,
             after_last: Vec::new(),
             latest: 0,
@@ -109,7 +112,7 @@ impl Expectation {
             End::Done => Ok(()),
             End::Stalled(stall) => self.check_stall(*stall, seen.before),
             End::Failed { error, lost } => {
-                self.lost += *lost as u128;
+                self.lose(*lost, seen.after);
                 self.check_waits(error, seen)?;
                 self.check_stall(self.stall_of(error)?, seen.after)
             }
@@ -165,7 +168,17 @@ impl Expectation {
         );
         self.frontier = self.frontier.max(next);
         self.lost = 0;
+        self.lost_from = 0;
         Ok(())
+    }
+
+    /// Notes that a batch has used up `count` ids by the tick `now`, and has not returned them.
+    fn lose(&mut self, count: usize, now: u64) {
+        if count > 0 {
+            // Each of them may have skipped as many positions as any other id.
+            self.lost += count as u128 * (1 + self.slack);
+            self.lost_from = self.lost_from.max(self.grid.first_of(now.into()));
+        }
     }
 
     /// Checks the constant bits and the node id of a single id, and returns its fields.
@@ -188,7 +201,7 @@ impl Expectation {
     /// Returns the greatest position that the next id may have. A greater position means that the
     /// generator skipped more than it promised.
     fn most(&self, now: u64) -> u128 {
-        let start = self.frontier.max(self.grid.first_of(now.into()));
+        let start = self.frontier.max(self.grid.first_of(now.into())).max(self.lost_from);
         start + self.slack + self.lost
     }
 

@@ -80,6 +80,8 @@ mod views;
 mod violation;
 mod worker;
 
+#[doc(hidden)]
+pub use any_scheme::any_layout;
 pub use any_scheme::{any_scheme, positional};
 #[cfg(feature = "dual")]
 pub use backfill::{Sample, backfill_store, backfill_store_async};

@@ -27,11 +27,16 @@ pub fn scheme<S: IdScheme>() {
     for &parts in &samples {
         check_round_trip::<S>(&scheme, parts);
     }
-    check_bounds(&scheme);
     check_constants::<S>(&scheme);
     check_texts::<S>(&scheme, &samples);
-    check_times(&scheme, &samples);
-    check_capacity(&scheme);
+    check_without_type(&scheme);
+}
+
+/// The checks of [`scheme`] that need no type.
+pub(crate) fn check_without_type(scheme: &Scheme) {
+    check_bounds(scheme);
+    check_times(scheme, &samples(scheme));
+    check_capacity(scheme);
 }
 
 /// The greatest number with this many bits.

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use idgen_core::generator::{ErasedGenerator, Generator};
 use idgen_core::layout::{Parts, RangeError};
-use idgen_core::{GenerateError, Id, IdScheme, Stall};
+use idgen_core::{FillError, GenerateError, Id, IdScheme, Stall};
 
 use crate::log::Log;
 use crate::{Call, ScriptedTicks, Violation};
@@ -136,12 +136,7 @@ impl<G: Generator> Worker for Typed<G> {
                     "generate_batch({count}) made {} ids without an error",
                     batch.len()
                 )),
-                Err(error) => {
-                    match failed_batch_outcome(error.filled, error.asked, count, error.error) {
-                        (lost, End::Failed { error, .. }) => End::Failed { error, lost },
-                        (_, end) => end,
-                    }
-                }
+                Err(error) => lost_batch(error, count),
             },
         }
     }
@@ -170,7 +165,13 @@ impl Worker for Erased {
                 words.extend(&batch[..len]);
                 end
             }
-            Call::Fill | Call::Batch => {
+            // Like `generate_batch`, this returns all ids or none.
+            Call::Batch => {
+                let mut batch = vec![u128::MAX; count];
+                let filled = ids.fill_words(&mut batch).inspect(|()| words.extend(batch));
+                filled.map_or_else(|error| lost_batch(error, count), |()| End::Done)
+            }
+            Call::Fill => {
                 let mut batch = vec![u128::MAX; count];
                 let (len, end) = match ids.fill_words(&mut batch) {
                     Ok(()) => (count, End::Done),
@@ -242,6 +243,14 @@ fn failed_batch_outcome(
         (0, broken("fill", count, &format!("reports {filled} filled ids and an error: {error}")))
     } else {
         (filled, failed(error))
+    }
+}
+
+/// The result of a failed batch that returns none of its ids.
+fn lost_batch(failed: FillError, count: usize) -> End {
+    match failed_batch_outcome(failed.filled, failed.asked, count, failed.error) {
+        (lost, End::Failed { error, .. }) => End::Failed { error, lost },
+        (_, end) => end,
     }
 }
 

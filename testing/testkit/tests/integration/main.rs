@@ -5,5 +5,6 @@
 mod catalog;
 mod drawn;
 mod layers;
+mod layouts;
 mod planted;
 mod unique;

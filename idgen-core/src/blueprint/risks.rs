@@ -23,6 +23,19 @@ impl Blueprint {
             .collect()
     }
 
+    /// The chance that two ids of different generators are equal. If the ids have a time, it holds for
+    /// two ids of one tick. `None` if a lease keeps the ids apart.
+    #[must_use]
+    pub fn repeat_chance(&self) -> Option<f64> {
+        (!self.method.needs_lease()).then(|| self.random_values().recip())
+    }
+
+    /// Among how many values chance decides.
+    fn random_values(&self) -> f64 {
+        // A sequence begins at a random value in the lower half of its range.
+        f64::from(self.line.payload_bits() + self.line.sequence_bits().saturating_sub(1)).exp2()
+    }
+
     fn random_data(&self) -> Option<String> {
         let field = self.line.first_of(&[Kind::Data])?.name();
         Some(format!(
@@ -39,10 +52,8 @@ impl Blueprint {
             _ => (RANDOM_BITS_WITH_TIME, "that many generators make in one tick"),
         };
         let bits = Some(self.line.payload_bits()).filter(|&bits| bits < enough)?;
-        // A sequence begins at a random value in the lower half of its range.
-        let values = f64::from(bits + self.line.sequence_bits().saturating_sub(1)).exp2();
         // By the birthday bound, a repeat among this many ids has the probability 1/2.
-        let count = (2.0 * core::f64::consts::LN_2 * values).sqrt().ceil();
+        let count = (2.0 * core::f64::consts::LN_2 * self.random_values()).sqrt().ceil();
         Some(format!(
             "{} ids have only {bits} random bits, so a repeat is likely among {count} ids {which}; \
              give the layout {enough} random bits, or both a time and a node id",

@@ -12,6 +12,7 @@
 
 mod axis;
 mod capacity;
+mod causal;
 mod dressing;
 mod error;
 mod field;

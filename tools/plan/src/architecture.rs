@@ -143,7 +143,7 @@ pub(crate) fn needs_store(candidate: &Candidate, load: &Load) -> bool {
 
 fn order(candidate: &Candidate) -> String {
     match candidate.tick_seconds() {
-        _ if candidate.is_one_of(&["hlc", "lamport"]) => "causal".into(),
+        _ if candidate.is_logical_clock() => "causal".into(),
         _ if candidate.scheme.is_none() => "by batch".into(),
         Some(tick) if candidate.is_sorted() => format!("by time, to {} and clock skew", span(tick)),
         _ => "none".into(),

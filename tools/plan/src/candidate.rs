@@ -172,10 +172,19 @@ impl Candidate {
         self.basis == Basis::NodeIds && self.timebase().is_none()
     }
 
+    /// Whether a generator can observe the ids of others, even if their clocks disagree. With a time,
+    /// that needs the drift of a hybrid clock.
+    pub(crate) fn is_logical_clock(&self) -> bool {
+        let has_own_line = matches!(self.basis, Basis::NodeIds | Basis::RandomNode(_));
+        let has_drift = self.is_one_of(&["hlc"]) || self.drift() >= HLC_DRIFT;
+        let bears_skew = self.timebase().is_none() || has_drift;
+        has_own_line && bears_skew && self.layout().is_some_and(Layout::is_causal)
+    }
+
     /// Whether a ticket server can make these ids. It observes no id, and leases any node id instead of
     /// a shard's.
     pub(crate) fn can_be_served(&self, load: &Load) -> bool {
-        let must_observe = load.wants(Wish::Causal) && self.is_one_of(&["hlc", "lamport"]);
+        let must_observe = load.wants(Wish::Causal) && self.is_logical_clock();
         !must_observe && self.shards(load).is_none()
     }
 

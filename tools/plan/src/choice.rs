@@ -21,6 +21,22 @@ use crate::wish::Wish;
 /// With fewer random bits, an id counts as guessable.
 const UNGUESSABLE_BITS: u32 = 48;
 
+/// The schemes that the plan never recommends. They serve the ids of other systems, or another scheme
+/// does the same better. Every other entry of the catalog is a candidate.
+const NOT_RECOMMENDED: [&str; 11] = [
+    "twitter",
+    "discord",
+    "mastodon",
+    "leaf",
+    "baidu",
+    "sonyflake",
+    "uuid-v1",
+    "uuid-v3",
+    "uuid-v6",
+    "uuid-v8",
+    "ulid",
+];
+
 /// A candidate, with the results of checking it against a load.
 #[derive(Clone, Debug)]
 pub(crate) struct Judged {
@@ -64,7 +80,7 @@ impl Judged {
             }
             Wish::Risk => collisions.as_ref().is_none_or(|it| it.lifetime_in_peaks <= load.risk),
             Wish::NoCoordination => collisions.is_some() || load.machines == 1,
-            Wish::Causal => basis == Basis::Sequence || candidate.is_one_of(&["hlc", "lamport"]),
+            Wish::Causal => basis == Basis::Sequence || candidate.is_logical_clock(),
             Wish::Private => matches!(basis, Basis::Random(_)) && candidate.timebase().is_none(),
             // Within a millisecond, the catalog's generator of ULIDs adds 1 to the previous id, so
             // the next id is easy to guess.
@@ -182,16 +198,31 @@ fn candidates(catalog: &[Entry], load: &Load, today: UnixTime) -> Vec<Candidate>
     };
     let mut all = groups.concat();
 
-    for (wish, name) in [(Wish::Causal, "lamport"), (Wish::FromNames, "uuid-v5")] {
-        if load.wants(wish) {
-            all.extend(named(&[name]));
-        }
-    }
+    let is_new = |it: &Candidate| !all.iter().any(|known| known.scheme == it.scheme);
+    let others = catalog.iter().map(Candidate::of_entry).filter(is_new);
+    let mut others: Vec<_> = others.filter(|it| is_worth_judging(it, load)).collect();
+    // Of two that give way, the one with causal order comes before the one from names.
+    others.sort_by_key(|it| !it.is_logical_clock());
+    all.extend(others);
     for bits in widths {
         all.extend([Basis::Sequence, Basis::Ranges].map(|basis| Candidate::numbers(basis, bits)));
     }
     all.retain(|it| it.timebase().is_none_or(|base| base.epoch() <= today));
     all
+}
+
+/// Whether to judge an entry of the catalog that has no place in the order of preference. A scheme for
+/// a special purpose counts only if the load has that purpose.
+fn is_worth_judging(candidate: &Candidate, load: &Load) -> bool {
+    let holds_shard = candidate.has_shard() || candidate.shards_as_data().is_some();
+    let is_plain_integer = !candidate.is_wide() && !holds_shard;
+    match candidate.basis {
+        _ if candidate.is_one_of(&NOT_RECOMMENDED) => false,
+        Basis::Names(_) => load.wants(Wish::FromNames),
+        _ if candidate.is_leased_counter() => load.wants(Wish::Causal),
+        _ if load.shards.is_some() => !is_plain_integer,
+        _ => !holds_shard && candidate.data_fields().next().is_none(),
+    }
 }
 
 /// Gives each generator a block of node ids if a single node id does not provide enough ids per
@@ -204,4 +235,19 @@ fn with_block(mut candidate: Candidate, load: &Load) -> Candidate {
             needed.saturating_sub(layout.sequence_bits()).min(layout.node_bits());
     }
     candidate
+}
+
+#[cfg(test)]
+mod tests {
+    use idgen_snowflake::others::Yitter;
+
+    use super::*;
+
+    #[test]
+    fn a_new_entry_of_the_catalog_is_a_candidate() {
+        let catalog = [idgen_snowflake::CATALOG, &[Yitter::ENTRY]].concat();
+        let found = candidates(&catalog, &Load::new(1.0), UnixTime::from_seconds(1_767_225_600));
+        let names: Vec<_> = found.iter().filter(|it| it.in_catalog).map(Candidate::name).collect();
+        assert_eq!(names, ["snowflake", "js53", "yitter"]);
+    }
 }

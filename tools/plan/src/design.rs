@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use idgen_core::layout::Layout;
+use idgen_core::layout::{Field, Layout};
 use idgen_core::text::Form;
 use idgen_core::{Name, Scheme, Timebase, UnixTime};
 
@@ -71,10 +71,15 @@ pub(crate) fn needed_bits(load: &Load, tick: Duration) -> [u32; 2] {
     [bits_for(fleet.node_ids).max(1), sequence.max(MIN_SEQUENCE_BITS)]
 }
 
-/// The layout with these widths of time, node and sequence.
-pub(crate) fn layout(load: &Load, [time, node, sequence]: [u32; 3]) -> Option<Layout> {
-    let kind = if load.shards.is_some() { "shard" } else { "node" };
-    format!("tick={time}:{kind}={node}:sequence={sequence}").parse().ok()
+/// The layout with these widths of time, node and sequence, and these data fields below them.
+pub(crate) fn layout(load: &Load, widths: [u32; 3], data: &[Field]) -> Option<Layout> {
+    let kinds = ["tick", if load.shards.is_some() { "shard" } else { "node" }, "sequence"];
+    let designed = kinds.into_iter().zip(widths).map(|(kind, bits)| {
+        let is_taken = data.iter().any(|field| field.name().as_str() == kind);
+        if is_taken { format!("own-{kind}({kind})={bits}") } else { format!("{kind}={bits}") }
+    });
+    let fields: Vec<_> = designed.chain(data.iter().map(Field::to_string)).collect();
+    fields.join(":").parse().ok()
 }
 
 /// Hands out the unused bits, one at a time, to the time, node and sequence fields in turn. A field
@@ -91,7 +96,7 @@ fn with_spare_bits(mut fields: [u32; 3], bits: u32, most: [u32; 3]) -> [u32; 3] 
 }
 
 fn scheme(load: &Load, [time, node, sequence]: [u32; 3], timebase: Timebase) -> Option<Scheme> {
-    let layout = layout(load, [time, node, sequence])?;
+    let layout = layout(load, [time, node, sequence], &[])?;
     // The name is also the namespace for node ids. Different layouts cannot share a namespace, so
     // include the field widths in the name.
     let name = Name::try_new(&format!("plan-{time}-{node}-{sequence}")).ok()?;

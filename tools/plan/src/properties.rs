@@ -3,11 +3,17 @@
 
 use std::collections::{HashMap, HashSet};
 
-use idgen_core::Scheme;
-use idgen_core::catalog::Entry;
+use idgen_core::blueprint::Blueprint;
+use idgen_core::catalog::{Entry, Settings};
+use idgen_core::generator::ErasedGenerator;
+use idgen_core::layout::Field;
+use idgen_core::{Name, Scheme};
 
 use crate::load::Database;
 use crate::spelling::{grouped, year};
+
+/// How many ids show the properties of a scheme with data.
+const SAMPLED: usize = 100;
 
 /// Returns a Markdown table with a row for each scheme. It shows the text form, the order, the
 /// coordination needed, the capacity, and what the ids reveal.
@@ -21,7 +27,7 @@ pub fn schemes_table(catalog: &[Entry], sample: &dyn Fn(&Entry) -> Vec<u128>) ->
     table(catalog, &head, &|entry| {
         let scheme = &entry.scheme;
         let capacity = scheme.capacity();
-        let made = entry.generates().then(|| sample(entry));
+        let made = entry.generates().then(|| sample(entry)).or_else(|| sample_with_data(scheme));
         vec![
             scheme.layout.width().to_string(),
             text(entry),
@@ -30,7 +36,9 @@ pub fn schemes_table(catalog: &[Entry], sample: &dyn Fn(&Entry) -> Vec<u128>) ->
             reveals(entry, made.as_deref().unwrap_or_default()),
             needs(entry),
             match capacity.ids_per_second {
-                Some(rate) if scheme.layout.payload_bits() == 0 => readable(rate),
+                Some(rate) if scheme.layout.payload_bits() == 0 || has_data(scheme) => {
+                    readable(rate)
+                }
                 _ => "any".into(),
             },
             capacity.last.map_or("any time".into(), year),
@@ -75,11 +83,24 @@ pub(crate) fn column(scheme: Option<&Scheme>, bits: u32, database: Database) -> 
 
 fn table(catalog: &[Entry], head: &[&str], cells: &dyn Fn(&Entry) -> Vec<String>) -> String {
     let mut table = format!("| {} |\n|{}\n", head.join(" | "), "---|".repeat(head.len()));
-    // The entry of a scheme whose ids take a shard has no generator, and so gives no sample.
-    for entry in catalog.iter().filter(|entry| entry.scheme.layout.shard_field().is_none()) {
+    for entry in catalog {
         table += &format!("| `{}` | {} |\n", entry.scheme.name, cells(entry).join(" | "));
     }
     table
+}
+
+fn has_data(scheme: &Scheme) -> bool {
+    scheme.layout.data_fields().next().is_some()
+}
+
+/// Consecutive ids of a scheme whose caller gives data, here 0. Its entry has no generator.
+fn sample_with_data(scheme: &Scheme) -> Option<Vec<u128>> {
+    if !has_data(scheme) {
+        return None;
+    }
+    let generator = Blueprint::new(*scheme).ok()?.generator(&Settings::with_node(0)).ok()?;
+    let mut words = vec![0; SAMPLED];
+    generator.fill_words(&mut words).ok().map(|()| words)
 }
 
 /// The text form, its greatest length, and whether texts sort by time like the ids.
@@ -130,13 +151,15 @@ fn reveals(entry: &Entry, words: &[u128]) -> String {
         let nodes: HashSet<_> = words.iter().map(|&word| layout.unpack(word).node).collect();
         revealed.push(if nodes.len() == 1 { "node" } else { "node if you set it" });
     }
+    let data: Vec<_> = layout.data_fields().map(Field::name).collect();
+    revealed.extend(data.iter().map(Name::as_str));
     if revealed.is_empty() { "nothing".into() } else { revealed.join(", ") }
 }
 
 /// The coordination that a generator needs.
 fn needs(entry: &Entry) -> String {
     let nodes = entry.scheme.capacity().nodes;
-    match (entry.generates(), entry.needs_node()) {
+    match (entry.generates() || has_data(&entry.scheme), entry.needs_node()) {
         (false, _) => "names".into(),
         (true, false) => "nothing".into(),
         (true, true) if nodes == 1 => "one generator".into(),

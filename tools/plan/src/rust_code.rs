@@ -88,7 +88,7 @@ fn leased_call(candidate: &Candidate) -> String {
         Some(_) => "let id = ids.generate_for(0)?; // the shard of the row",
         None => GENERATE,
     };
-    if candidate.is_one_of(&["lamport"]) {
+    if candidate.is_logical_clock() {
         code += " // and ids.observe(id)? for each received id";
     }
     code

@@ -4,6 +4,7 @@
 use idgen_core::Scheme;
 use idgen_core::blueprint::Blueprint;
 use idgen_core::catalog::Settings;
+use idgen_core::layout::{Field, Layout};
 use idgen_core::shell::quoted;
 use serde::Serialize;
 
@@ -78,9 +79,7 @@ impl Setup {
                 Some(format!("{}idgen sequence create orders{limit}{place}\n{take}", init("")));
             return Self { shell, rust: Some(rust), needs_store, ..Self::default() };
         };
-        // The file below has an epoch.
-        let is_generated = Blueprint::new(*scheme).is_ok() && scheme.timebase.is_some();
-        if !candidate.in_catalog && !is_generated {
+        if !candidate.in_catalog && Blueprint::new(*scheme).is_err() {
             return Self::default();
         }
         let needs_file = !candidate.in_catalog || candidate.settings != Default::default();
@@ -128,11 +127,17 @@ impl Setup {
 
 /// The flags of `idgen generate` that give the shard and any other data.
 fn field_flags(candidate: &Candidate, load: &Load) -> String {
-    let data = candidate.data_fields().map(|field| match field.name().as_str() {
+    let node = if candidate.shards(load).is_some() { " --node 0" } else { "" };
+    format!("{node}{}", candidate.layout().map(data_flags).unwrap_or_default())
+}
+
+/// The flags of `idgen generate` that give each data field the value 0.
+pub(crate) fn data_flags(layout: &Layout) -> String {
+    let flag = |field: &Field| match field.name().as_str() {
         "shard" => " --shard 0".into(),
         name => format!(" --data {name}=0"),
-    });
-    candidate.shards(load).map(|_| " --node 0".into()).into_iter().chain(data).collect()
+    };
+    layout.data_fields().map(flag).collect()
 }
 
 /// The lines that prepare the store. `scheme` has the flag for a scheme that is not built in.
@@ -153,9 +158,9 @@ fn store_setup(database: Database, has_reserve: bool, scheme: &str) -> String {
 }
 
 fn configuration(candidate: &Candidate, scheme: &Scheme) -> String {
-    let keys = match scheme.timebase.filter(|_| !candidate.in_catalog) {
-        None => format!("like = \"{}\"\n", scheme.name),
-        Some(_) => scheme_keys(scheme),
+    let keys = match candidate.in_catalog {
+        true => format!("like = \"{}\"\n", scheme.name),
+        false => scheme_keys(scheme),
     };
     format!("[scheme]\n{keys}{}", generator_table(&candidate.settings))
 }
@@ -163,9 +168,12 @@ fn configuration(candidate: &Candidate, scheme: &Scheme) -> String {
 /// The lines of a configuration that spell out a scheme.
 pub(crate) fn scheme_keys(scheme: &Scheme) -> String {
     let Scheme { name, layout, timebase, text } = scheme;
-    let time =
-        timebase.map(|it| format!("epoch = \"{}\"\ntick = \"{:?}\"\n", it.epoch(), it.tick()));
-    let time = time.unwrap_or_default();
+    let time = match timebase {
+        Some(base) => format!("epoch = \"{}\"\ntick = \"{:?}\"\n", base.epoch(), base.tick()),
+        // That is how a file says that its ticks count events.
+        None if layout.tick_bits() > 0 => "like = \"lamport\"\n".into(),
+        None => String::new(),
+    };
     format!("name = \"{name}\"\nlayout = \"{layout}\"\n{time}text = \"{text}\"\n")
 }
 

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use idgen_core::catalog::Settings;
-use idgen_core::layout::Layout;
+use idgen_core::layout::{Field, Layout};
 use idgen_core::succession::{AfterEnd, Predecessor, Succession, SuccessionError};
 use idgen_core::{Name, Scheme, Timebase, UnixTime};
 
@@ -39,7 +39,7 @@ pub struct Change {
     pub gap: Duration,
     /// What the old generators do after their last tick. Required if that is before the gap ends.
     pub after_end: Option<AfterEnd>,
-    /// The new layout. By default the planner designs one for the load.
+    /// The new layout. By default the planner designs one for the load, with the old data fields.
     pub layout: Option<Layout>,
     /// The new tick length. By default it is the shortest that fits, or 1 ms for a given layout.
     pub tick: Option<Duration>,
@@ -169,15 +169,31 @@ impl Change {
         if let Some(layout) = self.layout {
             return vec![layout];
         }
+        let data: Vec<_> = self.old.layout.data_fields().copied().collect();
+        // If the shard is data, the node id need not hold it.
+        let shards = if self.shard_as_data().is_some() { None } else { load.shards };
+        let load = &Load { shards, ..load.clone() };
         let [node, sequence] = needed_bits(load, tick);
-        let left = load.integer_bits().saturating_sub(node + sequence);
+        let left = load.integer_bits().saturating_sub(node + sequence + self.data_bits());
         let fields = |spare: u32| [left - spare, node + spare.div_ceil(2), sequence + spare / 2];
-        (0..left).filter_map(|spare| layout(load, fields(spare))).collect()
+        (0..left).filter_map(|spare| layout(load, fields(spare), &data)).collect()
+    }
+
+    /// The data field of the old layout that holds a row's shard.
+    pub(crate) fn shard_as_data(&self) -> Option<&Field> {
+        self.old.layout.data_fields().find(|field| field.name().as_str() == "shard")
+    }
+
+    fn data_bits(&self) -> u32 {
+        self.old.layout.data_fields().map(|field| u32::from(field.bits())).sum()
     }
 
     fn no_room(&self, load: &Load) -> LoadError {
         let name = self.old.name;
-        let above = format!("the {name} ids leave no room above them for the new layout");
+        let mut above = format!("the {name} ids leave no room above them for the new layout");
+        if self.layout.is_none() && self.data_bits() > 0 {
+            above += &format!(", which keeps their {} bits of data", self.data_bits());
+        }
         LoadError(match self.first_id {
             _ if load.wants(Wish::Sorted) => {
                 format!("{above}; leave out --sorted to use the room below the first id")

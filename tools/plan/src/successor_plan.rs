@@ -1,13 +1,16 @@
 //! The figures and the configuration of a successor layout.
 
+use idgen_core::blueprint::Blueprint;
 use idgen_core::catalog::Settings;
+use idgen_core::layout::Field;
 use idgen_core::shell::quoted;
 use idgen_core::succession::Succession;
 use idgen_core::{Scheme, UnixTime};
 use serde::Serialize;
 
 use crate::load::Load;
-use crate::setup::{generator_table, scheme_keys};
+use crate::setup::{data_flags, generator_table, scheme_keys};
+use crate::spelling::counted;
 use crate::successor::{Change, years};
 
 /// A successor layout, as [`Planner::successor`](crate::Planner::successor) returns it. Times are
@@ -38,6 +41,11 @@ pub struct SuccessorPlan {
     pub configuration: String,
     /// Lines for a shell, which use that file.
     pub shell: String,
+    /// The chance that two new ids are equal, if two generators make them in the same tick: 0 to 1.
+    /// `None` if a lease keeps the new ids apart.
+    pub repeat_chance: Option<f64>,
+    /// One sentence for each data field that will not take the values that callers give.
+    pub data_warnings: Vec<String>,
 }
 
 /// A layout and the range of its ids. The ids are unsigned and decimal.
@@ -79,9 +87,12 @@ impl SuccessorPlan {
             successor: Extent::new(new, *ids.start(), *ids.end()),
             configuration: successor_configuration(&both, &change.settings),
             shell: format!(
-                "idgen generate --config {file}\nidgen serve --generator {file}\n\
-                 idgen verify --config {file} ids.txt"
+                "idgen generate --config {file}{}\nidgen serve --generator {file}\n\
+                 idgen verify --config {file} ids.txt",
+                data_flags(&new.layout)
             ),
+            repeat_chance: Blueprint::new(*new).ok().and_then(|it| it.repeat_chance()),
+            data_warnings: data_warnings(change, new, load),
         }
     }
 
@@ -108,6 +119,36 @@ pub fn successor_configuration(both: &Succession, settings: &Settings) -> String
         old.since.map(|since| format!("since = \"{since}\"\n")).unwrap_or_default(),
         both.change(),
     )
+}
+
+fn data_warnings(change: &Change, new: &Scheme, load: &Load) -> Vec<String> {
+    let lacking = |old: &Field| {
+        let name = old.name();
+        match new.layout.data_fields().find(|field| field.name() == name) {
+            None => Some(format!(
+                "the new layout lacks the data field '{name}', so each call that gives it will \
+                 fail; add {old} to the layout"
+            )),
+            Some(field) if field.bits() < old.bits() => Some(format!(
+                "the new data field '{name}' ends at {}, so each call with a greater value will \
+                 fail; write it as {old}",
+                field.max()
+            )),
+            Some(_) => None,
+        }
+    };
+    let mut warnings: Vec<_> = change.old.layout.data_fields().filter_map(lacking).collect();
+    if let Some((field, shards)) = change.shard_as_data().zip(load.shards)
+        && shards - 1 > field.max()
+        && change.layout.is_none()
+    {
+        warnings.push(format!(
+            "the data field 'shard' keeps its width, and so holds only {}; for more, give the \
+             layout with --new-layout",
+            counted(field.max() as f64 + 1.0, "shard")
+        ));
+    }
+    warnings
 }
 
 impl Extent {

@@ -40,8 +40,13 @@ impl SuccessorPlan {
     /// The plan in words.
     #[must_use]
     pub fn report(&self) -> Report {
-        let sections = [successor::answer, successor::conditions, successor::setup];
-        Report { sections: sections.map(|section| section(self)).into() }
+        let sections = [
+            Some(successor::answer(self)),
+            successor::risk(self),
+            Some(successor::conditions(self)),
+            Some(successor::setup(self)),
+        ];
+        Report { sections: sections.into_iter().flatten().collect() }
     }
 }
 

@@ -3,7 +3,7 @@
 use idgen_core::layout::Kind;
 
 use super::document::{Block, Section, fact};
-use crate::spelling::{counted, day, span};
+use crate::spelling::{chance, counted, day, span};
 use crate::successor_plan::{Extent, SuccessorPlan};
 
 pub(super) fn answer(plan: &SuccessorPlan) -> Section {
@@ -22,7 +22,10 @@ pub(super) fn answer(plan: &SuccessorPlan) -> Section {
         "lost: new ids lie below the first old id, so sorting by id no longer sorts by time"
     };
     let end = if plan.keeps_order { "" } else { ". The layout ends below the first old id" };
-    let generators = counted(capacity.nodes as f64, "node id");
+    let generators = match plan.repeat_chance {
+        None => counted(capacity.nodes as f64, "node id"),
+        Some(_) => "generators without node ids,".into(),
+    };
     let rate = capacity.ids_per_tick as f64 * 1e9 / plan.successor.tick_nanos as f64;
     let ids = |it: &Extent| format!("{} to {}", it.first_id, it.last_id);
     let remark = match (old.has_wrapped(), old.is_signed) {
@@ -46,6 +49,7 @@ pub(super) fn answer(plan: &SuccessorPlan) -> Section {
         let text = "the new ids are not exact as JavaScript numbers; --javascript keeps that";
         facts.push(fact("warning", text.into()));
     }
+    facts.extend(plan.data_warnings.iter().map(|text| fact("warning", text.clone())));
     let fields = new.layout.fields().iter();
     let fields = fields.filter(|field| !matches!(field.kind(), Kind::Unused | Kind::Version(_)));
     let bits: Vec<_> = fields.map(|field| field.bits().to_string()).collect();
@@ -73,7 +77,35 @@ pub(super) fn conditions(plan: &SuccessorPlan) -> Section {
         let text = format!("no id before {first} was ever issued, also in deleted rows");
         facts.push(fact("first id", text));
     }
-    Section::new("No id repeats if", vec![Block::Facts(facts)])
+    let heading = match plan.repeat_chance {
+        None => "No id repeats if",
+        Some(_) => "No new id equals an old one if",
+    };
+    Section::new(heading, vec![Block::Facts(facts)])
+}
+
+/// The section for new ids that no lease keeps apart.
+pub(super) fn risk(plan: &SuccessorPlan) -> Option<Section> {
+    let pair = plan.repeat_chance?;
+    // Each tick adds one pair, and the odds are even when the pairs' chances add up to ln 2.
+    let even_odds = std::f64::consts::LN_2 / pair * plan.successor.tick_nanos as f64 / 1e9;
+    let facts = vec![
+        fact("why", "the new layout has no node id, so only random bits keep its ids apart".into()),
+        fact(
+            "chance",
+            format!("{} for each two ids that two generators make in one tick", chance(pair)),
+        ),
+        fact(
+            "likely",
+            format!(
+                "after {}, if two generators each make one id in every tick. With ten ids in every \
+                 tick, it is a hundred times as soon",
+                span(even_odds)
+            ),
+        ),
+        fact("remedy", "give the layout a node id, so that a lease keeps the ids apart".into()),
+    ];
+    Some(Section::new("New ids can repeat", vec![Block::Facts(facts)]))
 }
 
 pub(super) fn setup(plan: &SuccessorPlan) -> Section {

@@ -239,3 +239,28 @@ fn a_second_successor_refuses_the_oldest_ids_instead_of_misreading_them() {
     let line = format!("inspect --config next2.toml {}", middle.start());
     assert!(stdout(planned.folder.path(), &line).contains("2027-01-01T00:00:00"));
 }
+
+#[test]
+fn a_plan_says_if_the_successor_cannot_take_the_old_data() {
+    for (flags, warning) in [
+        ("--new-layout 43:10:10", "add shard(data)=10"),
+        ("--new-layout tick=41:node=8:sequence=6:shard(data)=8", "ends at 255"),
+        ("--rate 1k/s --shards 2000", "holds only 1,024 shards"),
+    ] {
+        let plan = Planned::of(&format!("sharded {flags}")).plan;
+        assert!(plan["data_warnings"][0].as_str().unwrap().contains(warning), "{plan}");
+    }
+    let kept = Planned::of("sharded --rate 1k/s --shards 1024");
+    assert!(kept.plan["data_warnings"][0].is_null(), "{}", kept.plan);
+    assert!(kept.plan["shell"].as_str().unwrap().contains("next.toml --shard 0"), "{}", kept.plan);
+    let too_wide = "plan --successor-of sharded --rate 1k/s --machines 100k --bits 32";
+    kept.refuses(too_wide, 2, "keeps their 10 bits of data");
+}
+
+/// Each sequence begins at one of 2^9 numbers, and 12 bits are random.
+#[test]
+fn a_successor_without_a_lease_gets_the_chance_of_a_repeat() {
+    let plan = Planned::of("snowflake --new-layout tick=41:sequence=10:random=12").plan;
+    super::run::assert_near(&plan["repeat_chance"], 1.0 / f64::from(1 << 21));
+    assert!(Planned::of(EXAMPLE).plan["repeat_chance"].is_null());
+}

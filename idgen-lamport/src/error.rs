@@ -107,9 +107,11 @@ impl fmt::Display for ObserveError {
                 "the observed counter {remote} is ahead of the store's clock, and the store could \
                  not confirm it: {why}"
             ),
-            Self::NoClock { scheme } => {
-                write!(f, "{scheme} ids come from no logical clock; use the scheme lamport or hlc")
-            }
+            Self::NoClock { scheme } => write!(
+                f,
+                "{scheme} ids come from no logical clock; use the scheme lamport or hlc, or a leased \
+                 layout of only tick, sequence and node id, in this order"
+            ),
             Self::OtherScheme { remote, scheme } => write!(
                 f,
                 "a {scheme} clock cannot observe a {remote} id; give both processes the same scheme"

@@ -1,6 +1,6 @@
 //! Checks a remote id, and finds its position on a clock's line.
 
-use idgen_core::layout::{Kind, Layout, Parts};
+use idgen_core::layout::{Layout, Parts};
 use idgen_core::{Id, IdScheme, Scheme, Windowed};
 
 use crate::ObserveError;
@@ -20,6 +20,8 @@ pub struct Observed {
     pub sequence_bits: u32,
     /// Whether the ticks stand for real time.
     pub has_time: bool,
+    /// Whether tick and sequence are too wide for one counter. A line then counts only the ticks.
+    is_wide: bool,
 }
 
 impl Observed {
@@ -29,7 +31,7 @@ impl Observed {
     /// Unless the scheme's ids have a causal order.
     pub const fn assert_causal<S: IdScheme>() {
         assert!(
-            is_causal(&S::LAYOUT),
+            S::LAYOUT.is_causal(),
             "`observe` needs a logical clock: use the scheme `Lamport` or `Hlc`, or a layout of \
              tick, sequence and node id in this order"
         );
@@ -42,7 +44,8 @@ impl Observed {
         const { Self::assert_causal::<S>() };
         let Parts { tick, sequence, .. } = remote.parts();
         let sequence_bits = const { S::LAYOUT.sequence_bits() };
-        Self { tick, sequence, sequence_bits, has_time: S::TIMEBASE.is_some() }
+        let is_wide = const { is_wide(&S::LAYOUT) };
+        Self { tick, sequence, sequence_bits, has_time: S::TIMEBASE.is_some(), is_wide }
     }
 
     /// The same for a scheme that is known only at run time.
@@ -50,7 +53,8 @@ impl Observed {
     pub const fn in_scheme(scheme: &Scheme, word: u128) -> Self {
         let Parts { tick, sequence, .. } = scheme.layout.unpack(word);
         let sequence_bits = scheme.layout.sequence_bits();
-        Self { tick, sequence, sequence_bits, has_time: scheme.timebase.is_some() }
+        let is_wide = is_wide(&scheme.layout);
+        Self { tick, sequence, sequence_bits, has_time: scheme.timebase.is_some(), is_wide }
     }
 
     /// The last position of this line that has the id's tick and sequence number.
@@ -61,6 +65,9 @@ impl Observed {
     #[inline]
     pub fn position(self, line: &(impl Windowed + ?Sized)) -> u64 {
         let bits = line.sequence_bits();
+        if self.is_wide {
+            return self.tick << bits | ((1 << bits) - 1);
+        }
         let block_bits = bits - self.sequence_bits;
         self.tick << bits | self.sequence << block_bits | ((1 << block_bits) - 1)
     }
@@ -97,20 +104,6 @@ impl Observed {
     }
 }
 
-/// Returns whether ids sort by tick, then by sequence, then by node id, and have no random or data
-/// fields.
-const fn is_causal(layout: &Layout) -> bool {
-    let fields = layout.fields();
-    let mut i = 0;
-    let mut node = false;
-    while i < fields.len() {
-        match fields[i].kind() {
-            Kind::Node | Kind::Shard => node = true,
-            Kind::Sequence if node => return false,
-            Kind::Random | Kind::Data => return false,
-            _ => {}
-        }
-        i += 1;
-    }
-    layout.is_time_ordered()
+const fn is_wide(layout: &Layout) -> bool {
+    layout.tick_bits() + layout.sequence_bits() > u64::BITS
 }

@@ -2,7 +2,7 @@
 
 use idgen_core::generator::ErasedGenerator;
 use idgen_core::{Id, IdScheme, Scheme};
-use idgen_lamport::{Hlc, Lamport, LogicalClock, ObserveError, Observed};
+use idgen_lamport::{LogicalClock, ObserveError, Observed};
 use idgen_lease::Leased;
 
 use super::any::AnyIds;
@@ -14,7 +14,8 @@ impl<S: IdScheme> Ids<S> {
     /// Tells the clock about an id from another process. Every later id of this handle and its clones is
     /// greater, also in a forked child and after a change of the node id.
     ///
-    /// This is for `Lamport` and `Hlc`. It does not compile if the scheme's ids have no causal order.
+    /// This is for `Lamport`, `Hlc`, and any other layout of only tick, sequence and node id, in this
+    /// order. It does not compile for other schemes, because their ids have no causal order.
     ///
     /// A restarted process usually gets another node id, whose counter can be lower. So after opening,
     /// observe the greatest id that the app has stored. With a fixed node id and a lease, the handle
@@ -43,8 +44,8 @@ impl<S: IdScheme> Ids<S> {
         // Here the compiler's error shows the caller's line.
         const { Observed::assert_causal::<S>() };
         match &self.0 {
-            typed::Dispatch::Static(leased) => observe_leased(leased, Observed::of(remote)),
-            typed::Dispatch::Dynamic(ids) => observe(&ids.backend, Observed::of(remote)),
+            typed::Dispatch::Static(leased) => observe_leased(leased, Observed::of(remote), None),
+            typed::Dispatch::Dynamic(ids) => observe(&ids.backend, Observed::of(remote), None),
         }
     }
 }
@@ -56,20 +57,23 @@ impl<S: IdScheme> LogicalClock for Ids<S> {
 }
 
 impl AnyIds {
-    /// Tells a handle of `lamport` or `hlc` about an id from another process, as [`Ids::observe`] does.
+    /// Tells the clock about an id from another process, as [`Ids::observe`] does.
     ///
     /// # Errors
-    /// As for that call, or if the handle or the id has another scheme.
+    /// As for that call, or if the handle's ids have no causal order, or the id has another layout.
     pub fn observe(&self, remote: AnyId) -> Result<(), ObserveError> {
         let scheme = self.scheme();
-        if !is_logical_clock(scheme) {
+        if !scheme.layout.is_causal() {
             return Err(ObserveError::NoClock { scheme: scheme.name });
+        }
+        if self.is_before_change(remote) {
+            return Ok(());
         }
         if !std::ptr::eq(remote.scheme(), scheme) && remote.scheme().layout != scheme.layout {
             let remote = remote.scheme().name;
             return Err(ObserveError::OtherScheme { remote, scheme: scheme.name });
         }
-        observe(&self.backend, Observed::in_scheme(scheme, remote.word()))
+        observe(&self.backend, Observed::in_scheme(scheme, remote.word()), Some(scheme))
     }
 
     /// Whether [`observe`](Self::observe) returns for this id without asking the store. If not, an
@@ -83,16 +87,22 @@ impl AnyIds {
             _ => true,
         }
     }
+
+    /// Whether the id has the layout that a vote has replaced. All ids of the present one are greater.
+    fn is_before_change(&self, remote: AnyId) -> bool {
+        self.succession().is_some_and(|both| remote.word() <= both.predecessor().last_id.into())
+    }
 }
 
-fn is_logical_clock(scheme: &Scheme) -> bool {
-    scheme.layout == Lamport::LAYOUT || scheme.layout == Hlc::LAYOUT
-}
-
+/// `read_in` is the scheme by which `remote` was taken apart, if a vote can replace that scheme.
 #[inline]
-fn observe(backend: &Backend, remote: Observed) -> Result<(), ObserveError> {
+fn observe(
+    backend: &Backend,
+    remote: Observed,
+    read_in: Option<&Scheme>,
+) -> Result<(), ObserveError> {
     match backend {
-        Backend::Leased(leased) => observe_leased(leased, remote),
+        Backend::Leased(leased) => observe_leased(leased, remote, read_in),
         Backend::Unleased { observer: Observer::Repeatable(ids), .. } => {
             ids.skip_past(remote.tick, remote.sequence);
             Ok(())
@@ -110,9 +120,10 @@ fn observe(backend: &Backend, remote: Observed) -> Result<(), ObserveError> {
 fn observe_leased<G: ErasedGenerator>(
     leased: &Leased<G>,
     remote: Observed,
+    read_in: Option<&Scheme>,
 ) -> Result<(), ObserveError> {
     let position = remote.position(leased.line());
-    if leased.is_past(position) { Ok(()) } else { observe_newer(leased, remote, position) }
+    if leased.is_past(position) { Ok(()) } else { observe_newer(leased, remote, position, read_in) }
 }
 
 #[inline(never)]
@@ -120,6 +131,7 @@ fn observe_newer<G: ErasedGenerator>(
     leased: &Leased<G>,
     remote: Observed,
     position: u64,
+    read_in: Option<&Scheme>,
 ) -> Result<(), ObserveError> {
     if remote.has_time {
         remote.check(leased.line())?;
@@ -132,5 +144,5 @@ fn observe_newer<G: ErasedGenerator>(
             return Err(ObserveError::NotGranted { remote, limit });
         }
     }
-    Ok(leased.observe_position(position)?)
+    Ok(leased.observe_position_in(position, read_in)?)
 }

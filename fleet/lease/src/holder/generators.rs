@@ -12,7 +12,7 @@ use idgen_fork::generation;
 
 use super::counter_limit::CounterLimit;
 use super::switch::{HasLine, Switch};
-use crate::{Ask, Block, Event, Hold, Lease, LeaseError, Realm, Store, StoreError, Wanted};
+use crate::{Ask, Block, Event, Hold, Lease, LeaseError, Realm, Remedy, Store, StoreError, Wanted};
 
 /// A lease with this many generators prefers their node ids, so that its memory stays flat.
 pub(crate) const MANY_GENERATORS: usize = 8;
@@ -46,6 +46,18 @@ impl<G: ErasedGenerator> HasLine for BlockGenerator<G> {
     fn order(&self) -> u32 {
         self.order
     }
+
+    fn has_positions_of(&self, other: &Self) -> bool {
+        self.counts_in(other.generator.scheme())
+    }
+}
+
+impl<G: ErasedGenerator> BlockGenerator<G> {
+    /// Whether the generator has the layout, the epoch and the tick of this scheme.
+    pub(crate) fn counts_in(&self, scheme: &Scheme) -> bool {
+        let own = self.generator.scheme();
+        (own.layout, own.timebase) == (scheme.layout, scheme.timebase)
+    }
 }
 
 impl<G: ErasedGenerator> Generators<G> {
@@ -73,7 +85,7 @@ impl<G: ErasedGenerator> Generators<G> {
         settings.node = Some(block.first());
         settings.start = Start::Nothing;
         settings.on_jump = lease.store.on_jump();
-        let generator = (self.make)(scheme, &settings)?;
+        let generator = (self.make)(scheme, &settings).map_err(|error| not_built(lease, error))?;
         generator.windowed().ok_or(LeaseError::NoLine { scheme: scheme.name })?;
         let namespace = lease.realm.namespace();
         let order = lease.order;
@@ -120,6 +132,22 @@ impl<G: ErasedGenerator> Generators<G> {
             }
         }
         any()
+    }
+}
+
+/// The error for a generator that could not be built. If a vote has brought a layout that the process
+/// cannot make, the error names the way out.
+fn not_built(lease: &Lease, error: BuildError) -> LeaseError {
+    match (error, lease.succession) {
+        (BuildError::NoSetting { .. }, Some(both)) => {
+            let old = both.predecessor().scheme.name;
+            let why = format!(
+                "has voted for a layout that the settings of {old} cannot follow; run `idgen fleet \
+                 status --write next.toml` with this scheme and store, and deploy that file"
+            );
+            Remedy::Redeploy.error("the fleet", why).into()
+        }
+        _ => error.into(),
     }
 }
 

@@ -373,7 +373,7 @@ pub(crate) fn intervals(
     let base = lease.realm.scheme().timebase;
     let longest = reach.ticks();
     let drift = base.map_or(0, |_| line.max_drift());
-    if base.is_some() && (drift > longest / 2 || drift + 2 > longest) {
+    if base.is_some() && !reach.has_room_for(drift) {
         let time = |ticks| lease.realm.duration(ticks);
         return Err(LeaseError::Drift { drift: time(drift), longest: time(longest) });
     }

@@ -11,7 +11,8 @@
 //! **Invariant:** only the current line has a window. It is sealed before the next one opens, at a
 //! tick that no line of the configuration has used. So ids stay in order.
 //!
-//! **Invariant:** what a logical clock has observed holds for every line that opens later.
+//! **Invariant:** what a logical clock has observed holds for every line that opens later. If that
+//! line has a new layout, all its ids are greater anyway, and the positions begin anew.
 //!
 //! `idgen-core/tests/loom/switch.rs` runs this file under loom, on real lines.
 
@@ -29,6 +30,11 @@ pub(crate) trait HasLine {
 
     /// Grows with each configuration. Ticks of two configurations cannot be compared.
     fn order(&self) -> u32;
+
+    /// Whether a position means the same on both lines. A vote on the layout or the tick ends that.
+    fn has_positions_of(&self, _other: &Self) -> bool {
+        true
+    }
 }
 
 /// All writes happen under `lock`. The state is in atomics because a forked child must read it,
@@ -118,6 +124,9 @@ impl<T: HasLine> SwitchGuard<'_, T> {
         if generator.order() < switch.generator(current).order() || switch.has_ended() {
             return None;
         }
+        if !generator.has_positions_of(switch.generator(current)) {
+            switch.floor.store(0, Release);
+        }
         if let Some(observed) = switch.floor.load(Relaxed).checked_sub(1) {
             generator.line().observe(observed).ok()?;
         }
@@ -143,8 +152,7 @@ impl<T: HasLine> SwitchGuard<'_, T> {
         Some(window.start())
     }
 
-    /// Makes the current line, and each line that opens later, continue after this position. All lines
-    /// of the lease must have the same layout.
+    /// Makes the current line, and each line that opens later, continue after this position.
     pub(crate) fn observe(&self, position: u64) -> Result<(), WindowError> {
         let current = self.switch.current();
         let line = self.switch.generator(current).line();

@@ -45,6 +45,7 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 
+mod following;
 mod proposal;
 mod status;
 mod vote;

@@ -53,6 +53,11 @@ impl Reach {
         self.0
     }
 
+    /// Whether a window leaves enough room for ids that run this many ticks ahead of the clock.
+    pub(crate) const fn has_room_for(self, drift: u64) -> bool {
+        drift <= self.0 / 2 && drift + 2 <= self.0
+    }
+
     /// The latest allowed end of a window that is granted at the tick `now`.
     #[must_use]
     pub const fn end(self, now: u64) -> u64 {

@@ -4,7 +4,7 @@ use core::time::Duration;
 use std::sync::{Arc, Mutex};
 
 use idgen_core::clock::{Clock, ScriptedClock};
-use idgen_core::generator::{Builder, ErasedGenerator};
+use idgen_core::generator::{BuildError, Builder, ErasedGenerator};
 use idgen_core::{Scheme, UnixTime};
 use idgen_lease::change::{Configuration, Proposal, Stage, Vote, abort, status};
 use idgen_lease::fleet::Nodes;
@@ -293,4 +293,58 @@ fn a_proposal_that_cannot_work_is_refused_with_its_cause() {
     assert!(status(&fleet.store(), &realm()).unwrap().change.is_none());
     Vote::open(&fleet.store(), &realm(), &wider()).unwrap();
     assert!(refusal(&|_| ()).contains("another change is under way"));
+}
+
+#[test]
+fn a_layout_or_tick_that_the_old_settings_cannot_follow_is_refused() {
+    let fleet = Fleet::new();
+    drop(fleet.follower(fleet.lease()).unwrap());
+    let assert_refused = |layout: &str, change: &dyn Fn(&mut Proposal), cause: &str| {
+        let mut proposal = wider();
+        proposal.layout = Some(layout.parse().unwrap());
+        change(&mut proposal);
+        let error = Vote::open(&fleet.store(), &realm(), &proposal).unwrap_err().to_string();
+        assert!(error.contains(cause) && error.contains("plan --successor-of"), "{error}");
+    };
+    assert_refused("tick=41:node=8:sequence=4:shard(data)=10", &|_| (), "random bits or data");
+    assert_refused("tick=41:sequence=10:random=12", &|_| (), "random bits or data");
+    assert_refused("43:8:12", &|it| it.settings.node = Some(256), "256");
+    assert_refused("43:8:12", &|it| it.settings.block_bits = 9, "block");
+    assert_refused("43:14:6", &|it| it.settings.spread = true, "fewer than 7 bits");
+    let long_drift = |it: &mut Proposal| {
+        it.settings.max_drift = Some(Duration::from_secs(1));
+        it.tick = Some(Duration::from_secs(1));
+    };
+    assert_refused("33:10:20", &long_drift, "too short for its drift");
+    assert!(status(&fleet.store(), &realm()).unwrap().change.is_none());
+}
+
+/// Released commands have committed such votes.
+#[test]
+fn a_process_that_cannot_make_the_voted_layout_is_told_which_file_to_deploy() {
+    let fleet = Fleet::new();
+    drop(fleet.follower(fleet.lease()).unwrap());
+    let change = fleet.commit(&wider(), &[]);
+    fleet.clock.set(change.at);
+    let refusal = BuildError::NoSetting { scheme: realm().namespace(), setting: "other layout" };
+    let started: Result<Ids, _> = fleet.lease().start_any(move |_, _| Err(refusal));
+    let error = started.map(drop).unwrap_err().to_string();
+    assert!(error.contains("`idgen fleet status --write next.toml`"), "{error}");
+}
+
+/// With more node bits, the old position lies centuries ahead in the new layout.
+#[test]
+fn an_observed_position_does_not_outlive_its_layout() {
+    let fleet = Fleet::new();
+    let ids = fleet.follower(fleet.lease()).unwrap();
+    let observed = ids.line().floor() + 100;
+    ids.observe_position(observed).unwrap();
+    let mut proposal = wider();
+    proposal.layout = "43:14:6".parse().ok();
+    let change = fleet.commit(&proposal, &[&ids]);
+    fleet.pass(&change, &[&ids]);
+    // This thread took the id apart just before the change.
+    ids.observe_position_in(observed, Some(realm().scheme())).unwrap();
+    let both = change.succession(realm().scheme()).unwrap().unwrap();
+    assert_eq!(both.time(ids.try_generate_word().unwrap()), Some(fleet.clock.wall()));
 }

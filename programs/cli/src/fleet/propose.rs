@@ -59,23 +59,32 @@ pub(super) struct Arguments {
 }
 
 impl Arguments {
-    fn proposal(&self) -> Proposal {
+    fn proposal(&self) -> Result<Proposal, Failure> {
         let mut proposal = Proposal::default();
+        proposal.settings = self.ids.recipe()?.settings;
         let later = |span: Duration| SystemClock.wall().as_nanos() + span.as_nanos().cast_signed();
         (proposal.layout, proposal.tick) = (self.new_layout, self.new_tick);
         (proposal.nodes, proposal.window) = (self.nodes, self.window);
         proposal.at = self.at.or(self.within.map(later).map(UnixTime::from_nanos));
         proposal.gap = self.gap.unwrap_or(proposal.gap);
         proposal.wait = self.wait.unwrap_or(proposal.wait);
-        proposal
+        Ok(proposal)
     }
 }
 
 pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let ids = &arguments.ids;
     ids.state.refuse_blank_variable()?;
-    let (place, realm, proposal) = (ids.state.real_store()?, ids.realm()?, arguments.proposal());
+    let (place, realm, proposal) = (ids.state.real_store()?, ids.realm()?, arguments.proposal()?);
     let store = place.records();
+    let records = || store.contents(realm.namespace()).map_err(|error| failure(&error));
+    if !ids.recipe()?.needs_node() && records()?.is_none() {
+        return Err(Failure::Data(format!(
+            "{} generators hold no lease, so none of them would learn of a vote; deploy a file with \
+             the new settings instead",
+            realm.scheme().name
+        )));
+    }
     if proposal.layout.is_some() || proposal.tick.is_some() {
         check_room(&ids.recipe()?, store)?;
     }

@@ -7,7 +7,7 @@
 //! **Invariant:** an observed id raises the floor, and never widens a window.
 
 use idgen_core::generator::ErasedGenerator;
-use idgen_core::{WindowError, Windowed};
+use idgen_core::{Scheme, WindowError, Windowed};
 
 use super::Leased;
 
@@ -56,7 +56,21 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
     /// position is beyond the window, the keeper thread asks for a later one.
     #[doc(hidden)]
     pub fn observe_position(&self, position: u64) -> Result<(), WindowError> {
+        self.observe_position_in(position, None)
+    }
+
+    /// The same for a position in `scheme`. The call does nothing if a vote has just replaced that
+    /// scheme, because the ids of the new one are greater already.
+    #[doc(hidden)]
+    pub fn observe_position_in(
+        &self,
+        position: u64,
+        scheme: Option<&Scheme>,
+    ) -> Result<(), WindowError> {
         let guard = self.state().generators.switch.lock();
+        if scheme.is_some_and(|it| !self.state().generators.current().counts_in(it)) {
+            return Ok(());
+        }
         guard.observe(position)?;
         // Only the position matters here, so the clock is not read.
         let has_window = guard.has_window(0);

@@ -6,10 +6,12 @@
 
 use core::time::Duration;
 
+use idgen_core::catalog::Settings;
 use idgen_core::layout::Layout;
 use idgen_core::succession::{AfterEnd, Predecessor, Succession, SuccessionError};
 use idgen_core::{Scheme, Timebase, UnixTime};
 
+use super::following;
 use crate::Realm;
 use crate::rules::configuration::{Configuration, NewIds};
 use crate::rules::fleet_record::{Fleet, LONGEST_NOTE};
@@ -45,19 +47,25 @@ pub struct Proposal {
     pub gap: Duration,
     /// How long the vote waits for silent holders: 30 s by default. An idle holder needs up to 20 s.
     pub wait: Duration,
+    /// The settings with which processes start. A new layout or tick must suit them.
+    #[doc(hidden)]
+    pub settings: Settings,
 }
 
 impl Default for Proposal {
     fn default() -> Self {
         let gap = Duration::from_secs(30 * 86_400);
         let wait = Duration::from_secs(30);
-        Self { layout: None, tick: None, nodes: None, window: None, at: None, gap, wait }
+        let settings = Settings::default();
+        Self { layout: None, tick: None, nodes: None, window: None, at: None, gap, wait, settings }
     }
 }
 
 /// The namespace that a proposal is about.
 pub(super) struct Present<'a> {
     pub(super) realm: &'a Realm,
+    /// The scheme that the operator has named. Earlier votes may have led from it to `realm`.
+    pub(super) named: &'a Scheme,
     pub(super) origin: Option<&'a Configuration>,
     pub(super) contents: &'a Contents,
     pub(super) fleet: &'a Fleet,
@@ -109,6 +117,10 @@ impl Proposal {
             true => None,
             false => Some(self.successor(present, wanted, at)?),
         };
+        if let Some(ids) = ids {
+            let new = Scheme { timebase: Some(ids.timebase), ..wanted };
+            following::check(present.named, &self.settings, &new, at, window)?;
+        }
         let present_nodes = present.origin.and_then(|origin| origin.nodes.clone());
         let nodes = match self.nodes {
             None => present_nodes.clone(),

@@ -68,6 +68,7 @@ impl Vote {
             if keeps_ids { forgotten_wait(store, namespace)? } else { Duration::ZERO };
         let present = Present {
             realm: &realm,
+            named: named.scheme(),
             origin: origin.as_ref(),
             contents: &contents,
             fleet: &fleet,

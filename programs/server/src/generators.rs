@@ -133,8 +133,14 @@ impl Generators {
 
     /// Like [`recipe`](Self::recipe), but with the layout that a running generator has changed to.
     pub(crate) fn present(&self, namespace: &str) -> Result<Recipe, Refusal> {
-        let slot = self.slot(namespace)?;
-        Ok(slot.served.get().map_or(slot.recipe, |served| served.present()))
+        Ok(self.slot(namespace)?.present())
+    }
+
+    /// The [present](Self::present) recipes of the generators that are required, or that run.
+    pub(crate) fn in_use(&self) -> impl Iterator<Item = Recipe> {
+        let (required, others) = self.slots.split_at(self.required);
+        let started = others.iter().filter(|slot| slot.served.initialized());
+        required.iter().chain(started).map(|slot| slot.present())
     }
 
     /// The recipe as the store knows it, for one of the [`recipes`](Self::recipes).
@@ -281,6 +287,10 @@ fn recipe(value: &str) -> Result<Recipe, Error> {
 impl Slot {
     fn is_named(&self, name: &str) -> bool {
         self.recipe.scheme.name.as_str() == name || self.namespace.as_str() == name
+    }
+
+    fn present(&self) -> Recipe {
+        self.served.get().map_or(self.recipe, |served| served.present())
     }
 
     const fn leased(&self) -> Recipe {

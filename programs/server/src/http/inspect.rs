@@ -17,6 +17,13 @@ const MAX_READINGS: usize = 5;
 /// How far ahead of this server's clock an id of another replica may be.
 const CLOCKS_APART_MILLIS: i128 = 60_000;
 
+/// A built-in scheme fits many ids of other systems. So it counts as served only for an id of the
+/// last 90 days.
+const RECENT_MILLIS: i128 = 90 * 86_400_000;
+
+/// The probability that an id is from this server, if a guess fits it too.
+const SERVED_SHARE: f64 = 0.9;
+
 pub(super) async fn inspect(call: Call) -> Answer {
     let caller = call.caller()?;
     let [id, namespace] = call.parameters(["id", "namespace"])?;
@@ -44,11 +51,13 @@ pub(super) async fn inspect(call: Call) -> Answer {
         }
     };
     let format = scheme.map(Format::of);
-    let mut readings = match (&format, &namespace) {
-        (None, None) => Guesser::at(now).rank(text),
+    let in_use = generators.in_use().filter(|it| may_see(it.scheme.name.as_str()).is_ok());
+    let served: Vec<_> =
+        in_use.filter_map(|it| scheme_of(&it, text, now)).map(Format::of).collect();
+    let readings = match (&format, &namespace) {
+        (None, None) => guesses(&served, text, now),
         _ => format.iter().filter_map(|format| idgen_guess::read(format, text, now)).collect(),
     };
-    idgen_guess::put_layout_first(&mut readings);
     if readings.is_empty() {
         let (id, kind) = (excerpt(&id), namespace.unwrap_or("any known format"));
         let since = namespace.and_then(|name| generators.present(name).ok());
@@ -64,6 +73,47 @@ pub(super) async fn inspect(call: Call) -> Answer {
         "certainty": namespace.is_none().then(|| Certainty::of(&readings).label()),
         "readings": readings.iter().take(MAX_READINGS).map(description).collect::<Vec<_>>(),
     })))
+}
+
+/// Ranks the formats that fit the id. The served ones come first if they can have made it.
+fn guesses<'f>(served: &'f [Format], text: Text<'_>, now: UnixTime) -> Vec<Reading<'f>> {
+    let mut guessed = Guesser::at(now).rank(text);
+    idgen_guess::put_layout_first(&mut guessed);
+    let readings = served.iter().filter_map(|format| idgen_guess::read(format, text, now));
+    let mut own: Vec<_> = readings.filter(|reading| can_be_served(reading, now)).collect();
+    // The id is likelier to be new than old. An id without a time says least.
+    own.sort_by_key(|it| {
+        it.time.map_or(i128::MAX, |time| (now.as_millis() - time.as_millis()).abs())
+    });
+    let first = |readings: &[Reading<'_>]| readings.first().map(|it| it.format.scheme);
+    if own.is_empty() || first(&own) == first(&guessed) {
+        return guessed;
+    }
+    guessed.retain(|guess| own.iter().all(|it| it.format.scheme != guess.format.scheme));
+    let share = if guessed.is_empty() { 1.0 } else { SERVED_SHARE };
+    let each = share / own.len() as f64;
+    guessed.iter_mut().for_each(|guess| guess.probability *= 1.0 - share);
+    for reading in &mut own {
+        reading.probability = each;
+        reading.note.get_or_insert_with(|| "this server makes such ids".into());
+    }
+    own.extend(guessed);
+    own
+}
+
+/// Whether the id has the text form of the reading's scheme, and a time at which a replica can have
+/// made it.
+fn can_be_served(reading: &Reading<'_>, now: UnixTime) -> bool {
+    let Some(scheme) = reading.format.scheme else { return false };
+    let is_built_in = idgen::find(scheme.name.as_str()).is_some_and(|it| it.scheme == scheme);
+    let oldest = if is_built_in { RECENT_MILLIS } else { i128::MAX };
+    let has_right_time = match reading.time {
+        Some(time) => {
+            (-CLOCKS_APART_MILLIS..=oldest).contains(&(now.as_millis() - time.as_millis()))
+        }
+        None => !is_built_in,
+    };
+    has_right_time && reading.spelling.form() == Some(scheme.text)
 }
 
 /// The recipe's scheme, or the one that it has replaced if the id is that old.

@@ -155,6 +155,25 @@ fn a_configured_generator_is_the_default_and_its_ids_are_inspected() {
 }
 
 #[test]
+fn a_served_layout_is_the_first_guess_for_an_id_that_it_can_have_made() {
+    let folder = TempDir::new().unwrap();
+    let scheme = "[scheme]\nname = 'event'\nlayout = 'tick=44:sequence=20:random=64'\n\
+                  epoch = 2024-01-01\ntick = '1ms'\ntext = 'base32'";
+    fs::write(folder.path().join("event.toml"), scheme).unwrap();
+    let server =
+        Server::start_in(folder, "", &["--generator", "event.toml", "--generator", "snowflake"]);
+    let guesses = |id: &str| {
+        let readings = server.get(&format!("/v1/inspect?id={id}")).json()["readings"].take();
+        [0, 1].map(|rank| readings[rank]["scheme"].as_str().unwrap_or_default().to_owned())
+    };
+    assert_eq!(guesses("00HWDQJH000000000000000001"), ["event", "ulid"]);
+    // As an event, this id would lie centuries ahead.
+    assert_eq!(guesses("71ARZ3NDEKTSV4RRFFQ69G5FAV")[0], "ulid");
+    // As a snowflake, this id of Discord would be from 2021.
+    assert_eq!(guesses("175928847299117063")[0], "discord");
+}
+
+#[test]
 fn all_protocols_count_in_one_sequence() {
     let server = Server::start("");
     let range = server.request("POST /v1/sequences/a:b/numbers", "", "\u{feff}{\"count\": 3}");

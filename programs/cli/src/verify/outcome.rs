@@ -1,6 +1,7 @@
 //! The result of `idgen verify`, and the sentences that its text and HTML reports share.
 
 use idgen::Scheme;
+use idgen::layout::{Field, Kind};
 use idgen_verify::{AnyText, Cause, Event, EventKind, Moment, Place, Report, Sample};
 use serde::Serialize;
 
@@ -108,10 +109,16 @@ impl Outcome {
         format!("{} {} {}", place.file, file.map_or("line", |file| file.unit), place.record)
     }
 
-    /// What the scheme calls a node.
+    /// What the scheme calls a node. A shard that is data, or only a part of the node id, is no node.
     pub(super) fn node_noun(&self) -> &'static str {
-        let mut fields = self.scheme.layout.fields().iter();
-        if fields.any(|field| field.name().as_str() == "shard") { "shard" } else { "node" }
+        let layout = &self.scheme.layout;
+        let is_shard = |field: &&Field| match field.kind() {
+            Kind::Node => field.name().as_str() == "shard",
+            kind => kind == Kind::Shard,
+        };
+        let bits: u32 =
+            layout.fields().iter().filter(is_shard).map(|it| u32::from(it.bits())).sum();
+        if bits > 0 && bits == layout.node_bits() { "shard" } else { "node" }
     }
 
     pub(super) fn rounding(&self) -> Option<String> {

@@ -53,7 +53,11 @@ step_lease() {
     tests fleet/lease --ignored disks::
     within=()
     tests idgen --ignored ids::jumps::
-    if ((thorough)); then tests idgen --ignored ids::own::; fi
+    if ((thorough)); then
+        tests idgen --ignored ids::own::
+        tests testing/testkit --ignored layouts::
+        tests programs/cli --ignored every_tool::
+    fi
     IDGEN_TEST_LEASE_IDS=${IDGEN_TEST_LEASE_IDS:-$(form 100000 5000000)} \
         IDGEN_TEST_LEASE_KILLS=${IDGEN_TEST_LEASE_KILLS:-$(form 16 100)} \
         tests programs/cli never_twice:: "$(form --ignored --include-ignored)" --nocapture --test-threads 1

@@ -4,6 +4,8 @@
 
 mod bench;
 mod command;
+#[cfg(all(unix, feature = "migrate", feature = "stores", feature = "serve"))]
+mod every_tool;
 mod exports;
 mod first_start;
 #[cfg(all(unix, feature = "stores", feature = "serve"))]

@@ -1,4 +1,4 @@
-//! Tests that the command generates, inspects and converts the ids of every scheme.
+//! Tests how the command generates, inspects and converts ids. `every_tool/` tries each scheme.
 
 use std::collections::HashSet;
 
@@ -13,32 +13,6 @@ fn idgen(arguments: &[&str], input: Vec<u8>) -> String {
     let output = command.args(arguments).write_stdin(input).output().unwrap();
     assert!(output.status.success(), "{arguments:?}: {}", String::from_utf8_lossy(&output.stderr));
     String::from_utf8(output.stdout).unwrap()
-}
-
-#[test]
-fn ids_of_every_scheme_are_distinct_and_ordered() {
-    let mut generated = 0;
-    let listed: Vec<Value> =
-        serde_json::from_str(&idgen(&["schemes", "--json"], Vec::new())).unwrap();
-    for listed in listed.iter().filter(|listed| listed["generates"] == true) {
-        let name = listed["name"].as_str().unwrap();
-        let scheme = &idgen::find(name).unwrap().scheme;
-        let shown = idgen(&["generate", name, "-n", "100000"], Vec::new());
-        let words: Vec<u128> = shown.lines().map(|line| scheme.parse(line).unwrap()).collect();
-        assert_eq!(words.len(), 100_000, "{name}");
-        let ticks = words.iter().map(|&word| scheme.layout.unpack(word).tick);
-        match name {
-            "uuid-v4" => assert!(!words.is_sorted()),
-            // Version 1 stores the low bits of the time first. Its ticks increase, but the ids as
-            // numbers may not.
-            "uuid-v1" => assert!(ticks.is_sorted()),
-            _ => assert!(words.is_sorted(), "{name}"),
-        }
-        let distinct: HashSet<_> = words.iter().collect();
-        assert_eq!(distinct.len(), words.len(), "{name}");
-        generated += 1;
-    }
-    assert_eq!(generated, idgen::catalog().len() - 5, "all but uuid-v3, v5, v8, baidu and sharded");
 }
 
 /// Lamport ids are a plain counter, so the time of day cannot tell a restarted process where to
@@ -124,15 +98,6 @@ fn each_generated_id_has_the_data_of_the_flags() {
         assert!(ids.len() == 5_000 && ids.is_sorted_by(|id, next| id < next), "{line}");
         assert!(ids.iter().all(|id| id % 1_024 == 554), "{line}");
     }
-}
-
-#[test]
-fn a_sharded_id_is_inspected_by_the_name_of_its_scheme() {
-    let id = idgen::Ids::<idgen::instagram::Sharded>::for_test(7).generate_for(42).unwrap();
-    let shown = idgen(&["inspect", "--scheme", "sharded", "--json", &id.to_string()], Vec::new());
-    let shown: Value = serde_json::from_str(&shown).unwrap();
-    assert_eq!([&shown["fields"]["node"], &shown["fields"]["shard"]], [7, 42]);
-    assert_eq!(shown["time"], "2026-01-01T00:00:00Z");
 }
 
 #[test]

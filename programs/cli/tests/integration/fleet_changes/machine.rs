@@ -242,12 +242,23 @@ pub(crate) fn request_with(
     path: &str,
     headers: &str,
 ) -> Option<String> {
+    let (status, body) = exchange(address, method, path, headers)?;
+    (status == 200).then_some(body)
+}
+
+/// Returns the status and the body of the answer, or `None` if the server is gone.
+pub(crate) fn exchange(
+    address: &str,
+    method: &str,
+    path: &str,
+    headers: &str,
+) -> Option<(u16, String)> {
     let (mut connection, mut answer) = (TcpStream::connect(address).ok()?, String::new());
     let head = format!("{headers}Host: localhost\r\nConnection: close\r\nContent-Length: 0");
     connection.write_all(format!("{method} {path} HTTP/1.1\r\n{head}\r\n\r\n").as_bytes()).ok()?;
     connection.read_to_string(&mut answer).ok()?;
     let (head, body) = answer.split_once("\r\n\r\n")?;
-    head.starts_with("HTTP/1.1 200").then(|| body.into())
+    Some((head.split(' ').nth(1)?.parse().ok()?, body.into()))
 }
 
 /// The node id in a snowflake id.

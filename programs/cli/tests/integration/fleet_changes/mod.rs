@@ -13,7 +13,7 @@ mod health;
 mod identity;
 mod load;
 mod losses;
-mod machine;
+pub(crate) mod machine;
 mod moves;
 mod ranges;
 mod recovery;

@@ -110,10 +110,9 @@ impl Recipe {
     /// Adds the recipe's demands to settings, which may come from a lease that the caller has set up
     /// without the recipe.
     pub(crate) fn completed(&self, settings: &Settings) -> Settings {
-        let mut settings = *settings;
-        settings.not_before = settings.not_before.max(self.settings.not_before).max(self.since());
-        settings.spread |= self.settings.spread;
-        settings
+        let mut demands = self.settings;
+        demands.not_before = demands.not_before.max(self.since());
+        settings.with_demands_of(demands)
     }
 
     fn build(&self, settings: &Settings) -> Result<AnyGenerator, BuildError> {

@@ -46,7 +46,7 @@ impl Listed {
     /// Whether the ids are hashes of names, so that no generator makes them.
     #[must_use]
     pub fn is_from_names(&self) -> bool {
-        self.entry.is_some_and(|entry| !entry.generates()) && self.data().is_empty()
+        self.entry.is_some_and(|entry| !entry.makes_ids())
     }
 
     /// Whether a lease keeps the ids apart.

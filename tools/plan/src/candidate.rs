@@ -203,7 +203,10 @@ impl Candidate {
     pub(crate) fn ids_per_tick(&self) -> Option<f64> {
         let counts = matches!(self.basis, Basis::NodeIds | Basis::RandomNode(_));
         let layout = self.layout().filter(|_| counts && self.timebase().is_some())?;
-        Some(values_of(layout.sequence_bits() + self.settings.block_bits))
+        // Unless it asks for a batch, each call then takes a whole tick. `nano128` has enough of them.
+        let takes_ticks = !self.in_catalog && layout.counted() != *layout;
+        let sequence_bits = if takes_ticks { 0 } else { layout.sequence_bits() };
+        Some(values_of(sequence_bits + self.settings.block_bits))
     }
 
     /// Returns how many generators can run at the same time, or `None` if they need no node ids.

@@ -159,7 +159,7 @@ fn reveals(entry: &Entry, words: &[u128]) -> String {
 /// The coordination that a generator needs.
 fn needs(entry: &Entry) -> String {
     let nodes = entry.scheme.capacity().nodes;
-    match (entry.generates() || has_data(&entry.scheme), entry.needs_node()) {
+    match (entry.makes_ids(), entry.needs_node()) {
         (false, _) => "names".into(),
         (true, false) => "nothing".into(),
         (true, true) if nodes == 1 => "one generator".into(),

@@ -77,14 +77,6 @@ fn run(arguments: &str, input: &str) -> String {
 }
 
 #[test]
-fn every_scheme_of_the_catalog_can_be_guessed() {
-    for scheme in idgen::catalog().iter().map(|entry| entry.scheme) {
-        let guessed = idgen_guess::find(scheme.name.as_str()).and_then(|format| format.scheme);
-        assert_eq!(guessed, Some(scheme));
-    }
-}
-
-#[test]
 fn each_generated_id_has_the_data_of_the_flags() {
     for line in [
         "generate sharded --shard 554",

@@ -56,15 +56,16 @@ fn layouts(most_sequence_bits: u32) -> impl Strategy<Value = Layout> {
     fields.prop_filter_map("1 to 12 fields", |it| it.join(":").parse().ok())
 }
 
-/// Schemes that open without a warning. The others can repeat an id, or run ahead of the clock.
+/// Schemes that open, and can keep their promise. Without a lease, a warning says that they cannot.
 fn schemes(most_sequence_bits: u32) -> impl Strategy<Value = Scheme> {
     let nanos = select(&[1, 1_000, 1_000_000, 10_000_000, 1_000_000_000, 86_400_000_000_000][..]);
     let parts = (layouts(most_sequence_bits), prop::option::weighted(0.9, nanos));
-    parts.prop_filter_map("opens without a warning", |(layout, nanos)| {
+    parts.prop_filter_map("keeps its promise", |(layout, nanos)| {
         let tick = if layout.tick_bits() > 0 { nanos.map(Duration::from_nanos) } else { None };
         let timebase = tick.map(|tick| Timebase::new(UnixTime::from_seconds(1_600_000_000), tick));
         let scheme = Scheme { name: Name::new("own"), layout, timebase, text: Form::Hex };
-        Blueprint::new(scheme).is_ok_and(|it| it.warnings().is_empty()).then_some(scheme)
+        let keeps_promise = |it: Blueprint| it.method().needs_lease() || it.warnings().is_empty();
+        Blueprint::new(scheme).is_ok_and(keeps_promise).then_some(scheme)
     })
 }
 

@@ -1,7 +1,5 @@
 //! Tests the set-up instructions that `idgen plan` prints: shell commands, Rust code and SQL.
 
-use idgen::IdScheme;
-
 use super::run::json;
 
 #[test]
@@ -44,28 +42,14 @@ fn embedded_ranges_get_a_sequence_that_fits_the_column() {
     prints(&format!("{load} --machines 2"), "rust", &["idgen::sequence", "RemoteStore"]);
 }
 
-/// Each path below compiles, so the printed one does too.
+/// The tests of `idgen` check that it exports each crate of schemes under that name.
 #[test]
 fn the_rust_names_every_scheme_of_the_catalog_by_its_public_path() {
-    macro_rules! paths {
-        ($($family:ident: $($name:ident)*;)*) => {
-            [$($((
-                <idgen::$family::$name as IdScheme>::NAME,
-                concat!("idgen::", stringify!($family), "::", stringify!($name)),
-            ),)*)*]
-        };
-    }
-    let paths = paths! {
-        snowflake: Snowflake Twitter Discord Mastodon Leaf Baidu Js53;
-        sonyflake: Sonyflake SonyflakeV2;
-        instagram: Instagram;
-        uuid: UuidV1 UuidV4 UuidV6 UuidV7;
-        wide: Nano128 Ulid;
-        lamport: Lamport Hlc;
-    };
     for entry in idgen::catalog().iter().filter(|entry| entry.generates()) {
         let name = entry.scheme.name.as_str();
-        let path = paths.iter().find(|path| path.0 == name).expect(name).1;
+        let parts: Vec<_> = entry.type_name().split("::").collect();
+        let family = parts[0].strip_prefix("idgen_").unwrap().replace("128", "wide");
+        let path = format!("idgen::{family}::{}", parts[parts.len() - 1]);
         let call = match name {
             "hlc" => format!("{path}::clock()"),
             _ => format!("idgen::Ids::<{path}>::from_env()?;\nlet id = ids.generate()?;"),

@@ -3,6 +3,7 @@
 use std::collections::HashSet;
 use std::{fs, thread};
 
+use idgen::clock::{Clock, SystemClock};
 use serde_json::json;
 use tempfile::TempDir;
 
@@ -40,14 +41,15 @@ fn schemes_have_the_names_that_the_command_knows() {
 #[test]
 fn every_scheme_of_the_catalog_is_served() {
     let server = Server::start("");
-    let check = |scheme: idgen::Scheme| {
+    let check = |entry: &idgen::catalog::Entry| {
+        let scheme = entry.scheme;
         let data: String =
             scheme.layout.data_fields().map(|it| format!("&{}=1", it.name())).collect();
         let reply = server.get(&format!("/v1/ids/{}?count=300&format=text{data}", scheme.name));
-        if ["uuid-v3", "uuid-v5", "uuid-v8"].contains(&scheme.name.as_str()) {
+        if !entry.makes_ids() {
             return reply.assert_refused(404, "no generator");
         }
-        if scheme.name.as_str() == "baidu" {
+        if scheme.has_ended(SystemClock.wall()) {
             return reply.assert_refused(410, "has ended");
         }
         let ids: HashSet<_> = reply.text().lines().map(|id| scheme.parse(id).expect(id)).collect();
@@ -59,7 +61,7 @@ fn every_scheme_of_the_catalog_is_served() {
     };
     thread::scope(|scope| {
         for entry in idgen::catalog() {
-            scope.spawn(|| check(entry.scheme));
+            scope.spawn(|| check(entry));
         }
     });
 }

@@ -3,7 +3,7 @@
 use idgen::clock::{Clock, SystemClock};
 use idgen::input::{MAX_ID_BYTES, bare, excerpt};
 use idgen::succession::Succession;
-use idgen::{Recipe, Scheme, UnixTime};
+use idgen::{Recipe, Scheme, Timebase, UnixTime};
 use idgen_guess::{Certainty, Format, Guesser, Reading, Text};
 use serde_json::{Value, json};
 
@@ -107,11 +107,16 @@ fn can_be_served(reading: &Reading<'_>, now: UnixTime) -> bool {
     let Some(scheme) = reading.format.scheme else { return false };
     let is_built_in = idgen::find(scheme.name.as_str()).is_some_and(|it| it.scheme == scheme);
     let oldest = if is_built_in { RECENT_MILLIS } else { i128::MAX };
-    let has_right_time = match reading.time {
-        Some(time) => {
-            (-CLOCKS_APART_MILLIS..=oldest).contains(&(now.as_millis() - time.as_millis()))
+    let is_recent = |time: UnixTime| {
+        (-CLOCKS_APART_MILLIS..=oldest).contains(&(now.as_millis() - time.as_millis()))
+    };
+    let has_right_time = match (reading.time, reading.word) {
+        (Some(time), _) => is_recent(time),
+        // A Lamport counter begins at the microseconds since 1970.
+        (None, Some(word)) if is_built_in => {
+            is_recent(Timebase::UNIX_MICROS.time_of(scheme.layout.unpack(word).tick))
         }
-        None => !is_built_in,
+        (None, _) => true,
     };
     has_right_time && reading.spelling.form() == Some(scheme.text)
 }

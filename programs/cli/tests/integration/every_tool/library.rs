@@ -47,7 +47,7 @@ pub(super) fn with_data(trial: &Trial, ids: AnyIds) -> AnyIds {
 /// Opens a handle whose folder has short windows, so that it starts soon.
 fn open(trial: &Trial) -> Outcome<AnyIds> {
     let mut recipe = Recipe::load_with_data(&trial.name_or_file).map_err(|it| it.to_string())?;
-    recipe.settings.max_wait = Some(idgen_rig::PATIENCE);
+    recipe.settings.max_wait = trial.listed.is_leased().then_some(idgen_rig::PATIENCE);
     let store = FileStore::new(trial.machine.folder()).longest_window(Duration::from_millis(200));
     let lease = Lease::new(Realm::of(trial.scheme), store).settings(recipe.settings);
     let ids = AnyIds::start(recipe, lease.node(trial.node)).map_err(|it| it.to_string())?;

@@ -26,15 +26,15 @@ pub(super) const REFUSALS: &[Refusal] = &[
     // Some subcommands take only names.
     row(&[Schemes, Migrate], is_sample, "invalid value"),
     row(&[Name], |it| !it.is_from_names(), "invalid value"),
-    row(&[Migrate], |it| !is_target_of_migrations(it), "invalid value"),
 
     // No generator makes these ids.
     row(&[Generate, AtTime, Sql, SqlTimes, Bench, Torture, Vote, Lend, Observe, Harness],
         Listed::is_from_names, "made from names"),
     row(&[Serve], Listed::is_from_names, "nor a scheme with a generator"),
     row(&[Flags, Validate, Testkit], Listed::is_from_names, "holds data, which needs a tick"),
-    row(&[Generate, Flags, Bench, Torture, Observe, Harness], has_ended, "have come to an end"),
-    row(&[Serve, Lend], has_ended, "has ended"),
+    row(&[Generate, Flags, Bench, Torture, Serve, Observe, Harness], has_ended, "have come to an end"),
+    row(&[Lend], has_ended, "has ended"),
+    row(&[Migrate], has_ended, "has passed"),
     row(&[Validate], has_ended, "before now"),
     row(&[Sql], has_ended, "every call of the function would fail"),
     row(&[Successor], has_ended, "no room above"),
@@ -42,11 +42,12 @@ pub(super) const REFUSALS: &[Refusal] = &[
 
     // These tools need a time, or ids that begin with it.
     row(&[Flags], is_counter, "needs --epoch"),
-    row(&[Range, Sql, SqlTimes], has_no_time, "no time"),
+    row(&[Range, Sql, SqlTimes, Migrate], has_no_time, "no time"),
     row(&[Range], |it| !it.scheme.layout.is_time_ordered(), "not in the order of their time"),
     row(&[SqlTimes], |it| !has_time_for_sql(it), "do not begin with a time that SQL can read"),
     row(&[AtTime, Sql], |it| !it.data().is_empty(), "each id needs"),
-    row(&[AtTime], |it| !["uuid-v7", "ulid"].contains(&it.name()), "cannot be made for a given time"),
+    row(&[AtTime], |it| !has_time_and_many_random_bits(it), "cannot be made for a given time"),
+    row(&[Migrate], |it| !is_target_of_migrations(it), "not 64 bits of tick, node (2 bits or more)"),
     row(&[Sql], |it| !is_plain_integer(it) && it.name() != "uuid-v7", "not a 64-bit layout with only"),
 
     // Only 64-bit ids can be replaced, and a vote only replaces one plain layout by another.
@@ -111,13 +112,18 @@ fn is_plain_integer(it: &Listed) -> bool {
     !is_wide(it) && !has_payload(it)
 }
 
-fn is_target_of_migrations(it: &Listed) -> bool {
-    let has_lanes = it.scheme.layout.node_bits() >= 2 && it.scheme.layout.sequence_bits() > 0;
-    let is_running = !has_no_time(it) && !has_ended(it);
-    (is_plain_integer(it) && has_lanes && is_running) || it.name() == "uuid-v7"
+fn has_time_and_many_random_bits(it: &Listed) -> bool {
+    let layout = &it.scheme.layout;
+    let has_bits_of_uuid_v7 = layout.sequence_bits() + layout.payload_bits() >= 74;
+    !has_no_time(it) && layout.node_bits() == 0 && has_bits_of_uuid_v7
 }
 
-/// In 128 bits, SQL reads only 48 bits of Unix milliseconds.
+fn is_target_of_migrations(it: &Listed) -> bool {
+    let has_lanes = it.scheme.layout.node_bits() >= 2 && it.scheme.layout.sequence_bits() > 0;
+    (is_plain_integer(it) && has_lanes) || it.name() == "uuid-v7"
+}
+
+/// In 128 bits, SQL reads only a tick of 48 bits at the top.
 fn has_time_for_sql(it: &Listed) -> bool {
     let first = it.scheme.layout.fields()[0];
     !is_wide(it) || (first.kind(), first.bits()) == (Kind::Tick, 48)

@@ -18,7 +18,7 @@ pub(super) fn plan(trial: &Trial) -> Outcome {
     let plan = trial.json(&format!("plan --rate 100/s --machines 3 {}", trial.flag()))?;
     assert_eq!(plan["collisions"].is_null(), trial.listed.is_leased(), "the chance of a repeat");
     if !trial.listed.is_from_names() {
-        let file = plan["setup"]["configuration"].as_str().expect("the plan has no file");
+        let file = plan["setup"]["configuration"].as_str().unwrap();
         assert_eq!(read_config(file).unwrap().scheme, trial.scheme);
     }
     Ok(())
@@ -76,7 +76,7 @@ fn vote(trial: &Trial, change: &str) -> Outcome {
     let is_late = |message: &String| message.contains("later time") || message.contains("at least");
     let propose = |seconds| trial.run(&format!("fleet propose {flag} {change} --in {seconds}s"));
     let mut attempts = [4, 12, 36].into_iter().map(propose);
-    attempts.find(|it| !it.as_ref().is_err_and(is_late)).expect("each proposal came too late")?;
+    attempts.find(|it| !it.as_ref().is_err_and(is_late)).unwrap()?;
 
     trial.machine.ok(&format!("fleet status {flag} --write {}", trial.path("next.toml")));
     let both = read_config(&trial.read("next.toml")).unwrap().succession.unwrap();

@@ -100,7 +100,7 @@ impl Server {
         let header = format!("Authorization: Bearer {TOKEN}\r\n");
         let mut answer = (0, String::new());
         wait_until("the server answers", || {
-            answer = exchange(&self.address, method, path, &header).expect("the server is gone");
+            answer = exchange(&self.address, method, path, &header).unwrap();
             ![429, 503].contains(&answer.0)
         });
         if answer.0 == 200 { Ok(answer.1) } else { Err(answer.1) }

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use idgen::blueprint::Blueprint;
 use idgen::layout::Parts;
 use idgen::lease::{FileStore, Lease, Realm};
 use idgen::{AnyIds, Recipe};
@@ -32,7 +33,11 @@ pub(super) fn harness(trial: &Trial) -> Outcome {
 }
 
 pub(super) fn testkit(trial: &Trial) -> Outcome {
-    idgen::blueprint::Blueprint::new(trial.scheme).map_err(|error| error.to_string())?;
+    let blueprint = Blueprint::new(trial.scheme).map_err(|error| error.to_string())?;
+    // The testkit prints this warning, and is right if it then finds a repeated id.
+    if let (false, Some(warning)) = (blueprint.method().needs_lease(), blueprint.warnings().pop()) {
+        return Err(warning);
+    }
     idgen_testkit::any_layout(trial.scheme);
     Ok(())
 }

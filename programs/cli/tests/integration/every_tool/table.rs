@@ -66,6 +66,7 @@ pub(super) const REFUSALS: &[Refusal] = &[
         "lack a node id or a time"),
     row(&[Lend], has_payload, "not every borrower fills its random bits or data"),
     row(&[Observe], |it| !is_logical_clock(it), "no logical clock"),
+    row(&[Testkit], |it| !it.is_leased() && !is_wide(it), "a repeat is likely"),
     row(&[Bench], has_long_tick, "would mostly wait for the clock"),
 ];
 

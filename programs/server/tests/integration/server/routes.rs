@@ -168,7 +168,7 @@ fn a_served_layout_is_the_first_guess_for_an_id_that_it_can_have_made() {
         let readings = server.get(&format!("/v1/inspect?id={id}")).json()["readings"].take();
         [0, 1].map(|rank| readings[rank]["scheme"].as_str().unwrap_or_default().to_owned())
     };
-    assert_eq!(guesses("00HWDQJH000000000000000001"), ["event", "ulid"]);
+    assert_eq!(guesses("01ARZ3NDEKTSV4RRFFQ69G5FAV"), ["event", "ulid"]);
     // As an event, this id would lie centuries ahead.
     assert_eq!(guesses("71ARZ3NDEKTSV4RRFFQ69G5FAV")[0], "ulid");
     // As a snowflake, this id of Discord would be from 2021.

@@ -172,10 +172,19 @@ impl Candidate {
         self.basis == Basis::NodeIds && self.timebase().is_none()
     }
 
+    /// Whether a generator can observe the ids of others, even if their clocks disagree. With a time,
+    /// that needs the drift of a hybrid clock.
+    pub(crate) fn is_logical_clock(&self) -> bool {
+        let has_own_line = matches!(self.basis, Basis::NodeIds | Basis::RandomNode(_));
+        let has_drift = self.is_one_of(&["hlc"]) || self.drift() >= HLC_DRIFT;
+        let bears_skew = self.timebase().is_none() || has_drift;
+        has_own_line && bears_skew && self.layout().is_some_and(Layout::is_causal)
+    }
+
     /// Whether a ticket server can make these ids. It observes no id, and leases any node id instead of
     /// a shard's.
     pub(crate) fn can_be_served(&self, load: &Load) -> bool {
-        let must_observe = load.wants(Wish::Causal) && self.is_one_of(&["hlc", "lamport"]);
+        let must_observe = load.wants(Wish::Causal) && self.is_logical_clock();
         !must_observe && self.shards(load).is_none()
     }
 
@@ -194,7 +203,10 @@ impl Candidate {
     pub(crate) fn ids_per_tick(&self) -> Option<f64> {
         let counts = matches!(self.basis, Basis::NodeIds | Basis::RandomNode(_));
         let layout = self.layout().filter(|_| counts && self.timebase().is_some())?;
-        Some(values_of(layout.sequence_bits() + self.settings.block_bits))
+        // Unless it asks for a batch, each call then takes a whole tick. `nano128` has enough of them.
+        let takes_ticks = !self.in_catalog && layout.counted() != *layout;
+        let sequence_bits = if takes_ticks { 0 } else { layout.sequence_bits() };
+        Some(values_of(sequence_bits + self.settings.block_bits))
     }
 
     /// Returns how many generators can run at the same time, or `None` if they need no node ids.

@@ -3,6 +3,7 @@
 use std::collections::HashSet;
 use std::{fs, thread};
 
+use idgen::clock::{Clock, SystemClock};
 use serde_json::json;
 use tempfile::TempDir;
 
@@ -40,14 +41,15 @@ fn schemes_have_the_names_that_the_command_knows() {
 #[test]
 fn every_scheme_of_the_catalog_is_served() {
     let server = Server::start("");
-    let check = |scheme: idgen::Scheme| {
+    let check = |entry: &idgen::catalog::Entry| {
+        let scheme = entry.scheme;
         let data: String =
             scheme.layout.data_fields().map(|it| format!("&{}=1", it.name())).collect();
         let reply = server.get(&format!("/v1/ids/{}?count=300&format=text{data}", scheme.name));
-        if ["uuid-v3", "uuid-v5", "uuid-v8"].contains(&scheme.name.as_str()) {
+        if !entry.makes_ids() {
             return reply.assert_refused(404, "no generator");
         }
-        if scheme.name.as_str() == "baidu" {
+        if scheme.has_ended(SystemClock.wall()) {
             return reply.assert_refused(410, "has ended");
         }
         let ids: HashSet<_> = reply.text().lines().map(|id| scheme.parse(id).expect(id)).collect();
@@ -59,7 +61,7 @@ fn every_scheme_of_the_catalog_is_served() {
     };
     thread::scope(|scope| {
         for entry in idgen::catalog() {
-            scope.spawn(|| check(entry.scheme));
+            scope.spawn(|| check(entry));
         }
     });
 }
@@ -152,6 +154,25 @@ fn a_configured_generator_is_the_default_and_its_ids_are_inspected() {
     assert!(found.json()["readings"][0]["fields"].as_array().unwrap().contains(&till));
     let guessed = server.get("/v1/inspect?id=017F22E2-79B0-7CC3-98C4-DC0C0C07398F").json();
     assert_eq!(guessed["readings"][0]["scheme"], "uuid-v7");
+}
+
+#[test]
+fn a_served_layout_is_the_first_guess_for_an_id_that_it_can_have_made() {
+    let folder = TempDir::new().unwrap();
+    let scheme = "[scheme]\nname = 'event'\nlayout = 'tick=44:sequence=20:random=64'\n\
+                  epoch = 2024-01-01\ntick = '1ms'\ntext = 'base32'";
+    fs::write(folder.path().join("event.toml"), scheme).unwrap();
+    let server =
+        Server::start_in(folder, "", &["--generator", "event.toml", "--generator", "snowflake"]);
+    let guesses = |id: &str| {
+        let readings = server.get(&format!("/v1/inspect?id={id}")).json()["readings"].take();
+        [0, 1].map(|rank| readings[rank]["scheme"].as_str().unwrap_or_default().to_owned())
+    };
+    assert_eq!(guesses("01ARZ3NDEKTSV4RRFFQ69G5FAV"), ["event", "ulid"]);
+    // As an event, this id would lie centuries ahead.
+    assert_eq!(guesses("71ARZ3NDEKTSV4RRFFQ69G5FAV")[0], "ulid");
+    // As a snowflake, this id of Discord would be from 2021.
+    assert_eq!(guesses("175928847299117063")[0], "discord");
 }
 
 #[test]

@@ -8,7 +8,7 @@ step_postgres() {
     # each test uses all cores.
     IDGEN_TEST_POSTGRES_IDS=${IDGEN_TEST_POSTGRES_IDS:-$(form 240000 5000000)} \
         tests idgen --ignored --test-threads 1 postgres::
-    tests programs/cli --ignored --test-threads 1 sql:: sql_times::
+    tests programs/cli --ignored --test-threads 1 sql:: sql_times:: --skip sql::released::
 }
 
 step_databases() {

@@ -44,10 +44,11 @@ step_released() {
     start_etcd
     start_zookeeper
     need_debian pgbouncer /usr/sbin/pgbouncer
+    need_debian postgresql-client psql
     for release in "${releases[@]}"; do
         [[ -n ${IDGEN_TEST_RELEASES:-} ]] || build_release "$release"
         export IDGEN_TEST_RELEASED=$programs/$release/idgen
-        tests programs/cli --ignored fleet_changes::scripts:: released::an_upgrade
+        tests programs/cli --ignored fleet_changes::scripts:: released::an_upgrade sql::released::
     done
     # The earlier releases have no `store setup`.
     need_debian openssl openssl

@@ -3,6 +3,7 @@
 //! [`Postgres`] writes a generator for any 64-bit scheme, [`postgres_uuid_v7`] one for UUIDv7, and
 //! [`Times`] the conversions between ids and times. This module does not connect to a database.
 
+mod column;
 mod error;
 mod name;
 mod postgres;

@@ -9,14 +9,19 @@ use idgen_core::generator::wait::DEFAULT_MAX_WAIT;
 use idgen_core::layout::{Field, Kind, Parts};
 use idgen_core::{Name, Scheme, Timebase};
 
+use super::column::ColumnDefault;
 use super::error::SqlError;
-use super::text::{fill, identifier, literal, table_name, unquoted};
+use super::text::{delimiter, fill, identifier, literal, unquoted};
 
 /// The script. Names in double braces are replaced by values.
 const TEMPLATE: &str = include_str!("postgres.sql");
 
-/// The end of the script, if the function is to be a column's default.
-const COLUMN_TEMPLATE: &str = include_str!("column.sql");
+/// The check that runs before the script replaces a function. It recognises an unchanged layout by
+/// the values `tick_arithmetic` and `id_expression` in the old function, so keep their spelling.
+const REPLACEMENT_TEMPLATE: &str = include_str!("replacement.sql");
+
+/// The query for the ids that a column must be able to hold.
+const SAMPLES_TEMPLATE: &str = include_str!("samples.sql");
 
 /// The first of the advisory lock's two keys: the bytes of `idgn`. The second key is the OID of the
 /// sequence that stores the last position.
@@ -31,6 +36,9 @@ const LOCK_CLASS: u32 = u32::from_be_bytes(*b"idgn");
 ///
 /// The script needs PostgreSQL 10 or later, but no extension and no special role. It works for
 /// every 64-bit scheme that has only tick, node and sequence fields.
+///
+/// The script can run again. If it replaces a working function that has another layout, epoch or
+/// tick, it fails unless the ids go on rising.
 ///
 /// | setting | default |
 /// |---|---|
@@ -104,7 +112,7 @@ impl Postgres {
 
     /// Makes the function the default of this column, which should have the type BIGINT. The script
     /// fails if the column's type would reject or change today's ids, and warns if that holds only
-    /// for later ids.
+    /// for later ids. Read a new row's id with `RETURNING`, because `lastval()` does not return it.
     ///
     /// Write the table as `orders` or `shop.orders`. If a name contains a dot, put it in quotes:
     /// `shop."orders.2024"`. Names keep their letter case.
@@ -153,8 +161,27 @@ impl Postgres {
     /// If the function does not support the scheme, the node id is out of range, or a name is
     /// invalid.
     pub fn script(&self) -> Result<String, SqlError> {
+        let mut values = self.values()?;
+        let check = fill(REPLACEMENT_TEMPLATE, &values);
+        values.push(("replacement_check", check.trim_end().into()));
+        let script = fill(TEMPLATE, &values);
+        let Some((table, column)) = &self.column else { return Ok(script) };
+        let default = ColumnDefault {
+            scheme: self.scheme.name.as_str(),
+            function: &self.name()?,
+            id_type: "bigint",
+            cast_back: "bigint",
+            samples: &fill(SAMPLES_TEMPLATE, &values),
+        };
+        Ok(format!("{script}\n{}", default.statement(table, column)?))
+    }
+
+    /// The values for the templates, by the names of their placeholders.
+    fn values(&self) -> Result<Vec<(&'static str, String)>, SqlError> {
         let Scheme { name, layout, .. } = self.scheme;
         let plan = Arithmetic::compute(self)?;
+        let per_tick = plan.per_tick;
+        let function = self.name()?;
         let position = self.object("_position")?;
         let era = self.object("_era")?;
         let node = (layout.node_bits() > 0).then_some(self.node);
@@ -164,16 +191,23 @@ impl Postgres {
         let offsets = self.spread.then(|| self.scheme.spread_offsets()).transpose();
         let offset = offsets.map_err(SqlError::Spread)?.map(|count| {
             let random = format!("pg_catalog.floor(pg_catalog.random() * {count})::bigint");
-            format!(" + CASE WHEN last >= lowest - {count} THEN 0 ELSE {random} END")
+            format!(" + CASE WHEN last >= tick * {per_tick} - {count} THEN 0 ELSE {random} END")
         });
-        let mut values = vec![
+        // `date_part` computes in floating point, and so is faster than `extract`. Rounding gives
+        // the exact microsecond until the year 2106, and is at most a few microseconds off later.
+        let micros = format!("(pg_catalog.date_part('epoch', {}) * 1000000)::bigint", self.clock);
+        let tick_arithmetic = format!("- ({})) / {}", plan.epoch_micros, plan.tick_micros);
+        let texts = [self.schema.as_str(), self.clock.as_str()];
+        Ok(vec![
             ("offset", offset.unwrap_or_default()),
             ("scheme", name.to_string()),
-            ("mark", self.body_delimiter()),
+            ("mark", delimiter("idgen", &texts)),
+            ("outer_mark", delimiter("idgen_install", &texts)),
             ("of_node", of_node),
             ("holder", holder),
             ("layout", layout.to_string()),
-            ("function", self.object("")?),
+            ("signature_literal", literal(&format!("{function}()"))),
+            ("function", function),
             ("schema", identifier(&self.schema)?),
             ("position_name", position.clone()),
             ("position_literal", literal(&position)),
@@ -181,38 +215,18 @@ impl Postgres {
             ("era_literal", literal(&era)),
             ("era", era),
             ("comment_literal", literal(&comment)),
-            ("clock", self.clock.clone()),
+            ("clock_tick", format!("({micros} {tick_arithmetic}")),
+            ("tick_arithmetic", tick_arithmetic),
             ("lock_class", LOCK_CLASS.to_string()),
-            ("per_tick", plan.per_tick.to_string()),
-            ("sequence_mask", (plan.per_tick - 1).to_string()),
+            ("per_tick", per_tick.to_string()),
+            ("sequence_mask", (per_tick - 1).to_string()),
             ("last_tick", plan.last_tick.to_string()),
+            ("last_position", (plan.last_tick * per_tick + (per_tick - 1)).to_string()),
             ("drift", plan.drift.to_string()),
             ("max_lead", plan.max_lead.to_string()),
             ("max_wait_millis", plan.max_wait_millis.to_string()),
-            ("epoch_micros", plan.epoch_micros.to_string()),
-            ("tick_micros", plan.tick_micros.to_string()),
             ("id_expression", plan.id_expression),
-        ];
-        let Some((table, column)) = &self.column else { return Ok(fill(TEMPLATE, &values)) };
-        let table = table_name(table)?;
-        values.extend([
-            ("table_literal", literal(&table)),
-            ("table", table),
-            ("column_literal", literal(column)),
-            ("column", identifier(column)?),
-        ]);
-        Ok(fill(&[TEMPLATE, COLUMN_TEMPLATE].concat(), &values))
-    }
-
-    /// The dollar-quote delimiter around the script's blocks of code. It occurs nowhere in them.
-    fn body_delimiter(&self) -> String {
-        let mut mark = String::from("$idgen$");
-        let mut texts = vec![&self.schema, &self.clock];
-        texts.extend(self.column.iter().flat_map(|(table, column)| [table, column]));
-        while texts.iter().any(|text| text.contains(&mark)) {
-            mark.insert(1, '_');
-        }
-        mark
+        ])
     }
 
     /// The quoted name of the function or of one of its sequences.

@@ -44,6 +44,15 @@ pub(super) fn literal(text: &str) -> String {
     }
 }
 
+/// Returns a dollar-quote delimiter that ends in `name`, and occurs in none of the texts.
+pub(super) fn delimiter(name: &str, texts: &[&str]) -> String {
+    let mut mark = format!("${name}$");
+    while texts.iter().any(|text| text.contains(&mark)) {
+        mark.insert(1, '_');
+    }
+    mark
+}
+
 /// Replaces the template's placeholders with the values. Placeholders inside a value are not
 /// expanded.
 ///

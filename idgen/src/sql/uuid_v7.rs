@@ -1,10 +1,18 @@
 //! Writes a function that generates UUIDv7 in PostgreSQL before version 18.
 
+use super::column::ColumnDefault;
 use super::error::SqlError;
-use super::text::{fill, identifier, table_name, unquoted};
+use super::text::{fill, identifier, unquoted};
+
+/// The expression that makes an id. `uuid_v7.sql` explains it.
+const EXPRESSION: &str = "(overlay(
+        lpad(to_hex((date_part('epoch', clock_timestamp()) * 1000000)::bigint * 512 / 125), 15, '0')
+        PLACING '7' FROM 13 FOR 0)
+        || encode(substring(uuid_send(gen_random_uuid()) FROM 9), 'hex'))::uuid";
 
 /// Returns a script for PostgreSQL 13 or later that creates `idgen_uuid_v7()` in this schema. With a
-/// table and its column, the function becomes that column's default.
+/// table and its column, the function becomes that column's default. The script fails if the column's
+/// type cannot hold a UUID.
 ///
 /// # Errors
 /// If PostgreSQL would refuse or shorten a name.
@@ -12,7 +20,7 @@ use super::text::{fill, identifier, table_name, unquoted};
 /// # Example
 /// ```
 /// let script = idgen::sql::postgres_uuid_v7("public", Some(("orders", "id")))?;
-/// assert!(script.ends_with("SET DEFAULT \"public\".\"idgen_uuid_v7\"();\n"));
+/// assert!(script.contains(r#"SET DEFAULT "public"."idgen_uuid_v7"();"#));
 /// # Ok::<(), idgen::sql::SqlError>(())
 /// ```
 pub fn postgres_uuid_v7(
@@ -20,9 +28,16 @@ pub fn postgres_uuid_v7(
     default_of: Option<(&str, &str)>,
 ) -> Result<String, SqlError> {
     let function = format!("{}.\"idgen_uuid_v7\"", identifier(&unquoted(schema.into()))?);
-    let script = fill(include_str!("uuid_v7.sql"), &[("function", function.clone())]);
+    let values = [("function", function.clone()), ("expression", EXPRESSION.into())];
+    let script = fill(include_str!("uuid_v7.sql"), &values);
     let Some((table, column)) = default_of else { return Ok(script) };
-    let table = table_name(table)?;
-    let column = identifier(&unquoted(column.into()))?;
-    Ok(format!("{script}\nALTER TABLE {table} ALTER COLUMN {column} SET DEFAULT {function}();\n"))
+    let default = ColumnDefault {
+        scheme: "uuid-v7",
+        function: &function,
+        id_type: "uuid",
+        // The cast to text removes the spaces that pad a `char(40)`.
+        cast_back: "text::uuid",
+        samples: &format!("SELECT {EXPRESSION} AS id, false AS is_future"),
+    };
+    Ok(format!("{script}\n{}", default.statement(table, &unquoted(column.into()))?))
 }

@@ -4,12 +4,12 @@
 -- The function takes a random UUID, and replaces its first 64 bits: 48 with the milliseconds since 1970,
 -- 4 with the version, and 12 with the fraction of the millisecond (section 6.2, method 3). So ids sort
 -- by their microsecond, unless the clock steps back. The 62 random bits keep them apart.
+--
+-- Microseconds * 512 / 125 is the time in 4096ths of a millisecond, which has 15 hexadecimal digits. The
+-- version goes before the last three. The body is one expression without a subquery, so that PostgreSQL
+-- can inline it. It reads the clock once, so that the millisecond and its fraction belong together.
 CREATE OR REPLACE FUNCTION {{function}}() RETURNS uuid
 LANGUAGE sql VOLATILE PARALLEL SAFE
 AS $idgen$
-    SELECT encode(
-        int8send(micros / 1000 * 65536 + 7 * 4096 + micros % 1000 * 4096 / 1000)
-            || substring(uuid_send(gen_random_uuid()) FROM 9),
-        'hex')::uuid
-    FROM (SELECT (extract(epoch FROM clock_timestamp()) * 1000000)::bigint AS micros) AS now
+    SELECT {{expression}}
 $idgen$;

@@ -30,6 +30,9 @@ unique across sessions and transactions, even if the clock is set back; comments
 why, and under which conditions. No other database or program may use the same node id. The \
 function takes no lease, so the command warns if a store may grant its node id.
 
+You can run the script again. If the layout, epoch or tick of a working function has changed, the \
+script fails unless the ids go on rising.
+
 With --times, the script has two other functions: idgen_SCHEME_time(id) returns the time of an id, \
 and idgen_SCHEME_first(time) the first id of a time. The script for uuid-v7 always has them.
 
@@ -218,6 +221,13 @@ fn postgres(
                 leases.warning(&scheme.layout, &[node], "--node").filter(|_| bits > 0)
             {
                 note(&format!("the function takes no lease; {}", warning.lines().join("\n")));
+            }
+            if arguments.column.is_some() {
+                note(
+                    "read a new row's id with INSERT ... RETURNING; lastval() and the \
+                     lastInsertId() of PDO and Doctrine return another number, which can be an old \
+                     row's key",
+                );
             }
             Ok(script)
         }

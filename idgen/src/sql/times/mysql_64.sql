@@ -9,9 +9,10 @@ RETURN TIMESTAMP '1970-01-01 00:00:00'
     + INTERVAL CAST(id >> {{shift}} & {{tick_mask}} AS SIGNED) * {{tick_micros}} + ({{epoch_micros}}) MICROSECOND;
 
 -- The least id whose time is not before `utc`. The ids of a period are those with
--- id >= first(start) AND id < first(end).
+-- id >= first(start) AND id < first(end). If no such id fits a BIGINT, the result is the greatest BIGINT.
 DROP FUNCTION IF EXISTS {{first}};
 CREATE FUNCTION {{first}}(utc DATETIME(6)) RETURNS BIGINT
 DETERMINISTIC NO SQL SQL SECURITY INVOKER
-RETURN (GREATEST(TIMESTAMPDIFF(MICROSECOND, '1970-01-01', utc) - ({{epoch_micros}}), 0) + {{tick_micros}} - 1)
-    DIV {{tick_micros}} * {{weight}} + {{least}};
+RETURN LEAST(9223372036854775807, CAST(
+    (GREATEST(TIMESTAMPDIFF(MICROSECOND, '1970-01-01', utc) - ({{epoch_micros}}), 0) + {{tick_micros}} - 1)
+        DIV {{tick_micros}} AS DECIMAL(40)) * {{weight}} + {{least}});

@@ -14,11 +14,11 @@ AS $idgen$
 $idgen$;
 
 -- The least id whose time is not before `at`. The ids of a period are those with
--- id >= first(start) AND id < first(end).
+-- id >= first(start) AND id < first(end). A time after the last tick, such as 'infinity', counts as that tick.
 CREATE OR REPLACE FUNCTION {{first}}(at timestamptz) RETURNS uuid
 LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
 AS $idgen$
     SELECT (lpad(to_hex(least(tick, {{tick_mask}})), 12, '0') || '{{least_hex}}')::uuid
-    FROM (SELECT (greatest((extract(epoch FROM at - timestamptz 'epoch') * 1000000)::bigint
-        - ({{epoch_micros}}), 0) + {{tick_micros}} - 1) / {{tick_micros}} AS tick) AS counted
+    FROM (SELECT (least(greatest(extract(epoch FROM at AT TIME ZONE 'UTC') * 1000000, {{epoch_micros}}), 9e18)::bigint
+        - ({{epoch_micros}}) + {{tick_micros}} - 1) / {{tick_micros}} AS tick) AS counted
 $idgen$;

@@ -12,12 +12,13 @@ AS $idgen$
 $idgen$;
 
 -- The least id whose time is not before `at`. The ids of a period are those with
--- id >= first(start) AND id < first(end).
+-- id >= first(start) AND id < first(end). If no such id fits a bigint, as for 'infinity', the result is
+-- the greatest bigint.
 CREATE OR REPLACE FUNCTION {{first}}(at timestamptz) RETURNS bigint
 LANGUAGE sql IMMUTABLE PARALLEL SAFE
 AS $idgen$
-    SELECT CASE WHEN at IS NOT NULL THEN
-        (greatest((extract(epoch FROM at - timestamptz 'epoch') * 1000000)::bigint - ({{epoch_micros}}), 0)
-            + {{tick_micros}} - 1) / {{tick_micros}} * {{weight}} + {{least}}
+    SELECT CASE WHEN at IS NOT NULL THEN least(9223372036854775807, div(
+        least(greatest(extract(epoch FROM at AT TIME ZONE 'UTC') * 1000000, {{epoch_micros}}), 9e18)::bigint::numeric
+            - ({{epoch_micros}}) + {{tick_micros}} - 1, {{tick_micros}}) * {{weight}} + {{least}})::bigint
     END
 $idgen$;

@@ -1,14 +1,12 @@
 //! Tests which columns the script accepts for the function's ids.
 
-use std::sync::{Arc, Mutex};
-
 use idgen::Scheme;
 use idgen::instagram::Instagram;
 use idgen::snowflake::Js53;
+use idgen::sql::postgres_uuid_v7;
 use postgres::error::SqlState;
-use postgres::{Config, NoTls};
 
-use super::harness::{Sandbox, ids};
+use super::harness::{Sandbox, ids, warnings_of};
 
 /// At this time, Instagram's ids have 18 digits.
 const CLOCK: &str = "timestamptz '2013-01-01Z'";
@@ -21,14 +19,15 @@ fn install(sandbox: &mut Sandbox, scheme: Scheme, create: &str) -> Result<String
     if scheme == Scheme::of::<Instagram>() {
         function = function.clock(CLOCK);
     }
-    let warnings = Arc::new(Mutex::new(String::new()));
-    let mut config: Config = std::env::var("IDGEN_TEST_POSTGRES").unwrap().parse().unwrap();
-    let seen = Arc::clone(&warnings);
-    config.notice_callback(move |notice| seen.lock().unwrap().push_str(notice.message()));
-    let mut client = config.connect(NoTls).unwrap();
-    let script = function.script().unwrap();
-    client.batch_execute(&format!("SET client_min_messages = warning; {path}; {script}"))?;
-    Ok(warnings.lock().unwrap().clone())
+    warnings_of(&format!("{path}; {}", function.script().unwrap()))
+}
+
+/// Like `install`, for the function that makes UUIDs.
+fn install_uuid_v7(sandbox: &mut Sandbox, create: &str) -> Result<String, postgres::Error> {
+    let path = format!(r#"SET search_path = "{}""#, sandbox.schema);
+    sandbox.run(&format!("{path}; DROP TABLE IF EXISTS t CASCADE; {create}"));
+    let script = postgres_uuid_v7(&sandbox.schema, Some(("t", "id"))).unwrap();
+    warnings_of(&format!("{path}; {script}"))
 }
 
 #[track_caller]
@@ -111,4 +110,45 @@ fn the_names_of_table_and_column_stay_text() {
     sandbox.install(&function);
     let insert = format!(r#"INSERT INTO {table} DEFAULT VALUES RETURNING "{column}""#);
     assert!(ids(&mut sandbox.client, &insert)[0] > 0);
+
+    sandbox.run(&format!(r#"ALTER TABLE {table} ALTER "{column}" TYPE text"#));
+    sandbox.run(&postgres_uuid_v7(&sandbox.schema, Some((&table, column))).unwrap());
+    let insert =
+        format!(r#"INSERT INTO {table} DEFAULT VALUES RETURNING length("{column}")::int8"#);
+    assert_eq!(ids(&mut sandbox.client, &insert), [36]);
+}
+
+#[test]
+#[ignore = "needs a server: scripts/test postgres"]
+fn the_error_for_an_identity_column_names_a_statement_that_helps() {
+    let mut sandbox = Sandbox::new("identity");
+    for kind in ["BY DEFAULT", "ALWAYS"] {
+        let create = format!("CREATE TABLE t (id bigint GENERATED {kind} AS IDENTITY)");
+        let error = install(&mut sandbox, Scheme::of::<Instagram>(), &create).unwrap_err();
+        let (_, advice) = error.as_db_error().unwrap().message().split_once("run: ").unwrap();
+        assert_eq!(advice, "ALTER TABLE t ALTER COLUMN id DROP IDENTITY");
+        install(&mut sandbox, Scheme::of::<Instagram>(), &format!("{create}; {advice}")).unwrap();
+        assert_distinct_ids(&mut sandbox);
+    }
+}
+
+#[test]
+#[ignore = "needs a server: scripts/test postgres"]
+fn the_function_for_uuids_needs_a_column_that_holds_them() {
+    let mut sandbox = Sandbox::new("uuid columns");
+    let schema = &sandbox.schema;
+    sandbox.run(&format!(
+        r#"CREATE DOMAIN "{schema}".v4 AS uuid CHECK (substr(VALUE::text, 15, 1) = '4');
+           CREATE DOMAIN "{schema}".v7 AS uuid CHECK (substr(VALUE::text, 15, 1) = '7')"#
+    ));
+    for narrow in ["varchar(32)", "char(35)", "bigint", "bytea", "v4"] {
+        let create = format!("CREATE TABLE t (id {narrow})");
+        let error = install_uuid_v7(&mut sandbox, &create).expect_err(&create);
+        assert_eq!(error.code(), Some(&SqlState::DATATYPE_MISMATCH), "{create}: {error:?}");
+    }
+    for wide in ["uuid", "text", "varchar(36)", "char(40)", "v7"] {
+        let create = format!("CREATE TABLE t (id {wide})");
+        assert_eq!(install_uuid_v7(&mut sandbox, &create).unwrap(), "");
+        assert_distinct_ids(&mut sandbox);
+    }
 }

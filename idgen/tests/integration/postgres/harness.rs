@@ -1,23 +1,41 @@
 //! Shared parts of the tests: a temporary schema, a fake clock stored in a table, and sessions.
 
 use std::collections::HashSet;
-use std::env;
-use std::sync::Barrier;
-use std::thread;
+use std::fs::{self, DirEntry};
+use std::sync::{Arc, Barrier, Mutex};
+use std::{env, io, thread};
 
 use idgen::Scheme;
 use idgen::sql::Postgres;
-use postgres::{Client, NoTls};
+use postgres::{Client, Config, NoTls};
 
 pub(crate) const SESSIONS: usize = 12;
 
-pub(crate) fn connect() -> Client {
+/// The expression with which a script reads the time by default.
+pub(crate) const REAL_CLOCK: &str = "pg_catalog.clock_timestamp()";
+
+fn server() -> Config {
     let server = env::var("IDGEN_TEST_POSTGRES")
         .unwrap_or_else(|_| panic!("IDGEN_TEST_POSTGRES is not set: run scripts/test postgres"));
-    let mut client = Client::connect(&server, NoTls).unwrap();
+    server.parse().unwrap()
+}
+
+pub(crate) fn connect() -> Client {
+    let mut client = server().connect(NoTls).unwrap();
     // If a lock is left behind, the test fails instead of waiting forever.
-    client.batch_execute("SET lock_timeout = '10s'").unwrap();
+    client.batch_execute("SET lock_timeout = '10s'; SET statement_timeout = '60s'").unwrap();
     client
+}
+
+/// Runs the SQL in a new session, and returns its warnings.
+pub(crate) fn warnings_of(sql: &str) -> Result<String, postgres::Error> {
+    let warnings = Arc::new(Mutex::new(String::new()));
+    let seen = Arc::clone(&warnings);
+    let mut config = server();
+    config.notice_callback(move |notice| seen.lock().unwrap().push_str(notice.message()));
+    let mut client = config.connect(NoTls).unwrap();
+    client.batch_execute(&format!("SET client_min_messages = warning; {sql}"))?;
+    Ok(warnings.lock().unwrap().clone())
 }
 
 /// A database schema for one test. Dropping the `Sandbox` also drops the schema.
@@ -153,21 +171,22 @@ pub(crate) fn repeats(made: &[Vec<i64>]) -> usize {
 /// Returns the SQL function from the article *Sharding & IDs at Instagram* (2012), changed to get
 /// the time from the expression `clock`.
 pub(crate) fn published(schema: &str, clock: &str) -> String {
-    format!(
-        r#"CREATE SEQUENCE "{schema}".table_id_seq;
-           CREATE FUNCTION "{schema}".next_id(OUT result bigint) AS $$
-           DECLARE
-               our_epoch bigint := 1314220021721;
-               seq_id bigint;
-               now_millis bigint;
-               shard_id int := 5;
-           BEGIN
-               SELECT nextval('"{schema}".table_id_seq') % 1024 INTO seq_id;
-               SELECT FLOOR(EXTRACT(EPOCH FROM {clock}) * 1000) INTO now_millis;
-               result := (now_millis - our_epoch) << 23;
-               result := result | (shard_id << 10);
-               result := result | (seq_id);
-           END;
-           $$ LANGUAGE PLPGSQL"#
-    )
+    include_str!("../../fixtures/instagram.sql")
+        .replace(r#""published""#, &format!(r#""{schema}""#))
+        .replace("clock_timestamp()", clock)
+}
+
+/// Returns each different script that a release wrote for snowflakes of node 7. The scripts are
+/// changed to use this schema, and to get the time from the expression `clock`.
+pub(crate) fn released_scripts(schema: &str, clock: &str) -> Vec<String> {
+    let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/released");
+    let script = |entry: io::Result<DirEntry>| {
+        fs::read_to_string(entry.unwrap().path())
+            .unwrap()
+            .replace(r#""released""#, &format!(r#""{schema}""#))
+            .replace(REAL_CLOCK, clock)
+    };
+    let scripts: Vec<_> = fs::read_dir(folder).unwrap().map(script).collect();
+    assert!(!scripts.is_empty(), "no release has a fixture");
+    scripts
 }

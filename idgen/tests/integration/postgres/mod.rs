@@ -5,18 +5,19 @@
 
 mod columns;
 mod harness;
+mod races;
+mod replacing;
 
 use std::env;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
-use std::thread::{self, ScopedJoinHandle};
+use std::thread;
 use std::time::Duration;
 
 use idgen::clock::{Clock, SystemClock};
 use idgen::instagram::Instagram;
 use idgen::snowflake::Snowflake;
 use idgen::sql::Postgres;
-use idgen::{Name, Scheme, UnixTime};
-use idgen_testkit::Deadline;
+use idgen::{Scheme, UnixTime};
 use postgres::{Client, error::SqlState};
 
 use harness::{SESSIONS, Sandbox, connect, ids, ids_of_sessions, next_id, published, repeats};
@@ -334,77 +335,6 @@ fn cancelled_statements_leave_no_lock_and_repeat_nothing() {
     assert!(clients.iter_mut().all(|client| !client.is_closed()));
     let held = "SELECT count(*) FROM pg_locks WHERE locktype = 'advisory' AND classid = 1768187758";
     assert_eq!(ids(&mut sandbox.client, held), [0]);
-}
-
-/// Forces a race in which two sessions could get the same id:
-///
-/// 1. Session `draws` reads the clock, and is paused just before it calls `nextval` on the counter.
-/// 2. The clock moves to the next tick. Session `raises` decides to set the counter to the first
-///    value of that tick, and is paused just before it calls `setval`.
-/// 3. `draws` continues, and `nextval` returns the very value that `raises` is about to use.
-///
-/// `draws` must discard that value. To detect the race, it reads a second sequence, `era`, which
-/// changes before and after each `setval`.
-#[test]
-#[ignore = "needs a server: scripts/test postgres"]
-fn a_number_taken_during_a_raising_is_not_used() {
-    let scheme = Scheme {
-        name: Name::new("narrow"),
-        layout: "unused=1:tick=51:node=10:sequence=2".parse().unwrap(),
-        ..Scheme::of::<Snowflake>()
-    };
-    let mut sandbox = Sandbox::new("overlap");
-    let clock = sandbox.scripted_clock("2024-01-01T00:00:00Z");
-    let function = sandbox.function(scheme, 3).clock(clock);
-    let mut script = function.script().unwrap();
-    for (gate, place) in [(1, "claimed := pg_catalog.nextval"), (2, "claimed := pg_catalog.setval")]
-    {
-        assert_eq!(script.matches(place).count(), 1, "{place}");
-        let gated = format!(
-            "PERFORM pg_advisory_lock_shared(4242, {gate}); PERFORM \
-             pg_advisory_unlock_shared(4242, {gate});\n{place}"
-        );
-        script = script.replace(place, &gated);
-    }
-    sandbox.run(&script);
-    let call = format!("{}()", function.name().unwrap());
-    for _ in 0..4 {
-        next_id(&mut sandbox.client, &call).unwrap(); // all ids of the tick
-    }
-    let waits_at = |client: &mut Client, gate: &str| {
-        let waiting = format!(
-            "SELECT count(*) FROM pg_locks WHERE NOT granted AND locktype = 'advisory' AND {gate}"
-        );
-        ids(client, &waiting) == [1]
-    };
-    // Waits until `session` is blocked on the lock that `gate` selects. Also stops waiting if the
-    // session's thread has ended. That means that it failed, and `join` will report the error.
-    let until = |client: &mut Client, gate: &str, session: &ScopedJoinHandle<'_, i64>| {
-        let deadline = Deadline::start();
-        while !session.is_finished() && !waits_at(client, gate) {
-            deadline.check();
-            thread::yield_now();
-        }
-    };
-    sandbox.run("SELECT pg_advisory_lock(4242, 1), pg_advisory_lock(4242, 2)");
-    let (draws, raises) = thread::scope(|scope| {
-        let session = || next_id(&mut connect(), &call).unwrap();
-        let draws = scope.spawn(session);
-        until(&mut sandbox.client, "classid = 4242 AND objid = 1", &draws);
-        sandbox.set_clock("at + interval '1 ms'");
-        let raises = scope.spawn(session);
-        until(&mut sandbox.client, "classid = 4242 AND objid = 2", &raises);
-        sandbox.run("SELECT pg_advisory_unlock(4242, 1)");
-        // The session `draws` has taken a number, noticed that the era changed, and now waits for
-        // the lock that `raises` holds. If it did not check the era, it would already have returned
-        // that number.
-        until(&mut sandbox.client, "classid = 1768187758", &draws);
-        sandbox.run("SELECT pg_advisory_unlock(4242, 2)");
-        (draws.join().unwrap(), raises.join().unwrap())
-    });
-    let parts = |id: i64| scheme.layout.unpack(u128::from(id.unsigned_abs()));
-    assert_eq!(parts(raises).sequence, 0);
-    assert_eq!((parts(draws).tick, parts(draws).sequence), (parts(raises).tick, 1));
 }
 
 /// The sequence `era` is odd while a session raises the id counter to a new tick. If that session

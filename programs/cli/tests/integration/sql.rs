@@ -247,3 +247,60 @@ fn the_longest_wait_is_not_limited_by_the_number_of_ticks() {
     let script = stdout(&[&["sql", "--epoch", "2024-01-01", "--node", "1"], &layout[..]].concat());
     assert!(script.contains("waited >= 172800000 "), "{script}");
 }
+
+#[test]
+fn a_default_for_a_column_comes_with_a_note_about_lastval() {
+    let has_note = |line| idgen(&words(line)).2.contains("lastval()");
+    assert!(has_note("sql snowflake --node 7 --table orders --column id"));
+    assert!(!has_note("sql snowflake --node 7"));
+}
+
+#[test]
+#[ignore = "needs a server: scripts/test postgres"]
+fn a_refused_script_keeps_the_function_even_if_psql_goes_on() {
+    let Schema(schema) = &Schema::new("idgen_changed");
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("orders.toml");
+    let script = |layout: &str, epoch: &str| {
+        let scheme =
+            format!("name = 'orders'\nlayout = '{layout}'\nepoch = '{epoch}'\ntick = '1ms'");
+        fs::write(&file, format!("[scheme]\n{scheme}\n")).unwrap();
+        stdout(&["sql", "--config", file.to_str().unwrap(), "--node", "5", "--schema", schema])
+    };
+    let next = || psql(&format!("SELECT {schema}.idgen_orders_5()")).trim().parse::<i64>().unwrap();
+    assert_eq!(install(&script("41:10:12", "2020-01-01")).0, Some(0));
+    for changed in [script("41:12:10", "2020-01-01"), script("41:10:12", "2024-01-01")] {
+        let before = next();
+        let mut careless = Command::new("psql");
+        careless.args(["-qd", &server()]).write_stdin(changed);
+        let (_, _, err) = ended(&careless.output().unwrap());
+        assert!(err.contains("ERROR:  idgen: ") && err.contains("--successor-of"), "{err}");
+        assert!(next() > before);
+    }
+}
+
+mod released {
+    use super::{Schema, ended, install, psql, stdout, words};
+
+    #[test]
+    #[ignore = "needs the command of a release: scripts/test released"]
+    fn the_script_and_that_of_a_release_replace_each_other() {
+        let Schema(schema) = &Schema::new("idgen_upgraded");
+        let released = std::env::var("IDGEN_TEST_RELEASED").unwrap();
+        for scheme in ["snowflake", "sonyflake", "instagram"] {
+            psql(&format!("DROP TABLE IF EXISTS {schema}.t; CREATE TABLE {schema}.t (id bigint)"));
+            let line =
+                format!("sql {scheme} --node 7 --schema {schema} --table {schema}.t --column id");
+            let (code, old, err) =
+                ended(&idgen_rig::isolated(&released).args(words(&line)).output().unwrap());
+            assert_eq!(code, Some(0), "{err}");
+            let new = stdout(&words(&line));
+            let ids = [&old, &new, &old, &new].map(|script| {
+                assert_eq!(install(script), (Some(0), String::new(), String::new()), "{line}");
+                let id = psql(&format!("INSERT INTO {schema}.t DEFAULT VALUES RETURNING id"));
+                id.trim().parse::<i64>().unwrap()
+            });
+            assert!(ids.is_sorted_by(|a, b| a < b), "{line}: {ids:?}");
+        }
+    }
+}

@@ -206,3 +206,52 @@ fn postgres_makes_distinct_uuids_of_version_7_with_the_present_time() {
     assert!(words.iter().all(|&word| present.contains(&scheme.time(word).unwrap().as_millis())));
     assert!(words.is_sorted_by_key(|word| word >> 64));
 }
+
+#[test]
+#[ignore = "needs a server: scripts/test postgres"]
+fn the_function_for_uuids_is_inlined_and_reads_the_clock_once() {
+    let script = format!("{} EXPLAIN VERBOSE SELECT idgen_uuid_v7()", idgen("sql uuid-v7"));
+    let plan = run("postgres", &script).concat();
+    assert_eq!(plan.matches("clock_timestamp()").count(), 1, "{plan}");
+}
+
+#[test]
+#[ignore = "needs a server: scripts/test postgres"]
+fn a_uuid_begins_with_its_millisecond_version_and_fraction() {
+    // The example of RFC 9562, appendix A.6, is from this second.
+    for (fraction, start) in [
+        ("000000", "017f22e2-79b0-7000-"),
+        ("000001", "017f22e2-79b0-7004-"),
+        ("000999", "017f22e2-79b0-7ffb-"),
+        ("001500", "017f22e2-79b1-7800-"),
+    ] {
+        let clock = format!("timestamptz '2022-02-22 19:22:22.{fraction}Z'");
+        let script = idgen("sql uuid-v7").replace("clock_timestamp()", &clock);
+        let id = run("postgres", &format!("{script} SELECT idgen_uuid_v7()")).concat();
+        assert!(id.starts_with(start), "{fraction}: {id}");
+    }
+}
+
+#[test]
+#[ignore = "needs servers: scripts/test postgres"]
+fn times_outside_a_layout_are_bounds_that_select_the_right_rows() {
+    for name in ["snowflake", "sonyflake", "instagram", "uuid-v7", "ulid"] {
+        let scheme = scheme(name);
+        let first = format!("idgen_{}_first", name.replace('-', "_"));
+        for (dialect, wide, from, to) in [
+            ("postgres", "UUID", "-infinity", "infinity"),
+            ("postgres", "UUID", "4713-01-01 BC", "294276-01-01"),
+            ("postgres", "UUID", "0001-01-01", "9999-12-31"),
+            ("mysql", "BINARY(16)", "1000-01-01", "9999-12-31"),
+        ] {
+            let script = format!(
+                "{} {} SELECT count(*) FROM t WHERE id >= {first}('{from}') AND id < {first}('{to}');
+                 SELECT count(*) FROM t WHERE id < {first}('{from}') OR id >= {first}('{to}');
+                 SELECT count({first}(NULL))",
+                idgen(&format!("sql {name} --times --dialect {dialect}")),
+                table(&scheme, if scheme.layout.width() > 64 { wide } else { "BIGINT" }),
+            );
+            assert_eq!(run(dialect, &script), ["366", "0", "0"], "{dialect} {name} {to}");
+        }
+    }
+}

@@ -1,0 +1,38 @@
+//! Writes the statement that makes a function the default of a column, if the column can hold its ids.
+
+use super::error::SqlError;
+use super::text::{delimiter, fill, identifier, literal, table_name};
+
+/// What the check of a column must know about a function.
+pub(super) struct ColumnDefault<'a> {
+    /// The name of the scheme, for messages.
+    pub(super) scheme: &'a str,
+    /// The function's quoted name with its schema.
+    pub(super) function: &'a str,
+    /// The SQL type that the function returns.
+    pub(super) id_type: &'a str,
+    /// The casts that turn a column's value into that type again.
+    pub(super) cast_back: &'a str,
+    /// A query for ids to try, with the columns `id` and `is_future`. Today's ids come first.
+    pub(super) samples: &'a str,
+}
+
+impl ColumnDefault<'_> {
+    /// Returns the statement for this column. The table's name may begin with its schema.
+    pub(super) fn statement(&self, table: &str, column: &str) -> Result<String, SqlError> {
+        let table = table_name(table)?;
+        let values = [
+            ("mark", delimiter("idgen", &[self.function, self.samples, &table, column])),
+            ("scheme", self.scheme.into()),
+            ("function", self.function.into()),
+            ("id_type", self.id_type.into()),
+            ("cast_back", self.cast_back.into()),
+            ("samples", self.samples.trim_end().into()),
+            ("table_literal", literal(&table)),
+            ("table", table),
+            ("column_literal", literal(column)),
+            ("column", identifier(column)?),
+        ];
+        Ok(fill(include_str!("column.sql"), &values))
+    }
+}

@@ -43,7 +43,7 @@ impl Blueprint {
         let is_slow = is_wide(&self.line) && tick.as_secs_f64() * LEAST_RATE > 1.0;
         is_slow.then(|| {
             format!(
-                "a {} generator makes only one single id in {tick:?}: tick and sequence have {bits} \
+                "each {} generator makes only one single id in {tick:?}: tick and sequence have {bits} \
                  bits together, so each call takes a whole tick, and only a batch uses the sequence; \
                  give the two at most 64 bits, or shorten the tick",
                 self.scheme.name

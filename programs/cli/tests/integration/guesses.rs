@@ -224,7 +224,7 @@ fn neighbours_that_differ_by_one_are_not_sharded() {
     let first = (0..200).map(|sequence| (now - 60_000, sequence));
     let later = (1..2_000).map(|n| (now - 60_000 + 25 * n, n * 2_531 % 4_096));
     let ids = first.chain(later).map(|(tick, sequence)| tick << 22 | 880 << 12 | sequence);
-    expect("verify", &lines(ids), 0, "2,199 snowflake ids");
+    expect("verify", lines(ids), 0, "2,199 snowflake ids");
 }
 
 #[test]
@@ -233,7 +233,7 @@ fn neighbours_in_one_shard_are_sharded() {
     let begin = scheme.timebase.unwrap().tick_at(SystemClock.wall()).unwrap() - 60_000;
     for count in [100, 50_000] {
         let ids = (0..count).map(|n| (begin + n / 64) << 22 | 55 << 16 | (n % 64) << 10 | 7);
-        expect("verify", &lines(ids), 0, " sharded ids");
+        expect("verify", lines(ids), 0, " sharded ids");
     }
 }
 

@@ -65,12 +65,12 @@ fn a_start_on_a_new_store_says_why_and_how_long_it_waits_before_it_does() {
     let mut start = pin!(lease("new", store).node(7).start_async(make));
     assert!(start.as_mut().poll(&mut Context::from_waker(Waker::noop())).is_pending());
     let deadline = SystemClock.monotonic() + Duration::from_secs(60);
-    while lines("new").len() < 3 && SystemClock.monotonic() < deadline {
+    while lines("new").len() < 4 && SystemClock.monotonic() < deadline {
         SystemClock.wait(Duration::from_millis(1));
     }
     let lines = lines("new");
     let took = "INFO took a node id node=7 block_bits=0 term=1";
-    assert_begin(&lines, &["INFO the store is new", took, "INFO waiting "]);
+    assert_begin(&lines, &["INFO the store is new", took, "INFO waiting ", "WARN waiting up to "]);
     let seconds: f64 = lines[2].split_once("seconds=").unwrap().1.parse().unwrap();
     assert!(lines[0].contains("begins=20") && (900.0..=1_001.0).contains(&seconds), "{lines:#?}");
 }

@@ -7,6 +7,8 @@ DECLARE
     sample   record;
     kept     {{id_type}};
     problem  text;
+    former   text;
+    present  text := pg_catalog.replace('{{scheme}}', '-', '_');
 BEGIN
     IF EXISTS (SELECT FROM pg_catalog.pg_attribute
         WHERE attrelid = target AND attname = {{column_literal}} AND attidentity <> '')
@@ -54,6 +56,17 @@ BEGIN
             EXIT;
         END LOOP;
     END LOOP;
+
+    -- If flags set the layout, the epoch or the tick, the scheme's name ends in their hash. Other flags
+    -- then give another function, so the check of a replacement has not seen the old one.
+    SELECT pg_catalog.substring(pg_catalog.pg_get_expr(d.adbin, d.adrelid), 'idgen_([a-z0-9_]+)_[0-9]+[(][)]$') INTO former
+    FROM pg_catalog.pg_attrdef d
+    JOIN pg_catalog.pg_attribute a ON (a.attrelid, a.attnum) = (d.adrelid, d.adnum)
+    WHERE d.adrelid = target AND a.attname = {{column_literal}};
+    IF former <> present AND (present ~ '_[0-9a-f]{8}$' OR former ~ ('^' || present || '_[0-9a-f]{8}$')) THEN
+        RAISE WARNING 'idgen: the column''s ids came from %, which has another layout, epoch or tick, so the new ids can repeat them', former
+            USING HINT = 'Run the old script again, and change to a successor: see idgen plan --successor-of.';
+    END IF;
     ALTER TABLE {{table}} ALTER COLUMN {{column}} SET DEFAULT {{function}}();
 END
 {{mark}};

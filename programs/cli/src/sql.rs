@@ -31,8 +31,9 @@ unique across sessions and transactions, even if the clock is set back; comments
 why, and under which conditions. No other database or program may use the same node id. The \
 function takes no lease, so the command warns if a store may grant its node id.
 
-You can run the script again. If the layout, epoch or tick of a working function has changed, the \
-script fails unless the ids go on rising.
+You can run the script again. If a --config file has changed the layout, epoch or tick of a working \
+function, the script fails unless the ids go on rising. Changed flags give another function, whose \
+ids can repeat those of the first.
 
 With --times, the script has two other functions: idgen_SCHEME_time(id) returns the time of an id, \
 and idgen_SCHEME_first(time) the first id of a time. The script for uuid-v7 always has them.

@@ -1,9 +1,9 @@
 //! Tests which columns the script accepts for the function's ids.
 
-use idgen::Scheme;
 use idgen::instagram::Instagram;
 use idgen::snowflake::Js53;
 use idgen::sql::postgres_uuid_v7;
+use idgen::{Name, Scheme};
 use postgres::error::SqlState;
 
 use super::harness::{Sandbox, ids, warnings_of};
@@ -129,6 +129,26 @@ fn the_error_for_an_identity_column_names_a_statement_that_helps() {
         assert_eq!(advice, "ALTER TABLE t ALTER COLUMN id DROP IDENTITY");
         install(&mut sandbox, Scheme::of::<Instagram>(), &format!("{create}; {advice}")).unwrap();
         assert_distinct_ids(&mut sandbox);
+    }
+}
+
+#[test]
+#[ignore = "needs a server: scripts/test postgres"]
+fn a_default_from_other_flags_gets_a_warning() {
+    let mut sandbox = Sandbox::new("other flags");
+    let path = format!(r#"SET search_path = "{}""#, sandbox.schema);
+    sandbox.run(&format!("{path}; CREATE TABLE t (id bigint)"));
+    for (name, node, warns) in [
+        ("js53-0000aaaa", 5, false),
+        ("js53-0000aaaa", 6, false),
+        ("js53-0000bbbb", 6, true),
+        ("js53", 6, true),
+        ("js53-next", 6, false),
+    ] {
+        let scheme = Scheme { name: Name::new(name), ..Scheme::of::<Js53>() };
+        let script = sandbox.function(scheme, node).column("t", "id").script().unwrap();
+        let warnings = warnings_of(&format!("{path}; {script}")).unwrap();
+        assert_eq!(warnings.contains("the new ids can repeat them"), warns, "{name}: {warnings}");
     }
 }
 

@@ -44,7 +44,7 @@ fn the_questions_lead_to_every_scheme_and_no_other() {
     let ticked: Vec<&str> = questions.split('`').skip(1).step_by(2).collect();
     for entry in idgen::catalog() {
         let name = entry.scheme.name.as_str();
-        assert!(ticked.contains(&name), "no question leads to {name}");
+        assert!(ticked.contains(&name), "no question of choosing.md leads to {name}");
     }
     for name in ticked.iter().filter(|name| !name.contains([' ', ':', '.'])) {
         assert!(idgen::find(name).is_some(), "a question leads to {name}, which is not a scheme");

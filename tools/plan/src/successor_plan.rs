@@ -127,7 +127,7 @@ fn data_warnings(change: &Change, new: &Scheme, load: &Load) -> Vec<String> {
         match new.layout.data_fields().find(|field| field.name() == name) {
             None => Some(format!(
                 "the new layout lacks the data field '{name}', so each call that gives it will \
-                 fail; add {old} to the layout"
+                 fail; give the layout the field {old}, and take its bits from the other fields"
             )),
             Some(field) if field.bits() < old.bits() => Some(format!(
                 "the new data field '{name}' ends at {}, so each call with a greater value will \

@@ -86,7 +86,7 @@ fn guesses<'f>(served: &'f [Format], text: Text<'_>, now: UnixTime) -> Vec<Readi
         it.time.map_or(i128::MAX, |time| (now.as_millis() - time.as_millis()).abs())
     });
     let first = |readings: &[Reading<'_>]| readings.first().map(|it| it.format.scheme);
-    if own.is_empty() || first(&own) == first(&guessed) {
+    if own.is_empty() || (own.len() == 1 && first(&own) == first(&guessed)) {
         return guessed;
     }
     guessed.retain(|guess| own.iter().all(|it| it.format.scheme != guess.format.scheme));

@@ -1,6 +1,6 @@
 //! The sections of a successor's plan.
 
-use idgen_core::layout::Kind;
+use idgen_core::layout::{Field, Kind};
 
 use super::document::{Block, Section, fact};
 use crate::spelling::{chance, counted, day, span};
@@ -52,7 +52,13 @@ pub(super) fn answer(plan: &SuccessorPlan) -> Section {
     facts.extend(plan.data_warnings.iter().map(|text| fact("warning", text.clone())));
     let fields = new.layout.fields().iter();
     let fields = fields.filter(|field| !matches!(field.kind(), Kind::Unused | Kind::Version(_)));
-    let bits: Vec<_> = fields.map(|field| field.bits().to_string()).collect();
+    // Plain numbers stand only for a tick, a node id and a sequence.
+    let needs_names = new.layout.payload_bits() > 0;
+    let spelled = |field: &Field| match needs_names {
+        true => field.to_string(),
+        false => field.bits().to_string(),
+    };
+    let bits: Vec<_> = fields.map(spelled).collect();
     let tick = span(plan.successor.tick_nanos as f64 / 1e9);
     let heading = format!("After {}, use {} with ticks of {tick}", old.scheme.name, bits.join(":"));
     Section::new(&heading, vec![Block::Facts(facts)])

@@ -48,7 +48,9 @@ fn try_start(
     settings.node.get_or_insert(0);
     settings.start = Start::Nothing;
     let builder = Builder::of(*new).clock(ScriptedClock::at(at)).settings(&settings);
-    let generator = builder.erased().map_err(|error| error.to_string())?;
+    let generator = builder.erased().map_err(|error| {
+        format!("{error}, so the new configuration needs another value for that setting")
+    })?;
     let drift = generator.windowed().map_or(0, |line| line.max_drift());
     if !Reach::of(new.timebase, window).has_room_for(drift) {
         return Err(format!("a window of {window:?} is too short for its drift in these ticks"));

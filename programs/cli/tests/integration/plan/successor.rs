@@ -243,7 +243,7 @@ fn a_second_successor_refuses_the_oldest_ids_instead_of_misreading_them() {
 #[test]
 fn a_plan_says_if_the_successor_cannot_take_the_old_data() {
     for (flags, warning) in [
-        ("--new-layout 43:10:10", "add shard(data)=10"),
+        ("--new-layout 43:10:10", "the field shard(data)=10"),
         ("--new-layout tick=41:node=8:sequence=6:shard(data)=8", "ends at 255"),
         ("--rate 1k/s --shards 2000", "holds only 1,024 shards"),
     ] {

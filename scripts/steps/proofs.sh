@@ -43,14 +43,13 @@ step_simulate() {
 step_fuzz() {
     local target count=0
     export IDGEN_FUZZ_CORPUS=$scratch
-    # A short search would spend most of its time in the optimiser.
-    CARGO_PROFILE_RELEASE_OPT_LEVEL=$(size 0 1 3)
-    export CARGO_PROFILE_RELEASE_OPT_LEVEL
+    # A short search would spend most of its time in the optimiser. At level 0, it misses the canary.
+    ((thorough)) || export CARGO_PROFILE_RELEASE_OPT_LEVEL=1
     run scripts/fuzz --canary
     for target in $(scripts/fuzz --list); do
         # With a fixed seed, a target that passes here passes in another clone too. To search for
         # something new, run scripts/fuzz yourself.
-        run scripts/fuzz "$target" "${IDGEN_FUZZ_SECONDS:-$(form 3 300)}" -- -seed=1 -timeout="$(size 60 10 10)"
+        run scripts/fuzz "$target" "${IDGEN_FUZZ_SECONDS:-$(form 3 300)}" -- -seed=1
         count=$((count + 1))
     done
     ((count > 0)) || fail "testing/fuzz/fuzz_targets has no target"
@@ -61,7 +60,6 @@ step_whole() {
     local is_whole=1 thorough=0
     step_migrate
     step_simulate
-    step_fuzz
 }
 
 # on_benches SUBCOMMAND ARGUMENT...

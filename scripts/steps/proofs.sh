@@ -43,7 +43,7 @@ step_simulate() {
 step_fuzz() {
     local target count=0
     export IDGEN_FUZZ_CORPUS=$scratch
-    # A short search would spend most of its time in the optimiser. At level 0, it misses the canary.
+    # A short search would spend most of its time in the optimiser. Level 0 is too slow to find the canary.
     ((thorough)) || export CARGO_PROFILE_RELEASE_OPT_LEVEL=1
     run scripts/fuzz --canary
     for target in $(scripts/fuzz --list); do

@@ -4,7 +4,6 @@
 //! store, a process with many handles would take that many seconds to exit.
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
-use std::thread;
 use std::time::Duration;
 
 use idgen::AnyIds;
@@ -33,7 +32,7 @@ impl Ending {
         let Some(place) = &self.place else { return self.ids.close() };
         if silent().iter().any(|(known, until)| known == place && begun < *until) {
             let ids = self.ids.clone();
-            if thread::Builder::new().spawn(move || ids.close()).is_ok() {
+            if idgen_fork::spawn("idgen-close", move || ids.close()).is_ok() {
                 return;
             }
         }

@@ -2,7 +2,6 @@
 
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak, mpsc};
-use std::thread;
 use std::time::Duration;
 
 use idgen::lease::PerProcess;
@@ -73,7 +72,7 @@ pub fn close_all() {
         }
     };
     let threads = 0..count.min(THREADS);
-    let started = threads.filter(|_| thread::Builder::new().spawn(work.clone()).is_ok());
+    let started = threads.filter(|_| idgen_fork::spawn("idgen-close", work.clone()).is_ok());
     if started.count() == 0 {
         work()
     } else {

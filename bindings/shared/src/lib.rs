@@ -61,6 +61,7 @@ pub use idgen::after_restore;
 pub use idgen::environment::Environment;
 pub use idgen::sequence::Run;
 pub use idgen::text::{Form, TextBuf};
+pub use idgen_fork::without_signals;
 pub use ids::Ids;
 pub use options::Options;
 pub use pending::{Pending, SLICE};

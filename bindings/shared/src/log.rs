@@ -101,8 +101,7 @@ fn send(level: Level, message: String) {
     queue.events.push_back((level, message));
     if !queue.has_thread {
         // If no thread starts, the next event tries again.
-        let thread = std::thread::Builder::new().name("idgen-log".into());
-        queue.has_thread = thread.spawn(deliver).is_ok();
+        queue.has_thread = idgen_fork::spawn("idgen-log", deliver).is_ok();
     }
 }
 

@@ -117,7 +117,7 @@ async fn on_thread<T: Send + 'static>(job: Job<T>) -> Result<T, Error> {
             waker.wake();
         }
     };
-    thread::Builder::new().name("idgen-call".into()).spawn(run).map_err(|error| {
+    idgen_fork::spawn("idgen-call", run).map_err(|error| {
         Error::new(Kind::Unavailable, format_args!("cannot start a thread: {error}"))
     })?;
     let poll = move |context: &mut Context<'_>| {

@@ -31,12 +31,8 @@ fn handle() -> io::Result<&'static Handle> {
     let running = RUNTIME.try_here(|| {
         let runtime = Builder::new_current_thread().enable_all().build()?;
         let (handle, (end, ended)) = (runtime.handle().clone(), oneshot::channel());
-        let run = move || {
-            // The clients write with `writev`, which has no flag against the signal.
-            idgen_fork::block_sigpipe();
-            _ = runtime.block_on(ended);
-        };
-        idgen_fork::spawn("idgen-store", run)?;
+        // The clients write with `writev`, which raises SIGPIPE. This kind of thread blocks it.
+        idgen_fork::spawn("idgen-store", move || _ = runtime.block_on(ended))?;
         Ok::<_, io::Error>(Running { handle, _end: end })
     })?;
     Ok(&running.handle)

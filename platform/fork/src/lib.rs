@@ -71,6 +71,6 @@ pub use handler::{era, generation};
 pub use list::List;
 pub use process::PerProcess;
 pub use restore::restored;
-pub use signal::block_sigpipe;
+pub use signal::{block_sigpipe, without_signals};
 pub use slot::Restore;
 pub use thread::{Thread, spawn};

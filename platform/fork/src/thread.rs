@@ -39,7 +39,8 @@ impl Thread {
 }
 
 /// Starts a thread, also in a child that was forked while another thread started or ended. The system's
-/// tools show `name`, which should have at most 15 bytes.
+/// tools show `name`, which should have at most 15 bytes. The thread
+/// [takes no signal](crate::without_signals) that is meant for the program.
 ///
 /// # Errors
 /// If the operating system has no thread to spare.
@@ -51,7 +52,7 @@ pub fn spawn(name: &str, run: impl FnOnce() + Send + 'static) -> io::Result<Thre
         fence(Ordering::SeqCst);
         run();
     };
-    start(name, Box::new(job)).map(|()| thread)
+    crate::without_signals(|| start(name, Box::new(job))).map(|()| thread)
 }
 
 fn start(name: &str, job: Job) -> io::Result<()> {

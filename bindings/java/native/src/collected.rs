@@ -27,8 +27,8 @@ pub fn free_with(env: EnvUnowned<'_>, _: JClass<'_>, owner: JObject<'_>, address
     run(env, |env| {
         let (owner, jvm, mut owners) = (env.new_weak_ref(owner)?, JavaVM::singleton()?, owners());
         if owners.is_none() {
-            let started =
-                thread::Builder::new().name("idgen-free".into()).spawn(move || watch(&jvm));
+            let thread = thread::Builder::new().name("idgen-free".into());
+            let started = idgen_binding::without_signals(|| thread.spawn(move || watch(&jvm)));
             started.map_err(|error| Error::new(Kind::Unavailable, error))?;
         }
         owners.get_or_insert_default().push((owner, address));

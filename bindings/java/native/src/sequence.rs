@@ -115,7 +115,10 @@ fn end_epoch_soon() -> bool {
         IS_DUE.store(false, SeqCst);
         EPOCH.fetch_add(1, SeqCst);
     };
-    let start = || thread::Builder::new().name("idgen-epoch".into()).spawn::<_, ()>(count).ok();
+    let start = || {
+        let thread = thread::Builder::new().name("idgen-epoch".into());
+        idgen_binding::without_signals(|| thread.spawn::<_, ()>(count)).ok()
+    };
     let Some(thread) = THREAD.get_or_init(|| Box::new(start().map(|it| it.thread().clone())))
     else {
         return false;

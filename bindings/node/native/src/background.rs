@@ -71,7 +71,8 @@ fn spawn(call: impl Future<Output = ()> + Send + 'static) -> Result<(), Error> {
 fn start_thread() -> Result<UnboundedSender<BoxFuture<'static, ()>>, Error> {
     let (sender, receiver) = mpsc::unbounded();
     let run = || futures::executor::block_on(receiver.for_each_concurrent(None, |call| call));
-    std::thread::Builder::new().name("idgen-node".into()).spawn(run).map_err(|error| {
+    let thread = std::thread::Builder::new().name("idgen-node".into());
+    idgen_binding::without_signals(|| thread.spawn(run)).map_err(|error| {
         Error::new(Kind::Unavailable, format_args!("cannot start a thread: {error}"))
     })?;
     Ok(sender)

@@ -153,7 +153,7 @@ groups:
           summary: The sequence bits ran out in over 100 ticks a minute
           description: >-
             Callers are waiting for the next tick. Add replicas, lease a block of node ids, or
-            choose a layout with more sequence bits.
+            choose a layout for this rate with `idgen plan`.
 
       # This rule fires only at 100 calls a second or more. Infrequent calls are slow even when
       # nothing is wrong, because caches are cold and an idle lease has to wake up.

@@ -205,7 +205,7 @@ step_powerset() {
         --feature-powerset --depth 2 -- -D warnings
     run cargo hack clippy --locked -p idgen-server -p idgen-loops -p idgen-sim --feature-powerset -- -D warnings
     run cargo hack clippy --locked -p idgen --feature-powerset --depth 2 \
-        --group-features snowflake,sonyflake,instagram,uuid,ulid,wide,lamport \
+        --group-features "$(sed -n 's/^all-schemes = \[\(.*\)\]/ulid,\1/p' idgen/Cargo.toml | tr -d '" ')" \
         --exclude-features "default,private-ip,rusqlite044,${foreign/ulid,uuid,/}" -- -D warnings
     # Run the doctests with each feature alone. The database features are only compiled here: their
     # examples are in docs/guides/databases.md, which the step `databases` runs.

@@ -208,7 +208,7 @@ const RULES: &[Rule] = &[
         severity: Severity::Warning,
         summary: "The sequence bits ran out in over 100 ticks a minute",
         advice: "Callers are waiting for the next tick. Add replicas, lease a block of node ids, \
-                 or choose a layout with more sequence bits.",
+                 or choose a layout for this rate with `idgen plan`.",
         check: |all| generators(all, |generator| generator.history.last(MINUTE).overflows > 100),
     },
     Rule {

@@ -58,9 +58,8 @@ pub(crate) fn is_from_names(entry: &Entry) -> bool {
     !entry.makes_ids()
 }
 
-/// Fails if each id needs data, such as a shard. `generate` takes it only for the present time.
-pub(crate) fn refuse_data(scheme: &Scheme) -> Result<(), Failure> {
-    let way = "for ids of the present time, `idgen generate` takes --shard and --data";
+/// Fails if each id needs data, such as a shard. `way` says what the user can do instead.
+pub(crate) fn refuse_data(scheme: &Scheme, way: &str) -> Result<(), Failure> {
     scheme.refuse_data().map_err(|error| usage(format!("{error}; {way}")))
 }
 

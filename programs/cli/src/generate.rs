@@ -118,7 +118,8 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let mut line = Line::new(&scheme, form(&arguments.form), arguments.json);
     line.prefix = prefix;
     if arguments.backdated.is_wanted()? {
-        choice::refuse_data(&scheme)?;
+        let way = "for ids of the present time, `idgen generate` takes --shard and --data";
+        choice::refuse_data(&scheme, way)?;
         return arguments.backdated.run(&scheme, arguments.count, &line, arguments.json);
     }
     arguments.data_flags.check(&scheme)?;

@@ -122,7 +122,8 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
         recipe.scheme.name = Realm::by_layout(recipe.scheme).namespace();
     }
     if !arguments.times {
-        choice::refuse_data(&recipe.scheme)?;
+        let way = "the SQL function takes no argument, so let the app make these ids";
+        choice::refuse_data(&recipe.scheme, way)?;
     }
     let script = match arguments.dialect {
         _ if arguments.times => times(arguments, &recipe)?,

@@ -85,7 +85,7 @@ impl<G: ErasedGenerator> Generators<G> {
         settings.node = Some(block.first());
         settings.start = Start::Nothing;
         settings.on_jump = lease.store.on_jump();
-        let generator = (self.make)(scheme, &settings).map_err(|error| not_built(lease, error))?;
+        let generator = (self.make)(scheme, &settings)?;
         generator.windowed().ok_or(LeaseError::NoLine { scheme: scheme.name })?;
         let namespace = lease.realm.namespace();
         let order = lease.order;
@@ -94,8 +94,11 @@ impl<G: ErasedGenerator> Generators<G> {
 
     /// The index of the generator for this block. Builds one if the process has none.
     pub(crate) fn index_of(&self, lease: &Lease, block: Block) -> Result<usize, LeaseError> {
-        let found = self.own(lease).find(|(_, built)| built.block == block);
-        found.map_or_else(|| Ok(self.switch.add(self.build(lease, block)?)), |(index, _)| Ok(index))
+        if let Some((index, _)) = self.own(lease).find(|(_, built)| built.block == block) {
+            return Ok(index);
+        }
+        let built = self.build(lease, block).map_err(|error| with_way_out(lease, error))?;
+        Ok(self.switch.add(built))
     }
 
     /// The generators that this process has built in the lease's configuration.
@@ -113,7 +116,8 @@ impl<G: ErasedGenerator> Generators<G> {
         (store, realm): (&dyn Store, &Realm),
         events: &dyn Fn(Event),
     ) -> Result<Box<dyn Hold>, LeaseError> {
-        let any = || Ok(store.acquire(realm, lease.wanted()?, events)?);
+        let wanted = || lease.wanted().map_err(|error| with_way_out(lease, error));
+        let any = || Ok(store.acquire(realm, wanted()?, events)?);
         if lease.settings.node.is_none() && self.own(lease).count() >= MANY_GENERATORS {
             let nodes = match store.nodes(realm) {
                 // A lender lists no node ids, and lets no holder choose.
@@ -135,20 +139,29 @@ impl<G: ErasedGenerator> Generators<G> {
     }
 }
 
-/// The error for a generator that could not be built. If a vote has brought a layout that the process
-/// cannot make, the error names the way out.
-fn not_built(lease: &Lease, error: BuildError) -> LeaseError {
-    match (error, lease.succession) {
-        (BuildError::NoSetting { .. }, Some(both)) => {
-            let old = both.predecessor().scheme.name;
-            let why = format!(
-                "has voted for a layout that the settings of {old} cannot follow; run `idgen fleet \
-                 status --write next.toml` with this scheme and store, and deploy that file"
-            );
-            Remedy::Redeploy.error("the fleet", why).into()
+/// Adds the way out to an error, if a vote has brought a layout that the lease's settings do not fit.
+///
+/// A vote that opens today checks that. But an earlier release has committed such votes while no process
+/// ran, and afterwards every start with the old settings fails.
+fn with_way_out(lease: &Lease, error: LeaseError) -> LeaseError {
+    let has_followed_vote = lease.order > 0;
+    let (true, Some(both)) = (has_followed_vote, lease.succession) else { return error };
+    let cause = match &error {
+        LeaseError::Build(error) if matches!(**error, BuildError::NoSetting { .. }) => {
+            String::new()
         }
-        _ => error.into(),
-    }
+        LeaseError::Build(error) if matches!(**error, BuildError::NoSpread { .. }) => {
+            format!(" ({error})")
+        }
+        LeaseError::Node(_) | LeaseError::Block(_) => format!(" ({error})"),
+        _ => return error,
+    };
+    let old = both.predecessor().scheme.name;
+    let why = format!(
+        "has voted for a layout that the settings of {old} cannot follow{cause}; run `idgen fleet \
+         status --write next.toml` with this scheme and store, and deploy that file"
+    );
+    Remedy::Redeploy.error("the fleet", why).into()
 }
 
 /// The reason that a lease's health gives for a failed attempt to take a node id.

@@ -332,6 +332,18 @@ fn a_process_that_cannot_make_the_voted_layout_is_told_which_file_to_deploy() {
     assert!(error.contains("`idgen fleet status --write next.toml`"), "{error}");
 }
 
+#[test]
+fn a_process_whose_node_id_does_not_fit_the_voted_layout_is_told_which_file_to_deploy() {
+    let fleet = Fleet::new();
+    drop(fleet.follower(fleet.lease()).unwrap());
+    let mut narrower = wider();
+    narrower.layout = Some("43:8:12".parse().unwrap());
+    let change = fleet.commit(&narrower, &[]);
+    fleet.clock.set(change.at);
+    let error = fleet.follower(fleet.lease().node(700)).map(drop).unwrap_err().to_string();
+    assert!(error.contains("node id 700") && error.contains("status --write"), "{error}");
+}
+
 /// With more node bits, the old position lies centuries ahead in the new layout.
 #[test]
 fn an_observed_position_does_not_outlive_its_layout() {

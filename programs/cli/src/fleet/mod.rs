@@ -3,12 +3,16 @@
 mod propose;
 mod show;
 
+use std::fmt::Display;
 use std::path::{Path, PathBuf};
 
 use clap::{Args, Subcommand};
+use idgen::catalog::Settings;
+use idgen::lease::Realm;
 use idgen::lease::change::{self, Status};
 use idgen::lease::shell::quoted;
 use idgen::plan::successor_configuration;
+use idgen::succession::Succession;
 
 use crate::exit::{Failure, note};
 use crate::nodes::NodeIds;
@@ -89,7 +93,7 @@ fn write_file(ids: &NodeIds, status: &Status, path: &Path) -> Result<(), Failure
     })?;
     let recipe = ids.recipe()?;
     let both = change::for_file(both, &recipe.scheme, recipe.succession);
-    let text = successor_configuration(&both, &recipe.settings);
+    let text = successor_configuration(&both, &fitting_settings(&both, recipe.settings));
     if !crate::file::has_content(path) {
         crate::file::write(path, &text)?;
     } else if std::fs::read_to_string(path).ok().as_ref() != Some(&text) {
@@ -101,6 +105,27 @@ fn write_file(ids: &NodeIds, status: &Status, path: &Path) -> Result<(), Failure
     let (file, at) = (quoted(&path.display().to_string()), both.change());
     note(&format!("wrote {file}; deploy it from {at} on, and give it to inspect as --config"));
     Ok(())
+}
+
+/// The settings without those that the new layout cannot take, with a note for each. With such a
+/// setting, the file would not load.
+fn fitting_settings(both: &Succession, mut settings: Settings) -> Settings {
+    let new = both.successor();
+    let leave_out = |key: &str, why: &dyn Display| note(&format!("the file lacks {key}: {why}"));
+    let realm = Realm::of(*new);
+    if let Err(error) = realm.block(0, settings.block_bits) {
+        leave_out("block-bits", &error);
+        settings.block_bits = 0;
+    }
+    if let Some(Err(error)) = settings.node.map(|node| realm.block(node, settings.block_bits)) {
+        leave_out("node, so a process takes a free node id", &error);
+        settings.node = None;
+    }
+    if let (true, Err(error)) = (settings.spread, new.spread_offsets()) {
+        leave_out("spread", &error);
+        settings.spread = false;
+    }
+    settings
 }
 
 fn print(text: &str) -> Result<(), Failure> {

@@ -155,6 +155,18 @@ pub(super) fn migrate(trial: &Trial) -> Outcome {
     Ok(())
 }
 
+pub(super) fn migrate_from(trial: &Trial) -> Outcome {
+    let key = if trial.scheme.layout.width() > 64 { "TEXT" } else { "INTEGER" };
+    let database = Database::with(&format!("CREATE TABLE orders (id {key} PRIMARY KEY)"));
+    let address = super::trial::argument(&database.address);
+    let name = trial.listed.name();
+    let to = if name == "uuid-v7" { "snowflake" } else { "uuid-v7" };
+    let plan =
+        trial.run(&format!("migrate plan orders --from {name} --to {to} --database {address}"))?;
+    assert!(plan.contains(name), "{plan}");
+    Ok(())
+}
+
 pub(super) fn bench(trial: &Trial) -> Outcome {
     let figures = trial.json(&format!("bench --quick {}", trial.flag()))?;
     assert!(figures["schemes"][0]["one_ns"].as_f64() > Some(0.0), "{figures}");

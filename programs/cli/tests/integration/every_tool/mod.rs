@@ -8,6 +8,7 @@ mod changes;
 mod commands;
 mod library;
 mod server;
+mod stores;
 mod table;
 mod trial;
 
@@ -66,6 +67,9 @@ tools! {
     Sql = commands::sql, Quick;
     SqlTimes = commands::sql_times, Quick;
     Migrate = commands::migrate, Quick;
+    MigrateFrom = commands::migrate_from, Quick;
+    StoreSetup = stores::store_setup, Waits;
+    StoreSql = stores::store_sql, Quick;
     Bench = commands::bench, Slow;
     Torture = commands::torture, Slow;
     Plan = changes::plan, Quick;

@@ -24,15 +24,15 @@ pub(super) struct Refusal {
 #[rustfmt::skip]
 pub(super) const REFUSALS: &[Refusal] = &[
     // Some subcommands take only names.
-    row(&[Schemes, Migrate], is_sample, "invalid value"),
+    row(&[Schemes, Migrate, MigrateFrom], is_sample, "invalid value"),
     row(&[Name], |it| !it.is_from_names(), "invalid value"),
 
     // No generator makes these ids.
-    row(&[Generate, AtTime, Sql, SqlTimes, Bench, Torture, Vote, Lend, Observe, Harness],
+    row(&[Generate, AtTime, Sql, SqlTimes, Bench, Torture, Vote, Lend, Observe, Harness, StoreSetup],
         Listed::is_from_names, "made from names"),
     row(&[Serve], Listed::is_from_names, "nor a scheme with a generator"),
     row(&[Flags, Validate, Testkit], Listed::is_from_names, "holds data, which needs a tick"),
-    row(&[Generate, Flags, Bench, Torture, Serve, Observe, Harness], has_ended, "have come to an end"),
+    row(&[Generate, Flags, Bench, Torture, Serve, Observe, Harness, StoreSetup], has_ended, "have come to an end"),
     row(&[Lend], has_ended, "has ended"),
     row(&[Migrate], has_ended, "has passed"),
     row(&[Validate], has_ended, "before now"),
@@ -42,12 +42,13 @@ pub(super) const REFUSALS: &[Refusal] = &[
 
     // These tools need a time, or ids that begin with it.
     row(&[Flags], is_counter, "needs --epoch"),
-    row(&[Range, Sql, SqlTimes, Migrate], has_no_time, "no time"),
+    row(&[Range, Sql, SqlTimes, Migrate, MigrateFrom], has_no_time, "no time"),
     row(&[Range], |it| !it.scheme.layout.is_time_ordered(), "not in the order of their time"),
     row(&[SqlTimes], |it| !has_time_for_sql(it), "do not begin with a time that SQL can read"),
     row(&[AtTime, Sql], |it| !it.data().is_empty(), "each id needs"),
     row(&[AtTime], |it| !has_time_and_many_random_bits(it), "cannot be made for a given time"),
-    row(&[Migrate], |it| !is_target_of_migrations(it), "not 64 bits of tick, node (2 bits or more)"),
+    row(&[Migrate, MigrateFrom], |it| !is_target_of_migrations(it),
+        "not 64 bits of tick, node (2 bits or more)"),
     row(&[Sql], |it| !is_plain_integer(it) && it.name() != "uuid-v7", "not a 64-bit layout with only"),
 
     // Only 64-bit ids can be replaced, and a vote only replaces one plain layout by another.

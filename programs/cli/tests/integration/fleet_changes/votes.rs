@@ -37,6 +37,26 @@ fn is_new(both: &Succession, id: u64) -> bool {
     both.successor_ids().contains(&id.into())
 }
 
+/// The vote knows nothing of the file's node id, as if an earlier release had committed it.
+#[test]
+fn the_written_file_lacks_the_settings_that_the_voted_layout_cannot_take() {
+    let machine = Machine::new();
+    let old = machine.path("old.toml");
+    let scheme = "[scheme]\nname = 'orders'\nlike = 'snowflake'\n";
+    fs::write(&old, scheme).unwrap();
+    let flags = format!("--config {}", old.display());
+    machine.ok(&format!("generate {flags}"));
+    machine.ok(&format!("fleet propose --new-layout 49:8:6 --in 1h {flags}"));
+    let settings = "[generator]\nnode = 512\nblock-bits = 9\nspread = true\nmax-wait = '3s'\n";
+    fs::write(&old, format!("{scheme}{settings}")).unwrap();
+    let next = machine.path("next.toml");
+    let line = format!("fleet status --write {} {flags}", next.display());
+    machine.warns(&line, "the file lacks node");
+    let kept = idgen::config::read_config(&fs::read_to_string(next).unwrap()).unwrap().settings;
+    assert_eq!((kept.node, kept.block_bits, kept.spread), (None, 0, false));
+    assert_eq!(kept.max_wait, Some(std::time::Duration::from_secs(3)));
+}
+
 /// A replica, a handle and the command follow a new layout and window. `store` is a flag and a place.
 fn all_follow(store: &str) {
     let (machine, (flag, place)) = (Machine::new(), store.split_once(' ').unwrap());

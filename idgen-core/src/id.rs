@@ -20,6 +20,8 @@ use crate::{IdScheme, ParseIdError, Scheme, UnixTime, Word};
 ///
 /// Ids of one scheme compare as their numbers do. Ids of different schemes cannot be compared.
 ///
+/// There is no nil id, because a nil UUID has no version. For a missing id, use `Option<Id<S>>`.
+///
 /// # Example
 /// ```
 /// # use idgen_core::{Id, IdScheme, Timebase, UnixTime, layout::{Field, Kind, Layout}, text::Form};
@@ -54,6 +56,7 @@ use crate::{IdScheme, ParseIdError, Scheme, UnixTime, Word};
     diesel(sql_type = diesel::sql_types::Unsigned<diesel::sql_types::BigInt>)
 )]
 #[cfg_attr(feature = "diesel-postgres", diesel(sql_type = diesel::sql_types::Uuid))]
+#[doc(alias("nil", "is_nil"))]
 #[repr(transparent)]
 pub struct Id<S: IdScheme>(S::Word);
 
@@ -130,16 +133,17 @@ impl<S: IdScheme> Id<S> {
     /// UUID or a ULID these are the bytes of its standard.
     #[must_use]
     #[inline]
-    #[doc(alias = "as_bytes")]
+    #[doc(alias("as_bytes", "into_bytes"))]
     pub fn to_bytes(self) -> <S::Word as Word>::Bytes {
         self.0.to_big_endian()
     }
 
-    /// Reads the bytes that [`to_bytes`](Self::to_bytes) returns.
+    /// Reads the bytes that [`to_bytes`](Self::to_bytes) returns. Convert a slice with `try_into`.
     ///
     /// # Errors
     /// If their number is not an id of the scheme.
     #[inline]
+    #[doc(alias = "from_slice")]
     pub fn from_bytes(bytes: <S::Word as Word>::Bytes) -> Result<Self, WordError> {
         Self::from_word(S::Word::from_big_endian(bytes))
     }
@@ -189,16 +193,17 @@ impl<S: IdScheme> Id<S> {
     /// The id as text in this form. It needs no heap.
     #[must_use]
     #[inline(always)]
-    #[doc(alias = "hyphenated")]
+    #[doc(alias("hyphenated", "as_hyphenated"))]
     pub fn text(self, form: Form) -> TextBuf {
         form.encode(self.0)
     }
 
-    /// Reads an id from a text in this form.
+    /// Reads an id from a text in this form. For the scheme's usual form, call `text.parse()`.
     ///
     /// # Errors
     /// If the text is not in this form, or its number is not an id of the scheme.
     #[inline(always)]
+    #[doc(alias("parse_str", "try_parse", "from_string"))]
     pub fn parse_as(text: &str, form: Form) -> Result<Self, ParseIdError> {
         Ok(Self::from_word(form.decode(text)?)?)
     }
@@ -285,6 +290,21 @@ impl fmt::Display for Inspection {
 impl<S: IdScheme> fmt::Display for Id<S> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         S::TEXT.pad(&self.text(S::TEXT), f)
+    }
+}
+
+/// Writes the id's number, as `{:x}` writes an integer. A UUID keeps its hyphens, as in the crate
+/// `uuid`, unless you give the flag `#` or `0`, as in `{id:032x}`.
+impl<S: IdScheme> fmt::LowerHex for Id<S> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        S::TEXT.write_hex(self.0.into(), false, f)
+    }
+}
+
+/// The same as `{:x}`, in upper case.
+impl<S: IdScheme> fmt::UpperHex for Id<S> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        S::TEXT.write_hex(self.0.into(), true, f)
     }
 }
 

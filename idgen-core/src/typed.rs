@@ -179,6 +179,20 @@ impl<E: Entity, S: IdScheme> fmt::Display for TypedId<E, S> {
     }
 }
 
+/// Writes the [`Id`] in hexadecimal, without the prefix.
+impl<E: Entity, S: IdScheme> fmt::LowerHex for TypedId<E, S> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        fmt::LowerHex::fmt(&self.id, f)
+    }
+}
+
+/// The same as `{:x}`, in upper case.
+impl<E: Entity, S: IdScheme> fmt::UpperHex for TypedId<E, S> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        fmt::UpperHex::fmt(&self.id, f)
+    }
+}
+
 impl<E: Entity, S: IdScheme> fmt::Debug for TypedId<E, S> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}:{}", S::NAME, &*self.text())

@@ -64,7 +64,7 @@ impl UuidV4 {
     /// ```
     #[inline]
     #[must_use]
-    #[doc(alias = "new_v4")]
+    #[doc(alias("new_v4", "new"))]
     pub fn generate() -> Id<Self> {
         match Self::generator().generate() {
             Ok(id) => id,

@@ -97,7 +97,7 @@ impl UuidV7 {
     /// ```
     #[inline]
     #[must_use = "an id that is thrown away is lost"]
-    #[doc(alias("now_v7", "new"))]
+    #[doc(alias("now_v7", "new", "now"))]
     pub fn generate() -> Id<Self> {
         static IDS: Ready<UuidV7> = Ready::new();
         IDS.generate()

@@ -281,6 +281,26 @@ impl Form {
             _ => f.pad(text),
         }
     }
+
+    /// Writes an id for `{:x}`, or for `{:X}` if `is_upper`. That is its number, with an integer's flags.
+    /// But a UUID keeps its hyphens, as in the crate `uuid`, unless the flag `#` or `0` asks for a number.
+    #[doc(hidden)]
+    pub fn write_hex(self, word: u128, is_upper: bool, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let wants_number = self != Self::Uuid || f.alternate() || f.sign_aware_zero_pad();
+        if wants_number {
+            return if is_upper {
+                fmt::UpperHex::fmt(&word, f)
+            } else {
+                fmt::LowerHex::fmt(&word, f)
+            };
+        }
+        let mut bytes = [0; 36];
+        bytes.copy_from_slice(self.encode(word).as_bytes());
+        if is_upper {
+            bytes.make_ascii_uppercase();
+        }
+        f.pad(core::str::from_utf8(&bytes).map_err(|_| fmt::Error)?)
+    }
 }
 
 impl fmt::Display for Form {

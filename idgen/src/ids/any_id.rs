@@ -63,6 +63,20 @@ impl fmt::Display for AnyId {
     }
 }
 
+/// Writes the same as `{:x}` of an [`Id`](idgen_core::Id).
+impl fmt::LowerHex for AnyId {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.scheme.text.write_hex(self.word, false, f)
+    }
+}
+
+/// The same as `{:x}`, in upper case.
+impl fmt::UpperHex for AnyId {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.scheme.text.write_hex(self.word, true, f)
+    }
+}
+
 impl fmt::Debug for AnyId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}:{self}", self.scheme.name)

@@ -22,10 +22,10 @@ pub(crate) fn generator(entry: &Entry) -> Box<dyn ErasedGenerator> {
     }
 }
 
-/// The crate and the name of the entry's type, such as `idgen_uuid` and `UuidV7`.
-pub(crate) fn crate_and_type(entry: &Entry) -> (&'static str, &'static str) {
+/// The crate and the name of the entry's type, such as `idgen-uuid` and `UuidV7`.
+pub(crate) fn crate_and_type(entry: &Entry) -> (String, &'static str) {
     let path = entry.type_name();
-    (path.split_once("::").unwrap().0, path.rsplit_once("::").unwrap().1)
+    (path.split_once("::").unwrap().0.replace('_', "-"), path.rsplit_once("::").unwrap().1)
 }
 
 /// Whether two schemes are from one crate, and make their ids in the same way.

@@ -70,6 +70,7 @@ fn a_typed_id_converts_to_and_from_a_uuid() {
     assert_eq!(Uuid::from(user).to_string(), RFC.to_string());
     assert_eq!(UserId::try_from(Uuid::from(user)), Ok(user));
     assert!(UserId::try_from(Uuid::nil()).is_err());
+    assert_eq!(format!("{user:x} {user:X}"), format!("{0:x} {0:X}", Uuid::from(user)));
 }
 
 #[test]

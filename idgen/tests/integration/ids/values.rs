@@ -25,6 +25,28 @@ fn the_flag_zero_pads_a_decimal_id_as_it_pads_an_integer() {
 }
 
 #[test]
+fn hexadecimal_is_that_of_an_integer_or_of_the_crate_uuid() {
+    macro_rules! hex {
+        ($id:expr) => {
+            format!("{0:x} {0:X} {0:#x} {0:#040X} {0:>40x}", $id)
+        };
+    }
+    for seed in 0..20 {
+        let typed = Ids::<Snowflake>::for_test(seed).generate().unwrap();
+        let any = AnyIds::for_test("snowflake", seed).unwrap().generate().unwrap();
+        assert_eq!([hex!(typed), hex!(any)], [hex!(typed.word()), hex!(typed.word())]);
+        let ulid = Ids::<Ulid>::for_test(seed).generate().unwrap();
+        assert_eq!(hex!(ulid), hex!(ulid.word()));
+
+        let ours = Ids::<UuidV7>::for_test(seed).generate().unwrap();
+        let theirs = uuid::Uuid::from(ours);
+        assert_eq!(format!("{ours:x} {ours:X}"), format!("{theirs:x} {theirs:X}"));
+        assert_eq!(format!("{ours:032x}"), theirs.simple().to_string());
+        assert_eq!(format!("{ours:#X}"), format!("{:#X}", theirs.as_u128()));
+    }
+}
+
+#[test]
 fn a_type_that_is_generic_over_the_scheme_has_the_standard_derives() {
     #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
     #[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize), serde(bound = ""))]

@@ -39,11 +39,28 @@ fn families() -> BTreeSet<String> {
     names.filter(|name| name.starts_with("idgen-") && name != "idgen-core").collect()
 }
 
+/// The compiler shows an alias only within its crate, but rustdoc's search finds it.
+#[test]
+fn each_name_of_another_crate_in_the_manual_is_an_alias() {
+    let page = read("docs/start/compared.md");
+    let (_, table) = page.split_once("| in uuid, ulid or ferroid |").unwrap();
+    let rows = table.lines().skip(2).take_while(|line| line.starts_with('|'));
+    let names = rows.flat_map(|row| row.split('|').nth(1).unwrap().split('`').skip(1).step_by(2));
+    let crates = families().into_iter().chain(["idgen-core".into()]);
+    let files = crates.flat_map(|name| fs::read_dir(path(&name).join("src")).unwrap());
+    let mut sources = read("idgen/src/ids/typed.rs");
+    sources.extend(files.filter_map(|file| fs::read_to_string(file.unwrap().path()).ok()));
+    let aliases: String = sources.lines().filter(|line| line.contains("doc(alias")).collect();
+    let (found, missing): (Vec<_>, Vec<_>) =
+        names.partition(|name| aliases.contains(&format!("\"{name}\"")));
+    assert!(found.len() > 20 && missing.is_empty(), "add doc(alias) for {missing:?}");
+}
+
 #[test]
 fn each_family_is_in_the_workspace_the_features_and_the_catalog() {
     let workspace = read("Cargo.toml").parse::<Table>().unwrap();
     let features = features();
-    let in_catalog = idgen::catalog().iter().map(|entry| crate_and_type(entry).0.replace('_', "-"));
+    let in_catalog = idgen::catalog().iter().map(|entry| crate_and_type(entry).0);
     let in_catalog: BTreeSet<_> = in_catalog.collect();
     for family in families() {
         let is_tested = has(&workspace["workspace"]["default-members"], &family);

@@ -6,6 +6,12 @@ pub(crate) use core::sync::atomic::{AtomicU64, Ordering};
 #[cfg(loom)]
 pub(crate) use loom::sync::atomic::{AtomicU64, Ordering};
 
+#[cfg(all(feature = "random", not(loom)))]
+pub(crate) use core::hint::spin_loop;
+
+#[cfg(all(feature = "random", loom))]
+pub(crate) use loom::hint::spin_loop;
+
 /// A value with cache lines of its own, so that writing it does not slow down readers of its
 /// neighbours. The value is aligned to 128 bytes, because processors fetch cache lines in pairs.
 #[derive(Debug, Default)]

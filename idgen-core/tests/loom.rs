@@ -1,7 +1,7 @@
 //! Tests the atomic loops of `Sequencer` and `Line`, and the queue of waiting callers, under
 //! all interleavings of threads.
 //!
-//! Run with `RUSTFLAGS="--cfg loom" cargo test -p idgen-core --test loom --release`.
+//! Run with `RUSTFLAGS="--cfg loom" cargo test -p idgen-core --features random --test loom --release`.
 
 #![cfg(loom)]
 
@@ -17,6 +17,9 @@ use loom::thread;
 
 #[path = "../src/clock/ticker/word.rs"]
 mod word;
+
+#[path = "loom/monotonic.rs"]
+mod monotonic;
 
 #[path = "loom/queue.rs"]
 mod queue;

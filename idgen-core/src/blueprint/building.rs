@@ -10,11 +10,13 @@ use crate::catalog::Settings;
 use crate::clock::{SystemClock, Ticks, Timeless};
 use crate::generator::{AnyGenerator, AtRunTime, BuildError, Builder, ErasedGenerator};
 #[cfg(feature = "random")]
-use crate::generator::{CustomRandom, WithRandomBits};
+use crate::generator::{CustomRandom, Drawn, WithRandomBits};
 use crate::layout::Kind;
 use crate::{IdScheme, Scheme};
 
 type Built = Result<AnyGenerator, BuildError>;
+
+const RANDOM: &[Kind] = &[Kind::Random];
 
 impl Blueprint {
     /// Builds the generator, on the system's clock.
@@ -60,15 +62,44 @@ impl Blueprint {
         self.finish(builder, Builder::any)
     }
 
-    /// Builds the same generator as `build_erased`, with constant shifts where they save time.
+    /// Builds the same generator as `build_erased`, as a type that has the layout compiled in. The
+    /// conditions are constants, so that a program carries only the generator of its own scheme.
     pub(super) fn build_typed<S: IdScheme>(&self, settings: &Settings) -> Built {
-        let builder = || Builder::<S>::new().settings(settings).refined(self.line);
-        match self.method {
-            Method::Ticked => builder().ticked().map(boxed),
-            #[cfg(feature = "random")]
-            Method::Tailed => builder().tailed().map(boxed),
-            _ => self.build_erased(settings),
+        let builder = Builder::<S>::new().settings(settings);
+        #[cfg(feature = "random")]
+        if const { matches!(Method::of(&Scheme::of::<S>()), Ok(Method::Drawn)) } {
+            return Ok(boxed(Drawn::<S>::unchecked()));
+        } else if const { matches!(Method::of(&Scheme::of::<S>()), Ok(Method::Tailed)) } {
+            return builder.refined(self.line).tailed().map(boxed);
         }
+        // `Ticked` counts through the sequence of the type's layout, and would miss a wider one.
+        let has_wider_sequence = is_wide(&self.line) && self.line != S::LAYOUT;
+        let lacks_random_source = !cfg!(feature = "random") && self.line.first_of(RANDOM).is_some();
+        if has_wider_sequence || lacks_random_source {
+            self.build_erased(settings)
+        } else if const { S::TIMEBASE.is_none() } {
+            self.typed_counter(builder.ticks(Timeless::new(SystemClock)))
+        } else {
+            self.typed_counter(builder)
+        }
+    }
+
+    /// Like `counter`, for a type, and with the layout's random bits.
+    fn typed_counter<S: IdScheme, T: Ticks + 'static>(&self, builder: Builder<S, T>) -> Built {
+        let builder = builder.refined(self.line.without_payload());
+        if const { is_wide(&S::LAYOUT) } {
+            builder.ticked().map(|ids| self.with_random_bits::<S>(ids))
+        } else {
+            builder.shared().map(|ids| self.with_random_bits::<S>(ids))
+        }
+    }
+
+    fn with_random_bits<S: IdScheme>(&self, ids: impl ErasedGenerator + 'static) -> AnyGenerator {
+        #[cfg(feature = "random")]
+        if const { S::LAYOUT.first_of(RANDOM).is_some() } {
+            return boxed(WithRandomBits::new(ids, self.line.mask_of(Kind::Random)));
+        }
+        boxed(ids)
     }
 
     /// `shared` builds a generator with one counter, in the fastest type for these ticks.
@@ -77,7 +108,7 @@ impl Blueprint {
         builder: Builder<AtRunTime, T>,
         shared: fn(Builder<AtRunTime, T>) -> Built,
     ) -> Built {
-        match (self.method, self.line.first_of(&[Kind::Random])) {
+        match (self.method, self.line.first_of(RANDOM)) {
             #[cfg(feature = "random")]
             (Method::Drawn, _) => Ok(boxed(CustomRandom::new(self.scheme))),
             #[cfg(feature = "random")]

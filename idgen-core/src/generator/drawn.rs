@@ -1,7 +1,9 @@
 //! The generator of schemes that consist of random bits only.
 
+use core::any::Any;
 use core::fmt;
 use core::marker::PhantomData;
+use std::boxed::Box;
 
 use super::{ErasedGenerator, Generator};
 use crate::random::{RandomSource, SystemRandom};
@@ -44,6 +46,11 @@ impl<S: IdScheme> Drawn<S> {
     pub const fn new() -> Self {
         Self::from(SystemRandom)
     }
+
+    /// Like `new`, for generic code that must also compile for other schemes, and never runs for them.
+    pub(crate) const fn unchecked() -> Self {
+        Self { random: SystemRandom, scheme: PhantomData }
+    }
 }
 
 impl<S: IdScheme> Default for Drawn<S> {
@@ -78,7 +85,7 @@ impl<S: IdScheme, R: RandomSource> Drawn<S, R> {
 impl<S: IdScheme, R: RandomSource> Generator for Drawn<S, R> {
     type Scheme = S;
 
-    #[inline]
+    #[inline(always)]
     fn try_generate(&self) -> Result<Id<S>, Stall> {
         Ok(Id::of_random(self.random.word()))
     }
@@ -104,6 +111,13 @@ impl<S: IdScheme, R: RandomSource> Generator for Drawn<S, R> {
 impl<S: IdScheme, R: RandomSource> ErasedGenerator for Drawn<S, R> {
     fn scheme(&self) -> &Scheme {
         const { &Scheme::of::<S>() }
+    }
+
+    fn into_castable(self: Box<Self>) -> Option<Box<dyn Any>>
+    where
+        Self: 'static,
+    {
+        Some(self)
     }
 
     fn try_fill_words(&self, out: &mut [u128]) -> Result<usize, Stall> {

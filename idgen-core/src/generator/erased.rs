@@ -1,5 +1,9 @@
 //! Type-erased generators, for programs that choose a scheme at run time.
 
+#[cfg(feature = "std")]
+use core::any::Any;
+use core::any::TypeId;
+
 use super::Shared;
 use super::engine::LineShifts;
 use crate::clock::Ticks;
@@ -75,6 +79,25 @@ pub trait ErasedGenerator: Send + Sync {
         None
     }
 
+    /// The type behind a trait object.
+    #[doc(hidden)]
+    fn generator_type(&self) -> TypeId
+    where
+        Self: 'static,
+    {
+        TypeId::of::<Self>()
+    }
+
+    /// The generator as a value that can be cast back to its type, if a typed handle can inline it.
+    #[cfg(feature = "std")]
+    #[doc(hidden)]
+    fn into_castable(self: Box<Self>) -> Option<Box<dyn Any>>
+    where
+        Self: 'static,
+    {
+        None
+    }
+
     /// Returns the next id, as an integer. It waits no more than
     /// [`try_fill_words`](Self::try_fill_words) does.
     ///
@@ -107,6 +130,14 @@ pub trait ErasedGenerator: Send + Sync {
 impl<S: IdScheme, T: Ticks, O: Observer> ErasedGenerator for Shared<S, T, O> {
     fn scheme(&self) -> &Scheme {
         const { &Scheme::of::<S>() }
+    }
+
+    #[cfg(feature = "std")]
+    fn into_castable(self: Box<Self>) -> Option<Box<dyn Any>>
+    where
+        Self: 'static,
+    {
+        Some(self)
     }
 
     fn try_fill_words(&self, out: &mut [u128]) -> Result<usize, Stall> {

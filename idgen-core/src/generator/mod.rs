@@ -95,7 +95,8 @@ pub use start::Start;
 pub use tailed::Tailed;
 pub use ticked::Ticked;
 #[cfg(feature = "random")]
-pub(crate) use with_random_bits::WithRandomBits;
+#[doc(hidden)]
+pub use with_random_bits::WithRandomBits;
 
 #[cfg(feature = "alloc")]
 use alloc::{boxed::Box, vec::Vec};

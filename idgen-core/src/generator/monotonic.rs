@@ -96,6 +96,7 @@ impl<S: IdScheme, T: Ticks, R: RandomSource> Monotonic<S, T, R> {
     /// `ticks` must count from the scheme's epoch; this is not checked. The scheme's layout must be
     /// a tick followed by random bits, or the call does not compile.
     pub fn from(ticks: T, random: R) -> Self {
+        let () = Stepper::<S, T, R>::IS_TICK_AND_RANDOM;
         let owns_last = ForkCell::new(1);
         owns_last.reset_on(Restore::Suspected);
         Self { ticks, random, last: None, owns_last, scheme: PhantomData }
@@ -136,6 +137,7 @@ impl<S: IdScheme, T: Ticks, R: RandomSource> Monotonic<S, T, R> {
     /// ```
     #[must_use]
     pub fn successor(id: Id<S>) -> Option<Id<S>> {
+        let () = Stepper::<S, T, R>::IS_TICK_AND_RANDOM;
         Stepper::<S, T, R>::successor(id.word().into()).map(id_of)
     }
 
@@ -170,10 +172,8 @@ impl<S: IdScheme, T: Ticks, R: RandomSource> Monotonic<S, T, R> {
     #[inline]
     fn increment(&mut self, now: u64) -> Option<u128> {
         let owns_last = self.owns_last.load(Ordering::Relaxed) == 1;
-        let most = Stepper::<S, T, R>::MAX_PARTS.payload;
         let last = self.last.as_mut()?;
-        let is_clock_read_due = is_clock_read_due(last.word, 1);
-        (owns_last & (now <= last.tick) & (last.word & most != most) & !is_clock_read_due).then(
+        (owns_last & (now <= last.tick) & Stepper::<S, T, R>::has_plain_successor(last.word)).then(
             || {
                 last.word += 1;
                 last.word
@@ -227,7 +227,10 @@ pub(super) struct Stepper<'a, S, T, R> {
 
 impl<'a, S: IdScheme, T: Ticks, R: RandomSource> Stepper<'a, S, T, R> {
     /// The greatest values of the tick and of the random bits.
-    const MAX_PARTS: Parts = {
+    const MAX_PARTS: Parts = S::LAYOUT.unpack(u128::MAX);
+
+    /// Checks the layout. Only constructors do so, because `Ids<S>` names the generator for any scheme.
+    const IS_TICK_AND_RANDOM: () = {
         let layout = S::LAYOUT;
         let random = S::LAYOUT.payload_mask();
         let whole = layout.tick_bits() + layout.payload_bits() == layout.width() as u32;
@@ -235,7 +238,6 @@ impl<'a, S: IdScheme, T: Ticks, R: RandomSource> Stepper<'a, S, T, R> {
             layout.tick_bits() > 0 && whole && random & (random + 1) == 0,
             "a monotonic generator needs a layout of only a tick with random bits below it"
         );
-        layout.unpack(u128::MAX)
     };
 
     pub(super) const fn new(ticks: &'a T, random: &'a R) -> Self {
@@ -269,6 +271,16 @@ impl<'a, S: IdScheme, T: Ticks, R: RandomSource> Stepper<'a, S, T, R> {
         let left = Self::MAX_PARTS.payload - (first & Self::MAX_PARTS.payload);
         let len = usize::try_from(left).map_or(want, |left| want.min(left.saturating_add(1)));
         Ok((first, len, Last { tick, word: first + (len as u128 - 1) }))
+    }
+
+    /// Whether a fast path may add 1 to this id: its tick has room, and no clock reading is due.
+    #[inline(always)]
+    pub(super) const fn has_plain_successor(word: u128) -> bool {
+        // If the random bits are all ones, the next id is a multiple of their range. So with many of
+        // them, a clock reading is due then too.
+        let most = Self::MAX_PARTS.payload;
+        let has_room = most >= IDS_PER_CLOCK_READ as u128 || word & most != most;
+        has_room & !is_clock_read_due(word, 1)
     }
 
     /// The next id of the same tick, if there is one.

@@ -1,8 +1,10 @@
 //! The monotonic generator for all threads.
 
+use core::any::Any;
 use core::fmt;
 use core::marker::PhantomData;
 use core::time::Duration;
+use std::boxed::Box;
 
 use super::engine::id_of;
 use super::monotonic::{Last, Monotonic, Stepper};
@@ -10,8 +12,9 @@ use super::queue::{Queue, Served, Wants};
 use super::wait::{Call, DEFAULT_MAX_WAIT, fill_in_parts};
 use super::{DefaultTicks, ErasedGenerator, Generator};
 use crate::clock::Ticks;
+use crate::hint::likely;
 use crate::random::{RandomSource, SystemRandom};
-use crate::sync::{AtomicU64, ForkCell, Ordering};
+use crate::sync::{AtomicU64, ForkCell, Ordering, spin_loop};
 use crate::{FillError, GenerateError, Id, IdScheme, Name, Scheme, Stall};
 
 /// How many times a thread checks the lock in a loop before it yields to other threads.
@@ -107,9 +110,34 @@ impl<S: IdScheme, T: Ticks, R: RandomSource> SharedMonotonic<S, T, R> {
         self
     }
 
+    /// The fast path: returns the last id plus 1, or `None` if the slow path is needed.
+    #[inline(always)]
+    fn increment(&self, _locked: &SpinGuard<'_>, now: u64) -> Option<Id<S>> {
+        let [high, low] = &self.word;
+        let last = low.load(Ordering::Relaxed);
+        let is_plain = likely(now < self.after.load(Ordering::Relaxed))
+            && likely(self.owns_last.load(Ordering::Relaxed) == 1)
+            && likely(Stepper::<S, T, R>::has_plain_successor(last.into()));
+        if !is_plain {
+            return None;
+        }
+        // A clock reading is due before the low half overflows, so the high half stays as it is.
+        low.store(last + 1, Ordering::Relaxed);
+        Some(id_of(u128::from(high.load(Ordering::Relaxed)) << 64 | u128::from(last + 1)))
+    }
+
+    /// While no ticker thread runs, every id gets here. Usually the tick has not changed.
+    #[cold]
+    #[inline(never)]
+    fn next_slowly(&self, locked: SpinGuard<'_>) -> Result<Id<S>, Stall> {
+        match self.ticks.unchanged_tick().and_then(|now| self.increment(&locked, now)) {
+            Some(id) => Ok(id),
+            None => self.reserve(locked, 1).map(|(first, _)| id_of(first)),
+        }
+    }
+
     /// Reserves up to `want` neighbouring ids. Returns the first id and the number of ids.
-    fn reserve(&self, want: usize) -> Result<(u128, usize), Stall> {
-        let _guard = SpinGuard::lock(&self.lock);
+    fn reserve(&self, _locked: SpinGuard<'_>, want: usize) -> Result<(u128, usize), Stall> {
         let stepper = Stepper::<S, _, _>::new(&self.ticks, &self.random);
         let (first, len, last) = stepper.step(self.last(), &self.owns_last, want)?;
         self.remember(last);
@@ -135,7 +163,7 @@ impl<S: IdScheme, T: Ticks, R: RandomSource> SharedMonotonic<S, T, R> {
         if out.is_empty() {
             return Ok(0);
         }
-        let (first, len) = self.reserve(out.len())?;
+        let (first, len) = self.reserve(SpinGuard::lock(&self.lock), out.len())?;
         for (slot, word) in out[..len].iter_mut().zip(first..) {
             *slot = wrap(id_of(word));
         }
@@ -178,27 +206,41 @@ impl<S: IdScheme, T: Ticks, R: RandomSource> SharedMonotonic<S, T, R> {
 }
 
 /// The lock on the last id, held until this value is dropped.
-struct SpinGuard<'a>(&'a ForkCell);
+struct SpinGuard<'a>(&'a AtomicU64);
 
 impl<'a> SpinGuard<'a> {
     /// Waits for the lock and takes it.
-    #[inline]
-    fn lock(cell: &'a ForkCell) -> Self {
+    #[inline(always)]
+    fn lock(cell: &'a AtomicU64) -> Self {
+        if !Self::try_lock(cell) {
+            Self::wait_and_lock(cell);
+        }
+        Self(cell)
+    }
+
+    #[inline(always)]
+    fn try_lock(cell: &AtomicU64) -> bool {
+        cell.compare_exchange(0, 1, Ordering::Acquire, Ordering::Relaxed).is_ok()
+    }
+
+    #[cold]
+    #[inline(never)]
+    fn wait_and_lock(cell: &AtomicU64) {
         let mut spins = 0;
-        while cell.compare_exchange_weak(0, 1, Ordering::Acquire, Ordering::Relaxed).is_err() {
+        while !Self::try_lock(cell) {
             spins += 1;
             if spins < SPINS_BEFORE_YIELD {
-                core::hint::spin_loop();
+                spin_loop();
             } else {
                 // The thread that holds the lock may not be running.
                 std::thread::yield_now();
             }
         }
-        Self(cell)
     }
 }
 
 impl Drop for SpinGuard<'_> {
+    #[inline(always)]
     fn drop(&mut self) {
         self.0.store(0, Ordering::Release);
     }
@@ -207,11 +249,24 @@ impl Drop for SpinGuard<'_> {
 impl<S: IdScheme, T: Ticks, R: RandomSource> Generator for SharedMonotonic<S, T, R> {
     type Scheme = S;
 
+    #[inline(always)]
     fn try_generate(&self) -> Result<Id<S>, Stall> {
-        self.reserve(1).map(|(first, _)| id_of(first))
+        self.generate_or(Err)
     }
 
-    #[inline]
+    #[inline(always)]
+    fn generate_or<E>(
+        &self,
+        otherwise: impl FnOnce(Stall) -> Result<Id<S>, E>,
+    ) -> Result<Id<S>, E> {
+        let locked = SpinGuard::lock(&self.lock);
+        match self.increment(&locked, self.ticks.peek()) {
+            Some(id) => Ok(id),
+            None => self.next_slowly(locked).or_else(otherwise),
+        }
+    }
+
+    #[inline(always)]
     fn generate(&self) -> Result<Id<S>, GenerateError> {
         self.generate_or(|stall| self.wait_for_one(stall))
     }
@@ -232,6 +287,13 @@ impl<S: IdScheme, T: Ticks, R: RandomSource> ErasedGenerator for SharedMonotonic
 
     fn present_tick(&self) -> Option<u64> {
         Some(self.ticks.read().max(self.after.load(Ordering::Relaxed).saturating_sub(1)))
+    }
+
+    fn into_castable(self: Box<Self>) -> Option<Box<dyn Any>>
+    where
+        Self: 'static,
+    {
+        Some(self)
     }
 
     fn try_fill_words(&self, out: &mut [u128]) -> Result<usize, Stall> {

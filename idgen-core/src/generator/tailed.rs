@@ -1,7 +1,9 @@
 //! The generator of schemes that end in random bits: each id has a tick, a sequence and new random
 //! bits.
 
+use core::any::Any;
 use core::fmt;
+use std::boxed::Box;
 
 use super::engine::{Engine, LineShifts, id_of};
 use super::{DefaultTicks, ErasedGenerator, Generator};
@@ -150,6 +152,17 @@ impl<S: IdScheme, T: Ticks, O: Observer, R: RandomSource> Generator for Tailed<S
     }
 
     #[inline(always)]
+    fn generate_or<E>(
+        &self,
+        otherwise: impl FnOnce(Stall) -> Result<Id<S>, E>,
+    ) -> Result<Id<S>, E> {
+        match self.engine.line.take() {
+            Ok(position) => Ok(self.id_at(position)),
+            Err(stall) => self.try_again(stall).or_else(otherwise),
+        }
+    }
+
+    #[inline(always)]
     fn generate(&self) -> Result<Id<S>, GenerateError> {
         match self.engine.line.take() {
             Ok(position) => Ok(self.id_at(position)),
@@ -177,6 +190,13 @@ impl<S: IdScheme, T: Ticks, O: Observer, R: RandomSource> ErasedGenerator for Ta
     fn present_tick(&self) -> Option<u64> {
         let line = &self.engine.line;
         Some(line.ticks().read().max(line.axis().tick_of(line.next())))
+    }
+
+    fn into_castable(self: Box<Self>) -> Option<Box<dyn Any>>
+    where
+        Self: 'static,
+    {
+        Some(self)
     }
 
     fn try_fill_words(&self, out: &mut [u128]) -> Result<usize, Stall> {

@@ -1,46 +1,93 @@
 //! Adds random bits to ids that are unique without them.
 
-use super::{AnyGenerator, ErasedGenerator};
+use core::any::Any;
+use core::convert::identity;
+use std::boxed::Box;
+
+use super::engine::id_of;
+use super::{ErasedGenerator, Generator};
 use crate::random::{RandomSource, SystemRandom};
-use crate::{FillError, GenerateError, Scheme, Stall, Windowed};
+use crate::{FillError, GenerateError, Id, Scheme, Stall, Windowed};
 
 /// Unlike [`Tailed`](super::Tailed), this generator keeps all limits of the one that it wraps: its
 /// start, its drift, its windows, and its stop in a forked child.
-pub(crate) struct WithRandomBits {
+#[derive(Debug)]
+pub struct WithRandomBits<G> {
     /// Leaves the bits of `mask` 0.
-    ids: AnyGenerator,
+    ids: G,
     mask: u128,
 }
 
-impl WithRandomBits {
-    pub(crate) const fn new(ids: AnyGenerator, mask: u128) -> Self {
+impl<G> WithRandomBits<G> {
+    pub(crate) const fn new(ids: G, mask: u128) -> Self {
         Self { ids, mask }
     }
 
-    fn add_bits(&self, words: &mut [u128]) {
-        let mut words = words.iter_mut();
-        SystemRandom.pieces(words.len(), &mut |piece| {
-            piece.iter().zip(&mut words).for_each(|(bits, word)| *word |= bits & self.mask);
+    /// `wrap` converts an integer back to an element of `ids`.
+    fn add_bits<I: Copy + Into<u128>>(&self, ids: &mut [I], wrap: impl Fn(u128) -> I) {
+        let mut ids = ids.iter_mut();
+        SystemRandom.pieces(ids.len(), &mut |piece| {
+            for (bits, id) in piece.iter().zip(&mut ids) {
+                *id = wrap((*id).into() | bits & self.mask);
+            }
         });
+    }
+
+    #[inline(always)]
+    fn with_bits(&self, id: impl Into<u128>) -> u128 {
+        id.into() | SystemRandom.word() & self.mask
+    }
+}
+
+impl<G: Generator> Generator for WithRandomBits<G> {
+    type Scheme = G::Scheme;
+
+    #[inline(always)]
+    fn try_generate(&self) -> Result<Id<G::Scheme>, Stall> {
+        Ok(id_of(self.with_bits(self.ids.try_generate()?)))
+    }
+
+    fn generate(&self) -> Result<Id<G::Scheme>, GenerateError> {
+        Ok(id_of(self.with_bits(self.ids.generate()?)))
+    }
+
+    fn try_fill(&self, out: &mut [Id<G::Scheme>]) -> Result<usize, Stall> {
+        let made = self.ids.try_fill(out)?;
+        self.add_bits(&mut out[..made], id_of);
+        Ok(made)
+    }
+
+    fn fill(&self, out: &mut [Id<G::Scheme>]) -> Result<(), FillError> {
+        let filled = self.ids.fill(out);
+        let made = filled.err().map_or(out.len(), |failed| failed.filled);
+        self.add_bits(&mut out[..made], id_of);
+        filled
     }
 }
 
 /// Tasks do not join the inner queue, because its threads make ids without the random bits.
-impl ErasedGenerator for WithRandomBits {
+impl<G: ErasedGenerator> ErasedGenerator for WithRandomBits<G> {
     fn scheme(&self) -> &Scheme {
         self.ids.scheme()
     }
 
+    fn into_castable(self: Box<Self>) -> Option<Box<dyn Any>>
+    where
+        Self: 'static,
+    {
+        Some(self)
+    }
+
     fn try_fill_words(&self, out: &mut [u128]) -> Result<usize, Stall> {
         let made = self.ids.try_fill_words(out)?;
-        self.add_bits(&mut out[..made]);
+        self.add_bits(&mut out[..made], identity);
         Ok(made)
     }
 
     fn fill_words(&self, out: &mut [u128]) -> Result<(), FillError> {
         let filled = self.ids.fill_words(out);
         let made = filled.err().map_or(out.len(), |failed| failed.filled);
-        self.add_bits(&mut out[..made]);
+        self.add_bits(&mut out[..made], identity);
         filled
     }
 
@@ -49,10 +96,10 @@ impl ErasedGenerator for WithRandomBits {
     }
 
     fn try_generate_word(&self) -> Result<u128, Stall> {
-        Ok(self.ids.try_generate_word()? | SystemRandom.word() & self.mask)
+        Ok(self.with_bits(self.ids.try_generate_word()?))
     }
 
     fn generate_word(&self) -> Result<u128, GenerateError> {
-        Ok(self.ids.generate_word()? | SystemRandom.word() & self.mask)
+        Ok(self.with_bits(self.ids.generate_word()?))
     }
 }

@@ -40,7 +40,9 @@ impl Layout {
     }
 
     /// The highest field that has one of these kinds.
-    pub(crate) const fn first_of(&self, kinds: &[Kind]) -> Option<&Field> {
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn first_of(&self, kinds: &[Kind]) -> Option<&Field> {
         let mut fields = self.fields();
         while let [field, lower @ ..] = fields {
             let mut wanted = kinds;

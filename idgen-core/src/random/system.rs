@@ -113,29 +113,35 @@ impl RandomSource for SystemRandom {
 
     #[inline(always)]
     fn word(&self) -> u128 {
-        BUFFER.with(Buffer::word::<false>)
+        with_buffer(Buffer::word::<false>)
     }
 
     #[inline(always)]
     fn word_after_look(&self) -> u128 {
-        BUFFER.with(Buffer::word::<true>)
+        with_buffer(Buffer::word::<true>)
     }
 
     #[inline(always)]
     fn half_after_look(&self) -> u128 {
-        // The compiler does not inline `with` if its closure is large, so each step has its own.
-        let spare = BUFFER.with(Buffer::take_spare);
+        let spare = with_buffer(Buffer::take_spare);
         if spare != 0 {
             return spare.into();
         }
         let [high, low] = halves(self.word_after_look());
-        BUFFER.with(|buffer| buffer.spare.set(high));
+        with_buffer(|buffer| buffer.spare.set(high));
         low.into()
     }
 }
 
 thread_local! {
     static BUFFER: Buffer = const { Buffer::none() };
+}
+
+/// Does what `BUFFER.with` does. That function lacks `#[inline]`, so in a program of several codegen units
+/// it can stay a call. `try_with` has the attribute.
+#[inline(always)]
+fn with_buffer<R>(step: impl FnOnce(&Buffer) -> R) -> R {
+    BUFFER.try_with(step).unwrap_or_else(|_| unreachable!("the buffer has no destructor"))
 }
 
 /// A thread's buffer of random 128-bit words. The fields are separate `Cell`s because a `RefCell`

@@ -1,8 +1,7 @@
 //! `AnyIds`: the handle for a scheme that is chosen at run time.
 
-pub(super) mod backend;
-pub(super) mod data;
 mod opening;
+mod shards;
 
 use std::fmt;
 use std::time::Duration;
@@ -13,12 +12,12 @@ use idgen_core::hint::cold_path;
 use idgen_core::layout::WordError;
 use idgen_core::succession::Succession;
 use idgen_core::{FillError, GenerateError, ParseIdError, Scheme, Stall};
-use idgen_lease::{Health, Leased, ReserveHealth};
+use idgen_lease::{Health, ReserveHealth};
 
-use self::backend::Backend;
-use self::data::Data;
 use super::any_id::{AnyId, interned};
-use super::{clock, installed};
+use super::backend::Backend;
+use super::data::Data;
+use super::installed;
 
 /// Makes ids of a scheme that is chosen at run time. In all else it works as [`Ids`](crate::Ids)
 /// does.
@@ -45,11 +44,10 @@ use super::{clock, installed};
 /// ```
 #[derive(Clone)]
 pub struct AnyIds {
-    pub(super) backend: Backend,
+    pub(super) backend: Backend<AnyGenerator>,
     /// The scheme at the start.
     scheme: &'static Scheme,
-    /// `None` unless each id needs data from the caller.
-    data: Option<Data>,
+    data: Data,
 }
 
 impl AnyIds {
@@ -71,7 +69,7 @@ impl AnyIds {
     /// # Errors
     /// As for [`generate`](Self::generate).
     pub async fn generate_async(&self) -> Result<AnyId, GenerateError> {
-        let values = self.values().map_err(|_| self.missing_value())?;
+        let values = self.data.values_in(self.scheme)?;
         Ok(self.id(values.put_into(self.backend.word_async().await?)))
     }
 
@@ -107,7 +105,7 @@ impl AnyIds {
     /// # Errors
     /// As for [`generate_batch`](Self::generate_batch).
     pub async fn fill_words_async(&self, out: &mut [u128]) -> Result<(), FillError> {
-        let values = self.values().map_err(|_| self.refused_batch(out.len()))?;
+        let values = self.data.values_of_batch(self.scheme, out.len())?;
         let filled = self.backend.fill_async(out).await;
         values.put_into_all(out);
         filled
@@ -121,7 +119,7 @@ impl AnyIds {
         out: &mut [u128],
         max_wait: impl Fn(Stall) -> Duration,
     ) -> Result<usize, GenerateError> {
-        let values = self.values().map_err(|_| self.missing_value())?;
+        let values = self.data.values_in(self.scheme)?;
         let made = self.backend.fill_part_async(out, max_wait).await?;
         values.put_into_all(&mut out[..made]);
         Ok(made)
@@ -167,64 +165,56 @@ impl AnyIds {
     #[must_use]
     #[inline(always)]
     pub fn scheme_of(&self, word: u128) -> &'static Scheme {
-        self.lease().and_then(|leased| leased.later_scheme(word)).unwrap_or(self.scheme)
+        self.backend.lease().and_then(|leased| leased.later_scheme(word)).unwrap_or(self.scheme)
     }
 
     /// The old and the new scheme, if the handle has followed a change of the fleet's layout.
     #[must_use]
     #[inline]
     pub fn succession(&self) -> Option<&Succession> {
-        self.lease()?.succession()
+        self.backend.lease()?.succession()
     }
 
     /// The node id that this process has leased; `None` if it holds none at the moment, or needs
     /// none.
     #[must_use]
     pub fn node(&self) -> Option<u64> {
-        Some(self.lease()?.held()?.0.first())
+        self.backend.node()
     }
 
     /// Whether the store renews the lease, and ids have the right time.
     #[must_use]
     pub fn health(&self) -> Health {
-        clock::health(self.lease().map(Leased::health).unwrap_or_default(), self.clock_gap())
+        self.backend.health()
     }
 
     /// Whether a call would get an id now. That can be so while [`health`](Self::health) is bad.
     #[must_use]
     pub fn can_generate(&self) -> bool {
-        match &self.backend {
-            Backend::Leased(leased) => leased.can_generate(),
-            Backend::Unleased { generator, .. } => {
-                generator.windowed().is_none_or(|it| it.has_window())
-            }
-        }
+        self.backend.can_generate()
     }
 
     /// How far wall time is from the time in new ids. It is zero if they have no time.
     #[must_use]
     pub fn clock_gap(&self) -> Gap {
-        match &self.backend {
-            Backend::Leased(leased) => clock::gap(leased),
-            Backend::Unleased { generator, .. } => clock::gap(&**generator),
-        }
+        self.backend.clock_gap()
     }
 
     /// The state of the reserve, as [`Ids::reserve`](crate::Ids::reserve) returns it.
     #[must_use]
     pub fn reserve(&self) -> Option<ReserveHealth> {
-        self.lease()?.reserve()
+        self.backend.lease()?.reserve()
     }
 
     /// Keeps the window renewed while no ids are made, also in a folder. A call that does not wait
     /// then finds an id after any pause, unless the store fails.
     pub fn never_rest(&self) {
-        self.lease().inspect(|leased| leased.never_rest());
+        self.backend.lease().inspect(|leased| leased.never_rest());
     }
 
     /// Gives back the node id, as [`Ids::close`](crate::Ids::close) does.
     pub fn close(&self) {
-        self.lease().inspect(|leased| leased.close());
+        self.backend.lease().inspect(|leased| leased.close());
     }
 
     /// Makes this the process's `AnyIds`, as [`Ids::install`](crate::Ids::install) does. `str::parse` and
@@ -244,7 +234,7 @@ impl AnyIds {
     #[must_use]
     #[inline(always)]
     pub fn try_generate_word_now(&self) -> Option<u128> {
-        if self.data.is_some() {
+        if self.data.is_needed() {
             cold_path();
             return None;
         }
@@ -253,21 +243,9 @@ impl AnyIds {
 
     #[cold]
     #[inline(never)]
-    pub(super) fn wait_for_word(&self) -> Result<u128, GenerateError> {
-        let values = self.values().map_err(|_| self.missing_value())?;
+    fn wait_for_word(&self) -> Result<u128, GenerateError> {
+        let values = self.data.values_in(self.scheme)?;
         Ok(values.put_into(self.backend.word()?))
-    }
-
-    fn refused_batch(&self, asked: usize) -> FillError {
-        FillError::new(0, asked, self.missing_value())
-    }
-
-    #[inline(always)]
-    fn lease(&self) -> Option<&Leased<AnyGenerator>> {
-        match &self.backend {
-            Backend::Leased(leased) => Some(leased),
-            Backend::Unleased { .. } => None,
-        }
     }
 
     #[inline(always)]
@@ -289,7 +267,7 @@ impl ErasedGenerator for AnyIds {
 
     #[inline]
     fn try_fill_words(&self, out: &mut [u128]) -> Result<usize, Stall> {
-        let values = self.values()?;
+        let values = self.data.values()?;
         let made = self.backend.try_fill(out)?;
         values.put_into_all(&mut out[..made]);
         Ok(made)
@@ -297,7 +275,7 @@ impl ErasedGenerator for AnyIds {
 
     #[inline]
     fn fill_words(&self, out: &mut [u128]) -> Result<(), FillError> {
-        let values = self.values().map_err(|_| self.refused_batch(out.len()))?;
+        let values = self.data.values_of_batch(self.scheme, out.len())?;
         let filled = self.backend.fill(out);
         values.put_into_all(out);
         filled
@@ -305,7 +283,7 @@ impl ErasedGenerator for AnyIds {
 
     #[inline(always)]
     fn try_generate_word(&self) -> Result<u128, Stall> {
-        let values = self.values()?;
+        let values = self.data.values()?;
         Ok(values.put_into(self.backend.try_word()?))
     }
 

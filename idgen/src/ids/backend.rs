@@ -1,22 +1,23 @@
-//! The generator behind an `AnyIds`, with or without a lease. It makes ids as integers (*words*).
+//! The generator behind a handle, with or without a lease. It makes ids, also as integers (*words*).
 //! The handle then adds the caller's data, such as a shard.
 
 use std::sync::Arc;
 use std::time::Duration;
 
-use idgen_core::generator::{AnyGenerator, ErasedGenerator};
+use idgen_core::clock::Gap;
+use idgen_core::generator::{AnyGenerator, ErasedGenerator, Generator};
 use idgen_core::hint::cold_path;
-use idgen_core::{FillError, GenerateError, Stall};
-use idgen_lease::Leased;
+use idgen_core::{FillError, GenerateError, Id, Scheme, Stall};
+use idgen_lease::{Health, Leased};
 
-use crate::ids::repeatable::Repeatable;
-use crate::ids::tasks::{AsyncWaits, explained};
+use super::clock;
+use super::repeatable::Repeatable;
+use super::tasks::{AsyncWaits, explained};
 
-#[derive(Clone)]
-pub(in crate::ids) enum Backend {
-    Leased(Leased<AnyGenerator>),
+pub(super) enum Backend<G: ErasedGenerator + 'static> {
+    Leased(Leased<G>),
     Unleased {
-        generator: Arc<AnyGenerator>,
+        generator: Arc<G>,
         tasks: Arc<AsyncWaits>,
         #[cfg_attr(not(feature = "lamport"), expect(dead_code, reason = "only clocks observe"))]
         observer: Observer,
@@ -25,18 +26,31 @@ pub(in crate::ids) enum Backend {
 
 /// Where a logical clock without a lease records the ids that it observes.
 #[derive(Clone)]
-pub(in crate::ids) enum Observer {
+pub(super) enum Observer {
     /// The generator's counter.
     Line,
     /// The counter of an `Hlc`, which can follow a jump of wall time.
     #[cfg(feature = "lamport")]
-    Hybrid(crate::ids::random_node::HybridLine),
+    Hybrid(super::random_node::HybridLine),
     /// In a handle for tests, a clone of the generator. It has no counter.
     #[cfg_attr(not(feature = "lamport"), expect(dead_code, reason = "only clocks observe"))]
     Repeatable(Arc<Repeatable>),
 }
 
-impl Backend {
+impl<G: ErasedGenerator + From<AnyGenerator> + 'static> Backend<G> {
+    pub(super) fn unleased(ids: AnyGenerator, wait: Option<Duration>, observer: Observer) -> Self {
+        let tasks = AsyncWaits::new(ids.scheme(), wait).into();
+        Self::Unleased { generator: Arc::new(ids.into()), tasks, observer }
+    }
+
+    pub(super) fn repeatable(scheme: Scheme, seed: u64) -> Self {
+        let repeatable = Repeatable::new(scheme, seed);
+        let generator: Box<dyn ErasedGenerator> = Box::new(repeatable.clone());
+        Self::unleased(generator.into(), None, Observer::Repeatable(repeatable.into()))
+    }
+}
+
+impl<G: ErasedGenerator + 'static> Backend<G> {
     /// One attempt, which wakes no lease.
     #[inline(always)]
     pub(super) fn try_word_now(&self) -> Option<u128> {
@@ -50,6 +64,38 @@ impl Backend {
             }
         };
         generator.try_word()
+    }
+
+    #[inline(always)]
+    pub(super) fn lease(&self) -> Option<&Leased<G>> {
+        match self {
+            Self::Leased(leased) => Some(leased),
+            Self::Unleased { .. } => None,
+        }
+    }
+
+    pub(super) fn node(&self) -> Option<u64> {
+        Some(self.lease()?.held()?.0.first())
+    }
+
+    pub(super) fn health(&self) -> Health {
+        clock::health(self.lease().map(Leased::health).unwrap_or_default(), self.clock_gap())
+    }
+
+    pub(super) fn can_generate(&self) -> bool {
+        match self {
+            Self::Leased(leased) => leased.can_generate(),
+            Self::Unleased { generator, .. } => {
+                generator.windowed().is_none_or(|it| it.has_window())
+            }
+        }
+    }
+
+    pub(super) fn clock_gap(&self) -> Gap {
+        match self {
+            Self::Leased(leased) => clock::gap(leased),
+            Self::Unleased { generator, .. } => clock::gap(&**generator),
+        }
     }
 
     #[inline(always)]
@@ -90,16 +136,14 @@ impl Backend {
     pub(super) fn fill(&self, out: &mut [u128]) -> Result<(), FillError> {
         match self {
             Self::Leased(leased) => leased.fill_words(out),
-            Self::Unleased { generator, .. } => generator.fill_words(out).map_err(|failed| {
-                FillError::new(failed.filled, failed.asked, explained(failed.error))
-            }),
+            Self::Unleased { generator, .. } => generator.fill_words(out).map_err(explained_batch),
         }
     }
 
     pub(super) async fn fill_async(&self, out: &mut [u128]) -> Result<(), FillError> {
         match self {
             Self::Leased(leased) => leased.fill_words_async(out).await,
-            Self::Unleased { generator, tasks, .. } => tasks.fill(generator, out).await,
+            Self::Unleased { generator, tasks, .. } => tasks.fill(&**generator, out).await,
         }
     }
 
@@ -111,8 +155,44 @@ impl Backend {
         match self {
             Self::Leased(leased) => leased.fill_part_async(out, max_wait).await,
             Self::Unleased { generator, tasks, .. } => {
-                tasks.fill_part(generator, out, max_wait).await
+                tasks.fill_part(&**generator, out, max_wait).await
             }
         }
     }
+}
+
+impl<G: Generator + ErasedGenerator + 'static> Backend<G> {
+    #[inline]
+    pub(super) fn try_fill_ids(&self, out: &mut [Id<G::Scheme>]) -> Result<usize, Stall> {
+        match self {
+            Self::Leased(leased) => leased.try_fill(out),
+            Self::Unleased { generator, .. } => generator.try_fill(out),
+        }
+    }
+
+    #[inline]
+    pub(super) fn fill_ids(&self, out: &mut [Id<G::Scheme>]) -> Result<(), FillError> {
+        match self {
+            Self::Leased(leased) => leased.fill(out),
+            Self::Unleased { generator, .. } => generator.fill(out).map_err(explained_batch),
+        }
+    }
+}
+
+impl<G: ErasedGenerator + 'static> Clone for Backend<G> {
+    fn clone(&self) -> Self {
+        match self {
+            Self::Leased(leased) => Self::Leased(leased.clone()),
+            Self::Unleased { generator, tasks, observer } => Self::Unleased {
+                generator: Arc::clone(generator),
+                tasks: Arc::clone(tasks),
+                observer: observer.clone(),
+            },
+        }
+    }
+}
+
+#[cold]
+fn explained_batch(failed: FillError) -> FillError {
+    FillError::new(failed.filled, failed.asked, explained(failed.error))
 }

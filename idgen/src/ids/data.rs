@@ -3,14 +3,11 @@
 //! **Invariant:** the generator's words are unique without their data. So a handle has one line and one
 //! lease for all values.
 
-use idgen_core::layout::{Field, Layout};
-use idgen_core::{FieldError, GenerateError, NoShardError, Scheme, Stall, Word};
-
-use super::AnyIds;
-use crate::ids::any_id::AnyId;
+use idgen_core::layout::{Field, Kind, Layout};
+use idgen_core::{FieldError, FillError, GenerateError, NoShardError, Scheme, Stall, Word};
 
 /// The name of the field that `for_shard` and `generate_for` fill.
-pub(in crate::ids) const SHARD: &str = "shard";
+const SHARD: &str = "shard";
 
 /// The values of some data fields, as bits of an id.
 #[derive(Clone, Copy, Default)]
@@ -21,9 +18,13 @@ pub(super) struct Values {
     bits: u128,
 }
 
-/// The data that a handle puts into its ids.
+/// The data that a handle puts into its ids. `None` if its layout takes none.
 #[derive(Clone, Copy)]
-pub(super) struct Data {
+pub(super) struct Data(Option<Fields>);
+
+/// The state of a handle's data fields.
+#[derive(Clone, Copy)]
+struct Fields {
     values: Values,
     /// The first field without a value.
     missing: Option<&'static Field>,
@@ -36,11 +37,11 @@ pub(super) struct Data {
 /// What the fast paths of `generate_for` and `for_shard` need.
 #[derive(Clone, Copy)]
 #[repr(Rust, packed(8))] // as for `Values`
-struct Shards {
+pub(super) struct Shards {
     /// The values of the other fields, as bits of an id.
-    others: u128,
-    offset: u8,
-    last: u64,
+    pub(super) others: u128,
+    pub(super) offset: u8,
+    pub(super) last: u64,
 }
 
 impl Values {
@@ -68,17 +69,10 @@ impl Values {
     }
 }
 
-impl Data {
-    /// The data of a new handle. `None` if the layout takes none.
-    pub(super) fn of(layout: &'static Layout) -> Option<Self> {
+impl Fields {
+    fn of(layout: &'static Layout) -> Option<Self> {
         let blank = Self { values: Values::default(), missing: None, is_blank: true, shards: None };
         layout.data_fields().next().map(|_| blank.with(layout, Values::default()))
-    }
-
-    /// The same for `for_test`. Released tests get random data from it, except for a lone shard.
-    pub(super) fn for_test(layout: &'static Layout) -> Option<Self> {
-        let missing = layout.shard_field();
-        Self::of(layout).map(|data| Self { missing, is_blank: false, shards: None, ..data })
     }
 
     fn with(self, layout: &'static Layout, values: Values) -> Self {
@@ -100,121 +94,118 @@ impl Data {
     }
 }
 
-impl AnyIds {
-    /// A clone whose ids all have this value in a data field, as
-    /// [`Ids::with_field`](crate::Ids::with_field) returns it.
-    ///
-    /// # Errors
-    /// If the layout has no such data field, or the value does not fit it.
-    pub fn with_field(&self, name: &str, value: u64) -> Result<Self, GenerateError> {
-        let layout = &self.scheme.layout;
-        match (data_field(layout, name), self.data) {
-            (Some(field), Some(data)) if value <= field.max() => {
-                let data = data.with(layout, data.values.with(field, value));
-                Ok(Self { data: Some(data), ..self.clone() })
+impl Data {
+    /// The data of a new handle.
+    pub(super) fn of(layout: &'static Layout) -> Self {
+        Self(Fields::of(layout))
+    }
+
+    /// The same for `for_test`. Released tests get random data from it, except for a lone shard.
+    pub(super) fn for_test(layout: &'static Layout) -> Self {
+        let missing = layout.shard_field();
+        Self(Fields::of(layout).map(|it| Fields { missing, is_blank: false, shards: None, ..it }))
+    }
+
+    /// Whether each id needs data from the caller.
+    #[inline(always)]
+    pub(super) const fn is_needed(&self) -> bool {
+        self.0.is_some()
+    }
+
+    pub(super) fn with_field(
+        &self,
+        scheme: &'static Scheme,
+        name: &str,
+        value: u64,
+    ) -> Result<Self, GenerateError> {
+        match (data_field(&scheme.layout, name), self.0) {
+            (Some(field), Some(fields)) if value <= field.max() => {
+                Ok(Self(Some(fields.with(&scheme.layout, fields.values.with(field, value)))))
             }
-            _ => Err(wrong_value(self.scheme, name, value)),
+            _ => Err(wrong_value(scheme, name, value)),
         }
     }
 
-    /// A clone whose calls all make ids for this shard. It is `with_field("shard", shard)`.
-    ///
-    /// # Errors
-    /// If the scheme has no such shard.
-    pub fn for_shard(&self, shard: u64) -> Result<Self, GenerateError> {
-        match self.data.and_then(|data| data.completed_by(shard)) {
-            Some(data) => Ok(Self { data: Some(data), ..self.clone() }),
-            None => self.with_field(SHARD, shard),
+    pub(super) fn for_shard(
+        &self,
+        scheme: &'static Scheme,
+        shard: u64,
+    ) -> Result<Self, GenerateError> {
+        match self.0.and_then(|fields| fields.completed_by(shard)) {
+            Some(fields) => Ok(Self(Some(fields))),
+            None => self.with_field(scheme, SHARD, shard),
         }
     }
 
-    /// A clone whose ids have some value in each data field, for benchmarks and tests. Neighbouring
-    /// seeds give scattered values. Also returns these values, as bits of an id.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn with_any_data(&self, seed: u64) -> (Self, u128) {
-        /// 2^128 divided by the golden ratio, made odd.
-        const SCATTER: u128 = 0x9e37_79b9_7f4a_7c15_f39c_c060_5ced_c835;
-        let layout = &self.scheme.layout;
-        let word = SCATTER.wrapping_mul(seed.into());
+    /// Takes the value of each data field from this word. Also returns these values, as bits of an id.
+    pub(super) fn with_values_of(&self, layout: &'static Layout, word: u128) -> (Self, u128) {
         let with = |values: Values, field| values.with(field, Field::of(field, word));
         let values = layout.data_fields().fold(Values::default(), with);
-        (
-            Self { data: self.data.map(|data| data.with(layout, values)), ..self.clone() },
-            values.bits,
-        )
+        (Self(self.0.map(|fields| fields.with(layout, values))), values.bits)
     }
 
-    /// Returns the next id for this shard, as [`Ids::generate_for`](crate::Ids::generate_for) does.
-    ///
-    /// # Errors
-    /// If the scheme has no such shard, or as for [`generate`](Self::generate).
+    /// `None` unless an id for a shard is just the generator's word with more bits set.
     #[inline(always)]
-    pub fn generate_for(&self, shard: u64) -> Result<AnyId, GenerateError> {
-        match self.try_word_for(shard) {
-            Some(word) => Ok(self.id(word)),
-            None => self.wait_for_word_for(shard).map(|word| self.id(word)),
-        }
-    }
-
-    /// [`generate_for`](Self::generate_for) without blocking, on any runtime.
-    ///
-    /// # Errors
-    /// As for [`generate_for`](Self::generate_for).
-    pub async fn generate_for_async(&self, shard: u64) -> Result<AnyId, GenerateError> {
-        match self.try_word_for(shard) {
-            Some(word) => Ok(self.id(word)),
-            None => Ok(self.id(self.values_for(shard)?.put_into(self.backend.word_async().await?))),
-        }
-    }
-
-    /// The first attempt of `generate_for`. It wakes no lease, so call that method after `None`.
-    #[doc(hidden)]
-    #[must_use]
-    #[inline(always)]
-    pub fn try_word_for(&self, shard: u64) -> Option<u128> {
-        let shards = self.data.as_ref()?.shards.as_ref().filter(|shards| shard <= shards.last)?;
-        Some(
-            self.backend.try_word_now()? | shards.others | u128::place(shard, shards.offset.into()),
-        )
-    }
-
-    #[cold]
-    #[inline(never)]
-    pub(in crate::ids) fn wait_for_word_for(&self, shard: u64) -> Result<u128, GenerateError> {
-        let values = self.values_for(shard)?;
-        Ok(values.put_into(self.backend.word()?))
+    pub(super) fn shards(&self) -> Option<&Shards> {
+        self.0.as_ref()?.shards.as_ref()
     }
 
     /// What a call without a shard puts into its words. That is nothing in a layout without data.
     #[inline(always)]
     pub(super) fn values(&self) -> Result<Values, Stall> {
-        let Some(data) = &self.data else { return Ok(Values::default()) };
-        data.missing.map_or(Ok(data.values), |field| Err(stall_without(field)))
+        let Some(fields) = &self.0 else { return Ok(Values::default()) };
+        fields.missing.map_or(Ok(fields.values), |field| Err(stall_without(field)))
     }
 
-    /// The error for a stall of `values`. It names the field.
+    /// Like `values`, with an error that names the field.
+    #[inline]
+    pub(super) fn values_in(&self, scheme: &Scheme) -> Result<Values, GenerateError> {
+        self.values().map_err(|_| self.missing_value(scheme))
+    }
+
+    /// Like `values_in`, for a batch of this many ids.
+    #[inline]
+    pub(super) fn values_of_batch(&self, scheme: &Scheme, len: usize) -> Result<Values, FillError> {
+        self.values_in(scheme).map_err(|error| FillError::new(0, len, error))
+    }
+
+    /// What `generate_for` puts into its words.
+    pub(super) fn values_for(
+        &self,
+        scheme: &'static Scheme,
+        shard: u64,
+    ) -> Result<Values, GenerateError> {
+        self.for_shard(scheme, shard)?.values_in(scheme)
+    }
+
     #[cold]
-    pub(super) fn missing_value(&self) -> GenerateError {
-        match self.data.and_then(|data| data.missing) {
-            Some(field) if is_shard(field) => {
-                NoShardError::new(self.scheme.name, None, None).into()
-            }
-            field => FieldError::missing(self.scheme.name, field.map(Field::name)).into(),
+    fn missing_value(&self, scheme: &Scheme) -> GenerateError {
+        match self.0.and_then(|fields| fields.missing) {
+            Some(field) if is_shard(field) => NoShardError::new(scheme.name, None, None).into(),
+            field => FieldError::missing(scheme.name, field.map(Field::name)).into(),
         }
     }
+}
 
-    /// What `generate_for` puts into its words. The id must not come from the clone: this handle's own
-    /// slow path finds its new generator after a fork.
-    fn values_for(&self, shard: u64) -> Result<Values, GenerateError> {
-        let ids = self.for_shard(shard)?;
-        ids.values().map_err(|_| ids.missing_value())
+/// The data field that `for_shard` and `generate_for` fill, and whether the layout has other ones.
+pub(super) const fn shard_and_others(layout: &Layout) -> (Option<Field>, bool) {
+    let mut shard = None;
+    let mut has_others = false;
+    let mut fields = layout.fields();
+    while let [field, lower @ ..] = fields {
+        match field.kind() {
+            Kind::Data if is_shard(field) => shard = Some(*field),
+            Kind::Data => has_others = true,
+            _ => {}
+        }
+        fields = lower;
     }
+    (shard, has_others)
 }
 
 /// The error for a value that the scheme cannot take.
 #[cold]
-pub(in crate::ids) fn wrong_value(scheme: &Scheme, name: &str, value: u64) -> GenerateError {
+fn wrong_value(scheme: &Scheme, name: &str, value: u64) -> GenerateError {
     match (name, data_field(&scheme.layout, name)) {
         (SHARD, field) => NoShardError::new(scheme.name, Some(value), field.map(Field::max)).into(),
         (_, Some(field)) => FieldError::too_great(scheme.name, field, value).into(),
@@ -227,8 +218,9 @@ fn stall_without(field: &Field) -> Stall {
     if is_shard(field) { Stall::NoShard } else { Stall::NoData }
 }
 
-fn is_shard(field: &Field) -> bool {
-    field.name().as_str() == SHARD
+const fn is_shard(field: &Field) -> bool {
+    const NAME: &[u8] = SHARD.as_bytes();
+    matches!(field.name().as_str().as_bytes(), NAME)
 }
 
 fn data_field<'a>(layout: &'a Layout, name: &str) -> Option<&'a Field> {

@@ -2,8 +2,10 @@
 
 mod any;
 mod any_id;
+mod backend;
 mod builder;
 mod clock;
+mod data;
 #[cfg(feature = "dual")]
 mod dual;
 #[cfg(feature = "lamport")]

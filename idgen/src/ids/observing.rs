@@ -6,9 +6,9 @@ use idgen_lamport::{LogicalClock, ObserveError, Observed};
 use idgen_lease::Leased;
 
 use super::any::AnyIds;
-use super::any::backend::{Backend, Observer};
 use super::any_id::AnyId;
-use super::typed::{self, Ids};
+use super::backend::{Backend, Observer};
+use super::typed::Ids;
 
 impl<S: IdScheme> Ids<S> {
     /// Tells the clock about an id from another process. Every later id of this handle and its clones is
@@ -43,10 +43,7 @@ impl<S: IdScheme> Ids<S> {
     pub fn observe(&self, remote: Id<S>) -> Result<(), ObserveError> {
         // Here the compiler's error shows the caller's line.
         const { Observed::assert_causal::<S>() };
-        match &self.0 {
-            typed::Dispatch::Static(leased) => observe_leased(leased, Observed::of(remote), None),
-            typed::Dispatch::Dynamic(ids) => observe(&ids.backend, Observed::of(remote), None),
-        }
+        observe(&self.backend, Observed::of(remote), None)
     }
 }
 
@@ -96,8 +93,8 @@ impl AnyIds {
 
 /// `read_in` is the scheme by which `remote` was taken apart, if a vote can replace that scheme.
 #[inline]
-fn observe(
-    backend: &Backend,
+fn observe<G: ErasedGenerator>(
+    backend: &Backend<G>,
     remote: Observed,
     read_in: Option<&Scheme>,
 ) -> Result<(), ObserveError> {

@@ -5,15 +5,18 @@ use std::sync::{Mutex, PoisonError};
 
 use idgen_core::blueprint::Method;
 use idgen_core::catalog::Settings;
-use idgen_core::generator::{AnyGenerator, BuildError, Start};
+use idgen_core::generator::{AnyGenerator, BuildError, ErasedGenerator, Start};
 use idgen_core::{IdScheme, Scheme};
-use idgen_lease::{Lease, LeaseError, Leased, PerProcess, Realm};
+use idgen_lease::{Lease, LeaseError, PerProcess, Realm};
 
+use super::backend::{Backend, Observer};
 use super::setup;
 use crate::factory::GeneratorFactory;
 use crate::schemes::built_in;
 use crate::warning::warn;
 use crate::{OpenError, Recipe};
+
+type Built = Result<AnyGenerator, BuildError>;
 
 /// What a handle starts with.
 pub(super) struct Opening {
@@ -52,31 +55,38 @@ impl Opening {
         Self { lease: Some(lease), ..self }
     }
 
-    pub(super) fn start(self, lease: Lease) -> Result<Leased<AnyGenerator>, LeaseError> {
+    /// The function that builds the generators of a lease, which can follow to another layout.
+    pub(super) fn any_maker(self) -> impl Fn(&Scheme, &Settings) -> Built + Send + Sync {
         self.warn_of_layout();
-        match self.is_typed {
-            true => lease.start(move |settings| self.build(settings)),
-            false => lease.start_any(move |scheme, settings| self.build_for(scheme, settings)),
-        }
+        move |scheme, settings| self.build_for(scheme, settings)
     }
 
-    pub(super) async fn start_async(
-        self,
-        lease: Lease,
-    ) -> Result<Leased<AnyGenerator>, LeaseError> {
+    /// The function that builds the generators of a lease for a type.
+    pub(super) fn typed_maker(self) -> impl Fn(&Settings) -> Built + Send + Sync {
         self.warn_of_layout();
-        if self.is_typed {
-            return lease.start_async(move |settings| self.build(settings)).await;
-        }
-        lease.start_any_async(move |scheme, settings| self.build_for(scheme, settings)).await
+        move |settings| self.build(settings)
     }
 
     /// Builds the generator of a handle without a lease.
-    pub(super) fn unleased(&self) -> Result<AnyGenerator, BuildError> {
+    pub(super) fn unleased<G>(&self) -> Result<Backend<G>, LeaseError>
+    where
+        G: ErasedGenerator + From<AnyGenerator> + 'static,
+    {
+        let (generator, observer) = self.unleased_generator()?;
+        Ok(Backend::unleased(generator, self.recipe.settings.max_wait, observer))
+    }
+
+    fn unleased_generator(&self) -> Result<(AnyGenerator, Observer), BuildError> {
+        #[cfg(feature = "lamport")]
+        if let Some(ids) = super::random_node::RandomNode::of(&self.recipe).transpose()? {
+            let observer = Observer::Hybrid(ids.clock.clone());
+            let generator: Box<dyn ErasedGenerator> = Box::new(ids);
+            return Ok((generator.into(), observer));
+        }
         self.warn_of_long_tick()?;
         let generator = self.build(&self.recipe.settings)?;
         self.warn_of_layout();
-        Ok(generator)
+        Ok((generator, Observer::Line))
     }
 
     fn warn_of_layout(&self) {
@@ -103,12 +113,12 @@ impl Opening {
         Ok(())
     }
 
-    fn build(&self, settings: &Settings) -> Result<AnyGenerator, BuildError> {
+    fn build(&self, settings: &Settings) -> Built {
         self.factory.generator(&self.recipe.completed(settings))
     }
 
     /// Like `build`, but for the scheme of a lease, which may have followed a change of the layout.
-    fn build_for(&self, scheme: &Scheme, settings: &Settings) -> Result<AnyGenerator, BuildError> {
+    fn build_for(&self, scheme: &Scheme, settings: &Settings) -> Built {
         let own = &self.recipe.scheme;
         if (scheme.layout, scheme.timebase) == (own.layout, own.timebase) {
             return self.build(settings);

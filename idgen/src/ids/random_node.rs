@@ -3,6 +3,7 @@
 //! **Invariant:** each process, and each copy of a restored snapshot, draws a node id of its own. All of
 //! them go on from the counter that they have inherited, so they keep what was observed.
 
+use std::any::Any;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
@@ -111,6 +112,10 @@ impl RandomNode {
 impl ErasedGenerator for RandomNode {
     fn scheme(&self) -> &Scheme {
         self.clock.0.scheme()
+    }
+
+    fn into_castable(self: Box<Self>) -> Option<Box<dyn Any>> {
+        Some(self)
     }
 
     fn try_fill_words(&self, out: &mut [u128]) -> Result<usize, Stall> {

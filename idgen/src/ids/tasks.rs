@@ -4,9 +4,9 @@ use std::convert::identity;
 use std::time::Duration;
 
 use idgen_core::clock::SystemClock;
+use idgen_core::generator::ErasedGenerator;
 use idgen_core::generator::queue::{Queue, Wants};
 use idgen_core::generator::wait::{Call, Timer, default_max_wait};
-use idgen_core::generator::{AnyGenerator, ErasedGenerator};
 use idgen_core::{ErrorKind, FillError, GenerateError, Scheme, Stall};
 
 const NO_LEASE: &str = "this handle has no lease, so it makes no ids in a forked child or a \
@@ -27,7 +27,11 @@ impl AsyncWaits {
         }
     }
 
-    pub(super) async fn fill(&self, ids: &AnyGenerator, out: &mut [u128]) -> Result<(), FillError> {
+    pub(super) async fn fill(
+        &self,
+        ids: &impl ErasedGenerator,
+        out: &mut [u128],
+    ) -> Result<(), FillError> {
         let mut filled = 0;
         let asked = out.len();
         while filled < asked {
@@ -40,7 +44,7 @@ impl AsyncWaits {
     /// Fills the front of `out`, and returns the number of ids. After a stall, waits in the queue.
     pub(super) async fn fill_part(
         &self,
-        ids: &AnyGenerator,
+        ids: &impl ErasedGenerator,
         out: &mut [u128],
         max_wait: impl Fn(Stall) -> Duration,
     ) -> Result<usize, GenerateError> {

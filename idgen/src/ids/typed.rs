@@ -1,23 +1,20 @@
 //! `Ids<S>`: the handle for a scheme that is known at compile time.
 
+mod inlined;
 mod opening;
 
 use std::fmt;
 
-use idgen_core::blueprint::Method;
 use idgen_core::clock::Gap;
-use idgen_core::generator::{BoxedGenerate, ErasedGenerator, Generator, Shared};
-use idgen_core::hint::cold_path;
-use idgen_core::layout::WordError;
+use idgen_core::generator::{BoxedGenerate, Generator};
+use idgen_core::layout::{Field, WordError};
 use idgen_core::{FillError, GenerateError, Id, IdScheme, ParseIdError, Scheme, Stall, Word};
-use idgen_lease::{Health, Leased, ReserveHealth};
+use idgen_lease::{Health, ReserveHealth};
 
-use super::any::AnyIds;
-use super::any::data::{SHARD, wrong_value};
-use super::{clock, installed};
-
-/// A batch of a scheme with a special generator is converted in pieces of this many ids.
-const PIECE: usize = 256;
+use self::inlined::{Inlined, typed};
+use super::backend::Backend;
+use super::data::{Data, Values, shard_and_others};
+use super::installed;
 
 /// Makes ids of the scheme `S`. The type and its calls are the same for every scheme.
 ///
@@ -40,19 +37,18 @@ const PIECE: usize = 256;
 /// # }
 /// # Ok::<(), Box<dyn std::error::Error>>(())
 /// ```
-pub struct Ids<S: IdScheme>(pub(super) Dispatch<S>);
-
-/// How the calls of an `Ids` reach its generator.
-pub(super) enum Dispatch<S: IdScheme> {
-    /// For ids of a time, a node id and a sequence. The compiler can inline this generator.
-    Static(Leased<Shared<S>>),
-    /// For all other schemes, and for tests.
-    Dynamic(AnyIds),
+pub struct Ids<S: IdScheme> {
+    pub(super) backend: Backend<Inlined<S>>,
+    data: Data,
 }
 
 impl<S: IdScheme> Ids<S> {
-    /// Whether the layout suits the generator of `Dispatch::Static`.
-    const IS_SHARED: bool = matches!(Method::of(&Scheme::of::<S>()), Ok(Method::Shared));
+    const SCHEME: &'static Scheme = &Scheme::of::<S>();
+    const SHARD: Option<Field> = shard_and_others(&S::LAYOUT).0;
+    const HAS_OTHER_DATA: bool = shard_and_others(&S::LAYOUT).1;
+
+    /// Without data fields, no call looks at `data`.
+    const HAS_DATA: bool = Self::SHARD.is_some() || Self::HAS_OTHER_DATA;
 
     /// Returns the next id. If none is available yet, waits for up to `max_wait`, by default 1 s.
     ///
@@ -62,16 +58,7 @@ impl<S: IdScheme> Ids<S> {
     #[doc(alias = "next_id")]
     pub fn generate(&self) -> Result<Id<S>, GenerateError> {
         // An `Option` stays in registers. A `Result` that the arms share would pass through memory.
-        let at_once = match &self.0 {
-            Dispatch::Static(ids) => ids.generator().try_generate().ok(),
-            // Such a scheme gets here only in tests, so that code stays out of the caller's loop.
-            Dispatch::Dynamic(_) if const { Self::IS_SHARED && S::Word::BITS == 64 } => {
-                cold_path();
-                None
-            }
-            Dispatch::Dynamic(ids) => ids.try_generate_word_now().map(typed),
-        };
-        match at_once {
+        match self.at_once() {
             Some(id) => Ok(id),
             None => self.wait_for_id(),
         }
@@ -82,21 +69,22 @@ impl<S: IdScheme> Ids<S> {
     /// # Errors
     /// As for [`generate`](Self::generate).
     pub async fn generate_async(&self) -> Result<Id<S>, GenerateError> {
-        match &self.0 {
-            Dispatch::Static(ids) => ids.generate_async().await,
-            Dispatch::Dynamic(ids) => ids.generate_async().await.map(|id| typed(id.word())),
+        if let Some(id) = self.at_once() {
+            return Ok(id);
         }
+        let values = self.data.values_in(Self::SCHEME)?;
+        Ok(typed(values.put_into(self.backend.word_async().await?)))
     }
 
     /// Returns the next id, without waiting.
     ///
     /// # Errors
     /// If there is no id at the moment. The error says why.
-    #[inline]
+    #[inline(always)]
     pub fn try_generate(&self) -> Result<Id<S>, Stall> {
-        match &self.0 {
-            Dispatch::Static(ids) => ids.try_generate(),
-            Dispatch::Dynamic(ids) => ids.try_generate_word().map(typed),
+        match self.at_once() {
+            Some(id) => Ok(id),
+            None => self.try_again(),
         }
     }
 
@@ -119,10 +107,9 @@ impl<S: IdScheme> Ids<S> {
     /// ```
     #[inline(always)]
     pub fn generate_for(&self, shard: u64) -> Result<Id<S>, GenerateError> {
-        let ids = self.handle_for_field(SHARD, shard)?;
-        match ids.try_word_for(shard) {
-            Some(word) => Ok(typed(word)),
-            None => ids.wait_for_word_for(shard).map(typed),
+        match self.at_once_for(shard) {
+            Some(id) => Ok(id),
+            None => self.wait_for_id_for(shard),
         }
     }
 
@@ -131,10 +118,11 @@ impl<S: IdScheme> Ids<S> {
     /// # Errors
     /// As for [`generate_for`](Self::generate_for).
     pub async fn generate_for_async(&self, shard: u64) -> Result<Id<S>, GenerateError> {
-        self.handle_for_field(SHARD, shard)?
-            .generate_for_async(shard)
-            .await
-            .map(|id| typed(id.word()))
+        if let Some(id) = self.at_once_for(shard) {
+            return Ok(id);
+        }
+        let values = self.data.values_for(Self::SCHEME, shard)?;
+        Ok(typed(values.put_into(self.backend.word_async().await?)))
     }
 
     /// A clone whose calls all make ids for this shard. Use it for batches, and wherever a [`Generator`]
@@ -143,7 +131,8 @@ impl<S: IdScheme> Ids<S> {
     /// # Errors
     /// If the scheme has no such shard.
     pub fn for_shard(&self, shard: u64) -> Result<Self, GenerateError> {
-        Ok(Self(Dispatch::Dynamic(self.handle_for_field(SHARD, shard)?.for_shard(shard)?)))
+        let data = self.data.for_shard(Self::SCHEME, shard)?;
+        Ok(Self { backend: self.backend.clone(), data })
     }
 
     /// A clone whose ids all have this value in a [data field](idgen_core::layout::Layout::data_fields).
@@ -166,7 +155,8 @@ impl<S: IdScheme> Ids<S> {
     /// # Ok::<(), Box<dyn std::error::Error>>(())
     /// ```
     pub fn with_field(&self, name: &str, value: u64) -> Result<Self, GenerateError> {
-        Ok(Self(Dispatch::Dynamic(self.handle_for_field(name, value)?.with_field(name, value)?)))
+        let data = self.data.with_field(Self::SCHEME, name, value)?;
+        Ok(Self { backend: self.backend.clone(), data })
     }
 
     /// Returns `count` ids.
@@ -182,12 +172,10 @@ impl<S: IdScheme> Ids<S> {
     /// # Errors
     /// As for [`generate_batch`](Self::generate_batch).
     pub async fn generate_batch_async(&self, count: usize) -> Result<Vec<Id<S>>, FillError> {
+        let values = self.data.values_of_batch(Self::SCHEME, count)?;
         let mut words = vec![0; count];
-        match &self.0 {
-            Dispatch::Static(ids) => ids.fill_words_async(&mut words).await?,
-            Dispatch::Dynamic(ids) => ids.fill_words_async(&mut words).await?,
-        }
-        Ok(words.into_iter().map(typed).collect())
+        self.backend.fill_async(&mut words).await?;
+        Ok(words.into_iter().map(|word| typed(values.put_into(word))).collect())
     }
 
     /// Reads an id from the scheme's text form, as `str::parse` does.
@@ -210,72 +198,51 @@ impl<S: IdScheme> Ids<S> {
     /// The scheme of the ids.
     #[must_use]
     pub const fn scheme(&self) -> &'static Scheme {
-        const { &Scheme::of::<S>() }
+        Self::SCHEME
     }
 
     /// The node id that this process has leased; `None` if it holds none at the moment, or needs
     /// none.
     #[must_use]
     pub fn node(&self) -> Option<u64> {
-        match &self.0 {
-            Dispatch::Static(ids) => ids.held().map(|(block, _)| block.first()),
-            Dispatch::Dynamic(ids) => ids.node(),
-        }
+        self.backend.node()
     }
 
     /// Whether the store renews the lease, and ids have the right time.
     #[must_use]
     pub fn health(&self) -> Health {
-        match &self.0 {
-            Dispatch::Static(ids) => clock::health(ids.health(), clock::gap(ids)),
-            Dispatch::Dynamic(ids) => ids.health(),
-        }
+        self.backend.health()
     }
 
     /// Whether a call would get an id now. That can be so while [`health`](Self::health) is bad.
     #[must_use]
     pub fn can_generate(&self) -> bool {
-        match &self.0 {
-            Dispatch::Static(ids) => ids.can_generate(),
-            Dispatch::Dynamic(ids) => ids.can_generate(),
-        }
+        self.backend.can_generate()
     }
 
     /// How far wall time is from the time in new ids. It is zero if they have no time.
     #[must_use]
     pub fn clock_gap(&self) -> Gap {
-        match &self.0 {
-            Dispatch::Static(ids) => clock::gap(ids),
-            Dispatch::Dynamic(ids) => ids.clock_gap(),
-        }
+        self.backend.clock_gap()
     }
 
     /// How long ids would go on without the store, and whether they do so now. `None` unless the
     /// store has a reserve, as with `outage=1h` in its address.
     #[must_use]
     pub fn reserve(&self) -> Option<ReserveHealth> {
-        match &self.0 {
-            Dispatch::Static(ids) => ids.reserve(),
-            Dispatch::Dynamic(ids) => ids.reserve(),
-        }
+        self.backend.lease()?.reserve()
     }
 
     /// Keeps the window renewed while no ids are made, also in a folder. A call that does not wait
     /// then finds an id after any pause, unless the store fails.
     pub fn never_rest(&self) {
-        match &self.0 {
-            Dispatch::Static(ids) => ids.never_rest(),
-            Dispatch::Dynamic(ids) => ids.never_rest(),
-        }
+        self.backend.lease().inspect(|leased| leased.never_rest());
     }
 
     /// Gives back the node id, so that no clone gets another id. The call waits at most one second
     /// for the store. Without a lease it does nothing.
     pub fn close(&self) {
-        match &self.0 {
-            Dispatch::Static(ids) => ids.close(),
-            Dispatch::Dynamic(ids) => ids.close(),
-        }
+        self.backend.lease().inspect(|leased| leased.close());
     }
 
     /// Makes this the process's handle for `S`, and returns it. If another handle was installed
@@ -306,38 +273,67 @@ impl<S: IdScheme> Ids<S> {
         installed::get()
     }
 
-    /// The inner handle, which can fill data fields. A `Static` one has none, so the value is
-    /// refused.
+    /// The first attempt of a call for one id. It wakes no lease.
     #[inline(always)]
-    fn handle_for_field(&self, name: &str, value: u64) -> Result<&AnyIds, GenerateError> {
-        match &self.0 {
-            Dispatch::Static(_) => Err(wrong_value(self.scheme(), name, value)),
-            Dispatch::Dynamic(ids) => Ok(ids),
+    fn at_once(&self) -> Option<Id<S>> {
+        if const { !Self::HAS_DATA } {
+            return Inlined::at_once(&self.backend);
         }
+        let values = self.data.values().ok()?;
+        Some(with_values(Inlined::at_once(&self.backend)?, values))
+    }
+
+    /// The first attempt of `generate_for`. It wakes no lease.
+    #[inline(always)]
+    fn at_once_for(&self, shard: u64) -> Option<Id<S>> {
+        let field = Self::SHARD?;
+        let shards = self.data.shards()?;
+        if shard > field.max() {
+            return None;
+        }
+        let others = if const { Self::HAS_OTHER_DATA } { shards.others } else { 0 };
+        let word: u128 = Inlined::at_once(&self.backend)?.into();
+        Some(typed(word | others | u128::place(shard, field.offset().into())))
+    }
+
+    #[cold]
+    #[inline(never)]
+    fn try_again(&self) -> Result<Id<S>, Stall> {
+        let values = self.data.values()?;
+        Ok(typed(values.put_into(self.backend.try_word()?)))
     }
 
     #[cold]
     #[inline(never)]
     fn wait_for_id(&self) -> Result<Id<S>, GenerateError> {
-        match &self.0 {
-            Dispatch::Static(ids) => ids.generate(),
-            Dispatch::Dynamic(ids) => ids.wait_for_word().map(typed),
-        }
+        let values = self.data.values_in(Self::SCHEME)?;
+        Ok(typed(values.put_into(self.backend.word()?)))
+    }
+
+    #[cold]
+    #[inline(never)]
+    fn wait_for_id_for(&self, shard: u64) -> Result<Id<S>, GenerateError> {
+        let values = self.data.values_for(Self::SCHEME, shard)?;
+        Ok(typed(values.put_into(self.backend.word()?)))
     }
 }
 
+#[inline(always)]
+fn with_values<S: IdScheme>(id: Id<S>, values: Values) -> Id<S> {
+    typed(values.put_into(id.into()))
+}
+
 #[inline]
-fn typed<S: IdScheme>(word: u128) -> Id<S> {
-    match S::Word::from_u128(word).map(Id::from_word) {
-        Some(Ok(id)) => id,
-        _ => unreachable!("a generator makes only ids of its scheme"),
+fn put_into_all<S: IdScheme>(ids: &mut [Id<S>], values: Values) {
+    if const { Ids::<S>::HAS_DATA } {
+        ids.iter_mut().for_each(|id| *id = with_values(*id, values));
     }
 }
 
 impl<S: IdScheme> Generator for Ids<S> {
     type Scheme = S;
 
-    #[inline]
+    #[inline(always)]
     fn try_generate(&self) -> Result<Id<S>, Stall> {
         self.try_generate()
     }
@@ -352,32 +348,18 @@ impl<S: IdScheme> Generator for Ids<S> {
     }
 
     fn try_fill(&self, out: &mut [Id<S>]) -> Result<usize, Stall> {
-        let ids = match &self.0 {
-            Dispatch::Static(ids) => return ids.try_fill(out),
-            Dispatch::Dynamic(ids) => ids,
-        };
-        let mut words = [0; PIECE];
-        let made = ids.try_fill_words(&mut words[..out.len().min(PIECE)])?;
-        out.iter_mut().zip(&words[..made]).for_each(|(id, &word)| *id = typed(word));
+        let values = self.data.values()?;
+        let made = self.backend.try_fill_ids(out)?;
+        put_into_all(&mut out[..made], values);
         Ok(made)
     }
 
     fn fill(&self, out: &mut [Id<S>]) -> Result<(), FillError> {
-        let ids = match &self.0 {
-            Dispatch::Static(ids) => return ids.fill(out),
-            Dispatch::Dynamic(ids) => ids,
-        };
-        let mut words = [0; PIECE];
-        let asked = out.len();
-        for (number, piece) in out.chunks_mut(PIECE).enumerate() {
-            let failed = ids.fill_words(&mut words[..piece.len()]).err();
-            let made = failed.as_ref().map_or(piece.len(), |failed| failed.filled);
-            piece.iter_mut().zip(&words[..made]).for_each(|(id, &word)| *id = typed(word));
-            if let Some(failed) = failed {
-                return Err(FillError::new(number * PIECE + made, asked, failed.error));
-            }
-        }
-        Ok(())
+        let values = self.data.values_of_batch(Self::SCHEME, out.len())?;
+        let filled = self.backend.fill_ids(out);
+        let made = filled.as_ref().err().map_or(out.len(), |failed| failed.filled);
+        put_into_all(&mut out[..made], values);
+        filled
     }
 }
 
@@ -389,10 +371,7 @@ impl<S: IdScheme> installed::Handle for Ids<S> {
 
 impl<S: IdScheme> Clone for Ids<S> {
     fn clone(&self) -> Self {
-        Self(match &self.0 {
-            Dispatch::Static(ids) => Dispatch::Static(ids.clone()),
-            Dispatch::Dynamic(ids) => Dispatch::Dynamic(ids.clone()),
-        })
+        Self { backend: self.backend.clone(), data: self.data }
     }
 }
 

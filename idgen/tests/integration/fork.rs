@@ -17,7 +17,7 @@ use idgen::random::{RandomSource, SystemRandom};
 use idgen::snowflake::Snowflake;
 use idgen::ulid::Ulid;
 use idgen::uuid::{UuidV1, UuidV4, UuidV6, UuidV7};
-use idgen::{Id, IdScheme, Scheme, Stall, UnixTime, Window};
+use idgen::{Id, IdScheme, Ids, Scheme, Stall, UnixTime, Window};
 use idgen_testkit::in_child;
 
 use crate::every_scheme::generator;
@@ -111,6 +111,23 @@ fn ids_in_one_call_differ_in_a_child() {
     check_parent_and_children(UuidV6::generate);
     check_parent_and_children(UuidV7::generate);
     check_parent_and_children(Ulid::generate);
+}
+
+#[test]
+fn a_handle_without_a_lease_repeats_no_id_in_a_child() {
+    fn check<S: IdScheme>() {
+        let ids = Ids::<S>::from_env().unwrap();
+        let take = || {
+            let single = (0..COUNT).map(|_| ids.generate().unwrap());
+            single.chain(ids.generate_batch(COUNT).unwrap()).map(Into::into).collect::<Vec<u128>>()
+        };
+        assert_distinct(S::NAME, [take(), in_child(take), in_child(take), take()]);
+    }
+    idgen::each_scheme!(wide S => {
+        if idgen::find(S::NAME).is_some_and(|it| it.generates() && !it.needs_node()) {
+            check::<S>();
+        }
+    });
 }
 
 /// The parent's waiting callers do not exist in the child, so a caller there must not queue behind

@@ -26,7 +26,7 @@ use idgen::sequence::{FileSequences, Options, Sequences};
 use idgen::snowflake::Snowflake;
 use idgen::ulid::Ulid;
 use idgen::uuid::{UuidV1, UuidV4, UuidV7};
-use idgen::{IdScheme, after_restore};
+use idgen::{IdScheme, Ids, after_restore};
 use idgen_testkit::{eventually, in_child};
 use libc::{c_int, c_void, clockid_t, timespec};
 
@@ -124,12 +124,18 @@ fn take_kept<G: Generator + ErasedGenerator>(ids: &Leased<G>) -> Vec<u128> {
 #[test]
 fn copies_draw_different_random_bits() {
     alone(|| {
-        let generators: [fn() -> u128; 4] = [
-            || UuidV4::generate().into(),
+        let v4 = Ids::<UuidV4>::from_env().unwrap();
+        let v7 = Ids::<UuidV7>::from_env().unwrap();
+        let ulid = Ids::<Ulid>::from_env().unwrap();
+        let generators: [&dyn Fn() -> u128; 7] = [
+            &|| UuidV4::generate().into(),
+            &|| v4.generate().unwrap().into(),
             // Leave out the time, which could tell the copies apart.
-            || u128::from(UuidV7::generate()) % (1 << 48),
-            || u128::from(UuidV1::generate()) % (1 << 48),
-            || u128::from(Ulid::generate()) % (1 << 80),
+            &|| u128::from(UuidV7::generate()) % (1 << 48),
+            &|| u128::from(v7.generate().unwrap()) % (1 << 48),
+            &|| u128::from(UuidV1::generate()) % (1 << 48),
+            &|| u128::from(Ulid::generate()) % (1 << 80),
+            &|| u128::from(ulid.generate().unwrap()) % (1 << 80),
         ];
         for next in generators {
             for sign in SIGNS {

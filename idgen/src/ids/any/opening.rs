@@ -1,20 +1,15 @@
 //! The ways to open an `AnyIds`.
 
-use std::time::Duration;
-
-use idgen_core::Scheme;
 use idgen_core::generator::{AnyGenerator, ErasedGenerator};
-use idgen_lease::{Lease, LeaseError, Leased, Realm};
+use idgen_lease::{Lease, LeaseError, Realm};
 
 use super::AnyIds;
-use super::backend::{Backend, Observer};
-use super::data::Data;
 use crate::ids::any_id::interned;
+use crate::ids::backend::Backend;
 use crate::ids::builder::{Choices, IdsBuilder, Origin};
+use crate::ids::data::Data;
 use crate::ids::opening::Opening;
-use crate::ids::repeatable::Repeatable;
 use crate::ids::setup;
-use crate::ids::tasks::AsyncWaits;
 use crate::warning::warn;
 use crate::{OpenError, Place, Recipe};
 
@@ -85,7 +80,8 @@ impl AnyIds {
     /// # Errors
     /// If the scheme is unknown.
     pub fn for_test(scheme: &str, seed: u64) -> Result<Self, OpenError> {
-        Ok(Self::repeatable(setup::recipe(scheme)?.scheme, seed))
+        let ids = Self::new(Backend::repeatable(setup::recipe(scheme)?.scheme, seed));
+        Ok(Self { data: Data::for_test(&ids.scheme.layout), ..ids })
     }
 
     /// Starts with a lease that the caller has set up, for example with a watch. The generator gets the
@@ -118,45 +114,25 @@ impl AnyIds {
         Self::opened(Opening::new(recipe)?)
     }
 
-    pub(in crate::ids) fn opened(mut opening: Opening) -> Result<Self, LeaseError> {
-        if let Some(lease) = opening.lease.take() {
-            return opening.start(lease).map(Self::leased);
-        }
-        let wait = opening.recipe.settings.max_wait;
-        #[cfg(feature = "lamport")]
-        if let Some(ids) = crate::ids::random_node::RandomNode::of(&opening.recipe).transpose()? {
-            let observer = Observer::Hybrid(ids.clock.clone());
-            let generator: Box<dyn ErasedGenerator> = Box::new(ids);
-            return Ok(Self::unleased(generator.into(), wait, observer));
-        }
-        Ok(Self::unleased(opening.unleased()?, wait, Observer::Line))
+    fn opened(mut opening: Opening) -> Result<Self, LeaseError> {
+        Ok(Self::new(match opening.lease.take() {
+            Some(lease) => Backend::Leased(lease.start_any(opening.any_maker())?),
+            None => opening.unleased()?,
+        }))
     }
 
-    pub(in crate::ids) async fn opened_async(mut opening: Opening) -> Result<Self, LeaseError> {
-        match opening.lease.take() {
-            Some(lease) => opening.start_async(lease).await.map(Self::leased),
-            None => Self::opened(opening),
-        }
+    async fn opened_async(mut opening: Opening) -> Result<Self, LeaseError> {
+        Ok(Self::new(match opening.lease.take() {
+            Some(lease) => Backend::Leased(lease.start_any_async(opening.any_maker()).await?),
+            None => opening.unleased()?,
+        }))
     }
 
-    pub(in crate::ids) fn repeatable(scheme: Scheme, seed: u64) -> Self {
-        let repeatable = Repeatable::new(scheme, seed);
-        let generator: Box<dyn ErasedGenerator> = Box::new(repeatable.clone());
-        let ids = Self::unleased(generator.into(), None, Observer::Repeatable(repeatable.into()));
-        Self { data: Data::for_test(&ids.scheme.layout), ..ids }
-    }
-
-    fn leased(leased: Leased<AnyGenerator>) -> Self {
-        Self::new(interned(leased.scheme()), Backend::Leased(leased))
-    }
-
-    fn unleased(generator: AnyGenerator, wait: Option<Duration>, observer: Observer) -> Self {
-        let scheme = interned(generator.scheme());
-        let tasks = AsyncWaits::new(scheme, wait).into();
-        Self::new(scheme, Backend::Unleased { generator: generator.into(), tasks, observer })
-    }
-
-    fn new(scheme: &'static Scheme, backend: Backend) -> Self {
+    fn new(backend: Backend<AnyGenerator>) -> Self {
+        let scheme = interned(match &backend {
+            Backend::Leased(leased) => leased.scheme(),
+            Backend::Unleased { generator, .. } => generator.scheme(),
+        });
         Self { backend, scheme, data: Data::of(&scheme.layout) }
     }
 }

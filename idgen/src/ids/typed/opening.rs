@@ -1,14 +1,17 @@
 //! The ways to open an `Ids`.
 
+use idgen_core::blueprint::Method;
 use idgen_core::catalog::Settings;
-use idgen_core::generator::{BuildError, Builder, Shared};
+use idgen_core::generator::{BuildError, Builder};
 use idgen_core::{IdScheme, Scheme};
 use idgen_lease::{Lease, Realm};
 
-use super::{Dispatch, Ids};
+use super::Ids;
+use super::inlined::Inlined;
 use crate::OpenError;
-use crate::ids::any::AnyIds;
+use crate::ids::backend::Backend;
 use crate::ids::builder::{IdsBuilder, Origin};
+use crate::ids::data::Data;
 use crate::ids::opening::Opening;
 use crate::warning::warn;
 
@@ -95,27 +98,26 @@ impl<S: IdScheme> Ids<S> {
     /// ```
     #[must_use]
     pub fn for_test(seed: u64) -> Self {
-        Self(Dispatch::Dynamic(AnyIds::repeatable(Scheme::of::<S>(), seed)))
+        let backend = Backend::repeatable(*Self::SCHEME, seed);
+        Self { backend, data: Data::for_test(&Self::SCHEME.layout) }
     }
 
     fn opened(mut opening: Opening) -> Result<Self, OpenError> {
-        Ok(Self(match Self::take_shared_lease(&mut opening) {
-            Some(lease) => Dispatch::Static(lease.start(build_shared)?),
-            None => Dispatch::Dynamic(AnyIds::opened(opening)?),
+        Ok(Self::new(match opening.lease.take() {
+            Some(lease) => Backend::Leased(lease.start(maker(opening))?),
+            None => opening.unleased()?,
         }))
     }
 
     async fn opened_async(mut opening: Opening) -> Result<Self, OpenError> {
-        Ok(Self(match Self::take_shared_lease(&mut opening) {
-            Some(lease) => Dispatch::Static(lease.start_async(build_shared).await?),
-            None => Dispatch::Dynamic(AnyIds::opened_async(opening).await?),
+        Ok(Self::new(match opening.lease.take() {
+            Some(lease) => Backend::Leased(lease.start_async(maker(opening)).await?),
+            None => opening.unleased()?,
         }))
     }
 
-    /// The lease, if `build_shared` builds the same generator as the opening would. That leaves out
-    /// `Hlc`, which has a drift of its own.
-    fn take_shared_lease(opening: &mut Opening) -> Option<Lease> {
-        opening.lease.take_if(|_| Self::IS_SHARED && opening.factory.needs_lease())
+    fn new(backend: Backend<Inlined<S>>) -> Self {
+        Self { backend, data: Data::of(&Self::SCHEME.layout) }
     }
 }
 
@@ -176,6 +178,23 @@ fn check_scheme(scheme: Scheme, realm: &Realm) -> Result<(), OpenError> {
     Ok(())
 }
 
-fn build_shared<S: IdScheme>(settings: &Settings) -> Result<Shared<S>, BuildError> {
-    Builder::<S>::new().settings(settings).shared()
+/// The function that builds the generators of the handle's lease.
+pub(super) fn maker<S: IdScheme>(
+    opening: Opening,
+) -> impl Fn(&Settings) -> Result<Inlined<S>, BuildError> + Send + Sync {
+    // For a plain counter, the factory's generator has a layout that is known only at run time. The
+    // second condition leaves out `Hlc`, which has a drift of its own.
+    let is_plain = const { is_shared::<S>() } && opening.factory.needs_lease();
+    let by_factory = (!is_plain).then(|| opening.typed_maker());
+    move |settings| match &by_factory {
+        Some(make) => make(settings).map(Inlined::from),
+        None if const { is_shared::<S>() } => {
+            Builder::<S>::new().settings(settings).shared().map(Inlined::Shared)
+        }
+        None => unreachable!("only a plain counter goes without the factory"),
+    }
+}
+
+const fn is_shared<S: IdScheme>() -> bool {
+    matches!(Method::of(&Scheme::of::<S>()), Ok(Method::Shared))
 }

@@ -105,6 +105,8 @@ fn check<S: IdScheme>(needs_node: bool) {
         assert_eq!(ids.id_of(all[0].word()), Ok(all[0]));
     }
     assert_eq!(all.iter().collect::<HashSet<_>>().len(), 4 * 1_202, "{}", S::NAME);
+    let ids = with_data(&one);
+    idgen_testkit::unique(|| ids.generate().unwrap());
     assert_eq!(one.node(), needs_node.then(|| all[0].node()), "{}", S::NAME);
     assert_eq!(fs::read_dir(store).unwrap().count() > 0, needs_node, "{}", S::NAME);
 }

@@ -39,6 +39,8 @@ own!(Revision, u64, None; counter: Tick 56, node: Node 8);
 own!(Ticket, u64, TIME; sign: Unused 1, tick: Tick 41, node: Node 6, count: Sequence 8, tail: Random 8);
 own!(Trace, u128, TIME; tick: Tick 60, noise: Random 50, count: Sequence 8, node: Node 10);
 own!(Pin, u64, TIME; tick: Tick 42, node: Node 6, count: Sequence 6, kind: Data 2, shard: Data 8);
+own!(Line, u128, None; counter: Tick 60, count: Sequence 20, node: Node 48);
+own!(Row, u128, TIME; tick: Tick 60, count: Sequence 20, node: Node 16, shard: Data 32);
 own!(Event, u128, TIME; tick: Tick 48, high: Random 16, low: Random 64);
 own!(Short, u64, TIME; tick: Tick 42, tail: Random 22);
 own!(Token, u128, None; sign: Unused 1, high: Random 63, low: Random 64);
@@ -100,6 +102,8 @@ fn a_type_and_a_file_behave_alike_also_in_a_forked_child() {
         assert_alike::<Ticket>(true);
         assert_alike::<Trace>(true);
         assert_alike::<Pin>(true);
+        assert_alike::<Line>(true);
+        assert_alike::<Row>(true);
         assert_alike::<Event>(false);
         assert_alike::<Token>(false);
     });

@@ -1,0 +1,84 @@
+//! The calls of an `AnyIds` that take data, such as a shard.
+
+use idgen_core::{GenerateError, Word};
+
+use super::AnyIds;
+use crate::ids::any_id::AnyId;
+use crate::ids::data::Data;
+
+impl AnyIds {
+    /// A clone whose ids all have this value in a data field, as
+    /// [`Ids::with_field`](crate::Ids::with_field) returns it.
+    ///
+    /// # Errors
+    /// If the layout has no such data field, or the value does not fit it.
+    pub fn with_field(&self, name: &str, value: u64) -> Result<Self, GenerateError> {
+        Ok(self.with_data(self.data.with_field(self.scheme, name, value)?))
+    }
+
+    /// A clone whose calls all make ids for this shard. It is `with_field("shard", shard)`.
+    ///
+    /// # Errors
+    /// If the scheme has no such shard.
+    pub fn for_shard(&self, shard: u64) -> Result<Self, GenerateError> {
+        Ok(self.with_data(self.data.for_shard(self.scheme, shard)?))
+    }
+
+    /// A clone whose ids have some value in each data field, for benchmarks and tests. Neighbouring
+    /// seeds give scattered values. Also returns these values, as bits of an id.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_any_data(&self, seed: u64) -> (Self, u128) {
+        /// 2^128 divided by the golden ratio, made odd.
+        const SCATTER: u128 = 0x9e37_79b9_7f4a_7c15_f39c_c060_5ced_c835;
+        let word = SCATTER.wrapping_mul(seed.into());
+        let (data, bits) = self.data.with_values_of(&self.scheme.layout, word);
+        (self.with_data(data), bits)
+    }
+
+    /// Returns the next id for this shard, as [`Ids::generate_for`](crate::Ids::generate_for) does.
+    ///
+    /// # Errors
+    /// If the scheme has no such shard, or as for [`generate`](Self::generate).
+    #[inline(always)]
+    pub fn generate_for(&self, shard: u64) -> Result<AnyId, GenerateError> {
+        match self.try_word_for(shard) {
+            Some(word) => Ok(self.id(word)),
+            None => self.wait_for_word_for(shard).map(|word| self.id(word)),
+        }
+    }
+
+    /// [`generate_for`](Self::generate_for) without blocking, on any runtime.
+    ///
+    /// # Errors
+    /// As for [`generate_for`](Self::generate_for).
+    pub async fn generate_for_async(&self, shard: u64) -> Result<AnyId, GenerateError> {
+        if let Some(word) = self.try_word_for(shard) {
+            return Ok(self.id(word));
+        }
+        let values = self.data.values_for(self.scheme, shard)?;
+        Ok(self.id(values.put_into(self.backend.word_async().await?)))
+    }
+
+    /// The first attempt of `generate_for`. It wakes no lease, so call that method after `None`.
+    #[doc(hidden)]
+    #[must_use]
+    #[inline(always)]
+    pub fn try_word_for(&self, shard: u64) -> Option<u128> {
+        let shards = self.data.shards().filter(|shards| shard <= shards.last)?;
+        Some(
+            self.backend.try_word_now()? | shards.others | u128::place(shard, shards.offset.into()),
+        )
+    }
+
+    #[cold]
+    #[inline(never)]
+    fn wait_for_word_for(&self, shard: u64) -> Result<u128, GenerateError> {
+        let values = self.data.values_for(self.scheme, shard)?;
+        Ok(values.put_into(self.backend.word()?))
+    }
+
+    fn with_data(&self, data: Data) -> Self {
+        Self { backend: self.backend.clone(), scheme: self.scheme, data }
+    }
+}

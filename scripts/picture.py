@@ -12,17 +12,22 @@ GROUPS = {
         ("ferroid", "wide/leased-one/shared/ferroid-atomic", "ferroid snowflake"),
     ],
     "UUIDv7": [
-        ("idgen", "uuid-v7/one/1-thread/idgen", "idgen uuid-v7"),
+        ("idgen, Ids", "uuid-v7/one/1-thread/idgen-ids", "idgen uuid-v7"),
         ("fast-uuid-v7", "uuid-v7/one/1-thread/fast-uuid-v7", "fast-uuid-v7"),
         ("uuid, fast-rng", "uuid-v7/one/1-thread/uuid", "uuid v7"),
     ],
+    "UUIDv4": [
+        ("idgen, Ids", "uuid-v4/one/1-thread/idgen-ids", "idgen uuid-v4"),
+        ("uuid, fast-rng", "uuid-v4/one/1-thread/uuid", "uuid v4"),
+    ],
     "UUIDv6": [
-        ("idgen", "uuid-v6/one/1-thread/idgen", "idgen uuid-v6"),
+        ("idgen, Ids", "uuid-v6/one/1-thread/idgen-ids", "idgen uuid-v6"),
         ("uuid", "uuid-v6/one/1-thread/uuid", "uuid v6"),
     ],
     "ULID": [
-        ("idgen", "ulid/one/monotonic/idgen", "idgen ulid"),
-        ("ferroid", "ulid/one/monotonic/ferroid", "ferroid ulid"),
+        ("idgen, Ids", "ulid/one/monotonic/idgen-ids", "idgen ulid"),
+        ("ferroid, shared", "ulid/one/monotonic/ferroid-lock", "ferroid ulid, lock"),
+        ("ferroid, local", "ulid/one/monotonic/ferroid", "ferroid ulid"),
         ("ulid", "ulid/one/monotonic/ulid", "ulid"),
     ],
 }

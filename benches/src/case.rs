@@ -1,6 +1,6 @@
 //! A benchmark case: one implementation of a task, and a check of the ids that it makes.
 
-use idgen::{Id, IdScheme};
+use idgen::{Id, IdScheme, Ids};
 use idgen_bench::{Contender, verify};
 
 /// An implementation of a task.
@@ -86,6 +86,13 @@ impl Case {
         Self::of_ids(Contender::calling(name, make), carries, made, move || {
             (0..SAMPLE).map(|_| word(for_sample())).collect()
         })
+    }
+
+    /// The case `idgen-ids` of a group: the call that the README shows, for a scheme without a lease.
+    pub fn handle<S: IdScheme>(group: &str, carries: &'static str, made: Made) -> Self {
+        let ids = Ids::<S>::from_env().expect("a handle");
+        let make = move || ids.generate().expect("an id");
+        Self::one(&format!("{group}/idgen-ids"), carries, made, make, Into::into)
     }
 
     /// A case that makes one id in each call, with a generator that cannot be shared. `build` is

@@ -94,9 +94,8 @@ pub fn cases() -> Vec<Case> {
         ),
     ];
     let handles = [
-        one::<Ids<Wide>, _>("wide/leased-one/shared/idgen-ids", IDS, || {
-            Ids::start(lease::<Wide>()).expect("a lease")
-        }),
+        handle::<Wide>("wide/leased-one/shared/idgen-ids", IDS),
+        handle::<Hlc>("wide/leased-one/shared/idgen-hlc", "an id of `Ids<Hlc>`, without a lease"),
         any_ids("wide/leased-one/shared/idgen-any-ids"),
         for_a_shard("wide/leased-one/shared/idgen-shard"),
         observing::<Lamport>("wide/leased-one/shared/idgen-observe-lamport", || {
@@ -109,6 +108,11 @@ pub fn cases() -> Vec<Case> {
         ferroid_atomic("wide/leased-one/shared/ferroid-atomic"),
     ];
     leased_ones.into_iter().chain(bare_ones).chain(handles).collect()
+}
+
+/// The call that the README shows. If the scheme needs a node id, the handle leases it from a folder.
+pub(crate) fn handle<S: IdScheme>(name: &str, carries: &'static str) -> Case {
+    one::<Ids<S>, _>(name, carries, || Ids::start(lease::<S>()).expect("a handle"))
 }
 
 fn bare<S: IdScheme>() -> Builder<S> {

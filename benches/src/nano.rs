@@ -8,9 +8,12 @@ use idgen::wide::Nano128;
 use idgen_bench::{Contender, look, on_threads};
 
 use crate::case::{Case, Made, TOGETHER, millis, sample_on};
+use crate::leased;
 
 pub fn cases() -> Vec<Case> {
-    [1, 2].into_iter().flat_map(on).collect()
+    let carries = "like `idgen-cached`, through the handle `Ids`, with a lease";
+    let handle = leased::handle::<Nano128>("nano128/one/1-thread/idgen-ids", carries);
+    [1, 2].into_iter().flat_map(on).chain([handle]).collect()
 }
 
 fn on(threads: u32) -> Vec<Case> {

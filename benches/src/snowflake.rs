@@ -14,7 +14,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use ferroid::generator::{AtomicSnowflakeGenerator, BasicSnowflakeGenerator};
-use ferroid::time::{MonotonicClock, UNIX_EPOCH};
+use ferroid::time::{CachedClock, UNIX_EPOCH};
 use idgen::generator::{Builder, Generator, Lane, Shared};
 use idgen::layout::{Field, Kind, Layout};
 use idgen::snowflake::Snowflake;
@@ -69,9 +69,8 @@ const OURS: &str = "time is cached by a ticker thread and at most one tick old; 
     increase across all threads; each id is checked against the limits on its time (horizon and \
     window); a forked child issues no ids until it has its own time window";
 const OURS_LANED: &str = "like `idgen-shared`, but ids increase only within each thread";
-const FERROID: &str = "time comes from a ticker thread that reads the wall clock only at its \
-    start; ids strictly increase; no check for running ahead of the clock; a forked child \
-    continues with a copy of the parent's state";
+const FERROID: &str = "time is cached by a thread that never sleeps for longer than a millisecond; \
+    ids strictly increase; a forked child continues with a copy of the parent's state";
 const LIMIT: &str = "baseline: a plain counter without a time, a node id or any checks";
 
 pub fn cases() -> Vec<Case> {
@@ -93,15 +92,15 @@ pub fn shared<S: IdScheme>() -> Arc<Shared<S>> {
     Arc::new(Builder::<S>::new().node(0).shared().expect("a generator"))
 }
 
-fn clock() -> MonotonicClock<1> {
-    MonotonicClock::with_epoch(UNIX_EPOCH)
+fn clock() -> CachedClock<1> {
+    CachedClock::with_epoch(UNIX_EPOCH)
 }
 
-fn yielding(_: u64) {
+fn yielding(_: Duration) {
     std::thread::yield_now();
 }
 
-fn spinning(_: u64) {
+fn spinning(_: Duration) {
     std::hint::spin_loop();
 }
 

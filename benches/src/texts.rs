@@ -6,7 +6,7 @@
 
 use std::hint::black_box;
 
-use ferroid::base32::{Base32SnowExt, Base32UlidExt};
+use ferroid::base32::Base32Ext;
 use ferroid::id::ULID;
 use idgen::generator::{Builder, Generator};
 use idgen::text::Form;

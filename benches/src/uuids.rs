@@ -17,6 +17,7 @@ use uuid::Uuid;
 
 use crate::case::{Case, Made, millis};
 
+const HANDLE: &str = "like `idgen`, through the handle `Ids`";
 const BATCH: usize = 1_024;
 const NODE: [u8; 6] = [0x9f, 0x6b, 0xde, 0xce, 0xd8, 0x46];
 
@@ -35,7 +36,8 @@ impl IdScheme for Event {
 }
 
 pub fn cases() -> Vec<Case> {
-    let mut cases = vec![v4(), v4_in_one_call(), uuid_v4()];
+    let v4_handle = Case::handle::<UuidV4>("uuid-v4/one/1-thread", HANDLE, Made::Random);
+    let mut cases = vec![v4_handle, v4(), v4_in_one_call(), uuid_v4()];
     cases.extend(v4_bulk());
     cases.extend(v7());
     cases.extend(v7_and_own_scheme());
@@ -80,13 +82,20 @@ fn uuid_v4() -> Case {
     )
 }
 
-fn v4_bulk() -> [Case; 3] {
-    let ids = UuidV4::generator();
-    let mut out = vec![ids.generate().expect("an id"); BATCH];
-    let ours = Contender::timing("uuid-v4/fill/1024/idgen", BATCH as u64, move |calls| {
-        let ids = UuidV4::generator();
-        timed(|| (0..calls).for_each(|_| ids.fill(black_box(&mut out)).expect("ids")))
+fn v4_fill(maker: &str, ids: impl Generator<Scheme = UuidV4> + 'static) -> Case {
+    let ids = Arc::new(ids);
+    let measured = Arc::clone(&ids);
+    let mut out = ids.generate_batch(BATCH).expect("ids");
+    let name = format!("uuid-v4/fill/1024/{maker}");
+    let contender = Contender::timing(name, BATCH as u64, move |calls| {
+        timed(|| (0..calls).for_each(|_| measured.fill(black_box(&mut out)).expect("ids")))
     });
+    Case::of_ids(contender, "same as in `uuid-v4/one`", Made::Random, move || {
+        ids.generate_batch(1_000_000).expect("ids").into_iter().map(u128::from).collect()
+    })
+}
+
+fn v4_bulk() -> [Case; 4] {
     let mut peers = vec![Uuid::nil(); BATCH];
     let theirs = Contender::timing("uuid-v4/fill/1024/uuid", BATCH as u64, move |calls| {
         timed(|| {
@@ -95,12 +104,9 @@ fn v4_bulk() -> [Case; 3] {
             }
         })
     });
-    let words = move || {
-        let batch = ids.generate_batch(1_000_000).expect("ids");
-        batch.into_iter().map(u128::from).collect()
-    };
     [
-        Case::of_ids(ours, "same as in `uuid-v4/one`", Made::Random, words),
+        v4_fill("idgen", UuidV4::generator()),
+        v4_fill("idgen-ids", Ids::from_env().expect("a handle")),
         Case::of_ids(theirs, "same as in `uuid-v4/one`", Made::Random, || {
             (0..1_000_000).map(|_| Uuid::new_v4().as_u128()).collect()
         }),
@@ -161,17 +167,10 @@ fn v7() -> Vec<Case> {
 }
 
 fn v7_and_own_scheme() -> [Case; 3] {
-    let v7 = Ids::<UuidV7>::from_env().expect("a handle");
     let typed = Ids::<Event>::from_env().expect("a handle");
     let any = AnyIds::without_lease(Recipe::of(Scheme::of::<Event>())).expect("a handle");
     [
-        Case::one(
-            "uuid-v7/one/1-thread/idgen-ids",
-            "like `idgen`, through the handle `Ids`",
-            Made::Ordered(millis::<UuidV7>),
-            move || v7.generate().expect("an id"),
-            |id| id.into(),
-        ),
+        Case::handle::<UuidV7>("uuid-v7/one/1-thread", HANDLE, Made::Ordered(millis::<UuidV7>)),
         Case::one(
             "uuid-v7/one/1-thread/idgen-own-type",
             "like `idgen-ids`, for a type with the layout `tick=44:sequence=20:random=64`",
@@ -218,6 +217,11 @@ fn timed_versions<S: IdScheme<Word = u128>>(
             made,
             move || tailed.generate().expect("an id"),
             |id: Id<S>| id.into(),
+        ),
+        Case::handle::<S>(
+            &format!("{scheme}/one/1-thread"),
+            "like `idgen-random`, through the handle `Ids`",
+            made,
         ),
         // The `uuid` crate does not always return version 6 ids in order. So this case uses
         // `timed`, which requires distinct ids but not increasing ones.

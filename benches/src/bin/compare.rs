@@ -1,5 +1,5 @@
-//! Runs the benchmarks, and prints each of our times next to another library's time and our goal.
-//! The tables are for docs/reference/benchmarks.md.
+//! Runs the benchmarks, and prints two tables: our ratios to other libraries with their goals, and the
+//! time of each case. They are for benches/peers.md and benches/cases.md.
 //!
 //!     cargo run --release --manifest-path benches/Cargo.toml --bin compare -- [FILTER] [--quick | --check]
 //!
@@ -79,8 +79,8 @@ impl Results {
     }
 
     fn print_goals(&self) {
-        println!("| job | ours | ns | compared with | ns | ratio | goal | |");
-        println!("|---|---|---:|---|---:|---:|---:|---|");
+        println!("| job | ours | compared with | ratio | goal | |");
+        println!("|---|---|---|---:|---:|---|");
         for goal in GOALS {
             if let Some(row) = self.row(goal) {
                 println!("{row}");
@@ -89,10 +89,8 @@ impl Results {
     }
 
     fn row(&self, goal: &Goal) -> Option<String> {
-        let ours = digits(self.nanos(goal.ours)?);
         let (group, _) = goal.ours.rsplit_once('/')?;
         let other = format!("{group}/{}", goal.beside);
-        let theirs = digits(self.nanos(&other)?);
         let ratio = median(self.ratios.get(&(goal.ours.to_owned(), other))?.clone());
         let Goal { job, ours: name, beside, at_most } = goal;
         let (aim, verdict) = if at_most.is_infinite() {
@@ -100,9 +98,7 @@ impl Results {
         } else {
             (format!("{at_most:.2}"), if ratio <= *at_most { "met" } else { "missed" })
         };
-        Some(format!(
-            "| {job} | `{name}` | {ours} | {beside} | {theirs} | {ratio:.2} | {aim} | {verdict} |"
-        ))
+        Some(format!("| {job} | `{name}` | {beside} | {ratio:.2} | {aim} | {verdict} |"))
     }
 
     fn print_all(&self) {

@@ -14,14 +14,14 @@ use std::hint::black_box;
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
-use ferroid::generator::{AtomicSnowflakeGenerator, thread_local::Ulid as FerroidUlid};
-use ferroid::time::{MonotonicClock, UNIX_EPOCH};
-use idgen::Ids;
+use ferroid::generator::{AtomicSnowflakeGenerator, thread_local::cached::Ulid as FerroidUlid};
+use ferroid::time::{CachedClock, UNIX_EPOCH};
 use idgen::clock::{Clock, SystemClock};
 use idgen::generator::{Builder, Generator};
-use idgen::lease::{FileStore, Lease};
-use idgen::uuid::{UuidV4, UuidV7};
-use idgen::wide::Ulid;
+use idgen::sonyflake::Sonyflake;
+use idgen::uuid::{UuidV4, UuidV6, UuidV7};
+use idgen::wide::{Nano128, Ulid};
+use idgen::{IdScheme, Ids};
 use idgen_bench::{Machine, digits, median, verify};
 use idgen_benches::case::{Made, millis};
 use idgen_benches::snowflake::{FerroidWide, Wide};
@@ -31,14 +31,17 @@ const RATES: [(u64, u64); 4] = [(10, 6_000), (1_000, 3_000), (100_000, 3_000), (
 
 /// Our goals: a rate, our subject, its peer, and the greatest acceptable ratio of their costs.
 const GOALS: [(u64, &str, &str, f64); 4] = [
+    (100_000, "uuid-v7/idgen-ids", "uuid-v7/fast-uuid-v7", 1.3),
     (100_000, "uuid-v7/idgen", "uuid-v7/fast-uuid-v7", 1.3),
-    (100_000, "uuid-v7/idgen-own", "uuid-v7/fast-uuid-v7", 1.3),
     (100_000, "ulid/idgen-monotonic", "uuid-v7/fast-uuid-v7", 1.3),
     (1_000, "snowflake/idgen", "snowflake/snowflaked", 1.1),
 ];
 
 /// The greatest rate of a snowflake with 12 bits of sequence.
 const TWELVE_BITS: u64 = 4_096_000;
+
+/// The greatest rate of Sonyflake.
+const SONYFLAKE_RATE: u64 = 25_600;
 
 /// Processes whose rate is below this use so little processor time that they run side by side.
 const SIDE_BY_SIDE: u64 = 1_000_000;
@@ -58,17 +61,18 @@ const SUBJECTS: &[Subject] = &[
             count
         })
     }),
+    ("uuid-v4/idgen-ids", u64::MAX, |pace| pace.measure_handle::<UuidV4>(Made::Random)),
     ("uuid-v4/idgen", u64::MAX, |pace| pace.measure(Made::Random, || UuidV4::generate().into())),
     ("uuid-v4/uuid", u64::MAX, |pace| {
         pace.measure(Made::Random, || uuid::Uuid::new_v4().as_u128())
     }),
+    ("uuid-v6/idgen-ids", u64::MAX, |pace| pace.measure_handle::<UuidV6>(V6)),
+    ("uuid-v6/uuid", u64::MAX, |pace| pace.measure(V6, || uuid::Uuid::now_v6(&[1; 6]).as_u128())),
+    ("uuid-v7/idgen-ids", u64::MAX, |pace| pace.measure_handle::<UuidV7>(V7)),
     ("uuid-v7/idgen", u64::MAX, |pace| pace.measure(V7, || UuidV7::generate().into())),
-    ("uuid-v7/idgen-own", u64::MAX, |pace| {
-        let ids = UuidV7::generator().expect("a generator");
-        pace.measure(V7, || ids.generate().expect("an id").into())
-    }),
     ("uuid-v7/uuid", u64::MAX, |pace| pace.measure(V7, || uuid::Uuid::now_v7().as_u128())),
     ("uuid-v7/fast-uuid-v7", u64::MAX, |pace| pace.measure(V7, fast_uuid_v7::gen_id_with_count)),
+    ("ulid/idgen-ids", u64::MAX, |pace| pace.measure_handle::<Ulid>(ULID)),
     ("ulid/idgen-generate", u64::MAX, |pace| pace.measure(ULID, || Ulid::generate().into())),
     ("ulid/idgen-monotonic", u64::MAX, |pace| {
         let mut ids = Ulid::monotonic().expect("a generator");
@@ -81,18 +85,28 @@ const SUBJECTS: &[Subject] = &[
     ("ulid/ferroid", u64::MAX, |pace| {
         pace.measure(ULID, || FerroidUlid::new_ulid_mono(|_| std::thread::yield_now()).to_raw())
     }),
+    ("nano128/idgen-ids", u64::MAX, |pace| {
+        pace.measure_handle::<Nano128>(Made::Ordered(millis::<Nano128>))
+    }),
+    ("nano128/nulid", u64::MAX, |pace| {
+        let ids = nulid::Generator::new();
+        pace.measure(Made::Random, || ids.generate().expect("an id").as_u128())
+    }),
+    ("sonyflake/idgen-ids", SONYFLAKE_RATE, |pace| {
+        pace.measure_handle::<Sonyflake>(Made::Ordered(millis::<Sonyflake>))
+    }),
+    ("sonyflake/sonyflake", SONYFLAKE_RATE, |pace| {
+        let ids = sonyflake::Sonyflake::builder().machine_id(&|| Ok(1)).finalize();
+        let ids = ids.expect("a generator");
+        pace.measure(Made::Random, || ids.next_id().expect("an id").to_u64().into())
+    }),
+    ("snowflake/idgen-ids", u64::MAX, |pace| pace.measure_handle::<Wide>(SNOWFLAKE)),
     ("snowflake/idgen", u64::MAX, |pace| {
         let ids = Builder::<Wide>::new().node(0).shared().expect("a generator");
         pace.measure(SNOWFLAKE, || ids.generate().expect("an id").into())
     }),
-    ("snowflake/idgen-ids", u64::MAX, |pace| {
-        let folder = tempfile::tempdir().expect("a folder");
-        let lease = Lease::of::<Wide>(FileStore::new(folder.path()));
-        let ids = Ids::<Wide>::start(lease).expect("a lease");
-        pace.measure(SNOWFLAKE, || ids.generate().expect("an id").into())
-    }),
     ("snowflake/ferroid", u64::MAX, |pace| {
-        let clock = MonotonicClock::<1>::with_epoch(UNIX_EPOCH);
+        let clock = CachedClock::<1>::with_epoch(UNIX_EPOCH);
         let ids = AtomicSnowflakeGenerator::<FerroidWide, _>::new(0, clock);
         pace.measure(SNOWFLAKE, || ids.next_id(|_| std::thread::yield_now()).to_raw().into())
     }),
@@ -106,6 +120,7 @@ const SUBJECTS: &[Subject] = &[
     }),
 ];
 
+const V6: Made = Made::Timed(millis::<UuidV6>);
 const V7: Made = Made::Ordered(millis::<UuidV7>);
 const ULID: Made = Made::Ordered(millis::<Ulid>);
 
@@ -191,6 +206,14 @@ fn round(pace: Pace) -> Vec<Option<f64>> {
 }
 
 impl Pace {
+    /// Measures the call that the README shows. If the scheme needs a node id, a folder leases it.
+    fn measure_handle<S: IdScheme>(self, made: Made) -> f64 {
+        let folder = tempfile::tempdir().expect("a folder");
+        let ids = Ids::<S>::open(folder.path().to_str().expect("a name in UTF-8"));
+        let ids = ids.expect("a handle");
+        self.measure(made, || ids.generate().expect("an id").into())
+    }
+
     /// Makes ids at this pace and checks them. Returns the nanoseconds of processor time per id.
     fn measure(self, made: Made, mut make: impl FnMut() -> u128) -> f64 {
         let pause = Duration::from_millis((1_000 / self.a_second).max(1));

@@ -2,20 +2,25 @@
 
 use std::time::Duration;
 
-use ferroid::generator::{AtomicSnowflakeGenerator, thread_local::Ulid as FerroidUlid};
-use ferroid::id::SnowflakeTwitterId;
-use ferroid::time::{MonotonicClock, TWITTER_EPOCH};
+use ferroid::generator::{
+    AtomicSnowflakeGenerator, LockMonoUlidGenerator, thread_local::cached::Ulid as FerroidUlid,
+};
+use ferroid::id::{SnowflakeTwitterId, ULID};
+use ferroid::rand::ThreadRandom;
+use ferroid::time::{CachedClock, TWITTER_EPOCH};
 use idgenerator::{IdGeneratorOptions, IdInstance};
 
 use crate::subject::{Copying, End, IsClone, Next, Nodes, Not, Subject};
 
+type FerroidLock = LockMonoUlidGenerator<ULID, CachedClock, ThreadRandom>;
+
 // Asserts that these generators cannot be cloned, because their rows in the table claim that.
 const _: () = {
-    type Ferroid = AtomicSnowflakeGenerator<SnowflakeTwitterId, MonotonicClock<1>>;
+    type Ferroid = AtomicSnowflakeGenerator<SnowflakeTwitterId, CachedClock<1>>;
     assert!(!IsClone::<Ferroid>::YES && !IsClone::<nulid::Generator>::YES);
     assert!(!IsClone::<snowflaked::Generator>::YES && !IsClone::<snowflaked::sync::Generator>::YES);
     assert!(!IsClone::<twitter_snowflake::Snowflake>::YES && !IsClone::<tsid::TsidFactory>::YES);
-    assert!(!IsClone::<id_forge::snowflake::Snowflake>::YES);
+    assert!(!IsClone::<id_forge::snowflake::Snowflake>::YES && !IsClone::<FerroidLock>::YES);
 };
 
 /// Milliseconds since 1970 of a UUID version 7 or a ULID.
@@ -113,7 +118,7 @@ fn snowflakes() -> Vec<Subject> {
             "ferroid snowflake",
             "ferroid",
             |node| {
-                let clock = MonotonicClock::<1>::with_epoch(TWITTER_EPOCH);
+                let clock = CachedClock::<1>::with_epoch(TWITTER_EPOCH);
                 let ids: AtomicSnowflakeGenerator<SnowflakeTwitterId, _> =
                     AtomicSnowflakeGenerator::new(node, clock);
                 always(move || ids.next_id(|_| std::thread::yield_now()).to_raw().into())
@@ -329,6 +334,20 @@ fn uuids() -> Vec<Subject> {
             Some(first_48),
             true,
         ),
+        Subject {
+            copying: Copying::Refused,
+            ..wide(
+                "ferroid ulid, lock",
+                "ferroid",
+                || {
+                    let ids = FerroidLock::new(CachedClock::default(), ThreadRandom);
+                    let next = move || ids.try_next_id(|_| std::thread::yield_now());
+                    Ok(Box::new(move || next().map(|id| id.to_raw()).map_err(text)))
+                },
+                Some(first_48),
+                true,
+            )
+        },
         Subject {
             // The generator's state is the last id, which the caller keeps.
             copying: Copying::made(|| {

@@ -102,7 +102,9 @@ shop_on_boot3() {
         -e 's/starter-data-jpa-test/starter-test/; s/boot-starter-data-jdbc-test/boot-test-autoconfigure/' \
         -e 's/(idgen-spring-boot-starter.*<version>)[0-9.]+/\10.1.1/' "$shop/pom.xml"
     sed -i -e 's/boot.data.jpa.test.autoconfigure/boot.test.autoconfigure.orm.jpa/' \
-        -e 's/tools.jackson/com.fasterxml.jackson/; s/Jackson3/Jackson2/' \
+        -e 's/tools.jackson/com.fasterxml.jackson/; s/Jackson3/Jackson2/; s/ser.std.Simple/ser.impl.Simple/' \
+        -e 's/ValueSerializerModifier/BeanSerializerModifier/; s/SerializationContext/SerializerProvider/' \
+        -e 's/BeanDescription.Supplier/BeanDescription/; s/\(serializeAs\|writeString\)Property/\1Field/' \
         -e 's/boot.data.jdbc.test.autoconfigure/boot.test.autoconfigure.data.jdbc/' "$shop"/test/slices/*/*.java
 }
 

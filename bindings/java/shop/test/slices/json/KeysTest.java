@@ -30,7 +30,7 @@ import tools.jackson.databind.util.StdConverter;
 @JsonTest(properties = "idgen.store=${user.dir}/target/state")
 @ImportAutoConfiguration(IdgenAutoConfiguration.class)
 class KeysTest {
-    private static final long ID = (1L << 62) + 5;
+    static final long ID = (1L << 62) + 5;
 
     @Configuration
     static class Application {
@@ -161,7 +161,7 @@ class KeysTest {
         assertThat(mapper.writeValueAsString(value)).isEqualTo(json(expected));
     }
 
-    private static String json(String template) {
+    static String json(String template) {
         return template.replace('\'', '"').replace("ID", Long.toString(ID));
     }
 }

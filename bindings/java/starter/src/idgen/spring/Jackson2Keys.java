@@ -1,99 +1,174 @@
 package idgen.spring;
 
 import com.fasterxml.jackson.annotation.JsonFormat;
+import com.fasterxml.jackson.core.JsonGenerator;
 import com.fasterxml.jackson.databind.BeanDescription;
 import com.fasterxml.jackson.databind.BeanProperty;
 import com.fasterxml.jackson.databind.JavaType;
 import com.fasterxml.jackson.databind.JsonMappingException;
 import com.fasterxml.jackson.databind.JsonSerializer;
-import com.fasterxml.jackson.databind.PropertyName;
 import com.fasterxml.jackson.databind.SerializationConfig;
 import com.fasterxml.jackson.databind.SerializerProvider;
+import com.fasterxml.jackson.databind.jsonFormatVisitors.JsonObjectFormatVisitor;
 import com.fasterxml.jackson.databind.module.SimpleModule;
+import com.fasterxml.jackson.databind.module.SimpleSerializers;
 import com.fasterxml.jackson.databind.ser.BeanPropertyWriter;
+import com.fasterxml.jackson.databind.ser.BeanSerializerFactory;
 import com.fasterxml.jackson.databind.ser.BeanSerializerModifier;
 import com.fasterxml.jackson.databind.ser.ContextualSerializer;
+import com.fasterxml.jackson.databind.ser.std.BeanSerializerBase;
 import com.fasterxml.jackson.databind.ser.std.NumberSerializers.LongSerializer;
 import com.fasterxml.jackson.databind.ser.std.ToStringSerializer;
+import com.fasterxml.jackson.databind.type.SimpleType;
+import com.fasterxml.jackson.databind.util.NameTransformer;
+import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 
-/** Makes Jackson 2 write our keys, and the references to them, as strings. */
+/** Makes Jackson 2 write our keys, and the references to them, as strings. {@link JsonKeys} explains how. */
 final class Jackson2Keys extends BeanSerializerModifier {
     private static final long serialVersionUID = 1;
 
     static SimpleModule module() {
         var module = new SimpleModule("idgen");
-        JsonKeys.MARKERS.forEach((type, marker) -> module.addSerializer(marker, new KeySerializer(type)));
+        module.setSerializers(new KeySerializers());
         return module.setSerializerModifier(new Jackson2Keys());
     }
 
+    /** Jackson calls this after the {@code changeProperties} of all modules, so their order does not matter. */
     @Override
-    public List<BeanPropertyWriter> changeProperties(
+    public List<BeanPropertyWriter> orderProperties(
         SerializationConfig config, BeanDescription bean, List<BeanPropertyWriter> writers) {
         List<BeanPropertyWriter> changed = new ArrayList<>(writers);
-        changed.replaceAll(writer -> change(config, bean, writer));
+        changed.replaceAll(writer -> change(bean, writer));
         return changed;
     }
 
-    private static BeanPropertyWriter change(
-        SerializationConfig config, BeanDescription bean, BeanPropertyWriter writer) {
+    private static BeanPropertyWriter change(BeanDescription bean, BeanPropertyWriter writer) {
         Class<?> entity = bean.getBeanClass();
         boolean isAssigned = bean.findProperties().stream().anyMatch(property ->
-            property.getName().equals(writer.getName()) && JsonKeys.isAssigned(entity, property.getInternalName()));
+            property.couldSerialize() && property.getAccessor().equals(writer.getMember())
+                && JsonKeys.isAssigned(entity, property.getInternalName()));
         if (isAssigned && !writer.hasSerializer()) {
             writer.assignSerializer(ToStringSerializer.instance);
         }
-        Class<?> marker = JsonKeys.MARKERS.get(writer.getType().getRawClass());
-        // A copy would lose what the writer of another module does.
-        if (marker == null || writer.getClass() != BeanPropertyWriter.class) {
+        if (!JsonKeys.isLong(writer.getType().getRawClass())) {
             return writer;
         }
         boolean isKey = isAssigned || JsonKeys.isGenerated(
             entity, writer.getAnnotation(JsonFormat.class), annotation -> writer.getAnnotation(annotation) != null);
-        return isKey ? new KeyWriter(writer, config.constructType(marker)) : writer;
+        return isKey ? new KeyWriter(writer) : writer;
     }
 
-    /** Writes a string, unless the application has its own serializer for the key's type. */
-    private static final class KeySerializer extends ToStringSerializer implements ContextualSerializer {
+    /** Stands for one key, so that Jackson's cache has a serializer for each key. */
+    private static final class KeyType extends SimpleType {
         private static final long serialVersionUID = 1;
 
-        KeySerializer(Class<?> type) {
-            super(type);
+        private final BeanPropertyWriter key;
+
+        KeyType(BeanPropertyWriter key) {
+            super(JsonKeys.Marker.class);
+            this.key = key;
         }
 
         @Override
-        public JsonSerializer<?> createContextual(SerializerProvider context, BeanProperty property)
-            throws JsonMappingException {
-            JsonSerializer<?> usual = context.findPrimaryPropertySerializer(handledType(), property);
-            return usual.getClass() == LongSerializer.class ? ToStringSerializer.instance : usual;
+        public boolean equals(Object other) {
+            return other instanceof KeyType type && type.key == key;
+        }
+
+        @Override
+        public int hashCode() {
+            return System.identityHashCode(key);
         }
     }
 
-    /** Reports one of {@link JsonKeys#MARKERS} as its type. */
+    private static final class KeySerializers extends SimpleSerializers {
+        private static final long serialVersionUID = 1;
+
+        @Override
+        public JsonSerializer<?> findSerializer(SerializationConfig config, JavaType type, BeanDescription bean) {
+            return type instanceof KeyType found ? new KeySerializer(found.key) : null;
+        }
+    }
+
+    /** Chooses the serializer of a key, and writes the references with it. */
+    private static final class KeySerializer extends ToStringSerializer implements ContextualSerializer {
+        private static final long serialVersionUID = 1;
+
+        private final BeanPropertyWriter key;
+
+        KeySerializer(BeanPropertyWriter key) {
+            this.key = key;
+        }
+
+        /** The key is a string, unless the application has its own serializer for the key's type. */
+        @Override
+        public JsonSerializer<?> createContextual(SerializerProvider context, BeanProperty property)
+            throws JsonMappingException {
+            if (!(property instanceof KeyWriter)) {
+                return this;
+            }
+            JsonSerializer<?> usual = context.findPrimaryPropertySerializer(key.getType(), key);
+            return usual.getClass() == LongSerializer.class ? ToStringSerializer.instance : usual;
+        }
+
+        @Override
+        public void serialize(Object id, JsonGenerator out, SerializerProvider context) throws IOException {
+            Objects.requireNonNullElse(key.getSerializer(), ToStringSerializer.instance).serialize(id, out, context);
+        }
+    }
+
+    /** Tells Jackson a {@link KeyType}. All work is left to the key's writer, which may be the application's. */
     private static final class KeyWriter extends BeanPropertyWriter {
         private static final long serialVersionUID = 1;
 
-        private final JavaType marker;
+        private final BeanPropertyWriter key;
 
-        KeyWriter(BeanPropertyWriter base, JavaType marker) {
-            super(base);
-            this.marker = marker;
-        }
-
-        KeyWriter(KeyWriter base, PropertyName name) {
-            super(base, name);
-            marker = base.marker;
+        KeyWriter(BeanPropertyWriter key) {
+            super(key);
+            this.key = key;
         }
 
         @Override
         public JavaType getType() {
-            return marker;
+            Class<?> caller = JsonKeys.STACK.getCallerClass();
+            boolean isForSerializer = caller == BeanSerializerBase.class || caller == BeanSerializerFactory.class;
+            return isForSerializer ? new KeyType(key) : key.getType();
         }
 
         @Override
-        protected BeanPropertyWriter _new(PropertyName name) {
-            return new KeyWriter(this, name);
+        public BeanPropertyWriter rename(NameTransformer names) {
+            BeanPropertyWriter renamed = key.rename(names);
+            return renamed == key ? this : new KeyWriter(renamed);
+        }
+
+        @Override
+        public void assignSerializer(JsonSerializer<Object> serializer) {
+            super.assignSerializer(serializer);
+            key.assignSerializer(serializer);
+        }
+
+        @Override
+        public void assignNullSerializer(JsonSerializer<Object> serializer) {
+            super.assignNullSerializer(serializer);
+            key.assignNullSerializer(serializer);
+        }
+
+        @Override
+        public void serializeAsField(Object bean, JsonGenerator out, SerializerProvider context) throws Exception {
+            key.serializeAsField(bean, out, context);
+        }
+
+        @Override
+        public void serializeAsElement(Object bean, JsonGenerator out, SerializerProvider context) throws Exception {
+            key.serializeAsElement(bean, out, context);
+        }
+
+        @Override
+        public void depositSchemaProperty(JsonObjectFormatVisitor visitor, SerializerProvider context)
+            throws JsonMappingException {
+            key.depositSchemaProperty(visitor, context);
         }
     }
 }

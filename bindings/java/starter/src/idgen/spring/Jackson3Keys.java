@@ -3,96 +3,164 @@ package idgen.spring;
 import com.fasterxml.jackson.annotation.JsonFormat;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
+import tools.jackson.core.JsonGenerator;
 import tools.jackson.databind.BeanDescription;
 import tools.jackson.databind.BeanProperty;
 import tools.jackson.databind.JavaType;
-import tools.jackson.databind.PropertyName;
 import tools.jackson.databind.SerializationConfig;
 import tools.jackson.databind.SerializationContext;
 import tools.jackson.databind.ValueSerializer;
+import tools.jackson.databind.jsonFormatVisitors.JsonObjectFormatVisitor;
 import tools.jackson.databind.module.SimpleModule;
+import tools.jackson.databind.module.SimpleSerializers;
 import tools.jackson.databind.ser.BeanPropertyWriter;
+import tools.jackson.databind.ser.BeanSerializerFactory;
 import tools.jackson.databind.ser.ValueSerializerModifier;
+import tools.jackson.databind.ser.bean.BeanSerializerBase;
 import tools.jackson.databind.ser.jdk.NumberSerializers.LongSerializer;
 import tools.jackson.databind.ser.std.ToStringSerializer;
-import tools.jackson.databind.ser.std.ToStringSerializerBase;
+import tools.jackson.databind.type.SimpleType;
+import tools.jackson.databind.util.NameTransformer;
 
-/** Makes Jackson 3 write our keys, and the references to them, as strings. */
+/** Makes Jackson 3 write our keys, and the references to them, as strings. {@link JsonKeys} explains how. */
 final class Jackson3Keys extends ValueSerializerModifier {
     private static final long serialVersionUID = 1;
 
     static SimpleModule module() {
         var module = new SimpleModule("idgen");
-        JsonKeys.MARKERS.forEach((type, marker) -> module.addSerializer(marker, new KeySerializer(type)));
+        module.setSerializers(new KeySerializers());
         return module.setSerializerModifier(new Jackson3Keys());
     }
 
+    /** Jackson calls this after the {@code changeProperties} of all modules, so their order does not matter. */
     @Override
-    public List<BeanPropertyWriter> changeProperties(
+    public List<BeanPropertyWriter> orderProperties(
         SerializationConfig config, BeanDescription.Supplier bean, List<BeanPropertyWriter> writers) {
         List<BeanPropertyWriter> changed = new ArrayList<>(writers);
-        changed.replaceAll(writer -> change(config, bean.get(), writer));
+        changed.replaceAll(writer -> change(bean.get(), writer));
         return changed;
     }
 
-    private static BeanPropertyWriter change(
-        SerializationConfig config, BeanDescription bean, BeanPropertyWriter writer) {
+    private static BeanPropertyWriter change(BeanDescription bean, BeanPropertyWriter writer) {
         Class<?> entity = bean.getBeanClass();
         boolean isAssigned = bean.findProperties().stream().anyMatch(property ->
-            property.getName().equals(writer.getName()) && JsonKeys.isAssigned(entity, property.getInternalName()));
+            property.couldSerialize() && property.getAccessor().equals(writer.getMember())
+                && JsonKeys.isAssigned(entity, property.getInternalName()));
         if (isAssigned && !writer.hasSerializer()) {
             writer.assignSerializer(ToStringSerializer.instance);
         }
-        Class<?> marker = JsonKeys.MARKERS.get(writer.getType().getRawClass());
-        // A copy would lose what the writer of another module does.
-        if (marker == null || writer.getClass() != BeanPropertyWriter.class) {
+        if (!JsonKeys.isLong(writer.getType().getRawClass())) {
             return writer;
         }
         boolean isKey = isAssigned || JsonKeys.isGenerated(
             entity, writer.getAnnotation(JsonFormat.class), annotation -> writer.getAnnotation(annotation) != null);
-        return isKey ? new KeyWriter(writer, config.constructType(marker)) : writer;
+        return isKey ? new KeyWriter(writer) : writer;
     }
 
-    /** Writes a string, unless the application has its own serializer for the key's type. */
-    private static final class KeySerializer extends ToStringSerializerBase {
-        KeySerializer(Class<?> type) {
-            super(type);
+    /** Stands for one key, so that Jackson's cache has a serializer for each key. */
+    private static final class KeyType extends SimpleType {
+        private static final long serialVersionUID = 1;
+
+        private final transient BeanPropertyWriter key;
+
+        KeyType(BeanPropertyWriter key) {
+            super(JsonKeys.Marker.class);
+            this.key = key;
         }
 
         @Override
-        public String valueToString(Object value) {
-            return value.toString();
+        public boolean equals(Object other) {
+            return other instanceof KeyType type && type.key == key;
         }
 
+        @Override
+        public int hashCode() {
+            return System.identityHashCode(key);
+        }
+    }
+
+    private static final class KeySerializers extends SimpleSerializers {
+        private static final long serialVersionUID = 1;
+
+        @Override
+        public ValueSerializer<?> findSerializer(
+            SerializationConfig config, JavaType type, BeanDescription.Supplier bean, JsonFormat.Value format) {
+            return type instanceof KeyType found ? new KeySerializer(found.key) : null;
+        }
+    }
+
+    /** Chooses the serializer of a key, and writes the references with it. */
+    private static final class KeySerializer extends ValueSerializer<Object> {
+        private final BeanPropertyWriter key;
+
+        KeySerializer(BeanPropertyWriter key) {
+            this.key = key;
+        }
+
+        /** The key is a string, unless the application has its own serializer for the key's type. */
         @Override
         public ValueSerializer<?> createContextual(SerializationContext context, BeanProperty property) {
-            ValueSerializer<?> usual = context.findPrimaryPropertySerializer(handledType(), property);
+            if (!(property instanceof KeyWriter)) {
+                return this;
+            }
+            ValueSerializer<?> usual = context.findPrimaryPropertySerializer(key.getType(), key);
             return usual.getClass() == LongSerializer.class ? ToStringSerializer.instance : usual;
+        }
+
+        @Override
+        public void serialize(Object id, JsonGenerator out, SerializationContext context) {
+            Objects.requireNonNullElse(key.getSerializer(), ToStringSerializer.instance).serialize(id, out, context);
         }
     }
 
-    /** Reports one of {@link JsonKeys#MARKERS} as its type. */
+    /** Tells Jackson a {@link KeyType}. All work is left to the key's writer, which may be the application's. */
     private static final class KeyWriter extends BeanPropertyWriter {
-        private final JavaType marker;
+        private final BeanPropertyWriter key;
 
-        KeyWriter(BeanPropertyWriter base, JavaType marker) {
-            super(base);
-            this.marker = marker;
-        }
-
-        KeyWriter(KeyWriter base, PropertyName name) {
-            super(base, name);
-            marker = base.marker;
+        KeyWriter(BeanPropertyWriter key) {
+            super(key);
+            this.key = key;
         }
 
         @Override
         public JavaType getType() {
-            return marker;
+            Class<?> caller = JsonKeys.STACK.getCallerClass();
+            boolean isForSerializer = caller == BeanSerializerBase.class || caller == BeanSerializerFactory.class;
+            return isForSerializer ? new KeyType(key) : key.getType();
         }
 
         @Override
-        protected BeanPropertyWriter _new(PropertyName name) {
-            return new KeyWriter(this, name);
+        public BeanPropertyWriter rename(NameTransformer names) {
+            BeanPropertyWriter renamed = key.rename(names);
+            return renamed == key ? this : new KeyWriter(renamed);
+        }
+
+        @Override
+        public void assignSerializer(ValueSerializer<Object> serializer) {
+            super.assignSerializer(serializer);
+            key.assignSerializer(serializer);
+        }
+
+        @Override
+        public void assignNullSerializer(ValueSerializer<Object> serializer) {
+            super.assignNullSerializer(serializer);
+            key.assignNullSerializer(serializer);
+        }
+
+        @Override
+        public void serializeAsProperty(Object bean, JsonGenerator out, SerializationContext context) throws Exception {
+            key.serializeAsProperty(bean, out, context);
+        }
+
+        @Override
+        public void serializeAsElement(Object bean, JsonGenerator out, SerializationContext context) throws Exception {
+            key.serializeAsElement(bean, out, context);
+        }
+
+        @Override
+        public void depositSchemaProperty(JsonObjectFormatVisitor visitor, SerializationContext context) {
+            key.depositSchemaProperty(visitor, context);
         }
     }
 }

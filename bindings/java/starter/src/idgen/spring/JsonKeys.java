@@ -9,7 +9,6 @@ import java.lang.reflect.AnnotatedElement;
 import java.lang.reflect.Field;
 import java.lang.reflect.Method;
 import java.util.HashSet;
-import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.function.Predicate;
@@ -17,25 +16,29 @@ import java.util.stream.Stream;
 import org.springframework.core.ResolvableType;
 import org.springframework.util.ClassUtils;
 
-/** Decides which properties are strings in JSON, for both versions of Jackson. */
+/**
+ * Decides which properties are strings in JSON, for both versions of Jackson.
+ *
+ * <p>Jackson chooses the serializer for the references of {@code @JsonIdentityInfo} by the key's type alone, and
+ * has no hook for that choice. So a key reports a {@link Marker} to the two classes of Jackson that make the choice.
+ * Every other caller gets the real type, because modules and filters of applications select properties by it.
+ */
 final class JsonKeys {
-    /**
-     * Jackson chooses the serializer for the references of {@code @JsonIdentityInfo} by the key's type alone.
-     * So our keys report a marker in place of their type, and each marker has its own serializer.
-     */
-    static final Map<Class<?>, Class<?>> MARKERS = Map.of(Long.class, BoxedKey.class, long.class, PrimitiveKey.class);
+    static final StackWalker STACK = StackWalker.getInstance(StackWalker.Option.RETAIN_CLASS_REFERENCE);
 
     private static final boolean HAS_JPA = isPresent("jakarta.persistence.MapsId");
     private static final boolean HAS_MYBATIS =
         isPresent("com.baomidou.mybatisplus.core.incrementer.IdentifierGenerator");
 
-    private static final class BoxedKey {
-    }
-
-    private static final class PrimitiveKey {
+    /** It must be final. Otherwise Jackson chooses the key's serializer by the class of each value. */
+    static final class Marker {
     }
 
     private JsonKeys() {
+    }
+
+    static boolean isLong(Class<?> type) {
+        return type == Long.class || type == long.class;
     }
 
     /** Whether MyBatis-Plus fills this property with our ids. */

@@ -5,6 +5,7 @@ import java.io.Serializable;
 import java.lang.ref.Reference;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.UUID;
 import java.util.concurrent.TimeUnit;
@@ -36,18 +37,18 @@ public final class Ids implements AutoCloseable, LongSupplier, Serializable {
     private final transient Settings settings;
     private final transient boolean isShared;
     /** Null unless {@link #withField} has made this handle. */
-    private final transient WithField madeBy;
+    final transient Derived derived;
 
     Ids(long address, Settings settings, boolean isShared) {
         this(address, settings, isShared, null);
     }
 
-    private Ids(long address, Settings settings, boolean isShared, WithField madeBy) {
+    private Ids(long address, Settings settings, boolean isShared, Derived derived) {
         handle = new Handle(address);
         scheme = new Scheme(handle);
         this.settings = settings;
         this.isShared = isShared;
-        this.madeBy = madeBy;
+        this.derived = derived;
     }
 
     /**
@@ -183,10 +184,7 @@ public final class Ids implements AutoCloseable, LongSupplier, Serializable {
      * with the handle that was opened. Closing it earlier frees its native memory, and closes no other handle.
      */
     public Ids withField(String name, long value) {
-        Objects.requireNonNull(name, "name");
-        boolean isMeasured = settings != null && settings.measured();
-        long address = handle.call(ids -> Native.withField(ids, name, value, isMeasured));
-        return new Ids(address, settings, false, new WithField(this, name, value));
+        return derive(Objects.requireNonNull(name, "name"), value, false);
     }
 
     /** The same as {@code withField("shard", shard)}. */
@@ -270,6 +268,13 @@ public final class Ids implements AutoCloseable, LongSupplier, Serializable {
         return address == 0 ? null : new Ids(address, copy, true);
     }
 
+    Ids derive(String name, long value, boolean isCopy) {
+        boolean isMeasured = settings != null && settings.measured();
+        long address = handle.call(ids -> Native.withField(ids, name, value, isMeasured));
+        Derived base = derived != null ? derived : new Derived(this, Map.of());
+        return new Ids(address, settings, isCopy, base.with(name, value));
+    }
+
     private void observeHalves(long[] id) {
         try {
             Native.observe(handle.address, id[0], id[1]);
@@ -279,18 +284,7 @@ public final class Ids implements AutoCloseable, LongSupplier, Serializable {
     }
 
     private Object writeReplace() throws NotSerializableException {
-        if (madeBy != null) {
-            return madeBy;
-        }
-        if (settings == null) {
-            throw new NotSerializableException("each copy of a handle for tests would make the same ids");
-        }
-        if (settings.origin() != null) {
-            return settings;
-        }
-        Settings copy = settings.forCopy(handle.call(ids -> Native.origin(ids, settings.sendsPassword())));
-        Shared.remember(this, copy);
-        return copy;
+        return derived != null ? derived.serialised() : Shared.serialised(this, settings, handle);
     }
 
     private static <T> List<T> batch(int count, Supplier<T> next) {

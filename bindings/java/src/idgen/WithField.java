@@ -7,7 +7,11 @@ import java.io.Serializable;
  * component must keep its name and its meaning.
  */
 record WithField(Ids ids, String name, long value) implements Serializable {
-    private Object readResolve() {
+    Ids call() {
         return ids.withField(name, value);
+    }
+
+    private Object readResolve() {
+        return Shared.derived(ids.derive(name, value, true));
     }
 }

@@ -3,7 +3,7 @@
 use std::ffi::{CStr, c_char, c_int};
 use std::mem::MaybeUninit;
 
-use idgen_binding::{Error, Kind, TextBuf, guard};
+use idgen_binding::{Error, Kind, Language, TextBuf, guard};
 
 /// `idgen_status`.
 pub(crate) type Status = c_int;
@@ -184,9 +184,10 @@ pub(crate) fn free<T>(handle: Option<Box<T>>) {
 fn report(failure: Error, error: Out<'_, Failure>) -> Status {
     let status = number(failure.code);
     if let Some(error) = error {
-        let mut message = Message::new(&failure.message);
+        let text = failure.message_in(Language::C);
+        let mut message = Message::new(&text);
         if failure.kind != failure.code {
-            let shorter = Chars::<{ MESSAGE_SIZE - 1 }>::new(&failure.message);
+            let shorter = Chars::<{ MESSAGE_SIZE - 1 }>::new(&text);
             message = Message::of_bytes(&shorter.0);
             message.0[MESSAGE_SIZE - 1] = number(failure.kind);
         }

@@ -20,6 +20,21 @@ static idgen_ids *open_ids(const char *scheme) {
     return ids;
 }
 
+/* Whether the tests of a handle's life use a handle from idgen_with_field. */
+static bool is_derived;
+
+static const char *living_scheme(void) { return is_derived ? "sharded" : "snowflake"; }
+
+/* Returns the handle that makes the ids, and frees all others. */
+static idgen_ids *only_handle(idgen_ids *ids) {
+    for (uint64_t shard = 1; is_derived && shard <= 2; shard++) {
+        idgen_ids *parent = ids;
+        OK(idgen_with_field(parent, "shard", shard, &ids, &error));
+        idgen_free(parent);
+    }
+    return ids;
+}
+
 static void await(pid_t child) {
     int status;
     CHECK(waitpid(child, &status, 0) == child && status == 0);
@@ -69,7 +84,7 @@ static int compare(const void *left, const void *right) {
 static void threads_and_forked_children_repeat_nothing(void) {
     const size_t count = 2 * WORKERS * EACH;
     uint64_t *all = mmap(NULL, count * 8, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
-    idgen_ids *ids = open_ids("snowflake");
+    idgen_ids *ids = only_handle(open_ids(living_scheme()));
     pthread_t threads[WORKERS];
     pid_t children[WORKERS];
     work works[WORKERS];
@@ -120,6 +135,38 @@ static void a_handle_can_be_closed_while_it_is_used(void) {
     idgen_free(ids);
     FAILS(IDGEN_INVALID, "cannot spread", idgen_open_with_flags("sonyflake", NULL, IDGEN_SPREAD, &ids, &error));
     FAILS(IDGEN_INVALID, "flags is 2", idgen_open_with_flags("snowflake", NULL, 2, &ids, &error));
+}
+
+static void each_end_of_a_handle_gives_back_its_node(void) {
+    idgen_options fixed = options;
+    fixed.has_node = true;
+    fixed.node = 50;
+    idgen_ids *opened, *ids, *second;
+    idgen_id id;
+    const pid_t child = fork();
+    if (child == 0) {
+        OK(idgen_open(living_scheme(), &fixed, &opened, &error));
+        OK(idgen_generate(only_handle(opened), &id, &error));
+        exit(0);
+    }
+    await(child);
+
+    OK(idgen_open(living_scheme(), &fixed, &opened, &error));
+    ids = only_handle(opened);
+    FAILS(IDGEN_UNAVAILABLE, "held by another process", idgen_open(living_scheme(), &fixed, &second, &error));
+    idgen_free(ids);
+
+    OK(idgen_open(living_scheme(), &fixed, &opened, &error));
+    ids = opened;
+    if (is_derived) OK(idgen_with_field(opened, "shard", 1, &ids, &error));
+    pthread_t thread;
+    CHECK(pthread_create(&thread, NULL, make_until_closed, ids) == 0);
+    idgen_close(opened);
+    pthread_join(thread, NULL);
+    OK(idgen_open(living_scheme(), &fixed, &second, &error));
+    idgen_free(second);
+    idgen_free(opened);
+    if (is_derived) idgen_free(ids);
 }
 
 static void exit_gives_back_node_and_numbers(void) {
@@ -231,7 +278,8 @@ static void shards_and_observed_ids_are_checked(void) {
     idgen_ids *ids, *derived;
     uint64_t id;
     OK(idgen_open("sharded", &options, &ids, &error));
-    FAILS(IDGEN_INVALID, "idgen_with_field", idgen_generate64(ids, &id, &error));
+    FAILS(IDGEN_INVALID, "; call idgen_generate64_for, or use the handle from idgen_with_field",
+          idgen_generate64(ids, &id, &error));
     FAILS(IDGEN_INVALID, "0..=1023", idgen_generate64_for(ids, 1024, &id, &error));
     FAILS(IDGEN_INVALID, "no logical clock", idgen_observe(ids, (idgen_id){0}, &error));
     OK(idgen_with_field(ids, "shard", 42, &derived, &error));
@@ -239,6 +287,10 @@ static void shards_and_observed_ids_are_checked(void) {
     OK(idgen_generate64(derived, &id, &error));
     CHECK(id % 1024 == 42);
     idgen_free(derived);
+
+    OK(idgen_open_for_test("instagram", 1, &ids, &error));
+    FAILS(IDGEN_INVALID, "{.has_node = true, .node = 5}", idgen_generate64_for(ids, 5, &id, &error));
+    idgen_free(ids);
 
     OK(idgen_open("lamport", &options, &ids, &error));
     FAILS(IDGEN_REFUSED, "ahead", idgen_observe(ids, (idgen_id){.low = INT64_MAX}, &error));
@@ -250,7 +302,11 @@ int main(int count, char **arguments) {
     options.store = arguments[1];
     RUN(wrong_arguments_are_errors);
     RUN(shards_and_observed_ids_are_checked);
-    RUN(threads_and_forked_children_repeat_nothing);
+    for (int round = 0; round < 2; round++) {
+        is_derived = round == 0;
+        RUN(threads_and_forked_children_repeat_nothing);
+        RUN(each_end_of_a_handle_gives_back_its_node);
+    }
     RUN(a_stack_of_64_kib_is_enough);
     RUN(a_handle_can_be_closed_while_it_is_used);
     RUN(exit_gives_back_node_and_numbers);

@@ -29,9 +29,16 @@ export function isIdgenError(error: unknown): error is IdgenError {
 
 /**
  * What to do about an error. It matches the error's `code`, except that it is `refused` where an
- * `ERR_IDGEN_UNAVAILABLE` lasts until an operator acts.
+ * `ERR_IDGEN_UNAVAILABLE` lasts until an operator acts. It is `undefined` unless the error is from idgen.
  */
-export function errorKind(error: IdgenError): ErrorKind {
+export function errorKind(error: IdgenError): ErrorKind;
+export function errorKind(error: unknown): ErrorKind | undefined;
+// For a callback, as in `errors.map(errorKind)`, TypeScript looks only at the last signature.
+export function errorKind(error: IdgenError): ErrorKind;
+export function errorKind(error: unknown): ErrorKind | undefined {
+  if (!isIdgenError(error)) {
+    return undefined;
+  }
   const ofCode = error.code.replace("ERR_IDGEN_", "").toLowerCase() as ErrorKind;
   return (error as { kind?: ErrorKind }).kind ?? ofCode;
 }

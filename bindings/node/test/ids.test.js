@@ -70,17 +70,29 @@ test("an error's kind says whether a retry helps, beside its released code", asy
   assert.deepEqual(await told(Ids.open("snowflak")), ["ERR_IDGEN_INVALID", "invalid"]);
 });
 
-test("a closed handle is an error, and its node id is free", async () => {
-  const ids = await Ids.open("snowflake", { store, node: 9 });
-  const { generate } = ids;
-  await assert.rejects(Ids.open("snowflake", { store, node: 9 }), code("UNAVAILABLE"));
-  await Promise.all([ids.close(), ids[Symbol.asyncDispose]()]);
-  for (const call of [generate, () => ids.generateBatch(1), () => ids.health()]) {
-    assert.throws(call, code("CLOSED"));
+test("a foreign error has no kind", () => {
+  const missing = Object.assign(new Error("no such file"), { code: "ENOENT", kind: "refused" });
+  for (const error of [new Error("no code"), missing, { code: 5 }, "text", null, undefined]) {
+    assert.equal(errorKind(error), undefined);
   }
-  await assert.rejects(ids.generateAsync(), code("CLOSED"));
-  await (await Ids.open("snowflake", { store, node: 9 })).close();
 });
+
+for (const scheme of ["snowflake", "sharded"]) {
+  test(`a closed handle of ${scheme} is an error, and its node id is free`, async () => {
+    const opened = await Ids.open(scheme, { store, node: 9 });
+    const ids = scheme === "sharded" ? opened.forShard(1).forShard(2) : opened;
+    const { generate } = ids;
+    await assert.rejects(Ids.open(scheme, { store, node: 9 }), code("UNAVAILABLE"));
+    await Promise.all([opened.close(), opened[Symbol.asyncDispose]()]);
+    for (const call of [generate, () => ids.generateBatch(1), () => ids.health()]) {
+      assert.throws(call, code("CLOSED"));
+    }
+    await assert.rejects(ids.generateAsync(), code("CLOSED"));
+    assert.ok(ids.closed);
+    await ids.close();
+    await (await Ids.open(scheme, { store, node: 9 })).close();
+  });
+}
 
 test("wrong arguments are refused, and no number is rounded", async () => {
   const ids = Ids.forTest("snowflake", 1);

@@ -18,18 +18,20 @@ describe("processes and threads", { concurrency: true }, () => {
     assert.equal(new Set(reports.flatMap(({ ids }) => ids)).size, 5 * 2 * 20_000);
   });
 
-  test("each way to end gives back the node id", async () => {
-    const options = { store: newFleet("exit"), node: 3 };
-    for (const ending of ["return", "exit", "throw", "collect"]) {
-      const status = await run("exit.js", [options.store, ending]).catch((error) => error);
-      assert.match(status.stdout, /^\d+\n$/, `${ending}: ${status.stderr}`);
-    }
-    const argv = [options.store, "spin"];
-    const worker = new Worker(new URL("programs/exit.js", import.meta.url), { argv });
-    await once(worker, "message");
-    await worker.terminate();
-    await (await Ids.open("snowflake", options)).close();
-  });
+  for (const scheme of ["snowflake", "sharded"]) {
+    test(`each way to end gives back the node id of ${scheme}`, async () => {
+      const options = { store: newFleet(`exit_${scheme}`), node: 3 };
+      for (const ending of ["return", "exit", "throw", "collect"]) {
+        const status = await run("exit.js", [options.store, ending, scheme]).catch((it) => it);
+        assert.match(status.stdout, /^\d+\n$/, `${ending}: ${status.stderr}`);
+      }
+      const argv = [options.store, "spin", scheme];
+      const worker = new Worker(new URL("programs/exit.js", import.meta.url), { argv });
+      await once(worker, "message");
+      await worker.terminate();
+      await (await Ids.open(scheme, options)).close();
+    });
+  }
 
   test("a worker can be terminated while it opens a handle", async () => {
     const argv = [newFleet("terminated"), "open"];

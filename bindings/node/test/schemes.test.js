@@ -1,8 +1,9 @@
 // Shards and logical clocks.
 
 import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
 import test from "node:test";
-import { Ids, Scheme } from "idgen";
+import { Ids, Scheme, Sequence } from "idgen";
 import { code, freezableLink, newFleet, newFolder, until } from "./support.js";
 
 const FAR_AHEAD = 2n ** 63n - 1n;
@@ -30,6 +31,25 @@ test("a wrong or missing shard is invalid", async () => {
     await assert.rejects(ids.generateForAsync(shard), code("INVALID"));
   }
   await ids.close();
+});
+
+test("advice names the calls of Node", async () => {
+  assert.throws(Ids.forTest("sharded", 1).generate, {
+    message: /; call generateFor\(shard\), or use the handle from withField\("shard", value\)$/,
+  });
+  assert.throws(() => Ids.forTest("instagram", 1).generateFor(5), {
+    message: /; open a handle with \{ node: 5 \} for this shard, or use the scheme sharded$/,
+  });
+  const clock = Ids.forTest("hlc", 1);
+  const text = clock.scheme.format(clock.generate(), "uuid");
+  assert.throws(() => clock.observe(text), { message: /the scheme's parse\(text, "uuid"\)$/ });
+  clock.observe(clock.scheme.parse(text, "uuid"));
+
+  const create = ["sequence", "create", "bills", "--format", "B-{date}-{n}", "--zone", "UTC"];
+  execFileSync(process.env.IDGEN_TEST_COMMAND, [...create, "--state", folder]);
+  const bills = await Sequence.open("bills", { store: folder, bigint: true });
+  await assert.rejects(bills.next(), { ...code("INVALID"), message: /without the option bigint$/ });
+  await bills.close();
 });
 
 test("reference: shards of keys", () => {

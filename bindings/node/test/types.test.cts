@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import test from "node:test";
-import { Ids, Scheme } from "idgen";
+import { type ErrorKind, errorKind, type IdgenError, Ids, Scheme } from "idgen";
 import { timeOf } from "idgen/web";
 
 test("the option bigint decides the type, and await using closes", async () => {
@@ -17,6 +17,14 @@ test("the option bigint decides the type, and await using closes", async () => {
     kept = ids;
   }
   assert.throws(kept.generate, { code: "ERR_IDGEN_CLOSED" });
+});
+
+test("only a foreign error may lack a kind", () => {
+  const ours: IdgenError[] = [Object.assign(new Error(), { code: "ERR_IDGEN_CLOSED" as const })];
+  const kinds: ErrorKind[] = ours.map(errorKind);
+  // @ts-expect-error: it may be undefined
+  const foreign: ErrorKind = errorKind(new Error());
+  assert.deepEqual([kinds, foreign], [["closed"], undefined]);
 });
 
 test("the entry for browsers has types", () => {

@@ -3,7 +3,7 @@
 use std::sync::Mutex;
 use std::time::Duration;
 
-use idgen_binding::{Kind, Pending, SLICE};
+use idgen_binding::{Kind, Language, Pending, SLICE};
 use pyo3::prelude::*;
 use pyo3::types::{PyDict, PyTuple, PyType};
 
@@ -31,7 +31,7 @@ impl From<idgen_binding::Error> for Error {
         let kinds = (error.kind.name(), error.former.map(Kind::name));
         let exception = Python::attach(|py| {
             let class = helper(py, "error_class")?.call1(kinds)?.cast_into::<PyType>()?;
-            Ok(PyErr::from_type(class, error.message))
+            Ok(PyErr::from_type(class, error.message_in(Language::Python)))
         });
         exception.unwrap_or_else(|failed: PyErr| failed).into()
     }

@@ -9,6 +9,7 @@ use pyo3::prelude::*;
 use pyo3::types::{PyDict, PyList, PyTuple};
 
 use crate::call::{Arguments, Reduced, Result, coroutine, helper, invalid, wait};
+use crate::derived::Derived;
 use crate::scheme::{Scheme, path_text, store_text};
 use crate::value::{self, IdType};
 use crate::{array, fast, process};
@@ -29,8 +30,8 @@ pub(crate) struct Ids {
     pub(crate) id_type: IdType,
     options: Options,
     source: Source,
-    /// In a handle from `with_field`: the handle, the name and the value of that call.
-    made_by: Option<(Py<Ids>, String, u64)>,
+    /// `None` unless `with_field` has made this handle. It must be dropped after `ids`.
+    derived: Option<Derived>,
 }
 
 /// Where a handle has come from.
@@ -69,7 +70,7 @@ fn options(
 impl Ids {
     fn of(ids: shared::Ids, id_type: Option<IdType>, options: Options, source: Source) -> Self {
         let id_type = id_type.unwrap_or_else(|| IdType::default_of(&ids.scheme()));
-        Self { ids, id_type, options, source, made_by: None }
+        Self { ids, id_type, options, source, derived: None }
     }
 
     fn check_can_travel(&self) -> Result<()> {
@@ -86,9 +87,10 @@ impl Ids {
         coroutine(py, call, move |py, id| id_type.make(py, id, || ids.text(id)).map(Bound::unbind))
     }
 
-    fn closing(&self) -> Pending<()> {
-        let ids = self.ids.clone();
-        Pending::blocking(move || ids.close())
+    fn closing(&self, py: Python<'_>) -> Result<Pending<()>> {
+        let is_last = self.derived.as_ref().map_or(Ok(false), |derived| derived.release(py))?;
+        let ids = if is_last { self.ids.owner() } else { &self.ids }.clone();
+        Ok(Pending::blocking(move || ids.close()))
     }
 }
 
@@ -178,10 +180,13 @@ impl Ids {
     /// It needs no `close`, and is closed together with the handle that was opened.
     fn with_field(this: Bound<'_, Self>, name: &str, value: &Any<'_>) -> Result<Self> {
         let value = value::of_field(name, value)?;
-        let Self { ids, id_type, options, source, .. } = this.get();
+        let Self { ids, id_type, options, source, derived } = this.get();
         let mut made =
             Self::of(ids.with_field(name, value)?, Some(*id_type), options.clone(), *source);
-        made.made_by = Some((this.unbind(), name.into(), value));
+        made.derived = Some(match derived {
+            Some(derived) => derived.with(this.py(), name, value)?,
+            None => Derived::new(this.into_any(), name, value),
+        });
         Ok(made)
     }
 
@@ -299,12 +304,12 @@ impl Ids {
 
     /// Gives back the node id. Later calls for ids raise ClosedError.
     fn close(&self, py: Python<'_>) -> Result<()> {
-        wait(py, self.closing()).map(|()| process::flush_log(py))
+        wait(py, self.closing(py)?).map(|()| process::flush_log(py))
     }
 
     /// Closes the handle without blocking the event loop.
     fn aclose<'py>(&self, py: Python<'py>) -> Result<Any<'py>> {
-        coroutine(py, self.closing(), |py, ()| Ok(py.None()))
+        coroutine(py, self.closing(py)?, |py, ()| Ok(py.None()))
     }
 
     fn __enter__(this: Bound<'_, Self>) -> Bound<'_, Self> {
@@ -340,9 +345,8 @@ impl Ids {
     fn __reduce__<'py>(&self, py: Python<'py>) -> Result<Reduced<'py>> {
         let it = &self.options;
         self.check_can_travel()?;
-        if let Some((ids, name, value)) = &self.made_by {
-            let with_field = py.get_type::<Self>().getattr("with_field")?;
-            return Ok((with_field, (ids, name, value).into_pyobject(py)?));
+        if let Some(derived) = &self.derived {
+            return derived.reduce(py);
         }
         let origin = match self.source {
             Source::Pickle | Source::ForTest => it.origin.clone(),
@@ -417,8 +421,9 @@ impl Drop for Ids {
             return;
         }
         // A coroutine of `generate_async` can outlive this object, and then closes the handle itself.
-        if !self.ids.is_closed() && self.ids.is_last() {
-            process::close_collected(|| self.ids.close());
+        let opened = self.ids.owner();
+        if !opened.is_closed() && opened.is_last() {
+            process::close_collected(|| opened.close());
         }
     }
 }

@@ -5,6 +5,7 @@
 
 mod array;
 mod call;
+mod derived;
 mod fast;
 mod ids;
 mod process;

@@ -71,6 +71,12 @@ impl Scheme {
         self.scheme.bits()
     }
 
+    /// Whether each id needs a value from the caller, such as a shard.
+    #[getter]
+    fn _needs_data(&self) -> bool {
+        self.scheme.needs_data()
+    }
+
     /// The type of the ids that the methods return.
     #[getter]
     fn id_type<'py>(&self, py: Python<'py>) -> PyResult<Bound<'py, PyAny>> {

@@ -106,6 +106,16 @@ DJANGO_PROJECT = {
         class Item(models.Model):
             id = IdField(primary_key=True, scheme="sonyflake")
             order = models.ForeignKey(Order, models.CASCADE)
+
+        class Photo(models.Model):
+            id = IdField(primary_key=True, scheme="sharded")
+            owner = models.CharField(max_length=20)
+
+            def save(self, *args, **kwargs):
+                if self.id is None:
+                    ids = idgen.shared("sharded")
+                    self.id = ids.generate_for(ids.shard_of_key(self.owner))
+                super().save(*args, **kwargs)
     """,
     "use.py": """
         import idgen
@@ -116,6 +126,21 @@ DJANGO_PROJECT = {
         assert Item.objects.get(order=orders[7].id).id == item.id
         for id, ids in [(orders[0].id, idgen.shared("snowflake")), (item.id, idgen.shared("sonyflake"))]:
             assert ids.inspect(id).node == ids.health().node
+    """,
+    "use_shards.py": """
+        import idgen, pytest
+        from django.forms import modelform_factory
+        from shop.models import Photo
+        Form = modelform_factory(Photo, fields=["owner"])
+        for _ in range(3):
+            assert Form().as_p() and Photo().id is None
+            for photo in Photo.objects.create(owner="user-42"), Form({"owner": "user-42"}).save():
+                assert photo.id % 1024 == 938
+        assert Photo.objects.count() == 6
+        with pytest.raises(idgen.InvalidError, match="generate_for"):
+            Photo.objects.bulk_create([Photo()])
+        idgen.install(idgen.shared("sharded").for_shard(7))
+        assert Photo().id % 1024 == 7
     """,
 }
 
@@ -131,7 +156,7 @@ def test_django_migrates_and_inserts_ids(tmp_path):
     assert "idgen.django.IdField(" in migration and "default=idgen.uuid7" in migration
     manage("migrate")
     manage("makemigrations", "--check")
-    manage("shell", "--command", "import use")
+    manage("shell", "--command", "import use, use_shards")
 
 
 def test_the_workers_of_gunicorn_repeat_nothing_after_preload(tmp_path):

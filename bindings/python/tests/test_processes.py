@@ -255,6 +255,17 @@ def test_a_million_calls_leave_resources_flat(roomy):
         assert_flat(work, 1000)
 
 
+def test_many_derived_handles_leave_resources_flat() -> None:
+    with idgen.Ids("sharded") as ids:
+
+        def work() -> None:
+            nonlocal ids
+            for shard in range(1000):
+                ids = ids.for_shard(shard)
+
+        assert_flat(work, int(os.environ.get("IDGEN_TEST_HANDLES", "100")))
+
+
 @pytest.mark.parametrize("store", ["folder", "redis"])
 def test_many_handles_leave_resources_flat(store, state, redis, caplog):
     address = redis.address if store == "redis" else state

@@ -4,6 +4,8 @@ import asyncio
 import pickle
 import signal
 import threading
+import uuid
+from pathlib import Path
 
 import idgen
 import pytest
@@ -93,6 +95,46 @@ def test_a_wrong_id_is_a_value_error_and_changes_nothing(scheme, far):
             with pytest.raises(ValueError, match=words):
                 clock.observe(id)
         assert clock.generate() < far
+
+
+def test_a_missing_shard_names_only_the_calls_of_python() -> None:
+    with pytest.raises(idgen.InvalidError) as caught:
+        idgen.Ids.for_test("sharded").generate()
+    assert str(caught.value).endswith('; call generate_for(shard), or use the handle from with_field("shard", value)')
+
+
+def test_a_shard_that_is_the_node_id_is_advised_as_such() -> None:
+    with idgen.Ids("instagram", node=5) as ids:
+        assert ids.inspect(ids.generate()).fields["shard"] == 5
+        for call in ids.generate_for, ids.for_shard:
+            with pytest.raises(idgen.InvalidError, match="with node=5 for this shard, or use the scheme sharded$"):
+                call(5)
+    with pytest.raises(idgen.InvalidError, match="shard 5; use the scheme sharded$"):
+        idgen.Ids.for_test("snowflake").generate_for(5)
+
+
+def test_the_advice_for_an_id_that_is_ahead_works(tmp_path: Path) -> None:
+    path = tmp_path / "patient.toml"
+    with idgen.Ids("hlc", id_type=int) as clock:
+        ahead = clock.generate() + (30_000 << 80)
+        with pytest.raises(idgen.RefusedError, match=r"file with a greater max-drift under \[generator\]$"):
+            clock.observe(ahead)
+    path.write_text("[scheme]\nlike = 'hlc'\n[generator]\nmax-drift = '60s'")
+    with idgen.Ids(path, id_type=int) as clock:
+        clock.observe(ahead)
+        assert clock.generate() > ahead
+    path.write_text("[scheme]\nname = 'leased'\nlike = 'hlc'\n[generator]\nmax-drift = '60s'")
+    with pytest.raises(idgen.InvalidError, match="lower the file's key max-drift"):
+        idgen.Ids(path)
+
+
+def test_the_advice_for_the_text_of_a_uuid_works() -> None:
+    with idgen.Ids("hlc", id_type=uuid.UUID) as there, idgen.Ids("hlc", id_type=uuid.UUID) as here:
+        sent = there.generate()
+        with pytest.raises(idgen.InvalidError, match=r'read it with parse\(text, "uuid"\)$'):
+            here.observe(str(sent))
+        here.observe(here.parse(str(sent), "uuid"))
+        assert here.generate() > sent
 
 
 def test_only_a_clock_observes(ids):

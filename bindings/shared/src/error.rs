@@ -4,8 +4,11 @@ use std::fmt;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use idgen::lamport::ObserveError;
+use idgen::layout::{self, Field};
 use idgen::lease::{ErrorKind, LeaseError, StoreError};
-use idgen::{GenerateError, Name, OpenError, sequence};
+use idgen::{GenerateError, OpenError, Scheme, sequence};
+
+use crate::advice::{Advice, Language};
 
 /// What the caller can do about an [`Error`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -43,8 +46,10 @@ impl Kind {
 pub struct Error {
     /// What the caller can do.
     pub kind: Kind,
-    /// What is wrong, and the way out.
+    /// What is wrong, and the way out if that is the same in every language.
     pub message: String,
+    /// The way out if each language spells it differently.
+    advice: Option<Box<Advice>>,
     /// A second kind: the one that an earlier release gave this error, or that other calls give it.
     /// Programs have handlers for either.
     pub former: Option<Kind>,
@@ -56,7 +61,7 @@ pub struct Error {
 impl Error {
     /// An error of this kind.
     pub fn new(kind: Kind, message: impl fmt::Display) -> Self {
-        Self { kind, message: message.to_string(), former: None, code: kind }
+        Self { kind, message: message.to_string(), advice: None, former: None, code: kind }
     }
 
     /// The error for a wrong argument.
@@ -68,6 +73,44 @@ impl Error {
     #[must_use]
     pub fn closed() -> Self {
         Self::new(Kind::Closed, "the handle is closed; open a new one")
+    }
+
+    /// What is wrong, and the way out for a caller in this language.
+    #[must_use]
+    pub fn message_in(&self, language: Language) -> String {
+        match &self.advice {
+            Some(advice) => format!("{}; {}", self.message, advice.text(language)),
+            None => self.message.clone(),
+        }
+    }
+
+    pub(crate) fn advising(self, advice: Advice) -> Self {
+        Self { advice: Some(Box::new(advice)), ..self }
+    }
+
+    /// The error of a call on a handle of this scheme.
+    pub(crate) fn of_call(error: GenerateError, scheme: &Scheme) -> Self {
+        match error {
+            GenerateError::NoShard(it) => match (it.shard, it.last) {
+                (None, _) => missing_value(scheme, "shard")
+                    .advising(Advice::GiveShard { is_wide: scheme.layout.width() > 64 }),
+                (Some(shard), None) => no_field_for_shard(scheme, shard),
+                (Some(_), Some(_)) => Self::invalid(it),
+            },
+            // `with_field` reports a wrong name or value itself.
+            GenerateError::Field(it) => match it.field {
+                Some(field) => {
+                    missing_value(scheme, field.as_str()).advising(Advice::GiveValue(field))
+                }
+                None => missing_value(scheme, "data"),
+            },
+            _ => match error.kind() {
+                ErrorKind::Refused if error.is_layout_ended() => Self::new(Kind::Refused, error),
+                ErrorKind::Refused => Self::new(Kind::Refused, error).released_as_unavailable(),
+                // The handles report themselves that they are closed.
+                ErrorKind::Unavailable | ErrorKind::Invalid => Self::new(Kind::Unavailable, error),
+            },
+        }
     }
 
     fn formerly(self, kind: Kind) -> Self {
@@ -135,6 +178,15 @@ impl From<OpenError> for Error {
                 failed.of_folder(cause.remedy()).released_as_unavailable()
             }
             OpenError::Lease(LeaseError::Store(cause)) => failed.formerly(former_kind(cause)),
+            OpenError::Lease(LeaseError::Drift { drift, longest }) => Self::new(
+                failed.kind,
+                format_args!(
+                    "a drift of {drift:?} leaves too little of the longest window, {longest:?}: a \
+                     window must be at least twice as long as the drift, and at least two ticks \
+                     longer; lower the file's key max-drift, or use a server, and give all its \
+                     holders an address with a longer window="
+                ),
+            ),
             _ => failed,
         }
     }
@@ -168,47 +220,41 @@ impl From<ErrorKind> for Kind {
     }
 }
 
-impl From<GenerateError> for Error {
-    fn from(error: GenerateError) -> Self {
-        match error {
-            GenerateError::NoShard(it) if it.shard.is_some() => return Self::invalid(it),
-            GenerateError::NoShard(it) => return missing_value(it.scheme, "shard"),
-            // `with_field` reports a wrong name or value itself.
-            GenerateError::Field(it) => {
-                return missing_value(it.scheme, it.field.as_ref().map_or("data", Name::as_str));
-            }
-            _ => {}
-        }
-        match error.kind() {
-            ErrorKind::Refused if error.is_layout_ended() => Self::new(Kind::Refused, error),
-            ErrorKind::Refused => Self::new(Kind::Refused, error).released_as_unavailable(),
-            // The handles report themselves that they are closed.
-            ErrorKind::Unavailable | ErrorKind::Invalid => Self::new(Kind::Unavailable, error),
-        }
-    }
+fn missing_value(scheme: &Scheme, field: &str) -> Error {
+    Error::invalid(format_args!("{}: each id needs a value for the field '{field}'", scheme.name))
 }
 
-/// The library's own message names the calls of Rust.
-fn missing_value(scheme: Name, field: &str) -> Error {
-    let for_one_id = match field {
-        "shard" => {
-            "call generate_for(shard), which is generateFor in Node, nextLongFor or nextUuidFor in \
-             Java, and idgen_generate_for in C; or "
-        }
-        _ => "",
+/// The error for a shard that no data field takes. A call without it would make an id of another shard.
+fn no_field_for_shard(scheme: &Scheme, shard: u64) -> Error {
+    let problem = format!("{} ids have no field for the caller's shard {shard}", scheme.name);
+    let is_node_id = |field: &&Field| {
+        matches!(field.kind(), layout::Kind::Node | layout::Kind::Shard)
+            && u32::from(field.bits()) == scheme.layout.node_bits()
     };
-    Error::invalid(format_args!(
-        "{scheme}: each id needs a value for the field '{field}'; {for_one_id}use the handle from \
-         with_field(\"{field}\", value), which is withField in Node and Java, and idgen_with_field in C"
-    ))
+    match scheme.layout.field("shard").filter(is_node_id) {
+        Some(field) => {
+            Error::invalid(format_args!("{problem}, because their shard is the node id"))
+                .advising(Advice::LeaseShard((shard <= field.max()).then_some(shard)))
+        }
+        None => Error::invalid(format_args!("{problem}; use the scheme sharded")),
+    }
 }
 
 impl From<ObserveError> for Error {
     fn from(error: ObserveError) -> Self {
+        let message = match error {
+            ObserveError::Ahead { remote, now, max_drift } => format!(
+                "the observed tick {remote} is {} ticks ahead of this clock (now {now}), but the \
+                 limit is {max_drift} ticks (a tick of hlc is 1 ms); check the time service of both \
+                 machines, or open a configuration file with a greater max-drift under [generator]",
+                remote - now
+            ),
+            _ => error.to_string(),
+        };
         match error.kind() {
             // An id that is too far ahead comes from a wrong clock, or is a corrupt argument.
-            ErrorKind::Refused => Self::new(Kind::Refused, error).formerly(Kind::Invalid),
-            kind => Self::new(kind.into(), error),
+            ErrorKind::Refused => Self::new(Kind::Refused, message).formerly(Kind::Invalid),
+            kind => Self::new(kind.into(), message),
         }
     }
 }

@@ -338,7 +338,7 @@ impl Ids {
             }
         }
         self.check_open()?;
-        Ok(made.map(drop)?)
+        made.map(drop).map_err(|error| Error::of_call(error, self.0.ids.scheme()))
     }
 
     #[cold]
@@ -358,11 +358,6 @@ impl Ids {
     fn enlist(&self) {
         let owner = &self.owner().0;
         owner.listed.ensure(owner);
-    }
-
-    #[inline(always)]
-    fn owner(&self) -> &Self {
-        self.0.owner.as_ref().unwrap_or(self)
     }
 }
 

@@ -25,6 +25,7 @@
 //! - Open handles [within](Pending::within) its language's view of the environment.
 //! - Map each [`Kind`] of error to one exception. A handler for [`Error::former`] must catch the
 //!   error too. Without exceptions, give [`Error::code`], and the kind beside it.
+//! - Show an error by [`Error::message_in`], which names the calls of its language.
 //! - Send a handle to another process as its options and its [origin](Ids::origin). There, open it
 //!   once, and [share](Ids::share) it among equal copies.
 //! - Pass the events of [`log`] to its language's logging.
@@ -40,6 +41,7 @@
 //! - A forked child can use its parent's handles, and gets node ids and numbers of its own.
 //! - On Unix, C's `exit` closes all handles. See [`close_all`] for other ways to end.
 
+mod advice;
 mod ending;
 mod error;
 mod exit;
@@ -54,6 +56,7 @@ mod scheme;
 mod sequence;
 mod sharers;
 
+pub use advice::Language;
 pub use error::{Error, Kind, guard};
 pub use exit::close_all;
 pub use health::{Health, State};

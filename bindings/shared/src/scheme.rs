@@ -8,6 +8,7 @@ use idgen::typed::{self, Prefix};
 use idgen::uuid::{Namespace, UuidV3, UuidV5, UuidV8};
 use idgen::{Recipe, UnixTime};
 
+use crate::advice::Advice;
 use crate::{Error, Form, TextBuf};
 
 /// A scheme, and its predecessor if it has one. No call waits, or needs a store.
@@ -76,6 +77,12 @@ impl Scheme {
         self.bits() == 64 && self.scheme.layout.significant_bits() < 64
     }
 
+    /// Whether each id needs a value from the caller, such as a shard.
+    #[must_use]
+    pub fn needs_data(&self) -> bool {
+        self.scheme.refuse_data().is_err()
+    }
+
     /// The default text form. The ids are UUIDs if it is [`Form::Uuid`].
     #[must_use]
     pub const fn form(&self) -> Form {
@@ -91,7 +98,15 @@ impl Scheme {
         let mut parts = self.succession.iter().flat_map(Succession::parts);
         let found =
             parts.find_map(|(scheme, ids)| read(&scheme).ok().filter(|id| ids.contains(id)));
-        found.map_or_else(|| read(&self.scheme).map_err(Error::invalid), Ok)
+        found.map_or_else(|| read(&self.scheme), Ok).map_err(|error| {
+            // Java keeps every id of 128 bits in a `UUID`, and its libraries write that as one.
+            if self.bits() == 128 && self.scheme.parse_as(text, Form::Uuid).is_ok() {
+                Error::invalid(format_args!("{error}, but the text has the form of a UUID"))
+                    .advising(Advice::ParseUuid)
+            } else {
+                Error::invalid(error)
+            }
+        })
     }
 
     /// Writes an id in this text form, or in the default one.

@@ -10,6 +10,7 @@ use idgen::lease::PerProcess;
 use idgen::sequence::{self, Options, Sequences};
 use idgen::{OpenError, Place};
 
+use crate::advice::Advice;
 use crate::exit::{Close, Listed};
 use crate::origin::{self, Home};
 use crate::sharers::Sharers;
@@ -138,7 +139,19 @@ impl Sequence {
 
     /// `count` neighbouring numbers; at least 1.
     pub fn take(&self, count: u64) -> Pending<Run> {
-        self.asking(move |sequence| sequence.take(count))
+        self.asking(move |sequence| {
+            sequence.take(count).map_err(|error| match (&error, sequence.kind()) {
+                (sequence::Error::BadValue { .. }, sequence::Kind::Dated { period, .. }) => {
+                    Error::invalid(format_args!(
+                        "the numbers of the sequence '{}' repeat each {period}, and only its texts \
+                         are unique",
+                        sequence.name()
+                    ))
+                    .advising(Advice::TakeTexts)
+                }
+                _ => error.into(),
+            })
+        })
     }
 
     /// `count` numbers as texts. A dated sequence has only texts, such as `INV-2026-00001`. Get
@@ -172,7 +185,7 @@ impl Sequence {
 
     fn asking<T: Send + 'static>(
         &self,
-        ask: impl FnOnce(&sequence::Sequence) -> Result<T, sequence::Error> + Send + 'static,
+        ask: impl FnOnce(&sequence::Sequence) -> Result<T, Error> + Send + 'static,
     ) -> Pending<T> {
         let this = self.clone();
         Pending::blocking(move || {
@@ -180,7 +193,7 @@ impl Sequence {
                 return Err(Error::closed());
             }
             this.0.listed.ensure(&this.0);
-            Ok(ask(&this.0.sequence)?)
+            ask(&this.0.sequence)
         })
     }
 }

@@ -1,6 +1,6 @@
 //! What all native methods share: exceptions, waits, and the conversion of values.
 
-use idgen_binding::{Error, Kind, Pending, SLICE, guard};
+use idgen_binding::{Error, Kind, Language, Pending, SLICE, guard};
 use jni::errors::ThrowRuntimeExAndDefault;
 use jni::objects::{JClass, JLongArray, JObjectArray, JString};
 use jni::sys::jlong;
@@ -37,7 +37,7 @@ pub(crate) fn run<'local, T: Default>(
         Err(Failure::Idgen(error)) => {
             let kind = env.new_string(error.kind.name())?;
             let former = env.new_string(error.former.unwrap_or(error.kind).name())?;
-            let message = env.new_string(error.message)?;
+            let message = env.new_string(error.message_in(Language::Java))?;
             let arguments = [(&kind).into(), (&former).into(), (&message).into()];
             let class = own_class(env)?;
             let signature = jni_sig!((JString, JString, JString) -> void);

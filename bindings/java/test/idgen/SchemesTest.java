@@ -8,6 +8,7 @@ import java.time.Duration;
 import java.util.UUID;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.function.Executable;
 
 /** Shards and logical clocks. */
 class SchemesTest {
@@ -54,6 +55,24 @@ class SchemesTest {
             assertThrows(IllegalArgumentException.class, () -> lamport.observe("no id"));
             assertThrows(IllegalArgumentException.class, () -> lamport.observe(-1));
         }
+    }
+
+    @Test
+    void adviceNamesTheCallsOfJava() {
+        assertAdvice("call nextLongFor(shard), or use the handle from withField(\"shard\", value)",
+            Ids.forTest("sharded", 1)::nextLong);
+        assertAdvice("open a handle with the builder's node(5) for this shard, or use the scheme sharded",
+            () -> Ids.forTest("instagram", 1).nextLongFor(5));
+        try (Ids hlc = Ids.open("hlc")) {
+            String text = hlc.nextUuid().toString();
+            assertAdvice("read it with the scheme's parseUuid(text, Form.UUID)", () -> hlc.observe(text));
+            hlc.observe(hlc.scheme().parseUuid(text, Form.UUID));
+        }
+    }
+
+    private static void assertAdvice(String advice, Executable call) {
+        String message = assertThrows(IllegalArgumentException.class, call).getMessage();
+        assertTrue(message.endsWith("; " + advice), message);
     }
 
     private static Ids.Builder builder(String scheme) {

@@ -2,7 +2,7 @@
 
 use std::ptr;
 
-use idgen_binding::{Environment, Error, TextBuf, guard};
+use idgen_binding::{Environment, Error, Language, TextBuf, guard};
 use napi::bindgen_prelude::{BigInt, ToNapiValue};
 use napi::{Env, JsError, JsValue as _, sys};
 use napi_derive::napi;
@@ -29,7 +29,8 @@ pub(crate) fn throwing<T>(call: impl FnOnce() -> Result<T, Error>) -> napi::Resu
 }
 
 fn exception(error: Error) -> napi::Error<Code> {
-    napi::Error::new(format!("ERR_IDGEN_{}", error.code.name().to_uppercase()), error.message)
+    let code = format!("ERR_IDGEN_{}", error.code.name().to_uppercase());
+    napi::Error::new(code, error.message_in(Language::Node))
 }
 
 /// The exception for an error whose kind may differ from its code. `errorKind` reads the property.

@@ -29,6 +29,15 @@ def is_checking() -> bool:
     return any(frame.f_globals.get("__name__") == "django.core.checks.registry" for frame, _ in callers)
 
 
+def id_with_installed_data(scheme: str) -> int | None:
+    """Returns an id if `idgen.install` has got a handle with all data that the scheme needs."""
+    ids = handles.get(scheme)
+    try:
+        return None if ids is None or ids.closed else int(ids.generate())
+    except idgen.InvalidError:
+        return None
+
+
 class Later(Lazy):
     """An id that is made when it is first used, for an instance that was made without the store."""
 
@@ -56,7 +65,10 @@ class IdAttribute(DeferredAttribute):
 
 
 class IdField(Base):
-    """A bigint that gets its id from `idgen.shared(scheme)` when the model instance is made."""
+    """A bigint that gets its id from `idgen.shared(scheme)` when the model instance is made.
+
+    If each id needs data, such as a shard, the field is `None` until the application sets it.
+    """
 
     descriptor_class = IdAttribute
 
@@ -67,6 +79,8 @@ class IdField(Base):
             )
         self.scheme = scheme
         self.is_text_in_json = idgen.Scheme(scheme).is_valid(1 << 53)
+        # A subclass with its own `generate` gives the data itself.
+        self._lacks_data = idgen.Scheme(scheme)._needs_data and type(self).generate is IdField.generate
         super().__init__(*args, **{"default": self.generate, "editable": False, **kwargs})
 
     def generate(self) -> int:
@@ -74,6 +88,8 @@ class IdField(Base):
         return int(idgen.shared(self.scheme).generate())
 
     def get_default(self) -> Any:
+        if self._lacks_data and self.has_own_default():
+            return id_with_installed_data(self.scheme)
         if not self.has_own_default() or self.scheme in handles:
             return super().get_default()
         # Django's checks make an instance of the user model, and must not need the store.
@@ -84,6 +100,12 @@ class IdField(Base):
         except idgen.Error:
             # An empty form needs no id. Any use of the id tries again, and raises the error.
             return Later(self.generate)
+
+    def get_pk_value_on_save(self, instance: models.Model) -> Any:
+        # If the application has set no key, the error says which data is missing.
+        if self._lacks_data and self.has_own_default():
+            return self.generate()
+        return super().get_pk_value_on_save(instance)
 
     def has_own_default(self) -> bool:
         # A field that a model inherits is a copy, and its default is a method of the original.

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use idgen::GenerateError;
 use idgen::metrics::Metered;
 
 use super::{Ids, Shared};
@@ -15,12 +16,22 @@ impl Ids {
     /// If the layout has no such data field, the value does not fit it, or the handle is closed.
     pub fn with_field(&self, name: &str, value: u64) -> Result<Self, Error> {
         self.check_open()?;
-        let ids = self.0.ids.with_field(name, value).map_err(Error::invalid)?;
+        let ids = self.0.ids.with_field(name, value).map_err(|error| match error {
+            GenerateError::NoShard(_) => Error::of_call(error, self.0.ids.scheme()),
+            _ => Error::invalid(error),
+        })?;
         let measured = self.0.measured.as_ref().map(|(all, metered)| {
             (all.clone(), Metered::new(ids.clone(), metered.meter().clone()))
         });
         let owner = Some(self.owner().clone());
         Ok(Self(Arc::new(Shared { measured, owner, ..self.0.on_same_lease(ids) })))
+    }
+
+    /// The handle that was opened: this one, unless it is from [`with_field`](Self::with_field).
+    #[must_use]
+    #[inline(always)]
+    pub fn owner(&self) -> &Self {
+        self.0.owner.as_ref().unwrap_or(self)
     }
 
     /// The next id for this shard, if there is one now. After `None`, call
@@ -41,7 +52,7 @@ impl Ids {
             let begun = this.begin_call()?;
             let made = this.0.ids.generate_for_async(shard).await.map(|id| id.word());
             this.end_call(begun, made.as_ref().map(std::slice::from_ref).map_err(|error| *error))?;
-            Ok(made?)
+            made.map_err(|error| Error::of_call(error, this.0.ids.scheme()))
         })
     }
 }

@@ -52,8 +52,8 @@ impl Ids {
         let max_wait = move |stall: Stall| stall.retry_tick().map_or(Duration::ZERO, |_| limit);
         let in_turn = Pending::new(async move {
             let mut word = [0];
-            ids.fill_part_async(&mut word, max_wait).await?;
-            Ok(word[0])
+            let filled = ids.fill_part_async(&mut word, max_wait).await;
+            filled.map(|_| word[0]).map_err(|error| Error::of_call(error, ids.scheme()))
         });
         let made = in_turn.block();
         self.check_open()?;

@@ -41,13 +41,13 @@ impl Kind {
     }
 }
 
-/// Why a call has failed.
+/// Why a call has failed. It has 32 bytes, so that the result of a call is copied without `memcpy`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Error {
     /// What the caller can do.
     pub kind: Kind,
     /// What is wrong, and the way out if that is the same in every language.
-    pub message: String,
+    pub message: Box<str>,
     /// The way out if each language spells it differently.
     advice: Option<Box<Advice>>,
     /// A second kind: the one that an earlier release gave this error, or that other calls give it.
@@ -61,7 +61,7 @@ pub struct Error {
 impl Error {
     /// An error of this kind.
     pub fn new(kind: Kind, message: impl fmt::Display) -> Self {
-        Self { kind, message: message.to_string(), advice: None, former: None, code: kind }
+        Self { kind, message: message.to_string().into(), advice: None, former: None, code: kind }
     }
 
     /// The error for a wrong argument.
@@ -80,7 +80,7 @@ impl Error {
     pub fn message_in(&self, language: Language) -> String {
         match &self.advice {
             Some(advice) => format!("{}; {}", self.message, advice.text(language)),
-            None => self.message.clone(),
+            None => self.message.to_string(),
         }
     }
 
@@ -133,12 +133,11 @@ impl Error {
 
     /// Adds the ways out for a folder that cannot be used.
     pub(crate) fn of_folder(mut self, remedy: Option<&str>) -> Self {
-        self.message.extend(remedy.map(|remedy| {
-            format!(
-                "; {remedy}, or set IDGEN_STATE to a folder that survives restarts, or IDGEN_STORE \
-                 to a server"
-            )
-        }));
+        if let Some(remedy) = remedy {
+            let others =
+                "set IDGEN_STATE to a folder that survives restarts, or IDGEN_STORE to a server";
+            self.message = format!("{self}; {remedy}, or {others}").into();
+        }
         self
     }
 }

@@ -210,7 +210,7 @@ pub fn with_field(
 fn with_sign(mut failure: Failure, value: jlong) -> Failure {
     if let Failure::Idgen(error) = &mut failure {
         error.message =
-            error.message.replace(&value.cast_unsigned().to_string(), &value.to_string());
+            error.message.replace(&value.cast_unsigned().to_string(), &value.to_string()).into();
     }
     failure
 }

@@ -60,7 +60,7 @@ impl Ids {
         made.map_err(|mut error| {
             let health = self.0.ids.health();
             if !health.is_good() {
-                error.message += &format!("; {health}");
+                error.message = format!("{error}; {health}").into();
             }
             error
         })

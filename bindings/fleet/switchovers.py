@@ -3,11 +3,12 @@
 usage: switchovers.py SCRATCH_FOLDER SCENARIO
 
 PATH must have idgen, idgen-fleet-member, redis-server, and the programs of PostgreSQL and MariaDB.
-The scenarios `redis`, `sentinels`, `postgres` and `mariadb` follow docs/guides/switchover.md.
+The scenarios `redis`, `sentinels`, `postgres` and `mariadb` follow docs/guides/switchover.md, on the
+set-up that docs/reference/stores.md recommends.
 """
 
-import shutil
-import subprocess
+import json
+import re
 import sys
 import time
 from collections.abc import Callable, Iterator
@@ -15,14 +16,12 @@ from contextlib import contextmanager
 from itertools import groupby, pairwise
 from pathlib import Path
 
-from lenders import AS_SERVER, SLOW_RUST, PostgresStore, Replica, borrowing, output_of, set_up
+from lenders import AS_SERVER, SLOW_RUST, Replica, borrowing, exchange, output_of, set_up
+from operating import LEVELS, User
 from processes import (
     Member,
-    Process,
     Redis,
     check_ids,
-    cleanup,
-    free_port,
     kill,
     node_of,
     report,
@@ -33,19 +32,34 @@ from processes import (
     wait_until,
 )
 from routes import Relay, Watched
+from servers import PASSWORD, GuardedRedis, MariaDb, Postgres, postgres_address, tell
+
+GUIDE = (Path(__file__).absolute().parents[2] / "docs/guides/switchover.md").read_text()
+
+
+def from_guide(line: str, **values: object) -> str:
+    """A line that the guide shows, with values for its placeholders."""
+    assert line in GUIDE, f"the guide lacks {line}"
+    for name, value in values.items():
+        line = re.sub(rf"\b{name}\b", str(value), line)
+    return line
 
 
 def borrowers(name: str, lender: Replica, count: int) -> list[Member]:
     return [Member(f"{name}-{at}", SLOW_RUST, borrowing([lender.port]), 1) for at in range(count)]
 
 
+def deployed(store: str) -> str:
+    """Sets the store up, and adds the printed options to its address, which has the password."""
+    return f"{store}?{set_up(f'{store}?nodes=0-15').partition('?')[2]}"
+
+
 @contextmanager
-def fleet_on(store: str) -> Iterator[None]:
+def fleet_on(address: str) -> Iterator[Replica]:
     """Runs a lender during the operator's steps. Afterwards it competes with a new one for few node ids."""
-    address = set_up(f"{store}?nodes=0-15")
     lender = Replica(address)
     members = started(*borrowers("running", lender, 2))
-    yield
+    yield lender
     report("the operator is done")
     done = time.time()
     late = borrowers("of-the-running-lender", lender, 4)
@@ -61,9 +75,39 @@ def fleet_on(store: str) -> Iterator[None]:
     assert min(time_of(it.ids()[0]) for it in late) > done + 5, "the old server has granted a window"
 
 
-def tell(servers: list[Redis], command: str) -> None:
-    for server in servers:
-        assert "OK" in server.ask(command), f"the {server.name} refuses {command}"
+@contextmanager
+def switchover_of(store: str) -> Iterator[None]:
+    """Like `fleet_on`, with a sequence. Afterwards it takes the guide's last steps, and numbers must come again."""
+    operator = User(deployed(store))
+    operator.ok("sequence", "create", "orders")
+    without_lease = Replica(operator.place, "--generator", "uuid-v7")
+    runs: list[tuple[int, int]] = []
+
+    def take(server: Replica) -> int:
+        """Returns the last of some numbers, or 0."""
+        answer = exchange(server.port, "GET", "/v1/sequences/orders/numbers?count=1000")
+        if not answer or answer[0] != 200:
+            return 0
+        numbers = json.loads(answer[1])
+        runs.append((int(numbers["first"]), int(numbers["last"])))
+        return runs[-1][1]
+
+    with fleet_on(operator.place) as lender:
+        assert take(lender) and take(without_lease)
+        before = operator.check()
+        assert all(it.level in ("ok", "unknown") for it in before), before
+        yield
+    wait_until("the sequence has stopped", lambda: not take(without_lease))
+    recover = from_guide("idgen store recover --issued orders=N --none-missing --yes", N=max(runs)[1])
+    operator.ok(*recover.split()[1:])
+    recovered = int(operator.ok("sequence", "next", "orders"))
+    for server in (lender, without_lease):
+        wait_until("numbers come again", lambda: take(server) > recovered)
+    assert all(one[1] < following[0] for one, following in pairwise(sorted(runs))), "a number came twice"
+    for it in operator.check():
+        levels = [LEVELS.index(old.level) for old in before if old.topic == it.topic]
+        assert LEVELS.index(it.level) <= max(levels, default=0), f"the check is worse than before: {it}"
+    report("numbers come again, and the check is no worse")
 
 
 def replica_of(primary: Redis) -> Redis:
@@ -73,15 +117,10 @@ def replica_of(primary: Redis) -> Redis:
     return replica
 
 
-def hand_over(old: Redis, new: Redis) -> None:
-    wait_until("the failover begins", lambda: "OK" in old.ask(f"FAILOVER TO 127.0.0.1 {new.port}"))
-    wait_until("the roles are exchanged", lambda: "master" in new.ask("ROLE"))
-
-
 def moved() -> None:
     """The old primary accepts writes for good, and the Sentinels name the new one at a lower epoch."""
     watched = Watched(epoch=1)
-    with fleet_on(watched.address):
+    with fleet_on(deployed(watched.address)):
         new = replica_of(watched.primary)
         tell([new], "REPLICAOF NO ONE")
         tell(watched.sentinels, "SENTINEL REMOVE ids")
@@ -92,7 +131,7 @@ def moved() -> None:
 def recreated() -> None:
     """The Sentinels restart from their first configuration, and then fail over."""
     watched = Watched(epoch=2)
-    with fleet_on(watched.address):
+    with fleet_on(deployed(watched.address)):
         kill(watched.sentinels)
         for sentinel in watched.sentinels:
             watch = f"sentinel monitor ids 127.0.0.1 {watched.primary.port} 2"
@@ -102,80 +141,122 @@ def recreated() -> None:
         wait_until("all name the new primary", watched.has_new_primary)
 
 
+class Replicated:
+    """A primary that needs one of its two replicas for a write."""
+
+    def __init__(self) -> None:
+        settings = "min-replicas-to-write 1\nmin-replicas-max-lag 3"
+        self.old, self.new, self.other = (GuardedRedis(name, settings) for name in ("old", "new", "other"))
+        for replica in (self.new, self.other):
+            tell([replica], from_guide("REPLICAOF OLD_HOST PORT", OLD_HOST="127.0.0.1", PORT=self.old.port))
+        wait_until("the replicas are in step", lambda: self.old.ask("INFO").count("state=online") == 2)
+
+    def hand_over(self) -> None:
+        new = {"NEW_IP": "127.0.0.1", "PORT": self.new.port}
+        wait_until("the failover begins", lambda: "OK" in self.old.ask(from_guide("FAILOVER TO NEW_IP PORT", **new)))
+        wait_until("the roles are exchanged", lambda: "master" in self.new.ask("ROLE"))
+        tell([self.other], from_guide("REPLICAOF NEW_IP PORT", **new))
+        wait_until("the replicas follow", lambda: self.new.ask("INFO").count("state=online") == 2)
+        tell([self.old, self.new, self.other], from_guide("CONFIG REWRITE"))
+
+
 def sentinels() -> None:
-    watched = Watched(epoch=1)
-    with fleet_on(watched.address):
-        new = replica_of(watched.primary)
-        tell(watched.sentinels, "SENTINEL REMOVE ids")
-        hand_over(watched.primary, new)
-        tell(watched.sentinels, f"SENTINEL MONITOR ids 127.0.0.1 {new.port} 2")
+    servers = Replicated()
+    all_three = [Redis(f"sentinel-{name}", "", "--sentinel") for name in "abc"]
+
+    def monitor(primary: Redis) -> None:
+        values = {"NAME": "ids", "NEW_IP": "127.0.0.1", "PORT": primary.port, "QUORUM": 2}
+        tell(all_three, from_guide("SENTINEL MONITOR NAME NEW_IP PORT QUORUM", **values))
+        settings = "SENTINEL SET NAME auth-pass PASSWORD down-after-milliseconds MS"
+        tell(all_three, from_guide(settings, NAME="ids", PASSWORD=PASSWORD, MS=5000))
+
+    def are_ready() -> bool:
+        return all("slaves=2,sentinels=3" in it.ask("INFO") for it in all_three)
+
+    monitor(servers.old)
+    tell(all_three, "SENTINEL SET ids failover-timeout 5000")
+    wait_until("the Sentinels know all others", are_ready)
+    hosts = ",".join(f"127.0.0.1:{it.port}" for it in all_three)
+    with switchover_of(f"redis+sentinel://:{PASSWORD}@{hosts}/ids"):
+        tell(all_three, from_guide("SENTINEL REMOVE NAME", NAME="ids"))
+        servers.hand_over()
+        monitor(servers.new)
+        tell(all_three, "SENTINEL SET ids failover-timeout 5000")
+    wait_until("the Sentinels know all others", are_ready)
+    assert "OK" in all_three[0].ask(from_guide("SENTINEL CKQUORUM NAME", NAME="ids"))
+    servers.new.kill()
+    wait_until("a replica accepts writes", lambda: any("OK" in it.ask("SET a b") for it in (servers.old, servers.other)))
+    report("the Sentinels have failed over")
 
 
 def redis() -> None:
-    old = Redis("old", "repl-diskless-sync-delay 0")
-    name = Relay(old.port)
-    with fleet_on(f"redis://127.0.0.1:{name.port}"):
-        new = replica_of(old)
-        hand_over(old, new)
-        name.store_port = new.port
+    servers = Replicated()
+    name = Relay(servers.old.port)
+    with switchover_of(f"redis://:{PASSWORD}@127.0.0.1:{name.port}"):
+        servers.hand_over()
+        name.store_port = servers.new.port
 
 
 def postgres() -> None:
-    old = PostgresStore()
-    port = free_port()
-    control = [*AS_SERVER, "pg_ctl", "-D", "store/new"]
-    output_of(*AS_SERVER, "pg_basebackup", "-D", "store/new", "-d", old.address, "-R", "-c", "fast", "--no-sync")
-    output_of(*control, "start", "-l", "store/log", "-o", f"-h 127.0.0.1 -p {port} -k '' -c fsync=off")
-    cleanup.callback(output_of, *control, "stop", "-m", "immediate")
-    with fleet_on(old.address.removesuffix("/postgres") + f",127.0.0.1:{port}/postgres"):
-        output_of(*AS_SERVER, "pg_ctl", "-D", "store/data", "stop", "-m", "fast")
-        output_of(*control, "promote")
+    old = Postgres("old")
+    old.ask("CREATE SCHEMA app AUTHORIZATION app")
+    new, other = Postgres("new", old), Postgres("other", old)
 
+    def wait_for(primary: Postgres, names: str) -> None:
+        line = from_guide("ALTER SYSTEM SET synchronous_standby_names = 'NAMES'", NAMES=names)
+        primary.ask(line)
+        primary.ask(from_guide("SELECT pg_reload_conf()"))
 
-class MariaDb(Process):
-    def __init__(self, name: str) -> None:
-        self.port = free_port()
-        folder = Path(name).absolute()
-        folder.mkdir()
-        if AS_SERVER:
-            shutil.chown(folder, "nobody")
-        flags = ["--no-defaults", f"--datadir={folder}/data", f"--tmpdir={folder}", "--innodb-log-file-size=8M"]
-        output_of(*AS_SERVER, "mariadb-install-db", *flags, "--auth-root-authentication-method=normal")
-        flags += ["--bind-address=127.0.0.1", f"--port={self.port}", "--socket=socket"]
-        flags += ["--log-bin=log", "--log-slave-updates", f"--server-id={self.port}"]
-        super().__init__(name, [*AS_SERVER, "mariadbd", *flags])
-        self.client = ["mariadb", "--no-defaults", "-h127.0.0.1", f"-P{self.port}", "-uroot", "-Ne"]
-        wait_until("MariaDB answers", lambda: subprocess.call([*self.client, "DO 1"], stderr=subprocess.DEVNULL) == 0)
+    def follow(standby: Postgres, name: str) -> None:
+        line = "primary_conninfo = 'host=NEW_HOST port=PORT user=USER password=PASSWORD application_name=NAME'"
+        login = {"USER": "replicator", "PASSWORD": PASSWORD, "NAME": name}
+        with (standby.data / "postgresql.auto.conf").open("a") as settings:
+            print(from_guide(line, NEW_HOST="127.0.0.1", PORT=new.port, **login), file=settings)
 
-    def ask(self, statements: str) -> str:
-        return output_of(*self.client, statements).strip()
-
-    def follow(self, primary: "MariaDb") -> None:
-        source = f"MASTER_HOST = '127.0.0.1', MASTER_PORT = {primary.port}, MASTER_USER = 'root'"
-        self.ask(f"CHANGE MASTER TO {source}, MASTER_USE_GTID = current_pos; START SLAVE")
-
-    def catch_up(self, primary: "MariaDb") -> None:
-        position = primary.ask("SELECT @@gtid_binlog_pos")
-        assert self.ask(f"SELECT MASTER_GTID_WAIT('{position}', 60)") == "0", "replication has broken"
+    wait_for(old, "new")
+    with switchover_of(postgres_address(old, new)):
+        wait_for(new, "ANY 1 (old, other)")
+        old.control(*from_guide("stop -m fast").split())
+        new.control(from_guide("promote"))
+        follow(other, "other")
+        other.control(from_guide("reload"))
+        follow(old, "old")
+        output_of(*AS_SERVER, "touch", str(old.data / from_guide("standby.signal")))
+        old.start()
+    assert new.ask(from_guide("SELECT application_name, sync_state FROM pg_stat_replication")).count("quorum") == 2
 
 
 def mariadb() -> None:
-    """The store's user is root, and so may write to a read-only server."""
-    old = MariaDb("old")
-    new = MariaDb("new")
-    new.ask("SET GLOBAL read_only = 1")
-    new.follow(old)
-    old.ask("CREATE DATABASE shop")
+    """The store's user has every right, and so may write to a read-only server."""
+    semi_sync = ["--rpl-semi-sync-slave-enabled", "--rpl-semi-sync-master-timeout=4294967295"]
+    old, new = MariaDb("old", *semi_sync), MariaDb("new", *semi_sync, "--read-only")
+
+    def follow(replica: MariaDb, primary: MariaDb) -> None:
+        source = "MASTER_HOST = 'NEW_HOST', MASTER_PORT = PORT, MASTER_USER = 'USER', MASTER_PASSWORD = 'PASSWORD'"
+        line = f"STOP SLAVE; CHANGE MASTER TO {source}, MASTER_USE_GTID = current_pos; START SLAVE"
+        replica.ask(from_guide(line, NEW_HOST="127.0.0.1", PORT=primary.port, USER="app", PASSWORD=PASSWORD))
+
+    def catch_up(replica: MariaDb, primary: MariaDb) -> None:
+        position = primary.ask(from_guide("SELECT @@gtid_binlog_pos"))
+        waited = replica.ask(from_guide("SELECT MASTER_GTID_WAIT('POSITION', 60)", POSITION=position))
+        assert waited == "0", "replication has broken"
+
+    old.ask(f"CREATE DATABASE shop; CREATE USER app IDENTIFIED BY '{PASSWORD}'; GRANT ALL ON *.* TO app")
+    follow(new, old)
+    old.ask("SET GLOBAL rpl_semi_sync_master_enabled = 1")
     name = Relay(old.port)
-    with fleet_on(f"mysql://root@127.0.0.1:{name.port}/shop"):
-        old.ask("SET GLOBAL read_only = 1")
+    with switchover_of(f"mysql://app:{PASSWORD}@127.0.0.1:{name.port}/shop"):
+        old.ask(from_guide("SET GLOBAL read_only = 1"))
         position = old.ask("SELECT @@gtid_binlog_pos")
-        new.catch_up(old)
-        new.ask("STOP SLAVE; RESET SLAVE ALL; SET GLOBAL read_only = 0")
-        old.follow(new)
+        catch_up(new, old)
+        new.ask(from_guide("STOP SLAVE; RESET SLAVE ALL"))
+        old.ask(from_guide("SET GLOBAL rpl_semi_sync_master_enabled = 0, rpl_semi_sync_slave_enabled = 1"))
+        new.ask(from_guide("SET GLOBAL rpl_semi_sync_master_enabled = 1, rpl_semi_sync_master_timeout = 4294967295"))
+        follow(old, new)
+        new.ask(from_guide("SET GLOBAL read_only = 0"))
         name.store_port = new.port
     assert position in old.ask("SELECT @@gtid_binlog_state").split(","), "the read-only server has got a write"
-    old.catch_up(new)
+    catch_up(old, new)
 
 
 SCENARIOS: list[Callable[[], None]] = [moved, recreated, sentinels, redis, postgres, mariadb]

@@ -93,6 +93,7 @@ step_kubernetes() {
     tests programs/cli --ignored "$(form a_setup_prepares_kubernetes kubernetes)"
     build_with_tests
     in_a_pod "$data" "$port"
+    PATH=$target_dir/debug:$PATH lending_test checks.py kubernetes "${kubectl[@]}"
     check_manifests "$data" "$port"
     check_compose
 }

@@ -1,4 +1,4 @@
-# The steps `lending`, `balancers` and `failovers`: borrowers under faults, and the load of many borrowers.
+# The steps `lending`, `balancers`, `failovers` and `switchovers`: borrowers under faults, and the load of many borrowers.
 # Sourced by scripts/test.
 
 step_lending() {

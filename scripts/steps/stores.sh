@@ -1,5 +1,5 @@
-# The step `stores`: tests leases of node ids on shared stores such as Redis and etcd. Sourced by
-# scripts/test.
+# The step `stores`: tests leases of node ids on shared stores such as Redis and etcd. Also the
+# steps `checks` and `released`. Sourced by scripts/test.
 
 step_stores() {
     start_redis
@@ -34,6 +34,35 @@ step_stores() {
     three_replicas
     run "$target_dir/debug/examples/dual_redis" "$IDGEN_TEST_REDIS"
     torture_over_servers
+}
+
+# step_checks: holds `idgen store check` against reality. The step `kubernetes` has that store's part.
+step_checks() {
+    local scenario
+    need_debian postgresql '/usr/lib/postgresql/*/bin/initdb'
+    need_debian mariadb-server-core mariadb-install-db
+    need_debian mariadb-client-core my_print_defaults
+    need_debian galera-4 /usr/lib/galera/libgalera_smm.so
+    need_debian etcd-server etcd
+    need_debian zookeeper /usr/share/zookeeper/bin/zkServer.sh
+    need_debian openssl openssl
+    need_debian util-linux unshare
+    need_debian mount mount
+    enter_redis
+    build_with_tests
+    PATH=$(printf '%s\n' /usr/lib/postgresql/*/bin | sort -V | tail -n 1):$target_dir/debug:$PATH
+    for scenario in zookeepers zookeeper etcds etcd redis sentinels cluster cluster_with_tls postgres \
+        mariadb galera files; do
+        lending_test checks.py "$scenario"
+    done
+    run unshare --map-root-user --mount python3 -B bindings/fleet/checks.py "$scratch" full_disk
+    if ((EUID == 0)); then
+        lending_test checks.py users
+    else
+        echo "warning: only root can run the scenario in which two users share a folder" >&2
+    fi
+    lending_test logs.py open_files
+    lending_test logs.py outage
 }
 
 # step_released: runs the command of each release beside the present one, on every kind of store and

@@ -30,7 +30,9 @@ use crate::error::{Error, Loss};
 use crate::record::{Decoded, History, Record, STORE_KEY, Seal, decode, encode};
 use crate::status::Status;
 use crate::stopping::{TIMEOUT, change_history, has_existed, intact};
-pub use crate::stopping::{is_outdated, stop_all, stop_outdated, stop_unsafe, stop_with_leases};
+pub use crate::stopping::{
+    is_outdated, is_stopped, stop_all, stop_outdated, stop_unsafe, stop_with_leases,
+};
 use crate::store::{Entry, SequenceStore};
 use crate::update::update;
 

@@ -84,6 +84,13 @@ pub fn is_outdated(entry: &Entry) -> bool {
     matches!(History::of(entry), Ok(Some(history)) if history.is_outdated(entry))
 }
 
+/// Whether `entry` has a record that is stopped after a possible loss of `store`.
+#[doc(hidden)]
+#[must_use]
+pub fn is_stopped(store: &dyn SequenceStore, entry: &Entry) -> bool {
+    matches!(History::of(entry), Ok(Some(history)) if history.loss(store, entry).is_some())
+}
+
 /// See [`Recovery::noticed`](crate::recovery::Recovery::noticed).
 pub(crate) fn noticed(store: &dyn SequenceStore) -> Result<Option<UnixTime>, Error> {
     let entry = store.read(STORE_KEY)?;

@@ -11,6 +11,7 @@ use core::future::Future;
 use core::time::Duration;
 use std::sync::Arc;
 
+use idgen_connect::Address;
 use idgen_core::{Name, UnixTime};
 use idgen_lease::Block;
 use idgen_lease::remote::{
@@ -21,7 +22,13 @@ use serde::{Deserialize, Serialize};
 
 use crate::check::Finding;
 use crate::check::consensus::Cluster;
+use crate::check::hosts::Hosts;
 use crate::client::{Answer, Client, Fault, Search, Shelves};
+use crate::request;
+
+/// How long a renewal pauses for an overloaded server. It must fail before its window ends, so that
+/// the lease's health shows the cause.
+const RENEWAL_PATIENCE: Duration = Duration::from_secs(1);
 
 /// Reads and conditionally writes records on one kind of server.
 pub(crate) trait Records: Shelves + 'static {
@@ -40,6 +47,11 @@ pub(crate) trait Records: Shelves + 'static {
 
     /// Asks the servers about themselves and the user's rights. Writes nothing.
     fn cluster(&self) -> impl Future<Output = Result<Cluster, Fault>> + Send;
+
+    /// See [`Client::hosts`]. The default suits an address with one host.
+    fn hosts(&self) -> impl Future<Output = Hosts> + Send {
+        async { Hosts::default() }
+    }
 
     /// Lists the names that may be namespaces. Other names in the list are ignored.
     fn names(&self) -> impl Future<Output = Result<Vec<String>, Fault>> + Send;
@@ -291,8 +303,12 @@ impl<R: Records> Client for ByVersion<R> {
         &self.0
     }
 
-    fn check(self: Arc<Self>, _: bool) -> Answer<Vec<Finding>> {
-        Box::pin(async move { Ok(self.0.cluster().await?.findings()) })
+    fn check(self: Arc<Self>, _: bool, grant: String) -> Answer<Vec<Finding>> {
+        Box::pin(async move { Ok(self.0.cluster().await?.findings(&grant)) })
+    }
+
+    fn hosts(self: Arc<Self>, _: Address) -> Answer<Hosts> {
+        Box::pin(async move { Ok(self.0.hosts().await) })
     }
 
     fn has_one_block_size(&self) -> bool {
@@ -344,6 +360,7 @@ impl<R: Records> Client for ByVersion<R> {
 
     fn update(self: Arc<Self>, namespace: Name, update: Update) -> Answer<Option<UnixTime>> {
         Box::pin(async move {
+            request::set_patience(RENEWAL_PATIENCE);
             let found = self.find(namespace, update.block).await?;
             let Some(found) = found else { return Ok(None) };
             let Some((own, _)) = &found.own else { return Ok(None) };

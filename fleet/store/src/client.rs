@@ -6,12 +6,14 @@ use core::pin::Pin;
 use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
+use idgen_connect::Address;
 use idgen_core::{Name, UnixTime};
 use idgen_lease::Block;
 use idgen_lease::remote::{Acquisition, Reading, Rewrite, Update};
 use idgen_range::Entry;
 
 use crate::check::Finding;
+use crate::check::hosts::Hosts;
 
 /// An error of a client library.
 pub(crate) type Fault = Box<dyn std::error::Error + Send + Sync>;
@@ -58,8 +60,18 @@ pub(crate) trait Client: Any + Send + Sync {
         Box::pin(async { Ok(Vec::new()) })
     }
 
-    /// Examines the server's settings and the user's rights. `is_durable` is the address's claim.
-    fn check(self: Arc<Self>, is_durable: bool) -> Answer<Vec<Finding>>;
+    /// Examines the server's settings and the user's rights. `is_durable` is the address's claim, and
+    /// `grant` the remedy for missing rights.
+    fn check(self: Arc<Self>, is_durable: bool, grant: String) -> Answer<Vec<Finding>>;
+
+    /// Asks each host of the client's address, which has several. Changes no record.
+    fn hosts(self: Arc<Self>, address: Address) -> Answer<Hosts>;
+
+    /// Closes the present connection if its server is a replica or read-only, and returns whether it
+    /// has. The default suits a cluster in which every member shows the same records.
+    fn leave_replica(self: Arc<Self>) -> Answer<bool> {
+        Box::pin(async { Ok(false) })
+    }
 
     /// Fails if the server has records that this client cannot see, and so only looks empty.
     fn refuse_hidden_records(self: Arc<Self>, _: SecondSet) -> Answer<()> {

@@ -15,14 +15,15 @@ use idgen_core::clock::{Clock, SystemClock};
 use idgen_core::{Name, UnixTime};
 use idgen_lease::fleet::FLEET;
 use idgen_lease::remote::{Acquisition, Reading, Rewrite, Server, Update};
-use idgen_lease::{Block, PerProcess, StoreError};
+use idgen_lease::{Block, PerProcess, Remedy, StoreError};
 use idgen_range::{Entry, Error, SequenceStore, moving};
 
 use crate::advice::Advised;
+use crate::check::hosts::Hosts;
 use crate::client::{Answer, Client, Fault, Refusal, Search, SecondSet, Shelf};
 use crate::request::BUSY_WITHIN;
+use crate::runtime;
 use crate::sharing::{Connect, SharedClient};
-use crate::{advice, runtime};
 
 /// How long to wait for the server to answer a request. A lease begins each renewal early, so that
 /// more than one request can time out before its reserved ticks run out.
@@ -69,8 +70,9 @@ impl Connection {
             .map_err(|fault| match Refusal::is_cause_of(&*fault) {
                 true => self.failed(doing, fault),
                 false => {
-                    let advice = advice::for_failure(&fault.to_string());
-                    let source = Box::new(Advised(self.without_password(fault), advice));
+                    let text = fault.to_string();
+                    let source =
+                        Advised::new(&text, self.without_password(fault), &self.address).into();
                     StoreError::Server { doing, place: self.place.clone(), source }
                 }
             })
@@ -100,6 +102,33 @@ impl Connection {
                 return answer;
             }
         }
+    }
+
+    /// Asks each host of the address, if it has several.
+    pub(crate) fn hosts(&self) -> Result<Hosts, StoreError> {
+        if self.address.hosts() < 2 {
+            return Ok(Hosts::default());
+        }
+        let ask = |client: Arc<dyn Client>| client.hosts(self.address.reread());
+        let mut hosts = self.ask("ask the hosts", BUSY_WITHIN, ask)?;
+        let failed = hosts.failed.into_iter();
+        hosts.failed = failed.map(|(name, fault)| (name, self.without_password(fault))).collect();
+        Ok(hosts)
+    }
+
+    /// Fails if two separate servers of the address accept writes.
+    pub(crate) fn refuse_separate_hosts(&self) -> Result<(), StoreError> {
+        let Some((fact, remedy)) = self.hosts()?.separation() else { return Ok(()) };
+        Err(Remedy::Redeploy.error(&self.place, format!("is no single store: {fact}; {remedy}")))
+    }
+
+    /// Closes the connection if its server has become a replica, and returns whether it has. Asks
+    /// the server at most once a second.
+    ///
+    /// A blind reconnect could reach an old primary that still accepts writes.
+    pub(crate) fn leave_replica(&self) -> bool {
+        self.shared().is_role_due()
+            && self.ask("ask for the role", ANSWER_WITHIN, Client::leave_replica).unwrap_or(false)
     }
 
     /// The client of this process.

@@ -103,6 +103,7 @@ impl RemoteStore {
         reserve: Option<Reserve>,
     ) -> Result<Setup, StoreError> {
         self.create_file()?;
+        self.connection.refuse_separate_hosts()?;
         if self.chosen_schema.is_some() {
             let doing = "set up the store";
             self.connection.query(doing, |it| it.refuse_hidden_records(SecondSet::Refused))?;

@@ -6,6 +6,7 @@
 //! The gateway listens on etcd's normal client port. idgen's leases need the server's time, which
 //! the gateway's HTTP answers contain and gRPC answers do not.
 
+use core::time::Duration;
 use std::sync::Arc;
 
 use base64::Engine as _;
@@ -21,6 +22,7 @@ use tokio::sync::Mutex;
 use crate::by_version::{ByVersion, Entry, Key, Read, Records, Write};
 use crate::check::Finding;
 use crate::check::consensus::Cluster;
+use crate::check::hosts::{Hosts, Relation};
 use crate::client::{Client, Fault, Pending, Shelf, Shelves};
 use crate::http::{Http, Reply};
 use crate::tls::Certificates;
@@ -102,6 +104,22 @@ impl Etcd {
         })
     }
 
+    /// Returns the id of a new lease. The id is ours, because two default servers could choose the
+    /// same.
+    async fn grant_lease(&self) -> Result<String, Fault> {
+        let id = crate::random()?.to_string();
+        self.call("/v3/lease/grant", &json!({ "ID": id, "TTL": 60 })).await.map(|_| id)
+    }
+
+    /// Returns whether the server knew the lease. Unlike a read of it, this goes through the
+    /// cluster's log, so a member that lags cannot miss it.
+    async fn revoke_lease(&self, id: &str) -> Result<bool, Fault> {
+        match self.call("/v3/lease/revoke", &json!({ "ID": id })).await {
+            Err(error) if error.to_string().contains("lease not found") => Ok(false),
+            revoked => revoked.map(|_| true),
+        }
+    }
+
     fn namespace(&self, namespace: Name) -> String {
         format!("{}/{namespace}", self.prefix)
     }
@@ -168,13 +186,17 @@ impl Records for Etcd {
     async fn cluster(&self) -> Result<Cluster, Fault> {
         let key = encode(&self.namespace(Name::new("check")));
         let mut denied = Vec::new();
+        let mut alarm = None;
         // etcd checks the rights for both branches of a transaction. Without a condition, it takes
         // the empty one.
         for (right, request) in [("read", "request_range"), ("write", "request_put")] {
             let transaction = json!({ "failure": [{ request: { "key": key } }] });
             match self.call("/v3/kv/txn", &transaction).await {
                 Err(error) if error.to_string().contains("permission denied") => denied.push(right),
-                Err(error) if error.to_string().contains("space exceeded") => {} // an alarm
+                // Newer servers show their status only to an administrator.
+                Err(error) if error.to_string().contains("space exceeded") => {
+                    alarm = Some("NOSPACE");
+                }
                 answer => _ = answer?,
             }
         }
@@ -187,10 +209,39 @@ impl Records for Etcd {
             product: format!("etcd {}", status["version"].as_str().unwrap_or_default()),
             voters: members["members"].as_array().map(voters),
             denied: Some(denied),
-            compaction: self.compaction(&key).await,
-            grant: format!("grant the user's role readwrite on the prefix {}/", self.prefix),
-            alarm: status["errors"][0].as_str().map(|alarm| alarm.trim().into()),
+            barred: None,
+            alarm: status["errors"][0].as_str().or(alarm).map(|alarm| alarm.trim().into()),
+            own: Vec::from_iter(self.compaction(&key).await),
         })
+    }
+
+    /// Each host grants a lease without keys. A host of the same cluster can revoke it.
+    async fn hosts(&self) -> Hosts {
+        let grant = |(name, http)| {
+            let prefix = self.prefix.clone();
+            let host = Self { http, prefix, login: self.login.clone(), token: Mutex::new(None) };
+            (name, async move { Ok((host.grant_lease().await?, host)) })
+        };
+        let mut hosts = Hosts::default();
+        let granted = hosts.ask(self.http.each().into_iter().map(grant).collect()).await;
+        let Some(((first_name, (first_lease, first)), others)) = granted.split_first() else {
+            return hosts;
+        };
+        for (name, (lease, host)) in others {
+            let probe = async {
+                Ok(if first.revoke_lease(lease).await? {
+                    Relation::Shared
+                } else if host.revoke_lease(lease).await? {
+                    Relation::Separate("one does not know a lease that the other has granted")
+                } else {
+                    Relation::Unknown("the lease of the probe has expired")
+                })
+            };
+            hosts.probe([first_name, name], probe).await;
+        }
+        // If this fails, the lease expires.
+        _ = tokio::time::timeout(Duration::from_secs(1), first.revoke_lease(first_lease)).await;
+        hosts
     }
 
     async fn latest(&self, read: &Read) -> Result<UnixTime, Fault> {

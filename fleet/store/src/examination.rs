@@ -1,6 +1,7 @@
 //! Runs the checks of a server, and collects their findings.
 
 use core::time::Duration;
+use std::sync::Arc;
 
 use idgen_core::Name;
 use idgen_core::clock::{Clock, SystemClock};
@@ -8,9 +9,10 @@ use idgen_lease::StoreError;
 use idgen_lease::remote::Server;
 use idgen_lease::shell::flag_for;
 
-use crate::RemoteStore;
 use crate::check::{Finding, Level, fleet, report};
+use crate::client::Client;
 use crate::connection::copies;
+use crate::{RemoteStore, advice};
 
 impl RemoteStore {
     /// Examines the server, its records and the address. If the server cannot be reached, that is
@@ -26,7 +28,11 @@ impl RemoteStore {
         }));
         #[cfg(feature = "sqlite")]
         if let Some(file) = sqlite_file(connection.address.url()) {
-            findings.push(crate::check::rights_in(&file));
+            findings.extend(crate::check::files::of_database(&file));
+            if connection.address.option("mode").as_deref() == Some("ro") {
+                let fact = "mode=ro opens the file read-only";
+                findings.push(Finding::fault("address", fact, "remove that option"));
+            }
             // A connection would create the file.
             if !file.exists() && connection.address.url().contains("mode=rwc") {
                 findings.push(Finding::ok("server", "SQLite; the first process creates the file"));
@@ -42,14 +48,24 @@ impl RemoteStore {
             }
         }
         let is_durable = terms.is_durable;
-        match connection.query("reach the server", |client| client.check(is_durable)) {
+        let grant = advice::rights(&connection.address);
+        let check = |client: Arc<dyn Client>| client.check(is_durable, grant.clone());
+        match connection.query("reach the server", check) {
             Ok(found) => findings.extend(found),
             Err(error) => findings.push(fleet::failure("server", &error)),
         }
-        // Otherwise each further request would fail for the same reason.
-        let is_barred = |it: &Finding| it.level == Level::Fault && it.topic == "rights";
         let has_answered = findings.iter().any(|it| it.topic == "losses");
-        if has_answered && !(findings.iter().any(is_barred) && self.records().fleet().is_err()) {
+        if !has_answered {
+            return report(findings, &flag);
+        }
+        let hosts = connection.hosts().unwrap_or_default();
+        // The records would be those of either server, and could call for a recovery.
+        let is_split = hosts.separation().is_some();
+        findings.extend(hosts.findings());
+        // Each further request would fail for the same reason.
+        let is_barred = findings.iter().any(|it| it.level == Level::Fault && it.topic == "rights")
+            && self.records().fleet().is_err();
+        if !is_split && !is_barred {
             findings
                 .push(self.check_clock().unwrap_or_else(|error| fleet::failure("clock", &error)));
             findings.extend(fleet::findings(self.records(), Some((terms, &flag))));
@@ -104,7 +120,8 @@ impl RemoteStore {
         let is_coarse = self.connection.has_one_block_size();
         if is_coarse && reading.server.is_none() {
             let fact = "the server shows its time only to a write";
-            return Ok(Finding::unknown("clock", fact, "check again after").running("store setup"));
+            let remedy = "the clocks can be compared after";
+            return Ok(Finding::unknown("clock", fact, remedy).running("store setup"));
         }
         let step = Duration::from_secs(is_coarse.into());
         Ok(fleet::clock(reading.now, asked, SystemClock.wall(), step))

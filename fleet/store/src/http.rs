@@ -4,7 +4,7 @@ use core::time::Duration;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use idgen_core::UnixTime;
-use reqwest::header::{AUTHORIZATION, CONTENT_TYPE, DATE};
+use reqwest::header::{AUTHORIZATION, CONTENT_TYPE, DATE, RETRY_AFTER};
 use reqwest::redirect::Policy;
 use reqwest::{Client, Method, StatusCode, Url};
 use serde_json::Value;
@@ -17,6 +17,9 @@ use crate::tls::Certificates;
 const CONNECT_WITHIN: Duration = Duration::from_secs(1);
 
 const MOST_REDIRECTS: usize = 10;
+
+/// The pause if a server asks for one of 0 s.
+const SHORTEST_PAUSE: Duration = Duration::from_millis(250);
 
 /// A client of a service that runs on one or more servers.
 pub(crate) struct Http {
@@ -35,6 +38,8 @@ pub(crate) struct Reply {
     pub(crate) body: Value,
     /// The server's time, rounded down to a second.
     pub(crate) now: UnixTime,
+    /// The pause that an overloaded server asks for. It has not carried out the request.
+    retry_after: Option<Duration>,
 }
 
 impl Http {
@@ -54,9 +59,38 @@ impl Http {
         Ok(Self { client, servers, current: AtomicUsize::new(0), turn: Mutex::new(()) })
     }
 
+    /// A client of each server alone, with the server's host and port.
+    #[cfg(feature = "etcd")]
+    pub(crate) fn each(&self) -> Vec<(String, Self)> {
+        let alone = |server: &String| {
+            let name = server.rsplit('/').next().unwrap_or_default().to_owned();
+            let client = self.client.clone();
+            let servers = vec![server.clone()];
+            (name, Self { client, servers, current: AtomicUsize::new(0), turn: Mutex::new(()) })
+        };
+        self.servers.iter().map(alone).collect()
+    }
+
+    /// Sends a request. If the server is overloaded and names a pause, waits and asks again.
+    pub(crate) async fn send(
+        &self,
+        method: Method,
+        path: &str,
+        authorization: Option<&str>,
+        body: Option<&Value>,
+    ) -> Result<Reply, Fault> {
+        loop {
+            let reply = self.send_once(method.clone(), path, authorization, body).await?;
+            let Some(time) = reply.retry_after else { return Ok(reply) };
+            if !request::pause(time.max(SHORTEST_PAUSE)).await {
+                return Ok(reply);
+            }
+        }
+    }
+
     /// Sends a request to the server that answered last. If that server cannot be reached, tries
     /// the other servers.
-    pub(crate) async fn send(
+    async fn send_once(
         &self,
         method: Method,
         path: &str,
@@ -125,8 +159,9 @@ fn tls_config(
             .with_root_certificates(rustls::RootCertStore::empty())
             .with_no_client_auth());
     }
-    let mut config = certificates
-        .config(|| Ok(std::sync::Arc::new(rustls_platform_verifier::Verifier::new(provider)?)))?;
+    let verifier = certificates
+        .verifier(|| Ok(std::sync::Arc::new(rustls_platform_verifier::Verifier::new(provider)?)))?;
+    let mut config = certificates.config(verifier)?;
     // The app may have enabled HTTP/2 in reqwest, whose connections outlast a request that hangs.
     config.alpn_protocols = vec![b"http/1.1".into()];
     Ok(config)
@@ -157,10 +192,16 @@ async fn read(response: reqwest::Response) -> Result<Reply, Fault> {
     let since_1970 = date.and_then(|date| date.duration_since(std::time::UNIX_EPOCH).ok());
     let seconds = since_1970.and_then(|time| i64::try_from(time.as_secs()).ok());
     let now = seconds.map(UnixTime::from_seconds).ok_or("the answer has no date")?;
+    let retry_after = match status {
+        StatusCode::TOO_MANY_REQUESTS => response.headers().get(RETRY_AFTER),
+        _ => None,
+    };
+    let retry_after = retry_after.and_then(|it| it.to_str().ok()?.parse().ok());
+    let retry_after = retry_after.map(Duration::from_secs);
     let body = response.bytes().await.map_err(with_causes)?;
     let body = serde_json::from_slice(&body)
         .unwrap_or_else(|_| Value::String(String::from_utf8_lossy(&body).trim().to_owned()));
-    Ok(Reply { status, body, now })
+    Ok(Reply { status, body, now, retry_after })
 }
 
 /// Joins an error and its causes into one message. The URL is left out, because the caller adds the

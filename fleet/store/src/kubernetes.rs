@@ -20,6 +20,7 @@ use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
 
 use crate::by_version::{ByVersion, Entry, Key, Read, Records, Write};
+use crate::check::Finding;
 use crate::check::consensus::Cluster;
 use crate::client::{Client, Fault, Pending, Refusal, Shelf, Shelves};
 use crate::http::{Http, Reply};
@@ -195,6 +196,19 @@ impl Kubernetes {
         }
     }
 
+    /// Finds out whether a quota or a policy refuses new objects. A dry run stores nothing.
+    async fn refusal_of_leases(&self) -> Result<Option<Finding>, Fault> {
+        let name = names::of_object(&self.prefix, "check.d");
+        let object = json!({ "metadata": { "name": name, "labels": { LABEL: name } } });
+        let path = format!("{}?dryRun=All", self.leases);
+        let Reply { status, body, .. } = self.send(Method::POST, &path, Some(&object)).await?;
+        Ok((status == StatusCode::FORBIDDEN).then(|| {
+            let why = body["message"].as_str().unwrap_or_default();
+            let fact = format!("the server refuses the record of a new node id or sequence: {why}");
+            Finding::fault("namespaces", fact, "allow more leases in that quota or policy")
+        }))
+    }
+
     /// Returns the string that marks a `Lease` object as part of a shelf. It is both the value of
     /// the object's label and the prefix of its name.
     fn shelf(&self, shelf: Shelf) -> String {
@@ -298,13 +312,13 @@ impl Records for Kubernetes {
         Ok(Cluster {
             product: format!("Kubernetes {}", version["gitVersion"].as_str().unwrap_or_default()),
             voters: None,
+            own: match denied.as_ref().is_some_and(Vec::is_empty) {
+                true => Vec::from_iter(self.refusal_of_leases().await?),
+                false => Vec::new(),
+            },
             denied,
-            grant: format!(
-                "if {space} is the right namespace, bind a Role there that allows get, list, create \
-                 and update of leases"
-            ),
+            barred: None,
             alarm: None,
-            compaction: None,
         })
     }
 

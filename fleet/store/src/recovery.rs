@@ -54,13 +54,15 @@ impl Recovery {
     ///
     /// # Errors
     /// If the store cannot be reached, takes part in a move, or cannot have this role. Also if the
-    /// address would widen its range or change its reserve.
+    /// address would widen its range or change its reserve, or lists two separate servers that both
+    /// accept writes.
     pub fn examine(store: &Source, role: Role) -> Result<Self, Error> {
         let (sequences, server, lost_terms) = match store {
             Source::Folder(it) => {
                 (Arc::new(FileSequences::new(it.folder())) as _, None, Vec::new())
             }
             Source::Server(server) => {
+                server.connection.refuse_separate_hosts().map_err(Error::unavailable)?;
                 let mut server = server.clone();
                 let lost = lost_terms(&mut server, role).map_err(Error::unavailable)?;
                 (server.stored_sequences(), Some(server), lost)

@@ -4,9 +4,12 @@
 //! sequence had its own key, one could vanish while the others remain, and the loss would go
 //! unnoticed.
 
+#[cfg(feature = "tls")]
+mod aliases;
 mod check;
 pub(crate) mod endpoint;
 mod hash;
+mod hosts;
 mod link;
 mod primary;
 mod sentinels;
@@ -27,6 +30,7 @@ use self::endpoint::Endpoint;
 use self::hash::{field, fields, parse_reading, time};
 use self::link::Link;
 use crate::check::Finding;
+use crate::check::hosts::Hosts;
 use crate::client::{Answer, Client, Fault, Pending, Refusal, Search, Shelf, Shelves};
 use crate::request;
 use crate::visit::{VISIT, Visit, run_of};
@@ -226,9 +230,22 @@ impl Client for RedisClient {
         self
     }
 
-    fn check(self: Arc<Self>, is_durable: bool) -> Answer<Vec<Finding>> {
+    fn check(self: Arc<Self>, is_durable: bool, grant: String) -> Answer<Vec<Finding>> {
         Box::pin(async move {
-            check::findings(self.connection().await?, &self.prefix, is_durable).await
+            check::findings(self.connection().await?, &self.prefix, is_durable, &grant).await
+        })
+    }
+
+    fn hosts(self: Arc<Self>, _: Address) -> Answer<Hosts> {
+        Box::pin(async move { Ok(hosts::ask(&self.endpoint).await) })
+    }
+
+    fn leave_replica(self: Arc<Self>) -> Answer<bool> {
+        Box::pin(async move {
+            let mut link = self.connection().await?;
+            let is_replica = self.checked(link.is_replica().await).await?;
+            self.connection.lock().await.take_if(|present| is_replica && present.is_same(&link));
+            Ok(is_replica)
         })
     }
 

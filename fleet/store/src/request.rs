@@ -16,6 +16,9 @@ use crate::client::{Answer, Fault};
 /// start at once and queue up behind each other.
 pub(crate) const BUSY_WITHIN: Duration = Duration::from_secs(30);
 
+/// How long a request may pause in all, because the server asks for that.
+const PATIENCE: Duration = Duration::from_secs(15);
+
 tokio::task_local! {
     static REQUEST: Request;
 }
@@ -45,6 +48,8 @@ struct Request {
     begun: Duration,
     answered: Cell<Duration>,
     is_queued: Cell<bool>,
+    /// How much longer the request may [`pause`].
+    patience: Cell<Duration>,
     /// Set if the request shares its connection with others.
     last_success: OnceCell<Arc<LastSuccess>>,
     tag: Cell<Option<u64>>,
@@ -70,6 +75,7 @@ pub(crate) async fn limited<T>(
         begun,
         answered: begun.into(),
         is_queued: false.into(),
+        patience: PATIENCE.into(),
         last_success: OnceCell::new(),
         tag: None.into(),
         obstacle: None.into(),
@@ -94,6 +100,28 @@ pub(crate) async fn limited<T>(
 /// Notes that the server has answered a part of the running request.
 pub(crate) fn note_answer() {
     _ = REQUEST.try_with(|request| request.answered.set(SystemClock.monotonic()));
+}
+
+/// Pauses as the server has asked, which does not count as its silence. Returns `false` at once if
+/// the request has too little patience left.
+#[cfg(feature = "http")]
+pub(crate) async fn pause(time: Duration) -> bool {
+    let begin = |request: &Request| {
+        request.patience.set(request.patience.get().checked_sub(time)?);
+        request.answered.set(SystemClock.monotonic() + time);
+        Some(())
+    };
+    let may_pause = REQUEST.try_with(begin).is_ok_and(|begun| begun.is_some());
+    if may_pause {
+        tokio::time::sleep(time).await;
+    }
+    may_pause
+}
+
+/// Sets how long the running request may pause in all.
+#[cfg(feature = "by-version")]
+pub(crate) fn set_patience(time: Duration) {
+    _ = REQUEST.try_with(|request| request.patience.set(time));
 }
 
 /// Waits for the connection. Each success of another request counts as an answer meanwhile.

@@ -1,5 +1,6 @@
 //! [`RemoteStore`] as a store of named sequences.
 
+use core::slice;
 use std::sync::Arc;
 
 use idgen_core::UnixTime;
@@ -40,6 +41,17 @@ impl RemoteStore {
     fn admitted_sequences(&self) -> Result<Arc<dyn SequenceStore>, Error> {
         self.client.admit().map(|_| self.stored_sequences()).map_err(Error::unavailable)
     }
+
+    /// Closes the connection if a sequence looks stopped, and the server is a replica. Returns
+    /// whether it has, so that the caller reads again.
+    ///
+    /// After a switchover, the former primary shows every sequence as stopped, also after a recovery.
+    /// A process writes nothing to a stopped sequence, so no refused write would end its connection.
+    fn leaves_replica(&self, entries: &[Entry]) -> bool {
+        self.simulated.is_none()
+            && entries.iter().any(|entry| moving::is_stopped(self, entry))
+            && self.connection.leave_replica()
+    }
 }
 
 /// # Example
@@ -54,7 +66,9 @@ impl RemoteStore {
 /// ```
 impl SequenceStore for RemoteStore {
     fn read(&self, key: &str) -> Result<Entry, Error> {
-        self.admitted_sequences()?.read(key)
+        let sequences = self.admitted_sequences()?;
+        let entry = sequences.read(key)?;
+        if self.leaves_replica(slice::from_ref(&entry)) { sequences.read(key) } else { Ok(entry) }
     }
 
     fn replace(&self, read: &Entry, text: &str) -> Result<bool, Error> {
@@ -66,7 +80,9 @@ impl SequenceStore for RemoteStore {
     }
 
     fn entries(&self) -> Result<Vec<Entry>, Error> {
-        self.admitted_sequences()?.entries()
+        let sequences = self.admitted_sequences()?;
+        let entries = sequences.entries()?;
+        if self.leaves_replica(&entries) { sequences.entries() } else { Ok(entries) }
     }
 
     fn now(&self) -> Result<UnixTime, Error> {

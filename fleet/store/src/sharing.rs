@@ -1,8 +1,10 @@
 //! Gives all handles of a store in one process the same client, and so the same connection.
 
+use core::time::Duration;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 
 use idgen_connect::Address;
+use idgen_core::clock::{Clock, SystemClock};
 use idgen_core::environment::Environment;
 use idgen_lease::PerProcess;
 
@@ -12,6 +14,9 @@ use crate::runtime;
 
 /// Creates a client for an address. The calling thread must have entered the async runtime.
 pub(crate) type Connect = dyn Fn(&Address) -> Result<Arc<dyn Client>, Fault> + Send + Sync;
+
+/// The shortest time between two questions for the server's role.
+const ROLE_EVERY: Duration = Duration::from_secs(1);
 
 /// The clients that this process uses. A connection ends with the last handle of its store.
 static CLIENTS: PerProcess<Mutex<Clients>> = PerProcess::new();
@@ -47,6 +52,8 @@ impl Key {
 pub(crate) struct SharedClient {
     connected: Mutex<Option<Connected>>,
     pub(crate) last_success: Arc<LastSuccess>,
+    /// When the server was last asked for its role, by the monotonic clock.
+    role_asked: Mutex<Option<Duration>>,
 }
 
 /// A client, with the secrets from which it was made.
@@ -92,6 +99,17 @@ impl SharedClient {
         };
         let new = connected.insert(Connected { client, address, secrets, has_failed: false });
         Ok(Arc::clone(&new.client))
+    }
+
+    /// Whether the server may be asked for its role now. If so, the caller must ask.
+    pub(crate) fn is_role_due(&self) -> bool {
+        let mut asked = self.role_asked.lock().unwrap_or_else(PoisonError::into_inner);
+        let now = SystemClock.monotonic();
+        let is_due = asked.is_none_or(|asked| now >= asked + ROLE_EVERY);
+        if is_due {
+            *asked = Some(now);
+        }
+        is_due
     }
 
     pub(crate) fn note_failure(&self) {

@@ -213,10 +213,12 @@ impl RemoteStore {
     ///
     /// # Errors
     /// If the server cannot be reached, belongs to another fleet, has another range, or takes part
-    /// in a move. Also if the namespace belongs to another scheme.
+    /// in a move. Also if the namespace belongs to another scheme, or if the address lists two
+    /// separate servers that both accept writes.
     pub fn init(&self, realm: &Realm) -> Result<Initialised, StoreError> {
         let failed = |error: idgen_range::Error| self.failed("prepare sequences", error.into());
         self.create_file()?;
+        self.connection.refuse_separate_hosts()?;
         let done = self.client.init(realm)?;
         if done.was_empty
             && self.may_come_back_empty()

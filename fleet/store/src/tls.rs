@@ -48,18 +48,22 @@ impl Certificates {
         Ok(Self { authority: address.option("ssl-ca").zip(authority), own: certificate.zip(key) })
     }
 
-    /// The configuration of a client. Without an authority, `otherwise` judges the servers.
+    /// What judges the servers. Without an authority, it is the result of `otherwise`.
+    #[cfg(feature = "tls")]
+    pub(crate) fn verifier(
+        &self,
+        otherwise: impl FnOnce() -> Result<Arc<dyn ServerCertVerifier>, Fault>,
+    ) -> Result<Arc<dyn ServerCertVerifier>, Fault> {
+        let Some((file, pem)) = &self.authority else { return otherwise() };
+        Ok(Arc::new(Verifier::new(Authorities::in_file(file, pem)?, Vec::new(), true)?))
+    }
+
+    /// The configuration of a client.
     #[cfg(feature = "tls")]
     pub(crate) fn config(
         &self,
-        otherwise: impl FnOnce() -> Result<Arc<dyn ServerCertVerifier>, Fault>,
+        verifier: Arc<dyn ServerCertVerifier>,
     ) -> Result<ClientConfig, Fault> {
-        let verifier = match &self.authority {
-            Some((file, pem)) => {
-                Arc::new(Verifier::new(Authorities::in_file(file, pem)?, Vec::new(), true)?)
-            }
-            None => otherwise()?,
-        };
         tls::config(verifier, self.own.as_ref(), rustls::DEFAULT_VERSIONS)
     }
 }

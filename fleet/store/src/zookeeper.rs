@@ -5,10 +5,14 @@
 //! ZooKeeper has no request that returns the server's time. So the client writes to the node
 //! `/PREFIX`, and takes the time from that node's modification time.
 
+mod check;
+mod hosts;
+
 use core::time::Duration;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, PoisonError};
 
+use futures_util::future::join;
 use idgen_core::clock::{Clock, SystemClock};
 use idgen_core::{Name, UnixTime};
 use idgen_lease::Block;
@@ -16,12 +20,13 @@ use idgen_lease::remote::ServerClock;
 use idgen_range::Entry as SequenceEntry;
 use tokio::sync::Mutex;
 use zookeeper_client::{
-    Acls, Client as Session, CreateMode, CreateOptions, Error, MultiWriteError, MultiWriteResult,
-    Stat,
+    Acl, Acls, Client as Session, Connector, CreateMode, CreateOptions, Error, MultiWriteError,
+    MultiWriteResult, Stat,
 };
 
 use crate::by_version::{ByVersion, Entry, Key, Read, Records, Write};
 use crate::check::consensus::Cluster;
+use crate::check::hosts::Hosts;
 use crate::client::{Client, Fault, Pending, Shelf, Shelves};
 use crate::request;
 
@@ -42,6 +47,8 @@ pub(crate) struct ZooKeeper {
     session: Mutex<Option<Session>>,
     /// The time of the last write.
     clock: std::sync::Mutex<Option<ServerClock>>,
+    /// The root's ACL at the last read, if new nodes take it. A read precedes each write.
+    inherited: std::sync::Mutex<Option<Vec<Acl>>>,
 }
 
 impl ZooKeeper {
@@ -59,6 +66,7 @@ impl ZooKeeper {
             root: format!("/{parent}/{prefix}").replace("//", "/"),
             session: Mutex::new(None),
             clock: std::sync::Mutex::new(None),
+            inherited: std::sync::Mutex::new(None),
         })))
     }
 
@@ -67,28 +75,36 @@ impl ZooKeeper {
         if let Some(session) = session.as_ref().filter(|session| !session.state().is_terminated()) {
             return Ok(session.clone());
         }
-        let here = idgen_fork::generation() + 1;
-        let first =
-            FIRST_GENERATION.compare_exchange(0, here, Ordering::Relaxed, Ordering::Relaxed);
-        if first.is_err_and(|first| first != here) {
-            return Err(
-                "after a fork only the parent can use ZooKeeper; use exec to start the child"
-                    .into(),
-            );
-        }
-        let mut connector = Session::connector().with_connection_timeout(CONNECT_WITHIN);
+        let mut connector = connector()?;
         if let Some((user, password)) = &self.login {
             connector = connector.with_auth("digest", format!("{user}:{password}").as_bytes());
         }
-        let new = connector.with_fail_eagerly().connect(&self.hosts).await?;
+        let new = connector.connect(&self.hosts).await?;
         request::note_answer();
         Ok(session.insert(new).clone())
     }
 
-    /// The options for new ZooKeeper nodes. If the address names a user, only that user has access.
-    fn create_options(&self) -> CreateOptions<'static> {
-        let acls = if self.login.is_some() { Acls::creator_all() } else { Acls::anyone_all() };
-        CreateMode::Persistent.with_acls(acls)
+    /// The ACL of a new root. If the address names a user, only that user has access.
+    fn own_acl(&self) -> Acls<'static> {
+        if self.login.is_some() { Acls::creator_all() } else { Acls::anyone_all() }
+    }
+
+    /// The ACL of any other new node. It is the root's, so that all logins of the fleet can use it.
+    fn new_acl(&self) -> Vec<Acl> {
+        let inherited = self.inherited.lock().unwrap_or_else(PoisonError::into_inner);
+        inherited.clone().unwrap_or_else(|| self.own_acl().to_vec())
+    }
+
+    /// Reads the root's state, if it exists. The same request brings its ACL for new nodes.
+    async fn read_root(&self, session: &Session) -> Result<Option<Stat>, Fault> {
+        let (acl, stat) = match session.get_acl(&self.root).await {
+            Ok((acl, stat)) => (acl.iter().all(may_inherit).then_some(acl), Some(stat)),
+            Err(Error::NoNode) => (None, None),
+            Err(Error::NoAuth) => (None, session.check_stat(&self.root).await?),
+            Err(error) => return Err(error.into()),
+        };
+        *self.inherited.lock().unwrap_or_else(PoisonError::into_inner) = acl;
+        Ok(stat)
     }
 
     fn namespace(&self, namespace: Name) -> String {
@@ -147,7 +163,7 @@ impl ZooKeeper {
         loop {
             match session.set_data(&self.root, b"", None).await {
                 Err(Error::NoNode) => {
-                    match session.create(&self.root, b"", &self.create_options()).await {
+                    match session.create(&self.root, b"", &options(&self.own_acl())).await {
                         Ok(_) | Err(Error::NodeExists) => {}
                         Err(error) => return Err(error.into()),
                     }
@@ -161,6 +177,28 @@ impl ZooKeeper {
             }
         }
     }
+}
+
+/// Prepares a connection, unless this process is a forked child: see [`FIRST_GENERATION`].
+fn connector() -> Result<Connector, Fault> {
+    let here = idgen_fork::generation() + 1;
+    let first = FIRST_GENERATION.compare_exchange(0, here, Ordering::Relaxed, Ordering::Relaxed);
+    if first.is_err_and(|first| first != here) {
+        let why = "after a fork only the parent can use ZooKeeper; use exec to start the child";
+        return Err(why.into());
+    }
+    Ok(Session::connector().with_connection_timeout(CONNECT_WITHIN).with_fail_eagerly())
+}
+
+fn options(acl: &[Acl]) -> CreateOptions<'_> {
+    CreateMode::Persistent.with_acls(Acls::new(acl))
+}
+
+/// An open root must not open the nodes of a login. And the server masks each digest for a user
+/// without the right `admin`, so a copy of it would match no login.
+fn may_inherit(entry: &Acl) -> bool {
+    let is_masked = entry.scheme() == "digest" && entry.id().ends_with(":x");
+    entry.scheme() != "world" && !is_masked
 }
 
 /// Lists the children of a ZooKeeper node, as the leader has them now. A missing node has none.
@@ -187,7 +225,7 @@ impl Records for ZooKeeper {
     async fn read(&self, namespace: Name, block: Option<Block>) -> Result<Read, Fault> {
         let session = self.session().await?;
         let clock = *self.clock.lock().unwrap_or_else(PoisonError::into_inner);
-        let (now, created) = match (clock, session.check_stat(&self.root).await?) {
+        let (now, created) = match (clock, self.read_root(&session).await?) {
             (Some(clock), Some(stat)) if block.is_some() => (clock.now(&SystemClock), stat.czxid),
             (_, None) => {
                 let (now, blocks) = (SystemClock.wall(), Vec::new());
@@ -230,33 +268,11 @@ impl Records for ZooKeeper {
     }
 
     async fn cluster(&self) -> Result<Cluster, Fault> {
-        let (session, mut denied) = (self.session().await?, Vec::new());
-        let has_root = session.check_stat(&self.root).await?.is_some();
-        if matches!(session.get_data(&self.root).await, Err(Error::NoAuth)) {
-            denied.push("read");
-        }
-        request::note_answer();
-        // ZooKeeper checks the rights for the first step. The second step then aborts both.
-        let path = if has_root { format!("{}/check.d", self.root) } else { self.root.clone() };
-        let mut writer = session.new_multi_writer();
-        writer.add_create(&path, b"", &self.create_options())?;
-        writer.add_check_version(&path, i32::MAX)?;
-        match writer.commit().await.map_err(Error::from) {
-            Err(Error::BadVersion | Error::NodeExists) => {}
-            Err(Error::NoAuth) => denied.push("write"),
-            Err(Error::NoNode) => return Err("the path in the address does not exist".into()),
-            result => _ = result?,
-        }
-        // A server that runs alone has an empty configuration.
-        let config = session.get_config().await.ok().and_then(|it| String::from_utf8(it.0).ok());
-        Ok(Cluster {
-            product: "ZooKeeper".into(),
-            voters: config.map(|text| text.matches(":participant").count().max(1)),
-            denied: Some(denied),
-            grant: format!("use the login that created {}, or change its ACL", self.root),
-            alarm: None,
-            compaction: None,
-        })
+        self.examine().await
+    }
+
+    async fn hosts(&self) -> Hosts {
+        hosts::ask(&self.hosts).await
     }
 
     async fn latest(&self, _read: &Read) -> Result<UnixTime, Fault> {
@@ -272,7 +288,7 @@ impl Records for ZooKeeper {
         }
         match &write.replaces {
             Some(version) => writer.add_set_data(&path, data, Some(version.parse()?))?,
-            None => writer.add_create(&path, data, &self.create_options())?,
+            None => writer.add_create(&path, data, &options(&self.new_acl()))?,
         }
         match writer.commit().await {
             Ok(done) => Ok(Some(match done.last() {
@@ -293,7 +309,10 @@ impl Shelves for ZooKeeper {
     fn entry<'a>(&'a self, shelf: Shelf, key: &'a str) -> Pending<'a, SequenceEntry> {
         Box::pin(async move {
             let session = self.session().await?;
-            self.shelved(&session, shelf, key, &self.incarnation(&session, shelf).await?).await
+            let incarnation = self.incarnation(&session, shelf).await?;
+            // Both requests take one round trip.
+            let entry = self.shelved(&session, shelf, key, &incarnation);
+            join(entry, self.read_root(&session)).await.0
         })
     }
 
@@ -307,7 +326,7 @@ impl Shelves for ZooKeeper {
             let (session, data) = (self.session().await?, text.as_bytes());
             let parent = self.shelf(shelf);
             if read.incarnation.is_empty() {
-                return match session.create(&parent, b"", &self.create_options()).await {
+                return match session.create(&parent, b"", &options(&self.new_acl())).await {
                     Ok(_) | Err(Error::NodeExists) => Ok(false),
                     Err(error) => Err(error.into()),
                 };
@@ -318,7 +337,7 @@ impl Shelves for ZooKeeper {
                     let version = read.version.parse()?;
                     session.set_data(&path, data, Some(version)).await.map(drop)
                 }
-                None => session.create(&path, data, &self.create_options()).await.map(drop),
+                None => session.create(&path, data, &options(&self.new_acl())).await.map(drop),
             };
             match written {
                 // A successful write may still be stale. If the parent node was deleted and created

@@ -144,7 +144,7 @@ impl Connections {
         occupancy.limit.store(limit, Relaxed);
         if occupancy.open.receiver_count() >= limit {
             occupancy.refused.fetch_add(1, Relaxed);
-            self.service.troubles.note_limit_of_connections(limit);
+            self.service.troubles.note_limit_of_connections(limit, limit == self.possible);
             let message = format!("too many connections: the limit is {limit}; retry later");
             return self.turn_away(socket, peer, protocol, Reason::Busy.because(message));
         }

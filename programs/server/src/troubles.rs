@@ -65,11 +65,16 @@ impl Troubles {
         }
     }
 
-    pub(crate) fn note_limit_of_connections(&self, limit: usize) {
+    /// `lacks_files` tells whether the limit on open files allows no more connections.
+    pub(crate) fn note_limit_of_connections(&self, limit: usize, lacks_files: bool) {
         if self.is_due(Subject::Connections) {
+            let remedy = match lacks_files {
+                true => "raise the limit on open files (`ulimit -n`) and restart",
+                false => "raise limits.max-connections and reload",
+            };
             warn!(
-                "new clients are refused, because {limit} connections are open; raise \
-                 limits.max-connections and reload, or lower limits.idle-timeout"
+                "new clients are refused, because {limit} connections are open; {remedy}, or lower \
+                 limits.idle-timeout"
             );
         }
     }

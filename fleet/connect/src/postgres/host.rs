@@ -73,6 +73,11 @@ impl Host {
         self.options.get_application_name()
     }
 
+    /// The host and the port.
+    pub(super) fn server(&self) -> String {
+        format!("{}:{}", self.options.get_host(), self.options.get_port())
+    }
+
     /// Tries each reading of the password. Nearly every address has only one.
     pub(super) async fn connect(
         &self,
@@ -99,10 +104,7 @@ impl Host {
                     );
                     return Err(Error::Configuration(why.into()));
                 }
-                opened => {
-                    let server = format!("{}:{}", self.options.get_host(), self.options.get_port());
-                    return opened.map_err(|error| failure::naming(&server, error));
-                }
+                opened => return opened.map_err(|error| failure::naming(&self.server(), error)),
             }
         }
     }

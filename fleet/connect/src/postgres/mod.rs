@@ -48,6 +48,14 @@ impl Connector {
         self.hosts.first()?.application_name()
     }
 
+    /// A connector for each host alone, with the host's name and port.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn into_each(self) -> Vec<(String, Self)> {
+        let alone = |host| Self { hosts: vec![host], first: AtomicUsize::new(0) };
+        self.hosts.into_iter().map(|host| (host.server(), alone(host))).collect()
+    }
+
     /// Opens a connection. Of several hosts, it takes one that accepts writes.
     ///
     /// # Errors

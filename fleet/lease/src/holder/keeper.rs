@@ -178,9 +178,26 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
     }
 
     fn report_healthy(&self) {
-        if !self.has_ended() && !self.set_health(Health::Good).is_good() {
+        if self.has_ended() {
+            return;
+        }
+        let has_left_reserve = self.take_return_from_reserve();
+        if !self.set_health(Health::Good).is_good() || has_left_reserve {
             self.lease().report(&Event::Recovered);
         }
+    }
+
+    /// Returns `true` once after each reported use of the reserve has ended. Callers can turn to the
+    /// reserve while the health is good, as when a window arrives only after its end.
+    fn take_return_from_reserve(&self) -> bool {
+        let is_reported = &self.process.here().is_reserve_reported;
+        let is_in_use = || {
+            self.rest().phase() != Phase::Resting
+                && self.reserve_health().is_some_and(|it| it.is_in_use)
+        };
+        is_reported.load(Ordering::Relaxed)
+            && !is_in_use()
+            && is_reported.swap(false, Ordering::Acquire)
     }
 
     /// Sets the health, and returns its previous value.

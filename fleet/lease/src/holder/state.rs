@@ -60,6 +60,9 @@ pub(crate) struct Process {
     pub(crate) keeper: Mutex<Option<Thread>>,
     /// Whether a forked child was asked for its health. The flag guards no other memory.
     pub(crate) was_probed: AtomicBool,
+    /// Whether `Event::OnReserve` was reported, and the return from the reserve not yet. A caller
+    /// sets it after its report, and the keeper clears it before its own, so the two keep that order.
+    pub(crate) is_reserve_reported: AtomicBool,
     /// Marks of what the keeper has done last: reported a dropped window, cast a ballot, and
     /// prepared a namespace. No other thread uses them.
     pub(crate) reported: AtomicU64,
@@ -200,6 +203,7 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
         drop(guard);
         if let Some(block) = on_reserve.filter(|_| self.rest().phase() != Phase::Resting) {
             present.lease.report(&Event::OnReserve { block });
+            self.process.here().is_reserve_reported.store(true, Ordering::Release);
         }
         has_window
     }

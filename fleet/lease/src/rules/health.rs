@@ -133,7 +133,7 @@ pub enum Event {
         /// Why.
         error: Arc<StoreError>,
     },
-    /// Renewals work again.
+    /// Renewals work again, or ids no longer come from the reserve.
     Recovered,
     /// The process lost its node id, and looks for another.
     Lost {

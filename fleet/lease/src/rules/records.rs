@@ -104,6 +104,12 @@ pub trait Records: Store + Changes {
     /// If the store cannot be reached. The note may have been replaced.
     fn replace_note(&self, key: &str, old: Option<&str>, new: &str) -> Result<bool, StoreError>;
 
+    /// Fails if some holders of this namespace could not use a new one that replaces it.
+    #[doc(hidden)]
+    fn check_successor(&self, _namespace: Name) -> Result<(), StoreError> {
+        Ok(())
+    }
+
     /// Lists the namespaces. Writes nothing.
     ///
     /// # Errors

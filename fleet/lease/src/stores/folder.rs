@@ -20,6 +20,8 @@ mod overview;
 mod owner;
 mod record;
 mod release;
+#[cfg(unix)]
+mod sharing;
 mod system;
 
 pub use disk::{Disk, Folder, Lock};

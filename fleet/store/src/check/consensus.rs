@@ -9,16 +9,25 @@ pub(crate) struct Cluster {
     pub(crate) voters: Option<usize>,
     /// The operations that the user may not do.
     pub(crate) denied: Option<Vec<&'static str>>,
-    /// The rights that the user needs.
-    pub(crate) grant: String,
+    /// The records that the user may not use, although it may use others.
+    pub(crate) barred: Option<Barred>,
     /// An alarm that stops writes.
     pub(crate) alarm: Option<String>,
-    pub(crate) compaction: Option<Finding>,
+    /// The findings that only this kind of server has.
+    pub(crate) own: Vec<Finding>,
+}
+
+/// Some records that a user may not use. A process that needs none of them still works.
+pub(crate) struct Barred {
+    /// The topic of those records.
+    pub(crate) topic: &'static str,
+    pub(crate) fact: String,
 }
 
 impl Cluster {
-    pub(crate) fn findings(self) -> Vec<Finding> {
-        let Self { product, voters, denied, grant, alarm, compaction } = self;
+    /// `grant` is the remedy for missing rights.
+    pub(crate) fn findings(self, grant: &str) -> Vec<Finding> {
+        let Self { product, voters, denied, barred, alarm, own } = self;
         let product = product.trim_end();
         let losses = match product.starts_with("etcd") {
             true => Finding::ok(
@@ -29,15 +38,20 @@ impl Cluster {
             false => super::without_sign_of_restore("the cluster"),
         };
         let server = match alarm {
-            Some(alarm) => Finding::fault(
-                "server",
-                format!("{product}, with the alarm {alarm}"),
-                "remove its cause, and run `etcdctl alarm disarm`",
-            ),
+            Some(alarm) => {
+                let remedy = match alarm.contains("NOSPACE") {
+                    true => crate::advice::NO_SPACE,
+                    false => "remove its cause, and run `etcdctl alarm disarm`",
+                };
+                Finding::fault("server", format!("{product}, with the alarm {alarm}"), remedy)
+            }
             None => Finding::ok("server", product),
         };
         let rights = match denied.map(|denied| denied.join(", ")) {
             None => Finding::unknown("rights", "the server does not tell", grant),
+            Some(denied) if denied.is_empty() && barred.is_some() => {
+                Finding::warning("rights", "the user may use only some of the records", grant)
+            }
             Some(denied) if denied.is_empty() => {
                 Finding::ok("rights", "the user may read and write")
             }
@@ -54,6 +68,7 @@ impl Cluster {
             "keep its default, which does",
         );
         let all = [server, rights, Finding::ok("replicas", replicas), durability, losses];
-        all.into_iter().chain(compaction).collect()
+        let barred = barred.map(|Barred { topic, fact }| Finding::fault(topic, fact, grant));
+        all.into_iter().chain(barred).chain(own).collect()
     }
 }

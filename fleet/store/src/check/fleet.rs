@@ -10,7 +10,7 @@ use idgen_lease::fleet::{
 };
 use idgen_lease::remote::{CLOCKS_AGREE_WITHIN, Margins, Terms};
 use idgen_range::moving::survey;
-use idgen_range::{Options, SequenceStore, Sequences, State};
+use idgen_range::{Error, Options, SequenceStore, Sequences, State};
 
 use super::Finding;
 use crate::advice::Advised;
@@ -74,13 +74,20 @@ pub(crate) fn terms(
 
 /// The finding for a request that has failed.
 pub(crate) fn failure(topic: &'static str, error: &StoreError) -> Finding {
-    const AGAIN: &str = "correct that, and check again";
     let StoreError::Server { source, .. } = error else {
-        return Finding::fault(topic, error.to_string(), AGAIN);
+        return explained(topic, &error.to_string(), error.remedy());
     };
-    let (fault, advice) =
-        source.downcast_ref().map_or((source, AGAIN), |it: &Advised| (&it.0, it.1));
-    Finding::fault(topic, fault.to_string(), advice)
+    match source.downcast_ref() {
+        Some(Advised { fault, remedy, .. }) => Finding::fault(topic, fault.to_string(), remedy),
+        None => explained(topic, &source.to_string(), None),
+    }
+}
+
+/// The finding for an error of our own. Without a `remedy`, the end of its text names the way out.
+fn explained(topic: &'static str, text: &str, remedy: Option<&str>) -> Finding {
+    let parts = remedy.map(|remedy| (text, remedy)).or_else(|| text.split_once("; "));
+    let (fact, remedy) = parts.unwrap_or((text, "remove that cause"));
+    Finding::fault(topic, fact, remedy)
 }
 
 fn identity(fleet: &Fleet, is_unused: bool) -> Finding {
@@ -210,9 +217,11 @@ pub(crate) fn sequences(store: Arc<dyn SequenceStore>) -> Vec<Finding> {
         || Ok((survey(&*store)?, Sequences::new(Arc::clone(&store), Options::new()).list()?));
     let (survey, all) = match read() {
         Ok(read) => read,
-        Err::<_, idgen_range::Error>(error) => {
-            return vec![Finding::fault(TOPIC, error.to_string(), "correct that, and check again")];
+        Err(Error::Unavailable(cause)) => {
+            let other = || explained(TOPIC, &cause.to_string(), None);
+            return vec![cause.downcast_ref().map_or_else(other, |error| failure(TOPIC, error))];
         }
+        Err(error) => return vec![explained(TOPIC, &error.to_string(), None)],
     };
     let in_state = |state: State, remedy: &str, command: &str| {
         let found: Vec<_> = all.iter().filter(|it| it.state == state).map(|it| &*it.name).collect();

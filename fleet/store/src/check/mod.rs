@@ -13,10 +13,11 @@
 #[cfg(feature = "by-version")]
 pub(crate) mod consensus;
 pub(crate) mod durability;
+pub(crate) mod files;
 mod finding;
 pub(crate) mod fleet;
+pub(crate) mod hosts;
 
-use std::path::Path;
 use std::sync::Arc;
 
 use idgen_lease::FileStore;
@@ -56,33 +57,14 @@ pub fn folder(store: &FileStore) -> Vec<Finding> {
     let path = store.folder();
     let mut findings = vec![
         Finding::ok("server", "none: a folder serves the processes of one machine"),
-        rights_in(path),
         Finding::ok("durability", "each write waits for the disk"),
         without_sign_of_restore("the folder"),
     ];
+    findings.extend(files::of_folder(path));
     findings.extend(fleet::findings(store, None));
     let sequences: Arc<dyn SequenceStore> = Arc::new(FileSequences::new(path));
     findings.extend(fleet::sequences(sequences));
     report(findings, &format!("--state {}", quoted(&path.to_string_lossy())))
-}
-
-/// Whether this process may write to a folder or a file, or may create it.
-pub(crate) fn rights_in(path: &Path) -> Finding {
-    let existing = path.ancestors().find(|it| it.exists()).unwrap_or(Path::new("."));
-    #[cfg(unix)]
-    let may_write = rustix::fs::access(existing, rustix::fs::Access::WRITE_OK).is_ok();
-    #[cfg(not(unix))]
-    let may_write = existing.metadata().is_ok_and(|it| !it.permissions().readonly());
-    let shown = existing.display();
-    match (may_write, existing == path) {
-        (true, true) => Finding::ok("rights", "this user may write"),
-        (true, false) => Finding::ok("rights", format!("missing; this user may write to {shown}")),
-        (false, _) => Finding::fault(
-            "rights",
-            format!("this user may not write to {shown}"),
-            "change its owner or its mode, or name another place",
-        ),
-    }
 }
 
 /// For a store that loses nothing in a crash, and shows no sign of a restored copy.

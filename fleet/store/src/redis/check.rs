@@ -4,24 +4,23 @@ use super::link::Link;
 use crate::check::durability::Durability;
 use crate::check::{Finding, Level, SPLIT, connections};
 use crate::client::Shelf;
-use crate::{Fault, request};
+use crate::{Fault, advice, request};
 
 /// Returns the commands that the user may not run on the key. Needs Redis 7 or later.
 const DENIED: &str = "local denied = {}
 for _, call in ipairs({ { 'HGET', KEYS[1], 'a' }, { 'HMGET', KEYS[1], 'a' }, { 'HGETALL', KEYS[1] },
     { 'HSET', KEYS[1], 'a', 'b' }, { 'TIME' }, { 'INFO' }, { 'EVALSHA', 'a', '1', KEYS[1] },
-    { 'SCRIPT', 'LOAD', 'a' }, { 'SCAN', '0' } }) do
+    { 'SCRIPT', 'LOAD', 'a' }, { 'SCAN', '0' }, KEYS[1]:sub(1, 1) == '{' and { 'ASKING' } or nil }) do
     if not redis.acl_check_cmd(unpack(call)) then denied[#denied + 1] = call[1] end
 end
 return denied";
 
-const RIGHTS: &str =
-    "+eval +evalsha +script|load +hget +hset +hmget +hgetall +info +time +scan +select";
-
+/// `grant` is the remedy for missing rights.
 pub(crate) async fn findings(
     mut connection: Link,
     prefix: &str,
     is_durable: bool,
+    grant: &str,
 ) -> Result<Vec<Finding>, Fault> {
     let info: String = redis::cmd("INFO").query_async(&mut connection).await?;
     let field = |name: &str| info.lines().find_map(|it| it.strip_prefix(name)?.strip_prefix(':'));
@@ -57,7 +56,7 @@ pub(crate) async fn findings(
     Ok(vec![
         server,
         connections("maxclients", most.as_deref(), field("connected_clients")),
-        rights(&mut connection, prefix).await,
+        rights(&mut connection, prefix, grant).await,
         eviction(policy, limit),
         replication(replicas, least.as_deref()),
         durability.finding(is_durable),
@@ -118,11 +117,12 @@ async fn obstacle_to_writes(
     prefix: &str,
 ) -> Option<(&'static str, &'static str)> {
     // This writes nothing, because the last field lacks its value. The server notices that only
-    // after it has checked its memory and its disk.
+    // after it has checked its memory, its disk and its replicas.
     let key = format!("{prefix}:{}", Shelf::Sequences.name());
     let answer = redis::cmd("HSET").arg(key).arg(&["a", "b", "c"]).exec_async(connection).await;
     match answer.err()?.code()? {
         "OOM" => Some(("it has reached maxmemory", "raise maxmemory, or delete other keys")),
+        "NOREPLICAS" => Some(("too few replicas are in step", advice::NO_REPLICAS)),
         "MISCONF" => Some((
             "it could not save its snapshot or its append-only file",
             "mend the cause that the server's log names, such as a full disk, and run BGSAVE",
@@ -131,14 +131,17 @@ async fn obstacle_to_writes(
     }
 }
 
-async fn rights(connection: &mut Link, prefix: &str) -> Finding {
+async fn rights(connection: &mut Link, prefix: &str, remedy: &str) -> Finding {
     let key = format!("{prefix}:{}", Shelf::Sequences.name());
     let denied = redis::cmd("EVAL").arg(DENIED).arg(1).arg(key).query_async(connection).await;
-    let remedy = format!("give the user {RIGHTS} on the keys {prefix}:*");
     match denied.map(|denied: Vec<String>| denied.join(", ")) {
         Ok(denied) if denied.is_empty() => Finding::ok("rights", "the user may read and write"),
         Ok(denied) if denied == "SCAN" => {
             let fact = "the user may not run SCAN, which finds the namespaces for `idgen store`";
+            Finding::warning("rights", fact, remedy)
+        }
+        Ok(denied) if ["ASKING", "SCAN, ASKING"].contains(&&*denied) => {
+            let fact = format!("the user may not run {denied}, so ids stop while their slot moves");
             Finding::warning("rights", fact, remedy)
         }
         Ok(denied) => Finding::fault("rights", format!("the user may not run {denied}"), remedy),

@@ -8,22 +8,25 @@ use redis::{ConnectionInfo, RedisError, RedisResult, Value};
 
 use super::link::{Dialer, Link, beside};
 use super::sentinels::Sentinels;
-use crate::client::Fault;
+use crate::client::{Fault, Shelf};
 
 pub(crate) struct Endpoint {
     /// The hosts of the address, each with its login and database.
-    hosts: Vec<ConnectionInfo>,
+    pub(super) hosts: Vec<ConnectionInfo>,
     /// The index of the host to ask first, modulo their number.
     first: AtomicUsize,
-    kind: Kind,
+    pub(super) kind: Kind,
     dialer: Dialer,
+    /// Opens the connections to which a cluster redirects.
+    redirects: Dialer,
 }
 
-enum Kind {
+pub(super) enum Kind {
     Direct,
     /// The hosts are these Sentinels.
     Sentinel(Box<Sentinels>),
-    /// The hosts belong to a cluster. This key lies in the same slot as all of idgen's keys.
+    /// The hosts belong to a cluster. Every process may read this key, and all of idgen's keys
+    /// lie in its slot.
     Cluster(String),
 }
 
@@ -33,11 +36,17 @@ impl Endpoint {
             address.url().replacen("valkey", "redis", address.url().starts_with("valkey").into());
         let (scheme, rest) = url.split_once("://").ok_or("write :// after the kind of server")?;
         let (plain, mode) = scheme.split_once(['+', '-']).unwrap_or((scheme, ""));
-        let dialer = Dialer::new(address, plain == "rediss")?;
+        let dialer = Dialer::new(address, plain == "rediss", &[])?;
         let first = AtomicUsize::new(0);
         if !["sentinel", "cluster"].contains(&mode) {
             let hosts = vec![dialer.host(&url)?];
-            return Ok(Self { hosts, first, kind: Kind::Direct, dialer });
+            return Ok(Self {
+                hosts,
+                first,
+                kind: Kind::Direct,
+                redirects: dialer.clone(),
+                dialer,
+            });
         }
         let (login, rest) = rest.split_at(rest.rfind('@').map_or(0, |at| at + 1));
         let (hosts, path) =
@@ -51,11 +60,13 @@ impl Endpoint {
             |host| format!("{plain}://{login}{}/{database}", idgen_connect::with_port(host, port));
         let hosts = hosts.split(',').map(|host| dialer.host(&url(host)));
         let hosts: Vec<_> = hosts.collect::<Result<_, _>>()?;
-        let kind = match name {
-            Some(name) => Kind::Sentinel(Sentinels::new(&hosts, name, &dialer).into()),
-            None => Kind::Cluster(tagged(address.prefix())),
-        };
-        Ok(Self { hosts, first, kind, dialer })
+        if let Some(name) = name {
+            let kind = Kind::Sentinel(Sentinels::new(&hosts, name, &dialer).into());
+            return Ok(Self { hosts, first, kind, redirects: dialer.clone(), dialer });
+        }
+        let kind = Kind::Cluster(format!("{}:{}", tagged(address.prefix()), Shelf::Notes.name()));
+        let redirects = Dialer::new(address, plain == "rediss", &hosts)?;
+        Ok(Self { hosts, first, kind, dialer, redirects })
     }
 
     /// The same endpoint, which in a cluster leads to the shard with another program's key.
@@ -75,7 +86,7 @@ impl Endpoint {
     /// Connects to the server that accepts idgen's writes.
     pub(crate) async fn connect(&self) -> Result<Link, Fault> {
         let key = match &self.kind {
-            Kind::Direct => return Ok(self.open(self.hosts[0].clone()).await?),
+            Kind::Direct => return Ok(self.dialer.open(&self.hosts[0]).await?),
             Kind::Sentinel(sentinels) => return sentinels.connect().await,
             Kind::Cluster(key) => key,
         };
@@ -102,12 +113,17 @@ impl Endpoint {
         }
     }
 
-    async fn ask_cluster(&self, host: &ConnectionInfo, key: &str) -> Result<Link, Fault> {
-        let mut connection = self.open(host.clone()).await?;
+    /// Connects to the shard that has the key, as this host sees it.
+    pub(super) async fn ask_cluster(
+        &self,
+        host: &ConnectionInfo,
+        key: &str,
+    ) -> Result<Link, Fault> {
+        let mut connection = self.dialer.open(host).await?;
         match redis::cmd("HGET").arg(key).arg("").exec_async(&mut connection).await {
             // While a slot migrates, its old owner stays the first to ask.
             Err(error) if !matches!(error.code(), Some("ASK" | "WRONGTYPE")) => {
-                Ok(self.open(redirected(host, error)?).await?)
+                Ok(self.redirects.open(&redirected(host, error)?).await?)
             }
             _ => Ok(connection),
         }
@@ -116,13 +132,23 @@ impl Endpoint {
     /// Connects to the shard to which this error redirects. Fails with any other error.
     pub(super) async fn follow(&self, error: RedisError) -> RedisResult<Link> {
         let host = &self.hosts[self.first.load(Ordering::Relaxed) % self.hosts.len()];
-        self.open(redirected(host, error)?).await
+        self.redirects.open(&redirected(host, error)?).await
     }
 
     /// The shard that imports idgen's slot, if the slot is migrating.
     pub(super) async fn importer(&self, connection: &mut Link) -> RedisResult<Option<Link>> {
         let Kind::Cluster(key) = &self.kind else { return Ok(None) };
-        match redis::cmd("HGET").arg(key).arg("").exec_async(connection).await {
+        // Only a missing key is always redirected. A user whose rights list single keys has the
+        // bare tag among them, because released programs read it.
+        let tag = key.split(':').next().unwrap_or_default();
+        let mut read = async |key: &str| {
+            redis::cmd("HGET").arg(key).arg("").exec_async(&mut *connection).await
+        };
+        let answer = match read(&format!("{tag}:missing.d")).await {
+            Err(error) if error.code() == Some("NOPERM") => read(tag).await,
+            answer => answer,
+        };
+        match answer {
             Err(error) if error.redirect_node().is_some() => self.follow(error).await.map(Some),
             answer => answer.map(|()| None),
         }
@@ -156,10 +182,6 @@ impl Endpoint {
             Err(error) if matches!(error.code(), Some("NOPERM" | "WRONGTYPE")) => Ok(false),
             answer => answer.map(|value: Value| value != Value::Nil),
         }
-    }
-
-    async fn open(&self, host: ConnectionInfo) -> RedisResult<Link> {
-        self.dialer.open(&host).await
     }
 }
 

@@ -9,8 +9,8 @@ use std::sync::Arc;
 use idgen_connect::Address;
 use redis::aio::{ConnectionLike, MultiplexedConnection};
 use redis::{
-    AsyncConnectionConfig, Client, Cmd, ConnectionAddr, ConnectionInfo, IntoConnectionInfo,
-    Pipeline, RedisFuture, RedisResult, Value,
+    AsyncConnectionConfig, Client, Cmd, ConnectionAddr, ConnectionInfo, InfoDict,
+    IntoConnectionInfo, Pipeline, RedisFuture, RedisResult, Value,
 };
 use tokio::task::AbortHandle;
 
@@ -57,6 +57,18 @@ impl Link {
         Arc::ptr_eq(&self.shared, &other.shared)
     }
 
+    /// The id that the server draws at each start.
+    pub(super) async fn run_id(&mut self) -> RedisResult<Option<String>> {
+        let info: InfoDict = redis::cmd("INFO").arg("server").query_async(self).await?;
+        Ok(info.get("run_id"))
+    }
+
+    /// Asks with `INFO`, because only a user behind Sentinels needs the right to run `ROLE`.
+    pub(super) async fn is_replica(&mut self) -> RedisResult<bool> {
+        let info: InfoDict = redis::cmd("INFO").arg("replication").query_async(self).await?;
+        Ok(info.get("role").is_some_and(|role: String| role == "slave"))
+    }
+
     #[cfg(all(feature = "postgres", feature = "mysql"))]
     pub(crate) fn set_response_timeout(&mut self, limit: Duration) {
         self.connection.set_response_timeout(limit);
@@ -89,16 +101,21 @@ impl Drop for Shared {
 }
 
 impl Dialer {
-    /// Reads the certificates of the address.
-    pub(super) fn new(address: &Address, is_encrypted: bool) -> Result<Self, Fault> {
+    /// Reads the certificates of the address. A server that is reached by its IP address may also
+    /// show a certificate for one of the `aliases`.
+    #[cfg_attr(not(feature = "tls"), allow(unused_variables, reason = "it only checks then"))]
+    pub(super) fn new(
+        address: &Address,
+        is_encrypted: bool,
+        aliases: &[ConnectionInfo],
+    ) -> Result<Self, Fault> {
         let accepts_any_certificate = address.accepts_any_certificate();
-        #[cfg_attr(not(feature = "tls"), allow(unused_variables, reason = "it only checks then"))]
         let certificates = Certificates::of(address, is_encrypted)?;
         Ok(Self {
             accepts_any_certificate,
             #[cfg(feature = "tls")]
             tls: is_encrypted
-                .then(|| connector(&certificates, accepts_any_certificate))
+                .then(|| connector(&certificates, accepts_any_certificate, aliases))
                 .transpose()?,
         })
     }
@@ -144,16 +161,22 @@ impl Dialer {
 fn connector(
     certificates: &Certificates,
     accepts_any: bool,
+    aliases: &[ConnectionInfo],
 ) -> Result<tokio_rustls::TlsConnector, Fault> {
     use idgen_connect::tls::{Authorities, Verifier};
 
-    let config = certificates.config(|| {
+    let verifier = certificates.verifier(|| {
         Ok(Arc::new(match accepts_any {
             true => Verifier::accepting_any(),
             false => Verifier::new(Authorities::of_system()?, Vec::new(), true)?,
         }))
     })?;
-    Ok(Arc::new(config).into())
+    let names = aliases.iter().filter_map(|host| match host.addr() {
+        ConnectionAddr::TcpTls { host, .. } => host.clone().try_into().ok(),
+        _ => None,
+    });
+    let verifier = Arc::new(super::aliases::WithAliases { verifier, names: names.collect() });
+    Ok(Arc::new(certificates.config(verifier)?).into())
 }
 
 /// Tries all addresses of a name side by side, as the redis crate does. One of them may be silent.

@@ -106,6 +106,22 @@ impl Sentinels {
         Err(failure.unwrap_or_else(|| "the address names no server".into()))
     }
 
+    /// The server that the Sentinel with this index names.
+    pub(super) async fn named_by(&self, index: usize) -> Result<ConnectionAddr, Fault> {
+        Ok(self.all[index].ask().await?.server)
+    }
+
+    /// Whether both addresses are known to lead to one server.
+    pub(super) async fn are_one_server(
+        &self,
+        one: &ConnectionAddr,
+        other: &ConnectionAddr,
+    ) -> bool {
+        let run_of = async |server| self.all[0].open(server).await.ok()?.run_id().await.ok()?;
+        let run = run_of(one).await;
+        run.is_some() && run == run_of(other).await
+    }
+
     async fn adopt(&self, named: Named) -> Result<Link, Fault> {
         let mut link = self.all[0].open(&named.server).await?;
         if !is_primary(&mut link).await? {
@@ -229,8 +245,7 @@ impl Sentinel {
         mut present: Link,
     ) -> RedisResult<bool> {
         let mut other = self.open(server).await?;
-        Ok(is_primary(&mut other).await?
-            && run_id(&mut other).await? != run_id(&mut present).await?)
+        Ok(is_primary(&mut other).await? && other.run_id().await? != present.run_id().await?)
     }
 
     /// Asks a server for its role and its history, on `link` if there is one.
@@ -324,11 +339,6 @@ async fn gather<T>(questions: &mut Questions<T>) -> (Vec<T>, Option<Fault>) {
 async fn is_primary(link: &mut Link) -> RedisResult<bool> {
     let role: Vec<Value> = redis::cmd("ROLE").query_async(link).await?;
     Ok(matches!(role.first(), Some(Value::BulkString(role)) if role == b"master"))
-}
-
-async fn run_id(link: &mut Link) -> RedisResult<Option<String>> {
-    let info: String = redis::cmd("INFO").arg("server").query_async(link).await?;
-    Ok(info.lines().find_map(|line| line.strip_prefix("run_id:")).map(String::from))
 }
 
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {

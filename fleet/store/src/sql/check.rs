@@ -3,7 +3,9 @@
 mod inspection;
 mod neighbours;
 mod obstacles;
+mod read_only;
 mod rights;
+mod standbys;
 
 use crate::Fault;
 use crate::check::durability::Durability;
@@ -93,7 +95,7 @@ impl<DB: Engine> Database<'_, DB> {
         }
         let version = self.value(&setting("server_version")).await.unwrap_or_default();
         let product = format!("PostgreSQL {}", version.split(' ').next().unwrap_or_default());
-        let is_read_only = self.value(&setting("transaction_read_only")).await;
+        let server = self.postgres_server(product).await;
         // An ordinary role sees one row for each receiver of the log, but not its state.
         let standbys = "CAST(count(*) AS text) FROM pg_stat_replication WHERE NOT EXISTS \
             (SELECT 1 FROM pg_replication_slots WHERE active_pid = pid AND slot_type = 'logical')";
@@ -113,11 +115,9 @@ impl<DB: Engine> Database<'_, DB> {
                 let fact = format!("{count} connected, none synchronous; {SPLIT}");
                 Finding::warning("replicas", fact, remedy)
             }
-            (Some(count), _) => {
-                Finding::ok("replicas", format!("{count} connected; a write waits for {names}"))
-            }
+            (Some(count), _) => self.synchronous_standbys(count, &names).await,
         };
-        [server(product, is_read_only.as_deref() == Some("on")), replicas]
+        [server, replicas]
     }
 
     async fn mysql(&mut self, durability: &mut Durability) -> Vec<Finding> {
@@ -136,10 +136,14 @@ impl<DB: Engine> Database<'_, DB> {
         let version = self.value("VERSION()").await.unwrap_or_default();
         let name = if version.contains("MariaDB") { "MariaDB" } else { "MySQL" };
         let product = format!("{name} {}", version.split('-').next().unwrap_or_default());
-        let mut findings = vec![server(product, is_on(self.value(&variable("read_only")).await))];
+        let mut findings = vec![self.mysql_server(product).await];
         findings.extend(self.mysql_group().await);
         findings.extend(self.mysql_tables().await);
-        findings.push(self.mysql_replicas(has_log, durability).await);
+        let replicas = self.mysql_replicas(has_log, durability).await;
+        match self.galera().await {
+            Some(galera) if replicas.remedy.is_none() => findings.push(galera),
+            galera => findings.extend(galera.into_iter().chain([replicas])),
+        }
         if has_log && self.value(&variable("binlog_format")).await.as_deref() == Some("STATEMENT") {
             // A replica would test the server's identity again, and so skip each write.
             durability.lags("set binlog_format to ROW");
@@ -153,6 +157,19 @@ impl<DB: Engine> Database<'_, DB> {
         let fact = "the group has several primaries, and idgen needs one";
         let fault = Finding::fault("server", fact, "switch the group to single-primary mode");
         (self.value(primaries).await? == "0").then_some(fault)
+    }
+
+    /// Each member has another identity, so a connection to the next one looks like a failover.
+    async fn galera(&mut self) -> Option<Finding> {
+        let sql = "SHOW GLOBAL STATUS LIKE 'wsrep_cluster_size'";
+        let rows = DB::rows(self.connection, sql, &[]).await.ok()?;
+        let size = rows.first()?.text(1).filter(|&size| size != "0")?;
+        let fact = format!(
+            "a member of a Galera cluster of {size}; ids stop while connections go to several \
+             members, because each change of the member counts as a failover"
+        );
+        let remedy = "send all connections to one writer, and use the others only if it fails";
+        Some(Finding::warning("replicas", fact, remedy))
     }
 
     async fn mysql_tables(&mut self) -> Vec<Finding> {
@@ -258,14 +275,5 @@ impl<DB: Engine> Database<'_, DB> {
         };
         let server = Finding::ok("server", format!("SQLite {version}"));
         Ok(vec![server, durability, without_sign_of_restore("the file")])
-    }
-}
-
-fn server(product: String, is_read_only: bool) -> Finding {
-    match is_read_only {
-        true => {
-            Finding::fault("server", format!("{product}, read-only"), "use the primary's address")
-        }
-        false => Finding::ok("server", product),
     }
 }

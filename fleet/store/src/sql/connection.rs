@@ -192,12 +192,29 @@ impl<'a, DB: Engine> Lent<'a, DB> {
     /// Returns the error with which the request must fail. That closes the connection, also a pool's,
     /// because the address may lead to a new primary by now.
     pub(super) fn leave_read_only_server(&mut self) -> Fault {
+        self.keep_from_pool();
+        let why = "the server is read-only (read_only or transaction_read_only is on), so idgen \
+            writes nothing there; use the address of the primary, or if this is the primary, turn \
+            that setting off";
+        Refusal(why.into()).into()
+    }
+
+    /// Ends the request with a query. If that returns a row, closes the connection, also a pool's.
+    /// Returns whether it has.
+    pub(super) async fn close_if_any(mut self, sql: &str) -> Result<bool, Fault> {
+        if DB::rows(&mut self, sql, &[]).await?.is_empty() {
+            self.give_back();
+            return Ok(false);
+        }
+        self.keep_from_pool();
+        self.close().await;
+        Ok(true)
+    }
+
+    fn keep_from_pool(&mut self) {
         if let Some(Loan::ProgramPool(connection, _)) = &mut self.loan {
             connection.close_on_drop();
         }
-        let why = "the server is read-only (read_only or transaction_read_only is on), so idgen \
-            writes nothing there; use the address of the primary";
-        Refusal(why.into()).into()
     }
 
     /// Begins a transaction with these statements. The last results are theirs.

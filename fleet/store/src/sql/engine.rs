@@ -3,10 +3,12 @@
 use core::time::Duration;
 
 use futures_util::future::BoxFuture;
+use idgen_connect::Address;
 use sqlx::{Connection, Database};
 
 use super::evidence::Testimony;
-use crate::client::Pending;
+use crate::check::hosts::Hosts;
+use crate::client::{Answer, Pending};
 
 /// An old backend that the server still shows.
 pub(crate) struct Backend {
@@ -52,6 +54,9 @@ pub(crate) trait Engine: Database + Testimony {
     /// exception for its administrators.
     const WRITABLE: &'static str = "1 = 1";
 
+    /// A query that returns a row if the server is a replica or read-only.
+    const READ_ONLY: Option<&'static str> = None;
+
     /// The type of text columns. It must compare byte by byte.
     const TEXT: &'static str = "text";
 
@@ -95,6 +100,11 @@ pub(crate) trait Engine: Database + Testimony {
         _is_chosen: bool,
     ) -> Pending<'a, Option<OtherTables>> {
         Box::pin(async { Ok(None) })
+    }
+
+    /// See `Client::hosts`. The default suits an address with one host.
+    fn hosts(_address: Address) -> Answer<Hosts> {
+        Box::pin(async { Ok(Hosts::default()) })
     }
 
     /// Looks for the tables of a prefix that begins with a schema.

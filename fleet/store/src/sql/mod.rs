@@ -10,6 +10,8 @@ mod connection;
 mod engine;
 mod evidence;
 mod facts;
+#[cfg(feature = "postgres")]
+mod hosts;
 mod identity;
 mod leftovers;
 mod location;
@@ -33,11 +35,13 @@ use core::any::Any;
 use core::time::Duration;
 use std::sync::Arc;
 
+use idgen_connect::Address;
 use idgen_core::{Name, UnixTime};
 use idgen_lease::Block;
 use idgen_lease::remote::{Acquisition, Margins, Namespace, Reading, Rewrite, Update};
 
 use crate::check::Finding;
+use crate::check::hosts::Hosts;
 use crate::client::{Answer, Client, Doubts, Fault, Refusal, Search, SecondSet, Shelves};
 pub(crate) use connection::Connections;
 use connection::Lent;
@@ -266,8 +270,19 @@ impl<DB: Engine> Client for SqlClient<DB> {
         Box::pin(async move { self.refuse_hidden(second_set).await })
     }
 
-    fn check(self: Arc<Self>, is_durable: bool) -> Answer<Vec<Finding>> {
+    fn check(self: Arc<Self>, is_durable: bool, _: String) -> Answer<Vec<Finding>> {
         Box::pin(async move { self.findings(is_durable).await })
+    }
+
+    fn hosts(self: Arc<Self>, address: Address) -> Answer<Hosts> {
+        DB::hosts(address)
+    }
+
+    fn leave_replica(self: Arc<Self>) -> Answer<bool> {
+        Box::pin(async move {
+            let Some(sql) = DB::READ_ONLY else { return Ok(false) };
+            self.lend().await?.close_if_any(sql).await
+        })
     }
 
     fn has_safe_settings(self: Arc<Self>) -> Answer<Option<bool>> {

@@ -39,6 +39,9 @@ impl Engine for MySql {
     const WRITABLE: &'static str = "~0 + (CONCAT(@@read_only) NOT IN ('0', 'OFF') \
         AND COALESCE(@idgen_origin = @@global.server_id, 1)) > 0";
 
+    const READ_ONLY: Option<&'static str> =
+        Some("SELECT '' FROM DUAL WHERE CONCAT(@@read_only) NOT IN ('0', 'OFF')");
+
     // Only a session has time limits, so the end of the transaction restores them.
     const BEGIN: &'static str = "SET @idgen_idle = @@session.wait_timeout, \
         @idgen_lock = @@session.innodb_lock_wait_timeout; \

@@ -11,7 +11,8 @@ use sqlx::{Connection as _, PgConnection, Postgres};
 use super::engine::{Backend, Batch, Engine, OtherTables, Row, Value, Whereabouts, results};
 use super::opening::Host;
 use super::schemas::{self, Schemas};
-use crate::client::{Fault, Pending};
+use crate::check::hosts::Hosts;
+use crate::client::{Answer, Fault, Pending};
 use crate::request;
 
 /// The host of an address.
@@ -36,6 +37,9 @@ impl Engine for Postgres {
         OR set_config('synchronous_commit', 'on', true) = 'on') \
         AND (current_setting('client_min_messages') <> 'error' \
         OR set_config('client_min_messages', 'warning', true) <> '')";
+
+    const READ_ONLY: Option<&'static str> =
+        Some("SELECT '' WHERE current_setting('transaction_read_only') = 'on'");
 
     // A setting of the session would reach other clients through a pooler.
     const BEGIN: &'static str = "BEGIN ISOLATION LEVEL READ COMMITTED; \
@@ -82,6 +86,10 @@ impl Engine for Postgres {
         Box::pin(
             async move { Ok(Schemas::read(connection, prefix, is_chosen).await?.conflict(prefix)) },
         )
+    }
+
+    fn hosts(address: Address) -> Answer<Hosts> {
+        Box::pin(super::hosts::ask(address))
     }
 
     fn whereabouts<'a>(

@@ -19,6 +19,7 @@ mod losses;
 mod network;
 #[cfg(unix)]
 mod outages;
+mod overload;
 #[cfg(unix)]
 mod read_only;
 #[cfg(unix)]

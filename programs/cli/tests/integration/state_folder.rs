@@ -63,3 +63,32 @@ fn an_unused_node_variable_and_a_relative_folder_get_a_warning() {
     assert_eq!(notes("IDGEN_STATE='~/ids'; idgen generate").matches("relative path").count(), 1);
     assert!(folder.path().join("~/ids/snowflake").is_dir());
 }
+
+#[cfg(target_os = "linux")]
+#[test]
+fn new_subfolders_are_shared_only_in_a_shared_folder() {
+    let folder = tempfile::tempdir().unwrap();
+    for (mode, expected) in [("2770", "2770\n"), ("0770", "700\n"), ("2750", "2700\n")] {
+        let line = format!(
+            "cd \"$IDGEN_STATE\"; umask 022; install -d -m {mode} {mode}
+            idgen sequence create orders --state {mode} >&2; stat -c %a {mode}/sequences.d"
+        );
+        assert_eq!(shell(folder.path(), &line).1, expected, "{mode}");
+    }
+    // A new state folder is private, wherever it is.
+    let line = "cd \"$IDGEN_STATE\"; idgen sequence create orders --state 2770/new >&2
+        stat -c %a 2770/new 2770/new/sequences.d";
+    assert_eq!(shell(folder.path(), line).1, "2700\n2700\n");
+}
+
+#[cfg(target_os = "linux")]
+#[test]
+fn a_private_folder_for_notes_is_refused_beside_a_shared_namespace() {
+    let folder = tempfile::tempdir().unwrap();
+    let run = |line: &str| shell(folder.path(), &format!("cd \"$IDGEN_STATE\"; {line}"));
+    let (code, _, errors) = run("install -d -m 2770 snowflake; idgen store range 0-31");
+    assert!(code == Some(1) && errors.contains("chmod g+rwxs"), "{errors}");
+    assert!(!folder.path().join("fleet.d").exists());
+    let (_, output, errors) = run("chmod g+rwxs .; idgen store range 0-31 >&2; stat -c %a fleet.d");
+    assert_eq!(output, "2770\n", "{errors}");
+}

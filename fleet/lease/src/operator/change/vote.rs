@@ -76,6 +76,7 @@ impl Vote {
             inherited_wait,
         };
         let configuration = proposal.configuration(&present).map_err(|why| refuse(&why))?;
+        store.check_successor(namespace)?;
         let lead = present.lead(configuration.window);
         let millis = u64::try_from(now.as_millis()).unwrap_or(0);
         let serial = millis.max(old.as_ref().map_or(0, |old| old.serial + 1));

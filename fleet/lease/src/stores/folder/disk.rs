@@ -8,11 +8,18 @@ use std::path::Path;
 /// A file system, real or simulated, in which the store creates and opens its folders.
 pub trait Disk: Send + Sync + fmt::Debug + 'static {
     /// Creates a folder and any missing parents, and makes them durable. Only their owner has
-    /// access.
+    /// access. But if the folder's parent has the setgid bit and its group may write, that group
+    /// may use the folder too.
     ///
     /// # Errors
     /// What the operating system reports.
     fn create_folder(&self, folder: &Path) -> io::Result<()>;
+
+    /// Whether other users use this subfolder, and a new one beside it would be closed to them.
+    #[doc(hidden)]
+    fn would_shut_out(&self, _subfolder: &Path) -> bool {
+        false
+    }
 
     /// Opens a folder.
     ///

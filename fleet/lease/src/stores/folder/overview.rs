@@ -6,7 +6,7 @@
 use core::ops::RangeInclusive;
 use core::time::Duration;
 use std::io;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use idgen_core::{Name, UnixTime};
 use serde::{Deserialize, Serialize};
@@ -23,6 +23,7 @@ use crate::rules::records::{Contents, Records};
 use crate::stores::host;
 use crate::stores::notes;
 use crate::stores::remote::{self, Node};
+use crate::text::shell::quoted;
 use crate::{Block, Realm, Store, StoreError};
 
 /// The subfolder for notes. No namespace has this name, because their names contain no dot.
@@ -45,6 +46,19 @@ impl<D: Disk> FileStore<D> {
     fn existing(&self, name: &str) -> Result<Vec<OpenFolder>, StoreError> {
         let opened = self.roots().map(|root| OpenFolder::open(&*self.disk, root.join(name)));
         opened.filter(|opened| !opened.as_ref().is_err_and(is_no_folder)).collect()
+    }
+
+    /// Fails if a new subfolder of `root` would be closed to other users of this namespace.
+    fn check_sharing(&self, root: &Path, namespace: Name) -> Result<(), StoreError> {
+        if !self.disk.would_shut_out(&root.join(namespace.as_str())) {
+            return Ok(());
+        }
+        let root = quoted(&root.display().to_string());
+        let why = format!(
+            "has other users in {namespace}, and a new private subfolder would stop their ids; \
+             first give a group of all users the folder: `chgrp GROUP {root} && chmod g+rwxs {root}`"
+        );
+        Err(StoreError::fleet(&self.place(), why))
     }
 
     /// The later of a note's copies. If one is damaged, the other suffices.
@@ -114,6 +128,16 @@ impl<D: Disk> Records for FileStore<D> {
     }
 
     fn replace_note(&self, key: &str, old: Option<&str>, new: &str) -> Result<bool, StoreError> {
+        // Every process reads the notes, so a private folder for them would stop all other users.
+        for root in self.roots() {
+            if OpenFolder::open(&*self.disk, root.join(NOTES)).is_err_and(|it| is_missing(&it)) {
+                let names = OpenFolder::open(&*self.disk, root.clone()).and_then(|it| it.names());
+                for name in names.unwrap_or_default().iter().filter_map(|it| Name::try_new(it).ok())
+                {
+                    self.check_sharing(root, name)?;
+                }
+            }
+        }
         let folders = self.roots().map(|root| OpenFolder::create(&*self.disk, root.join(NOTES)));
         let folders: Vec<_> = folders.collect::<Result<_, _>>()?;
         let _lock = folders[0].wait_for_lock("notes.lock", &*self.clock)?;
@@ -127,6 +151,10 @@ impl<D: Disk> Records for FileStore<D> {
             folder.put(&format!("{key}.new"), &format!("{key}.json"), &note, || Ok(()))?;
         }
         Ok(true)
+    }
+
+    fn check_successor(&self, namespace: Name) -> Result<(), StoreError> {
+        self.roots().try_for_each(|root| self.check_sharing(root, namespace))
     }
 
     fn namespaces(&self) -> Result<Vec<Name>, StoreError> {

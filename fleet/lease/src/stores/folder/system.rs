@@ -15,24 +15,38 @@ use super::open_record::OpenRecord;
 #[derive(Clone, Copy, Debug, Default)]
 pub struct SystemDisk;
 
-impl Disk for SystemDisk {
-    fn create_folder(&self, folder: &Path) -> io::Result<()> {
+impl SystemDisk {
+    /// Creates a folder and its missing parents. The parents are private, and so is the folder unless
+    /// `may_share`.
+    #[cfg_attr(not(unix), allow(unused_variables, reason = "only Unix has a mode to set"))]
+    fn create(self, folder: &Path, may_share: bool) -> io::Result<()> {
         if folder.is_dir() {
             return Ok(());
         }
         let parent = folder.parent().filter(|parent| !parent.as_os_str().is_empty());
         if let Some(parent) = parent {
-            self.create_folder(parent)?;
+            self.create(parent, false)?;
         }
-        #[cfg_attr(not(unix), expect(unused_mut, reason = "only Unix has a mode to set"))]
-        let mut builder = fs::DirBuilder::new();
         #[cfg(unix)]
-        std::os::unix::fs::DirBuilderExt::mode(&mut builder, 0o700);
-        match builder.create(folder) {
+        let created = super::sharing::create(folder, may_share);
+        #[cfg(not(unix))]
+        let created = fs::create_dir(folder);
+        match created {
             Err(error) if error.kind() == io::ErrorKind::AlreadyExists && folder.is_dir() => Ok(()),
             Err(error) => Err(error),
             Ok(()) => parent.map_or(Ok(()), |parent| self.open_folder(parent)?.sync()),
         }
+    }
+}
+
+impl Disk for SystemDisk {
+    fn create_folder(&self, folder: &Path) -> io::Result<()> {
+        self.create(folder, true)
+    }
+
+    #[cfg(unix)]
+    fn would_shut_out(&self, subfolder: &Path) -> bool {
+        super::sharing::would_shut_out(subfolder)
     }
 
     fn open_folder(&self, folder: &Path) -> io::Result<Box<dyn Folder>> {

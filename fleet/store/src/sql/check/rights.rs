@@ -80,7 +80,7 @@ impl<DB: Engine> Database<'_, DB> {
             "PostgreSQL" => {
                 self.value(&format!("COALESCE(CAST({right} AS text), 'nowhere')")).await
             }
-            _ => None,
+            _ => self.may_create_on_mysql(&missing[0]).await.map(|it| it.to_string()),
         };
         let flag = named.map(|schema| format!(" --schema {}", quoted(schema))).unwrap_or_default();
         match may_create.as_deref() {
@@ -96,6 +96,17 @@ impl<DB: Engine> Database<'_, DB> {
             None => Finding::unknown(TOPIC, fact, format!("if the user lacks CREATE, {remedy}")),
         }
         .running(format!("store sql{flag}"))
+    }
+
+    /// The server checks the rights when it prepares a statement.
+    async fn may_create_on_mysql(&mut self, table: &str) -> Option<bool> {
+        let sql = format!(
+            "PREPARE idgen_check FROM 'CREATE TABLE {table} (one int)'; DEALLOCATE PREPARE idgen_check"
+        );
+        match DB::rows(self.connection, &sql, &[]).await {
+            Ok(_) => Some(true),
+            Err(error) => error.as_database_error()?.message().contains("denied").then_some(false),
+        }
     }
 }
 

@@ -1,0 +1,121 @@
+//! Asks every host of an address, and finds out whether all of them lead to one store.
+//!
+//! Equal identifiers prove nothing: a promoted standby keeps its system identifier, and two default
+//! etcds have one cluster id. So each kind of server has a live probe, which changes no record.
+//!
+//! Invariant: only [`Relation::Separate`] makes a command refuse an address, and it needs evidence.
+
+use core::time::Duration;
+
+use futures_util::future::join_all;
+
+use super::Finding;
+use crate::client::Fault;
+
+const TOPIC: &str = "address";
+
+/// How long one host may take for one step of a probe.
+const STEP_WITHIN: Duration = Duration::from_secs(5);
+
+/// Neither server's records cover the windows and numbers of the other.
+const SEPARATE_REMEDY: &str = "stop all processes, and keep one of them in the address, or join \
+    them into one cluster; if processes have used both, then run `idgen store recover`";
+
+/// What the hosts of an address have answered. It is empty if there is only one.
+#[derive(Default)]
+pub(crate) struct Hosts {
+    /// Each host that has failed, with its error.
+    pub(crate) failed: Vec<(String, Fault)>,
+    /// The names of two hosts, and what they are to each other.
+    pairs: Vec<(String, Relation)>,
+}
+
+/// What two hosts that accept writes are to each other.
+pub(crate) enum Relation {
+    /// They are one server, or members of one cluster.
+    Shared,
+    /// Neither sees the other's writes. The text is the evidence.
+    Separate(&'static str),
+    /// They are Sentinels, and name different servers.
+    Disagreeing,
+    /// The probe has shown nothing. The text says why.
+    Unknown(&'static str),
+}
+
+impl Hosts {
+    /// Asks all hosts side by side. Returns the name and the answer of each that has answered.
+    pub(crate) async fn ask<T>(
+        &mut self,
+        questions: Vec<(String, impl Future<Output = Result<T, Fault>>)>,
+    ) -> Vec<(String, T)> {
+        let (names, questions): (Vec<_>, Vec<_>) = questions.into_iter().unzip();
+        let answers = join_all(questions.into_iter().map(in_time)).await;
+        let mut answered = Vec::new();
+        for (name, answer) in names.into_iter().zip(answers) {
+            match answer {
+                Ok(answer) => answered.push((name, answer)),
+                Err(fault) => self.failed.push((name, fault)),
+            }
+        }
+        answered
+    }
+
+    /// Runs the probe of two hosts, and notes its result.
+    pub(crate) async fn probe(
+        &mut self,
+        names: [&str; 2],
+        probe: impl Future<Output = Result<Relation, Fault>>,
+    ) {
+        let failed = Relation::Unknown("one of them has stopped answering");
+        self.note(names, in_time(probe).await.unwrap_or(failed));
+    }
+
+    pub(crate) fn note(&mut self, [one, other]: [&str; 2], relation: Relation) {
+        self.pairs.push((format!("{one} and {other}"), relation));
+    }
+
+    /// Says which two servers accept writes and do not share them, and what to do.
+    pub(crate) fn separation(&self) -> Option<(String, &'static str)> {
+        self.pairs.iter().find_map(|(names, relation)| match relation {
+            Relation::Separate(evidence) => Some((separate(names, evidence), SEPARATE_REMEDY)),
+            _ => None,
+        })
+    }
+
+    pub(crate) fn findings(self) -> Vec<Finding> {
+        let failed = self.failed.iter().map(|(name, fault)| {
+            let remedy = "bring that host back, or remove it from the address";
+            Finding::warning(TOPIC, format!("{name} cannot be used: {fault}"), remedy)
+        });
+        let pairs = self.pairs.iter().map(|(names, relation)| match relation {
+            Relation::Shared => Finding::ok(TOPIC, format!("{names} lead to one store")),
+            Relation::Separate(evidence) => {
+                Finding::fault(TOPIC, separate(names, evidence), SEPARATE_REMEDY)
+            }
+            Relation::Disagreeing => Finding::warning(
+                TOPIC,
+                format!("the Sentinels {names} name different primaries"),
+                "unless a failover is under way, let all Sentinels monitor the same server",
+            ),
+            Relation::Unknown(why) => Finding::unknown(
+                TOPIC,
+                format!("{names} may be separate servers: {why}"),
+                "make sure that they belong to one cluster",
+            ),
+        });
+        failed.chain(pairs).collect()
+    }
+}
+
+fn separate(names: &str, evidence: &str) -> String {
+    format!(
+        "{names} are separate servers that both accept writes, so ids and numbers can repeat: \
+         {evidence}"
+    )
+}
+
+async fn in_time<T>(step: impl Future<Output = Result<T, Fault>>) -> Result<T, Fault> {
+    let answer = tokio::time::timeout(STEP_WITHIN, step).await;
+    crate::request::note_answer();
+    answer.unwrap_or_else(|_| Err(format!("no answer within {STEP_WITHIN:?}").into()))
+}

@@ -1,0 +1,57 @@
+//! Judges the certificate of a shard to which a cluster has redirected.
+//!
+//! By default, a cluster redirects to IP addresses, while its certificates have the names of its hosts.
+//!
+//! Invariant: a certificate must pass the whole check for the IP address, or for a host that the user
+//! has written into the address. No name that a server has sent becomes an alias.
+
+use std::sync::Arc;
+
+use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
+use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
+use rustls::{DigitallySignedStruct, Error, SignatureScheme};
+
+/// A verifier that tries further names for a server that is reached by its IP address.
+#[derive(Debug)]
+pub(super) struct WithAliases {
+    pub(super) verifier: Arc<dyn ServerCertVerifier>,
+    pub(super) names: Vec<ServerName<'static>>,
+}
+
+impl ServerCertVerifier for WithAliases {
+    fn verify_server_cert(
+        &self,
+        own: &CertificateDer<'_>,
+        others: &[CertificateDer<'_>],
+        name: &ServerName<'_>,
+        ocsp: &[u8],
+        now: UnixTime,
+    ) -> Result<ServerCertVerified, Error> {
+        let verify =
+            |name: &ServerName<'_>| self.verifier.verify_server_cert(own, others, name, ocsp, now);
+        let aliases = if matches!(name, ServerName::IpAddress(_)) { &self.names[..] } else { &[] };
+        verify(name).or_else(|error| aliases.iter().find_map(|it| verify(it).ok()).ok_or(error))
+    }
+
+    fn verify_tls12_signature(
+        &self,
+        message: &[u8],
+        own: &CertificateDer<'_>,
+        signature: &DigitallySignedStruct,
+    ) -> Result<HandshakeSignatureValid, Error> {
+        self.verifier.verify_tls12_signature(message, own, signature)
+    }
+
+    fn verify_tls13_signature(
+        &self,
+        message: &[u8],
+        own: &CertificateDer<'_>,
+        signature: &DigitallySignedStruct,
+    ) -> Result<HandshakeSignatureValid, Error> {
+        self.verifier.verify_tls13_signature(message, own, signature)
+    }
+
+    fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
+        self.verifier.supported_verify_schemes()
+    }
+}

@@ -1,0 +1,61 @@
+//! Compares PostgreSQL's `synchronous_standby_names` with the standbys that are connected.
+
+use super::Database;
+use crate::check::Finding;
+use crate::sql::Engine;
+
+const TOPIC: &str = "replicas";
+
+impl<DB: Engine> Database<'_, DB> {
+    /// `count` standbys are connected. An ordinary role sees their names, but not their state.
+    pub(super) async fn synchronous_standbys(&mut self, count: &str, setting: &str) -> Finding {
+        let sql = "SELECT application_name FROM pg_stat_replication";
+        let rows = DB::rows(self.connection, sql, &[]).await.unwrap_or_default();
+        let connected: Option<Vec<_>> = rows.iter().map(|row| row.text(0)).collect();
+        match connected.filter(|names| !names.is_empty() && !are_enough(setting, names)) {
+            None => Finding::ok(TOPIC, format!("{count} connected; a write waits for {setting}")),
+            Some(names) => Finding::fault(
+                TOPIC,
+                format!("writes wait for {setting}, but only {} is connected", names.join(", ")),
+                "start the standby with that application_name in its primary_conninfo, or correct \
+                 synchronous_standby_names",
+            ),
+        }
+    }
+}
+
+/// The setting is a list of names, or `[FIRST | ANY] NUMBER (LIST)`.
+fn are_enough(setting: &str, connected: &[&str]) -> bool {
+    let numbered = setting.split_once('(').and_then(|(start, list)| {
+        let number = start.split_whitespace().last()?.parse().ok()?;
+        Some((number, list.trim_end().strip_suffix(')')?))
+    });
+    let (needed, list) = numbered.unwrap_or((1, setting));
+    let listed = Vec::from_iter(list.split(',').map(|name| name.trim().trim_matches('"')));
+    // A name with these characters is quoted in a way that this function does not read.
+    let is_listed = |name: &str| {
+        name.contains([',', '"'])
+            || listed.iter().any(|it| *it == "*" || it.eq_ignore_ascii_case(name))
+    };
+    connected.iter().filter(|name| is_listed(name)).count() >= needed
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_write_needs_as_many_of_the_named_standbys_as_the_setting_says() {
+        for (setting, expected) in [
+            ("*", true),
+            ("east", true),
+            ("north, \"West 1\"", true),
+            ("north", false),
+            ("ANY 2 (east, \"west 1\", north)", true),
+            ("FIRST 2 (east, north)", false),
+            ("3 (*)", false),
+        ] {
+            assert_eq!(are_enough(setting, &["east", "west 1"]), expected, "{setting}");
+        }
+    }
+}

@@ -1,0 +1,101 @@
+//! Finds out whether the hosts of an address form one ensemble. Every member of an ensemble can take
+//! over a session that another has begun.
+
+use core::time::Duration;
+use std::collections::BTreeMap;
+
+use zookeeper_client::{Error, SessionInfo};
+
+use super::connector;
+use crate::check::hosts::{Hosts, Relation};
+use crate::client::Fault;
+
+/// The session of a probe must outlast the probe.
+const SESSION_TIMEOUT: Duration = Duration::from_secs(20);
+
+/// The line of each member in a host's configuration, by its key. A standalone server has none.
+type Members = BTreeMap<String, String>;
+
+/// `list` has commas between the hosts.
+pub(super) async fn ask(list: &str) -> Hosts {
+    let mut hosts = Hosts::default();
+    let questions = Vec::from_iter(list.split(',').map(|host| (host.to_owned(), members(host))));
+    let answers = hosts.ask(questions).await;
+    let Some(((first, ours), others)) = answers.split_first() else { return hosts };
+    for (other, theirs) in others {
+        let probe = async {
+            let connector = connector()?.with_session_timeout(SESSION_TIMEOUT).with_detached();
+            let session = connector.connect(other).await?.into_session();
+            Ok(if end(first, session.clone()).await? {
+                Relation::Shared
+            } else if end(other, session).await? {
+                without_common_session(ours.as_ref(), theirs.as_ref())
+            } else {
+                Relation::Unknown("the session of the probe has expired")
+            })
+        };
+        hosts.probe([first, other], probe).await;
+    }
+    hosts
+}
+
+/// Returns `None` if the host hides its configuration.
+async fn members(host: &str) -> Result<Option<Members>, Fault> {
+    let session = connector()?.connect(host).await?;
+    let config = session.get_config().await.ok();
+    Ok(config.map(|(text, _)| parse(&String::from_utf8_lossy(&text))))
+}
+
+fn parse(config: &str) -> Members {
+    let lines = config.lines().filter(|line| line.starts_with("server."));
+    // The address for clients follows the semicolon, and only a host's own line needs it.
+    let pairs = lines.filter_map(|line| line.split(';').next()?.split_once('='));
+    pairs.map(|(key, address)| (key.into(), address.into())).collect()
+}
+
+/// Takes over a session on this host, and ends it. Returns whether the host knew it.
+async fn end(host: &str, session: SessionInfo) -> Result<bool, Fault> {
+    match connector()?.with_session(session).connect(host).await {
+        Err(Error::SessionExpired) => Ok(false),
+        taken => Ok(taken.map(|_| true)?),
+    }
+}
+
+/// With `localSessionsEnabled`, the members of one ensemble do not know each other's sessions either.
+fn without_common_session(one: Option<&Members>, other: Option<&Members>) -> Relation {
+    // In containers, each member often has this address for itself.
+    let is_wildcard = |address: &String| address.starts_with("0.0.0.0:");
+    let differ = |one: &Members, other: &Members| {
+        let mut addresses = one.values().zip(other.values());
+        !one.keys().eq(other.keys())
+            || addresses.any(|(a, b)| a != b && !is_wildcard(a) && !is_wildcard(b))
+    };
+    if one.into_iter().chain(other).any(Members::is_empty) {
+        Relation::Separate("one runs standalone, without server.N lines")
+    } else if one.zip(other).is_some_and(|(one, other)| differ(one, other)) {
+        Relation::Separate("their server.N lines differ, and they share no session")
+    } else {
+        Relation::Unknown("they share no session, as with localSessionsEnabled")
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_unknown_session_proves_separation_only_with_the_configurations() {
+        let ours = "server.1=a:1:2:participant;0.0.0.0:2181\nserver.2=b:1:2:participant\nversion=0";
+        for (theirs, is_separate) in [
+            (Some(""), true),
+            (Some("server.1=c:1:2:participant\nserver.2=d:1:2:participant"), true),
+            (Some("server.1=a:1:2:participant"), true),
+            (Some("server.1=a:1:2:participant\nserver.2=0.0.0.0:1:2:participant"), false),
+            (Some(ours), false),
+            (None, false),
+        ] {
+            let relation = without_common_session(Some(&parse(ours)), theirs.map(parse).as_ref());
+            assert_eq!(matches!(relation, Relation::Separate(_)), is_separate, "{theirs:?}");
+        }
+    }
+}

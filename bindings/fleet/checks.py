@@ -106,6 +106,9 @@ def mariadb() -> None:
         server.ask(f"SET GLOBAL {setting} = 1")
         with mistake(f"a primary with {setting}", user, f"because {setting} is on") as remedy:
             server.ask(part_of(remedy, "`(.*)`"))
+    server.ask("SET GLOBAL rpl_semi_sync_master_enabled = 1, rpl_semi_sync_master_timeout = 4294967295")
+    with mistake("no semi-synchronous replica", user, "none is connected.*turn semi-synchronous replication off"):
+        server.ask("SET GLOBAL rpl_semi_sync_master_enabled = 0")
     server.ask("ALTER USER app WITH MAX_USER_CONNECTIONS 1")
     occupy("first", user)
     with mistake("a limit on connections", user, "raise the user's max_user_connections"):

@@ -43,7 +43,8 @@ def outage() -> None:
 
     make_ids(13)
     store.back_up()
-    for come_back in (lambda: store.signal(signal.SIGCONT), store.restore):
+    ways_back: list[Callable[[], None]] = [lambda: store.signal(signal.SIGCONT), store.restore]
+    for come_back in ways_back:
         store.signal(signal.SIGSTOP)
         wait_until("the server uses the reserve", lambda: is_last("using the reserve"))
         make_ids(8)

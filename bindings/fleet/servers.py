@@ -92,7 +92,9 @@ class MariaDb(Process):
         self.port = free_port()
         folder = server_folder(name)
         flags = ["--no-defaults", f"--datadir={folder}/data", f"--tmpdir={folder}", "--innodb-log-file-size=8M"]
-        output_of(*AS_SERVER, "mariadb-install-db", *flags, "--auth-root-authentication-method=normal", "--skip-test-db")
+        output_of(
+            *AS_SERVER, "mariadb-install-db", *flags, "--auth-root-authentication-method=normal", "--skip-test-db"
+        )
         flags += ["--bind-address=127.0.0.1", f"--port={self.port}", "--socket=socket"]
         flags += ["--log-bin=log", "--log-slave-updates", f"--server-id={self.port}"]
         self.client = ["mariadb", "--no-defaults", "-h127.0.0.1", f"-P{self.port}", "-uroot", "-Ne"]

@@ -101,8 +101,8 @@ def switchover_of(store: str) -> Iterator[None]:
     recover = from_guide("idgen store recover --issued orders=N --none-missing --yes", N=max(runs)[1])
     operator.ok(*recover.split()[1:])
     recovered = int(operator.ok("sequence", "next", "orders"))
-    for server in (lender, without_lease):
-        wait_until("numbers come again", lambda: take(server) > recovered)
+    wait_until("numbers come again", lambda: take(lender) > recovered)
+    wait_until("numbers come from the process without a lease", lambda: take(without_lease) > recovered)
     assert all(one[1] < following[0] for one, following in pairwise(sorted(runs))), "a number came twice"
     for it in operator.check():
         levels = [LEVELS.index(old.level) for old in before if old.topic == it.topic]
@@ -185,7 +185,9 @@ def sentinels() -> None:
     wait_until("the Sentinels know all others", are_ready)
     assert "OK" in all_three[0].ask(from_guide("SENTINEL CKQUORUM NAME", NAME="ids"))
     servers.new.kill()
-    wait_until("a replica accepts writes", lambda: any("OK" in it.ask("SET a b") for it in (servers.old, servers.other)))
+    wait_until(
+        "a replica accepts writes", lambda: any("OK" in it.ask("SET a b") for it in (servers.old, servers.other))
+    )
     report("the Sentinels have failed over")
 
 

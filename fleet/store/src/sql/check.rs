@@ -218,7 +218,8 @@ impl<DB: Engine> Database<'_, DB> {
             return Finding::ok("replicas", "none, because the binary log is off");
         }
         let sql = "SHOW GLOBAL STATUS WHERE variable_name IN \
-            ('Slaves_connected', 'Rpl_semi_sync_master_status', 'Rpl_semi_sync_source_status')";
+            ('Slaves_connected', 'Rpl_semi_sync_master_status', 'Rpl_semi_sync_source_status', \
+            'Rpl_semi_sync_master_clients', 'Rpl_semi_sync_source_clients')";
         let rows = DB::rows(self.connection, sql, &[]).await.unwrap_or_default();
         let status = |end: &str| {
             rows.iter().find(|row| row.text(0).is_some_and(|it| it.ends_with(end)))?.text(1)
@@ -238,10 +239,14 @@ impl<DB: Engine> Database<'_, DB> {
         };
         let timeout = setting("_timeout").and_then(|it| it.parse::<u64>().ok()).unwrap_or(0);
         let timeout = if setting("_wait_no_") == Some("OFF") { 0 } else { timeout };
+        let waits = status("status") == Some("ON") && timeout >= ENDLESS_MILLIS;
         match count {
-            _ if status("status") == Some("ON") && timeout >= ENDLESS_MILLIS => {
-                Finding::ok("replicas", "a write waits for a semi-synchronous replica")
-            }
+            _ if waits && status("clients") == Some("0") => Finding::fault(
+                "replicas",
+                "writes wait for a semi-synchronous replica, and none is connected",
+                "start such a replica, or turn semi-synchronous replication off",
+            ),
+            _ if waits => Finding::ok("replicas", "a write waits for a semi-synchronous replica"),
             _ if setting("_enabled") == Some("ON") => {
                 durability.lags(remedy);
                 let fact = format!("replication turns asynchronous after {timeout} ms; {SPLIT}");

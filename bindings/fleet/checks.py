@@ -48,7 +48,7 @@ def idle_connections(port: int, count: int) -> Iterator[None]:
 def occupy(name: str, user: User) -> Process:
     """Starts a process that keeps one connection to the store."""
     server = Process(name, ["idgen", "serve", "--listen", "0", "--store", user.place])
-    wait_until("the server runs", lambda: "listening on" in server.log.read_text())
+    wait_until("the server runs", lambda: "INFO ready" in server.log.read_text())
     return server
 
 
@@ -135,7 +135,7 @@ def grant_on_redis(servers: list[Redis], remedy: str) -> None:
 
 
 def only_advised_rights(servers: list[Redis], user: User) -> None:
-    tell(servers, f"ACL SETUSER app on >{PASSWORD} +info")
+    tell(servers, f"ACL SETUSER app on >{PASSWORD} +info +select")
     with mistake("only the advised rights", user, "give the user") as remedy:
         grant_on_redis(servers, remedy)
         user.set_up()
@@ -408,7 +408,7 @@ def users() -> None:
     subprocess.run(remedy.replace("GROUP", group), shell=True, check=True)
 
     silent = Process("silent", [*second.program, "serve", "--listen", "0", "--state", str(folder)])
-    wait_until("the server runs", lambda: "listening on" in silent.log.read_text())
+    wait_until("the server runs", lambda: "INFO ready" in silent.log.read_text())
     silent.signal(signal.SIGSTOP)
     assert "nothing has changed" in first.run(*propose).stderr
     silent.kill()

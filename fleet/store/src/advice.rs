@@ -135,6 +135,10 @@ const ADVICE: &[(&[&str], &str)] = &[
 
 const UNREACHED: &str = "check the server and the network";
 
+/// At its limit, Redis closes a connection before the client has read the reason.
+const CLOSED_BY_REDIS: &str = "check the server and the network; if Redis closes each new \
+    connection at once, raise maxclients";
+
 /// These three send the operator to the check, which must say more: see [`Advised::remedy`].
 const RIGHTS: &str = "give the user the rights that `idgen store check` lists";
 const REFUSED: &str = "the server has refused the request; see `idgen store check`";
@@ -152,6 +156,11 @@ fn for_failure(text: &str) -> &'static str {
     let text = text.to_lowercase();
     let matches = |(phrases, _): &&(&[&str], _)| phrases.iter().any(|phrase| text.contains(phrase));
     ADVICE.iter().find(matches).map_or(UNREACHED, |(_, advice)| advice)
+}
+
+fn is_closed(text: &str) -> bool {
+    let text = text.to_lowercase();
+    ["broken pipe", "connection reset", "end of file"].iter().any(|phrase| text.contains(phrase))
 }
 
 /// What the user of this address must be allowed to do.
@@ -201,7 +210,10 @@ pub(crate) struct Advised {
 impl Advised {
     /// `text` is the error as the library has reported it, and `fault` the same without a password.
     pub(crate) fn new(text: &str, fault: Fault, address: &Address) -> Self {
-        let advice = for_failure(text);
+        let advice = match for_failure(text) {
+            UNREACHED if address.kind() == Some(Kind::Redis) && is_closed(text) => CLOSED_BY_REDIS,
+            advice => advice,
+        };
         let remedy = match advice {
             RIGHTS => rights(address),
             REFUSED => "remove the cause that the server names; its log may say more".into(),

@@ -3,7 +3,11 @@
 
 use core::time::Duration;
 use std::collections::BTreeMap;
+use std::io;
 
+use idgen_connect::with_port;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::TcpStream;
 use zookeeper_client::{Error, SessionInfo};
 
 use super::connector;
@@ -13,13 +17,23 @@ use crate::client::Fault;
 /// The session of a probe must outlast the probe.
 const SESSION_TIMEOUT: Duration = Duration::from_secs(20);
 
-/// The line of each member in a host's configuration, by its key. A standalone server has none.
+/// In bytes.
+const LONGEST_STATUS: u64 = 4_096;
+
+/// The line of each member in a host's configuration, by its key.
 type Members = BTreeMap<String, String>;
+
+/// What a host says about itself.
+struct Description {
+    is_standalone: bool,
+    /// An empty list proves nothing. A leader shows it if its snapshot is older than its ensemble.
+    members: Members,
+}
 
 /// `list` has commas between the hosts.
 pub(super) async fn ask(list: &str) -> Hosts {
     let mut hosts = Hosts::default();
-    let questions = Vec::from_iter(list.split(',').map(|host| (host.to_owned(), members(host))));
+    let questions = Vec::from_iter(list.split(',').map(|host| (host.to_owned(), describe(host))));
     let answers = hosts.ask(questions).await;
     let Some(((first, ours), others)) = answers.split_first() else { return hosts };
     for (other, theirs) in others {
@@ -29,7 +43,7 @@ pub(super) async fn ask(list: &str) -> Hosts {
             Ok(if end(first, session.clone()).await? {
                 Relation::Shared
             } else if end(other, session).await? {
-                without_common_session(ours.as_ref(), theirs.as_ref())
+                without_common_session(ours, theirs)
             } else {
                 Relation::Unknown("the session of the probe has expired")
             })
@@ -39,11 +53,20 @@ pub(super) async fn ask(list: &str) -> Hosts {
     hosts
 }
 
-/// Returns `None` if the host hides its configuration.
-async fn members(host: &str) -> Result<Option<Members>, Fault> {
+async fn describe(host: &str) -> Result<Description, Fault> {
     let session = connector()?.connect(host).await?;
-    let config = session.get_config().await.ok();
-    Ok(config.map(|(text, _)| parse(&String::from_utf8_lossy(&text))))
+    let config = session.get_config().await;
+    let config = config.map(|(text, _)| text).unwrap_or_default();
+    let is_standalone = status(host).await.is_ok_and(|it| it.contains("Mode: standalone"));
+    Ok(Description { is_standalone, members: parse(&String::from_utf8_lossy(&config)) })
+}
+
+/// Sends `srvr`, the one command of four letters that every server allows.
+async fn status(host: &str) -> io::Result<String> {
+    let mut stream = TcpStream::connect(with_port(host, 2_181)).await?;
+    stream.write_all(b"srvr").await?;
+    let mut status = String::new();
+    stream.take(LONGEST_STATUS).read_to_string(&mut status).await.map(|_| status)
 }
 
 fn parse(config: &str) -> Members {
@@ -62,7 +85,7 @@ async fn end(host: &str, session: SessionInfo) -> Result<bool, Fault> {
 }
 
 /// With `localSessionsEnabled`, the members of one ensemble do not know each other's sessions either.
-fn without_common_session(one: Option<&Members>, other: Option<&Members>) -> Relation {
+fn without_common_session(one: &Description, other: &Description) -> Relation {
     // In containers, each member often has this address for itself.
     let is_wildcard = |address: &String| address.starts_with("0.0.0.0:");
     let differ = |one: &Members, other: &Members| {
@@ -70,9 +93,12 @@ fn without_common_session(one: Option<&Members>, other: Option<&Members>) -> Rel
         !one.keys().eq(other.keys())
             || addresses.any(|(a, b)| a != b && !is_wildcard(a) && !is_wildcard(b))
     };
-    if one.into_iter().chain(other).any(Members::is_empty) {
+    if one.is_standalone || other.is_standalone {
         Relation::Separate("one runs standalone, without server.N lines")
-    } else if one.zip(other).is_some_and(|(one, other)| differ(one, other)) {
+    } else if !one.members.is_empty()
+        && !other.members.is_empty()
+        && differ(&one.members, &other.members)
+    {
         Relation::Separate("their server.N lines differ, and they share no session")
     } else {
         Relation::Unknown("they share no session, as with localSessionsEnabled")
@@ -86,16 +112,16 @@ mod tests {
     #[test]
     fn an_unknown_session_proves_separation_only_with_the_configurations() {
         let ours = "server.1=a:1:2:participant;0.0.0.0:2181\nserver.2=b:1:2:participant\nversion=0";
+        let member = |config| Description { is_standalone: false, members: parse(config) };
         for (theirs, is_separate) in [
-            (Some(""), true),
-            (Some("server.1=c:1:2:participant\nserver.2=d:1:2:participant"), true),
-            (Some("server.1=a:1:2:participant"), true),
-            (Some("server.1=a:1:2:participant\nserver.2=0.0.0.0:1:2:participant"), false),
-            (Some(ours), false),
-            (None, false),
+            ("server.1=c:1:2:participant\nserver.2=d:1:2:participant", true),
+            ("server.1=a:1:2:participant", true),
+            ("server.1=a:1:2:participant\nserver.2=0.0.0.0:1:2:participant", false),
+            (ours, false),
+            ("", false),
         ] {
-            let relation = without_common_session(Some(&parse(ours)), theirs.map(parse).as_ref());
-            assert_eq!(matches!(relation, Relation::Separate(_)), is_separate, "{theirs:?}");
+            let relation = without_common_session(&member(ours), &member(theirs));
+            assert_eq!(matches!(relation, Relation::Separate(_)), is_separate, "{theirs}");
         }
     }
 }

@@ -52,7 +52,8 @@ class Postgres:
             source = f"{primary.conninfo()} application_name={name}"
             output_of(*AS_SERVER, "pg_basebackup", "-D", str(self.data), "-d", source, "-R", "-c", "fast", "--no-sync")
         else:
-            login = ["-U", "admin", "--auth-local=trust", "--auth-host=scram-sha-256"]
+            # SCRAM takes long in a debug build of the client.
+            login = ["-U", "admin", "--auth-local=trust", "--auth-host=password"]
             output_of(*AS_SERVER, "initdb", "-D", str(self.data), *login, "--no-sync")
         self.start()
         stop = [*AS_SERVER, "pg_ctl", "-D", str(self.data), "stop", "-m", "immediate"]

@@ -85,6 +85,9 @@ pub(crate) const VIEWS: &str = "views";
 /// No client takes numbers from the old key's sequence, and writes them as new ids.
 pub(crate) const SEQUENCE: &str = "sequence";
 
+/// The tables of a widening still had their triggers when their copies replaced them.
+pub(crate) const TRIGGERS: &str = "triggers";
+
 /// Findings and checks that cannot be accepted.
 pub(crate) const FIRM: [&str; 6] = [DEPENDENTS, DEFAULTS, OPERATORS, DOMAINS, ROOM, RIGHTS];
 
@@ -120,6 +123,7 @@ impl Check {
         KEY_DEFAULT,
         VIEWS,
         LOCKED,
+        TRIGGERS,
     ];
 
     /// The first twelve of [`ACCEPTABLE`](Self::ACCEPTABLE). This array cannot grow, because its

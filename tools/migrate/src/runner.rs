@@ -88,17 +88,20 @@ async fn check_no_conflicts(session: &mut Session, step: &Step) -> Result<(), Er
 }
 
 /// Runs the query `step.guard`, and fails if the step would destroy an object that is not in the
-/// plan.
+/// plan, or would lose writes.
 async fn check_nothing_lost(session: &mut Session, step: &Step) -> Result<(), Error> {
     let Some(query) = &step.guard else { return Ok(()) };
-    let lost = session.texts(query).await?;
-    if lost.is_empty() {
+    let rows = session.rows(query, &[]).await?;
+    if let Some((what, advice)) = rows.iter().find_map(|row| row.optional(0).zip(row.optional(1))) {
+        return Err(Error::Schema(format!("{what}: {advice}")));
+    }
+    if rows.is_empty() {
         return Ok(());
     }
     Err(Error::Schema(format!(
         "{} would be lost: correct or remove it, or roll back to planned and plan again, which \
          destroys any new ids",
-        lost.join(", ")
+        Vec::from_iter(rows.iter().filter_map(|row| row.optional(0))).join(", ")
     )))
 }
 
@@ -198,6 +201,7 @@ async fn attempt_inside(
     options: &Options,
 ) -> Result<(), Error> {
     if !step.transaction {
+        check_nothing_lost(session, step).await?;
         return statements(session, step, options).await;
     }
     session.run(session.sql().facts().begin).await?;

@@ -18,7 +18,7 @@ pub(super) struct Rename {
     #[arg(short, long)]
     yes: bool,
     /// Continue although this check fails; may be given several times
-    #[arg(long, value_name = "CHECK", value_parser = PossibleValuesParser::new(["instances", "readers"]))]
+    #[arg(long, value_name = "CHECK", value_parser = PossibleValuesParser::new(["instances", "readers", "locked"]))]
     accept: Vec<String>,
 }
 

@@ -20,7 +20,7 @@ mod worker;
 pub use lag::Lag;
 pub(crate) use lag::worst_lag;
 pub(crate) use planning::plan_key;
-pub(crate) use snapshots::wait_for_exchange;
+pub(crate) use snapshots::{RENEWED, wait_for_exchange};
 pub(crate) use statements::{fill_reference, to_fill, to_plan};
 
 use std::collections::VecDeque;
@@ -34,11 +34,11 @@ use crate::check::{Check, MISSING};
 use crate::engine::{and_refers, dialect};
 use crate::options::Options;
 use crate::plural;
-use crate::schema::Plan;
+use crate::schema::{Plan, Property};
 use crate::session::{Address, Session};
 use crate::store::{self, Chunk, State};
 use crate::target::Lanes;
-use crate::{Error, fnv};
+use crate::{Error, fnv, runner};
 
 /// The interval between keep-alive queries on the operator's session while the workers run. Without
 /// these queries, the server could close the session as idle.
@@ -125,6 +125,10 @@ pub(crate) async fn fill(
         options.pass("pass planned")?;
         run(session, address, state, number, options).await?;
         if !copies(plan, number) {
+            if plan.has(Property::UnplannedRows) {
+                let steps = plan.method().complete_keys(plan, state.phase)?;
+                runner::carry_out(session, &steps, options).await?;
+            }
             // The keys are filled, but a transaction that is already open may not see their new ids
             // yet. Such a transaction could still write a reference without a new id. Wait for all
             // of them to end before filling the references.

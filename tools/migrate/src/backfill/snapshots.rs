@@ -6,7 +6,10 @@ use std::time::Duration;
 use crate::Error;
 use crate::options::Options;
 use crate::session::{Session, Value};
-use crate::store::State;
+use crate::store::{self, State};
+
+/// The event in the audit trail after an adoption has repaired the copies of a widening.
+pub(crate) const RENEWED: &str = "restored the triggers and the copies";
 
 /// The interval at which the open transactions are polled. InnoDB renews its list of them only
 /// after 100 ms without a reader.
@@ -29,7 +32,10 @@ pub(crate) async fn wait_for_exchange(
     let Some(copies) = state.plan.table_copies().filter(|_| !state.is_contracting()) else {
         return Ok(());
     };
-    match wait(session, copies.older_snapshots(), state.steps_millis.1.into(), options).await {
+    let trail = store::trail(session, &state.plan.name).await?;
+    let renewed = trail.iter().filter(|entry| entry.event == RENEWED).map(|entry| entry.at_millis);
+    let complete = renewed.fold(state.steps_millis.1, i64::max);
+    match wait(session, copies.older_snapshots(), complete.into(), options).await {
         // The user lacks the privilege PROCESS, and the plan has warned of that.
         Err(error) if error.has_code(&["1227"]) => Ok(()),
         waited => waited,

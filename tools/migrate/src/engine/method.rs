@@ -1,6 +1,7 @@
 //! How one engine carries out one kind of migration: new ids, or a wider key.
 
 use super::adopting::Adopting;
+use super::expected::Expected;
 use super::reader::{Answer, Dependents};
 use super::step::Step;
 use super::table_copies::TableCopies;
@@ -8,6 +9,10 @@ use crate::schema::{Breakage, Carrier, Catalog, Column, Finding, Index, Plan, Re
 use crate::session::Session;
 use crate::target::Lanes;
 use crate::{Error, Phase};
+
+/// The title of the step of [`Method::complete_keys`].
+pub(super) const COMPLETING_KEYS: &str =
+    "give ids to the rows that were inserted without a trigger";
 
 /// The findings and the steps of one kind of migration on one engine. [`Plan::method`] chooses it.
 pub(crate) trait Method: Sync {
@@ -39,6 +44,16 @@ pub(crate) trait Method: Sync {
         Box::pin(async { Ok(Vec::new()) })
     }
 
+    /// Like `find_new_locks`, for the steps that give the new columns the old names.
+    fn find_locks_to_rename<'a>(
+        &self,
+        _session: &'a mut Session,
+        _plan: &'a Plan,
+        _table: usize,
+    ) -> Answer<'a, Vec<Finding>> {
+        Box::pin(async { Ok(Vec::new()) })
+    }
+
     /// Lists the app's objects that depend on the old columns.
     fn dependents<'a>(&self, session: &'a mut Session, plan: &'a Plan) -> Answer<'a, Dependents>;
 
@@ -60,9 +75,16 @@ pub(crate) trait Method: Sync {
     }
 
     /// Returns the steps that give triggers to all tables that still have old ids, when an
-    /// interrupted last phase goes on. Releases up to `5182362f` dropped the triggers first.
+    /// interrupted last phase goes on. The app may have dropped some meanwhile, and releases up to
+    /// `5182362f` dropped them first.
     fn restore_triggers(&self, _plan: &Plan, _lanes: &Lanes) -> Result<Vec<Step>, Error> {
         Ok(Vec::new())
+    }
+
+    /// Returns a query that yields 1 if an interrupted last phase has changed nothing, and should
+    /// begin again with its whole gate.
+    fn has_dropped_nothing(&self, _plan: &Plan) -> Option<String> {
+        None
     }
 
     /// Returns steps that make the server reload the migration's triggers, by recreating them.
@@ -96,10 +118,23 @@ pub(crate) trait Method: Sync {
         Vec::new()
     }
 
-    /// Returns a query that lists the names of triggers, and for each carrier the name that must be among
-    /// them. `None` if the migration cannot restore its triggers.
-    fn expected_triggers(&self, _plan: &Plan) -> Option<(String, Vec<String>)> {
+    /// The default that marks a new id as left out, if the engine needs one.
+    fn blank(&self, _plan: &Plan) -> Option<String> {
         None
+    }
+
+    /// Lists the triggers that exist all the way from the first of these phases to the second.
+    fn expected_triggers(&self, plan: &Plan, phases: [Phase; 2]) -> Vec<Expected>;
+
+    /// Returns the steps that give the key's rows the ids that their triggers would have given them.
+    fn complete_keys(&self, _plan: &Plan, _phase: Phase) -> Result<Vec<Step>, Error> {
+        Ok(Vec::new())
+    }
+
+    /// For a widening, returns the steps that create its columns and triggers again. They also repair
+    /// the copies of whole tables.
+    fn renew_widening(&self, _plan: &Plan, _phase: Phase) -> Result<Vec<Step>, Error> {
+        Ok(Vec::new())
     }
 
     /// Without [`adopting`](Self::adopting), returns the one transaction that creates the missing new

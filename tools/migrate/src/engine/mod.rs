@@ -13,6 +13,7 @@ mod bounds;
 mod cascade_order;
 mod conditions;
 mod dialect;
+pub(crate) mod expected;
 mod fired;
 mod ids;
 pub(crate) mod lookup;
@@ -20,6 +21,7 @@ pub(crate) mod mapping;
 #[cfg(feature = "mysql")]
 mod mariadb;
 mod method;
+mod mismatch;
 mod numbers;
 mod on_update;
 #[cfg(feature = "postgres")]
@@ -41,9 +43,10 @@ pub(crate) use conditions::{and_refers, passes, type_constant};
 pub(crate) use dialect::{Dialect, Facts, Link};
 pub(crate) use ids::made_by_trigger;
 use method::Method;
+pub(crate) use mismatch::Mismatch;
 pub(crate) use numbers::Grant;
 pub(crate) use programs::column_counts;
-pub(crate) use reader::{RECREATED, SAFEGUARD};
+pub(crate) use reader::{OUTDATED, RECREATED, SAFEGUARD};
 pub(crate) use rehearsing::{Blocking, statements};
 pub(crate) use shape::{Twin, in_old_names, original_shape};
 pub(crate) use side::Side;

@@ -16,6 +16,10 @@ pub(crate) const SAFEGUARD: &str = "safeguard";
 /// closes no gate.
 pub(crate) const RECREATED: &str = "recreated";
 
+/// Marks an object among `Method::dependents` that goes on holding old ids. The check `lost` reports
+/// it. Its description includes the way out.
+pub(crate) const OUTDATED: &str = "outdated";
+
 /// The app's objects that depend on the old columns. Each item is a pair: the name of the migration
 /// check that reports the object, and a description of the object.
 pub(crate) type Dependents = Vec<(String, String)>;
@@ -51,6 +55,17 @@ pub(crate) trait Reader {
     /// can check it under their locks: see [`Property::Digest`](crate::schema::Property::Digest).
     fn schema_digest(&self, _plan: &Plan) -> Option<String> {
         None
+    }
+
+    /// Like `schema_digest`, for the migration's triggers. The digest also changes if a trigger is
+    /// disabled and then enabled again.
+    fn trigger_digest(&self, _plan: &Plan) -> Option<String> {
+        None
+    }
+
+    /// Whether a trigger of this name exists, but this user may not see it.
+    fn hides_trigger<'a>(&self, _session: &'a mut Session, _name: &'a str) -> Answer<'a, bool> {
+        Box::pin(async { Ok(false) })
     }
 
     /// Describes the app's triggers that would miss or misread an UPDATE that sets only new ids.

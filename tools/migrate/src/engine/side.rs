@@ -10,6 +10,13 @@ pub(crate) enum Side {
 }
 
 impl Side {
+    pub(crate) fn other(self) -> Self {
+        match self {
+            Self::Old => Self::New,
+            Self::New => Self::Old,
+        }
+    }
+
     /// The name of a carrier's column on this side.
     pub(super) fn column(self, carrier: &Carrier) -> &str {
         match self {

@@ -27,8 +27,9 @@ pub struct Step {
     /// transaction fails.
     pub frame: Option<(String, String)>,
     /// A safety check: a query that lists anything that the step would destroy by accident, such as
-    /// an index that was added after the plan was made. The query runs in the step's transaction,
-    /// and the step fails if it returns any row.
+    /// an index that was added after the plan was made. The query runs before the statements of each
+    /// attempt, in the step's transaction or frame. The step fails if it returns any row. If a row has
+    /// a second field, that is the advice.
     #[serde(skip)]
     pub guard: Option<String>,
     /// A query that yields 1 if the step is done already.

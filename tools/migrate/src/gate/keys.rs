@@ -4,7 +4,8 @@ use crate::check::{Check, DEPENDENTS, SEQUENCE};
 use crate::engine::{dialect, made_by_trigger};
 use crate::schema::{Kind, Plan, Property};
 use crate::session::Session;
-use crate::survey::sharing;
+use crate::store::State;
+use crate::survey::{conflict, sharing};
 use crate::target::Target;
 use crate::{Error, Phase, plural};
 
@@ -63,4 +64,13 @@ pub(super) async fn unfilled_sharers(
         Check::new(DEPENDENTS, false, found)
     });
     Ok(each.collect())
+}
+
+/// Returns a failed check if another migration has begun to change tables that only one of the two may
+/// use. Earlier releases have let both migrations start.
+pub(super) async fn rival(session: &mut Session, plan: &Plan) -> Result<Option<Check>, Error> {
+    let mut others = sharing::others(session, &plan.name).await?;
+    others.retain(State::has_begun);
+    let conflict = conflict::over_copies(plan, &others);
+    Ok(conflict.map(|(_, error)| Check::new(DEPENDENTS, false, error.to_string())))
 }

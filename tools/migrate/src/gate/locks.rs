@@ -2,7 +2,7 @@
 
 use crate::check::{Check, LOCKED};
 use crate::options::Options;
-use crate::schema::{Plan, Property};
+use crate::schema::{Finding, Plan, Property};
 use crate::session::Session;
 use crate::store::State;
 use crate::{Error, Phase};
@@ -12,6 +12,7 @@ use crate::{Error, Phase};
 pub(crate) fn altered_tables(State { plan, under_way, .. }: &State, phase: Phase) -> Vec<usize> {
     let is_altered = |table: &usize| match phase {
         Phase::Expanded | Phase::Contracted => true,
+        Phase::Constrained if plan.table_copies().is_some() => true,
         Phase::Constrained | Phase::Swapped if under_way.is_some() => true,
         Phase::Constrained => plan.carriers_of(*table).any(|it| !it.column.nullable),
         Phase::Swapped => plan.primaries().any(|it| it.table == *table),
@@ -31,11 +32,35 @@ pub(crate) async fn checks(
 ) -> Result<Vec<Check>, Error> {
     let mut checks = Vec::new();
     for &table in tables {
-        for finding in plan.method().find_new_locks(session, plan, table, phase).await? {
-            let check = Check::new(LOCKED, false, finding.what);
-            plan.set(Property::Locked(table), !super::verdict::is_closed(&check, options));
-            checks.push(check);
-        }
+        let findings = plan.method().find_new_locks(session, plan, table, phase).await?;
+        checks.extend(followed(plan, table, findings, options));
     }
     Ok(checks)
+}
+
+/// Like `checks`, before the new columns get the old names.
+pub(crate) async fn to_rename(
+    session: &mut Session,
+    plan: &mut Plan,
+    options: &Options,
+) -> Result<Vec<Check>, Error> {
+    let mut checks = Vec::new();
+    for table in 0..plan.tables.len() {
+        let findings = plan.method().find_locks_to_rename(session, plan, table).await?;
+        checks.extend(followed(plan, table, findings, options));
+    }
+    Ok(checks)
+}
+
+fn followed(
+    plan: &mut Plan,
+    table: usize,
+    findings: Vec<Finding>,
+    options: &Options,
+) -> Vec<Check> {
+    let checks = Vec::from_iter(findings.into_iter().map(|it| Check::new(LOCKED, false, it.what)));
+    if let Some(check) = checks.first() {
+        plan.set(Property::Locked(table), !super::verdict::is_closed(check, options));
+    }
+    checks
 }

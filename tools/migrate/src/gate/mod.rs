@@ -7,6 +7,7 @@ pub(crate) mod locks;
 mod needed;
 mod objects;
 pub(crate) mod schema;
+pub(crate) mod triggers;
 mod verdict;
 pub(crate) mod views;
 
@@ -16,7 +17,7 @@ pub(crate) use verdict::{accepted, check_accepted_names, is_closed, pass, requir
 
 use idgen_core::UnixTime;
 
-use crate::backfill::{copies, missing, missing_ids_check};
+use crate::backfill::{self, copies, missing, missing_ids_check};
 use crate::check::{
     Check, DEPENDENTS, DUPLICATES, KEY_DEFAULT, MISSING, OLD_WRITERS, ON_UPDATE, REFERENCES,
     SCHEMA, SHADOW, UNLINKED,
@@ -84,7 +85,10 @@ async fn others_before(
         checks.extend(keys::own_numbers(session, &state.plan).await?);
     }
     match to {
-        Phase::Expanded => checks.push(objects::column_counts(session, &state.plan).await?),
+        Phase::Expanded => {
+            checks.push(objects::column_counts(session, &state.plan).await?);
+            checks.extend(keys::rival(session, &state.plan).await?);
+        }
         Phase::DualWrite => checks.push(apps::fence(session, state, options).await?),
         Phase::Swapped => {
             checks.push(shadow_reads(session, state).await?);
@@ -102,6 +106,8 @@ async fn others_before(
                 checks.push(old_writers(session, state, options).await?);
                 checks.extend(key_default(session, &state.plan).await?);
             }
+            checks.extend(triggers::before_the_end(session, state, options).await?);
+            checks.extend(triggers::after_exchange(session, &state.plan).await?);
             checks.extend(keys::unfilled_sharers(session, &state.plan).await?);
             checks.extend(objects::dependents(session, &state.plan).await?);
         }
@@ -168,6 +174,8 @@ pub(crate) async fn rows(
             let mut found = format!("{count} of {} {has} {fault}", found.column);
             if mismatched > 0 && state.is_contracting() {
                 found += UNWATCHED_ADVICE;
+            } else if mismatched > 0 {
+                found += &advice_on_mismatch(&state.plan);
             }
             checks.push(Check::new(REFERENCES, mismatched == 0, found));
         }
@@ -192,9 +200,21 @@ const UNWATCHED_ADVICE: &str = "; clients wrote while the last phase was interru
     may be the later one: where a client wrote the old id, correct the new id; the other rows keep \
     their new id";
 
+/// Ends the text about rows whose two ids disagree.
+pub(crate) fn advice_on_mismatch(plan: &Plan) -> String {
+    let adopt = schema::adopt_command(plan);
+    match plan.widens() {
+        true => format!(": repair that with {adopt}"),
+        false => format!(": if clients have bypassed the triggers, repair that with {adopt}"),
+    }
+}
+
 /// Checks that the backfill's updates will fire none of the app's triggers, except for those that
 /// the operator accepted with the plan.
-async fn backfill_fires_no_trigger(session: &mut Session, plan: &Plan) -> Result<Check, Error> {
+pub(crate) async fn backfill_fires_no_trigger(
+    session: &mut Session,
+    plan: &Plan,
+) -> Result<Check, Error> {
     let fired = plan.fired(session).await?.into_iter();
     let added: Vec<_> =
         fired.filter(|it| !plan.stops_at(ON_UPDATE, &it.trigger)).map(|it| it.what).collect();
@@ -255,6 +275,12 @@ async fn rows_have_new_ids(
     number: usize,
 ) -> Result<Check, Error> {
     let missing = missing(session, &state.plan, number).await?;
+    // Only a rollback comes this far without its triggers, and it cannot go on to the backfill.
+    if missing > 0 && !survey::triggers::lacking_now(session, state).await?.is_empty() {
+        let column = backfill::title(&state.plan, number);
+        let found = format!("{column} is missing in {}", plural::rows(missing));
+        return Ok(Check::new(MISSING, false, found + &advice_on_mismatch(&state.plan)));
+    }
     let advice = "roll back to backfilling, and advance: the backfill then fills these rows too";
     Ok(missing_ids_check(&state.plan, number, missing, advice))
 }

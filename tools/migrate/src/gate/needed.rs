@@ -54,10 +54,9 @@ fn columns(state: &State, to: Option<Phase>) -> Vec<(usize, String)> {
     if state.is_contracting() {
         return columns;
     }
-    // An adoption restores new columns, but not in a widening or between two phases.
-    let needs_new = state.has_new_ids()
-        && plan.table_copies().is_none()
-        && (plan.widens() || state.under_way.is_some());
+    // An adoption restores new columns, but not between two phases.
+    let needs_new =
+        state.has_new_ids() && plan.table_copies().is_none() && state.under_way.is_some();
     for carrier in &plan.carriers {
         columns.push((carrier.table, carrier.column.name.clone()));
         columns.extend(needs_new.then(|| (carrier.table, carrier.new.clone())));

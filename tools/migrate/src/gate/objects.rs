@@ -1,7 +1,7 @@
 //! The checks for objects and columns of the app that a phase would break.
 
 use crate::check::{COLUMNS, Check, DEPENDENTS, LOST, MISSING, READERS, UNLINKED};
-use crate::engine::{self, SAFEGUARD, Side, dialect};
+use crate::engine::{self, OUTDATED, SAFEGUARD, Side, dialect};
 use crate::schema::{self, Plan};
 use crate::session::Session;
 use crate::{Error, plural, survey};
@@ -27,6 +27,9 @@ pub(super) async fn dependents(session: &mut Session, plan: &Plan) -> Result<Vec
     }
     let safeguards = found.iter().filter(|(kind, _)| kind == SAFEGUARD);
     checks.extend(safeguards.map(|(_, what)| Check::new(DEPENDENTS, false, what)));
+    let outdated =
+        found.iter().filter(|(kind, what)| kind == OUTDATED && !plan.stops_at(LOST, what));
+    checks.extend(outdated.map(|(_, what)| Check::new(LOST, false, what)));
     checks.extend(outside(session, plan).await?);
     Ok(checks)
 }

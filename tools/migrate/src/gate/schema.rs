@@ -79,23 +79,31 @@ fn with_advice<'a>(
     state: &State,
     differences: impl Iterator<Item = &'a Difference>,
 ) -> Option<String> {
-    let mut by_advice = BTreeMap::<_, Vec<_>>::new();
+    let mut by_advice = BTreeMap::<_, (bool, Vec<_>)>::new();
     for difference in differences {
         if let Some(advice) = advice(state, difference) {
-            // An adoption waits for the other advice to be followed, so it comes last.
-            let is_adopted = matches!(difference.remedy, Remedy::Adopt | Remedy::Restore);
-            by_advice.entry((is_adopted, advice)).or_default().push(text(difference));
+            let (is_adopted, changes) = by_advice.entry(advice).or_default();
+            *is_adopted |= matches!(difference.remedy, Remedy::Adopt | Remedy::Restore);
+            changes.push(text(difference));
         }
     }
-    let each = by_advice.iter().map(|((_, advice), changes)| advised(&changes.join(", "), advice));
-    (!by_advice.is_empty()).then(|| Vec::from_iter(each).join("; "))
+    // An adoption waits for the other advice to be followed, so it comes last.
+    let mut all = Vec::from_iter(by_advice);
+    all.sort_by_key(|(_, (is_adopted, _))| *is_adopted);
+    let each = all.iter().map(|(advice, (_, changes))| advised(&changes.join(", "), advice));
+    each.reduce(|all, next| format!("{all}; {next}"))
+}
+
+/// The command that adopts, as a message quotes it.
+pub(super) fn adopt_command(plan: &Plan) -> String {
+    format!("`idgen migrate adopt {}`", idgen_lease::shell::quoted(&plan.name))
 }
 
 /// Returns the way on, or `None` if the operator has nothing to do.
 fn advice(state: &State, difference: &Difference) -> Option<String> {
     let plan = &state.plan;
     let adopts = plan.method().adopting().is_some();
-    let adopt = format!("`idgen migrate adopt {}`", idgen_lease::shell::quoted(&plan.name));
+    let adopt = adopt_command(plan);
     let first = if state.under_way.is_some() { "roll back the unfinished phase and " } else { "" };
     Some(match difference.remedy {
         Remedy::Automatic => return None,
@@ -103,6 +111,9 @@ fn advice(state: &State, difference: &Difference) -> Option<String> {
             "the last phase has begun, so repeat that on the new columns afterwards".into()
         }
         _ if difference.advice.is_some() => return difference.advice.clone(),
+        Remedy::Restore if difference.lacks_only_triggers => {
+            format!("{first}restore them with {adopt}, which also repairs the rows")
+        }
         Remedy::Restore => format!(
             "{first}restore it with {adopt}; if you have renamed it, rename it back instead{}",
             needed::advice_on_renames(plan)

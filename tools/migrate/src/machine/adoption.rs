@@ -1,6 +1,7 @@
 //! Takes in what the app has changed during a migration, and keeps the indexes that migrations share.
 
 use super::Migration;
+use super::restoration::note_unwatched_key;
 use crate::check::Check;
 use crate::engine::Step;
 use crate::engine::adopting::Adopting;
@@ -26,20 +27,23 @@ impl Migration {
     /// and twins, as far as the migration has come. The phase stays the same, and so do all new ids.
     ///
     /// If the app has dropped the new column of a reference or the migration's triggers, they are
-    /// restored, with their ids and twins. On SQLite, this method does only that.
+    /// restored, with their ids and twins. The rows that clients have written meanwhile are repaired.
+    /// If there is nothing else to do, this method looks for such rows too. On SQLite and in a
+    /// widening, it only restores and repairs.
     ///
     /// Returns the names of what was taken in, and the findings about it. After an interruption,
     /// call this method again.
     ///
     /// # Errors
-    /// - The migration is a widening, has not begun, has ended, or is between phases.
+    /// - The migration has not begun, has ended, or is between phases.
+    /// - Only the operator can tell which of a row's two ids is right.
     /// - A finding stops the adoption, and the operator has not accepted it.
     /// - The app has made a change that no adoption can follow.
     /// - Another operator is at work, or the database refuses.
     pub async fn adopt(&mut self, links: &Links) -> Result<(Vec<String>, Vec<Finding>), Error> {
         self.hold().await?;
         let Some(adopting) = self.adopting()? else {
-            return Ok((self.restore_at_once(links).await?, Vec::new()));
+            return Ok((self.restore(links).await?, Vec::new()));
         };
         let (mut names, mut findings) = (Vec::new(), Vec::new());
         for round in 0..ROUNDS {
@@ -59,6 +63,9 @@ impl Migration {
             names.extend(self.adopt_plan(adopting, plan, changes).await?);
         }
         self.check_nothing_is_left().await?;
+        if names.is_empty() {
+            names.extend(self.repair_bypassed_rows().await?);
+        }
         Ok((names, findings))
     }
 
@@ -73,7 +80,7 @@ impl Migration {
     }
 
     /// Returns the differences that have one of these remedies, and the check of the others.
-    async fn differences_with(
+    pub(super) async fn differences_with(
         &mut self,
         catalog: &Catalog,
         remedies: &[Remedy],
@@ -84,36 +91,6 @@ impl Migration {
         let (followed, others): (Vec<_>, Vec<_>) =
             all.into_iter().partition(|it| remedies.contains(&it.remedy));
         Ok((followed, gate::schema::verdict(&self.state, self.state.phase, &others)))
-    }
-
-    /// Restores the damaged columns in one transaction, on an engine that can take nothing else in.
-    async fn restore_at_once(&mut self, links: &Links) -> Result<Vec<String>, Error> {
-        let catalog = self.session.sql().catalog(&mut self.session).await?;
-        let (followed, others) =
-            self.differences_with(&catalog, &[Remedy::Automatic, Remedy::Restore]).await?;
-        let mut plan = self.state.plan.clone();
-        let indexes = followed.iter().filter_map(|it| it.edit.as_ref());
-        indexes.for_each(|edit| plan.apply(edit));
-        let restored = Vec::from_iter(followed.iter().flat_map(|it| it.repairs.restored.clone()));
-        let references = restored.iter().filter(|number| **number > 0);
-        let fill = references.map(|it| backfill::fill_reference(&plan, *it, "1 = 1")).collect();
-        let step = plan.method().restore(&plan, &catalog, fill, self.state.phase)?;
-        let Some(step) = step.filter(|_| !restored.is_empty() && *links == Links::default()) else {
-            // Prefer the gate's advice, which may name a rollback that keeps the new ids.
-            let advice = if others.found == gate::schema::MATCHES {
-                format!("undo the change, or {}", plan.goal().starting_again)
-            } else {
-                others.found
-            };
-            return Err(Error::Schema(format!(
-                "{} can take nothing in, because it is a widening or runs on SQLite: {advice}",
-                plan.name
-            )));
-        };
-        gate::require("adopted", &[others], &self.options)?;
-        runner::carry_out(&mut self.session, &[step], &self.options).await?;
-        self.store_under_way(None, &plan, "restored new columns").await?;
-        Ok(followed.iter().filter_map(name_of_change).collect())
     }
 
     /// Returns the plan with an adoption of all differences, and the names of the changes that add
@@ -156,6 +133,7 @@ impl Migration {
         sharing::refresh(&mut self.session, &mut self.state.plan).await?;
         self.catch_up(adopting, before).await?;
         let mut plan = self.state.plan.clone();
+        note_unwatched_key(&mut plan, self.state.phase, &self.state.plan.repairs());
         plan.set(Property::Adopting, false);
         plan.set(Property::Repairs, false);
         self.options.pass("before the state")?;
@@ -207,10 +185,15 @@ impl Migration {
             let steps = adopting.expand(plan, &lanes, &backlog, phase)?;
             runner::carry_out(&mut self.session, &steps, &self.options).await?;
         }
+        let steps = self.steps_for_keys(&repairs).await?;
+        runner::carry_out(&mut self.session, &steps, &self.options).await?;
         if has_columns && phase >= Phase::Backfilled {
             let session = &mut self.session;
             let checks = backfill::fill(session, &self.address, &self.state, &self.options).await?;
             gate::require("adopted", &checks, &self.options)?;
+        }
+        if !repairs.unwatched.is_empty() {
+            self.repair_rows().await?;
         }
         if phase < Phase::Constrained {
             let steps = self.state.plan.steps_of(&repairs.late);

@@ -119,12 +119,16 @@ impl Migration {
     /// it, a stored program uses the new names, or the database refuses.
     pub async fn rename(&mut self) -> Result<Vec<Done>, Error> {
         self.hold().await?;
-        let steps = self.steps_to_rename()?;
-        let checks = [
+        // Fail before the checks if there is nothing to rename.
+        self.steps_to_rename()?;
+        let mut checks = vec![
             gate::forget(&mut self.session, &self.state, &self.options).await?,
             gate::new_names(&mut self.session, &self.state.plan).await?,
         ];
+        let plan = &mut self.state.plan;
+        checks.extend(gate::locks::to_rename(&mut self.session, plan, &self.options).await?);
         gate::pass("renamed", &checks, &self.options)?;
+        let steps = self.steps_to_rename()?;
         let done = runner::carry_out(&mut self.session, &steps, &self.options).await?;
         self.note("renamed", &store::json(&(checks, &done))?).await?;
         Ok(done)

@@ -1,6 +1,7 @@
 //! Keeps the plan in step with the app's schema while the phase changes.
 
 use super::{Migration, refresh};
+use crate::check::SCHEMA;
 use crate::engine::Step;
 use crate::evidence::Evidence;
 use crate::schema::{Edit, Plan, Property};
@@ -50,6 +51,28 @@ impl Migration {
         Ok(())
     }
 
+    /// Reads the digest of the triggers, if the steps into the phase `to` check it under their locks.
+    pub(super) async fn trigger_digest(&mut self, to: Phase) -> Result<Option<String>, Error> {
+        let drops_originals = matches!(to, Phase::Swapped | Phase::Contracted);
+        match self.session.sql().trigger_digest(&self.state.plan) {
+            Some(query) if drops_originals => Ok(Some(self.session.texts(&query).await?.concat())),
+            _ => Ok(None),
+        }
+    }
+
+    /// Prepares to go on with an interrupted last phase. Its gate and its steps need the triggers, and
+    /// the app may have dropped one meanwhile.
+    pub(super) async fn resume_last_phase(&mut self) -> Result<(), Error> {
+        let plan = self.state.plan.clone();
+        if let Some(query) = plan.method().has_dropped_nothing(&plan)
+            && self.session.number(&query, &[]).await? == 1
+        {
+            return self.store_under_way(None, &plan, "nothing was dropped").await;
+        }
+        let steps = plan.method().restore_triggers(&plan, &plan.target.lanes()?)?;
+        runner::carry_out(&mut self.session, &steps, &self.options).await.map(drop)
+    }
+
     /// Compares the schema once more before a phase that drops originals, because the gate and the
     /// preparing steps may have taken hours. Returns the plan from which to build the steps.
     ///
@@ -90,16 +113,59 @@ impl Migration {
         Ok(())
     }
 
-    /// A rollback drops twins by their planned definitions, and may create foreign keys from the plan.
-    /// So the plan first learns what the app has changed in them.
-    pub(super) async fn follow_schema_back(&mut self) -> Result<(), Error> {
-        if !matches!(self.state.phase, Phase::Constrained | Phase::Swapped) {
-            return Ok(());
+    /// Runs steps of the last phase of a widening that copies whole tables.
+    ///
+    /// The exchange of the tables takes its own lock, so a trigger can go just before it. The plan
+    /// therefore records that a check is due, until it has passed. Later steps drop the triggers.
+    pub(super) async fn exchange_tables(
+        &mut self,
+        steps: &[Step],
+        evidence: &mut Evidence,
+    ) -> Result<(), Error> {
+        for step in steps.chunks(1) {
+            let mut plan = self.state.plan.clone();
+            if let Some(check) = gate::triggers::after_exchange(&mut self.session, &plan).await? {
+                gate::pass(evidence.to.name(), std::slice::from_ref(&check), &self.options)?;
+                evidence.add(check);
+                plan.set(Property::Exchanging, false);
+                self.store_under_way(Some(evidence.to), &plan, "exchanged the tables").await?;
+            } else if let Some(copies) = plan.table_copies()
+                && self.session.number(&copies.is_exchanged(&plan), &[]).await? == 0
+            {
+                plan.set(Property::Exchanging, true);
+                self.store_under_way(Some(evidence.to), &plan, "exchanging the tables").await?;
+            }
+            evidence.record(runner::carry_out(&mut self.session, step, &self.options).await?);
         }
+        Ok(())
+    }
+
+    /// If the operator forces a rollback, removes the steps whose tables the app has dropped.
+    pub(super) async fn skip_dropped_tables(&mut self, steps: &mut Vec<Step>) -> Result<(), Error> {
+        if self.options.accepted.iter().any(|name| name == SCHEMA) {
+            let catalog = self.session.sql().catalog(&mut self.session).await?;
+            let planned = &self.state.plan.tables;
+            let exists =
+                |table: &usize| catalog.tables.iter().any(|it| it.is_same(&planned[*table]));
+            steps.retain(|step| step.tables.is_empty() || step.tables.iter().any(exists));
+        }
+        Ok(())
+    }
+
+    /// A rollback drops twins by their planned definitions, and may create foreign keys from the plan.
+    /// So the plan first learns what the app has changed in them. Returns whether the key lacks a
+    /// trigger, which the rollback then creates again.
+    pub(super) async fn follow_schema_back(&mut self) -> Result<bool, Error> {
+        let has_twins = matches!(self.state.phase, Phase::Constrained | Phase::Swapped);
+        if !has_twins || self.state.plan.table_copies().is_some() {
+            return Ok(false);
+        }
+        let mut key_is_unwatched = false;
         let sql = self.session.sql();
         let creates_keys = self.state.phase == Phase::Swapped && sql.facts().swap_drops_index;
         let catalog = sql.catalog(&mut self.session).await?;
         for difference in survey::differences(&mut self.session, &self.state, &catalog).await? {
+            key_is_unwatched |= difference.repairs.unwatched.contains(&0);
             let is_followed = |edit: &Edit| match edit {
                 // The steps find a foreign key by its planned name.
                 Edit::ForeignKey { name, now, .. } => {
@@ -112,6 +178,6 @@ impl Migration {
                 self.state.plan.apply(&edit);
             }
         }
-        Ok(())
+        Ok(key_is_unwatched)
     }
 }

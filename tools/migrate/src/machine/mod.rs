@@ -4,6 +4,7 @@
 mod adoption;
 mod ending;
 mod following;
+mod restoration;
 mod start;
 mod under_way;
 mod way;
@@ -11,11 +12,11 @@ mod way;
 use std::time::Duration;
 
 use crate::backfill;
-use crate::check::Check;
+use crate::check::{Check, REFERENCES};
 use crate::evidence::Evidence;
 use crate::gate;
 use crate::options::Options;
-use crate::schema::{Plan, check_name};
+use crate::schema::{Plan, Property, check_name};
 use crate::session::{Address, Session, without_password};
 use crate::status::{self, Status};
 use crate::store::{self, Note, State, Transition};
@@ -122,11 +123,10 @@ impl Migration {
         let to = self.next()?;
         let from = self.state.phase;
         if self.state.is_contracting() {
-            // The gate compares the old and the new ids, which only triggers keep consistent.
-            let plan = &self.state.plan;
-            let steps = plan.method().restore_triggers(plan, &plan.target.lanes()?)?;
-            runner::carry_out(&mut self.session, &steps, &self.options).await?;
+            self.resume_last_phase().await?;
         }
+        // A trigger may be disabled for a while, after the gate has compared the rows.
+        let trigger_digest = self.trigger_digest(to).await?;
         let checks = self.gate(from, to).await?;
         gate::pass(to.name(), &checks, &self.options)?;
         if to.is_destructive() {
@@ -144,7 +144,9 @@ impl Migration {
         let preparing = [missing_twins, preparing].concat();
         evidence.record(runner::carry_out(&mut self.session, &preparing, &self.options).await?);
         if matches!(to, Phase::Swapped | Phase::Contracted) {
-            [_, entering] = self.plan_to_drop_originals(&mut evidence).await?.steps_into(to)?;
+            let mut plan = self.plan_to_drop_originals(&mut evidence).await?;
+            plan.set_text(Property::TriggerDigest, trigger_digest);
+            [_, entering] = plan.steps_into(to)?;
         }
         // The steps of `verified` show the new ids to apps, so the verification comes first.
         if to == Phase::Verified {
@@ -171,12 +173,18 @@ impl Migration {
         let _lock = self.hold_shared_indexes().await?;
         let mut evidence = Evidence::new(from, to, checks, Vec::new());
         self.follow_locks(&mut evidence).await?;
-        self.follow_schema_back().await?;
-        let (_, steps) = self.steps_back()?;
+        let key_was_unwatched = self.follow_schema_back().await?;
+        let mut steps = self.steps_back()?.1;
+        self.skip_dropped_tables(&mut steps).await?;
+        if key_was_unwatched {
+            // These steps create the triggers again, so no later command would notice.
+            steps.extend(self.state.plan.method().complete_keys(&self.state.plan, to)?);
+        }
         self.carry_out(&steps, &mut evidence).await?;
         if from == Phase::Expanded {
             store::forget_chunks(&mut self.session, &self.state.plan.name).await?;
             self.state.plan.fence = None;
+            self.state.plan.set(Property::UnplannedRows, false);
         }
         self.store_phase(&evidence).await?;
         Ok(evidence)
@@ -289,6 +297,7 @@ impl Migration {
                 let checks = backfill::fill(session, address, &self.state, &self.options).await?;
                 evidence.checks.extend(checks);
                 gate::pass(to.name(), &evidence.checks, &self.options)?;
+                self.state.plan.set(Property::UnplannedRows, false);
             }
             _ => {}
         }
@@ -297,7 +306,10 @@ impl Migration {
 
     async fn verify_ids(&mut self, evidence: &mut Evidence) -> Result<(), Error> {
         let report = verify::verify(&mut self.session, &self.state.plan).await?;
-        let fault = |(name, found): (&'static str, String)| Check::new(name, false, found);
+        let advice = gate::advice_on_mismatch(&self.state.plan);
+        let fault = |(name, found): (&'static str, String)| {
+            Check::new(name, false, if name == REFERENCES { found + &advice } else { found })
+        };
         let checks: Vec<_> = report.faults().into_iter().map(fault).collect();
         gate::pass(Phase::Verified.name(), &checks, &self.options)?;
         evidence.checks.extend(checks);

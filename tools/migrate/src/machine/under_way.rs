@@ -45,6 +45,9 @@ impl Migration {
                 return Err(error);
             }
         }
+        if to.is_destructive() && self.state.plan.table_copies().is_some() {
+            return self.exchange_tables(others, evidence).await;
+        }
         if to.is_destructive() && !self.session.sql().facts().ddl_in_transactions {
             return self.drop_in_turn(others, evidence).await;
         }

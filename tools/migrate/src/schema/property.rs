@@ -118,6 +118,14 @@ pub(crate) enum Property<'a> {
     ColumnComment(usize, &'a str),
     /// The text is the digest that the schema had at its last comparison. Never stored.
     Digest,
+    /// The text is the digest that the migration's triggers had before the gate. Never stored.
+    TriggerDigest,
+    /// Rows were inserted during the backfill while the key had no trigger, so no chunk has them.
+    UnplannedRows,
+    /// The copies of a widening are replacing their tables, and the check after that has not passed yet.
+    Exchanging,
+    /// The text is the JSON of what the app has left of the tables that a widening copies. Never stored.
+    Remains,
 }
 
 impl Property<'_> {
@@ -165,6 +173,10 @@ impl Property<'_> {
             Self::HadForeignKey(table, column) => format!("had-foreign-key {table} {column}"),
             Self::ColumnComment(table, column) => format!("column-comment {table} {column}"),
             Self::Digest => "digest".into(),
+            Self::TriggerDigest => "trigger-digest".into(),
+            Self::UnplannedRows => "unplanned-rows".into(),
+            Self::Exchanging => "exchanging".into(),
+            Self::Remains => "remains".into(),
             Self::Dropped(table) => format!("dropped {table}"),
             Self::LacksViewRights => "lacks-view-rights".into(),
             Self::Views => "views".into(),

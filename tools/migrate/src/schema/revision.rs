@@ -105,6 +105,9 @@ pub(crate) struct Repairs {
     /// The carriers that get their new columns, ids, triggers and twins again.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) restored: Vec<usize>,
+    /// The carriers that have lacked a trigger, so that their ids may disagree in some rows.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) unwatched: Vec<usize>,
 }
 
 impl Repairs {
@@ -113,6 +116,7 @@ impl Repairs {
         self.late.extend_from_slice(&other.late);
         self.replaces_triggers |= other.replaces_triggers;
         self.restored.extend_from_slice(&other.restored);
+        self.unwatched.extend_from_slice(&other.unwatched);
     }
 
     /// Whether a repair drops or renames the index with this name.

@@ -30,6 +30,7 @@ struct Wrapped {
 pub(super) fn write(plan: &Plan) -> Result<String, Error> {
     let mut plan = plan.clone();
     plan.forget_variants();
+    plan.set(Property::Remains, false);
     let text = json(&plan)?;
     let has_partitions = (0..plan.tables.len()).any(|table| plan.is_partitioned(table));
     let has_marks = plan.indexes.iter().any(|it| plan.has(Property::Mark(it.table, &it.name)));

@@ -92,6 +92,11 @@ impl State {
         }
     }
 
+    /// Whether a step of the migration may have changed the schema.
+    pub(crate) fn has_begun(&self) -> bool {
+        self.phase > Phase::Planned || self.under_way.is_some()
+    }
+
     /// Whether the migration has started to drop the old ids.
     pub(crate) fn is_contracting(&self) -> bool {
         self.under_way.is_some_and(Phase::is_destructive)

@@ -64,6 +64,7 @@ pub(crate) async fn revised(
     let has_work = !found.is_empty()
         || plan.extent() != before
         || !repairs.restored.is_empty()
+        || !repairs.unwatched.is_empty()
         || differences.iter().any(|it| it.edit.is_some());
     plan.findings.extend(found);
     if has_work {

@@ -12,7 +12,32 @@ pub(crate) fn check(plan: &Plan, others: &[State]) -> Result<(), Error> {
             return Err(Error::Shared { what, name: other.plan.name.clone(), phase: other.phase });
         }
     }
-    Ok(())
+    over_copies(plan, others).map_or(Ok(()), |(_, error)| Err(error))
+}
+
+/// Finds a migration that cannot run beside `plan`, because one of the two copies whole tables.
+///
+/// A copy would lack the other migration's columns and triggers. If both copy tables, a foreign key
+/// between them is enough, because each would miss the foreign keys of the other's copies.
+pub(crate) fn over_copies<'a>(plan: &Plan, others: &'a [State]) -> Option<(&'a State, Error)> {
+    let mut others =
+        others.iter().filter(|it| it.phase != Phase::Contracted && it.plan.name != plan.name);
+    others.find_map(|other| {
+        let theirs = other.plan.table_copies();
+        if plan.table_copies().is_none() && theirs.is_none() {
+            return None;
+        }
+        let what = match plan.tables.iter().find(|it| other.plan.place(it).is_some()) {
+            Some(table) => format!("the table {} is", table.name),
+            None => {
+                let copies = plan.table_copies().and(theirs)?;
+                let table =
+                    plan.tables.iter().find(|it| copies.is_linked_to(&other.plan, &it.name))?;
+                format!("a foreign key of the table {} is", table.name)
+            }
+        };
+        Some((other, Error::Shared { what, name: other.plan.name.clone(), phase: other.phase }))
+    })
 }
 
 /// Checks whether `plan` conflicts with another migration that has not finished. If so, returns the

@@ -3,7 +3,7 @@
 
 use crate::Error;
 use crate::check::{DEFAULTS, DEPENDENTS, LOST, ROOM};
-use crate::engine::{RECREATED, SAFEGUARD, Side, Twin, dialect};
+use crate::engine::{OUTDATED, RECREATED, SAFEGUARD, Side, Twin, dialect};
 use crate::schema::{Carrier, Catalog, Column, Finding, Index, Plan, Reference};
 use crate::session::Session;
 
@@ -170,6 +170,10 @@ pub(super) async fn find_dependents(session: &mut Session, plan: &mut Plan) -> R
             LOST => {
                 let fate = "is dropped with the old ids and is not recreated on the new ids";
                 plan.stop_at(LOST, &what, format!("{what} {fate}"));
+                continue;
+            }
+            OUTDATED => {
+                plan.stop_at(LOST, &what, what.clone());
                 continue;
             }
             SAFEGUARD | RECREATED => Finding::care(what),

@@ -16,6 +16,7 @@ mod rows;
 mod running;
 mod sample;
 pub(crate) mod sharing;
+pub(crate) mod triggers;
 mod unlinked;
 mod widening;
 
@@ -36,7 +37,7 @@ use order::find_order;
 use rows::look_at_rows;
 
 use crate::Error;
-use crate::check::ON_UPDATE;
+use crate::check::{DEPENDENTS, ON_UPDATE};
 use crate::engine::{column_counts, lookup};
 use crate::schema::{Catalog, Column, Finding, Kind, Plan, Table, check_name};
 use crate::session::Session;
@@ -156,6 +157,8 @@ pub async fn survey_with(
     let unused = unused.or_else(|error| conflict::check(&plan, &others).and(Err(error)));
     running::check_conflict(running, &key, unused)?;
     plan.method().complete(session, &mut plan).await?;
+    let conflict = conflict::over_copies(&plan, &others);
+    plan.findings.extend(conflict.map(|(_, error)| Finding::stop(DEPENDENTS, error.to_string())));
     plan.findings.extend(lookup::of_earlier(session, &plan).await);
     links::record(session, &catalog, links, &mut plan).await?;
     losses::find_defaults(&mut plan);

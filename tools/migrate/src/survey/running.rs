@@ -11,9 +11,7 @@ use crate::{Error, Phase};
 /// access to those tables can then still make a plan.
 pub(super) async fn of_table(session: &mut Session, table: &Table) -> Option<State> {
     store::states(session).await.ok()?.into_iter().find(|state| {
-        (state.phase > Phase::Planned || state.under_way.is_some())
-            && state.phase < Phase::Contracted
-            && state.plan.root().is_same(table)
+        state.has_begun() && state.phase < Phase::Contracted && state.plan.root().is_same(table)
     })
 }
 

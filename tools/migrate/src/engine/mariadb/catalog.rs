@@ -9,6 +9,9 @@ use crate::check::{LOST, OUTSIDE};
 use crate::schema::{Catalog, Column, FoundIndex, Index, Kind, Odd, Reference, Table};
 use crate::session::Session;
 
+/// The names of the tables of all migrations begin with this.
+pub(super) const OWN_PREFIX: &str = "idgen_migrate_";
+
 /// Only MariaDB runs the text in a comment that begins with `M!`.
 const TABLES: &str = "
 SELECT table_name, coalesce(table_rows, 0), coalesce(data_length + index_length, 0),
@@ -214,6 +217,10 @@ async fn references(
     for row in session.rows(&references_query("TRUE"), &[]).await? {
         let (from, name, to_columns) = (row.text(0)?, row.text(1)?, row.texts(4)?);
         let Some(&to) = known.get(&row.text(2)?) else { continue };
+        // The copies of another migration's tables have the same foreign keys as the tables.
+        if from.starts_with(OWN_PREFIX) {
+            continue;
+        }
         let Some(&table) = known.get(&from) else {
             let what = format!(
                 "{name} of {from} refers to old ids, but {from} is system-versioned, so the server \

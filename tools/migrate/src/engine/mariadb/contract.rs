@@ -74,7 +74,10 @@ fn drop_columns(plan: &Plan, table: usize, mut changes: Vec<String>, way: &str) 
     let old = plan.carriers_of(table).map(|carrier| MariaDb.quote(&carrier.column.name));
     changes.extend(old.map(|name| format!("DROP COLUMN {name}")));
     let title = format!("drop the old ids of {} permanently", plan.tables[table].name);
-    columns(plan, table, title, changes, way).only_if(&has_ids(plan, table, Side::Old))
+    let mut needed = vec![triggers::expected(plan, table)];
+    needed.extend((table == 0).then(|| mapping::expected_triggers(plan)));
+    let step = columns(plan, table, title, changes, way).relying_on(plan, &needed);
+    step.only_if(&has_ids(plan, table, Side::Old))
 }
 
 /// Normally one statement drops the old indexes and the old columns, and makes the changes

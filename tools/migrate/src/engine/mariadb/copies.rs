@@ -60,6 +60,20 @@ pub(super) async fn inspect_again(
     Ok(reasons.iter().map(|reason| locked(reason)).collect())
 }
 
+/// Returns a finding for each unique HASH index of a table. The server builds such an index on a hidden
+/// virtual column, and copies the table for any change, even of a name or of a foreign key.
+pub(super) async fn hash_indexes(
+    session: &mut Session,
+    table: &str,
+) -> Result<Vec<Finding>, Error> {
+    let query = format!(
+        "SELECT DISTINCT CONCAT('index ', index_name, ' of ', table_name, ' is HASH') \
+         FROM information_schema.statistics WHERE {} AND index_type = 'HASH'",
+        is_about(table)
+    );
+    Ok(session.texts(&query).await?.iter().map(|reason| locked(reason)).collect())
+}
+
 fn locked(reason: &str) -> Finding {
     let what = "so the server copies the table under a lock: remove the cause until the \
         migration ends, or accept that writes are blocked during each copy";

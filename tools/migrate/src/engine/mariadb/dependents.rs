@@ -3,10 +3,11 @@
 use super::lookup::{is_about, is_trigger_of};
 use super::triggers::PREFIX;
 use super::{Dialect, MariaDb, catalog, flavor};
+use crate::Error;
 use crate::check::{DEPENDENTS, READERS};
 use crate::engine::fired::{self, Fired, Firing};
-use crate::engine::reader::{Answer, Reader};
-use crate::schema::{Catalog, Plan};
+use crate::engine::reader::{Answer, Dependents, Reader, SAFEGUARD};
+use crate::schema::{Catalog, Index, Plan, Reference, suffixed};
 use crate::session::Session;
 
 impl Reader for MariaDb {
@@ -30,6 +31,19 @@ impl Reader for MariaDb {
                 }
             }
             Ok(fired::findings(plan, &found, "a condition in its body", ""))
+        })
+    }
+
+    /// The catalog shows a table's triggers only to users with the TRIGGER privilege. This statement
+    /// looks for the trigger before it checks that privilege.
+    fn hides_trigger<'a>(&self, session: &'a mut Session, name: &'a str) -> Answer<'a, bool> {
+        Box::pin(async {
+            match session.run(&format!("SHOW CREATE TRIGGER {}", MariaDb.quote(name))).await {
+                Ok(()) => Ok(false),
+                Err(error) if error.has_code(&["1142", "1227"]) => Ok(true),
+                Err(error) if error.has_code(&["1360"]) || error.is_no_table() => Ok(false),
+                Err(error) => Err(error),
+            }
         })
     }
 
@@ -77,6 +91,42 @@ pub(super) fn query(plan: &Plan) -> String {
         )
     });
     each.collect::<Vec<_>>().join(" UNION ALL ")
+}
+
+/// Gives its own advice to each index in `found` that a foreign key needs, because the server would
+/// refuse to drop that index.
+pub(super) async fn advise_on_needed_indexes(
+    session: &mut Session,
+    plan: &Plan,
+    found: &mut Dependents,
+) -> Result<(), Error> {
+    if found.is_empty() {
+        return Ok(());
+    }
+    let catalog = catalog::read(session).await?;
+    for Reference { table, name: key, columns, .. } in &plan.references {
+        let on = &plan.tables[*table];
+        let serving = catalog.indexes_of(on).map(|it| &it.index);
+        let serving = serving.filter(|it| it.columns.starts_with(columns));
+        let serving =
+            Vec::from_iter(serving.map(|it| (it, format!("index {} of {}", it.name, on.name))));
+        if !serving.iter().all(|(_, what)| found.iter().any(|it| it.1 == *what)) {
+            continue;
+        }
+        let Some((Index { name, .. }, what)) = serving.first() else { continue };
+        let advice = format!(
+            "{what} depends on old ids, and the foreign key {key} needs it: before the last phase, \
+             run: ALTER TABLE {} ADD INDEX {} ({}), DROP INDEX {}; if the migration has begun, \
+             then run `idgen migrate adopt`",
+            MariaDb.table(plan, *table),
+            MariaDb.quote(&suffixed(name, "_ids")),
+            MariaDb.quote_all(columns),
+            MariaDb.quote(name)
+        );
+        found.retain(|it| it.1 != *what);
+        found.push((SAFEGUARD.into(), advice));
+    }
+    Ok(())
 }
 
 /// Like `query`, for a widening: the narrow columns that are computed from ids. A remainder or a

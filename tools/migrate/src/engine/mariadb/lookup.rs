@@ -14,6 +14,14 @@ pub(super) fn is_trigger_of(table: &str) -> String {
     format!("event_object_schema = DATABASE() AND event_object_table = {}", MariaDb.literal(table))
 }
 
+/// Returns a query whose column `name` lists a table's triggers.
+pub(super) fn triggers_of(table: &str) -> String {
+    format!(
+        "SELECT trigger_name AS name FROM information_schema.triggers WHERE {}",
+        is_trigger_of(table)
+    )
+}
+
 pub(super) fn has_table(table: &str) -> String {
     format!("SELECT 1 FROM information_schema.tables WHERE {}", is_about(table))
 }

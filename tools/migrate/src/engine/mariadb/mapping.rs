@@ -5,9 +5,10 @@
 //! wait for the rows that the copy has locked.
 
 use super::alter::moment;
-use super::lookup::has_table;
+use super::lookup::{has_table, triggers_of};
 use super::triggers::{self, OUTLIVES_COLUMNS};
 use super::{Dialect, MariaDb, own_name};
+use crate::engine::expected::Expected;
 use crate::engine::{Step, Work, mapping};
 use crate::schema::Plan;
 
@@ -80,6 +81,12 @@ fn compare(plan: &Plan) -> Step {
         drop,
     ];
     Step::beside("compare the mapping with the rows, and repair it", sql).on([0]).doing(Work::Read)
+}
+
+/// The triggers that keep the mapping complete, from [`prepare`] on.
+pub(super) fn expected_triggers(plan: &Plan) -> Expected {
+    let names = EVENTS.map(|event| vec![trigger(plan, event)]);
+    Expected::of_table(plan, 0, triggers_of(&plan.root().name), names.into())
 }
 
 pub(super) fn drop_triggers(plan: &Plan) -> Step {

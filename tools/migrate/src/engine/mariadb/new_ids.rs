@@ -8,6 +8,7 @@ use super::{
 };
 use crate::engine::adopting::Adopting;
 use crate::engine::conditions::Stage;
+use crate::engine::expected::Expected;
 use crate::engine::method::Method;
 use crate::engine::reader::{self, Answer, Dependents};
 use crate::engine::{Step, programs};
@@ -64,9 +65,24 @@ impl Method for NewIds {
         Box::pin(copies::inspect_again(session, plan, table, phase))
     }
 
+    fn find_locks_to_rename<'a>(
+        &self,
+        session: &'a mut Session,
+        plan: &'a Plan,
+        table: usize,
+    ) -> Answer<'a, Vec<Finding>> {
+        Box::pin(async move {
+            match plan.has(Property::Locked(table)) {
+                true => Ok(Vec::new()),
+                false => copies::hash_indexes(session, &plan.tables[table].name).await,
+            }
+        })
+    }
+
     fn dependents<'a>(&self, session: &'a mut Session, plan: &'a Plan) -> Answer<'a, Dependents> {
         Box::pin(async {
             let mut found = reader::dependents(session, &dependents::query(plan)).await?;
+            dependents::advise_on_needed_indexes(session, plan, &mut found).await?;
             found.extend(checks::dependents(session, plan).await?);
             found.extend(programs::readers(session, plan, &[]).await?);
             Ok(found)
@@ -110,10 +126,16 @@ impl Method for NewIds {
         blanks::is_default_of(plan, carrier, column)
     }
 
-    fn expected_triggers(&self, plan: &Plan) -> Option<(String, Vec<String>)> {
-        let names = plan.carriers.iter().map(|it| triggers::name(plan, it.table, "insert"));
-        let query = "SELECT trigger_name FROM information_schema.triggers WHERE event_object_schema = DATABASE()";
-        Some((query.into(), names.collect()))
+    fn blank(&self, plan: &Plan) -> Option<String> {
+        Some(blanks::of_new(plan))
+    }
+
+    fn expected_triggers(&self, plan: &Plan, _: [Phase; 2]) -> Vec<Expected> {
+        (0..plan.tables.len()).map(|table| triggers::expected(plan, table)).collect()
+    }
+
+    fn complete_keys(&self, plan: &Plan, _: Phase) -> Result<Vec<Step>, Error> {
+        Ok(vec![triggers::complete_keys(plan)?])
     }
 
     fn adopting(&self) -> Option<&'static dyn Adopting> {
@@ -121,7 +143,11 @@ impl Method for NewIds {
     }
 
     fn prepare_end(&self, plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
-        Ok([last_triggers(plan, lanes)?, mapping::prepare(plan)].concat())
+        // Replacing a missing trigger would hide that it has missed writes.
+        let steps = last_triggers(plan, lanes)?.into_iter().zip(plan.tables_with_old_ids());
+        let steps =
+            steps.map(|(step, table)| step.relying_on(plan, &[triggers::expected(plan, table)]));
+        Ok(steps.chain(mapping::prepare(plan)).collect())
     }
 
     fn restore_triggers(&self, plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {

@@ -7,9 +7,12 @@
 
 use super::alter::{moment, titled};
 use super::defaults::omitted;
-use super::{Dialect, MariaDb, blanks, flavor, old_ids, positions};
+use super::lookup::triggers_of;
+use super::{Dialect, MariaDb, blanks, flavor, old_ids, positions, untouched};
 use crate::Error;
 use crate::engine::conditions::{self, Lookup, Stage};
+use crate::engine::expected::Expected;
+use crate::engine::method::COMPLETING_KEYS;
 use crate::engine::{Side, Step};
 use crate::schema::{Carrier, Plan, Property, suffixed};
 use crate::target::Lanes;
@@ -48,8 +51,39 @@ pub(super) fn drop_triggers(plan: &Plan, table: usize) -> Step {
         names.extend((!flavor(plan).replaces_triggers).then(|| stand_in(plan, table, event)));
         names.push(name(plan, table, event));
     }
+    // A backfill may have been killed while it completed the keys.
+    names.extend((table == 0 && plan.has(Property::UnplannedRows)).then(|| name(plan, 0, "fill")));
     let title = titled("drop the triggers of", plan, table);
     moment(table, title, names.iter().map(|name| drop(name)).collect())
+}
+
+/// The triggers of a table. They have the same names in every stage.
+pub(super) fn expected(plan: &Plan, table: usize) -> Expected {
+    let names =
+        ["insert", "update"].map(|it| vec![name(plan, table, it), stand_in(plan, table, it)]);
+    Expected::of_table(plan, table, triggers_of(&plan.tables[table].name), names.into())
+}
+
+/// Returns the step that gives a new id to each row of the migrated table that has none, or a blank.
+///
+/// Only a trigger can run the code that makes an id. A reference may hold the blank too, so the foreign
+/// keys must not refuse the change.
+pub(super) fn complete_keys(plan: &Plan) -> Result<Step, Error> {
+    let (root, trigger) = (MariaDb.table(plan, 0), name(plan, 0, "fill"));
+    let [old, new] = [&plan.key().column.name, &plan.key().new].map(|name| MariaDb.quote(name));
+    let lacks_id =
+        |row: &str| format!("{row}.{new} IS NULL OR {row}.{new} = {}", blanks::of_new(plan));
+    let create = format!(
+        "CREATE TRIGGER {} BEFORE UPDATE ON {root} FOR EACH ROW BEGIN\n{OUTLIVES_COLUMNS}IF {} THEN\n{}END IF;\nEND",
+        MariaDb.quote(&trigger),
+        lacks_id("NEW"),
+        positions::give_id(plan, &plan.target.lanes()?, &new)?
+    );
+    let untouched = untouched("c", &plan.root().touched);
+    let update =
+        format!("UPDATE {root} c SET c.{old} = c.{old}{untouched} WHERE {}", lacks_id("c"));
+    let step = moment(0, COMPLETING_KEYS, vec![drop(&trigger), create, update, drop(&trigger)]);
+    Ok(step.framed("SET foreign_key_checks = 0", "SET foreign_key_checks = 1"))
 }
 
 pub(super) fn drop(name: &str) -> String {

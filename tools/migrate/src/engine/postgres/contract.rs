@@ -9,11 +9,12 @@ use super::locks::lock_all;
 use super::references::{drop_reference, rename_twin};
 use super::steps::{alter_each, drop_column, drop_order_index, is_contracted};
 use super::{
-    Dialect, Postgres, checks, key_default, logical, mapping, names, old_ids, partition_indexes,
+    Dialect, Postgres, checks, expected, key_default, logical, mapping, old_ids, partition_indexes,
     partitions, recreated, triggers,
 };
 use crate::Error;
 use crate::engine::conditions::Stage;
+use crate::engine::expected::lacking;
 use crate::engine::{Side, Step, lookup};
 use crate::schema::{Index, Plan, Property};
 use crate::target::Lanes;
@@ -35,7 +36,9 @@ pub(super) fn contract(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
     sql.extend(restore_comments(plan, Side::Old));
     let title = "drop the triggers, and drop the old ids permanently";
     let step = Step::moment(title, sql).on(0..plan.tables.len()).unless(is_contracted(plan));
-    let mut step = recreated::locked_around(plan, step);
+    let mut needed = expected::of_new_ids(plan, [Stage::Swapped; 2]);
+    needed.push(mapping::expected_triggers(plan));
+    let mut step = recreated::locked_around(plan, &needed, step);
     // A client locks the lookup before the table, so the same order avoids a deadlock.
     step.sql.splice(..0, lookup::of_mapping(plan));
     let mut steps = vec![step];
@@ -73,8 +76,8 @@ fn rename_spare_index(plan: &Plan, primary: &Index) -> Option<String> {
     Some(format!("ALTER INDEX IF EXISTS {spare} RENAME TO {kept}"))
 }
 
-/// Returns the step that creates the triggers again, if an earlier release has dropped them and
-/// left the old columns.
+/// Returns the step that creates the triggers again, if the app or an earlier release has dropped
+/// one and left the old columns.
 pub(super) fn restore_triggers(plan: &Plan, lanes: &Lanes) -> Result<Step, Error> {
     let (root, old) = (Postgres.table(plan, 0), Postgres.quote(&plan.key().column.name));
     let mut sql = lock_all(plan);
@@ -89,11 +92,10 @@ pub(super) fn restore_triggers(plan: &Plan, lanes: &Lanes) -> Result<Step, Error
     }
     let tables = plan.tables_with_old_ids();
     sql.extend(tables.flat_map(|table| triggers::triggers(plan, table, Stage::Swapped)));
-    let done = format!(
-        "{} OR EXISTS (SELECT FROM pg_trigger WHERE tgrelid = {}::regclass AND tgname = {})",
-        is_contracted(plan),
-        names::table_literal(plan, 0),
-        Postgres.literal(&names::trigger(plan, 0, "insert"))
-    );
+    let mut done = is_contracted(plan);
+    if plan.has_old_ids(0) {
+        let expected = expected::of_new_ids(plan, [Stage::Swapped; 2]);
+        done += &format!(" OR NOT EXISTS ({})", lacking(plan, &expected));
+    }
     Ok(Step::moment("create the triggers again", sql).on(0..plan.tables.len()).unless(done))
 }

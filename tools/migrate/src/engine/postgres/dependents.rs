@@ -57,6 +57,10 @@ impl Reader for Postgres {
         Some(digest::query(plan))
     }
 
+    fn trigger_digest(&self, plan: &Plan) -> Option<String> {
+        Some(digest::of_triggers(plan))
+    }
+
     fn unready_triggers(&self, plan: &Plan) -> Vec<String> {
         recreated::of(plan).into_iter().filter_map(|it| it.warning).collect()
     }

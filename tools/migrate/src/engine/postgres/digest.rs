@@ -1,7 +1,9 @@
-//! Detects a change of the schema between its last comparison and the step that drops originals.
+//! Detects a change of the schema or of the migration's triggers between their last comparison and the
+//! step that drops originals.
 
-use super::names::{block, literals};
-use super::{Dialect, Postgres};
+use super::names::{block, literals, table_literal};
+use super::{Dialect, Postgres, triggers};
+use crate::engine::expected::{self, ADVANCE_AGAIN, Expected};
 use crate::schema::{Plan, Property};
 
 /// Returns a query for a digest of the old and the new columns, with their indexes, constraints and
@@ -27,13 +29,35 @@ pub(super) fn query(plan: &Plan) -> String {
     )
 }
 
-/// Returns a statement that fails unless the schema still has the digest of the plan. The caller must
-/// hold the locks of all tables.
-pub(super) fn guard(plan: &Plan) -> Option<String> {
+/// Returns a query for a digest of the migration's triggers. Each change of a trigger's mode gives its
+/// row another `xmin`.
+pub(super) fn of_triggers(plan: &Plan) -> String {
+    let each = (0..plan.tables.len()).map(|table| {
+        let names = triggers::possible_names(plan, table);
+        let names = Vec::from_iter(names.iter().map(|name| Postgres.literal(name))).join(", ");
+        format!("tgrelid = to_regclass({}) AND tgname IN ({names})", table_literal(plan, table))
+    });
+    format!(
+        "SELECT md5(coalesce(string_agg(concat_ws(' ', oid, xmin), ',' ORDER BY oid), '')) \
+         FROM pg_trigger WHERE {}",
+        Vec::from_iter(each).join(" OR ")
+    )
+}
+
+/// Returns a statement that fails unless the schema and the triggers still have the digests of the plan,
+/// and the triggers `needed` work. The caller must hold the locks of all tables.
+pub(super) fn guard(plan: &Plan, needed: &[Expected]) -> Option<String> {
     let digest = Postgres.literal(plan.text_of(Property::Digest)?);
+    let trigger_digest = Postgres.literal(plan.text_of(Property::TriggerDigest)?);
+    let mut has_changed = format!("({}) <> {trigger_digest}", of_triggers(plan));
+    if !needed.is_empty() {
+        has_changed += &format!(" OR EXISTS ({})", expected::lacking(plan, needed));
+    }
     Some(block(&format!(
         "BEGIN IF ({}) <> {digest} THEN RAISE EXCEPTION \
-         'the schema has just changed, so this step has done nothing: advance again'; END IF; END",
+         'the schema has just changed, so this step has done nothing: advance again'; END IF; \
+         IF {has_changed} THEN RAISE EXCEPTION \
+         'a table has just lost a trigger of the migration, at least for a while: {ADVANCE_AGAIN}'; END IF; END",
         query(plan)
     )))
 }

@@ -9,7 +9,8 @@
 use super::locks::lock;
 use super::names::{changed, create_function, for_each, own, trigger};
 use super::steps::is_contracted;
-use super::{Dialect, Postgres, partitions};
+use super::{Dialect, Postgres, expected, partitions};
+use crate::engine::expected::Expected;
 use crate::engine::{Step, Work, lookup, mapping};
 use crate::schema::{Plan, Property};
 
@@ -75,6 +76,11 @@ fn start_log(plan: &Plan) -> Step {
         sql.push(format!("ALTER TABLE {root} ENABLE ALWAYS TRIGGER {name}"));
     }
     Step::moment(format!("log the ids that change in {}", plan.root().name), sql).on([0])
+}
+
+/// The triggers that fill the log, from [`prepare`] on.
+pub(super) fn expected_triggers(plan: &Plan) -> Expected {
+    expected::in_modes(plan, 0, Vec::new(), &EVENTS.map(|event| trigger(plan, 0, event)))
 }
 
 /// The statements that drop the log, its function, and with that its triggers.

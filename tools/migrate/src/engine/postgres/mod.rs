@@ -14,6 +14,7 @@ mod counters;
 mod dependents;
 mod digest;
 mod domains;
+mod expected;
 mod fired;
 mod firing_order;
 mod generated;

@@ -1,13 +1,16 @@
 //! Gives a table new ids, in new columns.
 
 use super::{
-    checks, contract, counters, dependents, domains, generated, late, logical, mapping, names,
-    partitions, recreated, references, repairs, server, settle, steps, view_schema, wrapping,
+    Dialect, Postgres, checks, contract, counters, dependents, domains, expected, generated, late,
+    logical, mapping, names, partitions, recreated, references, repairs, server, settle, steps,
+    view_schema, wrapping,
 };
 use crate::engine::adopting::Adopting;
-use crate::engine::method::Method;
+use crate::engine::conditions::Stage;
+use crate::engine::expected::Expected;
+use crate::engine::method::{COMPLETING_KEYS, Method};
 use crate::engine::reader::{Answer, Dependents};
-use crate::engine::{Step, programs};
+use crate::engine::{Step, Work, programs};
 use crate::schema::{Breakage, Index, Plan, Repair};
 use crate::session::Session;
 use crate::target::Lanes;
@@ -116,11 +119,16 @@ impl Method for NewIds {
         repairs::steps(plan, repair)
     }
 
-    fn expected_triggers(&self, plan: &Plan) -> Option<(String, Vec<String>)> {
-        let names = (0..plan.carriers.len()).map(|carrier| names::trigger(plan, carrier, "update"));
-        let query =
-            format!("SELECT DISTINCT tgname::text FROM pg_trigger g WHERE {}", names::is_ours());
-        Some((query, names.collect()))
+    fn expected_triggers(&self, plan: &Plan, phases: [Phase; 2]) -> Vec<Expected> {
+        expected::of_new_ids(plan, phases.map(Stage::of))
+    }
+
+    /// Once the new id is the primary key, the server lets no row lack either id.
+    fn complete_keys(&self, plan: &Plan, _: Phase) -> Result<Vec<Step>, Error> {
+        let (root, new) = (Postgres.table(plan, 0), Postgres.quote(&plan.key().new));
+        let next = names::next_function(plan);
+        let sql = vec![format!("UPDATE {root} SET {new} = {next}() WHERE {new} IS NULL")];
+        Ok(vec![Step::beside(COMPLETING_KEYS, sql).on([0]).doing(Work::Read)])
     }
 
     fn adopting(&self) -> Option<&'static dyn Adopting> {

@@ -8,6 +8,7 @@ use super::meaning::Meaning;
 use super::{Dialect, Postgres, app_triggers, app_views, digest, locks, trial};
 use crate::Error;
 use crate::check::DEPENDENTS;
+use crate::engine::expected::Expected;
 use crate::engine::reader::Dependents;
 use crate::engine::{RECREATED, SAFEGUARD, Step, programs};
 use crate::schema::{Carrier, Column, Kind, Plan, Property};
@@ -84,13 +85,13 @@ async fn readers_of_views(
 }
 
 /// Completes the step that drops the old columns. It first locks all tables and drops the objects,
-/// and creates them again in the end.
-pub(super) fn locked_around(plan: &Plan, mut step: Step) -> Step {
+/// and creates them again in the end. The step fails unless the triggers `needed` work.
+pub(super) fn locked_around(plan: &Plan, needed: &[Expected], mut step: Step) -> Step {
     let objects = of(plan);
     let (views, triggers): (Vec<_>, Vec<_>) = objects.iter().partition(|it| it.view.is_some());
     // A query locks a view before its tables. The same order avoids deadlocks.
     let mut sql = locks::lock_all_after(plan, views.iter().rev().map(|it| it.drop.clone()));
-    sql.extend(digest::guard(plan));
+    sql.extend(digest::guard(plan, needed));
     sql.extend(triggers.iter().map(|it| it.drop.clone()));
     sql.append(&mut step.sql);
     if objects.is_empty() {

@@ -32,6 +32,17 @@ pub(super) fn trigger_names(plan: &Plan) -> Vec<String> {
         .collect()
 }
 
+/// Those of `trigger_names` that this plan needs.
+pub(super) fn created_names(plan: &Plan) -> Vec<String> {
+    let names = trigger_names(plan);
+    names.chunks(EVENTS.len()).flat_map(|names| names[..needed_events(plan)].to_vec()).collect()
+}
+
+/// How many of the `EVENTS` need a trigger.
+fn needed_events(plan: &Plan) -> usize {
+    if plan.references.iter().any(is_late) { 2 } else { 1 }
+}
+
 /// Returns SQL with which the key's BEFORE trigger notes that an update changes the old id.
 ///
 /// If the update also moves the row to another partition, the server fires AFTER INSERT triggers
@@ -73,7 +84,7 @@ pub(super) fn triggers(plan: &Plan) -> Vec<String> {
         ("INSERT", format!("NEW.{new}::text = current_setting('{CHANGED}', true)")),
     ];
     let kinds = [("", ""), ("CONSTRAINT ", " DEFERRABLE INITIALLY DEFERRED")];
-    let count = if plan.references.iter().any(is_late) { 2 } else { 1 };
+    let count = needed_events(plan);
     let mut sql = Vec::new();
     for (names, (write, condition)) in trigger_names(plan).chunks(EVENTS.len()).zip(writes) {
         for ((name, (kind, when)), event) in names.iter().zip(kinds).zip(EVENTS).take(count) {

@@ -58,7 +58,7 @@ pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<()
 /// Whether the column `plan.carriers[i]` needs the AFTER trigger that fills in a missing id. From
 /// the phase `constrained` on, every referring column needs it. Before that, only columns with a
 /// deferrable foreign key do.
-fn is_needed(plan: &Plan, i: usize, stage: Stage) -> bool {
+pub(super) fn is_needed(plan: &Plan, i: usize, stage: Stage) -> bool {
     i > 0 && (stage != Stage::Filling || late(plan)[i])
 }
 

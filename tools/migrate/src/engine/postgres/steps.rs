@@ -173,7 +173,7 @@ pub(super) fn swap_part(whole: &Plan, plan: &Plan, lanes: &Lanes) -> Result<Vec<
         partition_indexes::primaries(plan).any(|primary| primary.table == reference.to)
     });
     let mut sql = lock_all(plan);
-    sql.extend(digest::guard(plan));
+    sql.extend(digest::guard(plan, &[]));
     sql.extend(keep_comments(plan));
     sql.extend(firing_order::save(plan));
     sql.extend(plan.references.iter().map(|reference| drop_reference(plan, reference, Side::Old)));

@@ -81,16 +81,12 @@ pub(super) fn triggers(plan: &Plan, table: usize, stage: Stage) -> Vec<String> {
             Postgres.quote(&trigger(plan, i, "update")),
             if i == 0 { key_fires(plan, stage) } else { reference_fires(plan, carrier, stage) }
         ));
-        let settling = settle::trigger(plan, i, stage);
-        let mut created = vec![trigger(plan, i, "insert"), trigger(plan, i, "update")];
-        created.extend((i == 0).then(|| trigger(plan, i, "edited")));
-        created.extend(settling.is_some().then(|| settling_trigger(plan, i)));
-        sql.extend(settling);
+        sql.extend(settle::trigger(plan, i, stage));
         sql.extend(clearing::triggers(plan, i, stage));
         // The table may receive rows through logical replication (a subscription). Those writes do
         // not fire ordinary triggers, so mark our triggers as ENABLE ALWAYS.
         if plan.has(Property::Subscribed(table)) {
-            let created = created.iter().map(|trigger| Postgres.quote(trigger));
+            let created = for_every_write(plan, i, stage).into_iter().map(|it| Postgres.quote(&it));
             sql.extend(created.map(|it| format!("ALTER TABLE {name} ENABLE ALWAYS TRIGGER {it}")));
         }
     }
@@ -98,6 +94,14 @@ pub(super) fn triggers(plan: &Plan, table: usize, stage: Stage) -> Vec<String> {
         sql.extend(rekey::triggers(plan));
     }
     sql
+}
+
+/// The triggers of `plan.carriers[i]` that must also fire for the writes of a subscription.
+pub(super) fn for_every_write(plan: &Plan, i: usize, stage: Stage) -> Vec<String> {
+    let mut names = vec![trigger(plan, i, "insert"), trigger(plan, i, "update")];
+    names.extend((i == 0).then(|| trigger(plan, i, "edited")));
+    names.extend(settle::is_needed(plan, i, stage).then(|| settling_trigger(plan, i)));
+    names
 }
 
 /// Returns the WHEN condition of the INSERT trigger for the migrated key.
@@ -145,6 +149,13 @@ fn reference_fires(plan: &Plan, carrier: &Carrier, stage: Stage) -> String {
 /// The statements that drop a table's triggers.
 pub(super) fn drop_triggers(plan: &Plan, table: usize) -> Vec<String> {
     let name = Postgres.table(plan, table);
+    let drop =
+        |trigger: &String| format!("DROP TRIGGER IF EXISTS {} ON {name}", Postgres.quote(trigger));
+    possible_names(plan, table).iter().map(drop).collect()
+}
+
+/// The names of the triggers that a table has in any stage.
+pub(super) fn possible_names(plan: &Plan, table: usize) -> Vec<String> {
     let mut triggers = Vec::new();
     for (i, _) in plan.carriers.iter().enumerate().filter(|(_, carrier)| carrier.table == table) {
         triggers.extend(["insert", "update", "edited"].map(|event| trigger(plan, i, event)));
@@ -154,9 +165,7 @@ pub(super) fn drop_triggers(plan: &Plan, table: usize) -> Vec<String> {
     if table == 0 {
         triggers.extend(rekey::trigger_names(plan));
     }
-    let drop =
-        |trigger: &String| format!("DROP TRIGGER IF EXISTS {} ON {name}", Postgres.quote(trigger));
-    triggers.iter().map(drop).collect()
+    triggers
 }
 
 /// Returns SQL that creates the trigger function that runs when an update changes a row's key or

@@ -17,10 +17,11 @@ use super::partition_indexes::{
 };
 use super::references::{self, add_reference, drop_reference, validation};
 use super::{
-    Dialect, Postgres, checks, counters, dependents, firing_order, generated, logical, partitions,
-    recreated, repairs, rights, routines, server, steps, trial, triggers,
+    Dialect, Postgres, checks, counters, dependents, expected, firing_order, generated, logical,
+    partitions, recreated, repairs, rights, routines, server, steps, trial, triggers,
 };
 use crate::check::DEPENDENTS;
+use crate::engine::expected::Expected;
 use crate::engine::method::Method;
 use crate::engine::reader::{self, Answer, Dependents};
 use crate::engine::{Side, Step, programs};
@@ -121,6 +122,24 @@ impl Method for WiderKey {
         repairs::steps(plan, repair)
     }
 
+    fn expected_triggers(&self, plan: &Plan, _: [Phase; 2]) -> Vec<Expected> {
+        expected::of_widening(plan)
+    }
+
+    fn renew_widening(&self, plan: &Plan, _: Phase) -> Result<Vec<Step>, Error> {
+        let damaged = plan.backlog_of(&plan.repairs().restored).tables();
+        Ok(damaged.into_iter().map(|table| expand(plan, table)).collect())
+    }
+
+    /// The app can drop either the key's copy or its function, but the last phase drops both at once.
+    fn has_dropped_nothing(&self, plan: &Plan) -> Option<String> {
+        Some(format!(
+            "SELECT 1 WHERE to_regprocedure({}) IS NOT NULL OR NOT EXISTS ({})",
+            Postgres.literal(&format!("{}()", function(plan, 0))),
+            is_replaced(plan)
+        ))
+    }
+
     fn leave(&self, plan: &Plan, _: &Lanes, from: Phase) -> Result<Vec<Step>, Error> {
         Ok(match from {
             Phase::Expanded => steps::undo_expand(plan),
@@ -218,7 +237,8 @@ fn replace(plan: &Plan) -> Step {
     sql.extend(firing_order::restore(plan, Side::Old));
     sql.push(routines::recompile());
     let title = "replace the columns with their 64-bit copies";
-    recreated::locked_around(plan, Step::moment(title, sql).on(tables()).unless(is_replaced(plan)))
+    let step = Step::moment(title, sql).on(tables()).unless(is_replaced(plan));
+    recreated::locked_around(plan, &expected::of_widening(plan), step)
 }
 
 /// Returns SQL that moves a column's default or identity to its copy, and widens its sequence.

@@ -15,6 +15,7 @@ mod parser;
 mod real;
 mod rehearsing;
 mod rekey;
+mod search_indexes;
 mod steps;
 mod table;
 mod tokens;

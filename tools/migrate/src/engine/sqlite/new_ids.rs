@@ -1,11 +1,12 @@
 //! Reads SQLite's schema, and gives a table new ids, in new columns.
 
-use super::{Sqlite, catalog, changes, contents, fired, losses, steps, triggers};
-use crate::engine::Step;
+use super::{Sqlite, catalog, changes, contents, fired, losses, search_indexes, steps, triggers};
+use crate::engine::conditions::Stage;
+use crate::engine::expected::{self, Expected};
 use crate::engine::fired::Firing;
-use crate::engine::method::Method;
+use crate::engine::method::{COMPLETING_KEYS, Method};
 use crate::engine::reader::{Answer, Dependents, Reader};
-use crate::engine::{cascade_order, programs};
+use crate::engine::{Lock, Step, Work, cascade_order, programs};
 use crate::schema::{Breakage, Catalog, Finding, Index, Plan};
 use crate::session::Session;
 use crate::target::Lanes;
@@ -84,7 +85,11 @@ impl Method for NewIds {
     }
 
     fn dependents<'a>(&self, session: &'a mut Session, plan: &'a Plan) -> Answer<'a, Dependents> {
-        Box::pin(programs::readers(session, plan, &[]))
+        Box::pin(async {
+            let mut found = programs::readers(session, plan, &[]).await?;
+            found.extend(search_indexes::outdated(session, plan).await?);
+            Ok(found)
+        })
     }
 
     fn changed_definitions(&self, plan: &Plan, catalog: &Catalog) -> Vec<(String, String)> {
@@ -95,9 +100,20 @@ impl Method for NewIds {
         changes::unlike_their_twins(plan, catalog)
     }
 
-    fn expected_triggers(&self, plan: &Plan) -> Option<(String, Vec<String>)> {
-        let names = plan.carriers.iter().map(|it| triggers::trigger_name(plan, it.table, "insert"));
-        Some(("SELECT name FROM sqlite_schema WHERE type = 'trigger'".into(), names.collect()))
+    fn expected_triggers(&self, plan: &Plan, _: [Phase; 2]) -> Vec<Expected> {
+        triggers::expected(plan)
+    }
+
+    fn complete_keys(&self, plan: &Plan, phase: Phase) -> Result<Vec<Step>, Error> {
+        let step = Step::moment(COMPLETING_KEYS, triggers::complete_keys(plan, Stage::of(phase))?);
+        Ok(vec![Step { lock: Lock::Writers, ..step }.on([0]).doing(Work::Read)])
+    }
+
+    /// The phase is one transaction. It needs its whole gate again only if a trigger has gone.
+    fn has_dropped_nothing(&self, plan: &Plan) -> Option<String> {
+        let lacking = expected::lacking(plan, &triggers::expected(plan));
+        let condition = format!("AND EXISTS ({lacking})");
+        Some(steps::column_is(plan, 0, &plan.key().column.name, &condition))
     }
 
     fn restore(

@@ -10,7 +10,7 @@ use std::collections::BTreeSet;
 use super::table::{self, Form};
 use super::{Dialect, Sqlite, index, triggers};
 use crate::engine::conditions::{Stage, and_refers};
-use crate::engine::{Lock, Step, Work, lookup, mapping};
+use crate::engine::{Lock, Step, Work, expected, lookup, mapping};
 use crate::schema::{Catalog, Index, Made, Plan};
 use crate::target::Lanes;
 use crate::{Error, Phase};
@@ -49,7 +49,7 @@ fn is_twin(plan: &Plan, index: &Index, name: &str) -> String {
 }
 
 /// A query that yields 1 if a table has this column and the condition holds for it.
-fn column_is(plan: &Plan, table: usize, column: &str, condition: &str) -> String {
+pub(super) fn column_is(plan: &Plan, table: usize, column: &str, condition: &str) -> String {
     let table = Sqlite.literal(&plan.tables[table].name);
     format!(
         "SELECT 1 FROM pragma_table_info({table}) WHERE name = {} {condition}",
@@ -177,7 +177,9 @@ pub(super) fn contract(plan: &Plan) -> Result<Step, Error> {
     sql.extend(compile_checks(plan, false));
     let title = "recreate all tables without the old ids";
     let old = column_is(plan, 0, &plan.key().column.name, "");
-    Ok(rebuild_step(plan, title, sql)?.only_if(&old))
+    let lacking = expected::guard(plan, &triggers::expected(plan));
+    let guard = format!("SELECT *, NULL FROM ({}) UNION ALL {lacking}", losses_query(plan)?);
+    Ok(Step { guard: Some(guard), ..rebuild_step(plan, title, sql)? }.only_if(&old))
 }
 
 /// Returns the step that brings tables back to `phase`, after the app has created them anew. `fill`

@@ -9,6 +9,7 @@
 //! **Invariant:** what the migration itself has created, changed or dropped is no difference.
 
 mod columns;
+mod copies;
 mod foreign_keys;
 mod indexes;
 mod names;
@@ -48,6 +49,8 @@ pub(crate) struct Difference {
     pub(crate) repairs: Repairs,
     /// The index or foreign key that an adoption has to plan from scratch.
     pub(crate) addition: Option<Addition>,
+    /// Whether the change is that triggers of the migration were dropped or disabled.
+    pub(crate) lacks_only_triggers: bool,
 }
 
 /// The way on after a difference.
@@ -84,7 +87,16 @@ impl Difference {
             edit: None,
             repairs: Repairs::default(),
             addition: None,
+            lacks_only_triggers: false,
         }
+    }
+
+    /// Creates the difference for triggers that these carriers have lost.
+    fn unwatched(subject: String, carriers: &[usize]) -> Self {
+        let repairs =
+            Repairs { replaces_triggers: true, unwatched: carriers.into(), ..Repairs::default() };
+        let difference = Self::new(subject, "lost its triggers", Remedy::Restore);
+        Self { repairs, lacks_only_triggers: true, ..difference }
     }
 
     fn added(addition: Addition) -> Self {
@@ -122,15 +134,18 @@ pub(crate) async fn differences(
     {
         return Ok(Vec::new());
     }
-    if let Some(copies) = plan.table_copies() {
-        let changes = copies.changes(session, plan).await?.into_iter();
-        return Ok(changes.map(|(it, change)| Difference::new(it, change, Remedy::Undo)).collect());
+    if plan.table_copies().is_some() {
+        return copies::differences(session, state).await;
     }
     let others = sharing::others(session, &plan.name).await?;
     let mut comparison =
         Comparison { state, plan, catalog, others: &others, damaged: plan.backlog_of(&[]) };
-    let (damaged, mut found): (Vec<_>, Vec<_>) =
-        comparison.new_columns(session).await?.into_iter().unzip();
+    let (mut damaged, mut found) = (Vec::new(), Vec::new());
+    for (number, difference) in comparison.new_columns(session).await? {
+        let keeps_twins = difference.lacks_only_triggers && difference.repairs.restored.is_empty();
+        damaged.extend((!keeps_twins).then_some(number));
+        found.push(difference);
+    }
     comparison.damaged = plan.backlog_of(&damaged);
     found.extend(comparison.foreign_keys());
     found.extend(comparison.indexes(&found));

@@ -1,4 +1,5 @@
-//! Finds the new columns that the app has dropped, even if they were created again since.
+//! Finds the new columns that the app has dropped, even if they were created again since, and those
+//! that have lost a trigger.
 //!
 //! A column takes its twins with it. That must not pass for the wish to drop their originals.
 
@@ -6,7 +7,8 @@ use super::{Comparison, Difference, Presence, Remedy};
 use crate::engine::{Step, and_refers, dialect, passes};
 use crate::schema::{Backlog, Carrier, Edit, Index, Reference, Repair, column_fact};
 use crate::session::Session;
-use crate::{Error, Phase};
+use crate::survey::triggers;
+use crate::{Error, Phase, store};
 
 impl Comparison<'_> {
     /// Returns the number of each damaged carrier, with its difference.
@@ -14,17 +16,13 @@ impl Comparison<'_> {
         &self,
         session: &mut Session,
     ) -> Result<Vec<(usize, Difference)>, Error> {
-        let expected = self.plan.method().expected_triggers(self.plan);
-        let Some((query, expected)) = expected.filter(|_| self.state.has_new_ids()) else {
+        if !self.state.has_new_ids() {
             return Ok(Vec::new());
-        };
-        let triggers = session.texts(&query).await?;
-        // A step may be replacing the triggers, and MariaDB hides them from a user without the privilege.
-        let are_visible = self.state.under_way.is_none()
-            && (self.triggers_need_columns() || !triggers.is_empty());
+        }
+        let lacking = triggers::lacking_now(session, self.state).await?;
         let mut found = Vec::new();
-        for (number, trigger) in expected.iter().enumerate() {
-            let lacks_trigger = are_visible && !triggers.contains(trigger);
+        for number in 0..self.plan.carriers.len() {
+            let lacks_trigger = lacking.iter().any(|it| it.carriers.contains(&number));
             found.extend(
                 self.new_column(session, number, lacks_trigger).await?.map(|it| (number, it)),
             );
@@ -59,6 +57,10 @@ impl Comparison<'_> {
             };
             return Ok(Some(difference.stopping_rollback(&Phase::ALL)));
         };
+        if self.plan.widens() {
+            // A wide column holds nothing of its own, so an adoption can always fill it again.
+            return Ok(lacks_trigger.then(|| self.without_triggers(subject, number, true)));
+        }
         let twins = self.twins_present(carrier, &planned);
         let is_required = !carrier.column.nullable && !self.has_table_sql();
         let lacks_twin = self.twins() == Presence::All
@@ -66,23 +68,56 @@ impl Comparison<'_> {
         if !lacks_twin && !lacks_trigger {
             return Ok(None);
         }
-        if let Some(difference) = self.lost_ids(session, number, !twins.contains(&true)).await? {
+        let is_bare = !twins.contains(&true);
+        // If the column has stayed, a row without a new id was written while the trigger was missing.
+        let has_kept_ids = lacks_trigger
+            && (!is_bare || !lacks_twin && self.has_earlier_ids(session, number).await?);
+        if !has_kept_ids && let Some(difference) = self.lost_ids(session, number, is_bare).await? {
             return Ok(Some(difference.stopping_rollback(&[Phase::Swapped])));
         }
         if lacks_trigger {
-            return Ok(Some(Difference {
-                // The phase `constrained` creates the triggers anyway.
-                blocks: Some(Phase::Verified),
-                // So does a rollback, after which a missing twin would seem to have gone alone.
-                blocks_leaving: if lacks_twin { &[Phase::Swapped] } else { &[] },
-                ..self.restoration(subject, "lost its triggers", number)
-            }));
+            let is_damaged = lacks_twin || self.twins() != Presence::All;
+            // A rollback creates the triggers, and a missing twin would then seem to have gone alone.
+            let blocks_leaving: &[_] = if lacks_twin { &[Phase::Swapped] } else { &[] };
+            let difference = self.without_triggers(subject, number, is_damaged);
+            return Ok(Some(difference.stopping_rollback(blocks_leaving)));
         }
         let has_stayed = self.triggers_need_columns()
             || twins.contains(&true)
             || twins.len() + usize::from(is_required) == 1
                 && self.has_row(session, carrier, "IS NOT NULL").await?;
         if has_stayed { Ok(None) } else { self.choice(subject, number, planned) }
+    }
+
+    /// The difference for a column that lacks a trigger. If it `is_damaged`, an adoption also runs its
+    /// backfill again, and builds its twins.
+    fn without_triggers(&self, subject: String, number: usize, is_damaged: bool) -> Difference {
+        let mut difference = Difference::unwatched(subject, &[number]);
+        if is_damaged {
+            difference.repairs.restored.push(number);
+            difference.repairs.early = self.drop_remnants(number);
+        }
+        difference
+    }
+
+    /// Whether a new column has ids that it would lack if the app had dropped it and created it again.
+    async fn has_earlier_ids(&self, session: &mut Session, number: usize) -> Result<bool, Error> {
+        let Self { plan, .. } = self;
+        let carrier = &plan.carriers[number];
+        if number > 0 {
+            return self.has_row(session, carrier, "IS NOT NULL").await;
+        }
+        // Apps give new rows their ids, so only those of the backfill prove something.
+        if self.state.phase < Phase::Backfilled
+            || store::chunks(session, &plan.name, 0).await?.is_empty()
+        {
+            return Ok(true);
+        }
+        let (sql, lanes) = (session.sql(), plan.target.lanes()?);
+        let fence = lanes.scheme().format(lanes.least_of(plan.fence.unwrap_or(0))?).to_string();
+        let fence = sql.constant(&fence, &sql.new_column(&plan.target, &carrier.new));
+        Ok(self.has_row(session, carrier, &format!("< {fence}")).await?
+            && session.row(&self.wrong_ids(carrier), &[]).await?.is_none())
     }
 
     /// Returns a difference if a new column lacks ids that the backfill has written. If the column
@@ -119,7 +154,7 @@ impl Comparison<'_> {
             [&key.column.name, &key.new, &carrier.column.name, &carrier.new]
                 .map(|it| sql.quote(it));
         if carrier == key {
-            return format!("SELECT 1 FROM {root} GROUP BY {new} HAVING count(*) > 1 LIMIT 1");
+            return format!("SELECT 1 FROM {root} GROUP BY {new} HAVING count({new}) > 1 LIMIT 1");
         }
         let passes =
             passes(self.plan, carrier, &|it| format!("c.{}", sql.quote(it)), &carrier.column.name);

@@ -1,19 +1,20 @@
 //! Reads the definitions from which a widening builds its copies, and finds what a copy cannot take
 //! over.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use super::super::copies::other_engine;
+use super::super::copies::{hash_indexes, other_engine};
 use super::super::lookup::is_about;
-use super::super::{Dialect, FACTS, MariaDb, catalog, flavor};
-use super::PREFIX;
-use crate::Error;
+use super::super::{Dialect, FACTS, MariaDb, catalog, flavor, triggers};
+use super::remains::Remains;
+use super::{PREFIX, copy, is_locked, own_prefix};
 use crate::check::DEPENDENTS;
 use crate::engine::tokens::tokens_of;
 use crate::schema::{Finding, Plan, Property};
 use crate::session::Session;
+use crate::{Error, Phase};
 
 /// The tables of a plan, as they were when the plan was made.
 #[derive(Serialize, Deserialize)]
@@ -80,6 +81,24 @@ impl Originals {
         serde_json::from_str(text).map_err(|error| Error::Kept(error.to_string()))
     }
 
+    /// Lists the tables that the steps alter for the sake of `plan.tables[table]`: that table or its
+    /// copy, and the tables outside the plan that refer to it. With a `phase`, lists only those whose
+    /// steps into it would fail without a lock.
+    fn altered(&self, plan: &Plan, table: usize, phase: Option<Phase>) -> BTreeSet<String> {
+        let name = &plan.tables[table].name;
+        let is_outside = |key: &ForeignKey| plan.tables.iter().all(|it| it.name != key.table);
+        let alters_outside = phase.is_none_or(Phase::is_destructive);
+        let keys = self.keys.iter().filter(|key| {
+            key.table == *name || alters_outside && key.to == *name && is_outside(key)
+        });
+        let mut names = BTreeSet::from_iter(keys.map(|key| key.table.clone()));
+        // The last phase sets the counter of the copy.
+        if phase.is_none() && self.tables[table].definition.contains(" AUTO_INCREMENT") {
+            names.insert(name.clone());
+        }
+        names
+    }
+
     async fn read(session: &mut Session, plan: &Plan) -> Result<Self, Error> {
         let mut tables = Vec::new();
         for table in 0..plan.tables.len() {
@@ -97,6 +116,9 @@ pub(super) async fn inspect(session: &mut Session, plan: &mut Plan) -> Result<()
     for table in 0..plan.tables.len() {
         let other = other_engine(session, plan, table).await?;
         plan.findings.extend(other);
+        let locks = find_locks(session, &originals.altered(plan, table, None)).await?;
+        plan.set(Property::Locked(table), !locks.is_empty());
+        plan.findings.extend(locks);
         let name = &plan.tables[table].name;
         if plan.tables[table].key.is_empty() {
             let what =
@@ -116,13 +138,41 @@ pub(super) async fn inspect(session: &mut Session, plan: &mut Plan) -> Result<()
         plan.findings.push(Finding::care("this user cannot see open transactions, and one that is older than the phase constrained \
              would miss rows after the last phase: grant PROCESS, or end such transactions yourself"));
     }
-    for what in obstacles(session, plan).await? {
-        let what = format!(
-            "{what} cannot move to the copy of a table: drop it until the migration has ended"
-        );
+    for (what, is_of_migration) in obstacles(session, plan).await? {
+        let what = match is_of_migration {
+            true => format!("{what} belongs to another migration: finish that migration first"),
+            false => format!(
+                "{what} cannot move to the copy of a table: drop it until the migration has ended"
+            ),
+        };
         plan.findings.push(Finding::stop(DEPENDENTS, what));
     }
     Ok(())
+}
+
+/// Returns the findings about the locks that the steps into `phase` need for a table, unless the plan has
+/// announced a lock. A rollback alters only copies that an advance has altered before.
+pub(super) async fn new_locks(
+    session: &mut Session,
+    plan: &Plan,
+    table: usize,
+    phase: Phase,
+) -> Result<Vec<Finding>, Error> {
+    if phase < Phase::Constrained || is_locked(plan) {
+        return Ok(Vec::new());
+    }
+    find_locks(session, &Originals::of(plan)?.altered(plan, table, Some(phase))).await
+}
+
+async fn find_locks(
+    session: &mut Session,
+    tables: &BTreeSet<String>,
+) -> Result<Vec<Finding>, Error> {
+    let mut findings = Vec::new();
+    for table in tables {
+        findings.extend(hash_indexes(session, table).await?);
+    }
+    Ok(findings)
 }
 
 /// Lists each object that has changed since the plan was made, with its change.
@@ -143,8 +193,12 @@ pub(super) async fn changes(
             keys.map(|key| (format!("reference {} of {}", key.name, key.table), how.into())),
         );
     }
-    found
-        .extend(obstacles(session, plan).await?.into_iter().map(|what| (what, "was added".into())));
+    let added = obstacles(session, plan).await?.into_iter();
+    found.extend(added.map(|(what, _)| (what, "was added".into())));
+    let gone = Remains::of(plan).gone;
+    let copies =
+        (0..plan.tables.len()).map(|table| copy(plan, table)).filter(|it| gone.contains(it));
+    found.extend(copies.map(|name| (format!("table {name}"), "was removed".into())));
     Ok(found)
 }
 
@@ -152,23 +206,27 @@ fn table_names(plan: &Plan) -> String {
     plan.tables.iter().map(|table| MariaDb.literal(&table.name)).collect::<Vec<_>>().join(", ")
 }
 
-/// Describes the app's triggers on the tables, and their foreign keys from and to other databases.
-async fn obstacles(session: &mut Session, plan: &Plan) -> Result<Vec<String>, Error> {
-    let (names, ours) = (table_names(plan), super::own(plan, PREFIX, 0));
-    let ours = ours.trim_end_matches('0');
+/// Describes the triggers on the tables that are not ours, and the foreign keys from and to other
+/// databases. Says of each whether it belongs to another migration.
+async fn obstacles(session: &mut Session, plan: &Plan) -> Result<Vec<(String, bool)>, Error> {
+    let (names, ours) = (table_names(plan), own_prefix(plan, PREFIX));
     let triggers = format!(
-        "SELECT CONCAT('trigger ', trigger_name, ' of ', event_object_table) FROM information_schema.triggers \
-         WHERE event_object_schema = DATABASE() AND event_object_table IN ({names}) \
-         AND LEFT(trigger_name, {}) <> '{ours}' ORDER BY 1",
+        "SELECT CONCAT('trigger ', trigger_name, ' of ', event_object_table), LEFT(trigger_name, {}) = '{}' \
+         FROM information_schema.triggers WHERE event_object_schema = DATABASE() \
+         AND event_object_table IN ({names}) AND LEFT(trigger_name, {}) <> '{ours}' ORDER BY 1",
+        triggers::PREFIX.len(),
+        triggers::PREFIX,
         ours.len()
     );
     let keys = format!(
-        "SELECT CONCAT('reference ', constraint_name, ' of ', constraint_schema, '.', table_name) \
+        "SELECT CONCAT('reference ', constraint_name, ' of ', constraint_schema, '.', table_name), 0 \
          FROM information_schema.referential_constraints WHERE constraint_schema <> unique_constraint_schema \
          AND (constraint_schema = DATABASE() AND table_name IN ({names}) \
          OR unique_constraint_schema = DATABASE() AND referenced_table_name IN ({names})) ORDER BY 1"
     );
-    Ok([session.texts(&triggers).await?, session.texts(&keys).await?].concat())
+    let mut rows = session.rows(&triggers, &[]).await?;
+    rows.extend(session.rows(&keys, &[]).await?);
+    rows.iter().map(|row| Ok((row.text(0)?, row.integer(1)? == 1))).collect()
 }
 
 async fn original(session: &mut Session, plan: &Plan, table: usize) -> Result<Original, Error> {

@@ -2,10 +2,13 @@
 //!
 //! In this SQL, `c` is the original, and `w` is its wide copy.
 
+use super::super::lookup::triggers_of;
 use super::super::{Dialect, MariaDb, flavor};
 use super::locks::{LOOSEN, RESTORE};
 use super::originals::{self, Originals};
-use super::{PREFIX, copy, own};
+use super::remains::Remains;
+use super::{PREFIX, copy, is_exchanged, own, retired};
+use crate::engine::expected::Expected;
 use crate::engine::reader::Answer;
 use crate::engine::table_copies::TableCopies;
 use crate::engine::{Lock, Step, Work};
@@ -37,11 +40,14 @@ impl Pair {
     fn new(plan: &Plan, table: usize) -> Self {
         // The steps report a plan without definitions.
         let columns = Originals::of(plan).map(|mut all| all.tables.swap_remove(table).columns);
+        let mut columns = columns.unwrap_or_default();
+        let lost = Remains::of(plan).lost_columns;
+        columns.retain(|name| !lost.contains(&(table, name.clone())));
         Self {
             original: MariaDb.table(plan, table),
             copy: MariaDb.quote(&copy(plan, table)),
             key: plan.tables[table].key.iter().map(|column| MariaDb.quote(&column.name)).collect(),
-            columns: columns.unwrap_or_default().iter().map(|name| MariaDb.quote(name)).collect(),
+            columns: columns.iter().map(|name| MariaDb.quote(name)).collect(),
             ids: plan.carriers_of(table).map(|it| MariaDb.quote(&it.column.name)).collect(),
         }
     }
@@ -124,6 +130,23 @@ impl TableCopies for MariaDb {
          AND TIMESTAMPDIFF(SECOND, '1970-01-01', CONVERT_TZ(t.trx_started, 'SYSTEM', '+00:00')) * 1000 <= ?"
     }
 
+    fn is_linked_to(&self, plan: &Plan, table: &str) -> bool {
+        Originals::of(plan)
+            .is_ok_and(|it| it.keys.iter().any(|key| key.table == table || key.to == table))
+    }
+
+    fn is_exchanged(&self, plan: &Plan) -> String {
+        is_exchanged(plan)
+    }
+
+    fn retired_name(&self, plan: &Plan, table: usize) -> String {
+        retired(plan, table)
+    }
+
+    fn retired_triggers(&self, plan: &Plan) -> Vec<Expected> {
+        expected_triggers(plan, Mode::Strict, retired)
+    }
+
     fn changes<'a>(
         &self,
         session: &'a mut Session,
@@ -158,9 +181,27 @@ pub(super) fn repair(plan: &Plan, table: usize) -> Step {
     Step { lock: Lock::Beside, frame, ..Step::moment(title, sql) }.on([table]).doing(Work::Read)
 }
 
-fn trigger(plan: &Plan, table: usize, event: &str, mode: Mode) -> String {
+fn trigger_name(plan: &Plan, table: usize, event: &str, mode: Mode) -> String {
     let mode = if mode == Mode::Strict { "strict" } else { "lenient" };
-    MariaDb.quote(&format!("{}_{}_{mode}", own(plan, PREFIX, table), event.to_lowercase()))
+    format!("{}_{}_{mode}", own(plan, PREFIX, table), event.to_lowercase())
+}
+
+fn trigger(plan: &Plan, table: usize, event: &str, mode: Mode) -> String {
+    MariaDb.quote(&trigger_name(plan, table, event, mode))
+}
+
+/// The triggers of the tables that `name` names. A strict one can stand in for a lenient one.
+pub(super) fn expected_triggers(
+    plan: &Plan,
+    mode: Mode,
+    name: fn(&Plan, usize) -> String,
+) -> Vec<Expected> {
+    let each = (0..plan.tables.len()).map(|table| {
+        let names =
+            |event| [mode, Mode::Strict].map(|it| trigger_name(plan, table, event, it)).into();
+        Expected::of_table(plan, table, triggers_of(&name(plan, table)), EVENTS.map(names).into())
+    });
+    each.collect()
 }
 
 /// The statements that give a table the triggers of this mode.

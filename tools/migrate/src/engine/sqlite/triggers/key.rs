@@ -58,10 +58,7 @@ pub(super) fn complete(
     }
     let key = plan.key();
     let (old, new) = (Sqlite.quote(&key.column.name), Sqlite.quote(&key.new));
-    insert.extend(give_id(plan, lanes, &format!("NEW.{new} IS NULL"))?);
-    if stage == Stage::Swapped {
-        insert.extend(generate_old_id(plan, &old));
-    }
+    insert.extend(give_missing_ids(plan, lanes, stage)?);
     let moved = conditions::changes_order(plan, changed);
     // The backfill reads rows in the order of their key or time of creation. If an update changes
     // these columns, a row that has no new id yet could move into the part that the backfill has
@@ -81,6 +78,20 @@ pub(super) fn complete(
         update.push(take_position(plan, lanes, &changed));
     }
     Ok(())
+}
+
+/// Returns the statements that give a row its new id, and after the swap also its old id.
+pub(super) fn give_missing_ids(
+    plan: &Plan,
+    lanes: &Lanes,
+    stage: Stage,
+) -> Result<Vec<String>, Error> {
+    let [old, new] = [&plan.key().column.name, &plan.key().new].map(|name| Sqlite.quote(name));
+    let mut sql = Vec::from(give_id(plan, lanes, &format!("NEW.{new} IS NULL"))?);
+    if stage == Stage::Swapped {
+        sql.extend(generate_old_id(plan, &old));
+    }
+    Ok(sql)
 }
 
 /// Returns SQL that gives a row an old id if it has none.

@@ -20,6 +20,7 @@ use super::table::definition;
 use super::{Dialect, Sqlite, changed, rekey};
 use crate::Error;
 use crate::engine::conditions::Stage;
+use crate::engine::expected::Expected;
 use crate::schema::{Carrier, Order, Plan};
 use crate::target::Lanes;
 
@@ -36,6 +37,35 @@ pub(super) fn trigger_name(plan: &Plan, table: usize, event: &str) -> String {
 pub(super) fn drop_triggers(plan: &Plan, table: usize) -> Vec<String> {
     let drop = |event: &str| format!("DROP TRIGGER IF EXISTS {}", name(plan, table, event));
     ["insert", "update"].map(drop).into()
+}
+
+/// The triggers of all tables. They have the same names in every stage.
+pub(super) fn expected(plan: &Plan) -> Vec<Expected> {
+    let each = (0..plan.tables.len()).map(|table| {
+        let working = format!(
+            "SELECT name FROM sqlite_schema WHERE type = 'trigger' AND tbl_name = {} COLLATE NOCASE",
+            Sqlite.literal(&plan.tables[table].name)
+        );
+        let names = ["insert", "update"].map(|event| vec![trigger_name(plan, table, event)]);
+        Expected::of_table(plan, table, working, names.into())
+    });
+    each.collect()
+}
+
+/// The statements that give each row of the migrated table the ids that it lacks. They must run in one
+/// transaction, because they need a further trigger.
+pub(super) fn complete_keys(plan: &Plan, stage: Stage) -> Result<Vec<String>, Error> {
+    let [old, new] = [&plan.key().column.name, &plan.key().new].map(|name| Sqlite.quote(name));
+    let body = key::give_missing_ids(plan, &plan.target.lanes()?, stage)?;
+    let (root, trigger) = (Sqlite.table(plan, 0), name(plan, 0, "fill"));
+    Ok(vec![
+        format!(
+            "CREATE TRIGGER {trigger} AFTER UPDATE OF {old} ON {root} BEGIN {}; END",
+            body.join("; ")
+        ),
+        format!("UPDATE {root} SET {old} = {old} WHERE {new} IS NULL OR {old} IS NULL"),
+        format!("DROP TRIGGER {trigger}"),
+    ])
 }
 
 /// The statements in a table's triggers.

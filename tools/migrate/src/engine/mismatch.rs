@@ -1,0 +1,127 @@
+//! Builds the SQL that finds and repairs the rows whose two ids disagree, because a client has
+//! written them while no trigger fired.
+
+use super::conditions::{and_refers, passes};
+use super::{Dialect, Side, dialect};
+use crate::Phase;
+use crate::schema::{Carrier, Plan, Property};
+
+/// The rows of one column of ids. In its conditions, the table has the alias `c`.
+pub(crate) struct Mismatch<'a> {
+    sql: &'static dyn Dialect,
+    plan: &'a Plan,
+    carrier: &'a Carrier,
+}
+
+impl<'a> Mismatch<'a> {
+    /// `carrier` is a reference, or any column of a widening.
+    pub(crate) fn of(plan: &'a Plan, carrier: &'a Carrier) -> Self {
+        Self { sql: dialect(plan.engine), plan, carrier }
+    }
+
+    /// Returns the conditions for the rows in which the right id is certain, each with that id's side.
+    pub(crate) fn certain(&self, phase: Phase) -> Vec<(Side, String)> {
+        let is_required = !self.carrier.column.nullable;
+        let mut all = Vec::from_iter(self.has_blank().map(|it| (Side::Old, it)));
+        if self.only_old_ids_are_written(phase) {
+            all.push((Side::Old, format!("{} OR {}", self.has_only(Side::New), self.disagrees())));
+        } else if is_required {
+            all.push((Side::New, self.has_only(Side::New)));
+        }
+        // Until `backfilled`, the backfill fills these rows. In that phase, it would fill any of them.
+        let fills = is_required || self.plan.widens() || phase == Phase::Backfilled;
+        if phase >= Phase::Backfilled && fills {
+            all.push((Side::Old, self.has_only(Side::Old)));
+        }
+        all
+    }
+
+    /// Returns the condition for the rows in which the app may have written or cleared either id. It
+    /// is valid once the [`certain`](Self::certain) rows are repaired.
+    pub(crate) fn doubtful(&self, phase: Phase) -> Option<String> {
+        if self.only_old_ids_are_written(phase) {
+            return None;
+        }
+        let mut cases = vec![self.disagrees(), self.has_only(Side::New)];
+        cases.extend((phase > Phase::Backfilled).then(|| self.has_only(Side::Old)));
+        Some(cases.join(" OR "))
+    }
+
+    /// Returns a query for these fields of the rows that meet `condition`.
+    pub(crate) fn select(&self, fields: &str, condition: &str) -> String {
+        format!("SELECT {fields} FROM {} AS c WHERE {condition}", self.table())
+    }
+
+    /// Returns the statement that keeps the id on the side `kept`, and derives the other one from it.
+    pub(crate) fn repair(&self, kept: Side, condition: &str) -> String {
+        let touched = self.plan.tables[self.carrier.table].touched.iter();
+        let untouched = touched.map(|it| format!(", {} = {}", self.sql.quote(it), self.cell(it)));
+        format!(
+            "UPDATE {} AS c SET {} = {}{} WHERE {condition}",
+            self.table(),
+            self.sql.quote(kept.other().column(self.carrier)),
+            self.derived_from(kept),
+            String::from_iter(untouched)
+        )
+    }
+
+    fn only_old_ids_are_written(&self, phase: Phase) -> bool {
+        self.plan.widens() || phase < Phase::DualWrite
+    }
+
+    /// The row has only the id on the side `given`, and that id leads to a row.
+    fn has_only(&self, given: Side) -> String {
+        let refers = and_refers(self.plan, self.carrier, &|column| self.cell(column));
+        let (other, derived) = (self.id(given.other()), self.derived_from(given));
+        format!("({other} IS NULL AND {derived} IS NOT NULL{refers})")
+    }
+
+    /// The row has both ids, and one of them leads to a row that has another id.
+    fn disagrees(&self) -> String {
+        let each = [Side::Old, Side::New]
+            .map(|given| format!("{} <> {}", self.derived_from(given), self.id(given.other())));
+        format!("({})", each.join(" OR "))
+    }
+
+    /// The new column has the default that marks its id as left out.
+    fn has_blank(&self) -> Option<String> {
+        let blank = self.plan.method().blank(self.plan)?;
+        Some(format!(
+            "{} = {blank} AND {} <> {blank}",
+            self.id(Side::New),
+            self.derived_from(Side::Old)
+        ))
+    }
+
+    /// The id that the other side must have, by the id on the side `given`.
+    fn derived_from(&self, given: Side) -> String {
+        let known = self.id(given);
+        if self.plan.widens() {
+            return known;
+        }
+        let [key, other_key] =
+            [given, given.other()].map(|side| self.sql.quote(side.column(self.plan.key())));
+        let mut root = self.sql.table(self.plan, 0);
+        // MySQL refuses a subquery that reads the updated table, unless it makes a copy first.
+        if self.carrier.table == 0 && self.plan.has(Property::MySql) {
+            root = format!("(SELECT DISTINCT {key}, {other_key} FROM {root})");
+        }
+        let found = format!("(SELECT r.{other_key} FROM {root} r WHERE r.{key} = {known})");
+        match passes(self.plan, self.carrier, &|it| self.cell(it), given.column(self.carrier)) {
+            Some(passes) => format!("CASE WHEN {passes} THEN {known} ELSE {found} END"),
+            None => found,
+        }
+    }
+
+    fn id(&self, side: Side) -> String {
+        self.cell(side.column(self.carrier))
+    }
+
+    fn cell(&self, column: &str) -> String {
+        format!("c.{}", self.sql.quote(column))
+    }
+
+    fn table(&self) -> String {
+        self.sql.table(self.plan, self.carrier.table)
+    }
+}

@@ -1,0 +1,50 @@
+//! Lists the triggers on which a migration relies, each in the mode in which a step has created it.
+
+use super::names::trigger;
+use super::triggers::for_every_write;
+use super::{Dialect, Postgres, clearing, partitions, rekey};
+use crate::engine::conditions::Stage;
+use crate::engine::expected::Expected;
+use crate::schema::{Plan, Property};
+
+/// Lists the triggers that exist in both stages, for the tables that have their old ids. The earlier
+/// stage comes first.
+pub(super) fn of_new_ids(plan: &Plan, stages: [Stage; 2]) -> Vec<Expected> {
+    let carriers = plan.carriers.iter().enumerate().filter(|(_, it)| plan.has_old_ids(it.table));
+    let each = carriers.map(|(i, carrier)| {
+        let [mut usual, mut always] = [Vec::new(), for_every_write(plan, i, stages[0])];
+        if !plan.has(Property::Subscribed(carrier.table)) {
+            usual.append(&mut always);
+        }
+        match stages {
+            [Stage::Swapped, _] if i == 0 => usual.extend(rekey::created_names(plan)),
+            // The release 1cded443 has given the key no such trigger.
+            [Stage::Enforced, Stage::Enforced] if i > 0 && plan.has(Property::Views) => {
+                usual.extend(clearing::EVENTS.map(|event| trigger(plan, i, event)));
+            }
+            _ => {}
+        }
+        in_modes(plan, i, usual, &always)
+    });
+    each.collect()
+}
+
+/// Expects triggers of `plan.carriers[i]` on its table and on each partition. Those in `always` must also
+/// fire for sessions that have turned ordinary triggers off.
+pub(super) fn in_modes(plan: &Plan, i: usize, usual: Vec<String>, always: &[String]) -> Expected {
+    let table = plan.carriers[i].table;
+    let working = format!(
+        "SELECT tgname::text AS name FROM pg_trigger WHERE tgrelid IN {} GROUP BY tgname \
+         HAVING bool_and(tgenabled = 'A' OR tgenabled = 'O' AND tgname <> ALL (ARRAY[{}]::name[]))",
+        partitions::tree_of(plan, table),
+        Vec::from_iter(always.iter().map(|name| Postgres.literal(name))).join(", ")
+    );
+    let triggers = usual.into_iter().chain(always.iter().cloned()).map(|name| vec![name]).collect();
+    Expected { table, carriers: vec![i], working, triggers }
+}
+
+/// The one trigger of each column of a widening.
+pub(super) fn of_widening(plan: &Plan) -> Vec<Expected> {
+    let each = |i| in_modes(plan, i, Vec::new(), &[trigger(plan, i, "insert")]);
+    (0..plan.carriers.len()).map(each).collect()
+}

@@ -1,0 +1,111 @@
+//! Finds the full-text indexes that read their rows from a table of the plan, and hold its old ids.
+//!
+//! # Source
+//! "External Content Tables", on SQLite's pages about FTS5 and FTS4.
+
+use super::tokens::tokens;
+use super::{Dialect, Sqlite};
+use crate::Error;
+use crate::engine::OUTDATED;
+use crate::engine::reader::Dependents;
+use crate::engine::tokens::Token;
+use crate::schema::{Carrier, Plan};
+use crate::session::Session;
+
+const VIRTUAL_TABLES: &str = "SELECT name, sql FROM sqlite_schema \
+    WHERE type = 'table' AND sql LIKE 'CREATE VIRTUAL%' ORDER BY name";
+
+/// What a CREATE VIRTUAL TABLE says about the table that it indexes.
+#[derive(Debug, Default, PartialEq)]
+struct SearchIndex {
+    content: String,
+    /// The column by which the index finds a row. `None` stands for the rowid.
+    rowid: Option<String>,
+    columns: Vec<String>,
+}
+
+/// Describes each such index, with the statement that rebuilds it.
+pub(super) async fn outdated(session: &mut Session, plan: &Plan) -> Result<Dependents, Error> {
+    let mut found = Dependents::new();
+    for row in session.rows(VIRTUAL_TABLES, &[]).await? {
+        let Some(index) = parse(&row.text(1)?) else { continue };
+        let is_content =
+            |it: &&Carrier| plan.tables[it.table].name.eq_ignore_ascii_case(&index.content);
+        let carriers = Vec::from_iter(plan.carriers.iter().filter(is_content));
+        let finds_by = carriers.iter().find(|it| index.finds_rows_by(it));
+        let Some(carrier) = finds_by.or(carriers.iter().find(|it| index.has_column(it))) else {
+            continue;
+        };
+        let (name, column) = (row.text(0)?, &carrier.column.name);
+        let rebuild = format!("INSERT INTO {0} ({0}) VALUES ('rebuild')", Sqlite.quote(&name));
+        let way = if finds_by.is_some() && index.rowid.is_some() && plan.target.is_uuid() {
+            "a UUID cannot be its content_rowid, so after the last phase create it again with another \
+             integer column, and run"
+        } else {
+            "its searches can fail from the last phase on, so after `idgen migrate rename`, run"
+        };
+        let what = format!(
+            "the full-text index {name} holds the old ids in {column} of {}, and does not follow the \
+             migration; {way}: {rebuild}",
+            index.content
+        );
+        found.push((OUTDATED.into(), what));
+    }
+    Ok(found)
+}
+
+impl SearchIndex {
+    /// An old id that is the rowid stops being it, so the app would no longer find a match by its id.
+    fn finds_rows_by(&self, Carrier { column, .. }: &Carrier) -> bool {
+        match &self.rowid {
+            Some(rowid) => rowid.eq_ignore_ascii_case(&column.name),
+            None => column.is_identity(),
+        }
+    }
+
+    fn has_column(&self, carrier: &Carrier) -> bool {
+        self.columns.iter().any(|name| name.eq_ignore_ascii_case(&carrier.column.name))
+    }
+}
+
+/// Returns `None` unless the table is a full-text index on the rows of another table.
+fn parse(sql: &str) -> Option<SearchIndex> {
+    let tokens = tokens(sql);
+    let using = tokens.iter().position(|token| token.is_word("USING"))?;
+    let [module, _, arguments @ .., _] = &tokens[using + 1..] else { return None };
+    let module = module.label()?.to_ascii_lowercase();
+    let mut index = SearchIndex::default();
+    for argument in arguments.split(|token| token.is_word(",")) {
+        match argument {
+            [key, sign, value] if sign.is_word("=") && key.is_word("content") => {
+                index.content = value.label()?;
+            }
+            [key, sign, value] if sign.is_word("=") && key.is_word("content_rowid") => {
+                index.rowid = value.label().filter(|name| !name.eq_ignore_ascii_case("rowid"));
+            }
+            [_, sign, ..] if sign.is_word("=") => {}
+            column => index.columns.extend(column.first().and_then(Token::label)),
+        }
+    }
+    (["fts4", "fts5"].contains(&&*module) && !index.content.is_empty()).then_some(index)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_an_index_with_external_content_is_read() {
+        let create = |rest| parse(&format!("CREATE VIRTUAL TABLE s USING {rest}"));
+        let expected = SearchIndex {
+            content: "my users".into(),
+            rowid: Some("id".into()),
+            columns: vec!["name".into(), "team".into()],
+        };
+        let options = "content = \"my users\", content_rowid='id', tokenize = 'a, b'";
+        assert_eq!(create(format!("FTS5(name, [team] UNINDEXED, {options})")), Some(expected));
+        for other in ["fts5(name)", "fts5(name, content='')", "rtree(id, a, b)", "dbstat"] {
+            assert_eq!(create(other.into()), None, "{other}");
+        }
+    }
+}

@@ -1,0 +1,61 @@
+//! The checks that the last phase relies on no missing trigger. In the other phases, the check `schema`
+//! reports such a trigger.
+
+use super::schema::adopt_command;
+use crate::check::{Check, DEPENDENTS, SCHEMA, TRIGGERS};
+use crate::engine::expected::Expected;
+use crate::options::Options;
+use crate::schema::{Plan, Property};
+use crate::session::Session;
+use crate::store::State;
+use crate::{Error, survey};
+
+/// Returns a check that cannot be accepted, if accepting `schema` would hide a missing trigger.
+pub(super) async fn before_the_end(
+    session: &mut Session,
+    state: &State,
+    options: &Options,
+) -> Result<Option<Check>, Error> {
+    if !options.accepted.iter().any(|name| name == SCHEMA) {
+        return Ok(None);
+    }
+    let lacking = survey::triggers::lacking_now(session, state).await?;
+    let found = format!(
+        "{} lost a trigger of the migration, so the last phase would lose writes: run {} first",
+        table_names(&state.plan, &lacking),
+        adopt_command(&state.plan)
+    );
+    Ok((!lacking.is_empty()).then(|| Check::new(DEPENDENTS, false, found)))
+}
+
+/// Checks that the retired tables still had their triggers when the copies replaced them. Returns `None`
+/// before that exchange, and once the check has passed.
+pub(crate) async fn after_exchange(
+    session: &mut Session,
+    plan: &Plan,
+) -> Result<Option<Check>, Error> {
+    let Some(copies) = plan.table_copies().filter(|_| plan.has(Property::Exchanging)) else {
+        return Ok(None);
+    };
+    if session.number(&copies.is_exchanged(plan), &[]).await? == 0 {
+        return Ok(None);
+    }
+    let lacking = survey::triggers::lacking(session, plan, copies.retired_triggers(plan)).await?;
+    let each = lacking.iter().map(|it| {
+        format!("{} (now {})", plan.tables[it.table].name, copies.retired_name(plan, it.table))
+    });
+    let fine = "each trigger was in place when the copies replaced the tables";
+    Ok(Some(Check::of_list(TRIGGERS, &Vec::from_iter(each), fine, |tables| {
+        format!(
+            "{tables} lost a trigger just before its wide copy replaced it, so the last writes may \
+             be only in the narrow table: compare the two, repeat those writes, and then accept \
+             this check, which drops the narrow tables"
+        )
+    })))
+}
+
+fn table_names(plan: &Plan, lacking: &[Expected]) -> String {
+    let mut names = Vec::from_iter(lacking.iter().map(|it| plan.tables[it.table].name.as_str()));
+    names.dedup();
+    names.join(", ")
+}

@@ -1,0 +1,257 @@
+//! Restores the migration's own columns and triggers, and repairs the rows that clients have written
+//! while a trigger was missing.
+//!
+//! **Invariant:** the triggers come back before the rows are repaired, so no write falls in between.
+
+use super::Migration;
+use crate::check::{Check, REFERENCES};
+use crate::engine::{Mismatch, Side, Step, Work};
+use crate::schema::{Carrier, Catalog, Edit, Plan, Property, Repairs};
+use crate::store;
+use crate::survey::{Links, Remedy};
+use crate::{Error, Phase, backfill, gate, plural, runner};
+
+/// How many rows a message lists for each column.
+const LISTED_ROWS: usize = 10;
+
+/// PostgreSQL's code for a repeated value in a unique index.
+const UNIQUE_VIOLATION: &str = "23505";
+
+impl Migration {
+    /// The adoption of a migration that can take nothing in: a widening, or any on SQLite. Returns the
+    /// names of what was restored.
+    pub(super) async fn restore(&mut self, links: &Links) -> Result<Vec<String>, Error> {
+        if self.state.plan.adopting().is_some() {
+            self.restore_widening().await?;
+            return Ok(vec!["the rest of an interrupted adoption".into()]);
+        }
+        let catalog = self.session.sql().catalog(&mut self.session).await?;
+        let (followed, others) =
+            self.differences_with(&catalog, &[Remedy::Automatic, Remedy::Restore]).await?;
+        let mut plan = self.state.plan.clone();
+        let mut repairs = Repairs::default();
+        for difference in &followed {
+            match (&difference.edit, difference.remedy) {
+                (Some(edit @ Edit::Index { .. }), _) => plan.apply(edit),
+                (_, Remedy::Restore) => repairs.extend(&difference.repairs),
+                _ => {}
+            }
+        }
+        if *links != Links::default() {
+            return Err(nothing_to_take_in(&plan, others));
+        }
+        if repairs.restored.is_empty() && repairs.unwatched.is_empty() {
+            let repaired = if others.open { self.repair_bypassed_rows().await? } else { None };
+            return repaired.map(|it| vec![it]).ok_or_else(|| nothing_to_take_in(&plan, others));
+        }
+        gate::require("adopted", &[others], &self.options)?;
+        if plan.widens() {
+            self.begin_restoring(plan, &repairs).await?;
+            self.restore_widening().await?;
+        } else {
+            self.restore_at_once(plan, &catalog, &repairs).await?;
+        }
+        let restored = followed.iter().filter(|it| it.remedy == Remedy::Restore);
+        Ok(restored.map(|it| format!("{} again", it.subject)).collect())
+    }
+
+    /// Repairs the rows that have bypassed triggers that work again. Describes them, if there were any.
+    pub(super) async fn repair_bypassed_rows(&mut self) -> Result<Option<String>, Error> {
+        let plan = self.state.plan.clone();
+        // The phase `constrained` repairs the copies of whole tables.
+        if plan.table_copies().is_some() {
+            return Ok(None);
+        }
+        match self.repair_rows().await {
+            Err(error) if plan.widens() && error.has_code(&[UNIQUE_VIOLATION]) => {
+                self.begin_restoring(plan, &Repairs::default()).await?;
+                self.restore_widening().await?;
+                Ok(Some("the ids of rows that have bypassed the triggers".into()))
+            }
+            repaired => repaired,
+        }
+    }
+
+    /// Stores the repairs of a widening. The gates stay closed until they are made.
+    async fn begin_restoring(&mut self, mut plan: Plan, repairs: &Repairs) -> Result<(), Error> {
+        plan.set_text(Property::Adopting, Some(store::json(&plan.extent())?));
+        plan.set_text(Property::Repairs, Some(store::json(repairs)?));
+        self.store_under_way(None, &plan, "adopting").await
+    }
+
+    /// Restores the damaged columns and all triggers in one transaction.
+    async fn restore_at_once(
+        &mut self,
+        mut plan: Plan,
+        catalog: &Catalog,
+        repairs: &Repairs,
+    ) -> Result<(), Error> {
+        let phase = self.state.phase;
+        let keys = self.steps_for_keys(repairs).await?.into_iter().flat_map(|step| step.sql);
+        let references = repairs.restored.iter().filter(|number| **number > 0);
+        let fill = references.map(|it| backfill::fill_reference(&plan, *it, "1 = 1"));
+        let step = plan.method().restore(&plan, catalog, keys.chain(fill).collect(), phase)?;
+        runner::carry_out(&mut self.session, step.as_slice(), &self.options).await?;
+        note_unwatched_key(&mut plan, phase, repairs);
+        self.store_under_way(None, &plan, "restored new columns").await?;
+        if !repairs.unwatched.is_empty() {
+            self.repair_rows().await?;
+        }
+        Ok(())
+    }
+
+    /// Makes the repairs that the plan of a widening has stored.
+    async fn restore_widening(&mut self) -> Result<(), Error> {
+        let (mut plan, phase) = (self.state.plan.clone(), self.state.phase);
+        let steps = plan.method().renew_widening(&plan, phase)?;
+        runner::carry_out(&mut self.session, &steps, &self.options).await?;
+        if plan.table_copies().is_none() {
+            // The backfill locks fewer rows at a time than the repair does.
+            if phase >= Phase::Backfilled {
+                for pass in plan.repairs().restored.into_iter().map(backfill::pass_of) {
+                    store::forget_pass(&mut self.session, &plan.name, pass).await?;
+                }
+            }
+            self.repair_copies().await?;
+        }
+        plan.set(Property::Adopting, false);
+        plan.set(Property::Repairs, false);
+        self.options.pass("before the state")?;
+        self.store_under_way(None, &plan, backfill::RENEWED).await
+    }
+
+    /// Makes each wide column equal to its narrow one, and builds the twins that went with a column.
+    async fn repair_copies(&mut self) -> Result<(), Error> {
+        let phase = self.state.phase;
+        if phase >= Phase::Backfilled {
+            let checks =
+                [gate::backfill_fires_no_trigger(&mut self.session, &self.state.plan).await?];
+            gate::pass("adopted", &checks, &self.options)?;
+        }
+        let mut repaired = self.fill_and_repair().await;
+        // A stale copy has the value that another row needs, for example after two rows have exchanged
+        // their ids. Only the twin of a unique index minds that.
+        if repaired.as_ref().is_err_and(|error| error.has_code(&[UNIQUE_VIOLATION])) {
+            let steps = self.state.plan.steps_out_of(Phase::Constrained)?;
+            runner::carry_out(&mut self.session, &steps, &self.options).await?;
+            repaired = self.fill_and_repair().await;
+        }
+        repaired?;
+        if phase >= Phase::Constrained {
+            let steps = self.state.plan.steps_into(Phase::Constrained)?.concat();
+            runner::carry_out(&mut self.session, &steps, &self.options).await?;
+        }
+        Ok(())
+    }
+
+    async fn fill_and_repair(&mut self) -> Result<(), Error> {
+        if self.state.phase >= Phase::Backfilled {
+            backfill::fill(&mut self.session, &self.address, &self.state, &self.options).await?;
+        }
+        self.repair_rows().await.map(drop)
+    }
+
+    /// Returns the steps that give ids to the rows that were inserted while the key had no trigger.
+    /// Before `backfilled`, that is left to the backfill.
+    pub(super) async fn steps_for_keys(&mut self, repairs: &Repairs) -> Result<Vec<Step>, Error> {
+        let plan = &self.state.plan;
+        if !repairs.unwatched.contains(&0) || self.state.phase < Phase::Backfilled {
+            return Ok(Vec::new());
+        }
+        if backfill::missing(&mut self.session, plan, 0).await? > 0 {
+            let check = gate::backfill_fires_no_trigger(&mut self.session, plan).await?;
+            gate::pass("adopted", &[check], &self.options)?;
+        }
+        plan.method().complete_keys(plan, self.state.phase)
+    }
+
+    /// Repairs the rows whose right id is certain. Describes them, if there were any.
+    ///
+    /// # Errors
+    /// If only the operator can tell which id of a row is right.
+    pub(super) async fn repair_rows(&mut self) -> Result<Option<String>, Error> {
+        let (plan, phase) = (self.state.plan.clone(), self.state.phase);
+        let (mut repaired, mut doubts) = (0, Vec::new());
+        for carrier in &plan.carriers[usize::from(!plan.widens())..] {
+            let mismatch = Mismatch::of(&plan, carrier);
+            for (kept, condition) in mismatch.certain(phase) {
+                let count =
+                    self.session.number(&mismatch.select("count(*)", &condition), &[]).await?;
+                if count == 0 {
+                    continue;
+                }
+                let check = gate::backfill_fires_no_trigger(&mut self.session, &plan).await?;
+                gate::pass("adopted", &[check], &self.options)?;
+                let title = format!("repair the ids in {}", plan.tables[carrier.table].name);
+                let step = Step::beside(title, vec![mismatch.repair(kept, &condition)]);
+                let step = step.on([carrier.table]).doing(Work::Read);
+                runner::carry_out(&mut self.session, &[step], &self.options).await?;
+                repaired += count;
+            }
+            doubts.extend(self.doubt(&plan, carrier).await?);
+        }
+        let repaired = (repaired > 0).then(|| format!("the ids of {}", plural::rows(repaired)));
+        if let Some(repaired) = &repaired {
+            self.note(&format!("repaired {repaired}"), "").await?;
+        }
+        gate::require("adopted", &doubts, &self.options)?;
+        Ok(repaired)
+    }
+
+    /// Returns a failed check that lists the doubtful rows of a reference, with both ways on.
+    async fn doubt(&mut self, plan: &Plan, carrier: &Carrier) -> Result<Option<Check>, Error> {
+        let mismatch = Mismatch::of(plan, carrier);
+        let Some(condition) = mismatch.doubtful(self.state.phase) else { return Ok(None) };
+        let count = self.session.number(&mismatch.select("count(*)", &condition), &[]).await?;
+        if count == 0 {
+            return Ok(None);
+        }
+        let (sql, table) = (self.session.sql(), &plan.tables[carrier.table]);
+        let catalog = sql.catalog(&mut self.session).await?;
+        let mut columns = table.key.clone();
+        columns.retain(|it| *it != carrier.column && catalog.column(table, &it.name).is_some());
+        columns.extend([carrier.column.clone(), sql.new_column(&plan.target, &carrier.new)]);
+        let fields =
+            columns.iter().map(|it| sql.read_bound(&format!("c.{}", sql.quote(&it.name)), it));
+        let query = mismatch.select(&Vec::from_iter(fields).join(", "), &condition);
+        let rows = self.session.rows(&format!("{query} LIMIT {LISTED_ROWS}"), &[]).await?;
+        let listed = rows.iter().map(|row| {
+            let each = columns.iter().enumerate().map(|(i, column)| {
+                format!("{} {}", column.name, row.optional(i).unwrap_or("NULL".into()))
+            });
+            format!("({})", Vec::from_iter(each).join(", "))
+        });
+        let [old, new] = [Side::Old, Side::New].map(|kept| mismatch.repair(kept, &condition));
+        let found = format!(
+            "{} and {} differ in {} of {}, and a client may have written either: {}{}; to keep the \
+             old ids, run: {old}; to keep the new ids, run: {new}; then adopt again",
+            carrier.column.name,
+            carrier.new,
+            plural::rows(count),
+            table.name,
+            Vec::from_iter(listed).join(", "),
+            if usize::try_from(count).is_ok_and(|it| it <= LISTED_ROWS) { "" } else { " and more" }
+        );
+        Ok(Some(Check::new(REFERENCES, false, found)))
+    }
+}
+
+/// Tells a running backfill that some rows came without a trigger. It has planned no ids for them.
+pub(super) fn note_unwatched_key(plan: &mut Plan, phase: Phase, repairs: &Repairs) {
+    if phase == Phase::Backfilling && repairs.unwatched.contains(&0) {
+        plan.set(Property::UnplannedRows, true);
+    }
+}
+
+fn nothing_to_take_in(plan: &Plan, others: Check) -> Error {
+    // Prefer the gate's advice, which may name a rollback that keeps the new ids.
+    let advice = if others.found == gate::schema::MATCHES {
+        format!("undo the change, or {}", plan.goal().starting_again)
+    } else {
+        others.found
+    };
+    Error::Schema(format!(
+        "{} can take nothing in, because it is a widening or runs on SQLite: {advice}",
+        plan.name
+    ))
+}

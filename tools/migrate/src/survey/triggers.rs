@@ -1,0 +1,51 @@
+//! Finds the migration's triggers that have been dropped or disabled.
+
+use crate::Error;
+use crate::engine::expected::{self, Expected};
+use crate::schema::Plan;
+use crate::session::Session;
+use crate::store::State;
+
+/// Lists what lacks a trigger in the present phase. The steps of the last phase check for themselves.
+pub(crate) async fn lacking_now(
+    session: &mut Session,
+    state: &State,
+) -> Result<Vec<Expected>, Error> {
+    if !state.has_new_ids() {
+        return Ok(Vec::new());
+    }
+    let State { plan, phase, under_way, .. } = state;
+    let (later, earlier) = under_way.and(state.way_back()).unwrap_or((*phase, *phase));
+    lacking(session, plan, plan.method().expected_triggers(plan, [earlier, later])).await
+}
+
+/// Returns those of `expected` that lack a trigger.
+pub(crate) async fn lacking(
+    session: &mut Session,
+    plan: &Plan,
+    expected: Vec<Expected>,
+) -> Result<Vec<Expected>, Error> {
+    let rows = session.rows(&expected::lacking(plan, &expected), &[]).await?;
+    let positions = rows.iter().map(|row| row.integer(0)).collect::<Result<Vec<_>, _>>()?;
+    let mut lacking = Vec::new();
+    for (position, entry) in (0..).zip(expected) {
+        if positions.contains(&position) && !are_hidden(session, &entry).await? {
+            lacking.push(entry);
+        }
+    }
+    Ok(lacking)
+}
+
+/// Whether all these triggers exist, but this user may not see them.
+async fn are_hidden(session: &mut Session, expected: &Expected) -> Result<bool, Error> {
+    for names in &expected.triggers {
+        let mut is_hidden = false;
+        for name in names {
+            is_hidden |= session.sql().hides_trigger(session, name).await?;
+        }
+        if !is_hidden {
+            return Ok(false);
+        }
+    }
+    Ok(true)
+}

@@ -171,14 +171,7 @@ pub(crate) async fn fill(
 /// `advice` tells the operator how to repair such rows. It is used only for referring columns. For
 /// the key column (`number` 0), this function supplies the advice itself.
 pub(crate) fn missing_ids_check(plan: &Plan, number: usize, missing: i64, advice: &str) -> Check {
-    let carrier = &plan.carriers[number];
-    let found = format!(
-        "{rows} of {} {lack} {}",
-        plan.tables[carrier.table].name,
-        if plan.table_copies().is_some() { "a copy" } else { &carrier.new },
-        rows = plural::rows(missing),
-        lack = plural::form(missing, "lacks", "lack")
-    );
+    let found = lacking_rows(plan, number, missing);
     let advice = match number {
         // If a row of the migrated table has no new id, it was written without firing the triggers.
         // No id was planned for it, so the backfill must be planned again.
@@ -192,6 +185,18 @@ pub(crate) fn missing_ids_check(plan: &Plan, number: usize, missing: i64, advice
         0 => Check::new(MISSING, true, found),
         _ => Check::new(MISSING, false, format!("{found}: {advice}")),
     }
+}
+
+/// Says that `missing` rows lack their value in the column `plan.carriers[number]`.
+pub(crate) fn lacking_rows(plan: &Plan, number: usize, missing: i64) -> String {
+    let carrier = &plan.carriers[number];
+    format!(
+        "{rows} of {} {lack} {}",
+        plan.tables[carrier.table].name,
+        if plan.table_copies().is_some() { "a copy" } else { &carrier.new },
+        rows = plural::rows(missing),
+        lack = plural::form(missing, "lacks", "lack")
+    )
 }
 
 /// Fills the unfinished chunks of the column `plan.carriers[number]`.

@@ -44,8 +44,9 @@ pub(crate) trait Method: Sync {
         Box::pin(async { Ok(Vec::new()) })
     }
 
-    /// Like `find_new_locks`, for the steps that give the new columns the old names.
-    fn find_locks_to_rename<'a>(
+    /// Like `find_new_locks`, for the steps that give the new columns the old names. Also returns a
+    /// finding that cannot be accepted if no lock would help.
+    fn inspect_rename<'a>(
         &self,
         _session: &'a mut Session,
         _plan: &'a Plan,

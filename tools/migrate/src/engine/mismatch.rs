@@ -65,6 +65,12 @@ impl<'a> Mismatch<'a> {
         )
     }
 
+    /// Names the statements for both choices, for a message.
+    pub(crate) fn choices(&self, condition: &str) -> String {
+        let [old, new] = [Side::Old, Side::New].map(|kept| self.repair(kept, condition));
+        format!("to keep the old ids, run: {old}; to keep the new ids, run: {new}")
+    }
+
     fn only_old_ids_are_written(&self, phase: Phase) -> bool {
         self.plan.widens() || phase < Phase::DualWrite
     }

@@ -1,6 +1,6 @@
 //! The check `locked`: since the plan was made, no table has come to need a lock or a copy.
 
-use crate::check::{Check, LOCKED};
+use crate::check::{Check, DEPENDENTS, LOCKED};
 use crate::options::Options;
 use crate::schema::{Finding, Plan, Property};
 use crate::session::Session;
@@ -46,7 +46,7 @@ pub(crate) async fn to_rename(
 ) -> Result<Vec<Check>, Error> {
     let mut checks = Vec::new();
     for table in 0..plan.tables.len() {
-        let findings = plan.method().find_locks_to_rename(session, plan, table).await?;
+        let findings = plan.method().inspect_rename(session, plan, table).await?;
         checks.extend(followed(plan, table, findings, options));
     }
     Ok(checks)
@@ -58,7 +58,9 @@ fn followed(
     findings: Vec<Finding>,
     options: &Options,
 ) -> Vec<Check> {
-    let checks = Vec::from_iter(findings.into_iter().map(|it| Check::new(LOCKED, false, it.what)));
+    let check =
+        |it: Finding| Check::new(if it.is_firm() { DEPENDENTS } else { LOCKED }, false, it.what);
+    let checks = Vec::from_iter(findings.into_iter().map(check));
     if let Some(check) = checks.first() {
         plan.set(Property::Locked(table), !super::verdict::is_closed(check, options));
     }

@@ -22,9 +22,9 @@ use crate::check::{
     Check, DEPENDENTS, DUPLICATES, KEY_DEFAULT, MISSING, OLD_WRITERS, ON_UPDATE, REFERENCES,
     SCHEMA, SHADOW, UNLINKED,
 };
-use crate::engine::{Side, dialect, made_by_trigger};
+use crate::engine::{Mismatch, Side, dialect, made_by_trigger};
 use crate::options::Options;
-use crate::schema::{Plan, Property};
+use crate::schema::{Carrier, Plan, Property};
 use crate::session::Session;
 use crate::store::{self, State};
 use crate::{Error, Phase, millis, plural, survey, verify};
@@ -173,7 +173,7 @@ pub(crate) async fn rows(
             let has = plural::form(mismatched, "has", "have");
             let mut found = format!("{count} of {} {has} {fault}", found.column);
             if mismatched > 0 && state.is_contracting() {
-                found += UNWATCHED_ADVICE;
+                found += &advice_in_last_phase(&state.plan, carrier);
             } else if mismatched > 0 {
                 found += &advice_on_mismatch(&state.plan);
             }
@@ -195,10 +195,17 @@ pub(crate) async fn rows(
     Ok(checks)
 }
 
-/// What the operator has to do about references that were written while no trigger watched them.
-const UNWATCHED_ADVICE: &str = "; clients wrote while the last phase was interrupted, so either id \
-    may be the later one: where a client wrote the old id, correct the new id; the other rows keep \
-    their new id";
+/// What the operator has to do about references that were written while no trigger watched them. No
+/// adoption is possible any more.
+fn advice_in_last_phase(plan: &Plan, carrier: &Carrier) -> String {
+    let mismatch = Mismatch::of(plan, carrier);
+    let choices = mismatch.doubtful(Phase::Contracted).map(|rows| mismatch.choices(&rows));
+    format!(
+        "; clients wrote without a trigger during the last phase, so either id may be the later one; {}; \
+         then advance again",
+        choices.unwrap_or_default()
+    )
+}
 
 /// Ends the text about rows whose two ids disagree.
 pub(crate) fn advice_on_mismatch(plan: &Plan) -> String {
@@ -275,10 +282,13 @@ async fn rows_have_new_ids(
     number: usize,
 ) -> Result<Check, Error> {
     let missing = missing(session, &state.plan, number).await?;
-    // Only a rollback comes this far without its triggers, and it cannot go on to the backfill.
-    if missing > 0 && !survey::triggers::lacking_now(session, state).await?.is_empty() {
-        let column = backfill::title(&state.plan, number);
-        let found = format!("{column} is missing in {}", plural::rows(missing));
+    // From `constrained` on, a client may have cleared the new id of a reference, which the backfill
+    // would undo. And a rollback that lacks triggers cannot get as far as the backfill.
+    let may_be_cleared = number > 0 && state.phase >= Phase::Constrained;
+    if missing > 0
+        && (may_be_cleared || !survey::triggers::lacking_now(session, state).await?.is_empty())
+    {
+        let found = backfill::lacking_rows(&state.plan, number, missing);
         return Ok(Check::new(MISSING, false, found + &advice_on_mismatch(&state.plan)));
     }
     let advice = "roll back to backfilling, and advance: the backfill then fills these rows too";

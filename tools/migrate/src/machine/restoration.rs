@@ -5,7 +5,7 @@
 
 use super::Migration;
 use crate::check::{Check, REFERENCES};
-use crate::engine::{Mismatch, Side, Step, Work};
+use crate::engine::{Mismatch, Step, Work};
 use crate::schema::{Carrier, Catalog, Edit, Plan, Property, Repairs};
 use crate::store;
 use crate::survey::{Links, Remedy};
@@ -221,10 +221,10 @@ impl Migration {
             });
             format!("({})", Vec::from_iter(each).join(", "))
         });
-        let [old, new] = [Side::Old, Side::New].map(|kept| mismatch.repair(kept, &condition));
+        let choices = mismatch.choices(&condition);
         let found = format!(
-            "{} and {} differ in {} of {}, and a client may have written either: {}{}; to keep the \
-             old ids, run: {old}; to keep the new ids, run: {new}; then adopt again",
+            "{} and {} differ in {} of {}, and a client may have written either: {}{}; {choices}; \
+             then adopt again",
             carrier.column.name,
             carrier.new,
             plural::rows(count),

@@ -2,6 +2,7 @@
 
 #![allow(deprecated, reason = "without their feature, failpoints are deprecated options")]
 
+use idgen_migrate::plan::Wish;
 use idgen_migrate::session::Engine;
 use idgen_migrate::target::Target;
 use idgen_migrate::{Error, Failpoints, Migration, Options, Phase};
@@ -9,7 +10,8 @@ use idgen_migrate::{Error, Failpoints, Migration, Options, Phase};
 use crate::course::back_to_planned;
 use crate::dump::rows;
 use crate::obstacles::closed;
-use crate::trial::{PAIR, Trial};
+use crate::shop::flakes;
+use crate::trial::{PAIR, Trial, accepting};
 use crate::widening::unordered;
 
 /// A schema whose ids have the type `id`. The tables `p` and `o` are copied. `o` also refers to
@@ -197,4 +199,78 @@ async fn mariadb_a_table_that_cannot_be_copied_stops_the_plan() {
         .await;
     trial.assert_finding("dependents", "a has no key").await;
     trial.assert_finding("dependents", "trigger t of p").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs a MariaDB: scripts/test schemas"]
+async fn mariadb_a_second_migration_waits_for_the_first() {
+    let trial = shop("INT").await;
+    let mut first = begin(&trial).await;
+    for phase in [Phase::Planned, Phase::Constrained] {
+        first.advance_to(phase).await.unwrap();
+        // `l` only refers to a copied table, and `kind` is only referred to by one.
+        let seconds = ["o", "l", "kind"].map(|table| Wish::new(table, Target::bigint()));
+        for wish in seconds.into_iter().chain([Wish::new("o", flakes())]) {
+            let refused =
+                Migration::start(&trial.database.address, &wish, accepting(&["lost"])).await;
+            let error = refused.unwrap_err().to_string();
+            assert!(
+                error.contains("migration p") && error.contains("finish that migration first"),
+                "{error}"
+            );
+            assert!(!error.contains("drop"), "{error}");
+        }
+    }
+    first.advance().await.unwrap();
+    let second = Wish::new("o", Target::bigint());
+    let mut second =
+        Migration::start(&trial.database.address, &second, accepting(&[])).await.unwrap();
+    second.advance_to(Phase::Contracted).await.unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs a MariaDB: scripts/test schemas"]
+async fn mariadb_a_long_unique_index_needs_an_accepted_lock() {
+    let index =
+        |table| format!("ALTER TABLE {table} ADD path TEXT, ADD UNIQUE long_{table} (path)");
+    for (table, is_late) in [("o", false), ("l", true)] {
+        let (mut trial, mut wide) = (shop("INT").await, shop("BIGINT").await);
+        // The helper `write` names no columns of `l`.
+        let add = index(table).replace("TEXT", "TEXT INVISIBLE");
+        wide.run(&add).await;
+        let named = format!("index long_{table} of {table} is HASH");
+        if is_late {
+            let mut migration = begin(&trial).await;
+            migration.advance_to(Phase::Constrained).await.unwrap();
+            trial.run(&add).await;
+            assert!(closed(&mut migration).await.contains(&named));
+        } else {
+            trial.run(&add).await;
+            trial.assert_finding("locked", &named).await;
+            trial.begin(&["locked"]).await;
+        }
+        let accepted = accepting(if is_late { &["locked"] } else { &[] });
+        let mut migration = Migration::open(&trial.database.address, "p", accepted).await.unwrap();
+        migration.advance_to(Phase::Contracted).await.unwrap();
+        write(&mut trial, 20).await;
+        write(&mut wide, 20).await;
+        assert_same(&mut trial, &mut wide).await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs a MariaDB: scripts/test schemas"]
+async fn mariadb_a_rollback_lets_the_app_write_after_it_has_changed_a_column() {
+    for change in ["DROP x", "RENAME COLUMN x TO y", "RENAME COLUMN id TO number"] {
+        let mut trial = Trial::of(Engine::MariaDb, PAIR, "p", Target::bigint()).await;
+        let mut migration = begin(&trial).await;
+        migration.advance_to(Phase::Constrained).await.unwrap();
+        trial.run(&format!("ALTER TABLE a {change}")).await;
+        assert!(closed(&mut migration).await.contains("roll back to planned"));
+        trial.session.run("UPDATE a SET p = 2").await.unwrap_err();
+        migration.roll_back().await.unwrap();
+        trial.run("UPDATE a SET p = 2").await;
+        back_to_planned(&mut migration).await;
+        trial.run("DELETE FROM a").await;
+    }
 }

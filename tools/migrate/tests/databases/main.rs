@@ -82,6 +82,7 @@ mod snapshots;
 mod sqlite;
 mod status;
 mod trial;
+mod triggers;
 mod turns;
 mod twins;
 mod unlinked;

@@ -116,7 +116,7 @@ async fn rows_edited_after_the_backfill_keep_their_new_id(engine: Engine) {
     let of_other = session.number(&id_of(other), &[]).await.unwrap();
     for (number, id) in [(one, -1), (other, of_one), (one, of_other)] {
         let moved = format!("UPDATE customers SET id_new = {id} {}", where_is(number));
-        run_past_triggers(&mut session, "customers", &moved).await;
+        run_past_triggers(&mut session, "customers", 0, &moved).await;
     }
     let report = migration.verify().await.unwrap();
     assert!(report.out_of_order > 0, "{report:?}");
@@ -128,7 +128,7 @@ async fn a_row_without_its_id_closes_the_gate(engine: Engine) {
     advance_to(&mut migration, Phase::Backfilled).await;
     let mut session = database.session().await;
     let lost = format!("UPDATE customers SET id_new = NULL WHERE id = '{}'", old_id(PATH, 7));
-    run_past_triggers(&mut session, "customers", &lost).await;
+    run_past_triggers(&mut session, "customers", 0, &lost).await;
     let error = migration.advance().await.unwrap_err();
     let expected = "1 row of customers lacks id_new: such rows bypassed the triggers; roll back to \
         planned, and advance again, which destroys all new ids";

@@ -87,19 +87,32 @@ impl Database {
 
 /// Runs `sql` without firing the migration's triggers.
 ///
-/// MariaDB and SQLite cannot disable a trigger. On those engines this function drops the
-/// migration's update trigger, which stays missing until a later phase recreates it.
-pub(crate) async fn run_past_triggers(session: &mut Session, migration: &str, sql: &str) {
-    let sql = match session.engine() {
-        Engine::Postgres => format!(
-            "SET session_replication_role = replica; {sql}; SET session_replication_role = origin"
-        ),
-        Engine::MariaDb => format!("DROP TRIGGER IF EXISTS idgen_{migration}_00_update; {sql}"),
-        Engine::Sqlite => {
-            format!("DROP TRIGGER IF EXISTS idgen_migrate_{migration}_00_update; {sql}")
+/// MariaDB and SQLite cannot disable a trigger. On those engines this function drops the update trigger
+/// of the migration's table with this number, and creates it again afterwards.
+pub(crate) async fn run_past_triggers(
+    session: &mut Session,
+    migration: &str,
+    table: usize,
+    sql: &str,
+) {
+    let (name, definition) = match session.engine() {
+        Engine::Postgres => {
+            let role = "SET session_replication_role";
+            return run(session, &format!("{role} = replica; {sql}; {role} = origin")).await;
         }
+        Engine::MariaDb => (
+            format!("idgen_{migration}_{table:02}_update"),
+            "SELECT CONCAT('CREATE TRIGGER ', trigger_name, ' BEFORE UPDATE ON ', event_object_table, \
+             ' FOR EACH ROW ', action_statement) FROM information_schema.triggers \
+             WHERE event_object_schema = DATABASE() AND trigger_name = ?",
+        ),
+        Engine::Sqlite => (
+            format!("idgen_migrate_{migration}_{table:02}_update"),
+            "SELECT sql FROM sqlite_schema WHERE name = ?",
+        ),
     };
-    run(session, &sql).await;
+    let create = session.row(definition, &[name.as_str().into()]).await.unwrap().unwrap();
+    run(session, &format!("DROP TRIGGER {name}; {sql}; {}", create.text(0).unwrap())).await;
 }
 
 /// Runs statements that must succeed.

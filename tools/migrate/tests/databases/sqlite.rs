@@ -175,8 +175,8 @@ async fn objects_added_since_the_plan_are_not_lost() {
     run(&mut session, "ALTER TABLE notes ADD COLUMN colour TEXT DEFAULT 'red'").await;
     // Clear the new id in one reference by hand. Advancing would lose that reference, so `advance`
     // must fail again.
-    run(&mut session, "DROP TRIGGER idgen_migrate_people_01_update").await;
-    run(&mut session, "UPDATE notes SET person_new = NULL WHERE id = 1").await;
+    let clear = "UPDATE notes SET person_new = NULL WHERE id = 1";
+    crate::server::run_past_triggers(&mut session, "people", 1, clear).await;
     let error = migration.advance().await.unwrap_err();
     assert!(error.to_string().contains("1 row of notes lacks person_new"), "{error}");
     // Accepting the failed checks does not help: the step checks again in its own transaction.

@@ -44,7 +44,7 @@ async fn the_status_reads_no_table_and_shows_the_last_results(engine: Engine) {
     advance_to(&mut migration, Phase::Backfilled).await;
     let mut session = database.session().await;
     let lost = "UPDATE customers SET id_new = NULL WHERE name = 'customer 7'";
-    run_past_triggers(&mut session, "customers", lost).await;
+    run_past_triggers(&mut session, "customers", 0, lost).await;
     let status = migration.status().await.unwrap();
     assert!(status.gate.iter().all(|check| check.open && check.name != "missing"), "{status:?}");
     let [unasked] = &status.unasked[..] else { panic!("{:?}", status.unasked) };

@@ -15,7 +15,8 @@ use crate::dump::{self, rows};
 use crate::every_engine;
 use crate::obstacles::closed;
 use crate::server::Database;
-use crate::trial::{PAIR, Trial};
+use crate::trial::{PAIR, Trial, accepting};
+use crate::triggers::lose;
 
 /// A schema whose key has the definition `key`, and whose references have the type `id`.
 async fn shop(key: &str, id: &str) -> Trial {
@@ -153,12 +154,36 @@ async fn postgres_a_view_and_a_wrong_copy_close_the_last_gate() {
     migration.advance_to(Phase::Constrained).await.unwrap();
     trial.run("CREATE VIEW v AS SELECT chr(id) FROM p").await;
     assert!(closed(&mut migration).await.contains("view v (takes no bigint)"));
-    trial
-        .run(
-            "DROP VIEW v; ALTER TABLE p DISABLE TRIGGER USER; UPDATE p SET id_new = 9 WHERE id = 3",
-        )
-        .await;
+    trial.run("DROP VIEW v").await;
+    lose(&mut trial.session, "p", "disable", None).await;
+    trial.run("UPDATE p SET id_new = 9 WHERE id = 3").await;
+    lose(&mut trial.session, "p", "enable always", None).await;
     assert!(closed(&mut migration).await.contains("1 row of p.id has a wide copy"));
+}
+
+async fn a_forced_rollback_skips_a_dropped_table(engine: Engine) {
+    let mut trial = Trial::of(engine, PAIR, "p", Target::bigint()).await;
+    trial.begin(&[]).await.advance_to(Phase::Constrained).await.unwrap();
+    trial.run("DROP TABLE a").await;
+    let address = &trial.database.address;
+    let mut migration = Migration::open(address, "p", accepting(&["schema"])).await.unwrap();
+    back_to_planned(&mut migration).await;
+    migration.forget().await.unwrap();
+    let schema = dump::schema(&trial.database).await;
+    assert!(!schema.contains("_new") && !schema.contains("idgen"), "{schema}");
+    trial.run("INSERT INTO p VALUES (3, 3); DELETE FROM p").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
+async fn postgres_a_forced_rollback_skips_a_dropped_table() {
+    a_forced_rollback_skips_a_dropped_table(Engine::Postgres).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs a MariaDB: scripts/test schemas"]
+async fn mariadb_a_forced_rollback_skips_a_dropped_table() {
+    a_forced_rollback_skips_a_dropped_table(Engine::MariaDb).await;
 }
 
 async fn a_key_that_cannot_be_widened_is_refused(engine: Engine) {

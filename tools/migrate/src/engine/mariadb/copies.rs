@@ -25,6 +25,10 @@ pub(super) async fn inspect(session: &mut Session, plan: &mut Plan) -> Result<()
             find_hidden_column(session, plan, table).await?;
         }
         plan.findings.extend(reasons.iter().map(|reason| locked(reason)));
+        if !reasons.is_empty() && !plan.keep_key {
+            let later = inspect_rename(session, plan, table).await?;
+            plan.findings.extend(later.into_iter().map(|finding| Finding::care(finding.what)));
+        }
     }
     Ok(())
 }
@@ -62,16 +66,41 @@ pub(super) async fn inspect_again(
 
 /// Returns a finding for each unique HASH index of a table. The server builds such an index on a hidden
 /// virtual column, and copies the table for any change, even of a name or of a foreign key.
-pub(super) async fn hash_indexes(
+pub(super) async fn of_hash_indexes(
     session: &mut Session,
     table: &str,
 ) -> Result<Vec<Finding>, Error> {
+    Ok(hash_indexes(session, table).await?.iter().map(|reason| locked(reason)).collect())
+}
+
+/// Returns the findings about the rename of a table's new columns. While the server copies a table, it
+/// cannot rename a column of a foreign key at all.
+pub(super) async fn inspect_rename(
+    session: &mut Session,
+    plan: &Plan,
+    table: usize,
+) -> Result<Vec<Finding>, Error> {
+    let name = &plan.tables[table].name;
+    let has_foreign_key = plan.references.iter().any(|it| it.tables().contains(&table));
+    if !has_foreign_key && plan.has(Property::Locked(table)) {
+        return Ok(Vec::new());
+    }
+    if !has_foreign_key {
+        return of_hash_indexes(session, name).await;
+    }
+    let what = "so the server cannot rename the columns of its foreign keys: drop the index just for \
+        `idgen migrate rename`, and pause writes until you have created it again";
+    let indexes = hash_indexes(session, name).await?.into_iter();
+    Ok(indexes.map(|index| Finding::stop(DEPENDENTS, format!("{index}, {what}"))).collect())
+}
+
+async fn hash_indexes(session: &mut Session, table: &str) -> Result<Vec<String>, Error> {
     let query = format!(
         "SELECT DISTINCT CONCAT('index ', index_name, ' of ', table_name, ' is HASH') \
          FROM information_schema.statistics WHERE {} AND index_type = 'HASH'",
         is_about(table)
     );
-    Ok(session.texts(&query).await?.iter().map(|reason| locked(reason)).collect())
+    session.texts(&query).await
 }
 
 fn locked(reason: &str) -> Finding {

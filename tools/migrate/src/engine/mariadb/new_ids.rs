@@ -65,18 +65,13 @@ impl Method for NewIds {
         Box::pin(copies::inspect_again(session, plan, table, phase))
     }
 
-    fn find_locks_to_rename<'a>(
+    fn inspect_rename<'a>(
         &self,
         session: &'a mut Session,
         plan: &'a Plan,
         table: usize,
     ) -> Answer<'a, Vec<Finding>> {
-        Box::pin(async move {
-            match plan.has(Property::Locked(table)) {
-                true => Ok(Vec::new()),
-                false => copies::hash_indexes(session, &plan.tables[table].name).await,
-            }
-        })
+        Box::pin(copies::inspect_rename(session, plan, table))
     }
 
     fn dependents<'a>(&self, session: &'a mut Session, plan: &'a Plan) -> Answer<'a, Dependents> {
@@ -151,7 +146,11 @@ impl Method for NewIds {
     }
 
     fn restore_triggers(&self, plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
-        last_triggers(plan, lanes)
+        let mut steps = last_triggers(plan, lanes)?;
+        if plan.has_old_ids(0) {
+            steps.push(triggers::complete_keys(plan)?);
+        }
+        Ok(steps)
     }
 
     fn read_triggers(&self, plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {

@@ -83,7 +83,13 @@ pub(super) fn complete_keys(plan: &Plan) -> Result<Step, Error> {
     let update =
         format!("UPDATE {root} c SET c.{old} = c.{old}{untouched} WHERE {}", lacks_id("c"));
     let step = moment(0, COMPLETING_KEYS, vec![drop(&trigger), create, update, drop(&trigger)]);
-    Ok(step.framed("SET foreign_key_checks = 0", "SET foreign_key_checks = 1"))
+    let is_needed = format!(
+        "SELECT 1 FROM {root} c WHERE {} UNION ALL SELECT 1 FROM ({}) t WHERE name = {}",
+        lacks_id("c"),
+        triggers_of(&plan.root().name),
+        MariaDb.literal(&trigger)
+    );
+    Ok(step.framed("SET foreign_key_checks = 0", "SET foreign_key_checks = 1").only_if(&is_needed))
 }
 
 pub(super) fn drop(name: &str) -> String {

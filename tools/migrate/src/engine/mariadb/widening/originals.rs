@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use super::super::copies::{hash_indexes, other_engine};
+use super::super::copies::{of_hash_indexes, other_engine};
 use super::super::lookup::is_about;
 use super::super::{Dialect, FACTS, MariaDb, catalog, flavor, triggers};
 use super::remains::Remains;
@@ -170,7 +170,7 @@ async fn find_locks(
 ) -> Result<Vec<Finding>, Error> {
     let mut findings = Vec::new();
     for table in tables {
-        findings.extend(hash_indexes(session, table).await?);
+        findings.extend(of_hash_indexes(session, table).await?);
     }
     Ok(findings)
 }

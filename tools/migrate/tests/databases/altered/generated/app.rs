@@ -2,15 +2,17 @@
 
 use idgen_core::clock::SystemClock;
 use idgen_migrate::plan::{Links, survey_with};
-use idgen_migrate::session::Engine;
-use idgen_migrate::{Error, Migration, Options};
+use idgen_migrate::target::Target;
+use idgen_migrate::{Error, Migration, Options, Phase};
 
 use super::changes::Change;
 use super::model::{Table, on_old};
-use crate::altered::catalog;
+use super::operator::statements_after;
+use super::{Scenario, oddities};
+use crate::altered::{catalog, reopen};
 use crate::dump::rows;
-use crate::shop::flakes;
 use crate::trial::{Trial, accepting};
+use crate::triggers::lose;
 
 pub(super) struct App {
     pub(super) trial: Trial,
@@ -23,18 +25,25 @@ pub(super) fn options(accepted: &[&str]) -> Options {
 }
 
 impl App {
-    pub(super) async fn new(engine: Engine, tables: &[Table]) -> Self {
-        let schema = Vec::from_iter(tables.iter().map(Table::create)).join("; ");
-        Self { trial: Trial::of(engine, &schema, "users", flakes()).await, tables: tables.into() }
+    pub(super) async fn new(scenario: &Scenario) -> Self {
+        let Scenario { engine, target, tables, oddities, .. } = scenario;
+        let schema = tables.iter().map(Table::create).chain(oddities.iter().map(|it| (*it).into()));
+        let trial =
+            Trial::of(*engine, &Vec::from_iter(schema).join("; "), "users", target.clone()).await;
+        Self { trial, tables: tables.clone() }
+    }
+
+    pub(super) fn widens(&self) -> bool {
+        self.trial.wish.target == Target::bigint()
+    }
+
+    pub(super) fn last_but_one(&self) -> Phase {
+        if self.widens() { Phase::Constrained } else { Phase::OldWritesStopped }
     }
 
     /// Returns the database that has these changes and no migration.
-    pub(super) async fn original(
-        engine: Engine,
-        tables: &[Table],
-        changes: &[Change],
-    ) -> Result<Self, String> {
-        let mut app = Self::new(engine, tables).await;
+    pub(super) async fn original(scenario: &Scenario, changes: &[Change]) -> Result<Self, String> {
+        let mut app = Self::new(scenario).await;
         for change in changes {
             app.run(&change.original)
                 .await
@@ -46,6 +55,12 @@ impl App {
     /// Runs statements one by one. An error comes with the number of statements that have run.
     pub(super) async fn run(&mut self, sql: &str) -> Result<(), (usize, String)> {
         for (done, statement) in sql.split("; ").filter(|it| !it.is_empty()).enumerate() {
+            if let ["@", how, table, which] = Vec::from_iter(statement.split(' '))[..] {
+                if !lose(&mut self.trial.session, table, how, which.parse().ok()).await {
+                    return Err((done, format!("{table} has no such trigger")));
+                }
+                continue;
+            }
             // The guide says that a rebuild on SQLite needs this setting.
             let statement = match statement.starts_with("ALTER TABLE new__") {
                 true => &format!(
@@ -76,6 +91,51 @@ impl App {
         Migration::begin(&database.address, &plan, options(accepted)).await
     }
 
+    /// Migrates a database whose schema stays as it is. Only the plan's findings need a statement.
+    pub(super) async fn migrate(&mut self) -> Result<(), String> {
+        let findings = self.trial.plan().await.findings;
+        for sql in findings.iter().filter_map(|it| statements_after(&it.what, "last phase, run: "))
+        {
+            self.run(&sql).await.map_err(|(_, error)| error)?;
+        }
+        let mut migration = self.begin(&["lost", "locked"]).await.map_err(|it| it.to_string())?;
+        while migration.advance().await.map_err(|it| it.to_string())?.to < Phase::Contracted {}
+        drop(migration);
+        self.end().await
+    }
+
+    /// Gives the columns their names back, does what the plan has left for then, and forgets the migration.
+    pub(super) async fn end(&mut self) -> Result<(), String> {
+        let mut migration = reopen(&self.trial, options(&[])).await;
+        if migration.phase() == Phase::Contracted && !self.widens() {
+            self.rename(&mut migration)
+                .await
+                .map_err(|error| format!("the rename failed: {error}"))?;
+            let findings = migration.plan().findings.iter();
+            let mut left = Vec::from_iter(
+                findings.filter_map(|it| statements_after(&it.what, "rename`, run: ")),
+            );
+            if self.trial.session.run("SELECT 1 FROM search WHERE 0 = 1").await.is_ok() {
+                left.push(oddities::CHECK_SEARCH.into());
+            }
+            self.run(&left.join("; ")).await.map_err(|(_, error)| error)?;
+        }
+        migration.forget().await.map_err(|error| format!("forgetting failed: {error}"))
+    }
+
+    async fn rename(&mut self, migration: &mut Migration) -> Result<(), Error> {
+        match migration.rename().await {
+            Err(Error::Gate { reasons, .. })
+                if reasons.contains("index body of drafts is HASH") =>
+            {
+                self.trial.run("ALTER TABLE drafts DROP INDEX body").await;
+                migration.rename().await?;
+                self.trial.session.run("ALTER TABLE drafts ADD UNIQUE (body)").await
+            }
+            renamed => renamed.map(drop),
+        }
+    }
+
     /// Tries writes of each kind on each table, and takes them back. Returns those that have worked.
     pub(super) async fn working_writes(&mut self) -> Vec<String> {
         let mut writes = vec![
@@ -103,9 +163,9 @@ impl App {
     /// Describes the schema, the user of each row, the values of plain columns, and the working writes.
     pub(super) async fn describe(&mut self) -> Vec<String> {
         let mut lines = catalog(&mut self.trial).await;
-        for table @ Table { name, .. } in &self.tables {
-            let user =
-                on_old(&format!("(SELECT u.k FROM users u WHERE u.id = t.{})", table.ids().name));
+        let odd = oddities::TABLES.map(|name| (name, "user_id"));
+        for (name, ids) in self.tables.iter().map(|it| (it.name, it.ids().name)).chain(odd) {
+            let user = on_old(&format!("(SELECT u.k FROM users u WHERE u.id = t.{ids})"));
             for value in [&user, "body", "extra"] {
                 let query = format!("SELECT '{name}', k, {value} FROM {name} t");
                 // The app may have no such column.

@@ -4,8 +4,10 @@ use idgen_migrate::Phase;
 use idgen_migrate::session::Engine;
 
 use super::model::{Column, Kind, Object, PLAIN, Table, on_new, on_old};
+use super::{Scenario, unwatched};
 
 /// A change of the schema. Its statements are separated by `; `, and one that begins with `?` may fail.
+/// `@ HOW TABLE WHICH` stands for a call of [`lose`](crate::triggers::lose).
 #[derive(Clone, Debug)]
 pub(super) struct Change {
     pub(super) kind: &'static str,
@@ -29,11 +31,15 @@ impl Change {
     }
 }
 
-pub(super) fn of_table(engine: Engine, phase: Phase, table: &Table) -> Vec<Change> {
-    let mut list = List { engine, phase, table, changes: Vec::new() };
+pub(super) fn of_table(scenario: &Scenario, table: &Table) -> Vec<Change> {
+    let Scenario { engine, phase, .. } = *scenario;
+    let mut list = List { engine, phase, widens: scenario.widens(), table, changes: Vec::new() };
+    list.changes.extend(unwatched::of_table(scenario, table));
     list.whole_table();
     list.additions();
-    list.new_column();
+    if list.has_new_columns() {
+        list.new_column();
+    }
     table.columns.iter().for_each(|column| list.column(*column));
     table.objects.iter().for_each(|object| list.object(object));
     list.changes
@@ -42,11 +48,21 @@ pub(super) fn of_table(engine: Engine, phase: Phase, table: &Table) -> Vec<Chang
 struct List<'a> {
     engine: Engine,
     phase: Phase,
+    widens: bool,
     table: &'a Table,
     changes: Vec<Change>,
 }
 
 impl List<'_> {
+    /// A widening on MariaDB copies whole tables instead.
+    fn has_new_columns(&self) -> bool {
+        !(self.widens && self.engine == Engine::MariaDb)
+    }
+
+    fn has_twins(&self) -> bool {
+        self.has_new_columns() && self.phase >= Phase::Constrained
+    }
+
     /// Adds a change of the old side.
     fn add(&mut self, kind: &'static str, subject: &str, sql: &str, undo: &str) -> &mut Change {
         self.changes.push(Change {
@@ -64,7 +80,7 @@ impl List<'_> {
     /// Adds a change of the old side, and the same change of the new side if that has twins.
     fn add_each_side(&mut self, kind: &'static str, subject: &str, sql: &str, undo: &str) {
         let change = self.add(kind, subject, sql, undo).clone();
-        if sql.contains('~') && self.phase >= Phase::Constrained {
+        if sql.contains('~') && self.has_twins() {
             self.changes.push(Change { sql: on_new(sql), undo: on_new(undo), ..change });
         }
     }
@@ -167,7 +183,7 @@ impl List<'_> {
         let add = table.alter(&format!("ADD {new} BIGINT"));
         let mut variants =
             vec![(drop.clone(), String::new()), (format!("{drop}; {add}"), String::new())];
-        if table.name == "users" {
+        if table.name == "users" && !self.widens {
             // The comparison with the original leaves out a table with such a name.
             let backup = if self.engine == Engine::Postgres {
                 "idgen_migrate.backup"
@@ -225,7 +241,7 @@ impl List<'_> {
         );
         for object in &objects {
             let again = format!("?{}; {}", object.drop(self.engine, table), object.add(table));
-            if object.kind == PLAIN && !column.holds_ids() && self.phase >= Phase::Constrained {
+            if object.kind == PLAIN && !column.holds_ids() && self.has_twins() {
                 undo.push(on_new(&again));
             }
             undo.push(if object.kind == PLAIN { again } else { format!("?{}", object.add(table)) });

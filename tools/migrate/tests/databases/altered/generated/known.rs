@@ -4,7 +4,8 @@ use idgen_migrate::Phase::{self, Backfilled, Planned, Swapped, Verified};
 use idgen_migrate::plan::Links;
 use idgen_migrate::session::Engine;
 
-use super::app::options;
+use super::app::{App, options};
+use super::oddities::{PREFIX_INDEX, VIRTUAL_TABLES};
 use super::operator::{Operator, statements_after};
 use super::{Scenario, model};
 use crate::altered::{catalog, reopen};
@@ -13,7 +14,7 @@ use crate::obstacles::closed;
 fn scenario(engine: Engine, table: &str, phase: Phase, back_to: Phase) -> Scenario {
     let mut tables = model::tables();
     tables.retain(|it| ["users", table].contains(&it.name));
-    Scenario { engine, tables, phase, back_to }
+    Scenario::plain(engine, tables, phase, back_to)
 }
 
 /// Checks each change of this kind whose statements contain `part`. Returns the messages of all runs.
@@ -138,6 +139,7 @@ async fn mariadb_the_operator_chooses_if_an_empty_column_has_lost_all_twins() {
         app.trial.run(&sql.unwrap()).await;
         let mut operator = Operator::new(app, Verified, Vec::new());
         operator.go_to(Phase::Contracted).await.unwrap();
+        operator.app.end().await.unwrap();
         let mut lines = catalog(&mut operator.app.trial).await;
         lines.retain(|it| it.contains("user_id") && !it.contains("DEFAULT NULL"));
         assert_eq!(lines.len(), rules, "{lines:?}");
@@ -160,4 +162,57 @@ async fn sqlite_a_rebuild_that_fails_on_a_trigger_can_be_finished() {
     let message = closed(&mut reopen(&app.trial, options(&[])).await).await;
     app.trial.run(&statements_after(&message, "in new__tags, run: ").unwrap()).await;
     scenario.check(Operator::new(app, Swapped, Vec::new())).await.unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn sqlite_a_gate_names_each_remedy_once() {
+    let scenario = scenario(Engine::Sqlite, "orders", Swapped, Swapped);
+    let mut app = scenario.migrating(&[]).await;
+    app.trial.run("DROP INDEX orders_by; CREATE INDEX orders_by ON orders (body, user_id)").await;
+    let message = closed(&mut reopen(&app.trial, options(&[])).await).await;
+    assert_eq!(message.matches("roll back to backfilled").count(), 1, "{message}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn sqlite_the_plan_names_a_full_text_index_and_its_rebuild() {
+    let plain = scenario(Engine::Sqlite, "carts", Verified, Verified);
+    let odd = Scenario {
+        oddities: vec![VIRTUAL_TABLES],
+        ..scenario(Engine::Sqlite, "carts", Verified, Verified)
+    };
+    App::new(&odd).await.trial.assert_finding("lost", "full-text index search holds").await;
+    odd.check(Operator::new(odd.migrating(&[]).await, Verified, Vec::new())).await.unwrap();
+
+    let mut app = plain.migrating(&[]).await;
+    app.trial.run(VIRTUAL_TABLES).await;
+    let mut migration = reopen(&app.trial, options(&[])).await;
+    migration.advance_to(Phase::OldWritesStopped).await.unwrap();
+    assert!(closed(&mut migration).await.contains("VALUES ('rebuild') (lost)"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs a MariaDB: scripts/test schemas"]
+async fn mariadb_an_index_on_a_prefix_gives_way_and_its_foreign_key_stays() {
+    let plain = scenario(Engine::MariaDb, "carts", Verified, Verified);
+    let odd = Scenario { oddities: vec![PREFIX_INDEX], ..plain };
+    let mut operator = Operator::new(odd.migrating(&[]).await, Verified, Vec::new());
+    odd.finish(&mut operator).await.unwrap();
+    let lines = catalog(&mut operator.app.trial).await;
+    assert!(lines.iter().any(|it| it.contains("`posts_user` FOREIGN KEY")), "{lines:?}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs a MariaDB: scripts/test schemas"]
+async fn mariadb_a_long_unique_index_closes_the_gate_of_the_rename() {
+    for (table, advice) in [("carts", "drop the index just for"), ("notes", "--accept locked")] {
+        let mut app =
+            scenario(Engine::MariaDb, table, Phase::Contracted, Planned).migrating(&[]).await;
+        app.trial.run(&format!("ALTER TABLE {table} ADD path TEXT UNIQUE")).await;
+        let error = reopen(&app.trial, options(&[])).await.rename().await.unwrap_err().to_string();
+        assert!(error.contains(advice), "{error}");
+        if table == "carts" {
+            app.trial.run("ALTER TABLE carts DROP INDEX path").await;
+        }
+        reopen(&app.trial, options(&["locked"])).await.rename().await.unwrap();
+    }
 }

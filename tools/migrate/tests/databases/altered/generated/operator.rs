@@ -1,10 +1,12 @@
 //! An operator who knows the app's changes, and does what each message says.
 
 use idgen_migrate::plan::Links;
-use idgen_migrate::{Error, Migration, Phase};
+use idgen_migrate::{Error, Migration, Options, Phase};
 
 use super::app::{App, options};
 use super::changes::Change;
+use super::late::AtWork;
+use super::unwatched;
 use crate::altered::reopen;
 
 /// The words with which a message asks to take a change back.
@@ -34,6 +36,8 @@ pub(super) struct Operator {
     pub(super) messages: Vec<String>,
     /// The writes that worked before a command, and failed after it.
     pub(super) broken_writes: Vec<String>,
+    /// The client that comes after the last gate.
+    pub(super) late_writer: Option<AtWork>,
     accepted: Vec<&'static str>,
     /// The open migration and the working writes, unless a command has stopped since.
     opened: Option<(Migration, Vec<String>)>,
@@ -47,6 +51,7 @@ impl Operator {
             changes,
             messages: Vec::new(),
             broken_writes: Vec::new(),
+            late_writer: None,
             accepted: Vec::new(),
             opened: None,
         }
@@ -72,19 +77,38 @@ impl Operator {
                 return Err("the advice repeats".into());
             }
             seen.push(situation);
-            command = self.follow(&message).await?.unwrap_or(way);
+            let is_forced = way == Command::Rollback && self.may_force(&message);
+            command = if is_forced { way } else { self.follow(&message).await?.unwrap_or(way) };
         }
+        self.accepted.retain(|name| *name != "schema");
+        // Another command may follow, which needs the migration's lock.
+        self.opened = None;
         Ok(())
+    }
+
+    /// In a widening, the operator forces a rollback past a table that the app has dropped.
+    fn may_force(&mut self, message: &str) -> bool {
+        let is_named = |it: &Change| {
+            it.sql.starts_with("DROP TABLE")
+                && message.contains(&format!("{} was removed", it.table))
+        };
+        let forces = self.app.widens() && self.changes.len() == 1 && is_named(&self.changes[0]);
+        self.accepted.extend(forces.then_some("schema"));
+        forces
     }
 
     /// Runs a command. Returns its message if it has stopped before its first step.
     async fn attempt(&mut self, command: Command) -> Result<Option<String>, String> {
-        let (mut migration, before) = match self.opened.take() {
+        let is_last = command == Command::Advance && self.phase == self.app.last_but_one();
+        let late_writer = self.late_writer.as_ref().filter(|_| is_last);
+        let failpoints = late_writer.map(|it| it.failpoints.clone());
+        let (mut migration, before) = match self.opened.take().filter(|_| failpoints.is_none()) {
             Some(opened) => opened,
-            None => (
-                reopen(&self.app.trial, options(&self.accepted)).await,
-                self.app.working_writes().await,
-            ),
+            None => {
+                let failpoints = failpoints.clone().unwrap_or_default();
+                let options = Options { failpoints, ..options(&self.accepted) };
+                (reopen(&self.app.trial, options).await, self.app.working_writes().await)
+            }
         };
         let result = match command {
             Command::Advance => migration.advance().await.map(|it| it.steps.is_empty()),
@@ -92,15 +116,14 @@ impl Operator {
             Command::Adopt => migration.adopt(&Links::default()).await.map(|_| false),
         };
         self.phase = migration.phase();
-        if self.phase == Phase::Contracted {
-            migration.rename().await.map_err(|error| format!("the rename failed: {error}"))?;
-        }
-        let was_idle = matches!(result, Ok(true));
-        let after = if was_idle { before.clone() } else { self.app.working_writes().await };
+        // The old ids are gone, or the late writer has changed what can be written.
+        let is_comparable = !is_last && migration.under_way() != Some(Phase::Contracted);
+        let is_same = !is_comparable || matches!(result, Ok(true));
+        let after = if is_same { before.clone() } else { self.app.working_writes().await };
         self.broken_writes.extend(before.into_iter().filter(|it| !after.contains(it)));
         match result {
             Ok(_) => {
-                self.opened = Some((migration, after));
+                self.opened = is_comparable.then_some((migration, after));
                 Ok(None)
             }
             Err(error @ Error::Gate { .. }) if migration.under_way().is_none() => {
@@ -110,6 +133,10 @@ impl Operator {
                     .map_err(|it| format!("the status failed after {error}: {it}"))?;
                 Ok(Some(error.to_string()))
             }
+            // Only the late writer may stop a step.
+            Err(error) if failpoints.is_some() && error.to_string().contains("advance again") => {
+                Ok(Some(error.to_string()))
+            }
             Err(error) => Err(format!("{command:?} failed at {}: {error}", self.phase)),
         }
     }
@@ -117,7 +144,15 @@ impl Operator {
     /// Follows one piece of advice. Returns the command that it names.
     async fn follow(&mut self, message: &str) -> Result<Option<Command>, String> {
         let has_renamed = self.changes.iter().any(|it| it.sql.ends_with("TO stray"));
-        if let Some(sql) = statements_after(message, "to undo that, run: ") {
+        let starts_again =
+            self.app.widens() && message.contains("roll back to planned and plan again");
+        if message.contains("to keep the old ids") {
+            self.choose_ids(message).await
+        } else if message.contains("this step has done nothing") {
+            Ok(None)
+        } else if let Some(sql) = statements_after(message, "before the last phase, run: ") {
+            self.run(&sql).await.map(|_| Some(Command::Adopt))
+        } else if let Some(sql) = statements_after(message, "to undo that, run: ") {
             let is_undone =
                 |it: &Change| sql.contains(it.table) && it.subjects[0].ends_with("_pkey");
             // The statement restores the key. The app drops what it has put in the key's place.
@@ -155,6 +190,9 @@ impl Operator {
         {
             self.accepted.push("locked");
             Ok(None)
+        } else if starts_again && self.to_undo(message).is_none() {
+            Box::pin(self.go_to(Phase::Planned)).await?;
+            self.plan_again().await
         } else if UNDO.iter().any(|it| message.contains(it))
             || has_renamed && message.contains("rename it back")
         {
@@ -164,8 +202,9 @@ impl Operator {
         } else if message.contains("roll back to planned, and advance") {
             Box::pin(self.go_to(Phase::Planned)).await.map(|()| None)
         } else if self.phase == Phase::Planned && message.contains("plan again") {
-            reopen(&self.app.trial, options(&[])).await.forget().await.unwrap();
-            self.app.begin(&["locked"]).await.map(|_| None).map_err(|error| error.to_string())
+            self.plan_again().await
+        } else if message.contains("roll back one phase, and advance") {
+            Box::pin(self.go_to(Phase::Backfilled)).await.map(|()| None)
         } else if message.contains("idgen migrate adopt") {
             Ok(Some(Command::Adopt))
         } else {
@@ -173,14 +212,38 @@ impl Operator {
         }
     }
 
-    /// Takes back the change that the message names, or else the latest one of a table that it names.
-    async fn undo(&mut self, message: &str) -> Result<Option<Command>, String> {
+    async fn plan_again(&mut self) -> Result<Option<Command>, String> {
+        reopen(&self.app.trial, options(&[])).await.forget().await.unwrap();
+        self.app.begin(&["lost", "locked"]).await.map(|_| None).map_err(|error| error.to_string())
+    }
+
+    /// Keeps the ids that the app has written while a trigger was missing, in the first table that the
+    /// message names.
+    async fn choose_ids(&mut self, message: &str) -> Result<Option<Command>, String> {
+        let [old, new] = ["old", "new"].map(|side| {
+            statements_after(message, &format!("to keep the {side} ids, run: ")).unwrap()
+        });
+        let is_by_new = |it: &Change| {
+            unwatched::KINDS.contains(&it.kind)
+                && it.sql.contains("_new = ")
+                && old.contains(it.table)
+                && it.table != "users"
+        };
+        self.run(if self.changes.iter().any(is_by_new) { &new } else { &old }).await?;
+        Ok(message.contains("adopt again").then_some(Command::Adopt))
+    }
+
+    /// Finds the change that the message names, or else the latest one of a table that it names.
+    fn to_undo(&self, message: &str) -> Option<usize> {
         let words = Vec::from_iter(message.split(|c: char| !c.is_alphanumeric() && c != '_'));
         let names = |name: &str| words.iter().any(|it| it.trim_end_matches("_new") == name);
         let of_table = |it: &Change| !it.undo.is_empty() && names(it.table);
         let named = self.changes.iter().rposition(|it| of_table(it) && names(&it.subjects[0]));
-        let position =
-            named.or(self.changes.iter().rposition(of_table)).ok_or("there is nothing to undo")?;
+        named.or(self.changes.iter().rposition(of_table))
+    }
+
+    async fn undo(&mut self, message: &str) -> Result<Option<Command>, String> {
+        let position = self.to_undo(message).ok_or("there is nothing to undo")?;
         let change = self.changes.remove(position);
         if let Err(error) = self.run(&change.undo).await {
             if !message.contains("repeat it after PRAGMA writable_schema = ON") {
@@ -211,6 +274,7 @@ impl Operator {
     async fn repeat_on_old_columns(&mut self) {
         for Change { kind, sql, original, .. } in &self.changes {
             let only_warns = !kind.contains("foreign key") && !kind.starts_with("rename");
+            let only_warns = only_warns && !unwatched::KINDS.contains(kind);
             if only_warns && sql != original && !original.is_empty() {
                 _ = self.app.run(&format!("?{}", original.replace("; ", "; ?"))).await;
             }

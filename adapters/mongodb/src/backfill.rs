@@ -17,7 +17,7 @@ impl<O: BsonId, N: BsonId> AsyncBackfillStore<O, N> for MongoStore<O, N> {
 
     async fn page(&mut self, cursor: Option<&str>) -> Result<Page<Location, O, N>, Error> {
         if cursor.is_none() || !self.is_checked {
-            self.check_indexes().await?;
+            self.clustered = self.check_indexes().await?;
             self.is_checked = true;
         }
         let collections = self.collections();

@@ -17,6 +17,13 @@ struct Needed<'a> {
     is_unique: bool,
 }
 
+/// What the server says about the collections of a store.
+struct Layout<'a> {
+    missing: Vec<Needed<'a>>,
+    /// The collections that store their documents in the order of `_id`.
+    clustered: Vec<String>,
+}
+
 impl<O, N> MongoStore<O, N> {
     /// Checks that each collection exists, and that the records' fields have indexes. The first page
     /// of each pass does this too.
@@ -30,15 +37,17 @@ impl<O, N> MongoStore<O, N> {
     /// documents has new ids in them, but no old id.
     pub async fn check(&self) -> Result<(), Error> {
         self.refuse_exchanged_paths().await?;
-        self.check_indexes().await
+        self.check_indexes().await.map(drop)
     }
 
-    pub(crate) async fn check_indexes(&self) -> Result<(), Error> {
-        match self.missing_indexes().await?.into_iter().next() {
+    /// Returns the names of the clustered collections.
+    pub(crate) async fn check_indexes(&self) -> Result<Vec<String>, Error> {
+        let Layout { missing, clustered } = self.read_layout().await?;
+        match missing.into_iter().next() {
             Some(Needed { collection, field, .. }) => {
                 Err(Error::MissingIndex { collection: collection.into(), field })
             }
-            None => Ok(()),
+            None => Ok(clustered),
         }
     }
 
@@ -54,7 +63,7 @@ impl<O, N> MongoStore<O, N> {
     /// As `check`, except for a missing index.
     pub async fn create_indexes(&self) -> Result<(), Error> {
         self.refuse_exchanged_paths().await?;
-        for Needed { collection, field, is_unique } in self.missing_indexes().await? {
+        for Needed { collection, field, is_unique } in self.read_layout().await?.missing {
             // The default name could be that of an index that does not count.
             let name = format!("idgen_{field}");
             let options = IndexOptions::builder()
@@ -84,17 +93,19 @@ impl<O, N> MongoStore<O, N> {
         Ok(hello.get_str("msg").is_ok_and(|role| role == "isdbgrid"))
     }
 
-    async fn missing_indexes(&self) -> Result<Vec<Needed<'_>>, Error> {
+    async fn read_layout(&self) -> Result<Layout<'_>, Error> {
         self.check_fields()?;
         let mut missing = Vec::new();
+        let mut clustered = Vec::new();
         for collection in self.collections() {
-            let collation = self.options_of(collection).await?.remove("collation");
+            let options = self.options_of(collection).await?;
+            clustered.extend(options.contains_key("clusteredIndex").then(|| collection.into()));
             let indexes = self.list(doc! { "listIndexes": collection }).await?;
             missing.extend(self.needed_indexes(collection).filter(|needed| {
-                !indexes.iter().any(|index| serves(index, &needed.field, collation.as_ref()))
+                !indexes.iter().any(|index| serves(index, &needed.field, collation_of(&options)))
             }));
         }
-        Ok(missing)
+        Ok(Layout { missing, clustered })
     }
 
     fn needed_indexes<'a>(&self, collection: &'a str) -> impl Iterator<Item = Needed<'a>> {
@@ -166,5 +177,28 @@ fn serves(index: &Document, field: &str, collation: Option<&Bson>) -> bool {
     leads
         && filter.is_none_or(|filter| *filter == doc! { field: { "$exists": true } })
         && !index.get_bool("hidden").unwrap_or(false)
-        && index.get("collation") == collation
+        && collation_of(index) == collation
+}
+
+/// The collation of an index, or in the options of a collection. Some servers list the simple one,
+/// which is the same as none.
+pub(crate) fn collation_of(definition: &Document) -> Option<&Bson> {
+    let locale = definition.get_document("collation").ok()?.get_str("locale").ok();
+    if locale == Some("simple") { None } else { definition.get("collation") }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_simple_collation_equals_none() {
+        let index = |locale| doc! { "key": { "uuid": 1 }, "collation": { "locale": locale } };
+        let french = index("fr");
+        assert!(serves(&index("simple"), "uuid", None));
+        assert!(serves(&doc! { "key": { "uuid": 1 } }, "uuid", collation_of(&index("simple"))));
+        assert!(serves(&french, "uuid", collation_of(&french)));
+        assert!(!serves(&french, "uuid", None));
+        assert!(!serves(&index("simple"), "uuid", collation_of(&french)));
+    }
 }

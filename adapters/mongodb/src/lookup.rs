@@ -74,11 +74,22 @@ impl<O: BsonId, N: BsonId> MongoStore<O, N> {
         }
         let mut queries = Vec::new();
         for ((target, is_by_old), ids) in by_field {
+            let query = |wanted| Query { target: self.records[target].clone(), is_by_old, wanted };
+            if self.scans_between_ids(&query(Vec::new())) {
+                queries.extend(ids.into_values().map(|wanted| query(vec![wanted])));
+                continue;
+            }
             for wanted in requests(ids.into_values(), |wanted| wanted.key.len()) {
-                queries.push(Query { target: self.records[target].clone(), is_by_old, wanted });
+                queries.push(query(wanted));
             }
         }
         Ok(queries)
+    }
+
+    /// A clustered collection has no index on `_id`. To find several documents by it, the server reads
+    /// all between the least and the greatest, so a pass would take quadratic time.
+    fn scans_between_ids(&self, query: &Query<'_, O, N>) -> bool {
+        query.field() == "_id" && self.clustered.iter().any(|it| it == query.target.collection())
     }
 
     /// Gives each wanted id its record. Ends early at a *stray* document, and returns it: one that

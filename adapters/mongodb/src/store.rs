@@ -47,6 +47,8 @@ pub struct MongoStore<O, N> {
     pub(crate) page_size: NonZeroU32,
     /// Whether a page has checked the fields and the indexes.
     pub(crate) is_checked: bool,
+    /// The names of the clustered collections, as that page has found them.
+    pub(crate) clustered: Vec<String>,
 }
 
 #[derive(Clone)]
@@ -81,6 +83,7 @@ impl<O, N> MongoStore<O, N> {
             makers: Vec::new(),
             page_size: PAGE_SIZE,
             is_checked: false,
+            clustered: Vec::new(),
         }
     }
 

@@ -11,6 +11,7 @@ use std::fmt;
 use mongodb::bson::{Bson, Document, doc};
 use mongodb::error::ErrorKind;
 
+use crate::indexes::collation_of;
 use crate::{BsonId, Error, MongoStore};
 
 const FILTER: &str = "partialFilterExpression";
@@ -139,7 +140,7 @@ impl<O, N> MongoStore<O, N> {
         report: &mut IndexReport,
     ) -> Result<(), Error> {
         let shown = format!("{} in {collection}", index.get("key").unwrap_or(&Bson::Null));
-        // A list of indexes leaves out this collation, but a new index would get the collection's.
+        // A list of indexes may leave out this collation, but a new index would get the collection's.
         if !index.contains_key("collation") {
             index.insert("collation", doc! { "locale": "simple" });
         }
@@ -231,7 +232,7 @@ fn replaces(existing: &Document, wanted: &Document) -> bool {
         Vec::from_iter(fields.map(|(field, kind)| (field.clone(), Bson::from_bson(kind))))
     };
     key(existing) == key(wanted)
-        && existing.get("collation") == wanted.get("collation")
+        && collation_of(existing) == collation_of(wanted)
         && existing.get(FILTER).is_none_or(|filter| Some(filter) == wanted.get(FILTER))
         && (!is_set(existing, "sparse") || is_set(wanted, "sparse"))
         && !is_set(existing, "hidden")

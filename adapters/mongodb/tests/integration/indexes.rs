@@ -5,7 +5,7 @@ use idgen::prelude::*;
 use idgen_mongodb::{BsonId, Error, Fields, MongoStore};
 use mongodb::bson::{Document, doc};
 
-use crate::server::{Uuid, database, go_to, insert, pass, prepared, shop};
+use crate::server::{Uuid, all, database, go_to, insert, pass, prepared, shop};
 
 #[tokio::test]
 async fn a_pass_names_a_missing_collection_and_a_missing_index() {
@@ -95,4 +95,57 @@ async fn a_store_needs_fields_that_do_not_collide() {
     let parent = Fields::new("orders", "parent", "uuid").unwrap();
     let error = store.references(&parent, &orders).check().await.unwrap_err();
     assert!(error.to_string().contains("both use uuid"), "{error}");
+}
+
+#[tokio::test]
+async fn a_pass_reads_each_target_in_a_clustered_collection_once() {
+    const COUNT: i32 = 400;
+    let database = database().await;
+    let clustered = doc! { "key": { "_id": 1 }, "unique": true };
+    database
+        .run_command(doc! { "create": "customers", "clusteredIndex": clustered })
+        .await
+        .unwrap();
+    insert(&database, "customers", (0..COUNT).map(|key| doc! { "_id": key })).await;
+    // Each page of orders refers to customers all over the collection.
+    insert(
+        &database,
+        "orders",
+        (0..COUNT).map(|key| doc! { "_id": key, "buyer": key * 37 % COUNT }),
+    )
+    .await;
+    let mut store = shop::<i32>(&database, "buyer", "buyerUuid").page_size(20.try_into().unwrap());
+    store.create_indexes().await.unwrap();
+    go_to(&store, Phase::Backfilling).await;
+    database.run_command(doc! { "profile": 2 }).await.unwrap();
+    assert_eq!(pass(&mut store).await.unwrap().repaired, 800);
+    database.run_command(doc! { "profile": 0 }).await.unwrap();
+
+    let mut queries = all(&database, "system.profile").await;
+    queries.retain(|it| {
+        it.get_document("command").is_ok_and(|it| it.get_str("find").ok() == Some("customers"))
+    });
+    let examined: i32 = queries.iter().map(|it| it.get_i32("docsExamined").unwrap()).sum();
+    assert!((COUNT..5 * COUNT).contains(&examined), "{examined} documents");
+}
+
+#[tokio::test]
+async fn a_pass_over_a_time_series_stops() {
+    let database = database().await;
+    database
+        .run_command(doc! { "create": "orders", "timeseries": { "timeField": "at" } })
+        .await
+        .unwrap();
+    insert(&database, "customers", [doc! { "_id": 1 }]).await;
+    insert(
+        &database,
+        "orders",
+        [doc! { "_id": 1, "buyer": 1, "at": mongodb::bson::DateTime::now() }],
+    )
+    .await;
+    let mut store = shop::<i32>(&database, "buyer", "buyerUuid");
+    store.create_indexes().await.unwrap();
+    go_to(&store, Phase::Backfilling).await;
+    let error = pass(&mut store).await.unwrap_err().to_string();
+    assert!(error.contains("time-series"), "{error}");
 }

@@ -52,6 +52,13 @@ impl Neighbour {
                 true => self.start(app).await?,
                 false => Migration::open(&address, self.table, options(&ACCEPTED)).await?,
             };
+            // The first migration has changed the table since this plan was made.
+            if let Err(Error::Gate { reasons, .. }) = migration.advance_to(Phase::Expanded).await
+                && reasons.contains("plan again")
+            {
+                migration.forget().await?;
+                migration = self.start(app).await?;
+            }
             migration.advance_to(Phase::Contracted).await?;
             if !migration.plan().widens() {
                 migration.rename().await?;

@@ -20,6 +20,9 @@ const UNDO: [&str; 7] = [
     "remove the cause",
 ];
 
+/// The words with which a step of the last phase says that it lacks a trigger.
+const STEP_HAS_STOPPED: &str = "this step has done nothing, so advance again";
+
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum Command {
     Advance,
@@ -75,6 +78,10 @@ impl Operator {
             let situation = (message.clone(), self.changes.len());
             if seen.contains(&situation) {
                 return Err("the advice repeats".into());
+            }
+            // The late writer acts only once, but can bring back an earlier fault.
+            if message.contains(STEP_HAS_STOPPED) {
+                seen.clear();
             }
             seen.push(situation);
             let is_forced = way == Command::Rollback && self.may_force(&message);
@@ -134,7 +141,7 @@ impl Operator {
                 Ok(Some(error.to_string()))
             }
             // Only the late writer may stop a step.
-            Err(error) if failpoints.is_some() && error.to_string().contains("advance again") => {
+            Err(error) if failpoints.is_some() && error.to_string().contains(STEP_HAS_STOPPED) => {
                 Ok(Some(error.to_string()))
             }
             Err(error) => Err(format!("{command:?} failed at {}: {error}", self.phase)),
@@ -148,7 +155,7 @@ impl Operator {
             self.app.widens() && message.contains("roll back to planned and plan again");
         if message.contains("to keep the old ids") {
             self.choose_ids(message).await
-        } else if message.contains("this step has done nothing") {
+        } else if message.contains(STEP_HAS_STOPPED) {
             Ok(None)
         } else if let Some(sql) = statements_after(message, "before the last phase, run: ") {
             self.run(&sql).await.map(|_| Some(Command::Adopt))
@@ -239,7 +246,8 @@ impl Operator {
         let names = |name: &str| words.iter().any(|it| it.trim_end_matches("_new") == name);
         let of_table = |it: &Change| !it.undo.is_empty() && names(it.table);
         let named = self.changes.iter().rposition(|it| of_table(it) && names(&it.subjects[0]));
-        named.or(self.changes.iter().rposition(of_table))
+        // A widening follows no change, so an earlier one can only be undone after the later ones.
+        named.filter(|_| !self.app.widens()).or(self.changes.iter().rposition(of_table))
     }
 
     async fn undo(&mut self, message: &str) -> Result<Option<Command>, String> {

@@ -74,8 +74,8 @@ enum Action {
     Advance(Advance),
     /// Go back to the previous phase, or to an earlier one
     Rollback(Move),
-    /// Take in what the app has changed in the foreign keys, indexes and NOT NULL of ids, or restore the
-    /// migration's columns and triggers; the phase and all ids of keys stay the same
+    /// Take in what the app has changed in the foreign keys, indexes and NOT NULL of ids, without
+    /// changing the phase or any id
     Adopt(adopt::Arguments),
     /// Show a migration's phase, progress, history and the checks for its next phase, or list all
     /// migrations

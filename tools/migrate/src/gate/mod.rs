@@ -283,8 +283,10 @@ async fn rows_have_new_ids(
 ) -> Result<Check, Error> {
     let missing = missing(session, &state.plan, number).await?;
     // From `constrained` on, a client may have cleared the new id of a reference, which the backfill
-    // would undo. And a rollback that lacks triggers cannot get as far as the backfill.
-    let may_be_cleared = number > 0 && state.phase >= Phase::Constrained;
+    // would undo. In a partitioned table, the usual cause is an attached partition instead.
+    let is_partitioned = state.plan.is_partitioned(state.plan.carriers[number].table);
+    let may_be_cleared = number > 0 && state.phase >= Phase::Constrained && !is_partitioned;
+    // A rollback that lacks triggers cannot get as far as the backfill.
     if missing > 0
         && (may_be_cleared || !survey::triggers::lacking_now(session, state).await?.is_empty())
     {

@@ -221,10 +221,11 @@ impl Migration {
             });
             format!("({})", Vec::from_iter(each).join(", "))
         });
+        let next = if plan.adopting().is_some() { "adopt again" } else { "go on" };
         let choices = mismatch.choices(&condition);
         let found = format!(
             "{} and {} differ in {} of {}, and a client may have written either: {}{}; {choices}; \
-             then adopt again",
+             then {next}",
             carrier.column.name,
             carrier.new,
             plural::rows(count),

@@ -1,7 +1,7 @@
 //! Tests what a migration does if the schema changes after the plan was made.
 
 use idgen_core::clock::SystemClock;
-use idgen_migrate::plan::survey;
+use idgen_migrate::plan::{Links, survey};
 use idgen_migrate::session::{Engine, Session};
 use idgen_migrate::{Error, Migration, Phase};
 
@@ -149,6 +149,8 @@ async fn a_dropped_object_is_named_and_can_be_created_again(engine: Engine) {
     run(&mut session, &shipments(&both, reference)).await;
     run(&mut session, "CREATE INDEX shipments_by_line ON shipments (customer_id, number, line)")
         .await;
+    // The table has lost its triggers.
+    migration.adopt(&Links::default()).await.unwrap();
     advance_to(&mut migration, Phase::Swapped).await;
     back_to_planned(&mut migration).await;
     migration.forget().await.unwrap();

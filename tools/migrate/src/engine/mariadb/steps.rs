@@ -11,7 +11,7 @@ use super::{Dialect, MariaDb, blanks, triggers};
 use crate::engine::conditions::Stage;
 use crate::engine::step::none_of;
 use crate::engine::{Side, Step};
-use crate::schema::{Carrier, Plan, Property, Reference};
+use crate::schema::{Carrier, Index, Plan, Property, Reference};
 use crate::target::Lanes;
 use crate::{Error, Phase};
 
@@ -154,12 +154,28 @@ pub(super) fn undo_constrain(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Er
     for reference in &plan.references {
         steps.push(drop_reference(plan, reference.table, &plan.twin_name(&reference.name)));
     }
+    steps.extend(plan.references.iter().filter_map(|it| drop_servers_index(plan, it)));
     for mut carrier in plan.carriers.iter().filter(|carrier| !carrier.column.nullable).cloned() {
         carrier.column.nullable = true;
         steps.push(set_nullable(plan, &carrier, &carrier.new));
     }
     steps.extend(plan.added_indexes().map(|it| drop_index(plan, &it)));
     Ok(steps)
+}
+
+/// If no twin of an index serves the twin of a foreign key, the server has made an index with the
+/// foreign key's name. That index outlasts the foreign key.
+fn drop_servers_index(plan: &Plan, reference: &Reference) -> Option<Step> {
+    let serves =
+        |it: &Index| it.table == reference.table && it.columns.starts_with(&reference.columns);
+    if plan.indexes.iter().any(serves) {
+        return None;
+    }
+    let Reference { table, name, columns, .. } = plan.twin_reference(reference);
+    Some(drop_index(
+        plan,
+        &Index { table, name, columns, primary: false, unique: false, constraint: false },
+    ))
 }
 
 // ---- swapped -----------------------------------------------------------------------

@@ -30,6 +30,7 @@ use operator::Operator;
 
 use super::difference;
 use crate::course::advance_to;
+use crate::server::is_mysql;
 use crate::shop::flakes;
 use crate::triggers::methods;
 
@@ -228,7 +229,11 @@ fn pick<T: Copy>(random: &mut SplitMix64, all: &[T]) -> T {
 
 async fn run(engine: Engine, target: &Target, seed: u64) -> Result<String, String> {
     let random = &mut SplitMix64::new(seed);
-    let scenario = Scenario::random(engine, target, random);
+    let mut scenario = Scenario::random(engine, target, random);
+    // MySQL has no unique index on long texts.
+    if engine == Engine::MariaDb && is_mysql().await {
+        scenario.oddities.retain(|it| *it == oddities::PREFIX_INDEX);
+    }
     scenario.check(scenario.with_random_changes(random).await).await
 }
 

@@ -75,7 +75,8 @@ impl Operator {
                 continue;
             };
             self.messages.push(message.clone());
-            let situation = (message.clone(), self.changes.len());
+            let situation =
+                (message.clone(), self.changes.len(), self.accepted.contains(&"locked"));
             if seen.contains(&situation) {
                 return Err("the advice repeats".into());
             }

@@ -81,7 +81,10 @@ impl List<'_> {
     fn add_each_side(&mut self, kind: &'static str, subject: &str, sql: &str, undo: &str) {
         let change = self.add(kind, subject, sql, undo).clone();
         if sql.contains('~') && self.has_twins() {
-            self.changes.push(Change { sql: on_new(sql), undo: on_new(undo), ..change });
+            // A widening keeps each primary key on the narrow columns until its last phase.
+            let restores_key = self.widens && undo.contains("PRIMARY KEY");
+            let undo = if restores_key { on_old(undo) } else { on_new(undo) };
+            self.changes.push(Change { sql: on_new(sql), undo, ..change });
         }
     }
 

@@ -7,6 +7,7 @@ pub(crate) mod locks;
 mod needed;
 mod objects;
 pub(crate) mod schema;
+pub(crate) mod triggers;
 mod verdict;
 pub(crate) mod views;
 
@@ -16,14 +17,14 @@ pub(crate) use verdict::{accepted, check_accepted_names, is_closed, pass, requir
 
 use idgen_core::UnixTime;
 
-use crate::backfill::{copies, missing, missing_ids_check};
+use crate::backfill::{self, copies, missing, missing_ids_check};
 use crate::check::{
     Check, DEPENDENTS, DUPLICATES, KEY_DEFAULT, MISSING, OLD_WRITERS, ON_UPDATE, REFERENCES,
     SCHEMA, SHADOW, UNLINKED,
 };
-use crate::engine::{Side, dialect, made_by_trigger};
+use crate::engine::{Mismatch, Side, dialect, made_by_trigger};
 use crate::options::Options;
-use crate::schema::{Plan, Property};
+use crate::schema::{Carrier, Plan, Property};
 use crate::session::Session;
 use crate::store::{self, State};
 use crate::{Error, Phase, millis, plural, survey, verify};
@@ -84,7 +85,10 @@ async fn others_before(
         checks.extend(keys::own_numbers(session, &state.plan).await?);
     }
     match to {
-        Phase::Expanded => checks.push(objects::column_counts(session, &state.plan).await?),
+        Phase::Expanded => {
+            checks.push(objects::column_counts(session, &state.plan).await?);
+            checks.extend(keys::rival(session, &state.plan).await?);
+        }
         Phase::DualWrite => checks.push(apps::fence(session, state, options).await?),
         Phase::Swapped => {
             checks.push(shadow_reads(session, state).await?);
@@ -102,6 +106,8 @@ async fn others_before(
                 checks.push(old_writers(session, state, options).await?);
                 checks.extend(key_default(session, &state.plan).await?);
             }
+            checks.extend(triggers::before_the_end(session, state, options).await?);
+            checks.extend(triggers::after_exchange(session, &state.plan).await?);
             checks.extend(keys::unfilled_sharers(session, &state.plan).await?);
             checks.extend(objects::dependents(session, &state.plan).await?);
         }
@@ -167,7 +173,9 @@ pub(crate) async fn rows(
             let has = plural::form(mismatched, "has", "have");
             let mut found = format!("{count} of {} {has} {fault}", found.column);
             if mismatched > 0 && state.is_contracting() {
-                found += UNWATCHED_ADVICE;
+                found += &advice_in_last_phase(&state.plan, carrier);
+            } else if mismatched > 0 {
+                found += &advice_on_mismatch(&state.plan);
             }
             checks.push(Check::new(REFERENCES, mismatched == 0, found));
         }
@@ -187,14 +195,33 @@ pub(crate) async fn rows(
     Ok(checks)
 }
 
-/// What the operator has to do about references that were written while no trigger watched them.
-const UNWATCHED_ADVICE: &str = "; clients wrote while the last phase was interrupted, so either id \
-    may be the later one: where a client wrote the old id, correct the new id; the other rows keep \
-    their new id";
+/// What the operator has to do about references that were written while no trigger watched them. No
+/// adoption is possible any more.
+fn advice_in_last_phase(plan: &Plan, carrier: &Carrier) -> String {
+    let mismatch = Mismatch::of(plan, carrier);
+    let choices = mismatch.doubtful(Phase::Contracted).map(|rows| mismatch.choices(&rows));
+    format!(
+        "; clients wrote without a trigger during the last phase, so either id may be the later one; {}; \
+         then advance again",
+        choices.unwrap_or_default()
+    )
+}
+
+/// Ends the text about rows whose two ids disagree.
+pub(crate) fn advice_on_mismatch(plan: &Plan) -> String {
+    let adopt = schema::adopt_command(plan);
+    match plan.widens() {
+        true => format!(": repair that with {adopt}"),
+        false => format!(": if clients have bypassed the triggers, repair that with {adopt}"),
+    }
+}
 
 /// Checks that the backfill's updates will fire none of the app's triggers, except for those that
 /// the operator accepted with the plan.
-async fn backfill_fires_no_trigger(session: &mut Session, plan: &Plan) -> Result<Check, Error> {
+pub(crate) async fn backfill_fires_no_trigger(
+    session: &mut Session,
+    plan: &Plan,
+) -> Result<Check, Error> {
     let fired = plan.fired(session).await?.into_iter();
     let added: Vec<_> =
         fired.filter(|it| !plan.stops_at(ON_UPDATE, &it.trigger)).map(|it| it.what).collect();
@@ -255,6 +282,17 @@ async fn rows_have_new_ids(
     number: usize,
 ) -> Result<Check, Error> {
     let missing = missing(session, &state.plan, number).await?;
+    // From `constrained` on, a client may have cleared the new id of a reference, which the backfill
+    // would undo. In a partitioned table, the usual cause is an attached partition instead.
+    let is_partitioned = state.plan.is_partitioned(state.plan.carriers[number].table);
+    let may_be_cleared = number > 0 && state.phase >= Phase::Constrained && !is_partitioned;
+    // A rollback that lacks triggers cannot get as far as the backfill.
+    if missing > 0
+        && (may_be_cleared || !survey::triggers::lacking_now(session, state).await?.is_empty())
+    {
+        let found = backfill::lacking_rows(&state.plan, number, missing);
+        return Ok(Check::new(MISSING, false, found + &advice_on_mismatch(&state.plan)));
+    }
     let advice = "roll back to backfilling, and advance: the backfill then fills these rows too";
     Ok(missing_ids_check(&state.plan, number, missing, advice))
 }

@@ -1,6 +1,7 @@
 package slices.json;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatNoException;
 
 import com.fasterxml.jackson.annotation.JsonFilter;
 import com.fasterxml.jackson.annotation.JsonView;
@@ -22,6 +23,7 @@ import tools.jackson.databind.BeanDescription;
 import tools.jackson.databind.ObjectMapper;
 import tools.jackson.databind.SerializationConfig;
 import tools.jackson.databind.SerializationContext;
+import tools.jackson.databind.ValueSerializer;
 import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.module.SimpleModule;
 import tools.jackson.databind.ser.BeanPropertyWriter;
@@ -80,6 +82,33 @@ class ModulesTest {
         }
     }
 
+    /** Puts its property into a view. */
+    static class Internal extends BeanPropertyWriter {
+        Internal(BeanPropertyWriter base) {
+            super(base);
+        }
+
+        @Override
+        public Class<?>[] getViews() {
+            return new Class<?>[] {Internal.class};
+        }
+    }
+
+    /** Leaves the work to another serializer, which it gives no context. */
+    static class Wrapper extends ValueSerializer<Object> {
+        private final ValueSerializer<Object> inner;
+
+        @SuppressWarnings("unchecked")
+        Wrapper(ValueSerializer<?> inner) {
+            this.inner = (ValueSerializer<Object>) inner;
+        }
+
+        @Override
+        public void serialize(Object value, JsonGenerator out, SerializationContext context) {
+            assertThatNoException().isThrownBy(() -> inner.serialize(value, out, context));
+        }
+    }
+
     @Autowired
     @Qualifier("idgenJackson3Module")
     private Object ours;
@@ -101,6 +130,29 @@ class ModulesTest {
         assertJson(mapper, new KeysTest.Invoice(), "{'id':'ID','marked':'id'}");
         assertJson(mapper, new KeysTest.Node(), "{'id':'ID','marked':'id','next':'ID'}");
         assertJson(mapper, new KeysTest.Line(), "{'orders':['ID']}");
+    }
+
+    @ParameterizedTest
+    @EnumSource
+    void aModulesWriterHidesAKey(Position position) throws Exception {
+        ObjectMapper mapper = mapper(position, changingLongs(Internal::new));
+        assertThat(mapper.writerWithView(Viewed.class).writeValueAsString(new Child())).isEqualTo("{}");
+        assertThat(mapper.writerWithView(Internal.class).writeValueAsString(new Child()))
+            .isEqualTo(KeysTest.json("{'id':'ID','parentId':ID}"));
+    }
+
+    @ParameterizedTest
+    @EnumSource
+    void aModuleWrapsTheSerializersOfValues(Position position) throws Exception {
+        ObjectMapper mapper = mapper(position, new ValueSerializerModifier() {
+            @Override
+            public ValueSerializer<?> modifySerializer(
+                SerializationConfig config, BeanDescription.Supplier bean, ValueSerializer<?> serializer) {
+                return serializer.properties().hasNext() ? serializer : new Wrapper(serializer);
+            }
+        });
+        assertJson(mapper, new Child(), "{'id':'ID','parentId':ID}");
+        assertJson(mapper, new KeysTest.Node(), "{'id':'ID','next':'ID'}");
     }
 
     @ParameterizedTest

@@ -92,7 +92,10 @@ final class Jackson2Keys extends BeanSerializerModifier {
         }
     }
 
-    /** Chooses the serializer of a key, and writes the references with it. */
+    /**
+     * Chooses the serializer of a key, or of a reference to it. If a module of the application wraps it and does not
+     * ask for that choice, it writes a string.
+     */
     private static final class KeySerializer extends ToStringSerializer implements ContextualSerializer {
         private static final long serialVersionUID = 1;
 
@@ -107,10 +110,19 @@ final class Jackson2Keys extends BeanSerializerModifier {
         public JsonSerializer<?> createContextual(SerializerProvider context, BeanProperty property)
             throws JsonMappingException {
             if (!(property instanceof KeyWriter)) {
-                return this;
+                return new ReferenceSerializer(key);
             }
             JsonSerializer<?> usual = context.findPrimaryPropertySerializer(key.getType(), key);
             return usual.getClass() == LongSerializer.class ? ToStringSerializer.instance : usual;
+        }
+    }
+
+    /** Writes a reference with the serializer of its key. */
+    private static final class ReferenceSerializer extends JsonSerializer<Object> {
+        private final BeanPropertyWriter key;
+
+        ReferenceSerializer(BeanPropertyWriter key) {
+            this.key = key;
         }
 
         @Override
@@ -135,6 +147,16 @@ final class Jackson2Keys extends BeanSerializerModifier {
             Class<?> caller = JsonKeys.STACK.getCallerClass();
             boolean isForSerializer = caller == BeanSerializerBase.class || caller == BeanSerializerFactory.class;
             return isForSerializer ? new KeyType(key) : key.getType();
+        }
+
+        @Override
+        public String getName() {
+            return key.getName();
+        }
+
+        @Override
+        public Class<?>[] getViews() {
+            return key.getViews();
         }
 
         @Override
@@ -163,6 +185,18 @@ final class Jackson2Keys extends BeanSerializerModifier {
         @Override
         public void serializeAsElement(Object bean, JsonGenerator out, SerializerProvider context) throws Exception {
             key.serializeAsElement(bean, out, context);
+        }
+
+        @Override
+        public void serializeAsOmittedField(Object bean, JsonGenerator out, SerializerProvider context)
+            throws Exception {
+            key.serializeAsOmittedField(bean, out, context);
+        }
+
+        @Override
+        public void serializeAsPlaceholder(Object bean, JsonGenerator out, SerializerProvider context)
+            throws Exception {
+            key.serializeAsPlaceholder(bean, out, context);
         }
 
         @Override

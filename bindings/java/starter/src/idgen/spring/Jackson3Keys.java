@@ -20,6 +20,7 @@ import tools.jackson.databind.ser.ValueSerializerModifier;
 import tools.jackson.databind.ser.bean.BeanSerializerBase;
 import tools.jackson.databind.ser.jdk.NumberSerializers.LongSerializer;
 import tools.jackson.databind.ser.std.ToStringSerializer;
+import tools.jackson.databind.ser.std.ToStringSerializerBase;
 import tools.jackson.databind.type.SimpleType;
 import tools.jackson.databind.util.NameTransformer;
 
@@ -90,22 +91,40 @@ final class Jackson3Keys extends ValueSerializerModifier {
         }
     }
 
-    /** Chooses the serializer of a key, and writes the references with it. */
-    private static final class KeySerializer extends ValueSerializer<Object> {
+    /**
+     * Chooses the serializer of a key, or of a reference to it. If a module of the application wraps it and does not
+     * ask for that choice, it writes a string.
+     */
+    private static final class KeySerializer extends ToStringSerializerBase {
         private final BeanPropertyWriter key;
 
         KeySerializer(BeanPropertyWriter key) {
+            super(Object.class);
             this.key = key;
+        }
+
+        @Override
+        public String valueToString(Object id) {
+            return id.toString();
         }
 
         /** The key is a string, unless the application has its own serializer for the key's type. */
         @Override
         public ValueSerializer<?> createContextual(SerializationContext context, BeanProperty property) {
             if (!(property instanceof KeyWriter)) {
-                return this;
+                return new ReferenceSerializer(key);
             }
             ValueSerializer<?> usual = context.findPrimaryPropertySerializer(key.getType(), key);
             return usual.getClass() == LongSerializer.class ? ToStringSerializer.instance : usual;
+        }
+    }
+
+    /** Writes a reference with the serializer of its key. */
+    private static final class ReferenceSerializer extends ValueSerializer<Object> {
+        private final BeanPropertyWriter key;
+
+        ReferenceSerializer(BeanPropertyWriter key) {
+            this.key = key;
         }
 
         @Override
@@ -128,6 +147,16 @@ final class Jackson3Keys extends ValueSerializerModifier {
             Class<?> caller = JsonKeys.STACK.getCallerClass();
             boolean isForSerializer = caller == BeanSerializerBase.class || caller == BeanSerializerFactory.class;
             return isForSerializer ? new KeyType(key) : key.getType();
+        }
+
+        @Override
+        public String getName() {
+            return key.getName();
+        }
+
+        @Override
+        public Class<?>[] getViews() {
+            return key.getViews();
         }
 
         @Override
@@ -156,6 +185,18 @@ final class Jackson3Keys extends ValueSerializerModifier {
         @Override
         public void serializeAsElement(Object bean, JsonGenerator out, SerializationContext context) throws Exception {
             key.serializeAsElement(bean, out, context);
+        }
+
+        @Override
+        public void serializeAsOmittedProperty(Object bean, JsonGenerator out, SerializationContext context)
+            throws Exception {
+            key.serializeAsOmittedProperty(bean, out, context);
+        }
+
+        @Override
+        public void serializeAsOmittedElement(Object bean, JsonGenerator out, SerializationContext context)
+            throws Exception {
+            key.serializeAsOmittedElement(bean, out, context);
         }
 
         @Override

@@ -34,11 +34,11 @@ impl Derived {
 
     /// Drops the reference to the opened handle. Returns whether it was the last one, so that the
     /// program has no other way to close that handle. That is the usual case after unpickling.
-    pub(crate) fn release(&self, py: Python<'_>) -> PyResult<bool> {
-        let Some(opened) = self.lock().take() else { return Ok(false) };
-        let weak = PyWeakrefReference::new(opened.bind(py))?;
+    pub(crate) fn release(&self, py: Python<'_>) -> bool {
+        let Some(opened) = self.lock().take() else { return false };
+        let weak = PyWeakrefReference::new(opened.bind(py));
         opened.drop_ref(py);
-        Ok(weak.upgrade().is_none())
+        weak.is_ok_and(|weak| weak.upgrade().is_none())
     }
 
     /// A pickle has one call of `with_field` for each value, each on the result of the previous one.

@@ -81,16 +81,25 @@ impl Ids {
         if self.closed() { Err(shared::Error::closed().into()) } else { Ok(()) }
     }
 
-    fn one_async<'py>(&self, py: Python<'py>, call: Pending<u128>) -> Result<Any<'py>> {
-        let ids = self.ids.clone();
-        let id_type = self.id_type;
-        coroutine(py, call, move |py, id| id_type.make(py, id, || ids.text(id)).map(Bound::unbind))
+    /// A coroutine that keeps its handle's object alive. Otherwise another handle on the lease could
+    /// count as the last one, and closing that would fail this call.
+    fn call_async<'py, T: Send + 'static>(
+        this: &Bound<'py, Self>,
+        call: Pending<T>,
+        convert: for<'a> fn(&Self, Python<'a>, T) -> PyResult<Any<'a>>,
+    ) -> Result<Any<'py>> {
+        let kept = this.clone().unbind();
+        coroutine(this.py(), call, move |py, made| convert(kept.get(), py, made).map(Bound::unbind))
     }
 
-    fn closing(&self, py: Python<'_>) -> Result<Pending<()>> {
-        let is_last = self.derived.as_ref().map_or(Ok(false), |derived| derived.release(py))?;
+    fn make<'py>(&self, py: Python<'py>, id: u128) -> PyResult<Any<'py>> {
+        self.id_type.make(py, id, || self.ids.text(id))
+    }
+
+    fn closing(&self, py: Python<'_>) -> Pending<()> {
+        let is_last = self.derived.as_ref().is_some_and(|derived| derived.release(py));
         let ids = if is_last { self.ids.owner() } else { &self.ids }.clone();
-        Ok(Pending::blocking(move || ids.close()))
+        Pending::blocking(move || ids.close())
     }
 }
 
@@ -156,8 +165,8 @@ impl Ids {
     }
 
     /// Returns the next id, without blocking the event loop.
-    fn generate_async<'py>(&self, py: Python<'py>) -> Result<Any<'py>> {
-        self.one_async(py, self.ids.generate())
+    fn generate_async<'py>(this: &Bound<'py, Self>) -> Result<Any<'py>> {
+        Self::call_async(this, this.get().ids.generate(), Self::make)
     }
 
     /// Returns the next id for this shard.
@@ -171,8 +180,9 @@ impl Ids {
     }
 
     /// Returns the next id for this shard, without blocking the event loop.
-    fn generate_for_async<'py>(&self, py: Python<'py>, shard: &Any<'_>) -> Result<Any<'py>> {
-        self.one_async(py, self.ids.generate_for(value::of_field("shard", shard)?))
+    fn generate_for_async<'py>(this: &Bound<'py, Self>, shard: &Any<'_>) -> Result<Any<'py>> {
+        let shard = value::of_field("shard", shard)?;
+        Self::call_async(this, this.get().ids.generate_for(shard), Self::make)
     }
 
     /// Returns a handle on the same lease, whose ids all have this value in a data field.
@@ -207,9 +217,10 @@ impl Ids {
     }
 
     /// Observes an id without blocking the event loop.
-    fn observe_async<'py>(&self, py: Python<'py>, id: &Any<'_>) -> Result<Any<'py>> {
-        let id = value::read(id, &self.ids.scheme())?;
-        coroutine(py, self.ids.observe(id), |py, ()| Ok(py.None()))
+    fn observe_async<'py>(this: &Bound<'py, Self>, id: &Any<'_>) -> Result<Any<'py>> {
+        let ids = &this.get().ids;
+        let id = value::read(id, &ids.scheme())?;
+        Self::call_async(this, ids.observe(id), |_, py, ()| Ok(py.None().into_bound(py)))
     }
 
     /// Returns a list of ids; at most 10,000,000.
@@ -227,11 +238,11 @@ impl Ids {
     }
 
     /// Returns a list of ids, without blocking the event loop while it waits.
-    fn generate_batch_async<'py>(&self, py: Python<'py>, count: i64) -> Result<Any<'py>> {
-        let (ids, id_type) = (self.ids.clone(), self.id_type);
-        coroutine(py, ids.generate_batch(batch_size(count)?), move |py, made| {
-            let batch = made.iter().map(|&id| id_type.make(py, id, || ids.text(id)));
-            Ok(PyList::new(py, batch.collect::<PyResult<Vec<_>>>()?)?.into_any().unbind())
+    fn generate_batch_async<'py>(this: &Bound<'py, Self>, count: i64) -> Result<Any<'py>> {
+        let call = this.get().ids.generate_batch(batch_size(count)?);
+        Self::call_async(this, call, |this, py, made| {
+            let batch = made.iter().map(|&id| this.make(py, id));
+            Ok(PyList::new(py, batch.collect::<PyResult<Vec<_>>>()?)?.into_any())
         })
     }
 
@@ -304,12 +315,15 @@ impl Ids {
 
     /// Gives back the node id. Later calls for ids raise ClosedError.
     fn close(&self, py: Python<'_>) -> Result<()> {
-        wait(py, self.closing(py)?).map(|()| process::flush_log(py))
+        wait(py, self.closing(py)).map(|()| process::flush_log(py))
     }
 
     /// Closes the handle without blocking the event loop.
-    fn aclose<'py>(&self, py: Python<'py>) -> Result<Any<'py>> {
-        coroutine(py, self.closing(py)?, |py, ()| Ok(py.None()))
+    fn aclose<'py>(this: &Bound<'py, Self>) -> Result<Any<'py>> {
+        // `closing` changes a derived handle, so it must wait until the coroutine runs.
+        let kept = this.clone().unbind();
+        let call = Pending::new(async move { Python::attach(|py| kept.get().closing(py)).await });
+        coroutine(this.py(), call, |py, ()| Ok(py.None()))
     }
 
     fn __enter__(this: Bound<'_, Self>) -> Bound<'_, Self> {
@@ -326,8 +340,11 @@ impl Ids {
     }
 
     #[pyo3(signature = (*_exception))]
-    fn __aexit__<'py>(&self, py: Python<'py>, _exception: &Bound<'_, PyTuple>) -> Result<Any<'py>> {
-        self.aclose(py)
+    fn __aexit__<'py>(
+        this: &Bound<'py, Self>,
+        _exception: &Bound<'_, PyTuple>,
+    ) -> Result<Any<'py>> {
+        Self::aclose(this)
     }
 
     /// Whether the records are in a folder or a file, which other machines cannot use.
@@ -420,7 +437,7 @@ impl Drop for Ids {
         if self.source == Source::Pickle && self.options.node.is_none() {
             return;
         }
-        // A coroutine of `generate_async` can outlive this object, and then closes the handle itself.
+        // If another handle on the lease outlives this object, the last one closes the opened handle.
         let opened = self.ids.owner();
         if !opened.is_closed() && opened.is_last() {
             process::close_collected(|| opened.close());

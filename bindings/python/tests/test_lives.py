@@ -59,6 +59,13 @@ def test_a_closed_handle_is_an_error_and_its_node_id_is_free(open_ids: Open) -> 
     open_ids(node=3).close()
 
 
+def test_a_cancelled_close_leaves_a_handle_as_it_was(open_ids: Open) -> None:
+    with open_ids(node=6) as ids:
+        ids.aclose().close()
+        assert ids.generate() and pickle.dumps(ids)
+    open_ids(node=6).close()
+
+
 def test_a_collected_handle_gives_back_its_node_id(open_ids: Open) -> None:
     for _ in range(2):
         open_ids(node=4).generate()
@@ -100,6 +107,22 @@ def test_closing_a_derived_handle_closes_no_other() -> None:
     first.close()
     with second, pickle.loads(pickle.dumps(second)) as loaded:
         assert second.generate() % 1024 == loaded.generate() % 1024 == 2
+
+
+@pytest.mark.parametrize(
+    "begin",
+    [
+        lambda ids: ids.generate_for_async(1),
+        lambda ids: ids.for_shard(1).generate_async(),
+        lambda ids: ids.for_shard(1).generate_batch_async(2),
+    ],
+)
+def test_closing_a_derived_handle_fails_no_call_of_another(begin: Callable[[Ids], Any]) -> None:
+    ids = idgen.Ids("sharded", max_wait=20)
+    call, derived = begin(ids), ids.for_shard(2)
+    del ids
+    derived.close()
+    assert asyncio.run(call)
 
 
 def test_handles_from_one_pickle_are_closed_as_their_originals_are() -> None:

@@ -116,6 +116,10 @@ DJANGO_PROJECT = {
                     ids = idgen.shared("sharded")
                     self.id = ids.generate_for(ids.shard_of_key(self.owner))
                 super().save(*args, **kwargs)
+
+        class Ticket(models.Model):
+            number = IdField(scheme="sharded")
+            spare = IdField(scheme="sharded", null=True)
     """,
     "use.py": """
         import idgen
@@ -130,7 +134,7 @@ DJANGO_PROJECT = {
     "use_shards.py": """
         import idgen, pytest
         from django.forms import modelform_factory
-        from shop.models import Photo
+        from shop.models import Photo, Ticket
         Form = modelform_factory(Photo, fields=["owner"])
         for _ in range(3):
             assert Form().as_p() and Photo().id is None
@@ -139,8 +143,13 @@ DJANGO_PROJECT = {
         assert Photo.objects.count() == 6
         with pytest.raises(idgen.InvalidError, match="generate_for"):
             Photo.objects.bulk_create([Photo()])
+        with pytest.raises(idgen.InvalidError, match="generate_for"):
+            Ticket.objects.bulk_create([Ticket()], ignore_conflicts=True)
+        assert Ticket.objects.create(number=1).spare is None
+        early = Ticket()
         idgen.install(idgen.shared("sharded").for_shard(7))
-        assert Photo().id % 1024 == 7
+        early.save()
+        assert Photo().id % 1024 == early.number % 1024 == 7
     """,
 }
 

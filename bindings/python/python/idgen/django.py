@@ -107,6 +107,13 @@ class IdField(Base):
             return self.generate()
         return super().get_pk_value_on_save(instance)
 
+    def pre_save(self, model_instance: models.Model, add: bool) -> Any:
+        # The same for another column. The database would not say what is missing, and may skip the row.
+        is_required = self._lacks_data and not self.null and self.has_own_default()
+        if is_required and getattr(model_instance, self.attname) is None:
+            setattr(model_instance, self.attname, self.generate())
+        return super().pre_save(model_instance, add)
+
     def has_own_default(self) -> bool:
         # A field that a model inherits is a copy, and its default is a method of the original.
         return getattr(self.default, "__func__", None) is type(self).generate

@@ -51,7 +51,7 @@ pub fn cases() -> Vec<Case> {
         ),
         Case::one(
             "ulid/one/monotonic/ferroid",
-            "calls `cached::Ulid::new_ulid_mono`; time is cached by a thread; ids increase only \
+            "calls cached::Ulid::new_ulid_mono; time is cached by a thread; ids increase only \
              within each thread; a forked child continues with a copy of the parent's state",
             ordered,
             || FerroidUlid::new_ulid_mono(|_| std::thread::yield_now()),
@@ -72,7 +72,7 @@ pub fn cases() -> Vec<Case> {
         ),
         Case::one(
             "ulid/one/monotonic/ferroid-unordered",
-            "calls `cached::Ulid::new_ulid`, which draws new bits for each id; ids have no order \
+            "calls cached::Ulid::new_ulid, which draws new bits for each id; ids have no order \
              within a millisecond",
             Made::Timed(millis::<Ulid>),
             FerroidUlid::new_ulid,

@@ -355,6 +355,10 @@ impl<S: IdScheme> Generator for Ids<S> {
     }
 
     fn fill(&self, out: &mut [Id<S>]) -> Result<(), FillError> {
+        // An empty batch needs no data.
+        if out.is_empty() {
+            return Ok(());
+        }
         let values = self.data.values_of_batch(Self::SCHEME, out.len())?;
         let filled = self.backend.fill_ids(out);
         let made = filled.as_ref().err().map_or(out.len(), |failed| failed.filled);

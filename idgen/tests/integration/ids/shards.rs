@@ -111,6 +111,7 @@ fn a_call_without_a_shard_is_refused() {
         (Err(Stall::NoShard), Err(Stall::NoShard))
     );
     assert_eq!(any.try_fill_words(&mut [0]), Err(Stall::NoShard));
+    assert_eq!(typed.generate_batch(0).unwrap(), []);
     assert_eq!(any.generate_for(42).unwrap().field("shard"), Some(42));
     assert_eq!(any.for_shard(43).unwrap().try_generate().unwrap().field("shard"), Some(43));
 

@@ -12,7 +12,6 @@ use core::time::Duration;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, PoisonError};
 
-use futures_util::future::join;
 use idgen_core::clock::{Clock, SystemClock};
 use idgen_core::{Name, UnixTime};
 use idgen_lease::Block;
@@ -47,7 +46,7 @@ pub(crate) struct ZooKeeper {
     session: Mutex<Option<Session>>,
     /// The time of the last write.
     clock: std::sync::Mutex<Option<ServerClock>>,
-    /// The root's ACL at the last read, if new nodes take it. A read precedes each write.
+    /// The root's ACL at the last read, if new nodes take it. A read precedes each new node.
     inherited: std::sync::Mutex<Option<Vec<Acl>>>,
 }
 
@@ -309,10 +308,7 @@ impl Shelves for ZooKeeper {
     fn entry<'a>(&'a self, shelf: Shelf, key: &'a str) -> Pending<'a, SequenceEntry> {
         Box::pin(async move {
             let session = self.session().await?;
-            let incarnation = self.incarnation(&session, shelf).await?;
-            // Both requests take one round trip.
-            let entry = self.shelved(&session, shelf, key, &incarnation);
-            join(entry, self.read_root(&session)).await.0
+            self.shelved(&session, shelf, key, &self.incarnation(&session, shelf).await?).await
         })
     }
 
@@ -325,6 +321,10 @@ impl Shelves for ZooKeeper {
         Box::pin(async move {
             let (session, data) = (self.session().await?, text.as_bytes());
             let parent = self.shelf(shelf);
+            if read.incarnation.is_empty() || read.text.is_none() {
+                // The new node takes the root's present ACL. If the read fails, the last one serves.
+                _ = self.read_root(&session).await;
+            }
             if read.incarnation.is_empty() {
                 return match session.create(&parent, b"", &options(&self.new_acl())).await {
                     Ok(_) | Err(Error::NodeExists) => Ok(false),

@@ -86,23 +86,27 @@ async fn end(host: &str, session: SessionInfo) -> Result<bool, Fault> {
 
 /// With `localSessionsEnabled`, the members of one ensemble do not know each other's sessions either.
 fn without_common_session(one: &Description, other: &Description) -> Relation {
-    // In containers, each member often has this address for itself.
-    let is_wildcard = |address: &String| address.starts_with("0.0.0.0:");
-    let differ = |one: &Members, other: &Members| {
-        let mut addresses = one.values().zip(other.values());
-        !one.keys().eq(other.keys())
-            || addresses.any(|(a, b)| a != b && !is_wildcard(a) && !is_wildcard(b))
-    };
     if one.is_standalone || other.is_standalone {
         Relation::Separate("one runs standalone, without server.N lines")
-    } else if !one.members.is_empty()
-        && !other.members.is_empty()
-        && differ(&one.members, &other.members)
-    {
+    } else if have_no_common_member(&one.members, &other.members) {
         Relation::Separate("their server.N lines differ, and they share no session")
     } else {
         Relation::Unknown("they share no session, as with localSessionsEnabled")
     }
+}
+
+/// The lists of one ensemble can differ in some lines: a member may spell its own address in another
+/// way, or may not know a new member yet. So a single equal line counts as a common member.
+fn have_no_common_member(one: &Members, other: &Members) -> bool {
+    // Such an address means another machine in each list, so it proves nothing either way.
+    let is_local = |address: &str| {
+        ["0.0.0.0:", "[::]:", "localhost:"].iter().any(|host| address.starts_with(host))
+    };
+    let pairs = one.iter().filter_map(|(key, ours)| Some((ours, other.get(key)?)));
+    let comparable = Vec::from_iter(pairs.filter(|(a, b)| !is_local(a) && !is_local(b)));
+    let has_other_numbers =
+        !one.is_empty() && !other.is_empty() && one.keys().all(|key| !other.contains_key(key));
+    has_other_numbers || !comparable.is_empty() && comparable.iter().all(|(a, b)| a != b)
 }
 
 #[cfg(test)]
@@ -115,7 +119,10 @@ mod tests {
         let member = |config| Description { is_standalone: false, members: parse(config) };
         for (theirs, is_separate) in [
             ("server.1=c:1:2:participant\nserver.2=d:1:2:participant", true),
-            ("server.1=a:1:2:participant", true),
+            ("server.3=c:1:2:participant", true),
+            ("server.1=a:1:2:participant", false),
+            ("server.1=a:1:2:participant\nserver.2=b.local:1:2:participant", false),
+            ("server.1=a:1:2:participant\nserver.2=localhost:1:2:participant", false),
             ("server.1=a:1:2:participant\nserver.2=0.0.0.0:1:2:participant", false),
             (ours, false),
             ("", false),

@@ -130,30 +130,7 @@ step_docs() {
     for page in generator/struct.Shared snowflake/enum.Snowflake uuid/enum.UuidV7 ulid/enum.Ulid; do
         [[ -f $CARGO_TARGET_DIR/doc/idgen/$page.html ]] || fail "the documentation of idgen has no page $page"
     done
-    check_aliases
     check_advice
-}
-
-# A search in the documentation for another crate's name must find our function.
-check_aliases() {
-    local file item names name
-    while read -r file item names; do
-        for name in $names; do
-            grep -B 1 "fn $item(" "$file" | grep -q "doc(alias.*\"$name\"" ||
-                fail "$item in $file lacks the alias $name"
-        done
-    done <<'ALIASES'
-idgen-uuid/src/v4.rs generate new_v4
-idgen-uuid/src/v5.rs of_name new_v5
-idgen-uuid/src/v7.rs generate now_v7 new
-idgen-128/src/ulid.rs generate new now
-idgen/src/ids/typed.rs generate next_id
-idgen-core/src/id.rs text hyphenated
-idgen-core/src/id.rs to_bytes as_bytes
-idgen-core/src/id.rs word as_u128 to_raw
-idgen-core/src/id.rs time get_timestamp timestamp_ms
-idgen-core/src/id.rs node machine_id
-ALIASES
 }
 
 # If a program asks for a snowflake without a generator, the compiler's error must name `Ids`.

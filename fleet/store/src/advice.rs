@@ -5,7 +5,7 @@
 
 use idgen_connect::{Address, Kind};
 
-use crate::client::Fault;
+use crate::answer::Fault;
 
 /// Phrases in lower case, and the advice for a failure that contains one. The first match counts.
 const ADVICE: &[(&[&str], &str)] = &[

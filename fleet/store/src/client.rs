@@ -1,8 +1,6 @@
 //! The traits that the client for each kind of server implements.
 
 use core::any::Any;
-use core::future::Future;
-use core::pin::Pin;
 use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
@@ -12,11 +10,10 @@ use idgen_lease::Block;
 use idgen_lease::remote::{Acquisition, Reading, Rewrite, Update};
 use idgen_range::Entry;
 
+pub(crate) use crate::answer::{Answer, Fault};
 use crate::check::Finding;
 use crate::check::hosts::Hosts;
-
-/// An error of a client library.
-pub(crate) type Fault = Box<dyn std::error::Error + Send + Sync>;
+pub(crate) use crate::shelf::Shelf;
 
 /// A fault whose text names the way to go on. The server and the network work.
 #[derive(Debug)]
@@ -36,9 +33,6 @@ impl core::fmt::Display for Refusal {
 }
 
 impl std::error::Error for Refusal {}
-
-/// The future of an answer.
-pub(crate) type Answer<T> = Pin<Box<dyn Future<Output = Result<T, Fault>> + Send>>;
 
 /// The client of a server, in one process.
 ///
@@ -155,24 +149,6 @@ pub(crate) enum SecondSet {
 pub(crate) enum Search {
     Quick,
     Complete,
-}
-
-/// A set of texts that the server keeps by key.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Shelf {
-    Sequences,
-    /// The fleet's record, and the traces of moves.
-    Notes,
-}
-
-impl Shelf {
-    /// The name on the server. No namespace can have it, because their names contain no dot.
-    pub(crate) const fn name(self) -> &'static str {
-        match self {
-            Self::Sequences => "sequences.d",
-            Self::Notes => "fleet.d",
-        }
-    }
 }
 
 /// The future of an answer that borrows from the client.

@@ -72,6 +72,7 @@
 pub struct Readme;
 
 mod advice;
+mod answer;
 #[cfg(feature = "by-version")]
 mod by_version;
 pub mod check;
@@ -94,6 +95,7 @@ mod request;
 mod runtime;
 mod sequences;
 mod sharing;
+mod shelf;
 #[cfg(any(feature = "postgres", feature = "mysql", feature = "sqlite"))]
 mod sql;
 mod store;
@@ -106,7 +108,7 @@ mod visit;
 #[cfg(feature = "zookeeper")]
 mod zookeeper;
 
-use client::Fault;
+use answer::Fault;
 
 pub use deployment::Setup;
 pub use moving::{Following, Moved, NEXT_STORE_VARIABLE, Source};

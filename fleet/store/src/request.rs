@@ -10,7 +10,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use idgen_core::clock::{Clock, SystemClock};
 
-use crate::client::{Answer, Fault};
+use crate::answer::{Answer, Fault};
 
 /// How long to wait for a server that is busy. The limit is generous, because a thousand clients may
 /// start at once and queue up behind each other.

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use idgen_core::Name;
 
 use super::Finding;
-use crate::client::Shelf;
+use crate::shelf::Shelf;
 
 const TOPIC: &str = "rights";
 

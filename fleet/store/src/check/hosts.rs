@@ -10,7 +10,7 @@ use core::time::Duration;
 use futures_util::future::join_all;
 
 use super::Finding;
-use crate::client::Fault;
+use crate::answer::Fault;
 
 const TOPIC: &str = "address";
 

@@ -22,6 +22,7 @@ pub(crate) mod mapping;
 mod mariadb;
 mod method;
 mod mismatch;
+pub(crate) mod missing;
 mod numbers;
 mod on_update;
 #[cfg(feature = "postgres")]

@@ -1,7 +1,8 @@
 //! Finds the migration's triggers that have been dropped or disabled.
 
 use crate::Error;
-use crate::engine::expected::{self, Expected};
+use crate::engine::expected::Expected;
+use crate::engine::missing;
 use crate::schema::Plan;
 use crate::session::Session;
 use crate::store::State;
@@ -25,7 +26,7 @@ pub(crate) async fn lacking(
     plan: &Plan,
     expected: Vec<Expected>,
 ) -> Result<Vec<Expected>, Error> {
-    let rows = session.rows(&expected::lacking(plan, &expected), &[]).await?;
+    let rows = session.rows(&missing::lacking(plan, &expected), &[]).await?;
     let positions = rows.iter().map(|row| row.integer(0)).collect::<Result<Vec<_>, _>>()?;
     let mut lacking = Vec::new();
     for (position, entry) in (0..).zip(expected) {

@@ -14,7 +14,7 @@ use super::{
 };
 use crate::Error;
 use crate::engine::conditions::Stage;
-use crate::engine::expected::lacking;
+use crate::engine::missing::lacking;
 use crate::engine::{Side, Step, lookup};
 use crate::schema::{Index, Plan, Property};
 use crate::target::Lanes;

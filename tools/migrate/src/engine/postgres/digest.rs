@@ -3,7 +3,8 @@
 
 use super::names::{block, literals, table_literal};
 use super::{Dialect, Postgres, triggers};
-use crate::engine::expected::{self, ADVANCE_AGAIN, Expected};
+use crate::engine::expected::Expected;
+use crate::engine::missing::{self, ADVANCE_AGAIN};
 use crate::schema::{Plan, Property};
 
 /// Returns a query for a digest of the old and the new columns, with their indexes, constraints and
@@ -51,7 +52,7 @@ pub(super) fn guard(plan: &Plan, needed: &[Expected]) -> Option<String> {
     let trigger_digest = Postgres.literal(plan.text_of(Property::TriggerDigest)?);
     let mut has_changed = format!("({}) <> {trigger_digest}", of_triggers(plan));
     if !needed.is_empty() {
-        has_changed += &format!(" OR EXISTS ({})", expected::lacking(plan, needed));
+        has_changed += &format!(" OR EXISTS ({})", missing::lacking(plan, needed));
     }
     Some(block(&format!(
         "BEGIN IF ({}) <> {digest} THEN RAISE EXCEPTION \

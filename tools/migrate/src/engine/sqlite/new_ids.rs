@@ -2,9 +2,10 @@
 
 use super::{Sqlite, catalog, changes, contents, fired, losses, search_indexes, steps, triggers};
 use crate::engine::conditions::Stage;
-use crate::engine::expected::{self, Expected};
+use crate::engine::expected::Expected;
 use crate::engine::fired::Firing;
 use crate::engine::method::{COMPLETING_KEYS, Method};
+use crate::engine::missing;
 use crate::engine::reader::{Answer, Dependents, Reader};
 use crate::engine::{Lock, Step, Work, cascade_order, programs};
 use crate::schema::{Breakage, Catalog, Finding, Index, Plan};
@@ -111,7 +112,7 @@ impl Method for NewIds {
 
     /// The phase is one transaction. It needs its whole gate again only if a trigger has gone.
     fn has_dropped_nothing(&self, plan: &Plan) -> Option<String> {
-        let lacking = expected::lacking(plan, &triggers::expected(plan));
+        let lacking = missing::lacking(plan, &triggers::expected(plan));
         let condition = format!("AND EXISTS ({lacking})");
         Some(steps::column_is(plan, 0, &plan.key().column.name, &condition))
     }

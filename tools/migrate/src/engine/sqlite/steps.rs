@@ -10,7 +10,7 @@ use std::collections::BTreeSet;
 use super::table::{self, Form};
 use super::{Dialect, Sqlite, index, triggers};
 use crate::engine::conditions::{Stage, and_refers};
-use crate::engine::{Lock, Step, Work, expected, lookup, mapping};
+use crate::engine::{Lock, Step, Work, lookup, mapping, missing};
 use crate::schema::{Catalog, Index, Made, Plan};
 use crate::target::Lanes;
 use crate::{Error, Phase};
@@ -177,7 +177,7 @@ pub(super) fn contract(plan: &Plan) -> Result<Step, Error> {
     sql.extend(compile_checks(plan, false));
     let title = "recreate all tables without the old ids";
     let old = column_is(plan, 0, &plan.key().column.name, "");
-    let lacking = expected::guard(plan, &triggers::expected(plan));
+    let lacking = missing::guard(plan, &triggers::expected(plan));
     let guard = format!("SELECT *, NULL FROM ({}) UNION ALL {lacking}", losses_query(plan)?);
     Ok(Step { guard: Some(guard), ..rebuild_step(plan, title, sql)? }.only_if(&old))
 }

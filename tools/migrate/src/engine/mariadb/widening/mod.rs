@@ -6,6 +6,7 @@
 
 mod locks;
 mod originals;
+mod refresh;
 mod remains;
 mod rows;
 mod steps;
@@ -19,8 +20,9 @@ use super::catalog::OWN_PREFIX;
 use super::lookup::has_table;
 use super::new_ids::prepared;
 use super::{MariaDb, cascades, dependents, flavor, server};
-use crate::engine::expected::{Expected, lacking};
+use crate::engine::expected::Expected;
 use crate::engine::method::Method;
+use crate::engine::missing::lacking;
 use crate::engine::reader::{self, Answer, Dependents};
 use crate::engine::step::none_of;
 use crate::engine::table_copies::TableCopies;
@@ -53,7 +55,7 @@ impl Method for WiderKey {
     }
 
     fn refresh<'a>(&self, session: &'a mut Session, plan: &'a mut Plan) -> Answer<'a, ()> {
-        Box::pin(remains::refresh(session, plan))
+        Box::pin(refresh::refresh(session, plan))
     }
 
     fn find_new_locks<'a>(

@@ -36,7 +36,7 @@ step_book() {
     need_debian chromium chromium
     build_book
     mkdir "$folder"
-    cp scripts/book/browse.mjs scripts/monitor/package.json "$folder"
+    cp scripts/book/browse.mjs testing/apps/monitor/package.json "$folder"
     (cd "$folder" && run npm install --no-audit --no-fund --no-package-lock --loglevel=error)
     port=$(free_port)
     start book python3 -m http.server --bind 127.0.0.1 --directory "$scratch/book" "$port"

@@ -32,9 +32,9 @@ step_defaults() {
 # The app is no member of the workspace, where its features would reach every other test.
 build_app() {
     local root=$PWD
-    run rustfmt --check --edition 2024 scripts/defaults/main.rs
+    run rustfmt --check --edition 2024 testing/apps/defaults/main.rs
     mkdir -p "$scratch/app/src"
-    cp scripts/defaults/main.rs "$scratch/app/src"
+    cp testing/apps/defaults/main.rs "$scratch/app/src"
     cp Cargo.lock "$scratch/app"
     cd "$scratch/app" || return
     printf '%s\n' '[package]' 'name = "defaults"' 'edition = "2024"' '[profile.dev]' 'debug = false' >Cargo.toml

@@ -8,7 +8,7 @@ step_django() {
 # django ADDRESS...: runs the app through a migration on each database, and through a widening on
 # each server.
 django() {
-    local address course=(python scripts/django/course.py "$target_dir/debug/idgen")
+    local address course=(python testing/apps/django/course.py "$target_dir/debug/idgen")
     need_python
     build_with_tests
     for address; do

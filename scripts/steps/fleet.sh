@@ -13,30 +13,30 @@ step_fleet() {
     local jar members=$scratch/members
     enter_redis
     mkdir "$members"
-    cp bindings/fleet/{member,relay}.{mjs,py} "$members"
+    cp testing/fleet/{member,relay}.{mjs,py} "$members"
 
     build_with_tests
     enter_python
     install_for_node "$members"
     build_jar
-    compile_java "$jar" bindings/fleet/{Member,Relay}.java
+    compile_java "$jar" testing/fleet/{Member,Relay}.java
     enter_c
-    compile_c bindings/fleet/member.c $(pkg-config --libs idgen)
-    compile_c bindings/fleet/relay.c $(pkg-config --libs idgen)
+    compile_c testing/fleet/member.c $(pkg-config --libs idgen)
+    compile_c testing/fleet/relay.c $(pkg-config --libs idgen)
 
     need_debian cppcheck cppcheck
-    run cppcheck --quiet --error-exitcode=1 --enable=warning,portability bindings/fleet
-    run ruff format --no-cache --line-length 120 --diff bindings/fleet
-    run ruff check --no-cache --line-length 120 bindings/fleet
-    run mypy --strict --cache-dir /dev/null bindings/fleet
+    run cppcheck --quiet --error-exitcode=1 --enable=warning,portability testing/fleet
+    run ruff format --no-cache --line-length 120 --diff testing/fleet
+    run ruff check --no-cache --line-length 120 testing/fleet
+    run mypy --strict --cache-dir /dev/null testing/fleet
 
-    run timeout --foreground 600 python3 -B bindings/fleet/ring.py "$target_dir/debug/idgen" \
+    run timeout --foreground 600 python3 -B testing/fleet/ring.py "$target_dir/debug/idgen" \
         "rust=$(printf %q "$target_dir/debug/idgen-fleet-member") --relay" \
         "python=python $members/relay.py" \
         "node=node $members/relay.mjs" \
         "java=java -XX:+UseSerialGC -XX:-UsePerfData -cp $jar:$scratch/classes Relay" \
         "c=$scratch/relay"
-    run python3 -B bindings/fleet/fleet.py "$scratch" "$(form 2 10)" \
+    run python3 -B testing/fleet/fleet.py "$scratch" "$(form 2 10)" \
         "rust=$(printf %q "$target_dir/debug/idgen-fleet-member")" \
         "python=python $members/member.py" \
         "node=node $members/member.mjs" \

@@ -106,12 +106,12 @@ enter_lending() {
     PATH=$scratch/programs:$target_dir/debug:$PATH
 }
 
-# lending_test SCRIPT ARGUMENT...: runs a script of bindings/fleet in a new folder.
+# lending_test SCRIPT ARGUMENT...: runs a script of testing/fleet in a new folder.
 lending_test() {
     local folder
     folder=$(mktemp -d "$scratch/$2.XXXX")
     chmod 755 "$folder" # PostgreSQL may run as another user
-    run python3 -B "bindings/fleet/$1" "$folder" "${@:2}"
+    run python3 -B "testing/fleet/$1" "$folder" "${@:2}"
 }
 
 # start_lender NAME [FLAG...]: starts a lender on a new store, and exports the variables of a borrower.

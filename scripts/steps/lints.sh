@@ -109,11 +109,11 @@ step_docs() {
     run python3 scripts/book/generate.py --check "$target_dir/debug/idgen"
     run python3 scripts/steps/pages.py
     check_book
-    lint_python scripts/steps/{names,structure}.py scripts/monitor/panels.py scripts/clients/django_cache.py \
-        scripts/fixtures/surface.py scripts/platforms/trial.py scripts/picture.py scripts/orm/neighbours.py \
+    lint_python scripts/steps/{names,structure}.py testing/apps/monitor/panels.py testing/apps/clients/django_cache.py \
+        scripts/fixtures/surface.py scripts/platforms/trial.py scripts/picture.py testing/apps/orm/neighbours.py \
         scripts/book/*.py
-    run ruff format --no-cache --line-length 120 --diff scripts/orm
-    run ruff check --no-cache --line-length 120 scripts/orm
+    run ruff format --no-cache --line-length 120 --diff testing/apps/orm
+    run ruff check --no-cache --line-length 120 testing/apps/orm
     python3 scripts/picture.py | cmp - benches/picture.svg || fail "run scripts/report picture"
     need_debian shellcheck shellcheck
     run shellcheck -x .ci/run testing/rig/without-settings scripts/{package,release,licences} \

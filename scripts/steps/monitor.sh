@@ -36,9 +36,9 @@ TEXT
     start prometheus prometheus --config.file "$scratch/prometheus.yml" \
         --storage.tsdb.path "$scratch/prometheus" --web.listen-address "127.0.0.1:$prometheus_port"
     wait_for prometheus listens "$prometheus_port"
-    run python3 scripts/monitor/scrape.py "$server_port" "$prometheus_port" "$token" \
+    run python3 testing/apps/monitor/scrape.py "$server_port" "$prometheus_port" "$token" \
         "$scratch/scraped"
-    run python3 scripts/monitor/panels.py "$prometheus_port"
+    run python3 testing/apps/monitor/panels.py "$prometheus_port"
     stop "${started[-1]}"
     stop "${started[-2]}"
     stop "${started[-3]}"
@@ -48,7 +48,7 @@ lint_scripts() {
     need_debian nodejs node
     need_debian npm npm
     run npm exec --yes -- @biomejs/biome@2.6.11 lint --error-on-warnings --colors off \
-        programs/server/dashboard/*.js scripts/monitor/strangers.mjs scripts/clients/typed.ts
+        programs/server/dashboard/*.js testing/apps/monitor/strangers.mjs testing/apps/clients/typed.ts
 }
 
 # Tests pages of other origins and the dashboard in Chromium. The test starts its own Redis, because
@@ -59,7 +59,7 @@ browse_dashboard() {
     need_debian npm npm
     need_debian chromium chromium
     need_debian redis-tools redis-check-rdb
-    cp -r scripts/monitor "$folder"
+    cp -r testing/apps/monitor "$folder"
     (cd "$folder" && run npm install --no-audit --no-fund --no-package-lock --loglevel=error)
     run node "$folder/strangers.mjs" "$target_dir/debug/idgen-server" "$(command -v chromium)" "$folder/states"
     ln -s "$(command -v redis-check-rdb)" "$folder/redis-server"

@@ -8,7 +8,8 @@ step_node() {
     node_project test
     node_platform_project "$scratch/test"
     local tools=$scratch/test/node_modules/.bin
-    (cd bindings/node && run "$tools/biome" ci --error-on-warnings --colors off . ../fleet/*.mjs ../../scripts/orm/drizzle)
+    (cd bindings/node && run "$tools/biome" ci --error-on-warnings --colors off . \
+        ../../testing/fleet/*.mjs ../../testing/apps/orm/drizzle)
     run "$tools/tsc" --noEmit --strict --checkJs --module node16 --types node bindings/node/build.mjs
     node_page "$scratch/test"
     node_block . web.mjs >"$scratch/test/web.mjs"
@@ -23,7 +24,7 @@ step_node() {
 step_browser() {
     need_debian chromium chromium
     mkdir "$scratch/page"
-    cp bindings/node/test/{chromium,questions}.js scripts/monitor/package.json "$scratch/page"
+    cp bindings/node/test/{chromium,questions}.js testing/apps/monitor/package.json "$scratch/page"
     install_for_node "$scratch/page"
     export IDGEN_TEST_VECTORS=$PWD/bindings/vectors.json
     (cd "$scratch/page" && run timeout --foreground 600 node chromium.js "$(command -v chromium)")

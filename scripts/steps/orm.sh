@@ -13,23 +13,23 @@ step_orm() {
     need_debian ruby-railties rails
     need_debian ruby-pg '/usr/share/rubygems-integration/*/specifications/pg-*'
     need_debian ruby-mysql2 '/usr/share/rubygems-integration/*/specifications/mysql2-*'
-    lint_python scripts/orm/ledger.py
+    lint_python testing/apps/orm/ledger.py
     build_with_tests
-    cp -r scripts/orm/{django,drizzle,flyway,hibernate,rails} "$scratch"
+    cp -r testing/apps/orm/{django,drizzle,flyway,hibernate,rails} "$scratch"
     (cd "$scratch/drizzle" && npm_install)
     for app in flyway hibernate; do
         maven -f "$scratch/$app" org.apache.maven.plugins:maven-dependency-plugin:3.8.1:build-classpath \
             -Dmdep.outputFile="$scratch/$app/classpath"
     done
-    run python scripts/orm/neighbours.py "$target_dir/debug/idgen" "$IDGEN_TEST_POSTGRES" "$scratch"
+    run python testing/apps/orm/neighbours.py "$target_dir/debug/idgen" "$IDGEN_TEST_POSTGRES" "$scratch"
     for app in django drizzle; do
-        run python scripts/orm/deploy.py "$target_dir/debug/idgen" "$IDGEN_TEST_POSTGRES" "$scratch/$app"
+        run python testing/apps/orm/deploy.py "$target_dir/debug/idgen" "$IDGEN_TEST_POSTGRES" "$scratch/$app"
     done
     for app in rails hibernate; do
-        run python scripts/orm/ledger.py "$target_dir/debug/idgen" "$IDGEN_TEST_POSTGRES" "$scratch/$app"
+        run python testing/apps/orm/ledger.py "$target_dir/debug/idgen" "$IDGEN_TEST_POSTGRES" "$scratch/$app"
     done
-    run python scripts/orm/ledger.py "$target_dir/debug/idgen" "$IDGEN_TEST_MYSQL" "$scratch/rails"
+    run python testing/apps/orm/ledger.py "$target_dir/debug/idgen" "$IDGEN_TEST_MYSQL" "$scratch/rails"
     for address in "$IDGEN_TEST_POSTGRES" "$IDGEN_TEST_MYSQL" "sqlite:$scratch/orm.db"; do
-        run python scripts/orm/compare.py "$target_dir/debug/idgen" "$address"
+        run python testing/apps/orm/compare.py "$target_dir/debug/idgen" "$address"
     done
 }

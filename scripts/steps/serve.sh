@@ -35,7 +35,7 @@ measure_throughput() {
     shift
     start_redis
     start_idgen_server measured "$profile" --threads "${IDGEN_SERVER_THREADS:-1}" \
-        --generator snowflake --generator scripts/clients/block.toml
+        --generator snowflake --generator testing/apps/clients/block.toml
     run "$target_dir/$profile/examples/beside_redis" --http "$http_address" --resp "$resp_address" \
         --redis "${IDGEN_TEST_REDIS#redis://}" "$@"
     stop "${started[-1]}"
@@ -72,7 +72,7 @@ install_clients() {
     need_debian npm npm
     need_python
     need_debian default-jdk-headless javac
-    cp -r scripts/clients "$1"
+    cp -r testing/apps/clients "$1"
     (cd "$1" && run npm install --no-audit --no-fund --no-package-lock --loglevel=error)
     run javac "$1/LeafAndTinyid.java"
     ((thorough)) || return 0

@@ -55,7 +55,7 @@ step_checks() {
         mariadb galera files; do
         lending_test checks.py "$scenario"
     done
-    run unshare --map-root-user --mount python3 -B bindings/fleet/checks.py "$scratch" full_disk
+    run unshare --map-root-user --mount python3 -B testing/fleet/checks.py "$scratch" full_disk
     if ((EUID == 0)); then
         lending_test checks.py users
     else

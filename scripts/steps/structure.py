@@ -63,8 +63,9 @@ def read_manifest(folder: str) -> dict[str, Any]:
 
 def read_crates() -> dict[str, Crate]:
     """The crates of the workspace, by name."""
-    folders = (str(folder) for member in read_manifest(".")["workspace"]["members"] for folder in Path().glob(member))
-    manifests = {folder: read_manifest(folder) for folder in folders}
+    workspace = read_manifest(".")["workspace"]
+    folders = (str(folder) for member in workspace["members"] for folder in Path().glob(member))
+    manifests = {folder: read_manifest(folder) for folder in folders if folder not in workspace["exclude"]}
     ours = {manifest["package"]["name"] for manifest in manifests.values()}
     crates = {}
     for folder, manifest in manifests.items():

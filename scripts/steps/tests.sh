@@ -78,7 +78,7 @@ step_lease() {
     # CONTRIBUTING.md uses a patch that adds a bug on purpose, to prove that `idgen torture`
     # finds duplicates. Check that this patch still applies.
     need_debian git git
-    run git apply --check scripts/without-window-check.patch
+    run git apply --check testing/apps/without-window-check.patch
     light_command
     run "$target_dir/light/idgen" torture --seconds "${IDGEN_TORTURE_SECONDS:-$(form 10 600)}" --json \
         >"$scratch/torture" || fail "the torture test found a fault:" "$(<"$scratch/torture")"
@@ -100,7 +100,7 @@ step_readers() {
     need_debian npm npm
     need_python
     light_command
-    cp -r scripts/readers "$scratch/readers"
+    cp -r testing/apps/readers "$scratch/readers"
     (cd "$scratch/readers" && run npm install --no-audit --no-fund --no-package-lock --loglevel=error)
     run node "$scratch/readers/javascript.mjs" "$(realpath "$idgen")" "$count"
     run python "$scratch/readers/python.py" "$idgen" "$count"

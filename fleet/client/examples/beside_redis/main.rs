@@ -1,7 +1,7 @@
 //! Compares the throughput of an idgen server and Redis under the same load, and prints tables in
 //! Markdown.
 //!
-//! `scripts/clients/throughput` starts both servers and runs this program. For each row of the
+//! `scripts/throughput` starts both servers and runs this program. For each row of the
 //! table, the servers are measured in turn, and each round checks that its ids are distinct.
 
 mod client;

@@ -1,5 +1,5 @@
 //! Which Sentinel a holder believes. Two servers accept writes, as they do after a planned failover.
-//! `bindings/fleet/failovers.py` has the real failover.
+//! `testing/fleet/failovers.py` has the real failover.
 
 use std::fs;
 use std::sync::mpsc;

@@ -1,5 +1,5 @@
 /* A relay of the ring: see ring.py. It keeps only the handle of the latest scheme. */
-#include "../c/tests/check.h"
+#include "../../bindings/c/tests/check.h"
 
 static void answer(const idgen_ids *ids, const char *verb, const char *value) {
     idgen_scheme *scheme;

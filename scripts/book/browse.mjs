@@ -11,24 +11,25 @@ const [book, executablePath, folder] = process.argv.slice(2);
 const SEARCHES = {
   backfill: "guides/given-time",
   duplicate: "guides/verify",
-  failover: "guides/fleet",
-  completions: "reference/command",
+  failover: "guides/recovery",
+  completions: "start/install",
   TypeID: "guides/typed-ids",
   Rails: "guides/migration/orms",
 };
 
 // The entries of the sidebar to click, and a text on the page that they lead to.
 const TASKS = [
-  [["Install and use the command"], "cargo install"],
+  [["Install"], "cargo install"],
   [["Backfill: ids for a given time"], "--times"],
-  [["Columns, drivers, time ranges and JSON"], "Which column"],
+  [["Ids in databases"], "Which column"],
   [["Convert ids"], "idgen convert uuid ulid"],
   [["Find duplicates and gaps"], "idgen verify"],
-  [["Set up a fleet, and recover it"], "idgen store recover"],
+  [["Run on several machines or pods"], "kind: Deployment"],
+  [["Recover after a crash, a failover or a restore"], "idgen store recover"],
   [["Deploy: systemd, containers, Kubernetes"], "Behind a proxy"],
-  [["Change the ids of a live database", "Rehearse on a copy"], "idgen migrate rehearse"],
-  [["Python"], "pip install"],
-  [["Subcommands and flags", "generate"], "--max-drift"],
+  [["Change the ids of a live database", "Rehearse a migration on a copy"], "idgen migrate rehearse"],
+  [["Python"], "import idgen"],
+  [["Subcommands and flags", "idgen generate"], "--max-drift"],
 ];
 
 const PICTURES = { first: "index", outage: "guides/outages", versions: "guides/migration" };

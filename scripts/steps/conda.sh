@@ -92,7 +92,7 @@ step_kubernetes() {
     ((!thorough)) || IDGEN_TEST_ACQUISITIONS=1000 tests fleet/store --ignored kubernetes::many_clients
     tests programs/cli --ignored "$(form a_setup_prepares_kubernetes kubernetes)"
     build_with_tests
-    in_a_pod "$data" "$port"
+    in_a_pod "$data" "$port" "$proxy"
     PATH=$target_dir/debug:$PATH lending_test checks.py kubernetes "${kubectl[@]}"
     check_manifests "$data" "$port"
     check_compose
@@ -120,31 +120,46 @@ start_kubernetes() {
         fail "$(<"$data/waiting.log")"
 }
 
-# in_a_pod FOLDER PORT: runs the command with a pod's files and variables, and with only the rights
-# that docs/reference/stores.md asks for.
+# in_a_pod FOLDER PORT PROXY_PORT: follows the recipe for pods in docs/guides/fleet.md. The command stands for the
+# app, and runs with the files, the variables and the rights of the recipe's pod.
 in_a_pod() {
-    local data=$1 port=$2 account=$1/account idgen=$target_dir/debug/idgen
+    local data=$1 port=$2 account=$1/account idgen=$target_dir/debug/idgen kubectl=("${kubectl[@]}" -n shop)
+    local page=docs/guides/fleet.md spec=.spec.template.spec address fleet store replicas replica apps=()
     run "${kubectl[@]}" create namespace shop
-    run "${kubectl[@]}" -n shop create serviceaccount default
+    address=$(grep -oP '^idgen store setup \Kkubernetes:\S+' $page)
+    fleet=$(run "$idgen" store setup "${address/8001/$3}" | grep -oP 'fleet=\K\w+')
+    first_block yaml $page | sed "s/FLEET/$fleet/" | run "${kubectl[@]}" apply --validate=strict --warnings-as-errors -f -
+    store=$(deployed "$spec.containers[0].env[?(@.name=='IDGEN_STORE')].value" shop)
+    replicas=$(deployed .spec.replicas shop)
+
     mkdir "$account"
     cp "$data/apiserver.crt" "$account/ca.crt"
     printf shop >"$account/namespace"
-    "${kubectl[@]}" -n shop create token default >"$account/token"
-    local pod=(env KUBERNETES_SERVICE_HOST=127.0.0.1 KUBERNETES_SERVICE_PORT="$port" IDGEN_STORE=kubernetes:
+    local pod=(env KUBERNETES_SERVICE_HOST=127.0.0.1 KUBERNETES_SERVICE_PORT="$port" IDGEN_STORE="$store"
         unshare --map-root-user --mount sh -ec 'mount -t tmpfs tmpfs /var/run
         mkdir -p /var/run/secrets/kubernetes.io
         ln -s "$0" /var/run/secrets/kubernetes.io/serviceaccount
         exec "$@"' "$account")
+    run "${kubectl[@]}" create serviceaccount default
+    "${kubectl[@]}" create token default >"$account/token"
     [[ $("${pod[@]}" "$idgen" generate 2>&1) == *"give the user the rights"* ]] ||
         fail "a pod without a Role was not told about its rights"
-    sed -n '/^apiVersion: rbac/,/^```$/{/^```/!p}' docs/reference/stores.md | run "${kubectl[@]}" -n shop apply -f -
+
+    "${kubectl[@]}" create token "$(deployed "$spec.serviceAccountName" shop)" >"$account/token"
     wait_for kubernetes "${pod[@]}" "$idgen" store init
-    "${pod[@]}" "$idgen" generate -n 2
+    for replica in $(seq "$replicas"); do
+        "${pod[@]}" "$idgen" generate -n 1000 >"$data/ids-$replica" &
+        apps+=("$!")
+    done
+    for replica in "${apps[@]}"; do
+        wait "$replica"
+    done
+    [[ $(sort -u "$data"/ids-* | wc -l) == $((replicas * 1000)) ]] || fail "the pods have repeated ids"
     "${pod[@]}" "$idgen" sequence create orders
     "${pod[@]}" "$idgen" store check
     # From outside the cluster, with the same token.
     run "$idgen" node list --store \
-        "kubernetess://token@127.0.0.1:$port/shop?password-file=$account/token&ssl-ca=$account/ca.crt"
+        "kubernetess://token@127.0.0.1:$port/shop?fleet=$fleet&password-file=$account/token&ssl-ca=$account/ca.crt"
 }
 
 step_latest() {

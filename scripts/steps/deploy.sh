@@ -206,9 +206,9 @@ check_manifests() {
     kill -KILL "${started[-1]}"
 }
 
-# deployed PATH: prints a field of the Deployment, as the API server has stored it.
+# deployed PATH [NAME]: prints a field of a Deployment, as the API server has stored it.
 deployed() {
-    "${kubectl[@]}" get deployment idgen -o "jsonpath={$1}"
+    "${kubectl[@]}" get deployment "${2:-idgen}" -o "jsonpath={$1}"
 }
 
 # Needs the package docker-compose from conda-forge in `programs`.

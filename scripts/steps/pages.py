@@ -2,13 +2,15 @@
 
 A page is any Markdown file of the repository, except the generated reference of the command. The
 script checks paths, tests and other names in the code, messages, and commands with their flags. It
-reads sources and builds nothing. It also runs the checks of structure.py. book.sh checks the links.
+also checks the other way round, that each page exists that a source or a released program names.
+It reads sources and builds nothing. It also runs the checks of structure.py. book.sh checks the links.
 """
 
 import json
 import re
 import subprocess
 import sys
+import tomllib
 from fnmatch import fnmatchcase
 from pathlib import Path, PurePosixPath
 
@@ -29,7 +31,7 @@ PATHS = FILES | {str(folder) for path in FILES for folder in PurePosixPath(path)
 # A program imports an entry of the npm package by a name that looks like a path.
 PATHS |= {f"idgen{entry[1:]}" for entry in json.loads(Path("package.json").read_text())["exports"]}
 CODE = texts(r"\.rs$")
-SCRIPTS = "\n".join(texts("^scripts/").values())
+SCRIPTS = "\n".join(texts("^scripts/|^testing/(apps|fleet)/").values())
 MANIFESTS = "\n".join(texts(r"Cargo\.toml$").values())
 
 # The words of each file, without comments.
@@ -125,12 +127,15 @@ def subcommands():
     """The flags and subcommands in the command's generated reference: {flag: None, subcommand: {...}}."""
     found = {}
     reference = "".join(texts(f"^{structure.COMMANDS}").values())
-    for words, help_text in re.findall(r"^#+ `idgen(.*?)`\n\n```text\n(.*?)^```$", reference, re.S | re.M):
+    # After each help, a few lines name the flags that are described elsewhere.
+    sections = r"^#+ `idgen(.*?)`\n\n```text\n(.*?)^```\n((?:\n(?:As in |\[Shared flags)[^\n]*\n)*)"
+    for words, help_text, others in re.findall(sections, reference, re.S | re.M):
         command = found
         for word in words.split():
             command = command.setdefault(word, {})
         for flags in re.findall(r"^(?:  -\w, |  -\w| {6}(?=--))(?:--[\w-]+)?", help_text, re.MULTILINE):
             command |= dict.fromkeys(flags.replace(",", "").split())
+        command |= dict.fromkeys(re.findall(r"`(--?[\w-]+)`", others))
     return found
 
 
@@ -173,6 +178,62 @@ def missing_commands(text):
                 yield f"no command has {flag[0]}"
 
 
+# ---- pages that other files name ---------------------------------------------------------
+
+# The pages that a message, a help text, an alert or a file of deploy/ has ever named. Released programs keep
+# naming them, so never remove one from this list.
+PRINTED = {
+    "docs/benchmarks.md",
+    "docs/deploy.md",
+    "docs/migration.md",
+    "docs/guides/deploy.md",
+    "docs/guides/migration.md",
+    "docs/guides/migration/orms.md",
+    "docs/guides/migration/references.md",
+    "docs/reference/benchmarks.md",
+}
+STUB = re.compile(r"This page has moved to \[.*\]\((.*)\)\.\n")
+NAMED_PAGE = re.compile(r"\b(docs/[\w/-]+\.md)(?:#([\w-]+))?")
+
+
+def anchors(text):
+    headings = re.findall(r"^#+ (.*)", BLOCK.sub("", text), re.MULTILINE)
+    return {re.sub(r"[^\w -]", "", heading.lower()).replace(" ", "-") for heading in headings}
+
+
+def is_printed(path, line):
+    """Whether users see this line of a file without having the sources."""
+    if path.startswith("deploy/") or path.endswith("/alerts.yml"):
+        return True
+    is_product = re.search(r"/src/|^bindings/(go|python/python)/", path)
+    return is_product and not re.match(r"\s*(//|#|\*)", line) and "CARGO_MANIFEST_DIR" not in line
+
+
+def missing_pages(pages):
+    """Yields pairs of a file and a problem."""
+    for page in sorted(PRINTED - pages.keys()):
+        yield page, "released programs name this page; leave a stub that says where it has moved"
+    redirects = tomllib.loads(Path("docs/book.toml").read_text())["output"]["html"]["redirect"]
+    for page, text in pages.items():
+        if stub := STUB.fullmatch(text):
+            if redirects.get(page.removeprefix("docs").replace(".md", ".html")) != stub[1].replace(".md", ".html"):
+                yield page, f"docs/book.toml does not redirect it to {stub[1]}"
+    for found in git("grep", "-I", "docs/.*[.]md", "--", ":!*.md").stdout.splitlines():
+        path, line = found.split(":", 1)
+        for page, anchor in NAMED_PAGE.findall(line):
+            if page not in pages or anchor and anchor not in anchors(pages[page]):
+                yield path, f"there is no {page}{anchor and '#'}{anchor}"
+            elif page not in PRINTED and is_printed(path, line):
+                yield path, f"users see the name {page}; add it to PRINTED in scripts/steps/pages.py"
+
+
+def wrong_titles(pages):
+    """Yields each page whose title is not its entry in the contents."""
+    for title, link in re.findall(r"\[(.*)\]\((.*)\)", pages[structure.INDEX]):
+        if f"# {title}" not in pages.get(f"docs/{link}", "").splitlines()[:3]:
+            yield f"docs/{link}", f"its title is not “{title}”, as in the contents"
+
+
 def main():
     pages = texts(r"\.md$")
     count = 0
@@ -189,7 +250,9 @@ def main():
             for problem in found:
                 print(f"{page}: {problem}", file=sys.stderr)
                 count += 1
-    for page, problem in structure.problems(pages):
+    # The contents do not list the stubs.
+    in_book = {page: text for page, text in pages.items() if not STUB.fullmatch(text)}
+    for page, problem in (*missing_pages(pages), *wrong_titles(pages), *structure.problems(in_book)):
         print(f"{page}: {problem}", file=sys.stderr)
         count += 1
     if count:

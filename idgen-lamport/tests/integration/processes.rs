@@ -1,7 +1,6 @@
 //! Runs the example `messages` with real processes. Each of them is this test program again.
 
-use std::env;
-use std::process::{self, Command};
+use std::{env, process};
 
 #[path = "../../examples/messages.rs"]
 #[expect(dead_code, reason = "the test takes the place of the example's `main`")]
@@ -18,8 +17,8 @@ fn processes_that_exchange_messages_keep_the_causal_order() {
         process::exit(0);
     }
     let logs = messages::run_processes(|node| {
-        let mut command = Command::new(env::current_exe().unwrap());
-        command.args(["--quiet", "processes_that_exchange_messages"]).env(NODE, node.to_string());
+        let mut command = idgen_rig::rerun();
+        command.arg("--quiet").env(NODE, node.to_string());
         command
     })
     .unwrap();

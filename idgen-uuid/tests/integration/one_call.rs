@@ -1,12 +1,12 @@
 //! Tests functions such as `UuidV7::generate()`, which need no explicit generator.
 
 use std::collections::HashSet;
-use std::process::Command;
 use std::sync::Mutex;
 use std::time::Duration;
 
 use idgen_core::clock::{Clock, SystemClock};
 use idgen_core::{Id, IdScheme, UnixTime};
+use idgen_rig::{output_of, rerun};
 use idgen_uuid::{UuidV1, UuidV4, UuidV6, UuidV7};
 
 /// Ids that four threads generate at the same time.
@@ -125,15 +125,6 @@ fn ordinary_rates_start_no_thread() {
 
 /// Runs the calling test in a child process, with these environment variables.
 fn run_again(variables: &[(&str, &str)]) {
-    let again = Command::new(std::env::current_exe().unwrap())
-        .args(["--exact", std::thread::current().name().unwrap(), "--nocapture"])
-        .envs(variables.iter().copied())
-        .output()
-        .unwrap();
-    let shown = String::from_utf8_lossy(&again.stdout);
-    assert!(
-        again.status.success() && shown.contains("1 passed"),
-        "{shown}{}",
-        String::from_utf8_lossy(&again.stderr)
-    );
+    let shown = output_of(rerun().envs(variables.iter().copied()));
+    assert!(shown.contains("1 passed"), "{shown}");
 }

@@ -6,6 +6,7 @@
 //! | the same for another program | `Daemon` |
 //! | a fault of the network | [`Proxy`] |
 //! | to start one of our programs | [`isolated`] |
+//! | to run itself again in a child process | [`rerun()`] |
 //! | every scheme, built in or not | [`every_scheme`] |
 //! | to wait | [`wait_until`] |
 //! | numbers from a seed | `SplitMix64` of `idgen-testkit` |
@@ -22,6 +23,7 @@
 mod environment;
 mod port;
 mod proxy;
+mod rerun;
 mod schemes;
 #[cfg(unix)]
 mod servers;
@@ -30,6 +32,7 @@ mod wait;
 pub use environment::{isolated, zone_at_noon};
 pub use port::free_port;
 pub use proxy::{Chunk, Fate, Proxy};
+pub use rerun::{output_of, rerun};
 pub use schemes::{Listed, every_scheme};
 #[cfg(unix)]
 pub use servers::*;

@@ -1,12 +1,11 @@
 //! PostgreSQL as companies run it: behind a pooler, with several hosts, with certificates.
 
-use std::process::Command;
 use std::sync::Arc;
 use std::{env, fs, thread};
 
 use idgen_lease::Store;
 use idgen_range::{Options, Sequences};
-use idgen_rig::{PgBouncer, Postgres, free_port, shell, wait_until};
+use idgen_rig::{PgBouncer, Postgres, free_port, rerun, shell, wait_until};
 use idgen_store::RemoteStore;
 
 use crate::real_servers::certificates;
@@ -136,15 +135,15 @@ fn postgres_with_a_private_authority_and_client_certificates() {
         (format!("{own}&sslmode=require&idgen=theirs"), &theirs, false),
         (format!("{own}&sslmode=require&idgen=ours"), &ours, true),
     ] {
-        let again = Command::new(env::current_exe().unwrap())
-            .args(["--ignored", "--exact", thread::current().name().unwrap()])
+        let again = rerun()
             .envs([
                 ("IDGEN_TEST_TRUSTED", &*address),
                 ("SSL_CERT_FILE", &ours),
                 ("PGSSLROOTCERT", variable),
             ])
-            .output();
-        let output = String::from_utf8(again.unwrap().stdout).unwrap();
+            .output()
+            .unwrap();
+        let output = String::from_utf8([again.stdout, again.stderr].concat()).unwrap();
         let expected = if is_accepted { "ok. 1 passed" } else { "private authority" };
         assert!(output.contains(expected), "{address}: {output}");
     }

@@ -293,18 +293,24 @@ mod tests {
             })
     }
 
+    /// Like `layouts`, with the dressing. A refused layout is drawn again, so it counts as no case.
+    fn dressings() -> impl Strategy<Value = (Layout, u64, u32, Dressing<u64>)> {
+        layouts().prop_filter_map("too many groups of bits", |(layout, node, block)| {
+            match Dressing::<u64>::new(&layout, node, block) {
+                Ok(dressing) => Some((layout, node, block, dressing)),
+                // The bits of a position may lie in at most four separate groups. Without a block of
+                // node ids, none of these layouts has more.
+                Err(DressingError::Layout(LayoutError::Scattered)) if block > 0 => None,
+                Err(error) => panic!("{layout:?}: {error}"),
+            }
+        })
+    }
+
     proptest! {
         #[test]
         fn prop_a_dressed_position_is_a_packed_word(
-            (layout, node, block) in layouts(), at in any::<u64>(),
+            (layout, node, block, dressing) in dressings(), at in any::<u64>(),
         ) {
-            let Ok(dressing) = Dressing::<u64>::new(&layout, node, block) else {
-                // `Dressing::new` refuses a layout if the bits of a position lie in more than four
-                // separate groups. Without a block of node ids, none of these layouts has that
-                // many.
-                prop_assert!(block > 0, "{layout:?}");
-                return Ok(());
-            };
             let position = at % dressing.axis().end();
             let parts = layout.unpack(dressing.dress(position).into());
             prop_assert_eq!(parts.tick, dressing.axis().tick_of(position));
@@ -318,9 +324,8 @@ mod tests {
 
         #[test]
         fn prop_neighbours_differ_and_keep_the_order(
-            (layout, node, block) in layouts(), at in any::<u64>(),
+            (layout, _, _, dressing) in dressings(), at in any::<u64>(),
         ) {
-            let Ok(dressing) = Dressing::<u64>::new(&layout, node, block) else { return Ok(()) };
             let position = at % (dressing.axis().end() - 1);
             let current = dressing.dress(position);
             let next = dressing.dress(position + 1);
@@ -332,9 +337,8 @@ mod tests {
 
         #[test]
         fn prop_a_run_has_the_word_of_each_position(
-            (layout, node, block) in layouts(), at in any::<u64>(), len in 0..10_000_usize,
+            (_, _, _, dressing) in dressings(), at in any::<u64>(), len in 0..10_000_usize,
         ) {
-            let Ok(dressing) = Dressing::<u64>::new(&layout, node, block) else { return Ok(()) };
             let start = at % dressing.axis().end();
             let len = len.min(usize::try_from(dressing.axis().end() - start).unwrap());
             let mut run = vec![0; len];

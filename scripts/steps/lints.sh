@@ -109,8 +109,8 @@ step_docs() {
     run python3 scripts/book/generate.py --check "$target_dir/debug/idgen"
     run python3 scripts/steps/pages.py
     check_book
-    lint_python scripts/steps/{names,structure}.py testing/apps/monitor/panels.py testing/apps/clients/django_cache.py \
-        scripts/fixtures/surface.py scripts/platforms/trial.py scripts/picture.py testing/apps/orm/neighbours.py \
+    lint_python scripts/steps/{names,structure}.py scripts/fixtures/surface.py scripts/platforms/trial.py \
+        testing/apps/{monitor/panels,clients/django_cache,orm/neighbours}.py scripts/picture.py \
         scripts/book/*.py
     run ruff format --no-cache --line-length 120 --diff testing/apps/orm
     run ruff check --no-cache --line-length 120 testing/apps/orm

@@ -1,8 +1,9 @@
 //! The loops of the command `idgen` that run once for each id.
 //! Users do not need this crate: it is a part of that command.
 //!
-//! `cargo idgen` and `cargo install` compile the command without optimisation, which shortens the
-//! build. They optimise this crate, so ids are still written, converted and measured at full speed.
+//! The profile `light`, which `cargo idgen` uses, compiles the command without optimisation, to
+//! shorten the build. It optimises this crate, so ids are still written, converted and measured at
+//! full speed.
 //!
 //! Invariant: no public function is generic or inline. Its code would be compiled in the command.
 

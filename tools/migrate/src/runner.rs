@@ -273,7 +273,7 @@ mod tests {
         let file = tempfile::NamedTempFile::new().unwrap();
         let address = format!("sqlite:{}", file.path().display());
         let mut session = Session::connect(&address).await.unwrap();
-        let mut step = Step::moment("fail", vec!["SELECT * FROM nowhere".into()]);
+        let mut step = Step::exclusive("fail", vec!["SELECT * FROM nowhere".into()]);
         step.frame = Some(("PRAGMA foreign_keys = OFF".into(), "PRAGMA foreign_keys = ON".into()));
         assert!(carry_out(&mut session, &[step], &Options::default()).await.is_err());
         assert_eq!(session.number("PRAGMA foreign_keys", &[]).await.unwrap(), 1);

@@ -202,7 +202,7 @@ mod tests {
         let plan = example();
         let estimate = Estimate::of(&plan, Settings::default());
         let step = |lock| {
-            let step = Step { lock, ..Step::moment("", Vec::new()) };
+            let step = Step { lock, ..Step::exclusive("", Vec::new()) };
             step.on([0]).doing(Work::Rewrite)
         };
         // A million rows plus a million index entries, at 500,000 per second, take 4 s.

@@ -80,7 +80,7 @@ pub enum Work {
 
 impl Step {
     /// Creates a step that runs in one transaction and briefly blocks all other clients.
-    pub(crate) fn moment(title: impl Into<String>, sql: Vec<String>) -> Self {
+    pub(crate) fn exclusive(title: impl Into<String>, sql: Vec<String>) -> Self {
         Self {
             title: one_line(&title.into()),
             tables: Vec::new(),
@@ -98,19 +98,19 @@ impl Step {
 
     /// Creates a step that runs in one transaction and touches no table of the app.
     pub(crate) fn unlocked(title: impl Into<String>, sql: Vec<String>) -> Self {
-        Self { lock: Lock::None, ..Self::moment(title, sql) }
+        Self { lock: Lock::None, ..Self::exclusive(title, sql) }
     }
 
     /// Creates a step that does not block other clients. Each statement runs in its own
     /// transaction.
-    pub(crate) fn beside(title: impl Into<String>, sql: Vec<String>) -> Self {
-        Self { lock: Lock::Beside, transaction: false, ..Self::moment(title, sql) }
+    pub(crate) fn online(title: impl Into<String>, sql: Vec<String>) -> Self {
+        Self { lock: Lock::Beside, transaction: false, ..Self::exclusive(title, sql) }
     }
 
     /// Creates a step that does not block other clients, and destroys nothing. It runs the statement
     /// in the first row of `query`, again and again, until the query returns no row.
     pub(crate) fn generated(title: impl Into<String>, query: &str) -> Self {
-        Self::beside(title, vec![format!("{query}{GENERATES}")])
+        Self::online(title, vec![format!("{query}{GENERATES}")])
     }
 
     /// The query of a step that generates its statements.
@@ -132,7 +132,7 @@ impl Step {
     /// elsewhere, by the backfill or the verification.
     pub(crate) fn shown(title: impl Into<String>, lock: Lock, sql: Vec<String>) -> Self {
         let transaction = lock == Lock::Chunk;
-        Self { lock, transaction, ..Self::moment(title, sql) }
+        Self { lock, transaction, ..Self::exclusive(title, sql) }
     }
 
     /// Returns the statements of these steps in one line, for the operator to run.
@@ -145,7 +145,7 @@ impl Step {
     }
 
     /// Whether the step is atomic, so that a failure changes nothing.
-    pub(crate) fn is_whole(&self) -> bool {
+    pub(crate) fn is_atomic(&self) -> bool {
         self.transaction || self.sql.len() <= 1 && self.none.is_none()
     }
 
@@ -159,7 +159,11 @@ impl Step {
     }
 
     /// Sets the SQL that runs before and after the step.
-    pub(crate) fn framed(self, before: impl Into<String>, after: impl Into<String>) -> Self {
+    pub(crate) fn with_session_setup(
+        self,
+        before: impl Into<String>,
+        after: impl Into<String>,
+    ) -> Self {
         Self { frame: Some((before.into(), after.into())), ..self }
     }
 }

@@ -183,7 +183,7 @@ impl Migration {
                 let check = gate::backfill_fires_no_trigger(&mut self.session, &plan).await?;
                 gate::pass("adopted", &[check], &self.options)?;
                 let title = format!("repair the ids in {}", plan.tables[carrier.table].name);
-                let step = Step::beside(title, vec![mismatch.repair(kept, &condition)]);
+                let step = Step::online(title, vec![mismatch.repair(kept, &condition)]);
                 let step = step.on([carrier.table]).doing(Work::Read);
                 runner::carry_out(&mut self.session, &[step], &self.options).await?;
                 repaired += count;

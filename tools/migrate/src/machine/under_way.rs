@@ -37,7 +37,7 @@ impl Migration {
                 // phase has begun. But if its first step fails and is atomic, nothing has been
                 // dropped yet. In that case, clear `under_way` to allow a rollback again. Skip this
                 // if a test is simulating a crash.
-                let nothing_dropped = first[real].is_whole() && !error.is_failpoint();
+                let nothing_dropped = first[real].is_atomic() && !error.is_failpoint();
                 if begins && to.is_destructive() && nothing_dropped {
                     let plan = self.state.plan.clone();
                     let _ = self.store_under_way(None, &plan, "nothing was dropped").await;

@@ -32,7 +32,8 @@ pub(super) async fn suspend(
         return Ok(());
     }
     store::note(session, name, &Note::new(options, SUSPENDED, size.to_string())).await?;
-    let step = Step::moment("switch the sequence's cache off", vec![format!("{} 1", cache.resize)]);
+    let step =
+        Step::exclusive("switch the sequence's cache off", vec![format!("{} 1", cache.resize)]);
     runner::carry_out(session, &[step], options).await.map(drop)
 }
 
@@ -49,8 +50,10 @@ pub(super) async fn restore(
     let Some(entry) = last.filter(|entry| entry.event == SUSPENDED) else { return Ok(()) };
     if session.number(&cache.size, &[]).await? == 1 {
         let size: i64 = store::parsed(&entry.detail)?;
-        let step =
-            Step::moment("restore the sequence's cache", vec![format!("{} {size}", cache.resize)]);
+        let step = Step::exclusive(
+            "restore the sequence's cache",
+            vec![format!("{} {size}", cache.resize)],
+        );
         runner::carry_out(session, &[step], options).await?;
     }
     store::note(session, name, &Note::new(options, RESTORED, "{}")).await

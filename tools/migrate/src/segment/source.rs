@@ -124,7 +124,7 @@ impl Source {
     fn alter(&self, change: &str, title: String) -> Step {
         let sql = format!("ALTER TABLE {} ALTER COLUMN {} {change}", self.table, self.key);
         let transaction = self.sql().facts().ddl_in_transactions;
-        Step { transaction, ..Step::moment(title, vec![sql]) }
+        Step { transaction, ..Step::exclusive(title, vec![sql]) }
     }
 }
 

@@ -22,19 +22,19 @@ pub(super) const SERVER_CHOICE: &str = "ALGORITHM=DEFAULT, LOCK=DEFAULT";
 
 /// Creates a step that briefly blocks a table. The step is not a transaction, because MariaDB
 /// commits after each DDL statement.
-pub(super) fn moment(table: usize, title: impl Into<String>, sql: Vec<String>) -> Step {
-    Step { transaction: false, ..Step::moment(title, sql).on([table]) }
+pub(super) fn exclusive(table: usize, title: impl Into<String>, sql: Vec<String>) -> Step {
+    Step { transaction: false, ..Step::exclusive(title, sql).on([table]) }
 }
 
 /// Creates a step in which the server copies the table. Other clients can read and write the table
 /// during the copy.
 pub(super) fn rewritten(plan: &Plan, table: usize, title: String, changes: &[String]) -> Step {
-    Step::beside(title, vec![alter(plan, table, changes)]).on([table]).doing(Work::Rewrite)
+    Step::online(title, vec![alter(plan, table, changes)]).on([table]).doing(Work::Rewrite)
 }
 
 /// Creates a step that makes `changes` in a moment.
 pub(super) fn quick(plan: &Plan, table: usize, title: String, changes: &[String]) -> Step {
-    moment(table, title, vec![alter(plan, table, changes)])
+    exclusive(table, title, vec![alter(plan, table, changes)])
 }
 
 /// Creates a step that adds or drops columns.

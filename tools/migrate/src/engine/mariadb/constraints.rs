@@ -45,7 +45,7 @@ pub(super) fn nullable(plan: &Plan, table: usize, column: &str, yes_or_no: &str)
 pub(super) fn add_reference(plan: &Plan, reference: &Reference) -> Step {
     let Reference { table, name, .. } = reference;
     let add = alter(plan, *table, &[add_clause(plan, reference), ONLINE.into()]);
-    let step = Step::beside(format!("add {name}"), vec![add]).on(reference.tables());
+    let step = Step::online(format!("add {name}"), vec![add]).on(reference.tables());
     unchecked(step).unless(has_reference(&plan.tables[*table].name, name))
 }
 
@@ -64,7 +64,7 @@ fn add_clause(plan: &Plan, reference: &Reference) -> String {
 
 /// Lets a step add a foreign key without reading the rows.
 fn unchecked(step: Step) -> Step {
-    step.framed("SET foreign_key_checks = 0", "SET foreign_key_checks = 1")
+    step.with_session_setup("SET foreign_key_checks = 0", "SET foreign_key_checks = 1")
 }
 
 /// Returns a step that validates the existing rows against a new foreign key. The server itself
@@ -84,7 +84,7 @@ pub(super) fn check_reference(plan: &Plan, reference: &Reference) -> Step {
         )
     });
     let twin = plan.twin_reference(reference);
-    let step = Step::beside(format!("check the rows of {}", twin.name), follow.collect());
+    let step = Step::online(format!("check the rows of {}", twin.name), follow.collect());
     Step { none: Some(MariaDb.dangling(plan, &twin)), ..step.on([twin.table]).doing(Work::Read) }
 }
 

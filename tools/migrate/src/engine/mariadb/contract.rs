@@ -3,7 +3,7 @@
 //! **Invariant:** a table loses its triggers only after its old columns. The server cannot drop both
 //! at once, so the triggers are first replaced with ones that outlive the columns.
 
-use super::alter::{INSTANT, NO_COPY, ONLINE, columns, moment, quick, rewritten, titled};
+use super::alter::{INSTANT, NO_COPY, ONLINE, columns, exclusive, quick, rewritten, titled};
 use super::constraints::{drop_reference, nullable};
 use super::indexes::drop_named;
 use super::lookup::has_ids;
@@ -18,7 +18,7 @@ use crate::target::Lanes;
 pub(super) fn last_triggers(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
     let each = plan.tables_with_old_ids().map(|table| {
         let title = titled("prepare for the end the triggers of", plan, table);
-        Ok(moment(table, title, triggers::last_triggers(plan, lanes, table)?))
+        Ok(exclusive(table, title, triggers::last_triggers(plan, lanes, table)?))
     });
     each.collect()
 }
@@ -52,7 +52,7 @@ pub(super) fn contract(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
         steps.push(triggers::drop_triggers(plan, table));
     }
     steps.push(mapping::drop_triggers(plan));
-    steps.push(Step::beside("drop the triggers' counters", triggers::drop_counters(plan)));
+    steps.push(Step::online("drop the triggers' counters", triggers::drop_counters(plan)));
     Ok(steps)
 }
 

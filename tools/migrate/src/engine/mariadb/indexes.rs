@@ -18,7 +18,7 @@ pub(super) fn shaped_index(plan: &Plan, index: &Index, shape: Option<&str>) -> S
     let shape = shape.unwrap_or(&listed);
     let add = format!("ADD {unique}INDEX {} {shape}", MariaDb.quote(name));
     let title = format!("create index {name} of {}", plan.tables[table].name);
-    Step::beside(title, vec![alter(plan, table, &[add, ONLINE.into()])])
+    Step::online(title, vec![alter(plan, table, &[add, ONLINE.into()])])
         .on([table])
         .doing(Work::Index)
         .unless(exists_as_planned(plan, table, name, columns))
@@ -42,7 +42,7 @@ pub(super) fn drop_index(plan: &Plan, Index { table, name, columns, .. }: &Index
 pub(super) fn drop_named(plan: &Plan, table: usize, name: &str) -> Step {
     let change = [format!("DROP INDEX {}", MariaDb.quote(name)), ONLINE.into()];
     let title = format!("drop index {name} of {}", plan.tables[table].name);
-    Step::beside(title, vec![alter(plan, table, &change)])
+    Step::online(title, vec![alter(plan, table, &change)])
         .on([table])
         .only_if(&has_index(&plan.tables[table].name, name))
 }

@@ -4,7 +4,7 @@
 //! gone. A comparison finds the writes that came in between. With the triggers first, clients would
 //! wait for the rows that the copy has locked.
 
-use super::alter::moment;
+use super::alter::exclusive;
 use super::lookup::{has_table, triggers_of};
 use super::triggers::{self, OUTLIVES_COLUMNS};
 use super::{Dialect, MariaDb, own_name};
@@ -35,7 +35,7 @@ pub(super) fn prepare(plan: &Plan) -> Vec<Step> {
         mapping::table(plan),
         mapping::select(plan)
     );
-    let copy = Step::beside(mapping::TITLE, vec![copy]).on([0]).doing(Work::Index);
+    let copy = Step::online(mapping::TITLE, vec![copy]).on([0]).doing(Work::Index);
     vec![copy, create_triggers(plan), compare(plan)]
 }
 
@@ -56,7 +56,7 @@ fn create_triggers(plan: &Plan) -> Step {
             MariaDb.quote(&trigger(plan, event))
         )
     });
-    moment(0, "create the triggers that keep the mapping complete", each.collect())
+    exclusive(0, "create the triggers that keep the mapping complete", each.collect())
 }
 
 /// Finds the differences without locks, and then writes only those pairs.
@@ -80,7 +80,7 @@ fn compare(plan: &Plan) -> Step {
         ),
         drop,
     ];
-    Step::beside("compare the mapping with the rows, and repair it", sql).on([0]).doing(Work::Read)
+    Step::online("compare the mapping with the rows, and repair it", sql).on([0]).doing(Work::Read)
 }
 
 /// The triggers that keep the mapping complete, from [`prepare`] on.
@@ -91,7 +91,7 @@ pub(super) fn expected_triggers(plan: &Plan) -> Expected {
 
 pub(super) fn drop_triggers(plan: &Plan) -> Step {
     let each = EVENTS.iter().rev().map(|event| triggers::drop(&trigger(plan, event)));
-    moment(0, "drop the triggers that keep the mapping complete", each.collect())
+    exclusive(0, "drop the triggers that keep the mapping complete", each.collect())
 }
 
 /// Returns the step that drops what [`prepare`] has left, if the last phase did not follow.
@@ -99,5 +99,5 @@ pub(super) fn discard(plan: &Plan) -> Step {
     let mut sql = drop_triggers(plan).sql;
     sql.extend([stale(plan), mapping::table(plan)].map(|it| format!("DROP TABLE IF EXISTS {it}")));
     let name = format!("idgen_migrate_{}", mapping::name(plan));
-    moment(0, mapping::DISCARDING, sql).only_if(&has_table(&name))
+    exclusive(0, mapping::DISCARDING, sql).only_if(&has_table(&name))
 }

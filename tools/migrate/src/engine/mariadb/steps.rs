@@ -3,7 +3,7 @@
 //! The server commits after each change of the schema, so an interrupted step may be half done. Each
 //! statement must therefore be safe to run again.
 
-use super::alter::{INSTANT, ONLINE, columns, moment, on_mariadb, on_mysql_unless, titled};
+use super::alter::{INSTANT, ONLINE, columns, exclusive, on_mariadb, on_mysql_unless, titled};
 use super::constraints::{add_reference, check_reference, drop_reference, set_nullable};
 use super::indexes::{change_primary_key, drop_index, drop_named, index};
 use super::lookup::has_ids;
@@ -46,12 +46,12 @@ pub(super) fn repair_triggers(
 
 pub(super) fn expand(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
     let mut steps =
-        vec![Step::beside("create the triggers' counters", triggers::create_counters(plan, lanes))];
+        vec![Step::online("create the triggers' counters", triggers::create_counters(plan, lanes))];
     for table in 0..plan.tables.len() {
         let step = add_columns(plan, table, plan.carriers_of(table));
         steps.push(on_mysql_unless(plan, step, has_ids(plan, table, Side::New)));
         let made = triggers::triggers(plan, lanes, table, Stage::Filling)?;
-        steps.push(moment(table, titled("create the triggers of", plan, table), made));
+        steps.push(exclusive(table, titled("create the triggers of", plan, table), made));
     }
     steps.extend(create_order_index(plan));
     Ok(steps)
@@ -105,7 +105,7 @@ pub(super) fn undo_expand(plan: &Plan) -> Vec<Step> {
         steps.push(on_mysql_unless(plan, step, none_of(&has_ids(plan, table, Side::New))));
     }
     steps.extend(drop_order_index(plan));
-    steps.push(Step::beside("drop the triggers' counters", triggers::drop_counters(plan)));
+    steps.push(Step::online("drop the triggers' counters", triggers::drop_counters(plan)));
     steps
 }
 
@@ -143,7 +143,7 @@ pub(super) fn switch_triggers(
 ) -> Result<Vec<Step>, Error> {
     let each = (0..plan.tables.len()).map(|table| {
         let sql = triggers::triggers(plan, lanes, table, stage)?;
-        Ok(moment(table, titled("replace the triggers of", plan, table), sql))
+        Ok(exclusive(table, titled("replace the triggers of", plan, table), sql))
     });
     each.collect()
 }

@@ -5,7 +5,7 @@
 //! because the foreign key on the new id has the same `ON DELETE` and `ON UPDATE` actions as the
 //! foreign key on the old id.
 
-use super::alter::{moment, titled};
+use super::alter::{exclusive, titled};
 use super::defaults::omitted;
 use super::lookup::triggers_of;
 use super::{Dialect, MariaDb, blanks, flavor, old_ids, positions, untouched};
@@ -54,7 +54,7 @@ pub(super) fn drop_triggers(plan: &Plan, table: usize) -> Step {
     // A backfill may have been killed while it completed the keys.
     names.extend((table == 0 && plan.has(Property::UnplannedRows)).then(|| name(plan, 0, "fill")));
     let title = titled("drop the triggers of", plan, table);
-    moment(table, title, names.iter().map(|name| drop(name)).collect())
+    exclusive(table, title, names.iter().map(|name| drop(name)).collect())
 }
 
 /// The triggers of a table. They have the same names in every stage.
@@ -82,14 +82,16 @@ pub(super) fn complete_keys(plan: &Plan) -> Result<Step, Error> {
     let untouched = untouched("c", &plan.root().touched);
     let update =
         format!("UPDATE {root} c SET c.{old} = c.{old}{untouched} WHERE {}", lacks_id("c"));
-    let step = moment(0, COMPLETING_KEYS, vec![drop(&trigger), create, update, drop(&trigger)]);
+    let step = exclusive(0, COMPLETING_KEYS, vec![drop(&trigger), create, update, drop(&trigger)]);
     let is_needed = format!(
         "SELECT 1 FROM {root} c WHERE {} UNION ALL SELECT 1 FROM ({}) t WHERE name = {}",
         lacks_id("c"),
         triggers_of(&plan.root().name),
         MariaDb.literal(&trigger)
     );
-    Ok(step.framed("SET foreign_key_checks = 0", "SET foreign_key_checks = 1").only_if(&is_needed))
+    Ok(step
+        .with_session_setup("SET foreign_key_checks = 0", "SET foreign_key_checks = 1")
+        .only_if(&is_needed))
 }
 
 pub(super) fn drop(name: &str) -> String {

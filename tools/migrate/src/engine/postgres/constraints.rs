@@ -74,7 +74,7 @@ pub(super) fn validate(plan: &Plan, table: usize, name: &str) -> Step {
         Postgres.table(plan, table),
         Postgres.quote(name)
     );
-    Step::beside(format!("validate {name}"), vec![sql])
+    Step::online(format!("validate {name}"), vec![sql])
         .on([table])
         .doing(Work::Read)
         .only_if(&constraint_exists(plan, table, name, "AND NOT convalidated"))
@@ -103,12 +103,12 @@ pub(super) fn not_null(plan: &Plan, carrier: &Carrier) -> [Step; 3] {
         format!("ALTER TABLE {table} DROP CONSTRAINT IF EXISTS {quoted}"),
     ];
     let steps = [
-        Step::moment(format!("refuse NULL in {column} from now on"), vec![add])
+        Step::exclusive(format!("refuse NULL in {column} from now on"), vec![add])
             .unless(format!("{is_set} OR EXISTS ({})", exists(""))),
-        Step::beside(format!("check that no row has NULL in {column}"), vec![validate])
+        Step::online(format!("check that no row has NULL in {column}"), vec![validate])
             .doing(Work::Read)
             .unless(format!("{is_set} OR EXISTS ({})", exists("AND convalidated"))),
-        Step::moment(format!("make {column} NOT NULL"), set)
+        Step::exclusive(format!("make {column} NOT NULL"), set)
             .unless(format!("{is_set} AND NOT EXISTS ({})", exists(""))),
     ];
     steps.map(|step| step.on([carrier.table]))
@@ -140,7 +140,7 @@ pub(super) fn allow_null(plan: &Plan, carrier: &Carrier) -> Step {
         format!("ALTER TABLE {on} DROP CONSTRAINT IF EXISTS {check}"),
     ];
     let title = format!("allow NULL in {}.{} again", plan.tables[carrier.table].name, carrier.new);
-    Step::moment(title, sql).on([carrier.table])
+    Step::exclusive(title, sql).on([carrier.table])
 }
 
 /// Returns SQL for the name of the NOT NULL constraint of a column. It is NULL before PostgreSQL 18,

@@ -35,7 +35,7 @@ pub(super) fn contract(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
     sql.extend(plan.tables_with_old_ids().rev().flat_map(|table| drop_old_ids(plan, table)));
     sql.extend(restore_comments(plan, Side::Old));
     let title = "drop the triggers, and drop the old ids permanently";
-    let step = Step::moment(title, sql).on(0..plan.tables.len()).unless(is_contracted(plan));
+    let step = Step::exclusive(title, sql).on(0..plan.tables.len()).unless(is_contracted(plan));
     let mut needed = expected::of_new_ids(plan, [Stage::Swapped; 2]);
     needed.push(mapping::expected_triggers(plan));
     let mut step = recreated::locked_around(plan, &needed, step);
@@ -97,5 +97,5 @@ pub(super) fn restore_triggers(plan: &Plan, lanes: &Lanes) -> Result<Step, Error
         let expected = expected::of_new_ids(plan, [Stage::Swapped; 2]);
         done += &format!(" OR NOT EXISTS ({})", lacking(plan, &expected));
     }
-    Ok(Step::moment("create the triggers again", sql).on(0..plan.tables.len()).unless(done))
+    Ok(Step::exclusive("create the triggers again", sql).on(0..plan.tables.len()).unless(done))
 }

@@ -61,11 +61,11 @@ pub(super) fn shaped_index(plan: &Plan, index: &Index, shape: Option<&str>) -> V
             false => vec![format!("CREATE {kind}INDEX {quoted} ON {on} {shape}")],
         });
         let pieces = partition_indexes::create_pieces(plan, index, shape);
-        return vec![pieces.unless(&done), Step::moment(title, sql).on([table]).unless(done)];
+        return vec![pieces.unless(&done), Step::exclusive(title, sql).on([table]).unless(done)];
     }
     let make = format!("CREATE {kind}INDEX CONCURRENTLY {quoted} ON {on} {shape}");
 
-    let mut step = Step::beside(title, vec![make]).on([table]).doing(Work::Index).unless(done);
+    let mut step = Step::online(title, vec![make]).on([table]).doing(Work::Index).unless(done);
     step.ruin = Some((state("AND NOT i.indisvalid"), drop_concurrently(plan, index)));
     vec![step]
 }
@@ -81,7 +81,7 @@ pub(super) fn drop_if(plan: &Plan, index: &Index, ours: &str) -> Step {
         return partition_indexes::drop(plan, table, name, ours);
     }
     let sql = vec![drop_concurrently(plan, index)];
-    Step::beside(format!("drop index {name}"), sql).on([table]).only_if(ours)
+    Step::online(format!("drop index {name}"), sql).on([table]).only_if(ours)
 }
 
 fn drop_concurrently(plan: &Plan, index: &Index) -> String {
@@ -126,5 +126,5 @@ pub(super) fn copy_index_settings(plan: &Plan, original: &Index, twin: &str) -> 
 pub(super) fn analyze(plan: &Plan) -> Step {
     let tables: Vec<_> = (0..plan.tables.len()).map(|table| Postgres.table(plan, table)).collect();
     let sql = vec![format!("ANALYZE {}", tables.join(", "))];
-    Step::beside("gather statistics of the new columns", sql).on(0..tables.len())
+    Step::online("gather statistics of the new columns", sql).on(0..tables.len())
 }

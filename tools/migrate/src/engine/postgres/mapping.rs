@@ -41,14 +41,14 @@ pub(super) fn prepare(plan: &Plan) -> Vec<Step> {
         ),
         format!("INSERT INTO {table} {select} ON CONFLICT DO NOTHING"),
     ];
-    let update = Step::beside(title, update).on([0]);
+    let update = Step::online(title, update).on([0]);
     // No index keeps the ids of a partitioned table unique.
     let key = if plan.is_partitioned(0) { "old_id, new_id" } else { "old_id" };
     let create = vec![
         format!("CREATE TABLE {table} AS {select}"),
         format!("ALTER TABLE {table} ADD PRIMARY KEY ({key})"),
     ];
-    let create = Step { transaction: true, ..Step::beside(mapping::TITLE, create) };
+    let create = Step { transaction: true, ..Step::online(mapping::TITLE, create) };
     vec![
         start_log(plan).unless(&contracted),
         update.unless(format!("{contracted} OR NOT {}", exists(&table))),
@@ -75,7 +75,7 @@ fn start_log(plan: &Plan) -> Step {
         // The log must also have the writes of clients that turn ordinary triggers off.
         sql.push(format!("ALTER TABLE {root} ENABLE ALWAYS TRIGGER {name}"));
     }
-    Step::moment(format!("log the ids that change in {}", plan.root().name), sql).on([0])
+    Step::exclusive(format!("log the ids that change in {}", plan.root().name), sql).on([0])
 }
 
 /// The triggers that fill the log, from [`prepare`] on.
@@ -140,6 +140,6 @@ pub(super) fn discard(plan: &Plan) -> Step {
     let mut sql = lock(plan, &[0]);
     sql.extend(end_log(plan));
     sql.push(format!("DROP TABLE IF EXISTS {}", mapping::table(plan)));
-    let step = Step::moment(mapping::DISCARDING, sql).on([0]);
+    let step = Step::exclusive(mapping::DISCARDING, sql).on([0]);
     step.only_if(&format!("SELECT WHERE {}", exists(&log(plan))))
 }

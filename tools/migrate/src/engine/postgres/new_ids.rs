@@ -128,7 +128,7 @@ impl Method for NewIds {
         let (root, new) = (Postgres.table(plan, 0), Postgres.quote(&plan.key().new));
         let next = names::next_function(plan);
         let sql = vec![format!("UPDATE {root} SET {new} = {next}() WHERE {new} IS NULL")];
-        Ok(vec![Step::beside(COMPLETING_KEYS, sql).on([0]).doing(Work::Read)])
+        Ok(vec![Step::online(COMPLETING_KEYS, sql).on([0]).doing(Work::Read)])
     }
 
     fn adopting(&self) -> Option<&'static dyn Adopting> {

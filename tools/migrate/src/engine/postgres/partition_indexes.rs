@@ -86,7 +86,7 @@ pub(super) fn drop(plan: &Plan, table: usize, name: &str, ours: &str) -> Step {
     )));
     sql.push(for_each(&pieces, "format('DROP INDEX %s', it.piece)"));
     let done = format!("SELECT 1 WHERE NOT EXISTS ({ours}) AND NOT EXISTS ({pieces})");
-    Step::moment(format!("drop index {name}"), sql).on([table]).unless(done)
+    Step::exclusive(format!("drop index {name}"), sql).on([table]).unless(done)
 }
 
 /// Returns the name and the quoted columns of the pieces that will become a primary key on this side.

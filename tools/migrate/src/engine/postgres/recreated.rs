@@ -148,6 +148,6 @@ fn replace_triggers(
         sql.push(trigger.drop.clone());
         sql.extend(create(trigger));
     }
-    let step = Step::moment(title, sql).on(0..plan.tables.len());
+    let step = Step::exclusive(title, sql).on(0..plan.tables.len());
     (!triggers.is_empty()).then(|| Step { guard: Some(changes(plan, &triggers)), ..step })
 }

@@ -137,7 +137,7 @@ pub(super) fn validation(
         Step::generated(format!("validate {name} on each partition"), &query)
             .on([table])
             .doing(Work::Read),
-        Step::moment(format!("add {name} to the whole table"), sql).on(reference.tables()),
+        Step::exclusive(format!("add {name} to the whole table"), sql).on(reference.tables()),
     ];
     steps.map(|step| step.unless(constraint_exists(plan, table, &name, ""))).into()
 }

@@ -17,7 +17,8 @@ pub(super) fn steps(plan: &Plan, repair: &Repair) -> Vec<Step> {
                 full_name(plan, table, from),
                 Postgres.quote(to)
             );
-            let step = Step::moment(format!("rename index {from} to {to}"), vec![sql]).on([table]);
+            let step =
+                Step::exclusive(format!("rename index {from} to {to}"), vec![sql]).on([table]);
             vec![step.only_if(&only_first(
                 &index_exists(plan, table, from),
                 &index_exists(plan, table, to),
@@ -34,14 +35,14 @@ pub(super) fn steps(plan: &Plan, repair: &Repair) -> Vec<Step> {
             let sql = format!("ALTER TABLE {on} RENAME CONSTRAINT {quoted_from} TO {quoted_to}");
             let [has_from, has_to] =
                 [from, to].map(|name| constraint_exists(plan, table, name, ""));
-            let step = Step::moment(format!("rename {from} to {to}"), vec![sql]).on([table]);
+            let step = Step::exclusive(format!("rename {from} to {to}"), vec![sql]).on([table]);
             vec![step.only_if(&only_first(&has_from, &has_to))]
         }
         Repair::DropForeignKey { table, ref name } => {
             // The plan may no longer say which table the foreign key refers to.
             let mut sql = lock_all(plan);
             sql.push(drop_named(plan, table, name));
-            let step = Step::moment(format!("drop {name}"), sql).on(0..plan.tables.len());
+            let step = Step::exclusive(format!("drop {name}"), sql).on(0..plan.tables.len());
             vec![step.only_if(&constraint_exists(plan, table, name, ""))]
         }
         Repair::CreateForeignKey { table, ref name } => {
@@ -49,8 +50,8 @@ pub(super) fn steps(plan: &Plan, repair: &Repair) -> Vec<Step> {
             let mut sql = lock_both(plan, reference);
             sql.push(add_reference(plan, reference, Side::Old));
             sql.push(firing_order::act_last(plan, reference));
-            let add =
-                Step::moment(format!("add {name}, not validated yet"), sql).on(reference.tables());
+            let add = Step::exclusive(format!("add {name}, not validated yet"), sql)
+                .on(reference.tables());
             let add = add.unless(constraint_exists(plan, table, name, ""));
             [add].into_iter().chain(validation(plan, reference, Side::Old, None)).collect()
         }
@@ -81,11 +82,11 @@ fn drop_index(plan: &Plan, table: usize, name: &str) -> Vec<Step> {
     let constraint = vec![format!("ALTER TABLE {on} DROP CONSTRAINT {}", Postgres.quote(name))];
     let is_constraint = constraint_exists(plan, table, name, "AND contype = 'u'");
     let plain = match plan.is_partitioned(table) {
-        true => Step::moment(&title, vec![format!("DROP INDEX {index}")]),
-        false => Step::beside(&title, vec![format!("DROP INDEX CONCURRENTLY {index}")]),
+        true => Step::exclusive(&title, vec![format!("DROP INDEX {index}")]),
+        false => Step::online(&title, vec![format!("DROP INDEX CONCURRENTLY {index}")]),
     };
     vec![
-        Step::moment(title, constraint).on([table]).only_if(&is_constraint),
+        Step::exclusive(title, constraint).on([table]).only_if(&is_constraint),
         plain.on([table]).only_if(&index_exists(plan, table, name)),
     ]
 }

@@ -61,7 +61,7 @@ pub(super) fn set(plan: &Plan, carrier: &Carrier, setting: &Setting, value: Opti
         }
     };
     let title = format!("copy {setting} to {}.{}", plan.tables[carrier.table].name, carrier.new);
-    Step::moment(title, sql).on([carrier.table])
+    Step::exclusive(title, sql).on([carrier.table])
 }
 
 /// The statement that copies the rights.

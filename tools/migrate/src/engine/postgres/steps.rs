@@ -37,7 +37,7 @@ pub(super) fn add_columns(plan: &Plan, table: usize, triggers: Vec<String>) -> S
     sql.extend(plan.carriers_of(table).map(|it| rights::copy_privileges(plan, it)));
     sql.extend(plan.carriers_of(table).map(|it| rights::copy_comment_and_statistics(plan, it)));
     sql.extend(triggers);
-    Step::moment(format!("add columns and triggers to {}", plan.tables[table].name), sql)
+    Step::exclusive(format!("add columns and triggers to {}", plan.tables[table].name), sql)
         .on([table])
 }
 
@@ -70,7 +70,7 @@ pub(super) fn undo_expand(plan: &Plan) -> Vec<Step> {
         let mut sql = triggers::drop_triggers(plan, table);
         sql.push(alter_each(plan, table, |carrier| drop_column(&carrier.new)));
         let title = format!("drop columns and triggers of {}", plan.tables[table].name);
-        steps.push(Step::moment(title, sql).on([table]));
+        steps.push(Step::exclusive(title, sql).on([table]));
     }
     steps.extend(drop_order_index(plan));
     steps.push(Step::unlocked("drop the trigger functions", triggers::drop_functions(plan)));
@@ -101,7 +101,7 @@ pub(super) fn add_constraints(plan: &Plan) -> Vec<Step> {
         sql.push(act_last(plan, reference));
         let name = plan.twin_name(&reference.name);
         let step =
-            Step::moment(format!("add {name}, not validated yet"), sql).on(reference.tables());
+            Step::exclusive(format!("add {name}, not validated yet"), sql).on(reference.tables());
         steps.push(step.unless(constraint_exists(plan, reference.table, &name, "")));
         steps.extend(validation(plan, reference, Side::New, Some(act_last(plan, reference))));
     }
@@ -124,7 +124,7 @@ pub(super) fn switch_triggers(
         Step::unlocked("replace the trigger functions", triggers::functions(plan, lanes, stage)?);
     let triggers = (0..plan.tables.len()).map(|table| {
         let title = format!("replace the triggers of {}", plan.tables[table].name);
-        Step::moment(title, triggers::triggers(plan, table, stage)).on([table])
+        Step::exclusive(title, triggers::triggers(plan, table, stage)).on([table])
     });
     let settling = settle::functions(plan, stage);
     if stage == Stage::Filling || settling.is_empty() {
@@ -150,7 +150,7 @@ pub(super) fn undo_constrain(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Er
         let mut sql = lock_both(plan, reference);
         sql.push(drop_reference(plan, reference, Side::New));
         let title = format!("drop {}", plan.twin_name(&reference.name));
-        steps.push(Step::moment(title, sql).on(reference.tables()));
+        steps.push(Step::exclusive(title, sql).on(reference.tables()));
     }
     steps.extend(plan.carriers.iter().map(|carrier| allow_null(plan, carrier)));
     // Switch back to the triggers that allow a reference to lack its new id.
@@ -186,7 +186,7 @@ pub(super) fn swap_part(whole: &Plan, plan: &Plan, lanes: &Lanes) -> Result<Vec<
     sql.extend(firing_order::restore(plan, Side::New));
     sql.extend(switch_triggers_sql(whole, lanes, Stage::Swapped)?);
     let title = "make the new id the primary key, and point references to it";
-    let mut steps = moving_primaries(plan, Side::New, Step::moment(title, sql));
+    let mut steps = moving_primaries(plan, Side::New, Step::exclusive(title, sql));
     steps.extend(recreated.flat_map(|reference| validation(plan, reference, Side::New, None)));
     Ok(steps)
 }
@@ -213,7 +213,7 @@ pub(super) fn swap_back(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> 
     sql.extend(firing_order::restore(plan, Side::Old));
     sql.extend(switch_triggers_sql(plan, lanes, Stage::Enforced)?);
     sql.extend(rekey::drop_functions(plan));
-    let step = Step::moment("make the old id the primary key again", sql);
+    let step = Step::exclusive("make the old id the primary key again", sql);
     steps.extend(moving_primaries(plan, Side::Old, step));
     for reference in &plan.references {
         steps.extend(validation(plan, reference, Side::Old, None));
@@ -296,6 +296,6 @@ pub(super) fn rename(plan: &Plan) -> Vec<Step> {
     sql.extend(plan.carriers.iter().map(|carrier| Postgres.rename_statement(plan, carrier)));
     sql.extend((0..plan.carriers.len()).map(|carrier| rename_not_null(plan, carrier, Side::Old)));
     sql.push(routines::recompile());
-    let step = Step::moment("give the new columns the old names", sql).on(0..plan.tables.len());
+    let step = Step::exclusive("give the new columns the old names", sql).on(0..plan.tables.len());
     vec![step.unless(lacks_column(plan, 0, &plan.key().new))]
 }

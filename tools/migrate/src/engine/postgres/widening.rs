@@ -237,7 +237,7 @@ fn replace(plan: &Plan) -> Step {
     sql.extend(firing_order::restore(plan, Side::Old));
     sql.push(routines::recompile());
     let title = "replace the columns with their 64-bit copies";
-    let step = Step::moment(title, sql).on(tables()).unless(is_replaced(plan));
+    let step = Step::exclusive(title, sql).on(tables()).unless(is_replaced(plan));
     recreated::locked_around(plan, &expected::of_widening(plan), step)
 }
 

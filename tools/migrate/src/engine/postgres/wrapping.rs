@@ -57,7 +57,7 @@ pub(super) fn begin(plan: &Plan, to: Phase) -> Option<Step> {
     let top = greatest(plan);
     let sql = format!("ALTER SEQUENCE {name} MINVALUE {} MAXVALUE {top} CYCLE", -top - 1);
     let title = format!("let {name} continue with negative numbers when it runs out");
-    is_due.then(|| Step::moment(title, vec![sql]).on([0]))
+    is_due.then(|| Step::exclusive(title, vec![sql]).on([0]))
 }
 
 /// Returns the step that restores the sequence. A sequence that has wrapped stays as it is, because
@@ -68,5 +68,5 @@ pub(super) fn end(plan: &Plan) -> Option<Step> {
         "BEGIN IF (SELECT last_value FROM {name}) >= {least} THEN \
          ALTER SEQUENCE {name} MINVALUE {least} MAXVALUE {most} NO CYCLE; END IF; END"
     ));
-    Some(Step::moment(format!("restore the bounds of {name}"), vec![sql]).on([0]))
+    Some(Step::exclusive(format!("restore the bounds of {name}"), vec![sql]).on([0]))
 }

@@ -106,7 +106,8 @@ impl Method for NewIds {
     }
 
     fn complete_keys(&self, plan: &Plan, phase: Phase) -> Result<Vec<Step>, Error> {
-        let step = Step::moment(COMPLETING_KEYS, triggers::complete_keys(plan, Stage::of(phase))?);
+        let step =
+            Step::exclusive(COMPLETING_KEYS, triggers::complete_keys(plan, Stage::of(phase))?);
         Ok(vec![Step { lock: Lock::Writers, ..step }.on([0]).doing(Work::Read)])
     }
 

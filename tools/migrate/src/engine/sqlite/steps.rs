@@ -16,7 +16,7 @@ use crate::target::Lanes;
 use crate::{Error, Phase};
 
 fn writers_wait(title: impl Into<String>, sql: Vec<String>) -> Step {
-    Step { lock: Lock::Writers, ..Step::moment(title, sql) }
+    Step { lock: Lock::Writers, ..Step::exclusive(title, sql) }
 }
 
 fn index_step(table: usize, name: &str, sql: String) -> Step {
@@ -60,13 +60,13 @@ pub(super) fn column_is(plan: &Plan, table: usize, column: &str, condition: &str
 // ---- expanded ----------------------------------------------------------------------
 
 pub(super) fn expand(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
-    let mut steps = vec![Step::moment("create the triggers' counter", triggers::counter(plan))];
+    let mut steps = vec![Step::exclusive("create the triggers' counter", triggers::counter(plan))];
     for table in all_tables(plan) {
         let mut sql = table::add_columns(plan, table, &Sqlite.table(plan, table));
         sql.extend(triggers::triggers(plan, lanes, table, Stage::Filling)?);
         let title = format!("add columns and triggers to {}", plan.tables[table].name);
         let made = exists("trigger", &triggers::trigger_name(plan, table, "update"));
-        steps.push(Step::moment(title, sql).on([table]).unless(made));
+        steps.push(Step::exclusive(title, sql).on([table]).unless(made));
     }
     steps.extend(create_order_index(plan));
     Ok(steps)
@@ -97,7 +97,7 @@ fn drop_index(name: &str) -> String {
 pub(super) fn undo_expand(plan: &Plan) -> Vec<Step> {
     // A column can be dropped only if no trigger names it.
     let off = all_tables(plan).flat_map(|table| triggers::drop_triggers(plan, table)).collect();
-    let mut steps = vec![Step::moment("drop the triggers", off).on(all_tables(plan))];
+    let mut steps = vec![Step::exclusive("drop the triggers", off).on(all_tables(plan))];
     for table in all_tables(plan).rev() {
         let name = Sqlite.table(plan, table);
         let mut columns = plan.carriers_of(table).map(|carrier| carrier.new.as_str()).peekable();
@@ -111,7 +111,8 @@ pub(super) fn undo_expand(plan: &Plan) -> Vec<Step> {
     }
     let mut sql: Vec<_> = order_index(plan).iter().map(|(name, _)| drop_index(name)).collect();
     sql.extend(triggers::drop_counters(plan));
-    steps.push(Step::moment("drop the triggers' counters and the backfill's index", sql).on([0]));
+    steps
+        .push(Step::exclusive("drop the triggers' counters and the backfill's index", sql).on([0]));
     steps
 }
 
@@ -130,7 +131,7 @@ pub(super) fn constrain(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> 
 
 fn switch_triggers(plan: &Plan, lanes: &Lanes, stage: Stage) -> Result<Step, Error> {
     let sql = all_triggers(plan, lanes, stage)?;
-    Ok(Step::moment("replace all triggers", sql).on(all_tables(plan)))
+    Ok(Step::exclusive("replace all triggers", sql).on(all_tables(plan)))
 }
 
 fn all_triggers(plan: &Plan, lanes: &Lanes, stage: Stage) -> Result<Vec<String>, Error> {
@@ -141,7 +142,7 @@ fn all_triggers(plan: &Plan, lanes: &Lanes, stage: Stage) -> Result<Vec<String>,
 pub(super) fn undo_constrain(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
     let mut steps = vec![switch_triggers(plan, lanes, Stage::Filling)?];
     let twins = plan.indexes.iter().map(|index| drop_index(&plan.twin_name(&index.name)));
-    let drop_step = Step::moment("drop the indexes on the new ids", twins.collect());
+    let drop_step = Step::exclusive("drop the indexes on the new ids", twins.collect());
     steps.push(drop_step.on(all_tables(plan)));
     Ok(steps)
 }
@@ -217,7 +218,7 @@ pub(super) fn restore(
 /// Only the columns are left to rename. SQLite renames them in indexes, triggers and views too.
 pub(super) fn rename(plan: &Plan) -> Vec<Step> {
     let sql = plan.carriers.iter().map(|carrier| Sqlite.rename_statement(plan, carrier));
-    let step = Step::moment("give the new columns the old names", sql.collect());
+    let step = Step::exclusive("give the new columns the old names", sql.collect());
     vec![step.on(all_tables(plan)).unless(column_is(plan, 0, &plan.key().column.name, ""))]
 }
 
@@ -253,10 +254,11 @@ fn rebuild_step(plan: &Plan, title: &str, sql: Vec<String>) -> Result<Step, Erro
     let dangling =
         names.map(|name| format!("(SELECT count(*) FROM pragma_foreign_key_check({name}))"));
     let none = format!("SELECT {}", Vec::from_iter(dangling).join(" + "));
-    let step = writers_wait(title, sql).on(all_tables(plan)).doing(Work::Rewrite).framed(
-        "PRAGMA foreign_keys = OFF; PRAGMA legacy_alter_table = ON",
-        "PRAGMA legacy_alter_table = OFF; PRAGMA foreign_keys = ON",
-    );
+    let step =
+        writers_wait(title, sql).on(all_tables(plan)).doing(Work::Rewrite).with_session_setup(
+            "PRAGMA foreign_keys = OFF; PRAGMA legacy_alter_table = ON",
+            "PRAGMA legacy_alter_table = OFF; PRAGMA foreign_keys = ON",
+        );
     Ok(Step { guard: Some(losses_query(plan)?), none: Some(none), ..step })
 }
 

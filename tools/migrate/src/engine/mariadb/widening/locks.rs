@@ -11,25 +11,28 @@ use crate::Error;
 use crate::session::Session;
 
 /// How long a statement looks for a moment in which its tables are free, before it waits for them.
-const PATIENCE: Duration = Duration::from_secs(2);
+const POLLING_TIME: Duration = Duration::from_secs(2);
 
 /// The pause between two looks.
-const PAUSE: Duration = Duration::from_millis(2);
+const POLLING_PAUSE: Duration = Duration::from_millis(2);
 
 /// Lets a session copy any value that a table holds, such as a zero date or an id of 0, and change
 /// foreign keys without reading the rows. A trigger keeps the mode in which it was created.
-pub(super) const LOOSEN: &str =
+pub(super) const RELAX_SESSION: &str =
     "SET @idgen_mode = @@sql_mode, sql_mode = 'NO_AUTO_VALUE_ON_ZERO', foreign_key_checks = 0";
 
-/// Undoes `LOOSEN`.
-pub(super) const RESTORE: &str = "SET sql_mode = @idgen_mode, foreign_key_checks = 1";
+/// Undoes `RELAX_SESSION`.
+pub(super) const RESTORE_SESSION: &str = "SET sql_mode = @idgen_mode, foreign_key_checks = 1";
 
 /// Returns the frame of a step that locks these tables.
-pub(super) fn frame(mut names: Vec<String>) -> (String, String) {
+pub(super) fn lock_and_unlock(mut names: Vec<String>) -> (String, String) {
     names.sort();
     names.dedup();
     let each: Vec<_> = names.iter().map(|name| MariaDb.quote(name) + " WRITE").collect();
-    (format!("LOCK TABLES {}; {LOOSEN}", each.join(", ")), format!("UNLOCK TABLES; {RESTORE}"))
+    (
+        format!("LOCK TABLES {}; {RELAX_SESSION}", each.join(", ")),
+        format!("UNLOCK TABLES; {RESTORE_SESSION}"),
+    )
 }
 
 /// Runs a statement of a step.
@@ -53,7 +56,7 @@ pub(in super::super) async fn run(session: &mut Session, sql: &str) -> Result<()
         format!("SET STATEMENT lock_wait_timeout = 0 FOR {sql}")
     };
     let began = tokio::time::Instant::now();
-    while began.elapsed() < PATIENCE {
+    while began.elapsed() < POLLING_TIME {
         match session.run(&at_once).await {
             Err(error) if error.has_code(&["1242"]) => {}
             Err(error) if error.is_lock_timeout() && !session.is_mysql() => {}
@@ -61,7 +64,7 @@ pub(in super::super) async fn run(session: &mut Session, sql: &str) -> Result<()
             Err(error) if error.has_code(&["1142"]) => break,
             ended => return ended,
         }
-        tokio::time::sleep(PAUSE).await;
+        tokio::time::sleep(POLLING_PAUSE).await;
     }
     session.run(sql).await
 }

@@ -33,7 +33,7 @@ use crate::target::Lanes;
 use crate::{Error, Phase, fnv};
 
 /// Marks the names of a widening's triggers.
-const PREFIX: &str = "repeat";
+const TRIGGER_KIND: &str = "repeat";
 
 /// Widens a key through a copy of each table, which has all its columns, indexes and checks.
 pub(super) struct WiderKey;
@@ -131,11 +131,11 @@ impl Method for WiderKey {
 
 /// Returns the name of one of the migration's objects. It is short, because the server derives the
 /// names of constraints from the name of a table.
-fn own(plan: &Plan, kind: &str, number: usize) -> String {
-    format!("{}{number}", own_prefix(plan, kind))
+fn object_name(plan: &Plan, kind: &str, number: usize) -> String {
+    format!("{}{number}", object_prefix(plan, kind))
 }
 
-fn own_prefix(plan: &Plan, kind: &str) -> String {
+fn object_prefix(plan: &Plan, kind: &str) -> String {
     format!("{OWN_PREFIX}{kind}_{:08x}_", fnv::hash(plan.name.as_bytes()) >> 32)
 }
 
@@ -145,7 +145,7 @@ fn is_exchanged(plan: &Plan) -> String {
 }
 
 /// Whether the operator has accepted that the server copies a table while it is locked.
-fn is_locked(plan: &Plan) -> bool {
+fn may_block_writes(plan: &Plan) -> bool {
     (0..plan.tables.len()).any(|table| plan.has(Property::Locked(table)))
 }
 
@@ -156,10 +156,10 @@ fn original(plan: &Plan, table: usize) -> String {
 
 /// The name of a table's copy, until the copy takes the table's name.
 fn copy(plan: &Plan, table: usize) -> String {
-    own(plan, "wide", table)
+    object_name(plan, "wide", table)
 }
 
 /// The name of an original table after its copy has replaced it.
 fn retired(plan: &Plan, table: usize) -> String {
-    own(plan, "narrow", table)
+    object_name(plan, "narrow", table)
 }

@@ -9,7 +9,7 @@ use super::super::copies::{of_hash_indexes, other_engine};
 use super::super::lookup::is_about;
 use super::super::{Dialect, FACTS, MariaDb, catalog, flavor, triggers};
 use super::remains::Remains;
-use super::{PREFIX, copy, is_locked, own_prefix};
+use super::{TRIGGER_KIND, copy, may_block_writes, object_prefix};
 use crate::check::DEPENDENTS;
 use crate::engine::tokens::tokens_of;
 use crate::schema::{Finding, Plan, Property};
@@ -158,7 +158,7 @@ pub(super) async fn new_locks(
     table: usize,
     phase: Phase,
 ) -> Result<Vec<Finding>, Error> {
-    if phase < Phase::Constrained || is_locked(plan) {
+    if phase < Phase::Constrained || may_block_writes(plan) {
         return Ok(Vec::new());
     }
     find_locks(session, &Originals::of(plan)?.altered(plan, table, Some(phase))).await
@@ -209,7 +209,7 @@ fn table_names(plan: &Plan) -> String {
 /// Describes the triggers on the tables that are not ours, and the foreign keys from and to other
 /// databases. Says of each whether it belongs to another migration.
 async fn obstacles(session: &mut Session, plan: &Plan) -> Result<Vec<(String, bool)>, Error> {
-    let (names, ours) = (table_names(plan), own_prefix(plan, PREFIX));
+    let (names, ours) = (table_names(plan), object_prefix(plan, TRIGGER_KIND));
     let triggers = format!(
         "SELECT CONCAT('trigger ', trigger_name, ' of ', event_object_table), LEFT(trigger_name, {}) = '{}' \
          FROM information_schema.triggers WHERE event_object_schema = DATABASE() \
@@ -233,11 +233,11 @@ async fn original(session: &mut Session, plan: &Plan, table: usize) -> Result<Or
     // The mode decides how the server quotes names, and which options it shows.
     let show = format!(
         "{}; SHOW CREATE TABLE {}; {}",
-        super::locks::LOOSEN,
+        super::locks::RELAX_SESSION,
         MariaDb.table(plan, table),
-        super::locks::RESTORE
+        super::locks::RESTORE_SESSION
     );
-    let shown = session.batch(&show, super::locks::RESTORE).await?;
+    let shown = session.batch(&show, super::locks::RESTORE_SESSION).await?;
     let shown = shown.first().and_then(|row| row.optional(1)).unwrap_or_default();
     let widen = |name: &String| {
         shown.lines().find_map(|line| widened(line, name)).ok_or_else(|| {

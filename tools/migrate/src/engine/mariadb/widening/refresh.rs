@@ -3,7 +3,7 @@
 use super::super::{Dialect, MariaDb};
 use super::originals::Originals;
 use super::remains::Remains;
-use super::{PREFIX, copy, own_prefix};
+use super::{TRIGGER_KIND, copy, object_prefix};
 use crate::Error;
 use crate::schema::{Plan, Property};
 use crate::session::Session;
@@ -37,7 +37,7 @@ pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<()
             .extend(original.columns.iter().filter(is_lost).map(|it| (number, it.clone())));
     }
     if plan.tables.iter().any(|table| remains.gone.contains(&table.name)) {
-        let ours = own_prefix(plan, PREFIX);
+        let ours = object_prefix(plan, TRIGGER_KIND);
         let query = format!(
             "SELECT DISTINCT event_object_table FROM information_schema.triggers \
              WHERE event_object_schema = DATABASE() AND LEFT(trigger_name, {}) = '{ours}'",

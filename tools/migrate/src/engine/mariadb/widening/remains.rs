@@ -23,7 +23,7 @@ impl Remains {
     }
 
     /// Whether triggers can still find the copy of each row of this table.
-    pub(super) fn can_repeat(&self, plan: &Plan, table: usize) -> bool {
+    pub(super) fn can_have_triggers(&self, plan: &Plan, table: usize) -> bool {
         let is_lost = |name: &String| self.lost_columns.contains(&(table, name.clone()));
         !self.gone.contains(&plan.tables[table].name)
             && !self.gone.contains(&copy(plan, table))

@@ -4,10 +4,10 @@
 
 use super::super::lookup::triggers_of;
 use super::super::{Dialect, MariaDb, flavor};
-use super::locks::{LOOSEN, RESTORE};
+use super::locks::{RELAX_SESSION, RESTORE_SESSION};
 use super::originals::{self, Originals};
 use super::remains::Remains;
-use super::{PREFIX, copy, is_exchanged, own, retired};
+use super::{TRIGGER_KIND, copy, is_exchanged, object_name, retired};
 use crate::engine::expected::Expected;
 use crate::engine::reader::Answer;
 use crate::engine::table_copies::TableCopies;
@@ -58,7 +58,7 @@ impl Pair {
     }
 
     /// The FROM and WHERE clauses for the original's rows without a copy.
-    fn lacking(&self) -> String {
+    fn rows_without_copy(&self) -> String {
         let Self { original, copy, .. } = self;
         format!(
             "FROM {original} c WHERE NOT EXISTS (SELECT 1 FROM {copy} w WHERE {})",
@@ -68,7 +68,7 @@ impl Pair {
 
     /// The FROM and WHERE clauses for the copy's rows that equal no row of the original. Values are
     /// compared as bytes, because a collation may ignore case.
-    fn stale(&self) -> String {
+    fn stale_copies(&self) -> String {
         let Self { original, copy, .. } = self;
         let equal = joined(&self.columns, " AND ", |name| match self.ids.contains(name) {
             true => format!("w.{name} <=> c.{name}"),
@@ -88,7 +88,7 @@ impl Pair {
             "REPLACE INTO {} ({}) SELECT {} FROM {keys} k STRAIGHT_JOIN {} c ON {}",
             self.copy,
             self.columns.join(", "),
-            of("c", &self.columns),
+            qualified("c", &self.columns),
             self.original,
             self.same_key("c", "k")
         )
@@ -99,7 +99,7 @@ fn joined(names: &[String], separator: &str, each: impl Fn(&String) -> String) -
     names.iter().map(each).collect::<Vec<_>>().join(separator)
 }
 
-fn of(row: &str, names: &[String]) -> String {
+fn qualified(row: &str, names: &[String]) -> String {
     joined(names, ", ", |name| format!("{row}.{name}"))
 }
 
@@ -108,18 +108,26 @@ impl TableCopies for MariaDb {
     /// them. The sweep after the last chunk copies those rows.
     fn fill(&self, plan: &Plan, table: usize, condition: &str) -> String {
         let pair = Pair::new(plan, table);
-        let keys = format!("(SELECT {} {} AND {condition})", of("c", &pair.key), pair.lacking());
+        let keys = format!(
+            "(SELECT {} {} AND {condition})",
+            qualified("c", &pair.key),
+            pair.rows_without_copy()
+        );
         let (replace, mode) = (pair.replace(&keys), "sql_mode = 'NO_AUTO_VALUE_ON_ZERO'");
         (flavor(plan).replace_unlocked)(mode, &replace["REPLACE".len()..])
     }
 
     fn missing(&self, plan: &Plan, table: usize) -> String {
-        format!("SELECT count(*) {}", Pair::new(plan, table).lacking())
+        format!("SELECT count(*) {}", Pair::new(plan, table).rows_without_copy())
     }
 
     fn differing(&self, plan: &Plan, table: usize) -> String {
         let pair = Pair::new(plan, table);
-        format!("SELECT (SELECT count(*) {}) + (SELECT count(*) {})", pair.lacking(), pair.stale())
+        format!(
+            "SELECT (SELECT count(*) {}) + (SELECT count(*) {})",
+            pair.rows_without_copy(),
+            pair.stale_copies()
+        )
     }
 
     /// InnoDB shows the start in the system's time zone, rounded down to a second.
@@ -164,8 +172,12 @@ pub(super) fn repair(plan: &Plan, table: usize) -> Step {
     let drop = format!("DROP TEMPORARY TABLE IF EXISTS {keys}");
     let list = key.join(", ");
     let sql = vec![
-        format!("INSERT INTO {keys} SELECT {} {}", of("w", key), pair.stale()),
-        format!("INSERT IGNORE INTO {keys} SELECT {} {}", of("c", key), pair.lacking()),
+        format!("INSERT INTO {keys} SELECT {} {}", qualified("w", key), pair.stale_copies()),
+        format!(
+            "INSERT IGNORE INTO {keys} SELECT {} {}",
+            qualified("c", key),
+            pair.rows_without_copy()
+        ),
         format!(
             "SELECT count(*) FROM {keys} k STRAIGHT_JOIN {original} c ON {} LOCK IN SHARE MODE",
             pair.same_key("c", "k")
@@ -177,13 +189,14 @@ pub(super) fn repair(plan: &Plan, table: usize) -> Step {
         "CREATE TEMPORARY TABLE {keys} (PRIMARY KEY ({list})) SELECT {list} FROM {copy} LIMIT 0"
     );
     let title = format!("compare {} with its copy, and repair the copy", plan.tables[table].name);
-    let frame = Some((format!("{drop}; {create}; {LOOSEN}"), format!("{RESTORE}; {drop}")));
-    Step { lock: Lock::Beside, frame, ..Step::moment(title, sql) }.on([table]).doing(Work::Read)
+    let frame =
+        Some((format!("{drop}; {create}; {RELAX_SESSION}"), format!("{RESTORE_SESSION}; {drop}")));
+    Step { lock: Lock::Beside, frame, ..Step::exclusive(title, sql) }.on([table]).doing(Work::Read)
 }
 
 fn trigger_name(plan: &Plan, table: usize, event: &str, mode: Mode) -> String {
     let mode = if mode == Mode::Strict { "strict" } else { "lenient" };
-    format!("{}_{}_{mode}", own(plan, PREFIX, table), event.to_lowercase())
+    format!("{}_{}_{mode}", object_name(plan, TRIGGER_KIND, table), event.to_lowercase())
 }
 
 fn trigger(plan: &Plan, table: usize, event: &str, mode: Mode) -> String {
@@ -216,7 +229,7 @@ pub(super) fn triggers(plan: &Plan, table: usize, mode: Mode) -> Vec<String> {
     let bodies = [
         format!("FROM {copy} WHERE {old_row}"),
         format!("{copy} SET {assigned} WHERE {old_row}"),
-        format!("INTO {copy} ({}) VALUES ({})", columns.join(", "), of("NEW", columns)),
+        format!("INTO {copy} ({}) VALUES ({})", columns.join(", "), qualified("NEW", columns)),
     ];
     // Replacing a trigger makes MariaDB read it again, which the backfill may need.
     let how =

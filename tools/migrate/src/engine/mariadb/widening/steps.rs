@@ -8,7 +8,7 @@ use super::super::{Dialect, MariaDb, flavor};
 use super::originals::{ForeignKey, Originals};
 use super::remains::Remains;
 use super::rows::{self, Mode};
-use super::{copy, is_exchanged, is_locked, locks, original, own, retired};
+use super::{copy, is_exchanged, locks, may_block_writes, object_name, original, retired};
 use crate::Error;
 use crate::engine::step::none_of;
 use crate::engine::{Lock, Step, Work};
@@ -34,23 +34,27 @@ impl<'a> Widening<'a> {
         0..self.plan.tables.len()
     }
 
-    fn place(&self, name: &str) -> Option<usize> {
+    fn position_in_plan(&self, name: &str) -> Option<usize> {
         self.plan.tables.iter().position(|table| table.name == name)
     }
 
     /// The name of a table's copy. A table outside the plan stands for itself.
     fn copy_of(&self, name: &str) -> String {
-        self.place(name).map_or_else(|| name.into(), |table| copy(self.plan, table))
+        self.position_in_plan(name).map_or_else(|| name.into(), |table| copy(self.plan, table))
     }
 
     /// Each foreign key from or to a table of the plan, with the name of its twin.
-    fn keys(&self) -> impl Iterator<Item = (&ForeignKey, String)> {
-        self.originals.keys.iter().enumerate().map(|(i, key)| (key, own(self.plan, "key", i)))
+    fn foreign_keys(&self) -> impl Iterator<Item = (&ForeignKey, String)> {
+        self.originals
+            .keys
+            .iter()
+            .enumerate()
+            .map(|(i, key)| (key, object_name(self.plan, "key", i)))
     }
 
-    /// Like `keys`, but only those that are defined in a table of the plan.
-    fn own_keys(&self) -> impl Iterator<Item = (&ForeignKey, String)> {
-        self.keys().filter(|(key, _)| self.place(&key.table).is_some())
+    /// Like `foreign_keys`, but only those that are defined in a table of the plan.
+    fn foreign_keys_of_copies(&self) -> impl Iterator<Item = (&ForeignKey, String)> {
+        self.foreign_keys().filter(|(key, _)| self.position_in_plan(&key.table).is_some())
     }
 
     pub(super) fn expand(&self) -> Vec<Step> {
@@ -63,20 +67,23 @@ impl<'a> Widening<'a> {
                 format!("CREATE TABLE IF NOT EXISTS {copy} LIKE {}", MariaDb.quote(name)),
                 format!("ALTER TABLE {copy} {}", changes.join(", ")),
             ];
-            let step = Step::beside(format!("create an empty 64-bit copy of {name}"), sql);
-            step.framed(locks::LOOSEN, locks::RESTORE).on([table])
+            let step = Step::online(format!("create an empty 64-bit copy of {name}"), sql);
+            step.with_session_setup(locks::RELAX_SESSION, locks::RESTORE_SESSION).on([table])
         };
         self.tables().map(create).chain([self.repeat_writes()]).collect()
     }
 
     pub(super) fn repeat_writes(&self) -> Step {
         let sql = self.triggers(Mode::Lenient);
-        self.locked("create the triggers that repeat each write", copy, sql)
+        self.under_lock("create the triggers that repeat each write", copy, sql)
     }
 
     pub(super) fn undo_expand(&self) -> Vec<Step> {
         let sql = self.tables().flat_map(|table| rows::drop_triggers(self.plan, table)).collect();
-        vec![self.locked("drop the triggers", copy, sql), self.drop_tables("drop the copies", copy)]
+        vec![
+            self.under_lock("drop the triggers", copy, sql),
+            self.drop_tables("drop the copies", copy),
+        ]
     }
 
     pub(super) fn repairs(&self) -> Vec<Step> {
@@ -86,7 +93,8 @@ impl<'a> Widening<'a> {
     /// A stale copy must refuse no write, so it is repaired with lenient triggers. The caller must
     /// repair it once more, as `constrain` explains.
     pub(super) fn renew_strict_triggers(&self) -> Vec<Step> {
-        let strict = self.locked("let the copies refuse writes", copy, self.triggers(Mode::Strict));
+        let strict =
+            self.under_lock("let the copies refuse writes", copy, self.triggers(Mode::Strict));
         [vec![self.repeat_writes()], self.repairs(), vec![strict]].concat()
     }
 
@@ -95,51 +103,64 @@ impl<'a> Widening<'a> {
     /// finds the writes that a stale row has kept out of the copy during the first.
     pub(super) fn constrain(&self) -> Vec<Step> {
         let add = |cascading: bool| {
-            let keys =
-                self.own_keys().filter(|(key, _)| key.cascades() == cascading && key.is_kept);
+            let keys = self
+                .foreign_keys_of_copies()
+                .filter(|(key, _)| key.cascades() == cascading && key.is_kept);
             keys.map(|(key, twin)| self.add_twin(key, &twin, Vec::new())).collect::<Vec<_>>()
         };
         let strict = [add(false), self.triggers(Mode::Strict)].concat();
-        let strict =
-            self.altering("add the foreign keys that refuse writes to the copies", copy, strict);
+        let strict = self.alter_under_lock(
+            "add the foreign keys that refuse writes to the copies",
+            copy,
+            strict,
+        );
         if add(true).is_empty() {
             return [self.repairs(), vec![strict]].concat();
         }
-        let cascading =
-            self.altering("add the foreign keys that cascade to the copies", copy, add(true));
+        let cascading = self.alter_under_lock(
+            "add the foreign keys that cascade to the copies",
+            copy,
+            add(true),
+        );
         [vec![cascading], self.repairs(), vec![strict], self.repairs()].concat()
     }
 
     /// A copy goes stale without its cascades, so it first stops refusing writes.
     pub(super) fn undo_constrain(&self) -> Step {
-        let mut keys: Vec<_> = self.own_keys().collect();
+        let mut keys: Vec<_> = self.foreign_keys_of_copies().collect();
         keys.sort_by_key(|(key, _)| key.cascades());
-        let keys =
-            keys.into_iter().map(|(key, twin)| self.drop_key(&self.copy_of(&key.table), &twin));
+        let keys = keys
+            .into_iter()
+            .map(|(key, twin)| self.drop_foreign_key(&self.copy_of(&key.table), &twin));
         let sql = self.triggers(Mode::Lenient).into_iter().chain(keys).collect();
-        self.altering("drop the foreign keys of the copies", copy, sql)
+        self.alter_under_lock("drop the foreign keys of the copies", copy, sql)
     }
 
     /// MySQL renames the tables under the lock that it holds already. MariaDB refuses that.
     pub(super) fn contract(&self) -> Vec<Step> {
         let needed = rows::expected_triggers(self.plan, Mode::Strict, original);
-        let (mut sql, title) = (self.hand_over(), "replace the tables with their 64-bit copies");
+        let (mut sql, title) =
+            (self.prepare_exchange(), "replace the tables with their 64-bit copies");
         let steps = if flavor(self.plan).renames_under_lock {
             sql.push(self.exchange());
-            vec![self.altering(title, copy, sql)]
+            vec![self.alter_under_lock(title, copy, sql)]
         } else {
             let exchange =
-                Step { transaction: false, ..Step::moment(title, vec![self.exchange()]) };
+                Step { transaction: false, ..Step::exclusive(title, vec![self.exchange()]) };
             let title = "give the copies the counters and the remaining foreign keys";
-            vec![self.altering(title, copy, sql), exchange.on(self.tables())]
+            vec![self.alter_under_lock(title, copy, sql), exchange.on(self.tables())]
         };
         let checked =
             |step: Step| step.relying_on(self.plan, &needed).unless(is_exchanged(self.plan));
         let mut steps = Vec::from_iter(steps.into_iter().map(checked));
         let is_done = none_of(&has_table(&retired(self.plan, self.tables().end - 1)));
         steps.push(
-            self.altering("give the foreign keys their names", retired, self.name_keys())
-                .unless(is_done),
+            self.alter_under_lock(
+                "give the foreign keys their names",
+                retired,
+                self.restore_foreign_key_names(),
+            )
+            .unless(is_done),
         );
         steps.push(self.drop_tables("drop the narrow tables permanently", retired));
         steps
@@ -148,13 +169,13 @@ impl<'a> Widening<'a> {
     /// Lets the copies alone enforce the foreign keys, through the triggers. Otherwise the frozen
     /// rows of a retired table would block deletions, and other tables would still refer to it. The
     /// cascades into the originals stay, because clients still read those tables.
-    fn hand_over(&self) -> Vec<String> {
+    fn prepare_exchange(&self) -> Vec<String> {
         let mut sql = Vec::new();
-        for (key, twin) in self.keys() {
-            if self.place(&key.table).is_none() {
+        for (key, twin) in self.foreign_keys() {
+            if self.position_in_plan(&key.table).is_none() {
                 sql.push(self.add_twin(key, &twin, vec![drop_clause(&key.name)]));
             } else if !key.cascades() {
-                sql.push(self.drop_key(&key.table, &key.name));
+                sql.push(self.drop_foreign_key(&key.table, &key.name));
             }
         }
         // The original's counter is ahead if its last rows were deleted.
@@ -178,22 +199,23 @@ impl<'a> Widening<'a> {
     }
 
     /// Frees the names of the foreign keys from the retired tables, and gives them to the twins.
-    fn name_keys(&self) -> Vec<String> {
+    fn restore_foreign_key_names(&self) -> Vec<String> {
         let mut sql: Vec<_> =
             self.tables().flat_map(|it| rows::drop_triggers(self.plan, it)).collect();
-        for (key, twin) in self.keys() {
-            if let Some(table) = self.place(&key.table).filter(|_| key.cascades()) {
+        for (key, twin) in self.foreign_keys() {
+            if let Some(table) = self.position_in_plan(&key.table).filter(|_| key.cascades()) {
                 // A name that the server has generated follows the name of its table.
                 let retired = retired(self.plan, table);
                 let number = key.name.strip_prefix(&format!("{}_ibfk_", key.table));
                 sql.extend(
-                    number.map(|it| self.drop_key(&retired, &format!("{retired}_ibfk_{it}"))),
+                    number
+                        .map(|it| self.drop_foreign_key(&retired, &format!("{retired}_ibfk_{it}"))),
                 );
-                sql.push(self.drop_key(&retired, &key.name));
+                sql.push(self.drop_foreign_key(&retired, &key.name));
             }
             let changes = [drop_clause(&twin), key.clause(&key.name, &key.to)];
             sql.push(only_if(&has_reference(&key.table, &twin), &self.alter(&key.table, &changes)));
-            sql.extend(self.name_index(key));
+            sql.extend(self.restore_index_name(key));
         }
         sql
     }
@@ -206,36 +228,42 @@ impl<'a> Widening<'a> {
     }
 
     fn triggers(&self, mode: Mode) -> Vec<String> {
-        let each =
-            self.tables().flat_map(|table| match self.remains.can_repeat(self.plan, table) {
+        let each = self.tables().flat_map(|table| {
+            match self.remains.can_have_triggers(self.plan, table) {
                 true => rows::triggers(self.plan, table, mode),
                 false => rows::drop_triggers(self.plan, table),
-            });
+            }
+        });
         each.collect()
     }
 
     /// The last table goes first, so the other steps can tell from it that the drop has begun.
     fn drop_tables(&self, title: &str, name: fn(&Plan, usize) -> String) -> Step {
         let each = self.tables().rev().map(|table| MariaDb.quote(&name(self.plan, table)));
-        Step::beside(title, each.map(|table| format!("DROP TABLE IF EXISTS {table}")).collect())
+        Step::online(title, each.map(|table| format!("DROP TABLE IF EXISTS {table}")).collect())
     }
 
     /// Returns a step that locks the tables, their counterparts that `other` names, and the tables
     /// that share a foreign key with them. Its statements then wait for nothing.
-    fn locked(&self, title: &str, other: fn(&Plan, usize) -> String, sql: Vec<String>) -> Step {
+    fn under_lock(&self, title: &str, other: fn(&Plan, usize) -> String, sql: Vec<String>) -> Step {
         let mut names: Vec<_> = self.plan.tables.iter().map(|table| table.name.clone()).collect();
         names.extend(self.tables().map(|table| other(self.plan, table)));
-        names.extend(self.keys().flat_map(|(key, _)| [key.table.clone(), key.to.clone()]));
+        names.extend(self.foreign_keys().flat_map(|(key, _)| [key.table.clone(), key.to.clone()]));
         names.retain(|name| !self.remains.gone.contains(name));
         names.extend_from_slice(&self.remains.watched);
-        let frame = Some(locks::frame(names));
-        Step { transaction: false, frame, ..Step::moment(title, sql).on(self.tables()) }
+        let frame = Some(locks::lock_and_unlock(names));
+        Step { transaction: false, frame, ..Step::exclusive(title, sql).on(self.tables()) }
     }
 
-    /// Like `locked`, for statements that alter tables.
-    fn altering(&self, title: &str, other: fn(&Plan, usize) -> String, sql: Vec<String>) -> Step {
-        let step = self.locked(title, other, sql);
-        if is_locked(self.plan) {
+    /// Like `under_lock`, for statements that alter tables.
+    fn alter_under_lock(
+        &self,
+        title: &str,
+        other: fn(&Plan, usize) -> String,
+        sql: Vec<String>,
+    ) -> Step {
+        let step = self.under_lock(title, other, sql);
+        if may_block_writes(self.plan) {
             Step { lock: Lock::Writers, ..step.doing(Work::Rewrite) }
         } else {
             step
@@ -244,7 +272,7 @@ impl<'a> Widening<'a> {
 
     /// If the server has made an index for a foreign key, it renames the index when it adds the foreign
     /// key again. Returns SQL that undoes this.
-    fn name_index(&self, key: &ForeignKey) -> Option<String> {
+    fn restore_index_name(&self, key: &ForeignKey) -> Option<String> {
         let index = key.index.as_ref().filter(|index| **index != key.name)?;
         let has = |name: &str| has_index(&key.table, name);
         let change =
@@ -257,11 +285,11 @@ impl<'a> Widening<'a> {
 
     /// The steps lock all tables at once, so the lock that one table needs is accepted for all.
     fn alter(&self, table: &str, changes: &[String]) -> String {
-        let way = if is_locked(self.plan) { SERVER_CHOICE } else { ONLINE };
+        let way = if may_block_writes(self.plan) { SERVER_CHOICE } else { ONLINE };
         format!("ALTER TABLE {} {}, {way}", MariaDb.quote(table), changes.join(", "))
     }
 
-    fn drop_key(&self, table: &str, name: &str) -> String {
+    fn drop_foreign_key(&self, table: &str, name: &str) -> String {
         only_if(&has_reference(table, name), &self.alter(table, &[drop_clause(name)]))
     }
 }

@@ -67,7 +67,7 @@ fn of_snapshot(scope: &Scope, snapshot: &Snapshot) -> Result<Comparison, Error> 
         }
         if found.count() > before {
             let sql = statements::of_view(schema, &wanted, present.as_ref());
-            steps.push(Step::moment(format!("show {} in {name}", table.name), sql));
+            steps.push(Step::exclusive(format!("show {} in {name}", table.name), sql));
         }
         warnings.extend(warnings::of_view(scope, table, &wanted));
         contents.views.push(table.name.clone());

@@ -123,7 +123,7 @@ fn revoke_all(view: &str) -> String {
 /// Returns the step that drops one view. A step for several would wait for a lock while it holds
 /// another.
 pub(super) fn drop_view(view: &str) -> Step {
-    Step::moment(format!("drop {view}"), vec![format!("DROP VIEW IF EXISTS {view}")])
+    Step::exclusive(format!("drop {view}"), vec![format!("DROP VIEW IF EXISTS {view}")])
 }
 
 /// Returns the steps that drop the views and their schema.

@@ -5,7 +5,7 @@ use std::fs;
 use assert_cmd::Command;
 use serde_json::Value;
 
-use crate::program;
+use crate::program::{self, Run};
 
 fn idgen(arguments: &[&str]) -> Command {
     let mut command = program::command();
@@ -16,8 +16,8 @@ fn idgen(arguments: &[&str]) -> Command {
 #[test]
 fn an_own_scheme_is_measured_and_json_needs_no_file() {
     let line = "bench --layout 41:8:14 --epoch 2023-01-01 --quick --json";
-    let output = idgen(&Vec::from_iter(line.split(' '))).output().unwrap();
-    let figures: Value = serde_json::from_slice(&output.stdout).unwrap();
+    let output = idgen(&Vec::from_iter(line.split(' '))).run();
+    let figures: Value = serde_json::from_str(&output.stdout).unwrap();
     assert_eq!(figures["schemes"].as_array().unwrap().len(), 1);
     assert_eq!(figures["schemes"][0]["capacity_per_second"], 16_384_000.0);
 }
@@ -25,8 +25,8 @@ fn an_own_scheme_is_measured_and_json_needs_no_file() {
 /// A short run of Sonyflake could spend its drift, and so seem faster than its layout.
 #[test]
 fn no_sustained_rate_exceeds_the_layouts_limit() {
-    let output = idgen(&["bench", "--scheme", "sonyflake", "--quick", "--json"]).output().unwrap();
-    let figures: Value = serde_json::from_slice(&output.stdout).unwrap();
+    let output = idgen(&["bench", "--scheme", "sonyflake", "--quick", "--json"]).run();
+    let figures: Value = serde_json::from_str(&output.stdout).unwrap();
     let rates = figures["schemes"][0]["sustained_per_second"].as_array().unwrap();
     assert!(rates.iter().all(|rate| rate["ids"].as_f64().unwrap() <= 25_600.0), "{rates:?}");
 }
@@ -38,8 +38,7 @@ fn results_are_printed_and_written() {
     let (json_name, html_name) = (json.to_str().unwrap(), html.to_str().unwrap());
     let schemes = ["--scheme", "snowflake", "--scheme", "uuid-v4"];
     let arguments = [&["bench", "--quick", "--json", json_name, "--html", html_name], &schemes[..]];
-    let output = idgen(&arguments.concat()).assert().success().get_output().clone();
-    let shown = String::from_utf8(output.stdout).unwrap();
+    let shown = idgen(&arguments.concat()).run().ok();
     for word in ["snowflake", "uuid-v4", "batch ns", "4.10 M", "base32"] {
         assert!(shown.contains(word), "{word} is missing in:\n{shown}");
     }
@@ -62,19 +61,18 @@ fn results_are_printed_and_written() {
 
 #[test]
 fn unsuitable_schemes_and_files_are_errors() {
-    let output = idgen(&["bench", "--scheme", "uuid-v5"]).assert().code(2).get_output().clone();
-    assert!(String::from_utf8(output.stderr).unwrap().contains("made from names"));
-    idgen(&["bench", "--tick", "1h"]).assert().code(2);
-    let output =
-        idgen(&["bench", "--json", "/nowhere/f.json"]).assert().code(1).get_output().clone();
-    assert!(String::from_utf8(output.stderr).unwrap().contains("/nowhere/f.json"));
+    let output = idgen(&["bench", "--scheme", "uuid-v5"]).run().exits(2);
+    assert!(output.stderr.contains("made from names"));
+    idgen(&["bench", "--tick", "1h"]).run().exits(2);
+    let output = idgen(&["bench", "--json", "/nowhere/f.json"]).run().exits(1);
+    assert!(output.stderr.contains("/nowhere/f.json"));
 }
 
 #[test]
 fn a_layout_whose_calls_take_whole_ticks_has_the_limit_of_single_ids() {
     let layout = "tick=60:node=16:sequence=20:kind(data)=32";
     let line = format!("bench --layout {layout} --epoch 2023-01-01 --tick 10us --quick --json");
-    let output = idgen(&Vec::from_iter(line.split(' '))).output().unwrap();
-    let figures: Value = serde_json::from_slice(&output.stdout).unwrap();
+    let output = idgen(&Vec::from_iter(line.split(' '))).run();
+    let figures: Value = serde_json::from_str(&output.stdout).unwrap();
     assert_eq!(figures["schemes"][0]["capacity_per_second"], 100_000.0);
 }

@@ -2,12 +2,12 @@
 
 use std::collections::HashSet;
 use std::io::{BufRead, BufReader};
-use std::process::{Output, Stdio};
+use std::process::Stdio;
 
 use assert_cmd::Command;
 use serde_json::Value;
 
-use crate::program;
+use crate::program::{self, Ended, Run};
 
 /// The command with a state folder for tests.
 fn idgen(arguments: &str) -> Command {
@@ -16,21 +16,13 @@ fn idgen(arguments: &str) -> Command {
     command
 }
 
-fn run(arguments: &str) -> Output {
-    idgen(arguments).output().unwrap_or_else(|error| panic!("{error}"))
+fn run(arguments: &str) -> Ended {
+    idgen(arguments).run()
 }
 
 #[track_caller]
 fn stdout(arguments: &str) -> String {
-    let output = run(arguments);
-    assert!(output.status.success(), "{arguments}: {}", String::from_utf8_lossy(&output.stderr));
-    String::from_utf8_lossy(&output.stdout).into_owned()
-}
-
-/// Exit code and standard error.
-fn failure(arguments: &str) -> (Option<i32>, String) {
-    let output = run(arguments);
-    (output.status.code(), String::from_utf8_lossy(&output.stderr).into_owned())
+    run(arguments).ok()
 }
 
 fn parts(id: &str) -> (u64, u64, u64) {
@@ -105,9 +97,9 @@ fn a_closed_pipe_ends_the_command_without_an_error() {
     let mut line = String::new();
     reader.read_line(&mut line).unwrap();
     drop(reader);
-    let output = child.wait_with_output().unwrap();
-    assert_eq!(output.status.code(), Some(0));
-    assert_eq!(String::from_utf8_lossy(&output.stderr), "");
+    let output = Ended::wait_for(child);
+    assert_eq!(output.code, 0);
+    assert_eq!(output.stderr, "");
 }
 
 #[test]
@@ -128,13 +120,13 @@ fn concurrent_processes_have_different_node_ids() {
     let (mut first, first_out, first_node) = holding(&[]);
     let (mut second, second_out, second_node) = holding(&[]);
     assert_ne!(first_node, second_node);
-    let (code, message) = failure(&format!("generate leaf --node {first_node}"));
-    assert_eq!(code, Some(1), "{message}");
+    let Ended { code, stderr: message, .. } = run(&format!("generate leaf --node {first_node}"));
+    assert_eq!(code, 1, "{message}");
     assert!(message.contains("of leaf is held by another process, "), "{message}");
     drop((first_out, second_out));
     first.wait().unwrap();
     second.wait().unwrap();
-    assert!(run(&format!("generate leaf --node {first_node}")).status.success());
+    assert!(run(&format!("generate leaf --node {first_node}")).succeeded());
 }
 
 #[test]
@@ -190,8 +182,9 @@ fn ids_are_read_in_any_form_that_fits() {
     let shown = stdout("inspect 1ptWyK4WgZU --scheme twitter --json");
     let record: Value = serde_json::from_str(&shown).unwrap();
     assert_eq!((&record["form"], &record["id"]), (&"base62".into(), &"1541815603606036480".into()));
-    let (code, message) = failure("inspect 1ptWyK4WgZU --scheme twitter --form decimal");
-    assert_eq!(code, Some(1));
+    let Ended { code, stderr: message, .. } =
+        run("inspect 1ptWyK4WgZU --scheme twitter --form decimal");
+    assert_eq!(code, 1);
     assert!(message.contains("character 'p' at 1 is not in the decimal alphabet"), "{message}");
 }
 
@@ -199,16 +192,15 @@ fn ids_are_read_in_any_form_that_fits() {
 fn invalid_lines_are_reported_and_the_others_shown() {
     let output = idgen("inspect --scheme twitter --json")
         .write_stdin("1541815603606036480\n\nbad\n175928847299117063\n")
-        .output()
-        .unwrap();
-    assert_eq!(output.status.code(), Some(1));
-    assert_eq!(output.stdout.iter().filter(|&&byte| byte == b'\n').count(), 2);
-    let message = String::from_utf8_lossy(&output.stderr);
+        .run();
+    assert_eq!(output.code, 1);
+    assert_eq!(output.stdout.matches('\n').count(), 2);
+    let message = &output.stderr;
     assert!(
         message.contains("line 3: 'bad' is not a valid twitter id: character 'b' at 0"),
         "{message}"
     );
-    assert_eq!(failure(&format!("inspect {}", "9".repeat(40))).0, Some(1));
+    assert_eq!(run(&format!("inspect {}", "9".repeat(40))).code, 1);
 }
 
 #[test]
@@ -261,11 +253,11 @@ fn configuration_files_are_checked_and_used() {
         stdout(&format!("inspect {} --config {path} --json", id.trim())).contains("\"worker\":5")
     );
     std::fs::write(&file, "[scheme]\nlike='baidu'\nepoch='never'\n[generator]\nnode=-5").unwrap();
-    let (code, message) = failure(&format!("validate {path}"));
-    assert_eq!(code, Some(1));
+    let Ended { code, stderr: message, .. } = run(&format!("validate {path}"));
+    assert_eq!(code, 1);
     assert!(message.contains("2 faults in"), "{message}");
     assert!(message.contains("scheme.epoch: 'never'") && message.contains("generator.node: -5"));
-    assert_eq!(failure("validate /nowhere/at/all.toml").0, Some(1));
+    assert_eq!(run("validate /nowhere/at/all.toml").code, 1);
 }
 
 #[test]
@@ -293,8 +285,8 @@ fn sql_prints_a_script_or_explains_why_not() {
         ("sql snowflake --node 1 --table orders", "--column"),
         ("sql snowflake --node 1 --table a..b --column id", "is not a valid SQL name"),
     ] {
-        let (code, message) = failure(arguments);
-        assert_eq!(code, Some(2), "{arguments}");
+        let Ended { code, stderr: message, .. } = run(arguments);
+        assert_eq!(code, 2, "{arguments}");
         assert!(message.contains(expected), "{arguments}: {message}");
     }
     assert!(stdout("sql mastodon").contains("Generates mastodon ids in PostgreSQL"));
@@ -332,11 +324,10 @@ fn every_example_of_the_help_texts_runs() {
                     .env("IDGEN_STATE", folder.path())
                     .current_dir(files.path())
                     .write_stdin(shown)
-                    .output()
-                    .unwrap();
-                let errors = String::from_utf8_lossy(&output.stderr);
-                assert!(output.status.success(), "{example}: {errors}");
-                shown = output.stdout;
+                    .run();
+                let errors = &output.stderr;
+                assert!(output.succeeded(), "{example}: {errors}");
+                shown = output.stdout.into_bytes();
             }
         }
     }
@@ -350,22 +341,22 @@ fn only_terminals_get_colours() {
 }
 
 /// Runs the command with this state folder.
-fn in_folder(folder: &std::path::Path, arguments: &str) -> Output {
-    idgen(arguments).env("IDGEN_STATE", folder).output().unwrap()
+fn in_folder(folder: &std::path::Path, arguments: &str) -> Ended {
+    idgen(arguments).env("IDGEN_STATE", folder).run()
 }
 
 #[test]
 fn node_ids_are_listed_shown_and_released() {
     let folder = tempfile::tempdir().unwrap();
     let run = |arguments: &str| in_folder(folder.path(), arguments);
-    let text = |arguments: &str| String::from_utf8(run(arguments).stdout).unwrap();
+    let text = |arguments: &str| run(arguments).stdout;
     assert!(text("node list").starts_with("no process has taken a node id of snowflake in "));
     let first = run("generate --node 7");
-    let notes = String::from_utf8_lossy(&first.stderr).into_owned();
+    let notes = &first.stderr;
     assert!(notes.starts_with("note: new folder: waiting "), "{notes}");
-    assert!(first.status.success());
+    assert!(first.succeeded());
     let again = run("generate --node 7");
-    assert!(again.status.success() && again.stderr.is_empty(), "{again:?}");
+    assert!(again.succeeded() && again.stderr.is_empty(), "{again:?}");
     assert!(first.stdout < again.stdout);
     let listed: Value = serde_json::from_str(&text("node list --json")).unwrap();
     assert_eq!((&listed[0]["node"], &listed[0]["term"]), (&7.into(), &2.into()));
@@ -373,21 +364,21 @@ fn node_ids_are_listed_shown_and_released() {
     assert!(text("node list").contains("      7  free       -     2  20"));
     assert!(text("node show 7").contains("  term         2\n  next window  from tick "));
     let (unknown, unsure) = (run("node show 8"), run("node release 7"));
-    assert_eq!((unknown.status.code(), unsure.status.code()), (Some(1), Some(2)));
-    assert!(String::from_utf8_lossy(&unsure.stderr).contains("then add --yes"));
+    assert_eq!((unknown.code, unsure.code), (1, 2));
+    assert!(unsure.stderr.contains("then add --yes"));
     let record = folder.path().join("snowflake/node-7.json");
     std::fs::write(&record, "rubbish").unwrap();
     let damaged = run("generate --node 7");
-    let message = String::from_utf8_lossy(&damaged.stderr).into_owned();
-    assert_eq!(damaged.status.code(), Some(1), "{message}");
+    let message = &damaged.stderr;
+    assert_eq!(damaged.code, 1, "{message}");
     assert!(message.contains("node-7.json is damaged") && message.contains("idgen node release"));
     assert_eq!(text("node release 7 --yes"), "node id 7 of snowflake is released\n");
     // The node id may still have ticks reserved in the future, depending on timing. If so,
     // releasing it again must fail with a hint to use --forget.
     let ahead = run("node release 7 --yes");
-    let message = String::from_utf8_lossy(&ahead.stderr).into_owned();
-    assert!(ahead.status.success() || message.contains("--forget"), "{message}");
-    assert!(run("generate --node 7").status.success());
+    let message = &ahead.stderr;
+    assert!(ahead.succeeded() || message.contains("--forget"), "{message}");
+    assert!(run("generate --node 7").succeeded());
 }
 
 /// If a release is refused, the error must suggest a command that works for the custom layout.
@@ -396,8 +387,8 @@ fn node_ids_of_a_custom_layout_are_listed_and_released() {
     let folder = tempfile::tempdir().unwrap();
     let run = |arguments: &str| in_folder(folder.path(), arguments);
     let scheme = "--layout 41:5:5:12 --epoch 2024-01-01 --tick 10ms";
-    assert!(run(&format!("generate {scheme} --node 7")).status.success());
-    let listed = String::from_utf8(run(&format!("node list {scheme}")).stdout).unwrap();
+    assert!(run(&format!("generate {scheme} --node 7")).succeeded());
+    let listed = run(&format!("node list {scheme}")).stdout;
     assert!(listed.contains("      7  free "), "{listed}");
     // Use the library to reserve the next hour of ticks for node id 7. The command will then refuse
     // to release that node id without --forget.
@@ -421,13 +412,13 @@ fn node_ids_of_a_custom_layout_are_listed_and_released() {
     hold.grant(idgen::lease::Ask { from: hold.begins(), length: 360_000 }).unwrap();
     drop(hold);
     let refused = run(&format!("node release 7 {scheme} --yes"));
-    let message = String::from_utf8_lossy(&refused.stderr).into_owned();
+    let message = &refused.stderr;
     let (_, command) = message.split_once("`idgen ").unwrap();
     let (command, _) = command.split_once('`').unwrap();
-    let done = idgen(&command.replace('\'', "")).output().unwrap();
-    assert!(done.status.success(), "idgen {command}: {done:?}");
+    let done = idgen(&command.replace('\'', "")).run();
+    assert!(done.succeeded(), "idgen {command}: {done:?}");
     assert!(
-        run(&format!("node release 7 {scheme} --yes")).status.success(),
+        run(&format!("node release 7 {scheme} --yes")).succeeded(),
         "the record is still there"
     );
 }
@@ -445,13 +436,13 @@ fn node_ids_in_a_held_block_are_not_free() {
     };
     take(5, 0).grant(Ask { from: 0, length: 1 }).unwrap();
     let _hold = take(4, 2);
-    let listed = String::from_utf8(in_folder(folder.path(), "node list").stdout).unwrap();
+    let listed = in_folder(folder.path(), "node list").stdout;
     assert!(listed.contains("      5  see 4..=7 "), "{listed}");
-    let shown = String::from_utf8(in_folder(folder.path(), "node show 5").stdout).unwrap();
+    let shown = in_folder(folder.path(), "node show 5").stdout;
     let holder = format!("  holder       process {}, as 4..=7\n", std::process::id());
     assert!(shown.starts_with(&format!("  node id      5\n{holder}")), "{shown}");
     let shown = in_folder(folder.path(), "node list --json").stdout;
-    let shown: Value = serde_json::from_slice(&shown).unwrap();
+    let shown: Value = serde_json::from_str(&shown).unwrap();
     assert_eq!((&shown[1]["held"], &shown[1]["held_as"][1]), (&true.into(), &7.into()));
     // The block 4..=7 is listed, but `written` is null: its record is only written when its holder
     // first reserves ticks.
@@ -469,7 +460,7 @@ fn each_custom_layout_has_its_own_namespace() {
             folder.path(),
             &format!("generate --layout {layout} --epoch 2024-01-01 --max-wait 10s"),
         );
-        assert!(made.status.success(), "{layout}: {}", String::from_utf8_lossy(&made.stderr));
+        assert!(made.succeeded(), "{layout}: {}", made.stderr);
     }
     let names: HashSet<_> = std::fs::read_dir(folder.path())
         .unwrap()

@@ -1,6 +1,8 @@
 //! Inputs that are modelled on public reports and exports.
 
 use crate::input::expect;
+#[cfg(target_os = "linux")]
+use crate::program::Run;
 
 const A: u64 = 1_724_551_110_456_397_824;
 const B: u64 = 1_724_584_325_149_773_825;
@@ -206,7 +208,7 @@ fn a_window_above_the_memory_limit_is_refused() {
     for file in [&zstd[..], xz] {
         expect("verify", file, 0, "distinct    1");
         let mut shell = crate::program::shell("ulimit -d 100000; exec \"$0\" verify");
-        let refusal = shell.write_stdin(file).assert().code(1);
-        assert!(String::from_utf8_lossy(&refusal.get_output().stderr).contains("memory limit"));
+        let refusal = shell.write_stdin(file).run().exits(1);
+        assert!(refusal.stderr.contains("memory limit"));
     }
 }

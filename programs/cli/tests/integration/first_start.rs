@@ -3,7 +3,7 @@
 use std::collections::HashSet;
 use std::process::{Command, Stdio};
 
-use crate::program;
+use crate::program::{self, Ended, Run};
 
 fn idgen(arguments: &str) -> Command {
     let mut command = program::process();
@@ -22,22 +22,22 @@ fn the_first_node_id_of_a_new_folder_is_random() {
         command.stdout(Stdio::piped()).stderr(Stdio::null()).spawn().unwrap()
     });
     let node = |id: &str| id.trim().parse::<u64>().unwrap() >> 12 & 1_023;
-    let outputs = started.map(|child| child.wait_with_output().unwrap().stdout);
-    let nodes = outputs.map(|ids| node(&String::from_utf8(ids).unwrap()));
+    let outputs = started.map(|child| Ended::wait_for(child).stdout);
+    let nodes = outputs.map(|ids| node(&ids));
     assert!(HashSet::from(nodes).len() > 1, "all five folders began with {nodes:?}");
 }
 
 #[test]
 fn only_the_first_start_prints_notes() {
     let folder = tempfile::tempdir().unwrap();
-    let run = || idgen("generate").env("IDGEN_STATE", folder.path()).output().unwrap();
+    let run = || idgen("generate").env("IDGEN_STATE", folder.path()).run();
     let (first, second) = (run(), run());
     let [first_id, second_id] = [&first, &second].map(|output| {
-        let text = std::str::from_utf8(&output.stdout).unwrap();
-        text.strip_suffix('\n').unwrap().parse::<u64>().unwrap() // the output is only the id
+        // The output is only the id.
+        output.stdout.strip_suffix('\n').unwrap().parse::<u64>().unwrap()
     });
     let node = first_id >> 12 & 1_023;
-    let notes = String::from_utf8(first.stderr).unwrap();
+    let notes = first.stderr;
     let unique = format!("node id {node} is unique within {} only; ", folder.path().display());
     assert!(notes.contains(&unique) && notes.contains("need a --node each"), "{notes}");
     // The second run normally gets the same node id. But if the ticks that the first run reserved
@@ -60,20 +60,18 @@ fn without_a_writable_home_the_error_suggests_alternatives() {
     let run = |arguments: &str, home: Option<&std::path::Path>| {
         let mut command = idgen(arguments);
         command.env_remove("IDGEN_STATE").env_remove("HOME");
-        let output = command.envs(home.map(|home| ("HOME", home))).output().unwrap();
-        (output.status.code(), String::from_utf8(output.stderr).unwrap())
+        command.envs(home.map(|home| ("HOME", home))).run()
     };
     let alternative = ", or use --node N --stateless to work without one\n";
     for (home, code) in [(None, 2), (Some(file.path()), 1)] {
-        let (ended, message) = run("generate", home);
-        assert_eq!(ended, Some(code), "{message}");
+        let message = run("generate", home).exits(code).stderr;
         assert!(
             message.contains("; give --state DIR") && message.ends_with(alternative),
             "{message}"
         );
-        assert_eq!(run("generate --node 7 --stateless", home), (Some(0), String::new()));
+        assert_eq!(run("generate --node 7 --stateless", home).exits(0).stderr, "");
         // `node release` needs a state folder, so its error must not suggest --stateless.
-        let (_, message) = run("node release 7 --yes", home);
+        let message = run("node release 7 --yes", home).stderr;
         assert!(
             message.contains("; give --state DIR") && !message.contains("stateless"),
             "{message}"

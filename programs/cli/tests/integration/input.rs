@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use crate::program;
+use crate::program::{self, Run};
 
 const ID: &str = "1763493252823306247";
 const V4: &str = "550e8400-e29b-41d4-a716-446655440000";
@@ -19,10 +19,10 @@ pub(crate) fn expect(arguments: &str, input: impl AsRef<[u8]>, code: i32, part: 
     fs::write(folder.path().join("in"), &input).unwrap();
     let mut command = program::command();
     command.current_dir(&folder).env("IDGEN_STATE", folder.path()).env("COLUMNS", "1000");
-    let output = command.args(arguments.split(' ')).write_stdin(input.as_ref()).output().unwrap();
+    let output = command.args(arguments.split(' ')).write_stdin(input.as_ref()).run();
     let page = fs::read(folder.path().join("out.html")).unwrap_or_default();
-    let text = String::from_utf8([output.stdout, output.stderr, page].concat()).unwrap();
-    assert!(output.status.code() == Some(code) && text.contains(part), "{arguments}: {text:.2000}");
+    let text = output.text() + &String::from_utf8(page).unwrap();
+    assert!(output.code == code && text.contains(part), "{arguments}: {text:.2000}");
     text
 }
 

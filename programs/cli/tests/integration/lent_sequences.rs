@@ -7,7 +7,7 @@ use std::process::{Child, Command, Stdio};
 use serde_json::Value;
 use tempfile::{TempDir, tempdir};
 
-use crate::program;
+use crate::program::{self, Run};
 
 const SHOP: &str = "the-secret-of-the-shop";
 const OPERATOR: &str = "the-secret-of-the-operator";
@@ -38,9 +38,8 @@ impl Server {
     fn sequence(&self, token: &str, line: &str, code: i32) -> String {
         let mut command = idgen(&self.folder, &format!("sequence {line}"));
         command.env("IDGEN_STORE", &self.address).env("IDGEN_TOKEN", token);
-        let output = command.output().unwrap();
-        assert_eq!(output.status.code(), Some(code), "{line}: {output:?}");
-        String::from_utf8(if code == 0 { output.stdout } else { output.stderr }).unwrap()
+        let output = command.run().exits(code);
+        if code == 0 { output.stdout } else { output.stderr }
     }
 }
 

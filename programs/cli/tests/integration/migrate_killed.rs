@@ -8,7 +8,7 @@ use idgen::clock::{Clock as _, SystemClock};
 use idgen_migrate::session::{Session, Value};
 use idgen_testkit::SplitMix64;
 
-use crate::program;
+use crate::program::{self, Ended, Run};
 
 /// Number of rows in the table `people`. Each person has one row in `posts`.
 const PEOPLE: u64 = 3_000;
@@ -98,8 +98,7 @@ fn run_with_kills(database: &str, seed: u64) -> u64 {
         match ends_within(&mut child, timeout) {
             Some(true) => return kills,
             Some(false) => {
-                let errors_text = child.wait_with_output().unwrap().stderr;
-                let errors_text = String::from_utf8_lossy(&errors_text);
+                let errors_text = Ended::wait_for(child).stderr;
                 // This error means that the migration is complete: the previous process finished
                 // the last step, but was killed before it could exit.
                 if errors_text.contains("is at contracted, the last phase") {
@@ -136,13 +135,10 @@ async fn migrated_rows(address: &str) -> Vec<Vec<Value>> {
 fn assert_kills_do_not_change_the_result(databases: [&str; 2]) {
     for database in databases {
         block_on(fill(database));
-        let started =
-            migrate(database, &["start", "people", "--to", "snowflake"]).output().unwrap();
-        assert!(started.status.success(), "{}", String::from_utf8_lossy(&started.stderr));
+        migrate(database, &["start", "people", "--to", "snowflake"]).run().exits(0);
     }
     let [disturbed, undisturbed] = databases;
-    let ended = advance(undisturbed).wait_with_output().unwrap();
-    assert!(ended.status.success(), "{}", String::from_utf8_lossy(&ended.stderr));
+    Ended::wait_for(advance(undisturbed)).exits(0);
     let kills = run_with_kills(disturbed, 7);
     println!("killed {kills} times");
     assert!(kills > 10, "killed only {kills} times");

@@ -8,14 +8,11 @@ use idgen::lease::{Ask, FileStore, Hold, Realm, Store, Wanted};
 use idgen::snowflake::{Snowflake, Twitter};
 use idgen::{Name, Scheme};
 
-use crate::program;
+use crate::program::{self, Ended, Run};
 
 /// Runs the command on this state folder. Returns whether it succeeded, and its standard error.
-fn run(folder: &Path, arguments: &str) -> (bool, String) {
-    let mut command = program::command();
-    command.env("IDGEN_STATE", folder);
-    let output = command.args(arguments.split(' ')).output().unwrap();
-    (output.status.success(), String::from_utf8(output.stderr).unwrap())
+fn run(folder: &Path, arguments: &str) -> Ended {
+    program::command().env("IDGEN_STATE", folder).args(arguments.split(' ')).run()
 }
 
 /// Holds node id 7, with one recorded window.
@@ -40,10 +37,11 @@ fn flags_that_spell_out_a_scheme_share_its_node_ids() {
         "twitter --epoch 2020-01-01",
         "--epoch 1288834974657",
     ] {
-        let (is_done, errors) = run(folder.path(), &format!("generate --node 7 {flags}"));
-        assert!(!is_done && errors.contains("node id 7"), "{flags}: {errors}");
+        let Ended { code, stderr: errors, .. } =
+            run(folder.path(), &format!("generate --node 7 {flags}"));
+        assert!(code != 0 && errors.contains("node id 7"), "{flags}: {errors}");
     }
-    assert!(run(folder.path(), "node show 7 --epoch 2020-01-01").0);
+    assert!(run(folder.path(), "node show 7 --epoch 2020-01-01").succeeded());
     assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 2);
 }
 
@@ -52,10 +50,11 @@ fn records_under_a_fingerprint_stay_in_use() {
     let folder = tempfile::tempdir().unwrap();
     let earlier = Realm::by_layout(Scheme::of::<Snowflake>());
     let _held = hold(folder.path(), earlier);
-    let (is_done, errors) = run(folder.path(), "generate --node 7 --epoch 2020-01-01");
-    assert!(!is_done && errors.contains("these flags mean snowflake"), "{errors}");
-    let (is_done, errors) = run(folder.path(), "generate");
-    assert!(is_done && errors.contains(earlier.namespace().as_str()), "{errors}");
+    let Ended { code, stderr: errors, .. } =
+        run(folder.path(), "generate --node 7 --epoch 2020-01-01");
+    assert!(code != 0 && errors.contains("these flags mean snowflake"), "{errors}");
+    let Ended { code, stderr: errors, .. } = run(folder.path(), "generate");
+    assert!(code == 0 && errors.contains(earlier.namespace().as_str()), "{errors}");
 }
 
 /// Earlier versions read a node id's record only if it has the same names as the namespace's.
@@ -64,8 +63,8 @@ fn a_namespace_accepts_other_names_and_keeps_its_own() {
     let folder = tempfile::tempdir().unwrap();
     drop(hold(folder.path(), Realm::of(Scheme::of::<Snowflake>()).named(Name::new("orders"))));
     let generate = "generate --node 8 --namespace orders --layout 41:10:12 --epoch";
-    let (is_done, errors) = run(folder.path(), &format!("{generate} 2020-01-01"));
-    assert!(is_done, "{errors}");
+    let Ended { code, stderr: errors, .. } = run(folder.path(), &format!("{generate} 2020-01-01"));
+    assert_eq!(code, 0, "{errors}");
     let files = fs::read_dir(folder.path().join("orders")).unwrap().map(|it| it.unwrap().path());
     let records: Vec<_> =
         files.filter(|it| it.extension().is_some_and(|it| it == "json")).collect();
@@ -74,7 +73,7 @@ fn a_namespace_accepts_other_names_and_keeps_its_own() {
         let text = fs::read_to_string(record).unwrap();
         assert!(text.contains("snowflake") && text.contains("datacenter"), "{text}");
     }
-    assert!(!run(folder.path(), &format!("{generate} 2020-01-02")).0);
+    assert!(!run(folder.path(), &format!("{generate} 2020-01-02")).succeeded());
 }
 
 #[test]
@@ -93,9 +92,10 @@ fn only_namespaces_that_may_overlap_by_mistake_get_a_warning() {
         for (first, second, is_warned) in cases {
             scope.spawn(move || {
                 let folder = tempfile::tempdir().unwrap();
-                assert!(run(folder.path(), &format!("generate {first}")).0);
-                let (is_done, errors) = run(folder.path(), &format!("generate {second}"));
-                assert!(is_done, "{errors}");
+                assert!(run(folder.path(), &format!("generate {first}")).succeeded());
+                let Ended { code, stderr: errors, .. } =
+                    run(folder.path(), &format!("generate {second}"));
+                assert_eq!(code, 0, "{errors}");
                 assert_eq!(errors.contains("can be equal"), is_warned, "{second}: {errors}");
             });
         }

@@ -17,7 +17,7 @@ use idgen_testkit::SplitMix64;
 use serde_json::Value;
 use tempfile::TempDir;
 
-use crate::program;
+use crate::program::{self, Run};
 use crate::skew::{self, Skew};
 
 /// How many processes run at the same time while they are killed and restarted.
@@ -85,10 +85,10 @@ impl Generator {
 fn verified(files: &[PathBuf], folder: &Path) -> Value {
     let mut command = program::process();
     command.args(["verify", "--scheme", "snowflake", "--ordered", "--list", "100", "--json"]);
-    let output = command.arg("--temp").arg(folder).args(files).output().unwrap();
-    let report: Value = serde_json::from_slice(&output.stdout)
-        .unwrap_or_else(|_| panic!("{}", String::from_utf8_lossy(&output.stderr)));
-    assert_eq!(output.status.code(), Some(0), "{report:#}");
+    let output = command.arg("--temp").arg(folder).args(files).run();
+    let report: Value =
+        serde_json::from_str(&output.stdout).unwrap_or_else(|_| panic!("{}", output.stderr));
+    assert_eq!(output.code, 0, "{report:#}");
     assert_eq!(report["duplicates"]["ids"], 0, "{report:#}");
     report
 }

@@ -4,28 +4,24 @@ use std::fs;
 
 use tempfile::{TempDir, tempdir};
 
-use crate::program;
+use crate::program::{self, Ended, Run};
 
 const ID: &str = "1541815603606036480";
 
 /// Runs a command line in a folder of its own, and returns its output and its messages.
 #[track_caller]
-fn run(folder: &TempDir, line: &str, code: i32) -> (String, String) {
+fn run(folder: &TempDir, line: &str, code: i32) -> Ended {
     let mut command = program::process();
     command.current_dir(folder).env("IDGEN_STATE", folder.path().join("state"));
     command.env("IDGEN_PUBLIC_KEYS", "07".repeat(32));
-    let output =
-        command.args(line.split_whitespace().map(|it| it.trim_matches('\''))).output().unwrap();
-    let [shown, errors] = [output.stdout, output.stderr].map(|it| String::from_utf8(it).unwrap());
-    assert_eq!(output.status.code(), Some(code), "{line}: {errors}");
-    (shown, errors)
+    command.args(line.split_whitespace().map(|it| it.trim_matches('\''))).run().exits(code)
 }
 
 /// Runs each command that a message prints, and returns their output.
 #[track_caller]
 fn follow(folder: &TempDir, message: &str) -> String {
     let commands = message.split('`').filter_map(|part| part.strip_prefix("idgen "));
-    let outputs: Vec<_> = commands.map(|line| run(folder, line, 0).0).collect();
+    let outputs: Vec<_> = commands.map(|line| run(folder, line, 0).stdout).collect();
     assert!(!outputs.is_empty(), "no advice in: {message}");
     outputs.concat()
 }
@@ -34,10 +30,10 @@ fn follow(folder: &TempDir, message: &str) -> String {
 fn an_id_in_the_wrong_place_gets_the_right_command() {
     let folder = tempdir().unwrap();
     for (command, code) in [("validate", 1), ("verify", 1), ("show", 2), ("", 2)] {
-        let advice = run(&folder, &format!("{command} {ID}"), code).1;
+        let advice = run(&folder, &format!("{command} {ID}"), code).stderr;
         assert!(follow(&folder, &advice).contains("2022-06-28T16:07:40.105Z"));
     }
-    assert!(!run(&folder, "verify ids-2024-01.txt", 1).1.contains("inspect"));
+    assert!(!run(&folder, "verify ids-2024-01.txt", 1).stderr.contains("inspect"));
 }
 
 #[test]
@@ -57,9 +53,9 @@ fn a_synonym_from_another_tool_works() {
         ),
         ("version".into(), "--version".into()),
     ] {
-        assert_eq!(run(&folder, &theirs, 0), run(&folder, &ours, 0));
+        assert_eq!(run(&folder, &theirs, 0).streams(), run(&folder, &ours, 0).streams());
     }
-    let ids = run(&folder, "new uuid -C 3 --format hex", 0).0;
+    let ids = run(&folder, "new uuid -C 3 --format hex", 0).stdout;
     assert_eq!(ids.lines().map(str::len).collect::<Vec<_>>(), [32; 3]);
 }
 
@@ -99,7 +95,7 @@ fn other_words_of_other_tools_get_the_command_that_does_the_job() {
         ("nanoid --size 10", "generate uuid-v4 --form base62"),
         ("ksuid", "generate ulid"),
     ] {
-        let advice = run(&folder, theirs, 2).1;
+        let advice = run(&folder, theirs, 2).stderr;
         assert!(advice.contains(&format!("`idgen {ours}`")), "{theirs}: {advice}");
         assert!(!follow(&folder, &advice).is_empty());
     }
@@ -108,7 +104,7 @@ fn other_words_of_other_tools_get_the_command_that_does_the_job() {
 #[cfg(feature = "serve")]
 #[test]
 fn a_port_gets_the_flag_for_an_address() {
-    let advice = run(&tempdir().unwrap(), "serve --port 8080", 2).1;
+    let advice = run(&tempdir().unwrap(), "serve --port 8080", 2).stderr;
     assert!(advice.contains("`idgen serve --listen 127.0.0.1:8080`"), "{advice}");
 }
 
@@ -126,7 +122,7 @@ fn a_word_that_has_no_command_gets_a_reason() {
         ("generate --format csv", "--json"),
         ("generate uuid --seed 1", "no seed"),
     ] {
-        let advice = run(&folder, theirs, 2).1;
+        let advice = run(&folder, theirs, 2).stderr;
         assert!(advice.contains(reason) && !advice.contains("run `"), "{theirs}: {advice}");
     }
 }
@@ -143,25 +139,26 @@ fn every_command_that_reads_rows_takes_files() {
         ("name v5 --namespace dns --column id", 0),
         ("generate ulid --times --column at", 1),
     ] {
-        let (once, errors) = run(&folder, &format!("{command} a.csv"), code);
+        let Ended { stdout: once, stderr: errors, .. } =
+            run(&folder, &format!("{command} a.csv"), code);
         assert_eq!(errors.contains("line 3 of a.csv"), code == 1, "{errors}");
-        let twice = run(&folder, &format!("{command} --input a.csv a.csv"), code).0;
+        let twice = run(&folder, &format!("{command} --input a.csv a.csv"), code).stdout;
         assert!(!once.is_empty() && twice.len() == 2 * once.len(), "{command}: {twice}");
     }
     // A file, an id and a name keep their meaning, although they look like a scheme or a file.
-    assert!(run(&folder, "verify ulid", 0).0.starts_with("1 "));
+    assert!(run(&folder, "verify ulid", 0).stdout.starts_with("1 "));
     fs::write(folder.path().join(ID), "").unwrap();
-    assert_eq!(run(&folder, &format!("convert twitter decimal {ID}"), 0).0.trim(), ID);
-    let (id, note) = run(&folder, "name uuid-v3 a.csv", 0);
+    assert_eq!(run(&folder, &format!("convert twitter decimal {ID}"), 0).stdout.trim(), ID);
+    let Ended { stdout: id, stderr: note, .. } = run(&folder, "name uuid-v3 a.csv", 0);
     assert!(id.lines().count() == 1 && note.contains("--input"), "{note}");
 }
 
 #[test]
 fn a_first_run_prints_one_note() {
     let folder = tempdir().unwrap();
-    let first = run(&folder, "generate", 0).1;
+    let first = run(&folder, "generate", 0).stderr;
     assert!(first.lines().count() == 1 && first.contains("is unique within"), "{first}");
-    let other = run(&folder, "generate --scheme sonyflake", 0).1;
+    let other = run(&folder, "generate --scheme sonyflake", 0).stderr;
     assert!(other.lines().count() <= 1 && !other.contains("is unique within"), "{other}");
 }
 
@@ -170,7 +167,7 @@ fn each_summary_fits_a_screen_and_long_help_has_groups() {
     let folder = tempdir().unwrap();
     let mut open = vec![String::new()];
     while let Some(command) = open.pop() {
-        let help = run(&folder, &format!("{command} --help"), 0).0;
+        let help = run(&folder, &format!("{command} --help"), 0).stdout;
         for section in help.split("\n\n") {
             let names =
                 section.lines().filter_map(|line| line.strip_prefix("  ")?.split(' ').next());
@@ -182,7 +179,7 @@ fn each_summary_fits_a_screen_and_long_help_has_groups() {
         }
         // A build without the server leaves its help to the other program.
         open.retain(|command| cfg!(feature = "serve") || command != " serve");
-        let summary = run(&folder, &format!("{command} -h"), 0).0;
+        let summary = run(&folder, &format!("{command} -h"), 0).stdout;
         assert!(summary.lines().count() < 24, "{summary}");
     }
 }
@@ -190,13 +187,15 @@ fn each_summary_fits_a_screen_and_long_help_has_groups() {
 #[test]
 fn inspect_knows_the_guids_of_entity_framework_and_adds_up_its_guess() {
     let folder = tempdir().unwrap();
-    let shown = run(&folder, "inspect 91b7584a-2265-41f5-4000-08db56acb68b", 0).0;
+    let shown = run(&folder, "inspect 91b7584a-2265-41f5-4000-08db56acb68b", 0).stdout;
     assert!(shown.starts_with("entity-framework") && shown.contains("2023-05-17T"), "{shown}");
     // This may be one too, but it is also a valid random UUID.
     assert!(
-        run(&folder, "inspect 91b7584a-2265-41f5-8000-08db56acb68b", 0).0.starts_with("uuid-v4")
+        run(&folder, "inspect 91b7584a-2265-41f5-8000-08db56acb68b", 0)
+            .stdout
+            .starts_with("uuid-v4")
     );
-    let shown = run(&folder, "inspect 1763493252823306242 --now 2026-01-01", 0).0;
+    let shown = run(&folder, "inspect 1763493252823306242 --now 2026-01-01", 0).stdout;
     let (guess, others) = shown.split_once("could also be").unwrap_or((&shown, ""));
     assert!(guess.contains("sum of    twitter") && !others.contains("mybatis-plus"), "{shown}");
 }
@@ -204,9 +203,9 @@ fn inspect_knows_the_guids_of_entity_framework_and_adds_up_its_guess() {
 #[test]
 fn a_gap_is_given_in_days() {
     let folder = tempdir().unwrap();
-    let id = |time| run(&folder, &format!("generate ulid --at {time}"), 0).0;
+    let id = |time| run(&folder, &format!("generate ulid --at {time}"), 0).stdout;
     fs::write(folder.path().join("ids"), id("2024-01-01") + &id("2024-01-16T03:29Z")).unwrap();
-    assert!(run(&folder, "verify ids", 0).0.contains("longest gap 15 days 3 hours after"));
+    assert!(run(&folder, "verify ids", 0).stdout.contains("longest gap 15 days 3 hours after"));
 }
 
 #[test]
@@ -214,33 +213,36 @@ fn a_gap_is_given_in_days() {
 fn the_advice_of_sql_leaves_the_fleet_working() {
     let folder = tempdir().unwrap();
     let generate = |flags: &str| run(&folder, &format!("generate {flags}"), 0);
-    let advice = run(&folder, "sql instagram --node 1341", 0).1;
+    let advice = run(&folder, "sql instagram --node 1341", 0).stderr;
     assert!(follow(&folder, &advice).contains("grants nodes=0-1340 from now on"), "{advice}");
     generate("snowflake");
-    assert!(run(&folder, "generate instagram --node 1341", 1).1.contains("1340"));
+    assert!(run(&folder, "generate instagram --node 1341", 1).stderr.contains("1340"));
 
-    let setup = run(&folder, "store setup sqlite:ids.db?mode=rwc&window=1s --no-reserve", 0).0;
+    let setup = run(&folder, "store setup sqlite:ids.db?mode=rwc&window=1s --no-reserve", 0).stdout;
     let store = setup.trim().strip_prefix("IDGEN_STORE=").unwrap();
     generate(&format!("mastodon {store}"));
     // Any range without node id 0 would stop mastodon.
-    let advice = run(&folder, &format!("sql instagram --node 0 {store}"), 0).1;
+    let advice = run(&folder, &format!("sql instagram --node 0 {store}"), 0).stderr;
     assert!(
         advice.contains("the greatest node ids") && !advice.contains("store range"),
         "{advice}"
     );
-    assert!(run(&folder, &format!("sql instagram --node 7 {store}"), 0).1.contains("range 0-6 "));
-    assert!(run(&folder, "sql instagram --node 1341 --state state", 0).1.is_empty());
+    assert!(
+        run(&folder, &format!("sql instagram --node 7 {store}"), 0).stderr.contains("range 0-6 ")
+    );
+    assert!(run(&folder, "sql instagram --node 1341 --state state", 0).stderr.is_empty());
 }
 
 #[test]
 #[cfg(feature = "stores")]
 fn a_store_is_checked_by_its_address_and_numbers_come_as_json() {
     let folder = tempdir().unwrap();
-    let setup = run(&folder, "store setup sqlite:ids.db?mode=rwc", 0).0;
+    let setup = run(&folder, "store setup sqlite:ids.db?mode=rwc", 0).stdout;
     let store = setup.trim().strip_prefix("IDGEN_STORE=").unwrap();
-    assert!(run(&folder, &format!("store check {store}"), 0).0.contains("no fault"));
-    follow(&folder, &run(&folder, &format!("sequence list {store}"), 0).1);
-    let (numbers, notes) = run(&folder, &format!("sequence next NAME --json {store}"), 0);
+    assert!(run(&folder, &format!("store check {store}"), 0).stdout.contains("no fault"));
+    follow(&folder, &run(&folder, &format!("sequence list {store}"), 0).stderr);
+    let Ended { stdout: numbers, stderr: notes, .. } =
+        run(&folder, &format!("sequence next NAME --json {store}"), 0);
     let number: serde_json::Value = numbers.parse().unwrap();
     assert_eq!((number, &*notes), (serde_json::json!({ "sequence": "NAME", "id": "1" }), ""));
 }
@@ -252,14 +254,16 @@ const OWN: &str =
 fn an_own_scheme_is_converted_and_encrypted() {
     let folder = tempdir().unwrap();
     fs::write(folder.path().join("own.toml"), OWN).unwrap();
-    let shown = |line: &str| run(&folder, line, 0).0;
+    let shown = |line: &str| run(&folder, line, 0).stdout;
     let uuid = shown(&format!("convert custom uuid-v8 {ID} --config own.toml"));
     assert_eq!(uuid, shown(&format!("convert twitter uuid-v8 {ID} --namespace orders")));
     assert_eq!(shown(&format!("convert uuid-v8 custom {uuid} --config own.toml")).trim(), ID);
     let layout = "--layout 41:8:14 --epoch 2023-01-01";
     assert_eq!(shown(&format!("convert custom hex 255 {layout}")), "00000000000000ff\n");
-    assert!(run(&folder, "convert custom hex 255", 2).1.contains("--config or --layout"));
-    assert!(run(&folder, &format!("convert twitter hex 1 {layout}"), 2).1.contains("write custom"));
+    assert!(run(&folder, "convert custom hex 255", 2).stderr.contains("--config or --layout"));
+    assert!(
+        run(&folder, &format!("convert twitter hex 1 {layout}"), 2).stderr.contains("write custom")
+    );
     let public = shown(&format!("public encode order {ID} --config own.toml"));
     assert_eq!(public, shown(&format!("public encode order {ID} --scheme own.toml")));
     assert_eq!(shown(&format!("public decode order {public} {layout}")).trim(), ID);
@@ -276,10 +280,10 @@ fn an_own_scheme_reaches_the_workers_of_a_torture() {
     ] {
         let line =
             format!("torture {flags} --seconds 1 --processes 1 --seed 1 --keep {name} --json");
-        assert!(run(&folder, &line, 0).0.contains(&format!("\"{name}\"")));
+        assert!(run(&folder, &line, 0).stdout.contains(&format!("\"{name}\"")));
         // The ids have about the present time only if the workers had the same scheme. The torture
         // sets a worker's clock wrong by up to an hour.
-        let now = run(&folder, &format!("range {flags} --at now --json"), 0).0;
+        let now = run(&folder, &format!("range {flags} --at now --json"), 0).stdout;
         let now: serde_json::Value = now.parse().unwrap();
         let now: u64 = now["first"]["id"].as_str().unwrap().parse().unwrap();
         let two_hours = 7_200_000 << 22; // in both layouts
@@ -294,9 +298,10 @@ fn an_own_scheme_reaches_the_workers_of_a_torture() {
 #[test]
 fn the_advice_of_plan_and_range_can_be_followed() {
     let folder = tempdir().unwrap();
-    assert!(follow(&folder, &run(&folder, "plan", 2).1).contains("idgen generate"));
+    assert!(follow(&folder, &run(&folder, "plan", 2).stderr).contains("idgen generate"));
     let flags = "--at 2024-01-01";
-    let advice = run(&folder, &format!("range shortcode {flags} --sql id --column-type text"), 2).1;
+    let advice =
+        run(&folder, &format!("range shortcode {flags} --sql id --column-type text"), 2).stderr;
     run(&folder, &format!("{} {flags}", advice.split('`').nth(1).unwrap().replace("idgen", "")), 0);
 }
 
@@ -305,14 +310,14 @@ fn the_advice_of_plan_and_range_can_be_followed() {
 fn the_advice_of_a_new_store_keeps_numbers_and_ids_going() {
     let folder = tempdir().unwrap();
     run(&folder, "sequence create orders --first 500", 0);
-    let advice = run(&folder, "store init sqlite:ids.db?mode=rwc", 0).1;
+    let advice = run(&folder, "store init sqlite:ids.db?mode=rwc", 0).stderr;
     // The third command is for a server that has lost its data.
     let steps: Vec<_> = advice.lines().filter(|line| !line.contains("store recover")).collect();
     assert!(advice.contains("store reserve 1h") && advice.contains("store move"), "{advice}");
     let shown = follow(&folder, &steps.concat());
     let store = shown.rsplit("IDGEN_STORE=").next().unwrap().lines().next().unwrap();
     run(&folder, &format!("generate {store}"), 0);
-    let number = run(&folder, &format!("sequence next orders {store}"), 0).0;
+    let number = run(&folder, &format!("sequence next orders {store}"), 0).stdout;
     assert!(number.trim().parse::<u64>().unwrap() >= 500, "{number}");
 }
 
@@ -320,26 +325,28 @@ fn the_advice_of_a_new_store_keeps_numbers_and_ids_going() {
 #[cfg(feature = "stores")]
 fn the_advice_of_a_reserve_widens_the_range_of_its_own_store() {
     let folder = tempdir().unwrap();
-    let setup = run(&folder, "store setup sqlite:ids.db?mode=rwc --no-reserve", 0).0;
+    let setup = run(&folder, "store setup sqlite:ids.db?mode=rwc --no-reserve", 0).stdout;
     let store = setup.trim().strip_prefix("IDGEN_STORE=").unwrap().trim_matches('\'');
     run(&folder, &format!("fleet propose --nodes 0-99 --in 30d {store}"), 0);
-    let advice = run(&folder, &format!("store reserve 1h {store}"), 0).1;
+    let advice = run(&folder, &format!("store reserve 1h {store}"), 0).stderr;
     // The first change has not begun, so the store refuses this one, and advises an abort.
     let widen = advice.split('`').nth(1).unwrap().strip_prefix("idgen ").unwrap();
-    follow(&folder, &run(&folder, widen, 1).1);
+    follow(&folder, &run(&folder, widen, 1).stderr);
     let store = widen.rsplit(' ').next().unwrap();
-    assert!(!run(&folder, &format!("store check {store}"), 0).0.contains("none of the reserve"));
+    assert!(
+        !run(&folder, &format!("store check {store}"), 0).stdout.contains("none of the reserve")
+    );
 }
 
 #[test]
 #[cfg(feature = "stores")]
 fn the_advice_for_a_missing_file_and_a_missing_sequence_creates_them() {
     let folder = tempdir().unwrap();
-    let advice = run(&folder, "generate sqlite:ids.db", 1).1;
+    let advice = run(&folder, "generate sqlite:ids.db", 1).stderr;
     assert!(advice.contains("`idgen store setup` creates"), "{advice}");
-    let setup = run(&folder, "store setup sqlite:ids.db", 0).0;
+    let setup = run(&folder, "store setup sqlite:ids.db", 0).stdout;
     let store = setup.trim().strip_prefix("IDGEN_STORE=").unwrap();
     let next = format!("sequence next orders {store}");
-    follow(&folder, &run(&folder, &next, 1).1);
-    assert_eq!(run(&folder, &next, 0).0, "1\n");
+    follow(&folder, &run(&folder, &next, 1).stderr);
+    assert_eq!(run(&folder, &next, 0).stdout, "1\n");
 }

@@ -3,21 +3,18 @@
 use idgen::clock::{Clock, SystemClock};
 use serde_json::Value;
 
-use crate::program;
+use crate::program::{self, Ended, Run};
 
 /// Consecutive results of `NewV6` in Go's google/uuid 1.6.0, with a pause of 20 µs.
 const GOOGLE: &str = include_str!("google-uuid-v6.txt");
 
 /// Runs the command in this folder. Returns its standard output and standard error.
 #[track_caller]
-fn idgen(folder: &tempfile::TempDir, line: &str, input: &str, code: i32) -> (String, String) {
+fn idgen(folder: &tempfile::TempDir, line: &str, input: &str, code: i32) -> Ended {
     let mut command = program::command();
     command.current_dir(folder).env("IDGEN_STATE", folder.path().join("state"));
     command.env("COLUMNS", "400");
-    let output = command.args(line.split_whitespace()).write_stdin(input).output().unwrap();
-    let [out, err] = [output.stdout, output.stderr].map(|it| String::from_utf8(it).unwrap());
-    assert_eq!(output.status.code(), Some(code), "{line}: {out}{err}");
-    (out, err)
+    command.args(line.split_whitespace()).write_stdin(input).run().exits(code)
 }
 
 fn json(text: &str) -> Value {
@@ -37,11 +34,12 @@ fn the_nanosecond_layout_works_with_flags_and_in_files() {
         let before = SystemClock.wall();
         // Without a lease, and then with two leases, one after the other.
         let run = |how| idgen(&folder, &format!("generate {scheme} -n 9000 --node 7 {how}"), "", 0);
-        let ids = ["--stateless", "", ""].map(|how| run(how).0).concat();
+        let ids = ["--stateless", "", ""].map(|how| run(how).stdout).concat();
         idgen(&folder, &format!("verify {flags}"), &ids, 0);
         assert_eq!(ids.lines().count(), 27_000);
         let second = ids.lines().nth(1).unwrap();
-        let found = json(&idgen(&folder, &format!("inspect --json {flags} {second}"), "", 0).0);
+        let found =
+            json(&idgen(&folder, &format!("inspect --json {flags} {second}"), "", 0).stdout);
         assert_eq!(
             (&found["fields"]["node"], &found["fields"]["sequence"]),
             (&7.into(), &1.into())
@@ -75,18 +73,18 @@ fn an_unrounded_sonyflake_epoch_gets_a_note_and_keeps_its_meaning() {
         "generate -n 0 --config sony.toml",
         &inspect,
     ] {
-        assert!(run(line).1.contains("2024-04-21T10:11:12Z"), "{line}");
+        assert!(run(line).stderr.contains("2024-04-21T10:11:12Z"), "{line}");
     }
-    assert_eq!(json(&run(&inspect).0)["time"], "2024-04-21T10:11:13.847Z");
-    assert_eq!(run("generate -n 0 sonyflake-v2 --epoch 2024-04-21T10:11:12Z --tick 1s").1, "");
-    assert_eq!(run(&format!("generate -n 0 snowflake {flags}")).1, "");
+    assert_eq!(json(&run(&inspect).stdout)["time"], "2024-04-21T10:11:13.847Z");
+    assert_eq!(run("generate -n 0 sonyflake-v2 --epoch 2024-04-21T10:11:12Z --tick 1s").stderr, "");
+    assert_eq!(run(&format!("generate -n 0 snowflake {flags}")).stderr, "");
 }
 
 #[test]
 fn inspect_names_the_uuid_v6_of_google() {
     let folder = tempfile::tempdir().unwrap();
     let inspect = |rest: &str| {
-        json(&idgen(&folder, &format!("inspect --json --now 2027-06-01 {rest}"), "", 0).0)
+        json(&idgen(&folder, &format!("inspect --json --now 2027-06-01 {rest}"), "", 0).stdout)
     };
     // The second id is also a valid UUIDv4 in Microsoft's byte order.
     for id in [GOOGLE.lines().next().unwrap(), "01f20399-92d3-6948-bd62-030000000007"] {
@@ -104,7 +102,7 @@ fn inspect_names_the_uuid_v6_of_google() {
 fn verify_blames_google_only_for_its_own_duplicates() {
     let folder = tempfile::tempdir().unwrap();
     let cause = |flags: &str, ids: &str| {
-        let report = json(&idgen(&folder, &format!("verify --json {flags}"), ids, 1).0);
+        let report = json(&idgen(&folder, &format!("verify --json {flags}"), ids, 1).stdout);
         assert_eq!(report["causes"].as_array().unwrap().len(), 1, "{report}");
         report["causes"][0]["cause"].clone()
     };
@@ -129,7 +127,8 @@ fn layouts_with_random_bits_work_with_flags() {
         ("--layout tick=48:sequence=16:random=64 --epoch 2024-01-01", false),
         ("--layout tick=41:node=6:sequence=8:random=8 --epoch 2024-01-01", true),
     ] {
-        let ids = [(); 2].map(|()| idgen(&folder, &format!("generate {flags} -n 900"), "", 0).0);
+        let ids =
+            [(); 2].map(|()| idgen(&folder, &format!("generate {flags} -n 900"), "", 0).stdout);
         assert_eq!(ids.concat().lines().count(), 1_800);
         idgen(&folder, &format!("verify {flags}"), &ids.concat(), 0);
         assert_eq!(folder.path().join("state").exists(), is_leased, "{flags}");

@@ -3,7 +3,7 @@
 use std::collections::HashSet;
 use std::{fs, io};
 
-use crate::program;
+use crate::program::{self, Run};
 
 #[test]
 fn parallel_runs_tear_no_line() {
@@ -14,7 +14,7 @@ fn parallel_runs_tear_no_line() {
         ("\"$0\" generate uuid-v4 -n 20000 >$run; \"$0\" convert uuid hex <$run", 32),
     ] {
         let mut shell = program::shell(&format!("for run in 1 2 3 4; do ({line}) & done; wait"));
-        let text = String::from_utf8(shell.current_dir(&folder).output().unwrap().stdout).unwrap();
+        let text = shell.current_dir(&folder).run().stdout;
         let ids: HashSet<_> = text.lines().filter(|id| id.len() == length).collect();
         assert_eq!(ids.len(), 80_000, "{line}");
     }
@@ -39,7 +39,7 @@ fn a_closed_pipe_leaves_the_exit_code_of_a_verdict() {
         let (_, closed) = io::pipe().unwrap();
         let mut command = program::process();
         command.args(line.split(' ')).current_dir(&folder);
-        assert_eq!(command.output().unwrap().status.code(), Some(code), "{line}");
-        assert_eq!(command.stdout(closed).output().unwrap().status.code(), Some(code), "{line} |");
+        assert_eq!(command.run().code, code, "{line}");
+        assert_eq!(command.stdout(closed).run().code, code, "{line} |");
     }
 }

@@ -1,33 +1,26 @@
 //! `idgen public`.
 
-use assert_cmd::assert::Assert;
+use crate::program::{self, Ended, Run};
 
-use crate::program;
-
-fn public(keys: &str, arguments: &str, input: &str) -> Assert {
+fn public(keys: &str, arguments: &str, input: &str) -> Ended {
     let mut command = program::command();
     command.env("IDGEN_PUBLIC_KEYS", keys).arg("public").args(arguments.split(' '));
-    command.write_stdin(input).assert()
-}
-
-fn printed(done: Assert) -> String {
-    String::from_utf8(done.success().get_output().stdout.clone()).unwrap()
+    command.write_stdin(input).run()
 }
 
 #[test]
 fn a_new_key_converts_a_file_and_back() {
-    let [key, other] = [(); 2].map(|()| printed(public("", "key", "")));
-    let texts = printed(public(&key, "encode order --column id", "item,id\ntea,1\nmilk,2\n"));
-    public(&format!("{other},{key}"), "decode order", &texts).success().stdout("1\n2\n");
-    public(&other, "decode order", &texts).code(1).stdout("\n\n");
+    let [key, other] = [(); 2].map(|()| public("", "key", "").ok());
+    let texts = public(&key, "encode order --column id", "item,id\ntea,1\nmilk,2\n").ok();
+    assert_eq!(public(&format!("{other},{key}"), "decode order", &texts).exits(0).stdout, "1\n2\n");
+    assert_eq!(public(&other, "decode order", &texts).exits(1).stdout, "\n\n");
     let holes = public(&key, "encode order --column id", "item,id\na,1\nb,\nc,x\nd,2\n");
-    holes.code(1).stdout(texts.replacen('\n', "\n\n\n", 1));
-    public("", "encode order 1", "").code(2);
+    assert_eq!(holes.exits(1).stdout, texts.replacen('\n', "\n\n\n", 1));
+    public("", "encode order 1", "").exits(2);
 }
 
 #[test]
 fn errors_name_the_keys_but_never_show_them() {
-    let errors = |done: Assert| String::from_utf8(done.get_output().stderr.clone()).unwrap();
     let key = "5e".repeat(32);
     for (keys, arguments) in [
         (&*key, "encode order --key"),
@@ -37,11 +30,11 @@ fn errors_name_the_keys_but_never_show_them() {
         (&key, "decode order"),
         (&key, "encode"),
     ] {
-        let shown = errors(public(keys, &format!("{arguments} {key}"), "42\n").code(2));
+        let shown = public(keys, &format!("{arguments} {key}"), "42\n").exits(2).stderr;
         assert!(shown.contains("IDGEN_PUBLIC_KEYS") && !shown.contains("5e5e"), "{shown}");
     }
-    let text = printed(public(&key, "encode order 42", ""));
-    let shown = errors(public(&key, "decode user", &text).code(1));
+    let text = public(&key, "encode order 42", "").ok();
+    let shown = public(&key, "decode user", &text).exits(1).stderr;
     assert!(shown.contains("the prefix 'user', the keys in IDGEN_PUBLIC_KEYS"), "{shown}");
 }
 
@@ -53,8 +46,10 @@ fn reference_texts() {
         let [keys, prefix, scheme, id, text] =
             ["keys", "prefix", "scheme", "id", "text"].map(|name| case[name].as_str().unwrap());
         for (verb, from, to) in [("encode", id, text), ("decode", text, id)] {
-            public(keys, &format!("{verb} {prefix} --scheme {scheme}"), from)
-                .stdout(format!("{to}\n"));
+            assert_eq!(
+                public(keys, &format!("{verb} {prefix} --scheme {scheme}"), from).stdout,
+                format!("{to}\n")
+            );
         }
     }
 }
@@ -73,12 +68,12 @@ fn encode_reads_the_notations_that_convert_reads() {
         ("uuid-v7", "017f22e2-79b0-7cc3-98c4-dc0c0c07398f", "017f22e279b07cc398c4dc0c0c07398f"),
     ] {
         let encode = format!("encode order --scheme {scheme}");
-        let expected = printed(public(&key, &encode, plain));
+        let expected = public(&key, &encode, plain).ok();
         for id in notations.split(' ') {
-            assert_eq!(printed(public(&key, &encode, id)), expected, "{id}");
-            assert_eq!(printed(public(&key, &format!("{encode} {id}"), "")), expected, "{id}");
+            assert_eq!(public(&key, &encode, id).ok(), expected, "{id}");
+            assert_eq!(public(&key, &format!("{encode} {id}"), "").ok(), expected, "{id}");
         }
     }
-    let unclear = public(&key, "encode order 0583405129001000", "").code(1);
-    assert!(String::from_utf8_lossy(&unclear.get_output().stderr).contains("may be hex"));
+    let unclear = public(&key, "encode order 0583405129001000", "").exits(1);
+    assert!(unclear.stderr.contains("may be hex"));
 }

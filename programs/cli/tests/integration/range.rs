@@ -7,23 +7,16 @@ use idgen::config::parse_instant;
 use proptest::prelude::*;
 use serde_json::Value;
 
-use crate::program;
+use crate::program::{self, Ended, Run};
 
 /// Exit code, standard output and standard error.
-fn run(arguments: &str) -> (Option<i32>, String, String) {
-    let output = program::command()
-        .args(arguments.split_whitespace())
-        .output()
-        .unwrap_or_else(|error| panic!("{error}"));
-    let [out, err] = [output.stdout, output.stderr].map(|text| String::from_utf8(text).unwrap());
-    (output.status.code(), out, err)
+fn run(arguments: &str) -> Ended {
+    program::command().args(arguments.split_whitespace()).run()
 }
 
 #[track_caller]
 fn stdout(arguments: &str) -> String {
-    let (code, out, err) = run(arguments);
-    assert_eq!(code, Some(0), "{arguments}: {err}");
-    out
+    run(arguments).ok()
 }
 
 /// Tick 367597485448 of the scheme twitter.
@@ -58,12 +51,12 @@ fn at_selects_the_tick_of_a_time() {
     }
     let clause = stdout("range discord --at 2016-04-30T11:18:25.796Z --sql id");
     assert_eq!(clause, "WHERE id >= 175928847298985984 AND id <= 175928847303180287\n");
-    let (code, out, error) = run("range snowflake --at 2010-01-01");
-    assert_eq!((code, out.as_str()), (Some(1), ""));
+    let Ended { code, stdout: out, stderr: error, .. } = run("range snowflake --at 2010-01-01");
+    assert_eq!((code, out.as_str()), (1, ""));
     assert!(error.contains("no snowflake ids for 2010-01-01T00:00:00Z"), "{error}");
-    assert_eq!(run("range lamport --at 2026-01-01").0, Some(2));
-    assert_eq!(run("range snowflake --at 2026-01-01 --to 2026-01-02").0, Some(2));
-    assert_eq!(run("range snowflake --at 2026-01-01 --from 2026-01-02").0, Some(2));
+    assert_eq!(run("range lamport --at 2026-01-01").code, 2);
+    assert_eq!(run("range snowflake --at 2026-01-01 --to 2026-01-02").code, 2);
+    assert_eq!(run("range snowflake --at 2026-01-01 --from 2026-01-02").code, 2);
 }
 
 #[test]
@@ -76,8 +69,8 @@ fn ranges_can_be_typed_ids() {
     let record: Value = serde_json::from_str(&shown).unwrap();
     assert_eq!((&record["prefix"], &record["form"]), (&"order".into(), &"base32".into()));
     assert_eq!(record["first"]["id"], first);
-    let (code, _, error) = run(&format!("range uuid-v7 {TICK} --prefix Order"));
-    assert_eq!(code, Some(2));
+    let Ended { code, stderr: error, .. } = run(&format!("range uuid-v7 {TICK} --prefix Order"));
+    assert_eq!(code, 2);
     assert!(error.contains("--prefix: a prefix has 0 to 63 characters of a-z"), "{error}");
 }
 
@@ -88,7 +81,7 @@ fn a_range_may_end_on_the_last_day_of_the_calendar() {
         assert!(shown.ends_with("\n9223372036854775807\n"), "{to}: {shown}");
     }
     // A time of day needs a time zone.
-    assert_eq!(run("range snowflake --from 2026-01-01T12:00:00 --to 2026-01-02").0, Some(2));
+    assert_eq!(run("range snowflake --from 2026-01-01T12:00:00 --to 2026-01-02").code, 2);
 }
 
 #[test]
@@ -116,23 +109,26 @@ fn sql_literals_match_the_column_type() {
         "WHERE id >= 'order_1asd13xh00000' AND id <= 'order_1asd13xh3zzzz'\n",
     );
     for flag in ["--form base32", "--prefix order"] {
-        let (code, out, error) = run(&format!("range twitter {TICK} --sql id {flag}"));
-        assert_eq!((code, out.as_str()), (Some(2), ""), "{flag}");
+        let Ended { code, stdout: out, stderr: error, .. } =
+            run(&format!("range twitter {TICK} --sql id {flag}"));
+        assert_eq!((code, out.as_str()), (2, ""), "{flag}");
         assert!(error.contains("works only for a text column; add --column-type text"), "{error}");
     }
-    let (code, _, error) = run(&format!("range twitter {TICK} --sql id --column-type text"));
-    assert_eq!(code, Some(2));
+    let Ended { code, stderr: error, .. } =
+        run(&format!("range twitter {TICK} --sql id --column-type text"));
+    assert_eq!(code, 2);
     assert!(error.contains("decimal texts do not sort in the order of the ids"), "{error}");
-    let (code, _, error) = run(&format!("range twitter {TICK} --sql id --column-type uuid"));
-    assert_eq!(code, Some(2));
+    let Ended { code, stderr: error, .. } =
+        run(&format!("range twitter {TICK} --sql id --column-type uuid"));
+    assert_eq!(code, 2);
     assert!(error.contains("twitter ids have 64 bits"), "{error}");
 }
 
 #[test]
 fn only_names_are_accepted_as_columns() {
     for column in ["id;drop", "1d", "a..b", "'id'", "--", "id)"] {
-        let (code, out, _) = run(&format!("range twitter {TICK} --sql={column}"));
-        assert_eq!((code, out), (Some(2), String::new()), "{column}");
+        let Ended { code, stdout: out, .. } = run(&format!("range twitter {TICK} --sql={column}"));
+        assert_eq!((code, out), (2, String::new()), "{column}");
     }
 }
 
@@ -154,12 +150,12 @@ fn wide_ids_are_compared_as_uuids_or_bytes() {
         "WHERE id >= x'00000000000000000000000000000000' \
          AND id <= x'000005265bffffffffffffffffffffff'\n",
     );
-    assert_eq!(run(&format!("{range} --sql id --column-type integer")).0, Some(2));
+    assert_eq!(run(&format!("{range} --sql id --column-type integer")).code, 2);
 }
 
 #[test]
 fn a_guessed_type_of_column_gets_a_note_where_it_may_select_nothing() {
-    let note = |flags: &str| run(&format!("range {flags} --at 2024-05-01 --sql id")).2;
+    let note = |flags: &str| run(&format!("range {flags} --at 2024-05-01 --sql id")).stderr;
     for doubtful in ["uuid-v7 --dialect sqlite", "uuid-v7 --dialect mysql", "ulid"] {
         assert!(note(doubtful).contains("--column-type binary"), "{doubtful}");
     }
@@ -178,8 +174,8 @@ fn generate_makes_ids_for_a_given_time_unless_they_would_repeat() {
         assert_eq!(words.len(), 1_000);
         assert!(words.iter().all(|&it| scheme.time(it).unwrap().as_millis() == 1_704_067_200_000));
     }
-    assert_eq!(run("generate snowflake --at 2024-01-01").0, Some(2));
-    assert_eq!(run("generate ulid --at 1969-01-01").0, Some(1));
+    assert_eq!(run("generate snowflake --at 2024-01-01").code, 2);
+    assert_eq!(run("generate ulid --at 1969-01-01").code, 1);
 }
 
 #[test]
@@ -189,8 +185,8 @@ fn each_row_of_a_table_gets_an_id_with_its_time() {
     let generate = |flags: &str| {
         let line = format!("generate ulid --times --column created {flags}");
         let mut command = program::command();
-        let output = command.args(line.split_whitespace()).write_stdin(table).output().unwrap();
-        [output.stdout, output.stderr].map(|text| String::from_utf8(text).unwrap())
+        let output = command.args(line.split_whitespace()).write_stdin(table).run();
+        [output.stdout, output.stderr]
     };
     let [rows, _] = generate("--zone Europe/Berlin --add-column id");
     let starts: Vec<_> =
@@ -206,20 +202,22 @@ fn each_row_of_a_table_gets_an_id_with_its_time() {
 fn generate_takes_usual_spellings() {
     assert_eq!(stdout("generate ULID -n 1_000").lines().count(), 1_000);
     assert_eq!([&stdout("generate UUIDv7")[14..15], &stdout("generate UUID")[14..15]], ["7", "4"]);
-    assert_eq!(run("generate ulid -n 1,5").0, Some(2));
+    assert_eq!(run("generate ulid -n 1,5").code, 2);
 }
 
 #[test]
 fn impossible_ranges_are_errors() {
-    let (code, out, error) = run("range snowflake --from 2010-01-01 --to 2011-01-01");
-    assert_eq!((code, out.as_str()), (Some(1), ""));
+    let Ended { code, stdout: out, stderr: error, .. } =
+        run("range snowflake --from 2010-01-01 --to 2011-01-01");
+    assert_eq!((code, out.as_str()), (1, ""));
     assert!(error.contains("no snowflake id has a tick that begins between 2010-01-01"), "{error}");
-    let (code, _, error) = run("range snowflake --from 2026-01-02 --to 2026-01-01");
-    assert_eq!(code, Some(2));
+    let Ended { code, stderr: error, .. } =
+        run("range snowflake --from 2026-01-02 --to 2026-01-01");
+    assert_eq!(code, 2);
     assert!(error.contains("before it begins at 2026-01-02T00:00:00Z"), "{error}");
-    assert_eq!(run("range snowflake --from yesterday --to 2026-01-01").0, Some(2));
-    assert_eq!(run("range --from 2026-01-01 --to 2026-01-02").0, Some(2));
-    assert_eq!(run("range snowflake --from 2026-01-01").0, Some(2));
+    assert_eq!(run("range snowflake --from yesterday --to 2026-01-01").code, 2);
+    assert_eq!(run("range --from 2026-01-01 --to 2026-01-02").code, 2);
+    assert_eq!(run("range snowflake --from 2026-01-01").code, 2);
 }
 
 #[test]
@@ -272,8 +270,8 @@ fn ambiguous_times_are_refused_with_advice() {
 fn texts_of_mixed_case_need_a_collation() {
     for form in ["base58", "base62"] {
         let range = format!("range twitter {TICK} --sql id --column-type text --form {form}");
-        let (code, out, error) = run(&range);
-        assert!(code == Some(2) && out.is_empty() && error.contains("--dialect"), "{error}");
+        let Ended { code, stdout: out, stderr: error, .. } = run(&range);
+        assert!(code == 2 && out.is_empty() && error.contains("--dialect"), "{error}");
         for (dialect, name) in
             [("postgres", "\"C\""), ("mysql", "utf8mb4_bin"), ("sqlite", "BINARY")]
         {
@@ -294,7 +292,7 @@ fn quoted_columns_are_written_as_they_are() {
         assert!(clause.starts_with(&format!("WHERE {written} >= ")), "{clause}");
     }
     for column in ["\"a", "\"a\"b", "\"\"", "\"a\\\""] {
-        assert_eq!(run(&format!("range twitter {TICK} --sql {column}")).0, Some(2), "{column}");
+        assert_eq!(run(&format!("range twitter {TICK} --sql {column}")).code, 2, "{column}");
     }
 }
 

@@ -1,20 +1,17 @@
 //! Tests of invalid command lines. They check the error, and that the command recorded no state.
 
 use std::path::Path;
-use std::process::Output;
 
-use crate::program;
+use crate::program::{self, Ended, Run};
 
 /// Runs the command with this state folder.
-fn in_folder(folder: &Path, arguments: &str) -> Output {
+fn in_folder(folder: &Path, arguments: &str) -> Ended {
     let mut command = program::command();
-    command.env("IDGEN_STATE", folder).args(arguments.split_whitespace()).output().unwrap()
+    command.env("IDGEN_STATE", folder).args(arguments.split_whitespace()).run()
 }
 
-/// Exit code and standard error.
-fn failure(arguments: &str) -> (Option<i32>, String) {
-    let output = program::command().args(arguments.split_whitespace()).output().unwrap();
-    (output.status.code(), String::from_utf8_lossy(&output.stderr).into_owned())
+fn run(arguments: &str) -> Ended {
+    program::command().args(arguments.split_whitespace()).run()
 }
 
 #[test]
@@ -33,8 +30,8 @@ fn no_subcommand_makes_an_id_without_its_shard() {
         ("generate sharded --at 2026-01-01", "generate_for"),
         ("sql sharded", "generate_for"),
     ] {
-        let (code, error) = failure(arguments);
-        assert!(code == Some(2) && error.contains(advice), "{arguments}: {error}");
+        let Ended { code, stderr: error, .. } = run(arguments);
+        assert!(code == 2 && error.contains(advice), "{arguments}: {error}");
     }
 }
 
@@ -56,8 +53,8 @@ fn errors_name_the_valid_range() {
         ("generate --stateless", 2, "--node"),
         ("", 2, "Usage"),
     ] {
-        let (found, message) = failure(arguments);
-        assert_eq!(found, Some(code), "{arguments}: {message}");
+        let Ended { code: found, stderr: message, .. } = run(arguments);
+        assert_eq!(found, code, "{arguments}: {message}");
         assert!(message.contains(part), "{arguments}: {message}");
     }
 }
@@ -99,8 +96,8 @@ fn rejected_command_lines_record_nothing() {
         ("uuid-v7 -n 0", 0, ""),
     ] {
         let output = in_folder(&state, &format!("generate {arguments}"));
-        let message = String::from_utf8_lossy(&output.stderr);
-        assert_eq!(output.status.code(), Some(code), "{arguments}: {message}");
+        let message = &output.stderr;
+        assert_eq!(output.code, code, "{arguments}: {message}");
         assert!(message.contains(part) && output.stdout.is_empty(), "{arguments}: {message}");
         assert!(code > 0 || message.is_empty(), "{arguments}: {message}");
         assert!(!state.exists(), "{arguments} created a namespace");
@@ -118,7 +115,7 @@ fn help_lists_only_usable_schemes() {
         ("sql", "mastodon js53 sonyflake-v2 instagram uuid-v7", "baidu nano128 lamport ulid"),
     ] {
         let output = in_folder(Path::new("nowhere"), &format!("{command} --help"));
-        let help = String::from_utf8(output.stdout).unwrap();
+        let help = output.stdout;
         let is_listed = |name: &str| help.contains(&format!("- {name}:"));
         for name in usable.split(' ') {
             assert!(is_listed(name), "{command} --help does not list {name}");
@@ -127,8 +124,8 @@ fn help_lists_only_usable_schemes() {
             assert!(!is_listed(name), "{command} --help lists {name}");
         }
     }
-    assert!(failure("sql ulid").1.contains("is not a 64-bit layout with only tick, node"));
-    assert!(failure("generate uuid-v5").1.contains("are made from names"));
+    assert!(run("sql ulid").stderr.contains("is not a 64-bit layout with only tick, node"));
+    assert!(run("generate uuid-v5").stderr.contains("are made from names"));
 }
 
 /// Each address is wrong, so no command connects.
@@ -163,12 +160,9 @@ fn no_error_shows_a_password() {
             let mut command = program::command();
             command.args(line.split(' ').map(|word| word.replace('*', address)));
             command.env("IDGEN_STATE", folder.path()).timeout(std::time::Duration::from_secs(20));
-            let output = command.output().unwrap();
-            let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
-            assert!(
-                matches!(output.status.code(), Some(1 | 2)) && !text.contains("hunter"),
-                "{line}: {text}"
-            );
+            let output = command.run();
+            let text = output.text();
+            assert!(matches!(output.code, 1 | 2) && !text.contains("hunter"), "{line}: {text}");
         }
     }
 }

@@ -5,7 +5,7 @@
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Output};
+use std::process::Command;
 use std::sync::Arc;
 
 use idgen::clock::{Clock as _, ScriptedClock};
@@ -15,7 +15,7 @@ use idgen::text::Form;
 use idgen::{Name, Scheme, Timebase, UnixTime};
 use serde_json::Value;
 
-use crate::program;
+use crate::program::{self, Ended, Run};
 
 /// The fixture folder of each release.
 fn releases() -> Vec<PathBuf> {
@@ -26,22 +26,15 @@ fn releases() -> Vec<PathBuf> {
     releases
 }
 
-fn idgen(arguments: &[&str]) -> Output {
+fn idgen(arguments: &[&str]) -> Ended {
     let mut command = program::process();
     // A very wide terminal keeps the usage text on one line.
-    command.env("COLUMNS", "9999").args(arguments).output().unwrap()
+    command.env("COLUMNS", "9999").args(arguments).run()
 }
 
 #[track_caller]
 fn stdout(arguments: &[&str]) -> String {
-    let Output { status, stdout, stderr } = idgen(arguments);
-    assert!(
-        status.success(),
-        "idgen {}: {}",
-        arguments.join(" "),
-        String::from_utf8_lossy(&stderr)
-    );
-    String::from_utf8(stdout).unwrap()
+    idgen(arguments).ok()
 }
 
 fn words(text: &str) -> Vec<&str> {
@@ -52,9 +45,8 @@ fn words(text: &str) -> Vec<&str> {
 fn packages() -> Vec<Value> {
     let cargo = std::env::var("CARGO").unwrap_or_else(|_| "cargo".into());
     let metadata = ["metadata", "--no-deps", "--offline", "--format-version", "1"];
-    let found = Command::new(cargo).args(metadata).output().unwrap();
-    assert!(found.status.success(), "{}", String::from_utf8_lossy(&found.stderr));
-    let found: Value = serde_json::from_slice(&found.stdout).unwrap();
+    let found = Command::new(cargo).args(metadata).run().ok();
+    let found: Value = serde_json::from_str(&found).unwrap();
     found["packages"].as_array().unwrap().clone()
 }
 

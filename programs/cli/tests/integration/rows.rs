@@ -6,24 +6,22 @@ use proptest::sample::{Index, select};
 use serde_json::Value;
 
 use crate::input::expect;
-use crate::program;
+use crate::program::{self, Ended, Run};
 
 const U: &str = "018f94d4-3fb2-7123-8123-4567890abcde";
 const HEX: &str = "018f94d43fb2712381234567890abcde";
 const CONVERT: &str = "convert uuid hex";
 
 /// The exit code, standard output and standard error.
-pub(crate) fn run(arguments: &str, input: &str) -> (i32, String, String) {
+pub(crate) fn run(arguments: &str, input: &str) -> Ended {
     let mut command = program::command();
     command.env("IDGEN_PUBLIC_KEYS", "07".repeat(32)).env("COLUMNS", "1000");
-    let output = command.args(arguments.split(' ')).write_stdin(input).output().unwrap();
-    let [shown, errors] = [output.stdout, output.stderr].map(|it| String::from_utf8(it).unwrap());
-    (output.status.code().unwrap(), shown, errors)
+    command.args(arguments.split(' ')).write_stdin(input).run()
 }
 
 /// The output for an input. In both, `@` stands for a UUID and `%` for its hex digits.
 fn mapped(arguments: &str, input: &str) -> String {
-    run(arguments, &input.replace('@', U)).1.replace(U, "@").replace(HEX, "%")
+    run(arguments, &input.replace('@', U)).stdout.replace(U, "@").replace(HEX, "%")
 }
 
 #[test]
@@ -41,7 +39,7 @@ fn a_value_is_not_taken_for_a_header() {
 fn a_first_row_with_a_null_is_no_header() {
     for null in ["NULL", "\\N", "None"] {
         let rows = format!("{null}\tAnn\n{U}\tBob\n{U}\tCy\n");
-        let (code, output, _) = run("convert uuid hex --column 1", &rows);
+        let Ended { code, stdout: output, .. } = run("convert uuid hex --column 1", &rows);
         assert_eq!((code, output), (1, format!("\n{HEX}\n{HEX}\n")), "{null}");
     }
 }
@@ -70,7 +68,8 @@ fn stray_quotes_hide_no_row() {
 fn the_report_counts_every_line() {
     let table = "Orders of March\nid;name\n1;a\n\n;;\nx;b\nid;name\n2;c\n";
     expect("verify --column id", table, 1, "2 read, 1 invalid, 2 empty, 2 header, 1 title");
-    let report: Value = serde_json::from_str(&run("verify --column id --json", table).1).unwrap();
+    let report: Value =
+        serde_json::from_str(&run("verify --column id --json", table).stdout).unwrap();
     assert_eq!(report["skipped"]["empty"], 2);
     assert_eq!(report["files"][0]["skipped"]["title"], 1);
     expect("verify --key no", "a no=1\nstarted\n", 0, "1 read, 0 invalid, 1 without key");
@@ -78,9 +77,9 @@ fn the_report_counts_every_line() {
 
 #[test]
 fn each_row_gets_one_line() {
-    let (code, shown, errors) = run("public encode order", "5\n\n7\n");
+    let Ended { code, stdout: shown, stderr: errors, .. } = run("public encode order", "5\n\n7\n");
     assert_eq!((code, &*errors), (0, "note: rows: 2 read, 0 invalid, 1 empty\n"));
-    assert_eq!(run("public decode order", &shown).1, "5\n\n7\n");
+    assert_eq!(run("public decode order", &shown).stdout, "5\n\n7\n");
     for table in [
         "n,id\n1,@\n2,\n3,@\n",
         "n,id\n1,@\n2,bad\n3,@\n",
@@ -103,7 +102,7 @@ fn each_row_gets_one_line() {
 fn a_column_by_number_begins_below_titles_and_header() {
     for above in ["", "sep=,\nno,name\n", "Orders,\n,\nno,name\n", "Order,Buyer\nno,name\n"] {
         let shown = run("convert number decimal --column 1", &format!("{above}1,Ann\n2,Bob\n"));
-        assert_eq!((shown.0, &*shown.1), (0, "1\n2\n"), "{above}");
+        assert_eq!((shown.code, &*shown.stdout), (0, "1\n2\n"), "{above}");
     }
     let sparse = "Orders of March\n@\ta\n\t7\n@\tb c\n\t7\n@\td\n";
     assert_eq!(mapped(&format!("{CONVERT} --column 1"), sparse), "%\n\n%\n\n%\n");
@@ -235,7 +234,7 @@ proptest! {
         }
         let text = table.text(|row| id(style, if row == copy { original } else { row }));
         let flags = format!("verify --scheme text --list 99 --column {}", table.column());
-        let (code, shown, errors) = run(&flags, &text);
+        let Ended { code, stdout: shown, stderr: errors, .. } = run(&flags, &text);
         let duplicate = format!(" {}, 2 times", id(style, original));
         let causes = [&*duplicate, "a duplicate of line", "a quote in this row", "but this row has"];
         let is_named = causes.iter().any(|cause| shown.contains(cause));
@@ -249,8 +248,8 @@ proptest! {
         let (style, command) = if is_uuid { (1, CONVERT) } else { (0, "convert number hex") };
         let text = table.text(|row| id(style, row));
         let flags = format!("{command} --column {}", table.column());
-        let (_, shown, errors) = run(&flags, &text);
-        let (_, written, _) = run(&format!("{flags} --add-column hex"), &text);
+        let Ended { stdout: shown, stderr: errors, .. } = run(&flags, &text);
+        let written = run(&format!("{flags} --add-column hex"), &text).stdout;
         let context = format!("{flags}\n{text}\n{shown}{errors}");
         prop_assert_eq!(shown.lines().count(), table.rows.len(), "{}", context);
         prop_assert_eq!(written.lines().count(), text.lines().count(), "{}", context);

@@ -5,14 +5,12 @@ use std::collections::HashSet;
 use proptest::prelude::*;
 use serde_json::Value;
 
-use crate::program;
+use crate::program::{self, Run};
 
 #[track_caller]
 fn idgen(arguments: &[&str], input: Vec<u8>) -> String {
     let mut command = program::command();
-    let output = command.args(arguments).write_stdin(input).output().unwrap();
-    assert!(output.status.success(), "{arguments:?}: {}", String::from_utf8_lossy(&output.stderr));
-    String::from_utf8(output.stdout).unwrap()
+    command.args(arguments).write_stdin(input).run().ok()
 }
 
 /// Lamport ids are a plain counter, so the time of day cannot tell a restarted process where to
@@ -54,10 +52,9 @@ fn ids_convert_to_uuid_v8_and_back() {
         idgen(&["convert", "uuid-v8", "discord", "--namespace", "users"], carried.clone().into());
     assert_eq!(back, ids);
     let mut other = program::command();
-    let output =
-        other.args(["convert", "uuid-v8", "discord"]).write_stdin(carried).output().unwrap();
-    assert_eq!(output.status.code(), Some(1));
-    assert!(String::from_utf8_lossy(&output.stderr).starts_with("error: line 1: '"));
+    let output = other.args(["convert", "uuid-v8", "discord"]).write_stdin(carried).run();
+    assert_eq!(output.code, 1);
+    assert!(output.stderr.starts_with("error: line 1: '"));
 }
 
 #[test]
@@ -155,9 +152,9 @@ fn suspicious_input_gets_an_explanation() {
         ("convert snowflake uuid-v8", "0612345678901000", 1, "may be hex"),
     ] {
         let mut command = program::command();
-        let output = command.args(arguments.split(' ')).write_stdin(input).output().unwrap();
-        let error = String::from_utf8_lossy(&output.stderr);
-        assert!(output.status.code() == Some(code) && error.contains(part), "{input}: {error}");
+        let output = command.args(arguments.split(' ')).write_stdin(input).run();
+        let error = &output.stderr;
+        assert!(output.code == code && error.contains(part), "{input}: {error}");
     }
 }
 
@@ -166,9 +163,9 @@ fn control_characters_are_never_printed() {
     for arguments in ["inspect", "inspect --scheme nanoid", "convert uuid hex --json"] {
         let mut command = program::command();
         command.args(arguments.split(' ')).args(["--color", "always"]);
-        let output = command.write_stdin("a_\x1b]0;b\x07\u{9b}c\n").output().unwrap();
-        let shown = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
-        assert_eq!(output.status.code(), Some(1), "{shown:?}");
+        let output = command.write_stdin("a_\x1b]0;b\x07\u{9b}c\n").run();
+        let shown = output.text();
+        assert_eq!(output.code, 1, "{shown:?}");
         assert!(!shown.contains("\x1b]") && !shown.contains(['\x07', '\u{9b}']), "{shown:?}");
     }
 }

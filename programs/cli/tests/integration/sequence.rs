@@ -6,27 +6,24 @@ use std::{env, fs, thread};
 use serde_json::{Value, json};
 use tempfile::{TempDir, tempdir};
 
-use crate::program;
+use crate::program::{self, Ended, Run};
 
 /// Runs the command and checks its exit code. Returns its output, or its error if it failed.
 #[track_caller]
 fn sequence(state: &TempDir, line: &str, code: i32) -> String {
     let mut command = program::process();
     command.arg("sequence").args(line.split(' ')).arg("--state").arg(state.path());
-    let output = command.output().unwrap();
-    assert_eq!(output.status.code(), Some(code), "{line}: {output:?}");
-    String::from_utf8(if code == 0 { output.stdout } else { output.stderr }).unwrap()
+    let output = command.run().exits(code);
+    if code == 0 { output.stdout } else { output.stderr }
 }
 
 /// Runs the command on the server `store`, on a machine with the folder `state`. Checks the exit
 /// code, and returns standard output and standard error.
 #[track_caller]
-fn on_server(state: &TempDir, store: &str, line: &str, code: i32) -> (String, String) {
+fn on_server(state: &TempDir, store: &str, line: &str, code: i32) -> Ended {
     let mut command = program::process();
     command.env("IDGEN_STATE", state.path()).env("IDGEN_STORE", store);
-    let output = command.arg("sequence").args(line.split(' ')).output().unwrap();
-    assert_eq!(output.status.code(), Some(code), "{line}: {output:?}");
-    (String::from_utf8(output.stdout).unwrap(), String::from_utf8(output.stderr).unwrap())
+    command.arg("sequence").args(line.split(' ')).run().exits(code)
 }
 
 #[test]
@@ -66,9 +63,9 @@ fn an_empty_address_is_refused_for_sequences_and_noted_for_node_ids() {
     ] {
         let mut command = program::process();
         command.current_dir(&state).env("IDGEN_STATE", state.path()).env("IDGEN_STORE", variable);
-        let output = command.args(line).output().unwrap();
-        assert_eq!(String::from_utf8_lossy(&output.stderr).matches(words).count(), 1, "{output:?}");
-        assert_eq!(output.status.code(), Some(code), "{line:?}");
+        let output = command.args(line).run();
+        assert_eq!(output.stderr.matches(words).count(), 1, "{output:?}");
+        assert_eq!(output.code, code, "{line:?}");
     }
 }
 
@@ -77,7 +74,10 @@ fn an_empty_address_is_only_noted_for_a_sequence_of_the_folder() {
     let state = tempdir().unwrap();
     sequence(&state, "create orders", 0);
     for (line, code) in [("next orders", 0), ("set orders 9", 0), ("list", 0), ("set other 9", 2)] {
-        assert!(on_server(&state, "", line, code).1.contains("IDGEN_STORE is empty"), "{line}");
+        assert!(
+            on_server(&state, "", line, code).stderr.contains("IDGEN_STORE is empty"),
+            "{line}"
+        );
     }
 }
 
@@ -120,13 +120,13 @@ fn a_sequence_of_the_folder_does_not_begin_again_on_a_server() {
     sequence(&state, "create other", 0);
     let advice = format!("`idgen store move {} '{store}'`", state.path().display());
     for line in ["create orders", "create orders --first 499", "set orders 9", "next orders"] {
-        assert!(run(line, 1).1.contains(&advice), "{line}");
+        assert!(run(line, 1).stderr.contains(&advice), "{line}");
     }
-    assert!(run("set orders 500", 0).1.contains(&format!("{store} had no sequence 'orders'")));
+    assert!(run("set orders 500", 0).stderr.contains(&format!("{store} had no sequence 'orders'")));
     let written = format!("note: written to {store}\n");
-    assert_eq!(run("create other --unrelated", 0), ("other begins at 1\n".into(), written));
-    assert_eq!(run("next orders", 0), ("500\n".into(), String::new()));
-    let (_, notes) = on_server(&state, &format!("{store}&colour=red"), "list", 0);
+    assert_eq!(run("create other --unrelated", 0).streams(), ["other begins at 1\n", &written]);
+    assert_eq!(run("next orders", 0).streams(), ["500\n", ""]);
+    let notes = on_server(&state, &format!("{store}&colour=red"), "list", 0).stderr;
     assert!(notes.contains("'colour' in the address has no effect"), "{notes}");
 }
 
@@ -155,7 +155,7 @@ fn only_confirm_lets_names_begin_on_an_empty_redis() {
         ("resume", 1),
         ("create orders", 1),
     ] {
-        assert!(run(line, code).1.contains(&advice), "{line}");
+        assert!(run(line, code).stderr.contains(&advice), "{line}");
     }
     run("confirm", 0);
     run("create orders", 0);
@@ -165,11 +165,10 @@ fn only_confirm_lets_names_begin_on_an_empty_redis() {
 #[ignore = "needs a Redis: scripts/test stores"]
 fn a_takeover_checks_first_and_happens_once() {
     let (url, key) = (env::var("IDGEN_TEST_REDIS").unwrap(), format!("id:{}", std::process::id()));
-    let incr =
-        || Command::new("redis-cli").args(["-u", &url, "INCR", &key]).output().unwrap().stdout;
+    let incr = || Command::new("redis-cli").args(["-u", &url, "INCR", &key]).run().stdout;
     let (state, other) = (tempdir().unwrap(), tempdir().unwrap());
     let take_over = format!("from-redis {url} {key} --name orders");
-    assert_eq!(incr(), b"1\n");
+    assert_eq!(incr(), "1\n");
 
     assert!(sequence(&state, &format!("{take_over} --dry-run"), 0).ends_with("continues at 2\n"));
     sequence(&state, &format!("{take_over} --limit 1"), 1);
@@ -182,10 +181,10 @@ fn a_takeover_checks_first_and_happens_once() {
     sequence(&other, "set orders 3 --stride odd", 0);
     let wider = format!("{take_over} --force --stride 1/3");
     assert!(sequence(&other, &wider, 1).contains("--change-stride"));
-    assert_eq!(incr(), b"2\n");
+    assert_eq!(incr(), "2\n");
 
     sequence(&state, &take_over, 0);
-    assert!(incr().starts_with(b"ERR"));
+    assert!(incr().starts_with("ERR"));
     assert_eq!(sequence(&state, "next orders", 0), "3\n");
     assert!(sequence(&state, &take_over, 0).ends_with("continues at 4\n"));
 
@@ -210,22 +209,21 @@ fn all_sequences_resume_after_a_restart() {
         command
             .env("IDGEN_STORE", format!("{url}?idgen={prefix}"))
             .env("IDGEN_STATE", state.path());
-        command.arg("sequence").args(line.split(' ')).assert()
+        command.arg("sequence").args(line.split(' ')).run()
     };
-    run("create a --first 7").success();
-    run("create b").success();
+    run("create a --first 7").exits(0);
+    run("create b").exits(0);
     // Simulate a crash of the server, which would empty this table.
     let crash = format!("TRUNCATE {prefix}_server");
-    assert_cmd::Command::new("psql").args([&url, "-c", &crash]).assert().success();
-    run("next a").code(1);
+    assert_cmd::Command::new("psql").args([&url, "-c", &crash]).run().exits(0);
+    run("next a").exits(1);
     for line in ["set a 5", "list", "show a"] {
-        let output = run(line).get_output().clone();
-        let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+        let text = run(line).text();
         assert!(text.contains("stopped") && !text.contains(" 7"), "{text}");
     }
-    run("resume").stdout("a continues at 7\nb continues at 1\n");
-    run("next a").stdout("7\n");
-    run("create c").success();
+    assert_eq!(run("resume").stdout, "a continues at 7\nb continues at 1\n");
+    assert_eq!(run("next a").stdout, "7\n");
+    run("create c").exits(0);
 }
 
 #[test]
@@ -237,14 +235,14 @@ fn after_a_restore_only_the_flags_declare() {
     let run = |line, code| on_server(&state, &store, line, code);
     run("create orders --first 7", 0);
     let restore = format!("d=$(pg_dump -c -t '{prefix}_*' {url}); psql {url} <<<\"$d\"");
-    assert_cmd::Command::new("bash").args(["-ec", &restore]).assert().success();
+    assert_cmd::Command::new("bash").args(["-ec", &restore]).run().exits(0);
     for line in ["next orders", "resume"] {
-        let error = run(line, 1).1;
+        let error = run(line, 1).stderr;
         assert!(error.contains("`idgen store recover --store "), "{error}");
         assert!(!error.contains("`idgen sequence resume"), "{error}");
     }
-    assert!(run("confirm", 1).1.contains("--none-missing"));
-    assert_eq!(run("resume --nothing-was-lost", 0).0, "orders continues at 7\n");
+    assert!(run("confirm", 1).stderr.contains("--none-missing"));
+    assert_eq!(run("resume --nothing-was-lost", 0).stdout, "orders continues at 7\n");
     run("create other", 0);
 }
 

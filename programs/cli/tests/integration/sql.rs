@@ -2,31 +2,22 @@
 //! server.
 
 use std::fs;
-use std::process::Output;
 
 use assert_cmd::Command;
 use idgen::clock::{Clock, SystemClock};
 use idgen::config::parse_epoch;
 use serde_json::Value;
 
-use crate::program;
+use crate::program::{self, Ended, Run};
 
 /// Exit code, standard output and standard error.
-fn idgen(arguments: &[&str]) -> (Option<i32>, String, String) {
-    ended(&program::command().args(arguments).output().unwrap())
-}
-
-fn ended(output: &Output) -> (Option<i32>, String, String) {
-    let [out, err] =
-        [&output.stdout, &output.stderr].map(|text| String::from_utf8_lossy(text).into_owned());
-    (output.status.code(), out, err)
+fn idgen(arguments: &[&str]) -> Ended {
+    program::command().args(arguments).run()
 }
 
 #[track_caller]
 fn stdout(arguments: &[&str]) -> String {
-    let (code, out, err) = idgen(arguments);
-    assert_eq!(code, Some(0), "{arguments:?}: {err}");
-    out
+    idgen(arguments).ok()
 }
 
 fn words(text: &str) -> Vec<&str> {
@@ -35,13 +26,13 @@ fn words(text: &str) -> Vec<&str> {
 
 #[test]
 fn schemes_that_have_ended_are_errors() {
-    let (code, out, error) = idgen(&words("sql baidu --node 7"));
-    assert_eq!((code, out.as_str()), (Some(1), ""));
+    let Ended { code, stdout: out, stderr: error, .. } = idgen(&words("sql baidu --node 7"));
+    assert_eq!((code, out.as_str()), (1, ""));
     assert!(error.contains("the last tick of baidu that fits a BIGINT began at 2024-"), "{error}");
     // A layout that uses all 64 bits ends earlier in a signed column.
     let custom = "sql --layout tick=42:worker(node)=10:sequence=12 --epoch 1950-01-01 --node 7";
-    let (code, _, error) = idgen(&words(custom));
-    assert_eq!(code, Some(1), "{error}");
+    let Ended { code, stderr: error, .. } = idgen(&words(custom));
+    assert_eq!(code, 1, "{error}");
     assert!(error.contains("that fits a BIGINT began at 2019-"), "{error}");
 }
 
@@ -68,13 +59,13 @@ fn each_layout_and_configuration_has_its_own_function() {
     assert!(stdout(&["sql", "--config", file, "--node", "6"]).contains("idgen_orders_6"));
     assert_ne!(script, stdout(&["sql", "--config", file, "--max-drift", "9ms"]));
 
-    assert_eq!(idgen(&words("sql")).0, Some(2));
-    assert_eq!(idgen(&["sql", "snowflake", "--config", file]).0, Some(2));
-    assert_eq!(idgen(&words("sql snowflake --node 1 --layout 41:10:12")).0, Some(2));
+    assert_eq!(idgen(&words("sql")).code, 2);
+    assert_eq!(idgen(&["sql", "snowflake", "--config", file]).code, 2);
+    assert_eq!(idgen(&words("sql snowflake --node 1 --layout 41:10:12")).code, 2);
 }
 
 /// Runs a script with the `psql` flags that the help and docs/guides/sql.md show.
-fn install(script: &str) -> (Option<i32>, String, String) {
+fn install(script: &str) -> Ended {
     let help = stdout(&words("sql --help"));
     let (_, flags) = help.split_once("| psql ").unwrap();
     let flags = words(flags.lines().next().unwrap());
@@ -85,7 +76,7 @@ fn install(script: &str) -> (Option<i32>, String, String) {
     psql.args(flags)
         .args(["-q", "-d", &server()])
         .env("PGOPTIONS", "-c client_min_messages=warning");
-    ended(&psql.write_stdin(script).output().unwrap())
+    psql.write_stdin(script).run()
 }
 
 fn server() -> String {
@@ -94,10 +85,7 @@ fn server() -> String {
 }
 
 fn psql(sql: &str) -> String {
-    let output = Command::new("psql").args(["-qAtd", &server(), "-c", sql]).output().unwrap();
-    let (code, out, err) = ended(&output);
-    assert_eq!(code, Some(0), "{sql}: {err}");
-    out
+    Command::new("psql").args(["-qAtd", &server(), "-c", sql]).run().ok()
 }
 
 /// A schema that is dropped at the end of the test.
@@ -120,10 +108,7 @@ impl Drop for Schema {
 /// What `idgen inspect` reports for ids, one per line.
 fn inspected(ids: &str, scheme: [&str; 2]) -> Vec<Value> {
     let mut command = program::command();
-    let output =
-        command.args(["inspect", "--json"]).args(scheme).write_stdin(ids).output().unwrap();
-    let (code, out, err) = ended(&output);
-    assert_eq!(code, Some(0), "{err}");
+    let out = command.args(["inspect", "--json"]).args(scheme).write_stdin(ids).run().ok();
     out.lines().map(|line| serde_json::from_str(line).unwrap()).collect()
 }
 
@@ -133,8 +118,9 @@ fn the_function_generates_valid_ids() {
     let Schema(schema) = &Schema::new("idgen_command");
     psql(&format!("CREATE TABLE {schema}.photos (id bigint PRIMARY KEY, n integer)"));
     let script = format!("sql instagram --node 1341 --schema {schema} --table {schema}.photos");
-    let (code, _, err) = install(&stdout(&words(&format!("{script} --column id"))));
-    assert_eq!(code, Some(0), "{err}");
+    let Ended { code, stderr: err, .. } =
+        install(&stdout(&words(&format!("{script} --column id"))));
+    assert_eq!(code, 0, "{err}");
     let from = SystemClock.wall();
     psql(&format!("INSERT INTO {schema}.photos (n) SELECT generate_series(1, 20000)"));
     let ids = psql(&format!("SELECT id FROM {schema}.photos ORDER BY n"));
@@ -165,7 +151,7 @@ fn the_function_of_a_configured_layout_generates_valid_ids() {
     fs::write(&file, config).unwrap();
     let file = file.to_str().unwrap();
     let script = stdout(&["sql", "--config", file, "--schema", schema]);
-    assert_eq!(install(&script).0, Some(0));
+    assert_eq!(install(&script).code, 0);
     let ids = psql(&format!("SELECT {schema}.idgen_orders_200() FROM generate_series(1, 100)"));
     let found = inspected(&ids, ["--config", file]);
     assert_eq!(found.len(), 100);
@@ -177,8 +163,8 @@ fn the_function_of_a_configured_layout_generates_valid_ids() {
 fn a_failed_script_exits_with_3_and_changes_nothing() {
     let Schema(schema) = &Schema::new("idgen_failing");
     let script = format!("sql snowflake --node 7 --schema {schema} --table nosuch --column id");
-    let (code, _, err) = install(&stdout(&words(&script)));
-    assert_eq!(code, Some(3), "{err}");
+    let Ended { code, stderr: err, .. } = install(&stdout(&words(&script)));
+    assert_eq!(code, 3, "{err}");
     assert!(err.contains("\"nosuch\" does not exist"), "{err}");
     let left = psql(&format!(
         "SELECT count(*) FROM pg_class WHERE relnamespace = '{schema}'::regnamespace"
@@ -210,8 +196,8 @@ fn names_stay_inside_quotes_and_comments() {
 fn the_server_takes_any_name() {
     let Schema(name) = &Schema::new(ODD_NAME);
     psql(&format!("CREATE TABLE {name}.{name} ({name} bigint)"));
-    let (code, _, err) = install(&script_with_odd_names());
-    assert_eq!(code, Some(0), "{err}");
+    let Ended { code, stderr: err, .. } = install(&script_with_odd_names());
+    assert_eq!(code, 0, "{err}");
     let id = psql(&format!("INSERT INTO {name}.{name} DEFAULT VALUES RETURNING *"));
     let range = words("range snowflake --from 2021-01-01 --to 2089-01-01 --dialect postgres --sql");
     let clause = stdout(&[&range[..], &[name]].concat());
@@ -250,7 +236,7 @@ fn the_longest_wait_is_not_limited_by_the_number_of_ticks() {
 
 #[test]
 fn a_default_for_a_column_comes_with_a_note_about_lastval() {
-    let has_note = |line| idgen(&words(line)).2.contains("lastval()");
+    let has_note = |line| idgen(&words(line)).stderr.contains("lastval()");
     assert!(has_note("sql snowflake --node 7 --table orders --column id"));
     assert!(!has_note("sql snowflake --node 7"));
 }
@@ -268,19 +254,20 @@ fn a_refused_script_keeps_the_function_even_if_psql_goes_on() {
         stdout(&["sql", "--config", file.to_str().unwrap(), "--node", "5", "--schema", schema])
     };
     let next = || psql(&format!("SELECT {schema}.idgen_orders_5()")).trim().parse::<i64>().unwrap();
-    assert_eq!(install(&script("41:10:12", "2020-01-01")).0, Some(0));
+    assert_eq!(install(&script("41:10:12", "2020-01-01")).code, 0);
     for changed in [script("41:12:10", "2020-01-01"), script("41:10:12", "2024-01-01")] {
         let before = next();
         let mut careless = Command::new("psql");
         careless.args(["-qd", &server()]).write_stdin(changed);
-        let (_, _, err) = ended(&careless.output().unwrap());
+        let err = careless.run().stderr;
         assert!(err.contains("ERROR:  idgen: ") && err.contains("--successor-of"), "{err}");
         assert!(next() > before);
     }
 }
 
 mod released {
-    use super::{Schema, ended, install, psql, stdout, words};
+    use super::{Schema, install, psql, stdout, words};
+    use crate::program::{Ended, Run};
 
     #[test]
     #[ignore = "needs the command of a release: scripts/test released"]
@@ -291,12 +278,12 @@ mod released {
             psql(&format!("DROP TABLE IF EXISTS {schema}.t; CREATE TABLE {schema}.t (id bigint)"));
             let line =
                 format!("sql {scheme} --node 7 --schema {schema} --table {schema}.t --column id");
-            let (code, old, err) =
-                ended(&idgen_rig::isolated(&released).args(words(&line)).output().unwrap());
-            assert_eq!(code, Some(0), "{err}");
+            let Ended { code, stdout: old, stderr: err, .. } =
+                idgen_rig::isolated(&released).args(words(&line)).run();
+            assert_eq!(code, 0, "{err}");
             let new = stdout(&words(&line));
             let ids = [&old, &new, &old, &new].map(|script| {
-                assert_eq!(install(script), (Some(0), String::new(), String::new()), "{line}");
+                assert_eq!(install(script).exits(0).streams(), ["", ""], "{line}");
                 let id = psql(&format!("INSERT INTO {schema}.t DEFAULT VALUES RETURNING id"));
                 id.trim().parse::<i64>().unwrap()
             });

@@ -7,7 +7,7 @@ use idgen::clock::{Clock, SystemClock};
 use idgen::text::Form;
 use idgen::{Scheme, UnixTime};
 
-use crate::program;
+use crate::program::{self, Run};
 
 const DAY_MILLIS: i64 = 86_400_000;
 
@@ -16,15 +16,8 @@ const YEAR_MILLIS: i64 = 1_704_067_200_000;
 const MAY: [usize; 2] = [121, 152];
 
 #[track_caller]
-fn output(command: &mut Command) -> String {
-    let output = command.output().unwrap();
-    assert!(output.status.success(), "{command:?}: {}", String::from_utf8_lossy(&output.stderr));
-    String::from_utf8(output.stdout).unwrap()
-}
-
-#[track_caller]
 fn idgen(line: &str) -> String {
-    output(program::command().args(line.split(' ')))
+    program::command().args(line.split(' ')).run().ok()
 }
 
 /// Runs a script in a database of its own, which is gone afterwards. Returns the rows.
@@ -50,7 +43,7 @@ fn run(dialect: &str, script: &str) -> Vec<String> {
         }
         _ => (Command::new("sqlite3"), format!("{script};")),
     };
-    output(client.write_stdin(script)).lines().map(String::from).collect()
+    client.write_stdin(script).run().ok().lines().map(String::from).collect()
 }
 
 fn scheme(name: &str) -> Scheme {

@@ -3,35 +3,34 @@
 use std::fs;
 use std::path::Path;
 
-use crate::program;
+use crate::program::{self, Ended, Run};
 
 /// Runs a shell command line in which `idgen` is the program under test. Returns the exit code,
 /// standard output and standard error.
-fn shell(folder: &Path, line: &str) -> (Option<i32>, String, String) {
+fn shell(folder: &Path, line: &str) -> Ended {
     let script = format!("idgen() {{ \"$0\" \"$@\"; }}\n{line}");
-    let output = program::shell(&script).env("IDGEN_STATE", folder).output().unwrap();
-    let text = |bytes| String::from_utf8(bytes).unwrap();
-    (output.status.code(), text(output.stdout), text(output.stderr))
+    program::shell(&script).env("IDGEN_STATE", folder).run()
 }
 
 #[test]
 fn ids_for_a_closed_standard_output_are_an_error() {
     let folder = tempfile::tempdir().unwrap();
-    let (code, _, errors) = shell(folder.path(), "idgen generate --node 7 --stateless >&-");
-    assert_eq!(code, Some(1));
+    let Ended { code, stderr: errors, .. } =
+        shell(folder.path(), "idgen generate --node 7 --stateless >&-");
+    assert_eq!(code, 1);
     assert!(errors.contains("standard output is closed"), "{errors}");
     // Output that is redirected to /dev/null must not count as closed.
     for null in [">/dev/null", "1<>/dev/null"] {
         let line = format!("idgen generate --node 7 --stateless {null}");
-        assert_eq!(shell(folder.path(), &line), (Some(0), String::new(), String::new()));
+        assert_eq!(shell(folder.path(), &line).exits(0).streams(), ["", ""]);
     }
 }
 
 #[test]
 fn too_many_open_files_are_not_taken_for_a_full_disk() {
     let folder = tempfile::tempdir().unwrap();
-    let (code, _, errors) = shell(folder.path(), "ulimit -n 8; idgen generate");
-    assert_eq!(code, Some(1));
+    let Ended { code, stderr: errors, .. } = shell(folder.path(), "ulimit -n 8; idgen generate");
+    assert_eq!(code, 1);
     assert!(errors.contains("ulimit -n") && !errors.contains("make room"), "{errors}");
 }
 
@@ -39,22 +38,23 @@ fn too_many_open_files_are_not_taken_for_a_full_disk() {
 #[test]
 fn a_damaged_record_is_listed_and_released() {
     let folder = tempfile::tempdir().unwrap();
-    assert_eq!(shell(folder.path(), "idgen generate --node 7").0, Some(0));
+    assert_eq!(shell(folder.path(), "idgen generate --node 7").code, 0);
     let record = folder.path().join("snowflake/node-7.json");
     fs::File::options().write(true).open(record).unwrap().set_len(20).unwrap();
-    assert!(shell(folder.path(), "idgen node list").1.contains("record damaged"));
-    let (code, _, errors) = shell(folder.path(), "idgen generate --node 7");
-    assert!(code == Some(1) && errors.contains("idgen node release"), "{errors}");
-    assert_eq!(shell(folder.path(), "idgen node release 7 --yes").0, Some(0));
-    assert_eq!(shell(folder.path(), "idgen generate --node 7").0, Some(0));
+    assert!(shell(folder.path(), "idgen node list").stdout.contains("record damaged"));
+    let Ended { code, stderr: errors, .. } = shell(folder.path(), "idgen generate --node 7");
+    assert!(code == 1 && errors.contains("idgen node release"), "{errors}");
+    assert_eq!(shell(folder.path(), "idgen node release 7 --yes").code, 0);
+    assert_eq!(shell(folder.path(), "idgen generate --node 7").code, 0);
 }
 
 #[test]
 fn an_unused_node_variable_and_a_relative_folder_get_a_warning() {
     let folder = tempfile::tempdir().unwrap();
     let notes = |line: &str| {
-        let (code, _, notes) = shell(folder.path(), &format!("cd \"$IDGEN_STATE\"; export {line}"));
-        assert_eq!(code, Some(0), "{notes}");
+        let Ended { code, stderr: notes, .. } =
+            shell(folder.path(), &format!("cd \"$IDGEN_STATE\"; export {line}"));
+        assert_eq!(code, 0, "{notes}");
         notes
     };
     assert!(!notes("IDGEN_NODE=7; idgen generate --node 8").contains("IDGEN_"));
@@ -73,12 +73,12 @@ fn new_subfolders_are_shared_only_in_a_shared_folder() {
             "cd \"$IDGEN_STATE\"; umask 022; install -d -m {mode} {mode}
             idgen sequence create orders --state {mode} >&2; stat -c %a {mode}/sequences.d"
         );
-        assert_eq!(shell(folder.path(), &line).1, expected, "{mode}");
+        assert_eq!(shell(folder.path(), &line).stdout, expected, "{mode}");
     }
     // A new state folder is private, wherever it is.
     let line = "cd \"$IDGEN_STATE\"; idgen sequence create orders --state 2770/new >&2
         stat -c %a 2770/new 2770/new/sequences.d";
-    assert_eq!(shell(folder.path(), line).1, "2700\n2700\n");
+    assert_eq!(shell(folder.path(), line).stdout, "2700\n2700\n");
 }
 
 #[cfg(target_os = "linux")]
@@ -86,9 +86,11 @@ fn new_subfolders_are_shared_only_in_a_shared_folder() {
 fn a_private_folder_for_notes_is_refused_beside_a_shared_namespace() {
     let folder = tempfile::tempdir().unwrap();
     let run = |line: &str| shell(folder.path(), &format!("cd \"$IDGEN_STATE\"; {line}"));
-    let (code, _, errors) = run("install -d -m 2770 snowflake; idgen store range 0-31");
-    assert!(code == Some(1) && errors.contains("chmod g+rwxs"), "{errors}");
+    let Ended { code, stderr: errors, .. } =
+        run("install -d -m 2770 snowflake; idgen store range 0-31");
+    assert!(code == 1 && errors.contains("chmod g+rwxs"), "{errors}");
     assert!(!folder.path().join("fleet.d").exists());
-    let (_, output, errors) = run("chmod g+rwxs .; idgen store range 0-31 >&2; stat -c %a fleet.d");
+    let Ended { stdout: output, stderr: errors, .. } =
+        run("chmod g+rwxs .; idgen store range 0-31 >&2; stat -c %a fleet.d");
     assert_eq!(output, "2770\n", "{errors}");
 }

@@ -8,15 +8,12 @@ use idgen::prelude::Snowflake;
 use idgen::store::RemoteStore;
 use serde_json::Value;
 
-use crate::program;
+use crate::program::{self, Run};
 
 /// Runs the command, checks its exit code, and returns its output.
 #[track_caller]
 fn idgen(line: &str, code: i32) -> String {
-    let mut command = program::process();
-    let output = command.args(line.split(' ')).output().unwrap();
-    assert_eq!(output.status.code(), Some(code), "{line}: {output:?}");
-    String::from_utf8(output.stdout).unwrap()
+    program::process().args(line.split(' ')).run().exits(code).stdout
 }
 
 /// The topics of the findings that have this level.

@@ -4,7 +4,7 @@ use std::collections::HashSet;
 
 use idgen::UnixTime;
 
-use crate::program;
+use crate::program::{self, Ended, Run};
 use crate::rows::run;
 
 const FIRST: &str = "2024-01-02T09:30:00Z";
@@ -18,7 +18,8 @@ fn times_in(output: &str) -> Vec<String> {
 }
 
 fn generate(flags: &str, input: &str) -> (i32, Vec<String>, String) {
-    let (code, ids, errors) = run(format!("generate uuid-v7 {flags}").trim_end(), input);
+    let Ended { code, stdout: ids, stderr: errors, .. } =
+        run(format!("generate uuid-v7 {flags}").trim_end(), input);
     (code, times_in(&ids), errors)
 }
 
@@ -31,7 +32,9 @@ fn the_zone_applies_to_every_flag_with_a_time() {
         );
     }
     let range = |flags: &str| run(&format!("range snowflake --at {flags}"), "");
-    assert_eq!(range("2024/01/01 --zone Asia/Tokyo"), range("2023-12-31T15:00Z"));
+    let local = range("2024/01/01 --zone Asia/Tokyo");
+    let utc = range("2023-12-31T15:00Z");
+    assert_eq!((local.code, local.streams()), (utc.code, utc.streams()));
     assert_eq!(generate("--at 2024-01-01T09:30", "").0, 2);
     assert_eq!(generate("--zone UTC", "").0, 2);
 }
@@ -63,7 +66,7 @@ fn rows_of_one_tick_keep_their_order() {
         let scheme = idgen::find(name).unwrap().scheme;
         for flags in ["--times", "--at 2024-01-02T09:30Z -n 1998"] {
             let input = if flags == "--times" { &*rows } else { "" };
-            let ids = run(&format!("generate {name} --in-order {flags}"), input).1;
+            let ids = run(&format!("generate {name} --in-order {flags}"), input).stdout;
             let words: Vec<_> = ids.lines().filter_map(|id| scheme.parse(id).ok()).collect();
             assert!(words.len() == 1_998 && words.is_sorted_by(|a, b| a < b), "{name} {flags}");
             let time = Some(UnixTime::from_seconds(1_704_187_800));
@@ -106,7 +109,7 @@ fn model_times_are_found_in_the_rows_and_columns_of_ids() {
     for (flags, file) in files {
         let answer = |command: &str, name, [one, two]: [&str; 2]| {
             let file = file.replace("NAME", name).replace("@1", one).replace("@2", two);
-            let (code, output, errors) =
+            let Ended { code, stdout: output, stderr: errors, .. } =
                 run(&format!("{command}{flags}").replace("NAME", name), &file);
             let account =
                 errors.lines().find(|line| line.starts_with("note: rows:")).map(String::from);
@@ -180,12 +183,12 @@ fn a_log_with_keys_gets_the_advice_to_select_one() {
     let log = format!("time={FIRST} level=info order=1\n");
     assert!(generate("--times", &log).2.contains("key 'time' has one"));
     for command in ["generate ulid --times", "verify", "inspect", "convert snowflake hex"] {
-        let (code, _, error) = run(command, &log);
+        let Ended { code, stderr: error, .. } = run(command, &log);
         assert!(code == 1 && error.contains("--key"), "{command}: {error}");
     }
     assert_eq!(generate("--times --key time", &log).1, [FIRST]);
-    assert_eq!(run("verify --key order", &log).0, 0);
-    assert_eq!(run("verify --scheme text", &log).0, 0);
+    assert_eq!(run("verify --key order", &log).code, 0);
+    assert_eq!(run("verify --scheme text", &log).code, 0);
 }
 
 #[test]
@@ -224,7 +227,7 @@ fn a_fit_counts_only_the_times_that_it_explains() {
         };
         for (count, expected) in [(5, " 5 times to within"), (6, " 5 of 6 times to within")] {
             let table = format!("id,at\n{}", (0..count).map(row).collect::<String>());
-            let shown = run("inspect --time-column at", &table).1;
+            let shown = run("inspect --time-column at", &table).stdout;
             assert!(shown.contains(&format!("fits  {expected}")), "{shown}");
         }
     }
@@ -242,8 +245,8 @@ fn a_date_that_may_begin_with_its_year_gets_its_pattern() {
         let pattern = error.split("has the pattern '").nth(1).unwrap().split('\'').next().unwrap();
         let mut command = program::command();
         command.args(["range", "ulid", "--json", "--zone", "UTC", "--at", text]);
-        let shown = command.args(["--time-format", pattern]).output().unwrap().stdout;
-        assert!(String::from_utf8(shown).unwrap().contains(time), "{text} as {pattern}");
+        let shown = command.args(["--time-format", pattern]).run().stdout;
+        assert!(shown.contains(time), "{text} as {pattern}");
     }
 }
 
@@ -281,12 +284,13 @@ fn errors_that_repeat_are_folded_and_rows_stay() {
     let (code, _, errors) =
         generate("--times", &format!("n,created\n{}", "1,2024-01-02\n".repeat(500)));
     assert!(code == 1 && errors.lines().count() == 1 && errors.contains("--column"), "{errors}");
-    let (code, output, errors) = run("convert uuid hex", &"1541815603606036480\n".repeat(500));
+    let Ended { code, stdout: output, stderr: errors, .. } =
+        run("convert uuid hex", &"1541815603606036480\n".repeat(500));
     assert_eq!((code, output.len(), errors.lines().count()), (1, 500, 6), "{errors}");
 }
 
 #[test]
 fn equal_times_get_different_ids() {
-    let ids = run("generate ulid --times", &format!("{FIRST}\n").repeat(500)).1;
+    let ids = run("generate ulid --times", &format!("{FIRST}\n").repeat(500)).stdout;
     assert_eq!(HashSet::<&str>::from_iter(ids.lines()).len(), 500);
 }

@@ -2,16 +2,16 @@
 
 use serde_json::Value;
 
-use crate::program;
+use crate::program::{self, Run};
 
 fn torture(seconds: u64) -> Value {
     let arguments = format!("torture --seconds {seconds} --processes 4 --seed 1 --json");
     let mut command = program::command();
-    let output = command.args(arguments.split_whitespace()).output().unwrap();
-    let report: Value = serde_json::from_slice(&output.stdout)
-        .unwrap_or_else(|_| panic!("{}", String::from_utf8_lossy(&output.stderr)));
+    let output = command.args(arguments.split_whitespace()).run();
+    let report: Value =
+        serde_json::from_str(&output.stdout).unwrap_or_else(|_| panic!("{}", output.stderr));
     let is_idle = report["found"]["ids"] == 0;
-    assert_eq!(output.status.code(), Some(i32::from(is_idle)), "{report:#}");
+    assert_eq!(output.code, i32::from(is_idle), "{report:#}");
     report
 }
 
@@ -31,8 +31,8 @@ fn a_short_torture_finds_no_duplicates() {
 
 #[test]
 fn schemes_without_node_ids_or_time_left_are_rejected() {
-    let output = program::command().args(["torture", "uuid-v4"]).output().unwrap();
-    assert_eq!(output.status.code(), Some(2));
-    assert!(String::from_utf8_lossy(&output.stderr).contains("uuid-v4 generators use no node ids"));
-    program::command().args(["torture", "baidu"]).assert().code(2);
+    let output = program::command().args(["torture", "uuid-v4"]).run();
+    assert_eq!(output.code, 2);
+    assert!(output.stderr.contains("uuid-v4 generators use no node ids"));
+    program::command().args(["torture", "baidu"]).run().exits(2);
 }

@@ -4,7 +4,7 @@
 use idgen_testkit::VECTORS;
 use serde_json::Value;
 
-use crate::program;
+use crate::program::{self, Run};
 
 fn vectors(section: &str) -> Vec<Value> {
     let all: Value = serde_json::from_str(VECTORS).unwrap();
@@ -13,18 +13,14 @@ fn vectors(section: &str) -> Vec<Value> {
 
 #[track_caller]
 fn stdout(arguments: &[&str]) -> String {
-    let output = program::command().args(arguments).output().unwrap();
-    assert!(output.status.success(), "{arguments:?}: {}", String::from_utf8_lossy(&output.stderr));
-    String::from_utf8_lossy(&output.stdout).trim_end().to_owned()
+    program::command().args(arguments).run().ok().trim_end().to_owned()
 }
 
 /// The error for a text that is not an id.
 #[track_caller]
 fn inspect_error(arguments: &[&str]) -> String {
     let arguments = [&["inspect"], arguments].concat();
-    let output = program::command().args(&arguments).output().unwrap();
-    assert_eq!(output.status.code(), Some(1), "{arguments:?}");
-    String::from_utf8_lossy(&output.stderr).into_owned()
+    program::command().args(&arguments).run().exits(1).stderr
 }
 
 fn inspect(arguments: &[&str]) -> Value {
@@ -99,7 +95,7 @@ fn reference_texts_that_are_read_and_refused() {
                 texts.push(text);
                 printed.push(prints);
             } else {
-                program::command().args(convert).arg(text).assert().code(1);
+                program::command().args(convert).arg(text).run().exits(1);
             }
             checked += 1;
         }

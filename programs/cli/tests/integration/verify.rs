@@ -7,7 +7,7 @@ use assert_cmd::Command;
 use serde_json::Value;
 use tempfile::TempDir;
 
-use crate::program;
+use crate::program::{self, Ended, Run};
 
 /// Three ids of the scheme twitter, in order.
 const IDS: &str = "1541815603606036480\n1541815603606036481\n1541815603610230784\n";
@@ -19,23 +19,18 @@ fn command(arguments: &[&str]) -> Command {
 }
 
 /// Exit code, standard output and standard error for this standard input.
-fn verify(arguments: &[&str], input: impl Into<Vec<u8>>) -> (i32, String, String) {
-    let mut command = command(&["verify"]);
-    let output = command.args(arguments).write_stdin(input).output().unwrap();
-    let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
-    (output.status.code().unwrap(), text(&output.stdout), text(&output.stderr))
+fn verify(arguments: &[&str], input: impl Into<Vec<u8>>) -> Ended {
+    command(&["verify"]).args(arguments).write_stdin(input).run()
 }
 
 fn json(arguments: &[&str], input: impl Into<Vec<u8>>) -> (i32, Value) {
-    let (code, shown, errors) = verify(&[arguments, &["--json"]].concat(), input);
+    let Ended { code, stdout: shown, stderr: errors, .. } =
+        verify(&[arguments, &["--json"]].concat(), input);
     (code, serde_json::from_str(&shown).unwrap_or_else(|_| panic!("{shown}{errors}")))
 }
 
 fn generated(arguments: &str) -> Vec<u8> {
-    let arguments: Vec<_> = arguments.split_whitespace().collect();
-    let output = command(&arguments).output().unwrap();
-    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-    output.stdout
+    program::command().args(arguments.split_whitespace()).run().ok().into_bytes()
 }
 
 fn file(folder: &TempDir, name: &str, bytes: impl AsRef<[u8]>) -> PathBuf {
@@ -61,13 +56,13 @@ fn generated_ids_are_clean_and_their_scheme_is_guessed() {
         assert_eq!((code, &report["scheme"]), (0, &scheme.into()), "{arguments}");
         assert_eq!(report["ids"], report["distinct"], "{arguments}");
         assert_eq!(report["order"]["of_nodes"], 0, "{arguments}");
-        assert_eq!(verify(&["--scheme", scheme], generated(arguments)).0, 0, "{arguments}");
+        assert_eq!(verify(&["--scheme", scheme], generated(arguments)).code, 0, "{arguments}");
     }
 }
 
 #[test]
 fn a_clean_set_exits_with_0() {
-    let (code, shown, errors) = verify(&["--scheme", "twitter"], IDS);
+    let Ended { code, stdout: shown, stderr: errors, .. } = verify(&["--scheme", "twitter"], IDS);
     assert_eq!((code, &*errors), (0, ""));
     assert!(shown.starts_with("3 twitter ids\n"), "{shown}");
     assert!(shown.contains("duplicates  none\n"), "{shown}");
@@ -92,11 +87,12 @@ fn duplicates_across_files_are_located() {
         (&found["places"][1]["file"], &found["places"][1]["record"]),
         (&two.into(), &2.into())
     );
-    let (code, shown, _) = verify(&["--scheme", "twitter", one, two], "");
+    let Ended { code, stdout: shown, .. } = verify(&["--scheme", "twitter", one, two], "");
     assert_eq!(code, 1);
     assert!(unwrapped(&shown).contains(&format!("{one} line 2, {two} line 2")), "{shown}");
     // Standard input can be one of several files.
-    let (code, shown, _) = verify(&["--scheme", "twitter", one, "-"], "1541815603610230784");
+    let Ended { code, stdout: shown, .. } =
+        verify(&["--scheme", "twitter", one, "-"], "1541815603610230784");
     assert_eq!(code, 1);
     let places = format!("{one} line 3, standard input line 1");
     assert!(unwrapped(&shown).contains(&places), "{shown}");
@@ -109,7 +105,8 @@ fn unwrapped(text: &str) -> String {
 
 #[test]
 fn invalid_lines_exit_with_1() {
-    let (code, shown, _) = verify(&["--scheme", "twitter"], format!("{IDS}15418x\n"));
+    let Ended { code, stdout: shown, .. } =
+        verify(&["--scheme", "twitter"], format!("{IDS}15418x\n"));
     assert_eq!(code, 1);
     assert!(shown.contains("standard input line 4: '15418x': character 'x' at 5"), "{shown}");
     let (code, report) = json(&["--scheme", "twitter", "--form", "hex"], IDS);
@@ -122,14 +119,15 @@ fn disorder_is_an_error_only_with_ordered() {
     let (code, report) = json(&["--scheme", "twitter"], ids);
     assert_eq!((code, &report["order"]["of_nodes"]), (0, &1.into()));
     assert_eq!(report["order"]["first"][0]["record"], 2);
-    assert_eq!(verify(&["--scheme", "twitter", "--ordered"], ids).0, 1);
-    assert_eq!(verify(&["--scheme", "twitter", "--ordered"], IDS).0, 0);
+    assert_eq!(verify(&["--scheme", "twitter", "--ordered"], ids).code, 1);
+    assert_eq!(verify(&["--scheme", "twitter", "--ordered"], IDS).code, 0);
 }
 
 #[test]
 fn binary_words_are_read() {
     let words = [5_u128 << 22, 5 << 22 | 1, 5 << 22].map(u128::to_le_bytes).concat();
-    let (code, shown, _) = verify(&["--scheme", "snowflake", "--binary", "u128le"], words);
+    let Ended { code, stdout: shown, .. } =
+        verify(&["--scheme", "snowflake", "--binary", "u128le"], words);
     assert_eq!(code, 1);
     assert!(
         shown.contains("20971520, 2 times: standard input word 1, standard input word 3"),
@@ -156,7 +154,7 @@ fn usage_errors_exit_with_2() {
         (&["--scheme", "uuid-v4", "--ordered"], "uuid-v4 ids have no order"),
         (&["--scheme", "unknown"], "[possible values: snowflake"),
     ] {
-        let (code, _, errors) = verify(arguments, IDS);
+        let Ended { code, stderr: errors, .. } = verify(arguments, IDS);
         assert_eq!(code, 2, "{arguments:?}");
         assert!(errors.contains(expected), "{arguments:?}: {errors}");
     }
@@ -171,11 +169,11 @@ fn unreadable_input_exits_with_1() {
         (&[], "", "there are no ids to guess the scheme from"),
         (&[], "??\n", "no scheme fits the first lines, such as '??'"),
     ] {
-        let (code, _, errors) = verify(arguments, input);
+        let Ended { code, stderr: errors, .. } = verify(arguments, input);
         assert_eq!(code, 1, "{arguments:?}");
         assert!(errors.contains(expected), "{arguments:?}: {errors}");
     }
-    assert_eq!(verify(&["--scheme", "twitter"], "").0, 0);
+    assert_eq!(verify(&["--scheme", "twitter"], "").code, 0);
 }
 
 #[cfg(target_os = "linux")]
@@ -187,8 +185,7 @@ fn a_limit_of_memory_leads_to_sorting_on_disk() {
         "ulimit -d 30000 && exec \"$0\" verify --scheme ulid --binary u128le --json \"$1\"";
     let mut shell = program::shell(script);
     shell.arg(file(&folder, "words", words));
-    let report: Value =
-        serde_json::from_slice(&shell.assert().success().get_output().stdout).unwrap();
+    let report: Value = serde_json::from_str(&shell.run().ok()).unwrap();
     assert!(report["distinct"] == 3_000_000 && report["spilled"].as_u64() > Some(0), "{report}");
 }
 
@@ -200,16 +197,16 @@ fn a_limit_of_memory_shortens_the_lists() {
     let script = "ulimit -d 30000 && exec \"$0\" verify --scheme twitter --binary u64le --list 100000 \"$1\"";
     let mut shell = program::shell(script);
     shell.arg(file(&folder, "words", words));
-    let output = shell.assert().code(1).get_output().clone();
-    assert!(String::from_utf8(output.stdout).unwrap().contains("duplicates  100,000 ids"));
-    assert!(String::from_utf8(output.stderr).unwrap().contains("the lists are shortened"));
+    let output = shell.run().exits(1);
+    assert!(output.stdout.contains("duplicates  100,000 ids"));
+    assert!(output.stderr.contains("the lists are shortened"));
 }
 
 #[test]
 fn rare_ids_get_the_advice_to_spread_until_they_are_spread() {
     for (flag, is_advised) in [("", true), ("--spread", false)] {
         let one = |_| generated(&format!("generate --node 7 --stateless {flag}"));
-        let (code, shown, _) =
+        let Ended { code, stdout: shown, .. } =
             verify(&["--scheme", "snowflake"], Vec::from_iter((0..50).flat_map(one)));
         assert_eq!((code, shown.contains("spread")), (0, is_advised), "{shown}");
     }

@@ -1,14 +1,12 @@
 //! Output for people fits the width of their terminal.
 
-use crate::program;
+use crate::program::{self, Run};
 
 /// The output with this value of `$COLUMNS`, or without the variable.
 fn stdout(arguments: &str, columns: Option<usize>) -> String {
     let mut command = program::process();
     command.envs(columns.map(|columns| ("COLUMNS", columns.to_string())));
-    let output = command.args(arguments.split_whitespace()).output().unwrap();
-    assert!(output.status.success(), "{arguments}: {}", String::from_utf8_lossy(&output.stderr));
-    String::from_utf8(output.stdout).unwrap()
+    command.args(arguments.split_whitespace()).run().ok()
 }
 
 #[track_caller]

@@ -10,6 +10,7 @@ use serde_json::Value;
 
 use super::trial::{Outcome, Trial, on_one_line, parsed, time_of};
 use crate::migrate::database::Database;
+use crate::program::Run;
 
 /// Also checks `idgen node`, which shows the record of that run.
 pub(super) fn generate(trial: &Trial) -> Outcome {
@@ -66,9 +67,9 @@ pub(super) fn schemes(trial: &Trial) -> Outcome {
 
 pub(super) fn validate(trial: &Trial) -> Outcome {
     let file = trial.write("valid.toml", &trial.listed.configuration());
-    let output = trial.machine.command(&format!("validate {file}")).output().unwrap();
-    let shown = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
-    if output.status.success() { Ok(()) } else { Err(on_one_line(&shown)) }
+    let output = trial.machine.command(&format!("validate {file}")).run();
+    let shown = output.text();
+    if output.succeeded() { Ok(()) } else { Err(on_one_line(&shown)) }
 }
 
 pub(super) fn inspect(trial: &Trial) -> Outcome {
@@ -113,9 +114,12 @@ pub(super) fn public(trial: &Trial) -> Outcome {
     let run = |action: &str, text: &str| {
         let mut command =
             trial.machine.command(&format!("public {action} order {text} {}", trial.flag()));
-        let output = command.env("IDGEN_PUBLIC_KEYS", "5eed".repeat(16)).output().unwrap();
-        let text = |bytes| on_one_line(&String::from_utf8(bytes).unwrap());
-        if output.status.success() { Ok(text(output.stdout)) } else { Err(text(output.stderr)) }
+        let output = command.env("IDGEN_PUBLIC_KEYS", "5eed".repeat(16)).run();
+        if output.succeeded() {
+            Ok(on_one_line(&output.stdout))
+        } else {
+            Err(on_one_line(&output.stderr))
+        }
     };
     let id = trial.known_text();
     assert_eq!(run("decode", &run("encode", &id)?)?, id);
@@ -177,12 +181,12 @@ pub(super) fn bench(trial: &Trial) -> Outcome {
 pub(super) fn torture(trial: &Trial) -> Outcome {
     let has_made_ids = |seconds| {
         let line = format!("torture --seconds {seconds} --processes 2 --json {}", trial.flag());
-        let output = trial.machine.command(&line).output().unwrap();
-        let Ok(report) = serde_json::from_slice::<Value>(&output.stdout) else {
-            return Err(on_one_line(&String::from_utf8_lossy(&output.stderr)));
+        let output = trial.machine.command(&line).run();
+        let Ok(report) = serde_json::from_str::<Value>(&output.stdout) else {
+            return Err(on_one_line(&output.stderr));
         };
         let is_idle = report["found"]["ids"] == 0;
-        assert_eq!(output.status.code(), Some(i32::from(is_idle)), "{report}");
+        assert_eq!(output.code, i32::from(is_idle), "{report}");
         Ok(!is_idle)
     };
     for seconds in [1, 8, 64] {

@@ -1,6 +1,7 @@
 //! The subcommands that prepare a store for a scheme.
 
 use super::trial::{Outcome, Trial, argument, on_one_line, parsed};
+use crate::program::Run;
 
 /// After the setup, the first start does not wait as it does on a new store.
 pub(super) fn store_setup(trial: &Trial) -> Outcome {
@@ -12,14 +13,14 @@ pub(super) fn store_setup(trial: &Trial) -> Outcome {
     }
     let address = argument(setup["address"].as_str().unwrap());
     let line = format!("generate --store {address} {}{}", trial.flag(), trial.value_flags());
-    let output = trial.machine.command(&line).output().unwrap();
-    let notes = String::from_utf8_lossy(&output.stderr);
-    if !output.status.success() {
-        return Err(on_one_line(&notes));
+    let output = trial.machine.command(&line).run();
+    let notes = &output.stderr;
+    if !output.succeeded() {
+        return Err(on_one_line(notes));
     }
     assert!(!notes.contains("the store is new"), "{notes}");
-    let made = String::from_utf8_lossy(&output.stdout);
-    trial.assert_new(&trial.scheme, &parsed(&trial.scheme, &made));
+    let made = &output.stdout;
+    trial.assert_new(&trial.scheme, &parsed(&trial.scheme, made));
     Ok(())
 }
 

@@ -13,6 +13,7 @@ use idgen_rig::{MySql, PgBouncer, Postgres, Redis, free_port, server_folder, she
 use tempfile::TempDir;
 
 use super::machine::Machine;
+use crate::program::Run;
 
 /// A table for a migration, and a counter for each kind of takeover.
 const SHOP: &str = "CREATE TABLE customers (id bigint PRIMARY KEY); CREATE SEQUENCE counter; \
@@ -133,8 +134,8 @@ fn every_command_reads_the_addresses_of_postgres() {
         format!("migrate plan customers --to uuid-v7 --database {system}"),
     ] {
         let trusting =
-            Machine::new().command(&line).env("SSL_CERT_FILE", format!("{at}/ca.pem")).output();
-        assert!(trusting.as_ref().unwrap().status.success(), "{line}: {trusting:?}");
+            Machine::new().command(&line).env("SSL_CERT_FILE", format!("{at}/ca.pem")).run();
+        assert!(trusting.succeeded(), "{line}: {trusting:?}");
     }
 }
 

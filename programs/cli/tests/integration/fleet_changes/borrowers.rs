@@ -1,7 +1,7 @@
 //! The library and the command with `idgen serve` as their store. The lenders run on SQLite.
 
 use std::fs;
-use std::process::{Command, Output};
+use std::process::Command;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -17,6 +17,7 @@ use idgen_testkit::{alone, in_child};
 use super::machine::{
     Machine, Replica, assert_unique, millis_of, node_of, now, parsed, request_with,
 };
+use crate::program::{Ended, Run};
 
 const TOKEN: &str = "the-token-of-the-borrowers";
 
@@ -82,7 +83,7 @@ impl Lenders {
         handles
     }
 
-    fn run(&self, line: &str) -> Output {
+    fn run(&self, line: &str) -> Ended {
         run(&self.machine, &self.address(), line)
     }
 
@@ -99,16 +100,16 @@ fn has_lent(replica: &Replica) -> bool {
     !metrics.lines().find(is_served).unwrap().ends_with(" 0")
 }
 
-fn run(machine: &Machine, address: &str, line: &str) -> Output {
+fn run(machine: &Machine, address: &str, line: &str) -> Ended {
     let mut command = assert_cmd::Command::from_std(machine.command(line));
     command.env("IDGEN_STORE", address).env("IDGEN_TOKEN", TOKEN);
-    command.timeout(Duration::from_secs(60)).output().unwrap()
+    command.timeout(Duration::from_secs(60)).run()
 }
 
 #[track_caller]
-fn assert_fails(output: &Output, code: i32, words: &str) {
-    let error = String::from_utf8_lossy(&output.stderr);
-    assert!(output.status.code() == Some(code) && error.contains(words), "{output:?}");
+fn assert_fails(output: &Ended, code: i32, words: &str) {
+    let error = &output.stderr;
+    assert!(output.code == code && error.contains(words), "{output:?}");
 }
 
 fn with_variables<T>(variables: &[(&str, &str)], call: impl FnOnce() -> T) -> T {
@@ -139,7 +140,7 @@ fn every_way_to_open_borrows_a_node_id_of_its_own_and_releases_it() {
         with_variables(&[("IDGEN_TOKEN", TOKEN)], || idgen::connect::<Snowflake>(&address));
     let (any, leased) = (any.unwrap(), leased.unwrap());
     let output = lenders.run("generate -n 10000");
-    let mut ids = parsed(&String::from_utf8_lossy(&output.stdout));
+    let mut ids = parsed(&output.stdout);
     assert_eq!(ids.len(), 10_000, "{output:?}");
     assert_unique(&ids);
     ids.truncate(1);
@@ -156,7 +157,7 @@ fn a_sequence_has_the_same_numbers_as_on_the_real_store() {
     let lenders = Lenders::start("10s");
     lenders.machine.ok(&format!("sequence create orders --first 500 --store {}", lenders.store));
     let output = lenders.run("sequence next orders");
-    assert_eq!(String::from_utf8_lossy(&output.stdout), "500\n", "{output:?}");
+    assert_eq!(output.stdout, "500\n", "{output:?}");
 }
 
 #[test]
@@ -166,7 +167,7 @@ fn a_start_waits_for_a_new_store() {
     let mut lenders = Lenders { machine, store, replicas: Vec::new() };
     lenders.replicas.push(lenders.unready_replica("key"));
     let output = lenders.run("generate");
-    assert!(output.status.success(), "{output:?}");
+    assert!(output.succeeded(), "{output:?}");
 }
 
 #[test]
@@ -302,9 +303,8 @@ fn a_private_authority_is_trusted_only_if_the_address_names_it() {
     let machine = Machine::new();
     let request = "req -x509 -newkey ed25519 -nodes -keyout key.pem -out cert.pem -subj /CN=test \
                    -addext subjectAltName=IP:127.0.0.1 -addext basicConstraints=CA:FALSE";
-    let made =
-        Command::new("openssl").args(request.split(' ')).current_dir(machine.path("")).output();
-    assert!(made.as_ref().unwrap().status.success(), "{made:?}");
+    let made = Command::new("openssl").args(request.split(' ')).current_dir(machine.path("")).run();
+    assert!(made.succeeded(), "{made:?}");
     let config = "[tls]\ncertificate = 'cert.pem'\nkey = 'key.pem'";
     fs::write(machine.path("server.toml"), config).unwrap();
     let store = machine.init(&machine.sqlite("store"));
@@ -313,6 +313,6 @@ fn a_private_authority_is_trusted_only_if_the_address_names_it() {
     let address = format!("https://{}", replica.address);
     let trusting = format!("{address}?ssl-ca={}", machine.path("cert.pem").display());
     let output = run(machine, &trusting, "generate");
-    assert!(output.status.success(), "{output:?}");
+    assert!(output.succeeded(), "{output:?}");
     assert_fails(&run(machine, &address, "generate"), 1, "add ?ssl-ca=FILE");
 }

@@ -10,6 +10,7 @@ use idgen_rig::{Redis, wait_until};
 use serde_json::Value;
 
 use super::machine::{Machine, Replica, millis_of, node_of, now, parsed};
+use crate::program::Run;
 
 /// The address that a command tells the operator to deploy.
 pub(super) fn deployed(output: &str) -> String {
@@ -124,14 +125,14 @@ fn the_library_the_command_and_the_server_classify_a_wrong_fleet_alike() {
     };
     assert!(matches!(*error, StoreError::Fleet { .. }));
     assert_eq!((error.kind(), error.way_out()), (ErrorKind::Refused, Some(Remedy::Redeploy)));
-    let output = machine.command(&format!("generate --store {wrong}")).output().unwrap();
-    assert_eq!(output.status.code(), Some(1));
+    let output = machine.command(&format!("generate --store {wrong}")).run();
+    assert_eq!(output.code, 1);
     let replica = Replica::start(&mut machine.serve(&format!("--store {wrong}")));
     for route in ["ids", "sequences/orders"] {
         let url = format!("http://{}/v1/{route}", replica.address);
         wait_until(route, || {
-            let body = Command::new("curl").args(["-s", &url]).output().unwrap().stdout;
-            serde_json::from_slice::<Value>(&body).unwrap()["error"]["kind"] == "refused"
+            let body = Command::new("curl").args(["-s", &url]).run().stdout;
+            serde_json::from_str::<Value>(&body).unwrap()["error"]["kind"] == "refused"
         });
     }
 }

@@ -4,6 +4,7 @@ use idgen_rig::{Redis, wait_until};
 
 use super::machine::{Machine, Replica, assert_unique, millis_of, now, parsed};
 use super::servers::every_shared;
+use crate::program::Run;
 
 #[test]
 fn a_pinned_address_refuses_another_fleet_and_an_empty_store() {
@@ -28,12 +29,9 @@ fn a_misspelt_option_is_refused_and_an_unknown_one_is_named() {
     let store = machine.init(&machine.sqlite("store"));
     machine.refuses(&format!("generate --store {store}&idgne=shop"), "write idgen");
     machine.refuses("generate --store mysql://127.0.0.1:1/a?sslMode=VERIFY_IDENTITY", "ssl-mode");
-    let output = machine.command(&format!("generate --store {store}&timeout=5")).output().unwrap();
-    let notes = String::from_utf8(output.stderr).unwrap();
-    assert!(
-        output.status.success() && notes.contains("'timeout' in the address has no"),
-        "{notes}"
-    );
+    let output = machine.command(&format!("generate --store {store}&timeout=5")).run();
+    let notes = &output.stderr;
+    assert!(output.succeeded() && notes.contains("'timeout' in the address has no"), "{notes}");
 }
 
 #[test]

@@ -7,13 +7,14 @@ use idgen_rig::{Redis, wait_until};
 use serde_json::Value;
 
 use super::machine::{Machine, Replica, assert_unique, millis_of, now, parsed};
+use crate::program::Run;
 
 /// Writes the record of node id 1 as if its counter were this far ahead of the microseconds.
 fn set_counter_ahead(redis: &Redis, seconds: i128) {
     let record = format!("0 {} 1 0 test", (now() + seconds * 1_000) * 1_000);
     let mut set = Command::new("redis-cli");
     set.args(["-u", &redis.address(), "HSET", "idgen:lamport", "node 1 0 1", &record]);
-    set.output().unwrap();
+    set.run();
 }
 
 #[test]
@@ -47,8 +48,8 @@ fn a_store_whose_clock_disagrees_records_no_loss() {
     let (machine, redis) = (Machine::new(), Redis::start());
     let line = format!("generate --store {}", redis.address());
     for (offset, way) in [("-1h", "ahead of"), ("+1h", "behind")] {
-        let output = machine.with_clock(offset, &line).output().unwrap();
-        let error = String::from_utf8(output.stderr).unwrap();
+        let output = machine.with_clock(offset, &line).run();
+        let error = output.stderr;
         assert!(output.stdout.is_empty() && error.contains(&format!("s {way} this")), "{error}");
     }
     assert_eq!(redis.send("DBSIZE"), "0");
@@ -59,10 +60,10 @@ fn a_store_whose_clock_disagrees_records_no_loss() {
 fn a_first_client_that_is_seconds_ahead_warns_and_waits_by_its_own_clock() {
     let (machine, redis, began) = (Machine::new(), Redis::start(), now());
     let line = format!("generate --max-wait 1m --store {}", redis.address());
-    let output = machine.with_clock("+6", &line).output().unwrap();
-    assert!(String::from_utf8_lossy(&output.stderr).contains("s behind this"), "{output:?}");
+    let output = machine.with_clock("+6", &line).run();
+    assert!(output.stderr.contains("s behind this"), "{output:?}");
     // If it is the store's clock that fell behind, lost windows reach 11 s past the client's time.
-    let ids = parsed(&String::from_utf8(output.stdout).unwrap());
+    let ids = parsed(&output.stdout);
     assert!(millis_of(ids[0]) >= began + 6_000 + 11_000);
 }
 

@@ -16,7 +16,7 @@ use rustix::pty::{self, OpenptFlags};
 use serde_json::Value;
 use tempfile::{TempDir, tempdir};
 
-use crate::program;
+use crate::program::{self, Run};
 
 /// A machine with a state folder of its own.
 pub(crate) struct Machine {
@@ -64,9 +64,8 @@ impl Machine {
 
     /// Runs the command. Returns its output, or its standard error if it fails.
     pub(crate) fn run(&self, line: &str) -> Result<String, String> {
-        let output = self.command(line).output().unwrap();
-        let text = |bytes| String::from_utf8(bytes).unwrap();
-        if output.status.success() { Ok(text(output.stdout)) } else { Err(text(output.stderr)) }
+        let output = self.command(line).run();
+        if output.succeeded() { Ok(output.stdout) } else { Err(output.stderr) }
     }
 
     #[track_caller]
@@ -84,9 +83,9 @@ impl Machine {
     /// Checks that the command succeeds with a note that contains `words`.
     #[track_caller]
     pub(crate) fn warns(&self, line: &str, words: &str) {
-        let output = self.command(line).output().unwrap();
-        let notes = String::from_utf8_lossy(&output.stderr);
-        assert!(output.status.success() && notes.contains(words), "{line}: {output:?}");
+        let output = self.command(line).run();
+        let notes = &output.stderr;
+        assert!(output.succeeded() && notes.contains(words), "{line}: {output:?}");
     }
 
     /// Runs the command on a terminal on which this was typed. Returns whether it succeeds.
@@ -101,7 +100,7 @@ impl Machine {
         command.stdin(open()).stderr(open());
         // The end of the input keeps an unexpected question from hanging the test.
         write!(screen, "{typed}\x04").unwrap();
-        command.output().unwrap().status.success()
+        command.run().succeeded()
     }
 
     /// Runs `idgen store init`, and returns the address to deploy.

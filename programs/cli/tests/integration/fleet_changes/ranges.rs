@@ -7,6 +7,7 @@ use idgen_rig::wait_until;
 
 use super::machine::{Machine, node_of, parsed};
 use super::servers::every_shared;
+use crate::program::Run;
 
 #[test]
 fn two_regions_share_no_node_id() {
@@ -35,9 +36,8 @@ fn an_address_gives_no_range_to_a_store_in_use() {
         let advice = "`idgen store range 32-511 --store ";
         machine.refuses(&format!("{line} --store {store}&nodes=32-511"), advice);
     }
-    let check =
-        machine.command(&format!("store check --json --store {store}&nodes=32-511")).output();
-    let report = String::from_utf8(check.unwrap().stdout).unwrap();
+    let check = machine.command(&format!("store check --json --store {store}&nodes=32-511")).run();
+    let report = check.stdout;
     assert!(report.contains("`idgen store range 32-511 --store "), "{report}");
 }
 

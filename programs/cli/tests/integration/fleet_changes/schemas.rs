@@ -8,6 +8,7 @@ use serde_json::Value;
 
 use super::machine::Machine;
 use crate::migrate::database::{Database, on_server};
+use crate::program::Run;
 
 /// A database with a table of the app's.
 fn shop() -> Database {
@@ -33,8 +34,8 @@ fn assert_schemas(database: &Database, schemas: &str) {
 }
 
 fn check(store: &str) -> Vec<Value> {
-    let output = Machine::new().command(&format!("store check --json --store {store}")).output();
-    let report: Value = serde_json::from_slice(&output.unwrap().stdout).unwrap();
+    let output = Machine::new().command(&format!("store check --json --store {store}")).run();
+    let report: Value = serde_json::from_str(&output.stdout).unwrap();
     report["findings"].as_array().unwrap().clone()
 }
 
@@ -214,8 +215,8 @@ fn row_security_is_not_taken_for_a_loss() {
         ("sequence create orders", &store),
         ("generate", without_fleet),
     ] {
-        let output = machine.command(&format!("{command} --store {store}")).output().unwrap();
-        let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+        let output = machine.command(&format!("{command} --store {store}")).run();
+        let text = output.text();
         assert!(text.contains("row security") && !text.contains("recover"), "{command}: {text}");
     }
     on_each_table(&format!("CREATE POLICY idgen ON … TO {name} USING (true)"));

@@ -12,6 +12,7 @@ use serde_json::{Deserializer, Value};
 use super::machine::Machine;
 use super::released::released;
 use crate::migrate::database::{Database, on_server};
+use crate::program::Run;
 
 /// A script that is running, and what it has seen.
 struct Script {
@@ -24,7 +25,7 @@ struct Script {
 #[derive(Debug)]
 struct Outcome {
     line: String,
-    code: Option<i32>,
+    code: i32,
     keys: BTreeSet<String>,
     errors: String,
 }
@@ -33,13 +34,13 @@ impl Script {
     /// Runs command lines that are separated by `; `.
     fn run(&mut self, lines: &str) {
         for line in lines.split("; ") {
-            let output = self.machine.command(line).envs(self.variable.clone()).output().unwrap();
-            let values = Deserializer::from_slice(&output.stdout).into_iter().map_while(Result::ok);
+            let output = self.machine.command(line).envs(self.variable.clone()).run();
+            let values = Deserializer::from_str(&output.stdout).into_iter().map_while(Result::ok);
             self.outcomes.push(Outcome {
                 line: line.into(),
-                code: output.status.code(),
+                code: output.code,
                 keys: values.flat_map(|value| keys("", &value)).collect(),
-                errors: String::from_utf8(output.stderr).unwrap(),
+                errors: output.stderr,
             });
         }
     }
@@ -48,7 +49,7 @@ impl Script {
     /// `instead` brings it to the same state.
     fn run_or(&mut self, line: &str, instead: &str) {
         self.run(line);
-        let outcome = self.outcomes.pop_if(|it| it.code != Some(0) && self.is_release);
+        let outcome = self.outcomes.pop_if(|it| it.code != 0 && self.is_release);
         if let Some(Outcome { line, errors, .. }) = outcome {
             println!("the release refuses `{line}`: {errors}");
             self.run(instead);
@@ -59,7 +60,7 @@ impl Script {
     #[track_caller]
     fn assert_success(&self) {
         let last = self.outcomes.last().unwrap();
-        assert_eq!(last.code, Some(0), "{last:?}");
+        assert_eq!(last.code, 0, "{last:?}");
     }
 }
 

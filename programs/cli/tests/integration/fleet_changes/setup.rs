@@ -11,6 +11,7 @@ use idgen_rig::{Postgres, Redis, wait_until};
 use super::load::EndsLoad;
 use super::machine::{Machine, Replica, assert_unique};
 use super::servers::{every_shared, shared};
+use crate::program::Run;
 
 /// A process that had to wait would say so, and so would one with a doubt about equal ids.
 fn every_scheme_begins_at_once(address: &str) {
@@ -24,10 +25,9 @@ fn every_scheme_begins_at_once(address: &str) {
     let is_leased = |it: &Recipe| it.needs_node() && !it.scheme.has_ended(SystemClock.wall());
     let built_in = Recipe::built_in().filter(is_leased).map(|it| it.scheme.name.to_string());
     for (index, scheme) in own.into_iter().chain(built_in).enumerate() {
-        let output =
-            machine.command(&format!("generate {scheme} --store {store}")).output().unwrap();
-        let notes = String::from_utf8_lossy(&output.stderr);
-        assert!(output.status.success() && !notes.contains("wait"), "{scheme}, {store}: {notes}");
+        let output = machine.command(&format!("generate {scheme} --store {store}")).run();
+        let notes = &output.stderr;
+        assert!(output.succeeded() && !notes.contains("wait"), "{scheme}, {store}: {notes}");
         assert!(index > 2 || notes.is_empty(), "{notes}");
     }
     machine.ok(&format!("sequence create orders --store {store}"));
@@ -68,11 +68,8 @@ fn only_an_address_with_a_fleet_can_be_set_up_again() {
     let machine = Machine::new();
     let bare = machine.sqlite("store");
     let store = machine.setup(&format!("{bare}&nodes=32-511"));
-    let again = machine.command(&format!("store setup {bare}")).output().unwrap();
-    assert_eq!(
-        (again.status.code(), again.stdout),
-        (Some(1), format!("IDGEN_STORE='{store}'\n").into())
-    );
+    let again = machine.command(&format!("store setup {bare}")).run();
+    assert_eq!((again.code, again.stdout), (1, format!("IDGEN_STORE='{store}'\n")));
     assert_eq!(machine.setup(&store), store);
     machine.refuses(&format!("store setup {}", store.replace("store?", "typo?")), "another place");
     let durable = store.replace("store?", "typo?durable=true&");
@@ -97,8 +94,8 @@ fn a_used_store_gets_only_an_identity_and_a_reserve_can_be_declined() {
 #[test]
 fn the_zone_of_each_machine_gets_a_warning() {
     let output =
-        Machine::new().command("sequence create a --format {date}{n} --zone localtime").output();
-    assert!(String::from_utf8_lossy(&output.unwrap().stderr).contains("differs between machines"));
+        Machine::new().command("sequence create a --format {date}{n} --zone localtime").run();
+    assert!(output.stderr.contains("differs between machines"));
 }
 
 #[test]

@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use idgen_rig::{MySql, Postgres, Redis, wait_until};
 
 use super::machine::{Machine, Replica, assert_unique, parsed};
+use crate::program::Run;
 
 /// Sets a store up with the sequence `orders`. Returns the flag that selects it.
 fn set_up(machine: &Machine, arguments: &str) -> String {
@@ -191,8 +192,8 @@ fn an_answer_below_the_stored_number_gets_a_warning() {
     machine.ok("sequence create orders --first 40001");
     let recover = |issued| format!("store recover --issued orders={issued} --all-stopped --yes");
     machine.warns(&recover(4_821), "up to 40000, but the answer is 4821");
-    let output = machine.command(&recover(48_213)).output().unwrap();
-    assert!(output.status.success() && output.stderr.is_empty(), "{output:?}");
+    let output = machine.command(&recover(48_213)).run();
+    assert!(output.succeeded() && output.stderr.is_empty(), "{output:?}");
 }
 
 #[test]
@@ -215,7 +216,7 @@ fn a_recovery_shows_what_its_skip_costs() {
     machine.ok("sequence create orders");
     machine.ok("sequence create bills --format B-{year}-{n:05} --per year --zone UTC");
     let recover = "store recover --issued orders=48213 --issued bills=60010 --none-missing";
-    let plan = String::from_utf8(machine.command(recover).output().unwrap().stdout).unwrap();
+    let plan = machine.command(recover).run().stdout;
     for words in [
         "orders continues at 2433918",
         "with --all-stopped, orders would continue at 48214",

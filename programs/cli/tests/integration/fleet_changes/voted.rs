@@ -6,6 +6,7 @@ use idgen_rig::{Redis, wait_until};
 
 use super::combined::{deployed, status, vote};
 use super::machine::{Machine, Replica, millis_of, node_of, now, parsed};
+use crate::program::Run;
 
 #[test]
 #[ignore = "needs a Redis: scripts/test stores"]
@@ -37,9 +38,8 @@ fn the_check_finds_a_voted_range_without_a_reserve_or_without_any_node_id() {
     machine.ok(&format!("fleet propose --nodes 0-99 --store {low}"));
     machine.warns(&format!("store reserve 1h --store {low}"), "none of the reserve, 512..=1023");
     let check = |address: &str| {
-        let output =
-            machine.command(&format!("store check --json --store {address}")).output().unwrap();
-        (output.status.success(), String::from_utf8(output.stdout).unwrap())
+        let output = machine.command(&format!("store check --json --store {address}")).run();
+        (output.succeeded(), output.stdout)
     };
     let (passes, report) = check(&format!("{low}&outage=1h"));
     assert!(passes && report.contains("so an outage stops its ids"), "{report}");
@@ -58,9 +58,9 @@ fn the_first_process_after_a_vote_without_holders_does_not_wait() {
     let (machine, redis) = (Machine::new(), Redis::start());
     let store = format!("--store {}", machine.init(&format!("{}?window=1s", redis.address())));
     vote(&machine, "--window 6s", &store);
-    let output = machine.command(&format!("generate {store}")).output().unwrap();
-    let notes = String::from_utf8_lossy(&output.stderr);
-    assert!(output.status.success() && !notes.contains("wait"), "{output:?}");
+    let output = machine.command(&format!("generate {store}")).run();
+    let notes = &output.stderr;
+    assert!(output.succeeded() && !notes.contains("wait"), "{output:?}");
 }
 
 #[test]

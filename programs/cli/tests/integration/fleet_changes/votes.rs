@@ -16,6 +16,7 @@ use serde_json::Value;
 use super::load::{EndsLoad, Member, load};
 use super::machine::{Machine, Replica, assert_unique, millis_of, now, parsed};
 use super::servers::{every_shared, shared};
+use crate::program::{Ended, Run};
 
 fn status(machine: &Machine, store: &str) -> Value {
     machine.ok(&format!("fleet status --json {store}")).parse().unwrap()
@@ -172,10 +173,7 @@ fn a_holder_that_cannot_follow_is_named_and_nothing_changes() {
     let machine = Machine::new();
     machine.refuses("fleet propose --nodes 0-9", "no records");
     machine.refuses("fleet status", "no records");
-    assert_eq!(
-        machine.command("fleet propose --window 2h").output().unwrap().status.code(),
-        Some(2)
-    );
+    assert_eq!(machine.command("fleet propose --window 2h").run().code, 2);
     let replica = Replica::start(&mut machine.serve("--always-renew --node 700"));
     wait_until("the replica is ready", || replica.ids().is_some());
     let line = "fleet propose --new-layout 43:8:12 --leave-behind";
@@ -224,7 +222,7 @@ fn twenty_processes_change_their_layout_through_kills_a_pause_and_a_failover() {
         wait_until("a majority has voted", || count(&status(&machine, &store), "vote", true) > 10);
         redis.fail_over(replica);
         members[1..3].iter().for_each(restart);
-        let result = String::from_utf8(operator.wait_with_output().unwrap().stdout).unwrap();
+        let result = Ended::wait_for(operator).stdout;
         println!("{result}");
         assert!(
             result.contains("committed")

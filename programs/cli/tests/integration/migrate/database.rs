@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicU32, Ordering};
 
 use tempfile::TempDir;
 
-use super::{idgen, output_of, words};
+use super::{idgen, words};
 
 pub(crate) struct Database {
     pub(crate) folder: TempDir,
@@ -31,7 +31,7 @@ impl Database {
 
     /// The output of a command, whose arguments are separated by single spaces.
     pub(crate) fn output(&self, command: &str, code: i32) -> String {
-        output_of(&idgen(Some(&self.address), &command.split(' ').collect::<Vec<_>>()), code)
+        idgen(Some(&self.address), &command.split(' ').collect::<Vec<_>>()).exits(code).text()
     }
 
     #[track_caller]

@@ -6,7 +6,8 @@ use idgen_migrate::Phase;
 use idgen_migrate::session::Session;
 
 use super::database::{Database, on_server};
-use super::{output_of, words};
+use super::words;
+use crate::program::Run;
 
 const SHOP: &str = "CREATE TABLE p (id INT PRIMARY KEY, n INT); \
     CREATE TABLE o (id INT PRIMARY KEY, p_id INT NOT NULL, n INT, FOREIGN KEY (p_id) REFERENCES p (id)); \
@@ -35,7 +36,7 @@ fn released(database: &Database, command: &str, code: i32) -> String {
         program.unwrap_or_else(|| panic!("IDGEN_TEST_RELEASED: scripts/test released")),
     );
     idgen.arg("migrate").args(command.split(' ')).env("IDGEN_DATABASE", &database.address);
-    words(&output_of(&idgen.output().unwrap(), code))
+    words(&idgen.run().exits(code).text())
 }
 
 fn advance(to: Phase) -> String {

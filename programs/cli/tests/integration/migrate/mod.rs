@@ -11,35 +11,27 @@ mod terminal;
 mod views;
 
 use std::path::Path;
-use std::process::{Command, Output};
+use std::process::Command;
 
-use crate::program;
+use crate::program::{self, Ended, Run};
 
-fn idgen(database: Option<&str>, arguments: &[&str]) -> Output {
+fn idgen(database: Option<&str>, arguments: &[&str]) -> Ended {
     let mut command = program::process();
     command.arg("migrate").args(arguments);
     if let Some(database) = database {
         command.env("IDGEN_DATABASE", database);
     }
-    command.output().unwrap()
-}
-
-fn output_of(output: &Output, code: i32) -> String {
-    let text = format!(
-        "{}{}",
-        String::from_utf8_lossy(&output.stdout),
-        String::from_utf8_lossy(&output.stderr)
-    );
-    assert_eq!(output.status.code(), Some(code), "{text}");
-    text
+    command.run()
 }
 
 #[test]
 fn errors_name_the_missing_or_invalid_argument() {
-    assert!(output_of(&idgen(None, &["status"]), 2).contains("--database"));
-    assert!(output_of(&idgen(Some("redis://here"), &["status"]), 2).contains("redis://…"));
+    assert!(idgen(None, &["status"]).exits(2).text().contains("--database"));
+    assert!(idgen(Some("redis://here"), &["status"]).exits(2).text().contains("redis://…"));
     assert!(
-        output_of(&idgen(None, &["advance", "x", "--to", "swap"]), 2)
+        idgen(None, &["advance", "x", "--to", "swap"])
+            .exits(2)
+            .text()
             .contains("'swap' is not the name of a phase")
     );
     for (action, accepted, known) in [
@@ -48,13 +40,13 @@ fn errors_name_the_missing_or_invalid_argument() {
         (&["rollback", "x"], "dependents", "schema, on-update, instances"),
         (&["segments", "advance", "x"], "lost", "above, old-writers"),
     ] {
-        let message = output_of(&idgen(None, &[action, &["--accept", accepted]].concat()), 2);
+        let message = idgen(None, &[action, &["--accept", accepted]].concat()).exits(2).text();
         assert!(message.contains(accepted) && message.contains(known), "{message}");
-        let help = output_of(&idgen(None, &[action, &["--help"]].concat()), 0);
+        let help = idgen(None, &[action, &["--help"]].concat()).exits(0).text();
         assert!(help.split_whitespace().collect::<Vec<_>>().join(" ").contains(known), "{help}");
     }
     let unreachable = Some("postgres://nobody:secret@127.0.0.1:1/none");
-    let text = output_of(&idgen(unreachable, &["status"]), 1);
+    let text = idgen(unreachable, &["status"]).exits(1).text();
     assert!(text.contains("cannot connect") && !text.contains("secret"), "{text}");
 }
 
@@ -74,7 +66,7 @@ fn values_out_of_range_and_without_effect_are_refused() {
         (&["segments", "status", "x", "--accept", "above"], "unexpected argument '--accept'"),
         (&["segments", "rollback", "x", "--quiet", "1s"], "unexpected argument '--quiet'"),
     ] {
-        let found = output_of(&idgen(Some("sqlite:nowhere"), arguments), 2);
+        let found = idgen(Some("sqlite:nowhere"), arguments).exits(2).text();
         assert!(found.contains(message), "{arguments:?}: {found}");
     }
 }
@@ -87,8 +79,8 @@ fn a_whole_migration_on_the_command_line() {
     let (host, _) = server.rsplit_once('/').unwrap();
     let database = format!("{host}/{name}");
     let psql = |database: &str, sql: &str| {
-        let done = Command::new("psql").args(["-qd", database, "-c", sql]).output().unwrap();
-        output_of(&done, 0)
+        let done = Command::new("psql").args(["-qd", database, "-c", sql]).run();
+        done.exits(0).text()
     };
     psql(&server, &format!("CREATE DATABASE {name}"));
     psql(
@@ -124,7 +116,7 @@ fn a_whole_migration_on_the_command_line_on_sqlite() {
         .block_on(made)
         .unwrap();
     let whole = ["plan", "people", "--to", "snowflake", "--steps"];
-    let text = output_of(&idgen(Some(&database), &whole), 0);
+    let text = idgen(Some(&database), &whole).exits(0).text();
     for expected in [
         "1 worker",
         "copy the tables",
@@ -137,12 +129,14 @@ fn a_whole_migration_on_the_command_line_on_sqlite() {
         assert!(words(&text).contains(&words(expected)), "{expected}: {text}");
     }
     let kept = ["plan", "people", "--to", "snowflake", "--keep-key"];
-    let text = output_of(&idgen(Some(&database), &kept), 0);
+    let text = idgen(Some(&database), &kept).exits(0).text();
     assert!(text.contains("reading-new") && !text.contains("swapped"), "{text}");
     whole_migration(&database, &folder.path().join("people.csv"));
     segments(&database);
     assert!(
-        output_of(&idgen(Some("sqlite:/nowhere/at/all"), &["status"]), 1)
+        idgen(Some("sqlite:/nowhere/at/all"), &["status"])
+            .exits(1)
+            .text()
             .contains("cannot connect")
     );
 }
@@ -151,7 +145,7 @@ fn a_whole_migration_on_the_command_line_on_sqlite() {
 /// auto-increment counter.
 fn segments(database: &str) {
     let segments = |arguments: &[&str], code| {
-        output_of(&idgen(Some(database), &[&["segments"], arguments].concat()), code)
+        idgen(Some(database), &[&["segments"], arguments].concat()).exits(code).text()
     };
     let named = segments(&["find", "people"], 1);
     assert!(named.contains("people.id_new has no counter"), "{named}");
@@ -174,7 +168,7 @@ fn segments(database: &str) {
 /// Takes a table of 500 people through a whole migration. Their old and new ids are exported to the
 /// file `pairs`.
 fn whole_migration(database: &str, pairs: &Path) {
-    let migrate = |arguments: &[&str], code| output_of(&idgen(Some(database), arguments), code);
+    let migrate = |arguments: &[&str], code| idgen(Some(database), arguments).exits(code).text();
 
     let plan = migrate(&["plan", "people", "--to", "snowflake", "--json"], 0);
     let plan: serde_json::Value = serde_json::from_str(&plan).unwrap();
@@ -244,11 +238,11 @@ fn whole_migration(database: &str, pairs: &Path) {
     let late = ["advance", "people", "--to", "old-writes-stopped", "--quiet", "0s"];
     assert!(migrate(&late, 1).contains("no shadow read was compared"), "there is no app");
     migrate(&[&late[..], &["--accept", "shadow"]].concat(), 0);
-    let exported = idgen(Some(database), &["export", "people"]);
-    assert!(output_of(&exported, 0).contains("500 pairs were written\n"));
-    assert_eq!(String::from_utf8_lossy(&exported.stdout).lines().count(), 501);
+    let exported = idgen(Some(database), &["export", "people"]).exits(0);
+    assert!(exported.text().contains("500 pairs were written\n"));
+    assert_eq!(exported.stdout.lines().count(), 501);
     export(database, pairs, 0, "500 pairs were written\n");
-    assert_eq!(std::fs::read(pairs).unwrap(), exported.stdout);
+    assert_eq!(std::fs::read_to_string(pairs).unwrap(), exported.stdout);
     assert!(migrate(&["verify", "people"], 0).contains("500 ids from the backfill"));
     assert!(
         migrate(&["advance", "people"], 2).contains("--yes"),
@@ -289,7 +283,7 @@ fn whole_migration(database: &str, pairs: &Path) {
 /// Exports the pairs into a file.
 fn export(database: &str, pairs: &Path, code: i32, message: &str) {
     let arguments = ["export", "people", "-o", pairs.to_str().unwrap()];
-    let found = output_of(&idgen(Some(database), &arguments), code);
+    let found = idgen(Some(database), &arguments).exits(code).text();
     assert!(found.contains(message), "{found}");
 }
 

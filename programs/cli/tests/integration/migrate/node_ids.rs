@@ -9,8 +9,8 @@ use idgen::clock::{Clock, SystemClock};
 use serde_json::{Value, json};
 
 use super::database::{Database, on_server};
-use super::{output_of, words};
-use crate::program;
+use super::words;
+use crate::program::{self, Run};
 
 const TABLE: &str = "CREATE TABLE users (id INTEGER PRIMARY KEY); INSERT INTO users VALUES (1)";
 const SERIAL: &str =
@@ -27,7 +27,7 @@ fn command(arguments: &str) -> Command {
 
 #[track_caller]
 fn run(arguments: &str, code: i32) -> String {
-    output_of(&command(arguments).output().unwrap(), code)
+    command(arguments).run().exits(code).text()
 }
 
 /// The address in the line `IDGEN_STORE=…` of a command's output.
@@ -107,7 +107,7 @@ fn the_plan_names_its_node_ids_and_warns_if_it_knows_no_store() {
     let missing = format!("sqlite:{}/none/store.db", database.folder.path().display());
     database.output(&format!("{PLAN} --store {missing}"), 1);
     let start = format!("migrate start users --to snowflake --database {}", database.address);
-    let text = words(&output_of(&command(&start).env("IDGEN_STORE", missing).output().unwrap(), 0));
+    let text = words(&command(&start).env("IDGEN_STORE", missing).run().exits(0).text());
     assert!(text.contains(named) && text.contains("IDGEN_STORE cannot be read"), "{text}");
 }
 
@@ -128,9 +128,8 @@ fn the_function_of_idgen_sql_is_held_against_the_store() {
     let database = Database::with(TABLE);
     let store = store(&database, "nodes=0-999");
     let sql = |node: &str, code| {
-        let output = command(&format!("sql snowflake{node} --store {store}")).output().unwrap();
-        output_of(&output, code);
-        String::from_utf8(output.stderr).unwrap()
+        let output = command(&format!("sql snowflake{node} --store {store}")).run();
+        output.exits(code).stderr
     };
     assert!(sql("", 2).contains("prefer 1000..=1023"));
     assert_eq!(sql(" --node 1000", 0), "");
@@ -146,16 +145,12 @@ fn the_function_of_idgen_sql_is_held_against_the_store() {
 fn insert_beside(database: &Database, generate: &str) -> HashSet<u64> {
     let insert = "INSERT INTO users (n) SELECT generate_series(1, 5000) RETURNING id_new";
     let (generated, inserted) = thread::scope(|scope| {
-        let generated = scope.spawn(|| command(generate).output().unwrap());
-        let inserted =
-            Command::new("psql").args(["-qAtd", &database.address, "-c", insert]).output();
-        (generated.join().unwrap(), inserted.unwrap())
+        let generated = scope.spawn(|| command(generate).run());
+        let inserted = Command::new("psql").args(["-qAtd", &database.address, "-c", insert]).run();
+        (generated.join().unwrap(), inserted)
     });
-    let [generated, inserted] = [generated, inserted].map(|output| {
-        output_of(&output, 0);
-        let text = String::from_utf8(output.stdout).unwrap();
-        text.lines().map(|id| id.parse().unwrap()).collect::<HashSet<u64>>()
-    });
+    let [generated, inserted] = [generated, inserted]
+        .map(|output| output.ok().lines().map(|id| id.parse().unwrap()).collect::<HashSet<u64>>());
     assert_eq!((inserted.len(), generated.intersection(&inserted).count()), (5_000, 0));
     inserted.iter().map(|id| id >> 12 & 1_023).collect()
 }
@@ -204,8 +199,8 @@ fn a_process_takes_the_two_greatest_node_ids_last() {
     let database = Database::with(TABLE);
     let store = store(&database, "nodes=1021-1023");
     for _ in 0..10 {
-        let output = command(&format!("generate --store {store}")).output().unwrap();
-        let id: u64 = String::from_utf8_lossy(&output.stdout).trim().parse().unwrap();
+        let output = command(&format!("generate --store {store}")).run();
+        let id: u64 = output.stdout.trim().parse().unwrap();
         assert_eq!(id >> 12 & 1_023, 1_021);
     }
 }

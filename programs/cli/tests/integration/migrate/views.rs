@@ -17,7 +17,7 @@ fn views_prints_the_role_and_a_stale_view_closes_the_gate() {
     database.assert_output("views users --role nobody_at_all", 1, &["there is no role"]);
 
     let arguments = ["views", "users", "--table", "products", "--role", &role];
-    let sql = String::from_utf8(idgen(Some(&database.address), &arguments).stdout).unwrap();
+    let sql = idgen(Some(&database.address), &arguments).stdout;
     assert!(sql.contains("'5s'") && sql.contains("search_path = 'next', 'public';"), "{sql}");
     database.run(&format!("{sql} TABLE next.products; DROP ROLE {role}_next, {role}"));
 

@@ -41,7 +41,7 @@ fn a_different_configuration_is_never_replaced() {
     }
     let before = read();
     let output = idgen(folder.path(), "plan --rate 1 --javascript --write ids.toml");
-    assert_eq!((output.status.code(), read()), (Some(1), before));
+    assert_eq!((output.code, read()), (1, before));
     assert!(stdout(folder.path(), "plan --rate 1 --config ids.toml").starts_with("This load fits"));
 }
 
@@ -112,7 +112,7 @@ fn bad_loads_are_refused_with_advice() {
         ("--rate 1 --measure --server-url no/address", "http://HOST:PORT"),
     ] {
         let output = idgen(folder.path(), &format!("plan {load}"));
-        let error = String::from_utf8_lossy(&output.stderr);
-        assert!(output.status.code() == Some(2) && error.contains(message), "{load}: {error}");
+        let error = &output.stderr;
+        assert!(output.code == 2 && error.contains(message), "{load}: {error}");
     }
 }

@@ -1,7 +1,6 @@
 //! Runs the command, and generators on a scripted clock.
 
 use std::path::Path;
-use std::process::Output;
 use std::sync::Arc;
 
 use idgen::catalog::Settings;
@@ -10,19 +9,17 @@ use idgen::generator::{Builder, ErasedGenerator};
 use idgen::{Scheme, Window};
 use serde_json::Value;
 
-use crate::program;
+use crate::program::{self, Ended, Run};
 
-pub(crate) fn idgen(folder: &Path, arguments: &str) -> Output {
+pub(crate) fn idgen(folder: &Path, arguments: &str) -> Ended {
     let mut command = program::process();
     command.current_dir(folder);
-    command.env("IDGEN_STATE", folder.join("state")).args(arguments.split(' ')).output().unwrap()
+    command.env("IDGEN_STATE", folder.join("state")).args(arguments.split(' ')).run()
 }
 
 #[track_caller]
 pub(crate) fn stdout(folder: &Path, arguments: &str) -> String {
-    let output = idgen(folder, arguments);
-    assert!(output.status.success(), "{arguments}: {}", String::from_utf8_lossy(&output.stderr));
-    String::from_utf8(output.stdout).unwrap()
+    idgen(folder, arguments).ok()
 }
 
 /// The plan of a load that begins on 1 January 2026.

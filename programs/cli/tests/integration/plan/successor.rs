@@ -44,9 +44,9 @@ impl Planned {
     #[track_caller]
     fn refuses(&self, line: &str, code: i32, reason: &str) {
         let output = idgen(self.folder.path(), line);
-        let error = String::from_utf8(output.stderr).unwrap();
+        let error = output.stderr;
         let error = error.split_whitespace().collect::<Vec<_>>().join(" ");
-        assert!(output.status.code() == Some(code) && error.contains(reason), "{line}: {error}");
+        assert!(output.code == code && error.contains(reason), "{line}: {error}");
     }
 
     fn write(&self, name: &str, text: &str) {
@@ -122,7 +122,7 @@ fn baidus_negative_ids_have_their_time_and_their_range() {
     );
     planned.write("ids", &format!("{first}\n{last}\n{last}\n"));
     let output = idgen(planned.folder.path(), "verify ids --json --config next.toml");
-    let report: Value = serde_json::from_slice(&output.stdout).unwrap();
+    let report: Value = serde_json::from_str(&output.stdout).unwrap();
     assert_eq!(report["duplicates"]["first"][0]["time"], "2024-12-31T23:59:59Z");
     assert_eq!(report["duplicates"]["first"][0]["places"][1]["record"], 3);
 }
@@ -183,8 +183,8 @@ fn verify_reports_the_faults_of_both_layouts() {
     let between = planned.ids_at("2017-12-31")[0];
     planned.write("ids", &format!("{old}\n{new}\n{between}\n{old}\n{new}\nnonsense\n"));
     let output = idgen(planned.folder.path(), "verify ids --json --html a.html --config next.toml");
-    let report: Value = serde_json::from_slice(&output.stdout).unwrap();
-    assert_eq!(output.status.code(), Some(1));
+    let report: Value = serde_json::from_str(&output.stdout).unwrap();
+    assert_eq!(output.code, 1);
     let counts = [&report["distinct"], &report["duplicates"]["ids"], &report["bad"]["records"]];
     assert_eq!(counts, [2, 2, 2]);
     assert_eq!(report["order"]["of_files"], 2);
@@ -233,7 +233,7 @@ fn a_second_successor_refuses_the_oldest_ids_instead_of_misreading_them() {
     for (id, is_told) in [(u128::from(oldest), true), (*middle.start(), false)] {
         planned.write("ids", &format!("{id}\n"));
         let checked = idgen(planned.folder.path(), "verify --config next2.toml ids");
-        let notes = String::from_utf8(checked.stderr).unwrap();
+        let notes = checked.stderr;
         assert_eq!(notes.contains("earlier file"), is_told, "{notes}");
     }
     let line = format!("inspect --config next2.toml {}", middle.start());

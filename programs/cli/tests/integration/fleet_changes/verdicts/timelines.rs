@@ -10,6 +10,7 @@ use self::Outcome::{GoesOn, Stops, Warns};
 use self::Step::{First, Second, Take};
 use super::set_up;
 use crate::fleet_changes::machine::Machine;
+use crate::program::Run;
 
 #[derive(Clone, Copy)]
 enum Step {
@@ -175,9 +176,9 @@ impl Pair {
 
     fn next(&self) -> (Outcome, Option<u64>) {
         let mut command = self.machine.command(&format!("sequence next orders {}", self.store));
-        let output = command.output().unwrap();
-        let notes = String::from_utf8_lossy(&output.stderr);
-        let number = String::from_utf8_lossy(&output.stdout).trim().parse().ok();
+        let output = command.run();
+        let notes = &output.stderr;
+        let number = output.stdout.trim().parse().ok();
         let outcome = match number {
             Some(_) if notes.contains("idgen store recover") => Warns,
             Some(_) => GoesOn,

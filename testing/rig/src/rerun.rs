@@ -3,8 +3,8 @@
 use std::process::Command;
 use std::{env, thread};
 
-/// Returns a command that runs only the calling test, even if it is ignored, and captures none of its
-/// output. The caller sets a variable by which the test knows that it is the child.
+/// Returns a command that runs only the calling test, even if it is ignored, and captures none of
+/// its output. The caller sets a variable by which the test knows that it is the child.
 ///
 /// # Panics
 /// If the child would run no test, and so succeed without checking anything. The test's name is that

@@ -76,8 +76,8 @@ pub(crate) trait Method: Sync {
     }
 
     /// Returns the steps that give triggers to all tables that still have old ids, when an
-    /// interrupted last phase goes on. The app may have dropped some meanwhile, and releases up to
-    /// `5182362f` dropped them first.
+    /// interrupted last phase goes on. The app may have dropped some meanwhile, and early releases
+    /// began that phase by dropping them.
     fn restore_triggers(&self, _plan: &Plan, _lanes: &Lanes) -> Result<Vec<Step>, Error> {
         Ok(Vec::new())
     }

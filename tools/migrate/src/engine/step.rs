@@ -27,16 +27,17 @@ pub struct Step {
     /// transaction fails.
     pub frame: Option<(String, String)>,
     /// A safety check: a query that lists anything that the step would destroy by accident, such as
-    /// an index that was added after the plan was made. The query runs before the statements of each
-    /// attempt, in the step's transaction or frame. The step fails if it returns any row. If a row has
-    /// a second field, that is the advice.
+    /// an index that was added after the plan was made. The query runs before the statements of
+    /// each attempt, in the step's transaction or frame. The step fails if it returns any row. If a
+    /// row has a second field, that is the advice.
     #[serde(skip)]
     pub guard: Option<String>,
     /// A query that yields 1 if the step is done already.
     #[serde(skip)]
     pub done: Option<String>,
-    /// A query and a statement that clean up after a failed attempt. The query returns 1 if the
-    /// attempt left something behind, such as an invalid index. The statement then removes it.
+    /// A query and a statement that clean up after a failed attempt, before the next one. The query
+    /// returns 1 if something was left behind, such as the invalid index of an interrupted CREATE
+    /// INDEX CONCURRENTLY. The statement then removes it.
     #[serde(skip)]
     pub ruin: Option<(String, String)>,
     /// A query that counts invalid rows, such as dangling references. The step fails unless the
@@ -51,9 +52,9 @@ pub struct Step {
 pub enum Lock {
     /// Blocks nothing.
     None,
-    /// Blocks nothing, although the step reads or writes whole tables.
+    /// Blocks nothing, although the step reads or writes whole tables, as online DDL does.
     Beside,
-    /// Blocks all access to the step's tables, for a moment.
+    /// Blocks all access to the step's tables for a moment, with an exclusive lock.
     Moment,
     /// Blocks writes to the step's tables, while the step reads or writes all rows.
     Writers,
@@ -79,7 +80,8 @@ pub enum Work {
 }
 
 impl Step {
-    /// Creates a step that runs in one transaction and briefly blocks all other clients.
+    /// Creates a step that runs in one transaction, and briefly holds an exclusive lock on its
+    /// tables.
     pub(crate) fn exclusive(title: impl Into<String>, sql: Vec<String>) -> Self {
         Self {
             title: one_line(&title.into()),
@@ -107,8 +109,8 @@ impl Step {
         Self { lock: Lock::Beside, transaction: false, ..Self::exclusive(title, sql) }
     }
 
-    /// Creates a step that does not block other clients, and destroys nothing. It runs the statement
-    /// in the first row of `query`, again and again, until the query returns no row.
+    /// Creates a step that does not block other clients, and destroys nothing. It runs the
+    /// statement in the first row of `query`, again and again, until the query returns no row.
     pub(crate) fn generated(title: impl Into<String>, query: &str) -> Self {
         Self::online(title, vec![format!("{query}{GENERATES}")])
     }
@@ -149,6 +151,7 @@ impl Step {
         self.transaction || self.sql.len() <= 1 && self.none.is_none()
     }
 
+    /// Skips the step if the query `done` yields 1.
     pub(crate) fn unless(self, done: impl Into<String>) -> Self {
         Self { done: Some(done.into()), ..self }
     }
@@ -158,7 +161,8 @@ impl Step {
         self.unless(none_of(query))
     }
 
-    /// Sets the SQL that runs before and after the step.
+    /// Sets the SQL that prepares the session before the step, and the SQL that restores it
+    /// afterwards.
     pub(crate) fn with_session_setup(
         self,
         before: impl Into<String>,

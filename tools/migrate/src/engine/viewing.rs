@@ -17,7 +17,7 @@ pub(crate) struct Contents {
     pub(crate) migrations: Vec<String>,
     /// The names of the views.
     pub(crate) views: Vec<String>,
-    /// The table of each view. The release 1cded443 has recorded none.
+    /// The table of each view. The first release with views recorded none.
     #[serde(default)]
     pub(crate) tables: Vec<ShownTable>,
     /// The fence of each migration, which tells it from a later migration with the same name.
@@ -75,7 +75,7 @@ impl Scope {
 pub(crate) struct Comparison {
     /// The differences that `steps` remove.
     pub(crate) stale: Vec<String>,
-    /// Like `stale`, for what views lack only because the release 1cded443 has made them.
+    /// Like `stale`, for what views lack only because the first release with views made them.
     pub(crate) gaps: Vec<String>,
     /// The tables in the schema of views, each with what to do about it.
     pub(crate) strays: Vec<String>,

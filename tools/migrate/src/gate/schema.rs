@@ -10,7 +10,7 @@ use crate::store::State;
 use crate::survey::{self, Difference, Remedy, sharing};
 use crate::{Error, Phase};
 
-pub(crate) const MATCHES: &str = "the schema matches the plan";
+const MATCHES: &str = "the schema matches the plan";
 
 /// Checks, before the first step, that the schema is exactly the one for which the plan was made.
 pub(crate) async fn as_planned(session: &mut Session, plan: &Plan) -> Result<Check, Error> {
@@ -68,13 +68,27 @@ pub(super) async fn back(session: &mut Session, state: &State) -> Result<Check, 
 /// Builds the check for entering the phase `to` with these differences. If none of them blocks that
 /// phase, the check passes, and its text warns of them.
 pub(crate) fn verdict(state: &State, to: Phase, differences: &[Difference]) -> Check {
-    let blocks = |it: &Difference| it.blocks.is_some_and(|first| first <= to);
-    let is_closed = differences.iter().any(blocks);
-    let found = with_advice(state, differences.iter().filter(|it| blocks(it) || !is_closed));
-    Check::new(SCHEMA, !is_closed, found.unwrap_or_else(|| MATCHES.into()))
+    let is_open = !differences.iter().any(|it| blocks(it, to));
+    let found = advice_before(state, to, differences).unwrap_or_else(|| MATCHES.into());
+    Check::new(SCHEMA, is_open, found)
 }
 
-/// Lists the differences with their ways on, or returns `None` if the operator has nothing to do.
+/// Lists the differences that block the phase `to` with their advice, or all differences if none
+/// blocks it. Returns `None` if the operator has nothing to do.
+pub(crate) fn advice_before(
+    state: &State,
+    to: Phase,
+    differences: &[Difference],
+) -> Option<String> {
+    let is_open = !differences.iter().any(|it| blocks(it, to));
+    with_advice(state, differences.iter().filter(|it| is_open || blocks(it, to)))
+}
+
+fn blocks(difference: &Difference, to: Phase) -> bool {
+    difference.blocks.is_some_and(|first| first <= to)
+}
+
+/// Lists the differences with their advice, or returns `None` if the operator has nothing to do.
 fn with_advice<'a>(
     state: &State,
     differences: impl Iterator<Item = &'a Difference>,
@@ -99,7 +113,7 @@ pub(super) fn adopt_command(plan: &Plan) -> String {
     format!("`idgen migrate adopt {}`", idgen_lease::shell::quoted(&plan.name))
 }
 
-/// Returns the way on, or `None` if the operator has nothing to do.
+/// Returns what the operator should do, or `None` if there is nothing to do.
 fn advice(state: &State, difference: &Difference) -> Option<String> {
     let plan = &state.plan;
     let adopts = plan.method().adopting().is_some();

@@ -2,7 +2,6 @@
 
 use super::Migration;
 use super::restoration::note_unwatched_key;
-use crate::check::Check;
 use crate::engine::Step;
 use crate::engine::adopting::Adopting;
 use crate::schema::{Catalog, Extent, Finding, Index, Plan, Property, Repair, Repairs};
@@ -79,18 +78,16 @@ impl Migration {
         gate::require("adopted", &[check], &self.options)
     }
 
-    /// Returns the differences that have one of these remedies, and the check of the others.
+    /// Returns the differences that have one of these remedies, and the others.
     pub(super) async fn differences_with(
         &mut self,
         catalog: &Catalog,
         remedies: &[Remedy],
-    ) -> Result<(Vec<Difference>, Check), Error> {
+    ) -> Result<(Vec<Difference>, Vec<Difference>), Error> {
         let missing = Vec::from_iter(gate::schema::missing(&self.state, catalog, None));
         gate::require("adopted", &missing, &self.options)?;
         let all = survey::differences(&mut self.session, &self.state, catalog).await?;
-        let (followed, others): (Vec<_>, Vec<_>) =
-            all.into_iter().partition(|it| remedies.contains(&it.remedy));
-        Ok((followed, gate::schema::verdict(&self.state, self.state.phase, &others)))
+        Ok(all.into_iter().partition(|it| remedies.contains(&it.remedy)))
     }
 
     /// Returns the plan with an adoption of all differences, and the names of the changes that add
@@ -109,7 +106,8 @@ impl Migration {
             if followed.is_empty() && links.is_none() {
                 return Ok(None);
             }
-            gate::require("adopted", &[others], &self.options)?;
+            let check = gate::schema::verdict(&self.state, self.state.phase, &others);
+            gate::require("adopted", &[check], &self.options)?;
         }
         let links = &links.cloned().unwrap_or_default();
         let plan =

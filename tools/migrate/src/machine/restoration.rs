@@ -28,6 +28,8 @@ impl Migration {
         let catalog = self.session.sql().catalog(&mut self.session).await?;
         let (followed, others) =
             self.differences_with(&catalog, &[Remedy::Automatic, Remedy::Restore]).await?;
+        let check = gate::schema::verdict(&self.state, self.state.phase, &others);
+        let advice = gate::schema::advice_before(&self.state, self.state.phase, &others);
         let mut plan = self.state.plan.clone();
         let mut repairs = Repairs::default();
         for difference in &followed {
@@ -38,13 +40,13 @@ impl Migration {
             }
         }
         if *links != Links::default() {
-            return Err(nothing_to_take_in(&plan, others));
+            return Err(nothing_to_take_in(&plan, advice));
         }
         if repairs.restored.is_empty() && repairs.unwatched.is_empty() {
-            let repaired = if others.open { self.repair_bypassed_rows().await? } else { None };
-            return repaired.map(|it| vec![it]).ok_or_else(|| nothing_to_take_in(&plan, others));
+            let repaired = if check.open { self.repair_bypassed_rows().await? } else { None };
+            return repaired.map(|it| vec![it]).ok_or_else(|| nothing_to_take_in(&plan, advice));
         }
-        gate::require("adopted", &[others], &self.options)?;
+        gate::require("adopted", &[check], &self.options)?;
         if plan.widens() {
             self.begin_restoring(plan, &repairs).await?;
             self.restore_widening().await?;
@@ -244,13 +246,10 @@ pub(super) fn note_unwatched_key(plan: &mut Plan, phase: Phase, repairs: &Repair
     }
 }
 
-fn nothing_to_take_in(plan: &Plan, others: Check) -> Error {
+fn nothing_to_take_in(plan: &Plan, advice_of_gate: Option<String>) -> Error {
     // Prefer the gate's advice, which may name a rollback that keeps the new ids.
-    let advice = if others.found == gate::schema::MATCHES {
-        format!("undo the change, or {}", plan.goal().starting_again)
-    } else {
-        others.found
-    };
+    let advice = advice_of_gate
+        .unwrap_or_else(|| format!("undo the change, or {}", plan.goal().starting_again));
     Error::Schema(format!(
         "{} can take nothing in, because it is a widening or runs on SQLite: {advice}",
         plan.name

@@ -104,7 +104,7 @@ pub(crate) enum Property<'a> {
     KeptName(&'a str),
     /// Another migration replaces a column of this table's key.
     UnstableKey(usize),
-    /// The plan records every detail that the migration copies. Plans up to `4708cc9d` lack the
+    /// The plan records every detail that the migration copies. Plans of earlier releases lack the
     /// settings of columns, and the first ones lack some details of indexes and foreign keys.
     WholeDefinitions,
     /// The stored text is the JSON of the settings of this old column: see `Plan::settings`.

@@ -16,7 +16,7 @@ impl Plan {
         if self.has(Property::HasSubjects) {
             return self.has(Property::Subject(name, subject));
         }
-        // Releases up to ec6ade7 stored a subject only as the first words of its finding.
+        // The first releases stored a subject only as the first words of its finding.
         let start = format!("{subject} ");
         self.findings.iter().any(|found| found.name == name && found.what.starts_with(&start))
     }

@@ -18,7 +18,7 @@ pub(super) fn of_new_ids(plan: &Plan, stages: [Stage; 2]) -> Vec<Expected> {
         }
         match stages {
             [Stage::Swapped, _] if i == 0 => usual.extend(rekey::created_names(plan)),
-            // The release 1cded443 has given the key no such trigger.
+            // The first release with views gave the key no such trigger, so it may lack one.
             [Stage::Enforced, Stage::Enforced] if i > 0 && plan.has(Property::Views) => {
                 usual.extend(clearing::EVENTS.map(|event| trigger(plan, i, event)));
             }

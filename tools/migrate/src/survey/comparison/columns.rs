@@ -6,42 +6,69 @@ use super::{Comparison, Difference, Presence, Remedy};
 use crate::Phase;
 use crate::schema::{Carrier, Column, Edit, Repair, column_fact};
 
+/// Which column of a pair the app has made NOT NULL, or has allowed to be NULL.
+#[derive(Clone, Copy, PartialEq)]
+enum Altered {
+    /// The old column. The new one needs no repair: it has the same change, or no NOT NULL yet.
+    OldWithoutRepair,
+    /// The old column, and the new one must follow.
+    Old,
+    /// The new column, and the old one must follow.
+    New,
+}
+
 impl Comparison<'_> {
     pub(super) fn columns(&self) -> Vec<Difference> {
+        if self.has_table_sql() {
+            return Vec::new();
+        }
         let mut differences = Vec::new();
-        for (number, carrier) in
-            self.plan.carriers.iter().enumerate().filter(|_| !self.has_table_sql())
-        {
+        for (number, carrier) in self.plan.carriers.iter().enumerate() {
             let find = |name: &str| self.catalog.column(&self.plan.tables[carrier.table], name);
             let Some(old) = find(&carrier.column.name) else { continue };
-            let new = find(&carrier.new);
-            let Some(new) = new.filter(|_| !self.damaged.carriers.contains(carrier)) else {
-                // Only the old column tells what the app wants.
-                if old.nullable != carrier.column.nullable {
+            match find(&carrier.new) {
+                Some(new) if !self.damaged.carriers.contains(carrier) => {
+                    differences.extend(self.nullability(number, old, new));
+                    differences.extend(self.default(carrier, old, new));
+                    differences.extend(self.settings(number));
+                }
+                // The new column was dropped, and perhaps created again without its NOT NULL.
+                // Following it would drop the NOT NULL of the old column, so only a change of the
+                // old one counts.
+                new if old.nullable != carrier.column.nullable => {
                     differences.extend(self.nullability(number, old, new.unwrap_or(old)));
                 }
-                continue;
-            };
-            differences.extend(self.nullability(number, old, new));
-            differences.extend(self.default(carrier, old, new));
-            differences.extend(self.settings(number));
+                _ => {}
+            }
         }
         differences
     }
 
+    fn altered_nullability(&self, planned: &Column, old: &Column, new: &Column) -> Option<Altered> {
+        let has_old_changed = old.nullable != planned.nullable;
+        let has_new_changed = new.nullable != planned.nullable;
+        // The last phase may allow NULL in an old column before it drops the column.
+        let may_be_our_change = !planned.nullable && self.state.is_contracting();
+        match self.twins() {
+            Presence::None if has_old_changed => Some(Altered::OldWithoutRepair),
+            _ if has_old_changed && !may_be_our_change => {
+                Some(if has_new_changed { Altered::OldWithoutRepair } else { Altered::Old })
+            }
+            Presence::All if has_new_changed => Some(Altered::New),
+            _ => None,
+        }
+    }
+
     fn nullability(&self, carrier: usize, old: &Column, new: &Column) -> Option<Difference> {
         let Carrier { table, column: planned, .. } = &self.plan.carriers[carrier];
-        let nullable = !planned.nullable;
-        // The last phase may allow NULL in an old column before it drops the column.
-        let is_ours = nullable && self.state.is_contracting();
-        let (changed, outdated) = match self.twins() {
-            Presence::None if old.nullable == nullable => (old, None),
-            _ if old.nullable == nullable && !is_ours => {
-                (old, Some(new).filter(|it| it.nullable != nullable))
-            }
-            Presence::All if new.nullable == nullable => (new, Some(old)),
-            _ => return None,
+        let altered = self.altered_nullability(planned, old, new)?;
+        let (changed, outdated) = match altered {
+            Altered::OldWithoutRepair => (old, None),
+            Altered::Old => (old, Some(new)),
+            Altered::New => (new, Some(old)),
         };
+        // Whether the changed column allows NULL now.
+        let nullable = !planned.nullable;
         let subject = column_fact(&changed.name, &self.plan.tables[*table]);
         let change = if nullable { "lost its NOT NULL" } else { "became NOT NULL" };
         let is_in_key = self
@@ -49,20 +76,19 @@ impl Comparison<'_> {
             .primaries()
             .any(|it| it.table == *table && it.columns.contains(&planned.name));
         if nullable && is_in_key {
-            return Some(Difference::new(
-                subject,
-                format!("{change} (a primary key needs it)"),
-                Remedy::Undo,
-            ));
+            let change = format!("{change} (a primary key needs it)");
+            return Some(Difference::new(subject, change, Remedy::Undo));
         }
         let mut difference = Difference::new(subject, change, Remedy::Adopt);
-        match outdated.filter(|it| it.name == planned.name) {
-            Some(_) if nullable => difference.drops = Some(format!("the NOT NULL of {}", old.name)),
-            Some(_) => difference.blocks_leaving = &[Phase::Constrained],
-            None => {}
+        if altered == Altered::New && nullable {
+            difference.drops = Some(format!("the NOT NULL of {}", old.name));
+        } else if altered == Altered::New {
+            // Only the new column has the app's NOT NULL, so a rollback would lose it.
+            difference.blocks_leaving = &[Phase::Constrained];
         }
         let repair = outdated.map(|it| Repair::SetNullable { carrier, column: it.name.clone() });
-        // The triggers of a NOT NULL column work on one that allows NULL, but not the reverse.
+        // The triggers of a NOT NULL column work on one that allows NULL, but not the reverse. So
+        // NOT NULL is dropped before the triggers are replaced, and is added afterwards.
         match nullable {
             true => difference.repairs.early.extend(repair),
             false => difference.repairs.late.extend(repair),
@@ -71,20 +97,26 @@ impl Comparison<'_> {
         Some(Difference { edit: Some(Edit::Nullable { carrier, nullable }), ..difference })
     }
 
-    /// The last phase gives a new column its default by what the plan says of the old one. A widening
-    /// moves the default that it finds then.
+    /// Finds a change of the old column's default that the last phase would lose. That phase gives
+    /// the new column its default by what the plan says of the old one.
     fn default(&self, carrier: &Carrier, old: &Column, new: &Column) -> Option<Difference> {
-        let of_app = |column: &Column| {
+        let default_of_app = |column: &Column| {
             let is_ours = self.plan.method().has_placeholder(self.plan, carrier, column);
-            column.default.clone().filter(|_| !is_ours)
+            if is_ours { None } else { column.default.clone() }
         };
-        let (planned, now) = (&carrier.column.default, of_app(old));
-        let matters = match carrier == self.plan.key() {
+        let planned = &carrier.column.default;
+        let now = default_of_app(old);
+        let has_changed = match carrier == self.plan.key() {
+            // For the key, it only matters whether there is a default.
             true => planned.is_some() != now.is_some(),
+            // A removed default only matters if the new column would inherit it, as it does a 0.
             false => *planned != now && (now.is_some() || self.plan.keeps_zero_default(carrier)),
         };
-        let is_dropped = !self.plan.widens() && !self.plan.keep_key;
-        if !matters || !is_dropped || of_app(new).is_some() || self.state.is_contracting() {
+        // A widening moves the default that it finds in the last phase. A kept key has its old
+        // column.
+        let survives = self.plan.widens() || self.plan.keep_key;
+        let has_new_default = default_of_app(new).is_some();
+        if !has_changed || survives || has_new_default || self.state.is_contracting() {
             return None;
         }
         let subject = column_fact(&old.name, &self.plan.tables[carrier.table]);
@@ -93,32 +125,47 @@ impl Comparison<'_> {
         Some(Difference { blocks, ..Difference::new(subject, change, Remedy::Repeat) })
     }
 
-    /// The new column outlives the old one, so a change of only the new column needs nothing.
+    /// Compares the settings of a pair of columns, such as their comments. The new column outlives
+    /// the old one, so a change of only the new column needs nothing.
     fn settings(&self, carrier: usize) -> Vec<Difference> {
         let Carrier { table, column, new: new_name } = &self.plan.carriers[carrier];
         let table = &self.plan.tables[*table];
-        let [old, new] = [&column.name, new_name].map(|name| self.catalog.settings_of(table, name));
-        let planned = self.plan.settings(carrier);
+        let of_plan = self.plan.settings(carrier);
+        let of_old = self.catalog.settings_of(table, &column.name);
+        let of_new = self.catalog.settings_of(table, new_name);
         let mut differences = Vec::new();
-        for setting in BTreeSet::from_iter(planned.keys().chain(old.keys()).chain(new.keys())) {
-            let [planned, old, new] = [&planned, &old, &new].map(|it| it.get(setting));
+        for setting in BTreeSet::from_iter(of_plan.keys().chain(of_old.keys()).chain(of_new.keys()))
+        {
+            let value = of_old.get(setting);
+            let has_old_changed = value != of_plan.get(setting);
+            let has_new_changed = of_new.get(setting) != of_plan.get(setting);
+            let do_columns_differ = value != of_new.get(setting);
             let subject = format!("{setting} on {}", column_fact(&column.name, table));
             let differs = format!("differs from that on {new_name}");
             if !self.has_details() {
-                let warning = Difference::new(subject, differs, Remedy::Reconcile).into_warning();
-                differences.extend((old != new).then_some(warning));
-            } else if old != planned && new != planned && old != new {
+                // The plan has no settings, so we cannot tell which side the app has changed.
+                if do_columns_differ {
+                    differences
+                        .push(Difference::new(subject, differs, Remedy::Reconcile).into_warning());
+                }
+            } else if has_old_changed && has_new_changed && do_columns_differ {
                 differences.push(Difference::new(subject, differs, Remedy::Reconcile));
-            } else if old != planned {
+            } else if has_old_changed {
                 let mut difference = Difference::new(subject, "changed", Remedy::Automatic);
-                let (setting, value) = (setting.clone(), old.cloned());
-                let copy =
-                    Repair::CopySetting { carrier, setting: setting.clone(), value: value.clone() };
-                difference.repairs.late.extend((old != new).then_some(copy));
-                differences.push(Difference {
-                    edit: Some(Edit::Setting { carrier, setting, value }),
-                    ..difference
+                if do_columns_differ {
+                    let copy = Repair::CopySetting {
+                        carrier,
+                        setting: setting.clone(),
+                        value: value.cloned(),
+                    };
+                    difference.repairs.late.push(copy);
+                }
+                difference.edit = Some(Edit::Setting {
+                    carrier,
+                    setting: setting.clone(),
+                    value: value.cloned(),
                 });
+                differences.push(difference);
             }
         }
         differences

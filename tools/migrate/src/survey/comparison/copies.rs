@@ -1,4 +1,5 @@
-//! Compares the tables of a widening that copies them whole. It can follow no change.
+//! Compares the tables of a widening that copies them whole, as on MariaDB and MySQL. The copies
+//! were made from the planned definitions, so such a migration can follow no change.
 
 use super::{Difference, Remedy};
 use crate::Error;
@@ -13,7 +14,9 @@ pub(super) async fn differences(
     let plan = &state.plan;
     let Some(copies) = plan.table_copies() else { return Ok(Vec::new()) };
     let changes = copies.changes(session, plan).await?;
-    // An earlier release may have let another migration begin, whose objects must not be dropped.
+    // An earlier release may have let another migration begin on these tables. Its columns and
+    // triggers look like changes by the app, and the advice to undo them would break that
+    // migration.
     if !changes.is_empty() {
         let mut others = sharing::others(session, &plan.name).await?;
         others.retain(State::has_begun);
@@ -23,10 +26,13 @@ pub(super) async fn differences(
             return Ok(vec![Difference::advised(subject, "changed these tables", advice.into())]);
         }
     }
-    let changes = changes.into_iter().map(|(it, change)| Difference::new(it, change, Remedy::Undo));
-    let lacking = triggers::lacking_now(session, state).await?.into_iter();
-    let lacking = lacking.map(|it| {
-        Difference::unwatched(format!("table {}", plan.tables[it.table].name), &it.carriers)
-    });
-    Ok(changes.chain(lacking).collect())
+    let mut differences = Vec::new();
+    for (subject, change) in changes {
+        differences.push(Difference::new(subject, change, Remedy::Undo));
+    }
+    for lacking in triggers::lacking_now(session, state).await? {
+        let subject = format!("table {}", plan.tables[lacking.table].name);
+        differences.push(Difference::unwatched(subject, &lacking.carriers));
+    }
+    Ok(differences)
 }

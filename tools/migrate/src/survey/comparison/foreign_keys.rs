@@ -13,26 +13,13 @@ impl Comparison<'_> {
         let mut differences = Vec::new();
         // The names of the originals that belong to a planned foreign key, with their tables.
         let mut matched = Vec::new();
-        for table in (0..self.plan.tables.len()).filter(|_| !self.has_table_sql()) {
-            let planned =
-                Vec::from_iter(self.plan.references.iter().filter(|it| it.table == table));
-            let (of_originals, names) = self.fates_of_originals(table, &planned);
-            matched.extend(names.into_iter().map(|name| (table, name)));
-            let expected =
-                planned.iter().map(|it| (self.plan.twin_name(&it.name), definition(self.plan, it)));
-            let mut twins = twins(self.plan, self.catalog, table);
-            let of_twins = fates(&Vec::from_iter(expected), &mut twins, self.twin_foreign_keys());
-            for ((planned, original), twin) in planned.iter().zip(of_originals).zip(of_twins) {
-                let (original, twin) = self.as_intended(planned, original, twin);
-                let has_successor =
-                    twins.iter().flat_map(|it| &it.planned).any(|it| it.columns == planned.columns);
-                let blocks_leaving = match twin {
-                    // The original would outlast the key that has replaced its twin.
-                    Fate::Removed if has_successor => &[Phase::Constrained],
-                    _ => self.blocks_leaving(planned, &original, &twin),
-                };
-                let difference = self.foreign_key(planned, original, twin);
-                differences.extend(difference.map(|it| it.stopping_rollback(blocks_leaving)));
+        if !self.has_table_sql() {
+            for table in 0..self.plan.tables.len() {
+                let planned =
+                    Vec::from_iter(self.plan.references.iter().filter(|it| it.table == table));
+                let (of_originals, names) = self.fates_of_originals(table, &planned);
+                matched.extend(names.into_iter().map(|name| (table, name)));
+                differences.extend(self.planned_foreign_keys(table, &planned, of_originals));
             }
         }
         for added in self.catalog.references.iter().filter(|it| self.is_added(it, &matched)) {
@@ -44,8 +31,36 @@ impl Comparison<'_> {
         differences
     }
 
-    /// Returns the fate of the original of each planned foreign key of a table, and the names that these
-    /// originals have now.
+    /// Compares the planned foreign keys of a table with their originals and their twins.
+    fn planned_foreign_keys(
+        &self,
+        table: usize,
+        planned: &[&Reference],
+        of_originals: Vec<Fate<Reference>>,
+    ) -> Vec<Difference> {
+        let expected =
+            planned.iter().map(|it| (self.plan.twin_name(&it.name), definition(self.plan, it)));
+        let mut unmatched = twins(self.plan, self.catalog, table);
+        let of_twins = fates(&Vec::from_iter(expected), &mut unmatched, self.twin_foreign_keys());
+        let mut differences = Vec::new();
+        for ((planned, original), twin) in planned.iter().zip(of_originals).zip(of_twins) {
+            let (original, twin) = self.as_intended(planned, original, twin);
+            let has_successor =
+                unmatched.iter().flat_map(|it| &it.planned).any(|it| it.columns == planned.columns);
+            let blocks_leaving = match twin {
+                // The app has replaced the twin with another foreign key on the same columns. A
+                // rollback would leave the original, which enforces the old rule.
+                Fate::Removed if has_successor => &[Phase::Constrained],
+                _ => self.blocks_leaving(planned, &original, &twin),
+            };
+            let difference = self.foreign_key(planned, original, twin);
+            differences.extend(difference.map(|it| it.stopping_rollback(blocks_leaving)));
+        }
+        differences
+    }
+
+    /// Returns the fate of the original of each planned foreign key of a table, and the names that
+    /// these originals have now.
     fn fates_of_originals(
         &self,
         table: usize,
@@ -65,15 +80,17 @@ impl Comparison<'_> {
         (fates, names)
     }
 
-    /// On PostgreSQL, the transaction that moves the primary keys also drops the original foreign keys.
+    /// On PostgreSQL, the transaction that moves the primary keys also drops the original foreign
+    /// keys.
     fn original_foreign_keys(&self) -> Presence {
         let is_on_old_ids = |primary: &Index| {
             let found = self.catalog.index(&self.plan.tables[primary.table], &primary.name);
             found.is_some_and(|it| self.has_old_ids(it.index.table, &it.index.columns))
         };
-        let has_swapped = self.state.phase >= Phase::Swapped
-            || self.state.under_way == Some(Phase::Swapped)
-                && !self.plan.primaries().any(is_on_old_ids);
+        // The swap may have been interrupted after that transaction, before the phase was recorded.
+        let has_moved_keys = self.state.under_way == Some(Phase::Swapped)
+            && !self.plan.primaries().any(is_on_old_ids);
+        let has_swapped = self.state.phase >= Phase::Swapped || has_moved_keys;
         match has_swapped && dialect(self.plan.engine).facts().swap_drops_index {
             true => Presence::Uncertain,
             false => self.originals(),
@@ -99,13 +116,16 @@ impl Comparison<'_> {
             true => self.plan.references.iter().any(is_planned),
             false => matched.iter().any(|(it, name)| Some(*it) == table && *name == found.name),
         };
-        // The check for foreign keys outside the migration reports those of other partitioned tables.
+        // The check for foreign keys outside the migration reports those of other partitioned
+        // tables.
         let is_outside = self.catalog.is_partitioned(found.table)
             && !self.plan.holds_old_ids(&self.catalog.tables[whole], &found.columns);
         self.has_old_ids(found.to, &found.to_columns) && !is_known && !is_outside
     }
 
-    /// Returns the fates without a removal of the twin that does not mean to drop the foreign key.
+    /// Corrects the fates if the twin is gone although the app did not mean to drop the foreign
+    /// key. Otherwise an adoption would drop the original too, and nothing would enforce the
+    /// reference.
     fn as_intended(
         &self,
         planned: &Reference,
@@ -115,11 +135,14 @@ impl Comparison<'_> {
         let is_added_again = self.original_foreign_keys() == Presence::Uncertain
             && self.catalog.foreign_key(&self.plan.tables[planned.table], &planned.name).is_some();
         match (original, twin) {
+            // The twin went with a dropped new column.
             (original, Fate::Removed) if self.damaged.references.contains(planned) => {
                 (original, Fate::Kept)
             }
             // The app has dropped the twin, and has put the successor on the old columns.
             (original @ Fate::Changed { .. }, Fate::Removed) => (original, Fate::Kept),
+            // The migration had dropped the original. The app has then dropped the twin, and has
+            // added the planned foreign key to the old columns again. That one needs a new twin.
             (Fate::Kept, Fate::Removed) if is_added_again => {
                 let now = found(self.plan, planned.clone());
                 (Fate::Changed { before: "its twin".into(), now }, Fate::Kept)
@@ -128,7 +151,8 @@ impl Comparison<'_> {
         }
     }
 
-    /// A rollback that creates the foreign keys again follows every change but that of a name.
+    /// The phases that a rollback must not leave. If the swap has dropped the originals, its
+    /// rollback creates them again. It then follows every change but that of a name.
     fn blocks_leaving(
         &self,
         planned: &Reference,
@@ -154,7 +178,7 @@ impl Comparison<'_> {
         original: Fate<Reference>,
         twin: Fate<Reference>,
     ) -> Option<Difference> {
-        let (table, name) = (planned.table, &planned.name);
+        let Reference { table, ref name, .. } = *planned;
         let twin_name = self.plan.twin_name(name);
         let subjects = [name, &twin_name].map(|it| reference_fact(it, &self.plan.tables[table]));
         let (changed, fate) = match outcome(self.plan, &subjects, original, twin) {
@@ -164,6 +188,7 @@ impl Comparison<'_> {
         };
         let subject = subjects[usize::from(changed == Changed::Twin)].clone();
         let mut difference = Difference::new(subject, fate.describe(), Remedy::Adopt);
+        // The foreign key on the side that the app has not changed.
         let outdated = match changed {
             // The app may have given the name of the dropped twin to the successor.
             Changed::Original if matches!(&fate, Fate::Changed { now, .. } if now.name == twin_name) => {
@@ -191,6 +216,7 @@ impl Comparison<'_> {
                 difference.repairs.early.extend(drop);
                 let mut now = now.planned?;
                 if changed == Changed::Original {
+                    // The changed original is planned like an added one, and so gets a new twin.
                     difference.addition =
                         Some(Addition::foreign_key(&self.plan.tables[table], &now.name));
                 } else {
@@ -200,9 +226,12 @@ impl Comparison<'_> {
                     let create = Repair::CreateForeignKey { table, name: name.clone() };
                     difference.repairs.late.push(create);
                 }
-                if !self.has_details()
-                    && *planned == (Reference { cleared: Vec::new(), ..now.clone() })
-                {
+                // Earlier releases did not record which columns SET NULL clears. If only that
+                // differs from their plan, the app may have changed nothing, so it must not block a
+                // phase.
+                let differs_only_in_details =
+                    *planned == Reference { cleared: Vec::new(), ..now.clone() };
+                if !self.has_details() && differs_only_in_details {
                     difference = difference.into_warning();
                 }
                 Some(now)
@@ -215,15 +244,14 @@ impl Comparison<'_> {
 
     /// Returns a difference if the app has validated a foreign key whose twin is NOT VALID.
     fn validation(&self, planned: &Reference) -> Option<Difference> {
-        let (table, twin) = (&self.plan.tables[planned.table], self.plan.twin_name(&planned.name));
+        let table = &self.plan.tables[planned.table];
+        let twin = self.plan.twin_name(&planned.name);
         let is_valid = |name: &str| {
             let found = self.catalog.foreign_key(table, name)?;
             Some(!self.catalog.unvalidated.contains(&(found.table, name.to_owned())))
         };
-        if self.twin_foreign_keys() != Presence::All
-            || !is_valid(&planned.name)?
-            || is_valid(&twin)?
-        {
+        let is_only_original_valid = is_valid(&planned.name)? && !is_valid(&twin)?;
+        if self.twin_foreign_keys() != Presence::All || !is_only_original_valid {
             return None;
         }
         let subject = reference_fact(&planned.name, table);
@@ -236,8 +264,8 @@ impl Comparison<'_> {
     }
 }
 
-/// After the last phase, gives the planned foreign keys the definitions that their twins have now. An
-/// engine that cannot rename a foreign key creates it again from the plan.
+/// After the last phase, gives the planned foreign keys the definitions that their twins have now.
+/// An engine that cannot rename a foreign key creates it again from the plan.
 pub(crate) fn follow_twins(plan: &mut Plan, catalog: &Catalog) {
     for Reference { table, name, .. } in plan.references.clone() {
         let Some(twin) = catalog.foreign_key(&plan.tables[table], &plan.twin_name(&name)) else {
@@ -283,10 +311,10 @@ fn in_plan(plan: &Plan, catalog: &Catalog, found: &Reference) -> Option<Referenc
 /// further column to be migrated.
 fn originals(plan: &Plan, catalog: &Catalog, table: usize) -> Vec<Found<Reference>> {
     let links_ids = |it: &Reference| {
-        let holds = |table, column: &String| plan.twin(table, column) != column;
+        let holds_ids = |table, column: &String| plan.twin(table, column) != column;
         let mut pairs = it.columns.iter().zip(&it.to_columns);
-        pairs.clone().any(|(_, to)| holds(it.to, to))
-            && pairs.all(|(from, to)| holds(table, from) || !holds(it.to, to))
+        pairs.clone().any(|(_, to)| holds_ids(it.to, to))
+            && pairs.all(|(from, to)| holds_ids(table, from) || !holds_ids(it.to, to))
     };
     let all = catalog.references.iter().filter_map(|it| in_plan(plan, catalog, it));
     all.filter(|it| it.table == table && links_ids(it)).map(|it| found(plan, it)).collect()

@@ -7,8 +7,8 @@ use super::{Addition, Comparison, Difference, Presence, Remedy};
 use crate::Phase;
 use crate::engine::{dialect, in_old_names};
 use crate::schema::{
-    Edit, Fingerprint, FoundIndex, Index, PlannedIndex, Property, Reference, Repair, index_fact,
-    suffixed,
+    Edit, Fingerprint, FoundIndex, Index, Plan, PlannedIndex, Property, Reference, Repair, Repairs,
+    index_fact, suffixed,
 };
 use crate::survey::graph::copy_of_index;
 use crate::survey::sharing;
@@ -25,14 +25,19 @@ impl Comparison<'_> {
         for (number, table) in self.plan.tables.iter().enumerate() {
             let planned = self.planned_indexes(number);
             let (mut originals, mut twins) = self.found_indexes(number);
-            let expected = planned.iter().map(|it| (it.index.name.clone(), self.definition(it)));
-            let of_originals = fates(&Vec::from_iter(expected), &mut originals, self.originals());
-            let expected =
-                planned.iter().map(|it| (self.plan.twin_name(&it.index.name), self.shared(it)));
-            let of_twins = fates(&Vec::from_iter(expected), &mut twins, self.twins());
+            let as_original = |it: &PlannedIndex| (it.index.name.clone(), self.definition(it));
+            let as_twin =
+                |it: &PlannedIndex| (self.plan.twin_name(&it.index.name), self.shared(it));
+            let expected_originals = Vec::from_iter(planned.iter().map(as_original));
+            let expected_twins = Vec::from_iter(planned.iter().map(as_twin));
+            // After these calls, `originals` and `twins` have only the indexes that the plan lacks.
+            let of_originals = fates(&expected_originals, &mut originals, self.originals());
+            let of_twins = fates(&expected_twins, &mut twins, self.twins());
             for ((planned, original), twin) in planned.iter().zip(of_originals).zip(of_twins) {
                 let mut difference = self.index(planned, original, twin, foreign_keys);
-                // The original would outlast the key that has replaced its twin.
+                // The app has dropped a unique twin, and has another index on the new columns,
+                // which may be its replacement. A rollback would leave the original, which enforces
+                // the old rule.
                 if let Some(it) = &mut difference
                     && it.drops.is_some()
                     && planned.index.unique
@@ -65,10 +70,12 @@ impl Comparison<'_> {
         self.plan.indexes.iter().filter(of_app).map(with_shape).collect()
     }
 
-    /// The indexes of a table on old ids, and those on new ids alone. Both lists leave out a planned
-    /// primary key, and the indexes that migrations have added for their own use.
+    /// The indexes of a table on old ids, and those on new ids alone. Both lists leave out a
+    /// planned primary key, and the indexes that migrations have added for their own use.
     fn found_indexes(&self, table: usize) -> (Vec<Found<PlannedIndex>>, Vec<Found<PlannedIndex>>) {
-        let (plan, mirrored) = (self.plan, self.plan.mirrored());
+        let plan = self.plan;
+        // In the mirrored plan, the "old" ids are the new ones.
+        let mirrored = plan.mirrored();
         let mut ours = vec![plan.order_index_name()];
         for index in plan.indexes.iter().filter(|it| it.table == table) {
             if index.primary || plan.is_variant(index) {
@@ -77,7 +84,8 @@ impl Comparison<'_> {
             }
         }
         let has_primary = plan.primaries().any(|primary| primary.table == table);
-        let (mut originals, mut twins) = (Vec::new(), Vec::new());
+        let mut originals = Vec::new();
+        let mut twins = Vec::new();
         for found in self.catalog.indexes_of(&plan.tables[table]) {
             let Index { name, columns, primary, .. } = &found.index;
             if ours.contains(name) || *primary && has_primary {
@@ -86,19 +94,7 @@ impl Comparison<'_> {
             if plan.holds_old_ids(&plan.tables[table], columns) {
                 originals.push(self.original(table, found));
             } else if mirrored.holds_old_ids(&plan.tables[table], columns) {
-                let columns = mirrored.twin_columns(table, columns);
-                let index = Index { table, columns, constraint: false, ..found.index.clone() };
-                let twin = PlannedIndex { index, shape: found.shape.clone() };
-                let (copy, _) = copy_of_index(&mirrored, table, found);
-                let is_exact = copy.is_some_and(|it| it.shape.is_some() == twin.shape.is_some());
-                let shared = self.shared(&twin);
-                let planned = (is_exact && !primary).then_some(twin);
-                twins.push(Found {
-                    name: name.clone(),
-                    definition: shared.clone(),
-                    shared,
-                    planned,
-                });
+                twins.push(self.twin(&mirrored, table, found));
             }
         }
         (originals, twins)
@@ -121,6 +117,23 @@ impl Comparison<'_> {
         }
     }
 
+    /// Describes an index on new columns in terms of the old ones, so that it compares with the
+    /// plan.
+    fn twin(&self, mirrored: &Plan, table: usize, found: &FoundIndex) -> Found<PlannedIndex> {
+        let columns = mirrored.twin_columns(table, &found.index.columns);
+        let index = Index { table, columns, constraint: false, ..found.index.clone() };
+        let twin = PlannedIndex { index, shape: found.shape.clone() };
+        let (copy, _) = copy_of_index(mirrored, table, found);
+        let can_be_copied_back = copy.is_some_and(|it| it.shape.is_some() == twin.shape.is_some());
+        let shared = self.shared(&twin);
+        Found {
+            name: found.index.name.clone(),
+            definition: shared.clone(),
+            shared,
+            planned: (can_be_copied_back && !found.index.primary).then_some(twin),
+        }
+    }
+
     /// The definition of an original.
     fn definition(&self, PlannedIndex { index, shape }: &PlannedIndex) -> String {
         let kind = match index {
@@ -140,8 +153,8 @@ impl Comparison<'_> {
     }
 
     /// The part of a definition that the catalog shows in the same way for a twin. A twin is not a
-    /// constraint before the last phase. The expressions of a widening's twin have further casts, and
-    /// SQLite lists the columns of a partial index in the order of the table.
+    /// constraint before the last phase. The expressions of a widening's twin have further casts,
+    /// and SQLite lists the columns of a partial index in the order of the table.
     fn shared(&self, planned: &PlannedIndex) -> String {
         let mut twin = planned.clone();
         twin.index.constraint = false;
@@ -161,12 +174,16 @@ impl Comparison<'_> {
     ) -> Option<Difference> {
         let Index { table, ref name, .. } = planned.index;
         let is_shared = sharing::is_shared(self.others, &self.plan.tables[table], name);
-        // Another migration may drop the twin of a shared index, and the next advance builds it again.
-        if is_shared && matches!(twin, Fate::Removed) {
-            twin = Fate::Kept;
-        }
         let is_damaged = self.damaged.indexes.contains(&planned.index);
-        if is_damaged && !matches!(twin, Fate::Renamed(_)) {
+        // Another migration may drop the twin of a shared index, and the next advance builds it
+        // again.
+        let is_dropped_by_other = is_shared && matches!(twin, Fate::Removed);
+        // When a new column is dropped, the server drops its indexes, or removes the column from
+        // them.
+        let went_with_column = is_damaged && !matches!(twin, Fate::Renamed(_));
+        // The app has asked for neither. If we followed the twin, we would drop or change the
+        // original.
+        if is_dropped_by_other || went_with_column {
             twin = Fate::Kept;
         }
         let blocks_leaving = twin.blocks_leaving();
@@ -178,25 +195,9 @@ impl Comparison<'_> {
             Outcome::Follow(changed, fate) => (changed, fate),
         };
         let subject = subjects[usize::from(changed == Changed::Twin)].clone();
-        let is_rebuilt = changed != Changed::Both && !matches!(fate, Fate::Renamed(_));
-        let obstacle = match &fate {
-            _ if is_shared => Some("another migration shares it"),
-            _ if planned.index.constraint && self.plan.is_rebuilt() => {
-                Some("the copy of its table has it")
-            }
-            Fate::Changed { now, .. } if changed == Changed::Twin && now.planned.is_none() => {
-                Some("that has no meaning on the old ids")
-            }
-            Fate::Removed
-                if changed == Changed::Twin
-                    && self.is_only_support(&planned.index, foreign_keys) =>
-            {
-                Some("a foreign key needs it")
-            }
-            _ if is_rebuilt && self.is_referenced(&planned.index, foreign_keys) => {
-                Some("a foreign key needs it")
-            }
-            _ => None,
+        let obstacle = match is_shared {
+            true => Some("another migration shares it"),
+            false => self.obstacle(&planned.index, changed, &fate, foreign_keys),
         };
         if let Some(obstacle) = obstacle {
             let change = format!("{} ({obstacle})", fate.describe());
@@ -204,14 +205,39 @@ impl Comparison<'_> {
                 Difference::new(subject, change, Remedy::Undo).stopping_rollback(blocks_leaving),
             );
         }
-        // A twin that went with its column is not outdated.
-        let twin = self.catalog.index(&self.plan.tables[table], &self.plan.twin_name(name));
-        let changed = if is_damaged && twin.is_none() && changed == Changed::Original {
-            Changed::Both
+        // If the twin went with its column, there is nothing to rename or drop on that side. So
+        // only the plan must follow the original, as if the app had changed both.
+        let has_twin =
+            self.catalog.index(&self.plan.tables[table], &self.plan.twin_name(name)).is_some();
+        let has_nothing_to_repair = is_damaged && !has_twin && changed == Changed::Original;
+        let sides = if has_nothing_to_repair { Changed::Both } else { changed };
+        Some(self.follow_index(subject, planned, sides, fate).stopping_rollback(blocks_leaving))
+    }
+
+    /// Says why the migration cannot follow this change of an index, if it cannot.
+    fn obstacle(
+        &self,
+        index: &Index,
+        changed: Changed,
+        fate: &Fate<PlannedIndex>,
+        foreign_keys: &[Difference],
+    ) -> Option<&'static str> {
+        let follows_twin = changed == Changed::Twin;
+        let cannot_be_copied = matches!(fate, Fate::Changed { now, .. } if now.planned.is_none());
+        let removes_original = follows_twin && matches!(fate, Fate::Removed);
+        let drops_other_side = changed != Changed::Both && !matches!(fate, Fate::Renamed(_));
+        if index.constraint && self.plan.is_rebuilt() {
+            // On SQLite, a constraint is part of the planned SQL of its table.
+            Some("the copy of its table has it")
+        } else if follows_twin && cannot_be_copied {
+            Some("that has no meaning on the old ids")
+        } else if removes_original && self.is_only_support(index, foreign_keys)
+            || drops_other_side && self.is_referenced(index, foreign_keys)
+        {
+            Some("a foreign key needs it")
         } else {
-            changed
-        };
-        Some(self.follow_index(subject, planned, changed, fate).stopping_rollback(blocks_leaving))
+            None
+        }
     }
 
     /// Whether the twin of a foreign key refers to the columns of this index, and stays.
@@ -244,6 +270,7 @@ impl Comparison<'_> {
         fate: Fate<PlannedIndex>,
     ) -> Difference {
         let Index { table, ref name, .. } = planned.index;
+        // The outdated index is the one on the side that the app has not changed.
         let has_outdated = changed != Changed::Both && self.twins() != Presence::None;
         let is_planned_anew = matches!(&fate, Fate::Changed { now, .. } if now.planned.is_none());
         let remedy =
@@ -251,7 +278,7 @@ impl Comparison<'_> {
         let mut difference = Difference::new(subject, fate.describe(), remedy);
         let outdated =
             if changed == Changed::Twin { name.clone() } else { self.plan.twin_name(name) };
-        let (early, late) = (&mut difference.repairs.early, &mut difference.repairs.late);
+        let Repairs { early, late, .. } = &mut difference.repairs;
         let now = match fate {
             Fate::Kept | Fate::Removed => {
                 difference.drops = (changed == Changed::Twin).then(|| format!("the index {name}"));
@@ -259,9 +286,10 @@ impl Comparison<'_> {
                 None
             }
             Fate::Renamed(chosen) => {
-                let each =
-                    renames(self.plan, changed, name, &chosen).into_iter().filter(|_| has_outdated);
-                early.extend(each.map(|(from, to)| Repair::RenameIndex { table, from, to }));
+                if has_outdated {
+                    let each = renames(self.plan, changed, name, &chosen).into_iter();
+                    early.extend(each.map(|(from, to)| Repair::RenameIndex { table, from, to }));
+                }
                 let index = Index {
                     name: final_name(self.plan, changed, &chosen),
                     ..planned.index.clone()
@@ -269,12 +297,13 @@ impl Comparison<'_> {
                 Some(PlannedIndex { index, ..planned.clone() })
             }
             Fate::Changed { now, .. } => {
-                late.extend(
-                    (changed == Changed::Twin)
-                        .then(|| Repair::CreateIndex { table, name: name.clone() }),
-                );
-                // The outdated index serves queries and foreign keys until its successor is built. On
-                // partitions, both would need the same names.
+                // Only an original needs a repair to be created. Each adoption builds missing
+                // twins.
+                if changed == Changed::Twin {
+                    late.push(Repair::CreateIndex { table, name: name.clone() });
+                }
+                // The outdated index serves queries and foreign keys until its successor is built.
+                // On partitions, both would need the same names.
                 if has_outdated && self.plan.is_partitioned(table) {
                     early.push(Repair::DropIndex { table, name: outdated });
                 } else if has_outdated {
@@ -291,9 +320,11 @@ impl Comparison<'_> {
         if is_planned_anew {
             difference.addition = Some(Addition::index(&self.plan.tables[table], name));
         }
-        // Earlier releases have copied some indexes without their sort order or their comment.
-        let differs_in_shape = now.as_ref().is_some_and(|now| now.index == planned.index);
-        if differs_in_shape && changed == Changed::Original && !self.has_details() {
+        // Earlier releases planned some indexes without their sort order or their comment. Such an
+        // index differs from its plan although the app has changed nothing, so it must not block a
+        // phase.
+        let differs_only_in_details = now.as_ref().is_some_and(|now| now.index == planned.index);
+        if differs_only_in_details && changed == Changed::Original && !self.has_details() {
             difference = difference.into_warning();
         }
         Difference { edit: Some(Edit::Index { table, name: name.clone(), now }), ..difference }

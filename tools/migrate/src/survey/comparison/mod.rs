@@ -1,8 +1,15 @@
 //! Finds what the app has changed in its schema during a migration.
 //!
-//! Each object on ids has three definitions: that of the plan, that of its *original* on the old
-//! columns, and that of its twin on the new columns. If one side differs from the plan, the migration
-//! follows that side. If both have changed in different ways, the operator must choose.
+//! A migration adds a new column beside each old column of ids. [`crate::schema::Carrier`]
+//! describes such a pair, and `plan.carriers[0]` is the migrated key. Each index or constraint on
+//! old columns, an *original*, gets a copy on the new columns, its *twin*. The last phase drops the
+//! old columns with the originals. So if the app changes only an original, the migration would undo
+//! that change.
+//!
+//! Each object thus has three definitions: in the plan, of the original, and of the twin. If one
+//! side differs from the plan, the migration follows that side. If both have changed in different
+//! ways, the operator must choose. To follow a change is to edit the plan, and to repair the other
+//! side. That is usually an *adoption*, which the operator starts with `idgen migrate adopt`.
 //!
 //! Checks, views and triggers need no comparison, because each command reads them afresh.
 //!
@@ -37,15 +44,17 @@ pub(crate) struct Difference {
     pub(crate) change: String,
     pub(crate) remedy: Remedy,
     /// The first phase that the migration must not enter with this difference. `None` if the
-    /// difference closes no gate.
+    /// difference only causes a warning.
     pub(crate) blocks: Option<Phase>,
     /// The phases whose rollback would fail, or would bring back what the app has replaced.
     pub(crate) blocks_leaving: &'static [Phase],
-    /// The way on, if the remedy alone does not say enough.
+    /// What the operator should do, if the remedy alone does not say enough.
     pub(crate) advice: Option<String>,
     /// The original that an adoption drops, because the app has dropped its twin.
     pub(crate) drops: Option<String>,
+    /// How the plan must change to follow this difference.
     pub(crate) edit: Option<Edit>,
+    /// How the database must change to follow it.
     pub(crate) repairs: Repairs,
     /// The index or foreign key that an adoption has to plan from scratch.
     pub(crate) addition: Option<Addition>,
@@ -53,7 +62,7 @@ pub(crate) struct Difference {
     pub(crate) lacks_only_triggers: bool,
 }
 
-/// The way on after a difference.
+/// What must happen about a difference before the migration can go on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Remedy {
     /// The next advance follows the change, because that needs no index, no trigger and no consent.
@@ -64,9 +73,9 @@ pub(crate) enum Remedy {
     Restore,
     /// The operator must make the original and its twin agree.
     Reconcile,
-    /// The migration cannot follow the change.
+    /// The migration cannot follow the change, so the operator must undo it.
     Undo,
-    /// The last phase loses the change, and the operator may accept that.
+    /// The last phase loses the change. The operator may repeat it on the new column afterwards.
     Repeat,
 }
 
@@ -91,7 +100,7 @@ impl Difference {
         }
     }
 
-    /// Creates the difference for triggers that these carriers have lost.
+    /// Creates the difference for missing triggers. `carriers` are positions in `plan.carriers`.
     fn unwatched(subject: String, carriers: &[usize]) -> Self {
         let repairs =
             Repairs { replaces_triggers: true, unwatched: carriers.into(), ..Repairs::default() };
@@ -113,7 +122,7 @@ impl Difference {
         Self { blocks_leaving, ..self }
     }
 
-    /// Makes this difference close no gate.
+    /// Lets this difference block neither an advance nor a rollback.
     fn into_warning(self) -> Self {
         Self { blocks: None, blocks_leaving: &[], ..self }
     }
@@ -127,11 +136,12 @@ pub(crate) async fn differences(
     catalog: &Catalog,
 ) -> Result<Vec<Difference>, Error> {
     let plan = &state.plan;
-    // Once the key has only one column, the last phase has dropped all originals. Copied tables never
-    // have a second one.
-    let key = [&plan.key().column.name, &plan.key().new];
-    if state.is_contracting() && key.iter().any(|name| catalog.column(plan.root(), name).is_none())
-    {
+    let has_both_key_columns = [&plan.key().column.name, &plan.key().new]
+        .iter()
+        .all(|name| catalog.column(plan.root(), name).is_some());
+    // The last phase was interrupted after it had dropped all originals, so nothing is left to
+    // compare. A widening that copies whole tables never has both columns, and also returns here.
+    if state.is_contracting() && !has_both_key_columns {
         return Ok(Vec::new());
     }
     if plan.table_copies().is_some() {
@@ -140,10 +150,15 @@ pub(crate) async fn differences(
     let others = sharing::others(session, &plan.name).await?;
     let mut comparison =
         Comparison { state, plan, catalog, others: &others, damaged: plan.backlog_of(&[]) };
-    let (mut damaged, mut found) = (Vec::new(), Vec::new());
+    // The new columns come first, because a dropped column explains why its twins are missing.
+    let mut found = Vec::new();
+    let mut damaged = Vec::new();
     for (number, difference) in comparison.new_columns(session).await? {
-        let keeps_twins = difference.lacks_only_triggers && difference.repairs.restored.is_empty();
-        damaged.extend((!keeps_twins).then_some(number));
+        let is_column_intact =
+            difference.lacks_only_triggers && difference.repairs.restored.is_empty();
+        if !is_column_intact {
+            damaged.push(number);
+        }
         found.push(difference);
     }
     comparison.damaged = plan.backlog_of(&damaged);
@@ -161,12 +176,15 @@ pub(crate) async fn differences(
     Ok(found)
 }
 
-/// Whether the objects of one side exist at present, unless the app has dropped them.
+/// Which originals or twins should exist in the present phase.
 #[derive(Clone, Copy, PartialEq)]
 enum Presence {
+    /// The migration has not created them.
     None,
-    /// The migration is creating or dropping them, or has dropped them.
+    /// The migration is creating or dropping them, or has dropped them. So a missing one does not
+    /// show that the app has dropped it.
     Uncertain,
+    /// All should exist, so the app has dropped or renamed any that is missing.
     All,
 }
 
@@ -174,23 +192,28 @@ struct Comparison<'a> {
     state: &'a State,
     plan: &'a Plan,
     catalog: &'a Catalog,
+    /// The other migrations in this database.
     others: &'a [State],
-    /// The carriers whose new columns may have been dropped. Their missing twins tell nothing about
-    /// what the app wants.
+    /// The new columns that the app may have dropped, with their indexes and foreign keys. The
+    /// server drops twins with their column, so their absence does not mean that the originals
+    /// should go.
     damaged: Backlog,
 }
 
 impl Comparison<'_> {
     /// The presence of the twins of indexes and of NOT NULL.
     fn twins(&self) -> Presence {
-        let State { phase, under_way, .. } = self.state;
-        match *phase >= Phase::Constrained {
-            true if self.state.is_contracting() || self.state.goes_back().is_some() => {
-                Presence::Uncertain
-            }
-            true => Presence::All,
-            false if *phase == Phase::Backfilled && under_way.is_some() => Presence::Uncertain,
-            false => Presence::None,
+        let state = self.state;
+        let were_created = state.phase >= Phase::Constrained;
+        let may_be_half_created = state.phase == Phase::Backfilled && state.under_way.is_some();
+        let may_be_half_dropped =
+            were_created && (state.is_contracting() || state.goes_back().is_some());
+        if may_be_half_created || may_be_half_dropped {
+            Presence::Uncertain
+        } else if were_created {
+            Presence::All
+        } else {
+            Presence::None
         }
     }
 
@@ -198,13 +221,14 @@ impl Comparison<'_> {
         if self.state.is_contracting() { Presence::Uncertain } else { Presence::All }
     }
 
-    /// Whether the plan has recorded all details. If not, a difference in a detail may be as old as
-    /// the plan.
+    /// Whether the plan has recorded all details, such as the settings of columns. Earlier releases
+    /// left some out. In their plans, a detail may differ although the app has changed nothing.
     fn has_details(&self) -> bool {
         self.plan.has(Property::WholeDefinitions)
     }
 
-    /// Whether the engine keeps the SQL of each table, which [`Self::definitions`] compares.
+    /// Whether the plan has the SQL of each table, as on SQLite. [`Self::definitions`] then
+    /// compares that SQL, which includes the columns and the foreign keys.
     fn has_table_sql(&self) -> bool {
         !self.plan.definitions.is_empty()
     }
@@ -214,46 +238,45 @@ impl Comparison<'_> {
         self.plan.holds_old_ids(&self.catalog.tables[table], columns)
     }
 
-    /// Finds what would be lost with the old ids, and has no finding in the plan.
+    /// Finds what the app has added that can get no twin, and so would be lost with the old
+    /// columns.
     fn losses(&self) -> Vec<Difference> {
         let findings =
             without_twin(self.catalog, &|table, it| self.has_old_ids(table, it), self.plan);
-        let is_news = |it: &Finding| {
+        let is_new_loss = |it: &Finding| {
             self.has_details() && it.name == LOST && !self.plan.findings.contains(it)
         };
-        let each = findings.into_iter().filter(is_news);
+        let each = findings.into_iter().filter(is_new_loss);
         each.map(|it| Difference::new(format!("the finding '{}'", it.what), "arose", Remedy::Adopt))
             .collect()
     }
 
-    /// Finds the changes that recreating the tables from their planned SQL would undo.
+    /// Finds the changes that would be undone when the phase `swapped`, or its rollback, creates
+    /// the tables again from their planned SQL.
     fn definitions(&self) -> Vec<Difference> {
-        let phase = self.state.phase;
-        let changes = self.plan.method().changed_definitions(self.plan, self.catalog).into_iter();
-        // A rollback keeps an index as the app has made it.
+        let plan = self.plan;
         let is_index = |subject: &str| {
-            let mut indexes = self.plan.indexes.iter();
-            indexes.any(|it| index_fact(&it.name, &self.plan.tables[it.table]) == subject)
+            plan.indexes.iter().any(|it| index_fact(&it.name, &plan.tables[it.table]) == subject)
         };
-        let each = changes.map(|(subject, change)| Difference {
-            // An earlier release may have spelled the recreated tables differently.
-            blocks: (self.has_details() || phase < Phase::Swapped).then_some(Phase::Swapped),
-            blocks_leaving: if self.has_details() && !is_index(&subject) {
-                &[Phase::Swapped]
-            } else {
-                &[]
-            },
-            ..Difference::new(subject, change, Remedy::Undo)
-        });
-        let unlike = self.plan.method().unlike_their_twins(self.plan, self.catalog);
-        let unlike = unlike.into_iter().map(|index| Difference {
-            blocks: Some(Phase::Swapped),
-            ..Difference::advised(
-                index_fact(&index.name, &self.plan.tables[index.table]),
-                format!("began to differ from {}", self.plan.twin_name(&index.name)),
-                Difference::REBUILD_TWINS.into(),
-            )
-        });
-        each.chain(unlike).collect()
+        // If an earlier release has recreated the tables, it may have spelled their SQL
+        // differently. That is no change by the app, so it must not block the migration.
+        let may_be_our_spelling = !self.has_details() && self.state.phase >= Phase::Swapped;
+        let mut differences = Vec::new();
+        for (subject, change) in plan.method().changed_definitions(plan, self.catalog) {
+            // A rollback keeps an index as the app has made it.
+            let blocks_rollback = self.has_details() && !is_index(&subject);
+            differences.push(Difference {
+                blocks: (!may_be_our_spelling).then_some(Phase::Swapped),
+                blocks_leaving: if blocks_rollback { &[Phase::Swapped] } else { &[] },
+                ..Difference::new(subject, change, Remedy::Undo)
+            });
+        }
+        for index in plan.method().unlike_their_twins(plan, self.catalog) {
+            let subject = index_fact(&index.name, &plan.tables[index.table]);
+            let change = format!("began to differ from {}", plan.twin_name(&index.name));
+            let difference = Difference::advised(subject, change, Difference::REBUILD_TWINS.into());
+            differences.push(Difference { blocks: Some(Phase::Swapped), ..difference });
+        }
+        differences
     }
 }

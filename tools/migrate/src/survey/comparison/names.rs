@@ -26,21 +26,24 @@ impl Comparison<'_> {
     }
 
     fn taken_by_indexes(&self, plan: &Plan) -> Vec<String> {
-        let is_by_table = dialect(plan.engine).facts().indexes_are_named_by_table;
+        let are_names_per_table = dialect(plan.engine).facts().indexes_are_named_by_table;
         let mirrored = plan.mirrored();
-        let is_ours_alone = |it: &&Index| {
+        let is_unshared = |it: &&Index| {
             !plan.is_variant(it)
                 && !sharing::is_shared(self.others, &plan.tables[it.table], &it.name)
         };
         let mut subjects = Vec::new();
-        for original in plan.indexes.iter().filter(is_ours_alone) {
+        for original in plan.indexes.iter().filter(is_unshared) {
             let table = &plan.tables[original.table];
             let twin = plan.twin_name(&original.name);
+            // If a primary key moves to the new ids, an index with this name keeps the old ids
+            // unique.
             let kept = (original.primary && !plan.keep_key && !plan.widens())
                 .then(|| plan.kept_name(&original.name));
             for index in self.catalog.indexes.iter().map(|found| &found.index) {
                 let owner = &self.catalog.tables[index.table];
                 let may_be_ours = if index.name == twin {
+                    // In the mirrored plan, the "old" ids are the new ones.
                     mirrored.holds_old_ids(owner, &index.columns)
                         || self.is_remnant(original, index)
                 } else if Some(&index.name) == kept.as_ref() {
@@ -51,7 +54,8 @@ impl Comparison<'_> {
                 let is_taken = if owner.is_same(table) {
                     !may_be_ours
                 } else {
-                    !is_by_table && owner.schema == table.schema
+                    // On some engines, all indexes of a schema need different names.
+                    !are_names_per_table && owner.schema == table.schema
                 };
                 subjects.extend(is_taken.then(|| index_fact(&index.name, owner)));
             }
@@ -67,14 +71,17 @@ impl Comparison<'_> {
     }
 
     fn taken_by_foreign_keys(&self, plan: &Plan) -> Vec<String> {
-        let taken =
-            plan.references.iter().filter(|_| !self.has_table_sql()).filter_map(|original| {
-                let table = &plan.tables[original.table];
-                let found = self.catalog.foreign_key(table, &plan.twin_name(&original.name))?;
-                let is_taken =
-                    self.twins() == Presence::None || plan.holds_old_ids(table, &found.columns);
-                is_taken.then(|| reference_fact(&found.name, table))
-            });
+        if self.has_table_sql() {
+            return Vec::new();
+        }
+        let taken = plan.references.iter().filter_map(|original| {
+            let table = &plan.tables[original.table];
+            let found = self.catalog.foreign_key(table, &plan.twin_name(&original.name))?;
+            // It cannot be our twin if we have created none yet, or if it is on the old columns.
+            let is_taken =
+                self.twins() == Presence::None || plan.holds_old_ids(table, &found.columns);
+            is_taken.then(|| reference_fact(&found.name, table))
+        });
         taken.collect()
     }
 }

@@ -1,17 +1,23 @@
 //! Finds the new columns that the app has dropped, even if they were created again since, and those
 //! that have lost a trigger.
 //!
-//! A column takes its twins with it. That must not pass for the wish to drop their originals.
+//! When a column is dropped, the server drops its indexes and constraints too. If that passed for
+//! the app's wish to drop these twins, an adoption would drop their originals as well.
+//!
+//! In this file, `number` is the position of a pair of old and new column in `plan.carriers`.
 
 use super::{Comparison, Difference, Presence, Remedy};
 use crate::engine::{Step, and_refers, dialect, passes};
-use crate::schema::{Backlog, Carrier, Edit, Index, Reference, Repair, column_fact};
+use crate::schema::{Backlog, Carrier, Column, Edit, Index, Reference, Repair, column_fact};
 use crate::session::Session;
 use crate::survey::triggers;
 use crate::{Error, Phase, store};
 
+/// The position of the migrated key in `plan.carriers`. The other columns refer to it.
+const KEY: usize = 0;
+
 impl Comparison<'_> {
-    /// Returns the number of each damaged carrier, with its difference.
+    /// Returns the number of each new column that has a difference, with that difference.
     pub(super) async fn new_columns(
         &self,
         session: &mut Session,
@@ -45,107 +51,157 @@ impl Comparison<'_> {
         if self.catalog.column(table, &carrier.column.name).is_none() {
             return Ok(None);
         }
-        let subject = column_fact(&carrier.new, table);
-        let planned = self.plan.backlog_of(&[number]);
-        let Some(new) = self.catalog.column(table, &carrier.new) else {
-            // The server drops such a trigger with its column, but keeps it in a rename.
-            let has_witness =
-                self.triggers_need_columns() && self.state.under_way.is_none() && !lacks_trigger;
-            let difference = match has_witness || self.has_twin_elsewhere(&planned) {
-                true => Difference::advised(subject, "was renamed", "give it its name back".into()),
-                false => self.restoration(subject, "was removed", number),
-            };
-            return Ok(Some(difference.stopping_rollback(&Phase::ALL)));
-        };
-        if self.plan.widens() {
+        match self.catalog.column(table, &carrier.new) {
+            None => Ok(Some(self.missing_column(number, lacks_trigger))),
             // A wide column holds nothing of its own, so an adoption can always fill it again.
-            return Ok(lacks_trigger.then(|| self.without_triggers(subject, number, true)));
+            Some(_) if self.plan.widens() => {
+                Ok(lacks_trigger.then(|| self.without_triggers(number, true)))
+            }
+            Some(new) => self.existing_column(session, number, new, lacks_trigger).await,
         }
+    }
+
+    /// How messages name a new column.
+    fn subject(&self, number: usize) -> String {
+        let carrier = &self.plan.carriers[number];
+        column_fact(&carrier.new, &self.plan.tables[carrier.table])
+    }
+
+    /// No column has the planned name. If the app has only renamed the column, it still has its
+    /// ids, and an adoption must not create a second one.
+    fn missing_column(&self, number: usize, lacks_trigger: bool) -> Difference {
+        // On some engines, a column can only be dropped with its triggers, which a rename keeps.
+        let has_kept_triggers =
+            self.triggers_need_columns() && self.state.under_way.is_none() && !lacks_trigger;
+        let was_renamed =
+            has_kept_triggers || self.has_complete_twin(&self.plan.backlog_of(&[number]));
+        let difference = if was_renamed {
+            Difference::advised(self.subject(number), "was renamed", "give it its name back".into())
+        } else {
+            self.restoration("was removed", number)
+        };
+        difference.stopping_rollback(&Phase::ALL)
+    }
+
+    /// The new column exists. If it lacks a twin or a trigger, the app has either dropped just
+    /// that, or has dropped the whole column and created it again. In the second case, it has lost
+    /// its ids too.
+    async fn existing_column(
+        &self,
+        session: &mut Session,
+        number: usize,
+        new: &Column,
+        lacks_trigger: bool,
+    ) -> Result<Option<Difference>, Error> {
+        let carrier = &self.plan.carriers[number];
+        let planned = self.plan.backlog_of(&[number]);
         let twins = self.twins_present(carrier, &planned);
-        let is_required = !carrier.column.nullable && !self.has_table_sql();
+        let has_any_twin = twins.contains(&true);
+        // NOT NULL counts as a twin too.
+        let needs_not_null = !carrier.column.nullable && !self.has_table_sql();
         let lacks_twin = self.twins() == Presence::All
-            && (twins.contains(&false) || is_required && new.nullable);
+            && (twins.contains(&false) || needs_not_null && new.nullable);
         if !lacks_twin && !lacks_trigger {
             return Ok(None);
         }
-        let is_bare = !twins.contains(&true);
-        // If the column has stayed, a row without a new id was written while the trigger was missing.
-        let has_kept_ids = lacks_trigger
-            && (!is_bare || !lacks_twin && self.has_earlier_ids(session, number).await?);
-        if !has_kept_ids && let Some(difference) = self.lost_ids(session, number, is_bare).await? {
+
+        // If the column has stayed while its trigger was missing, clients have written rows without
+        // a new id. Those rows must not pass for a sign that the column has lost its ids.
+        let has_stayed_without_trigger = lacks_trigger
+            && (has_any_twin || !lacks_twin && self.has_earlier_ids(session, number).await?);
+        if !has_stayed_without_trigger
+            && let Some(difference) = self.lost_ids(session, number, has_any_twin).await?
+        {
             return Ok(Some(difference.stopping_rollback(&[Phase::Swapped])));
         }
+
         if lacks_trigger {
-            let is_damaged = lacks_twin || self.twins() != Presence::All;
-            // A rollback creates the triggers, and a missing twin would then seem to have gone alone.
+            // Only a complete set of twins proves that the column was never dropped.
+            let may_have_been_dropped = lacks_twin || self.twins() != Presence::All;
+            // A rollback of the swap would create the triggers. The missing twin would then look as
+            // if the app had dropped it on purpose.
             let blocks_leaving: &[_] = if lacks_twin { &[Phase::Swapped] } else { &[] };
-            let difference = self.without_triggers(subject, number, is_damaged);
+            let difference = self.without_triggers(number, may_have_been_dropped);
             return Ok(Some(difference.stopping_rollback(blocks_leaving)));
         }
+
+        // Only twins are missing. If the column has stayed, the app has dropped them on purpose,
+        // and the comparisons of indexes, foreign keys and NOT NULL report them.
+        let had_one_twin = twins.len() + usize::from(needs_not_null) == 1;
         let has_stayed = self.triggers_need_columns()
-            || twins.contains(&true)
-            || twins.len() + usize::from(is_required) == 1
-                && self.has_row(session, carrier, "IS NOT NULL").await?;
-        if has_stayed { Ok(None) } else { self.choice(subject, number, planned) }
+            || has_any_twin
+            || had_one_twin && self.has_row(session, carrier, "IS NOT NULL").await?;
+        if has_stayed { Ok(None) } else { self.lost_all_twins(number, planned) }
     }
 
-    /// The difference for a column that lacks a trigger. If it `is_damaged`, an adoption also runs its
-    /// backfill again, and builds its twins.
-    fn without_triggers(&self, subject: String, number: usize, is_damaged: bool) -> Difference {
-        let mut difference = Difference::unwatched(subject, &[number]);
-        if is_damaged {
+    /// The difference for a column that lacks a trigger. If it `may_have_been_dropped`, an adoption
+    /// also runs its backfill again, and builds its twins.
+    fn without_triggers(&self, number: usize, may_have_been_dropped: bool) -> Difference {
+        let mut difference = Difference::unwatched(self.subject(number), &[number]);
+        if may_have_been_dropped {
             difference.repairs.restored.push(number);
             difference.repairs.early = self.drop_remnants(number);
         }
         difference
     }
 
-    /// Whether a new column has ids that it would lack if the app had dropped it and created it again.
+    /// Whether a new column has ids that it would lack if the app had dropped it and created it
+    /// again.
     async fn has_earlier_ids(&self, session: &mut Session, number: usize) -> Result<bool, Error> {
         let Self { plan, .. } = self;
         let carrier = &plan.carriers[number];
-        if number > 0 {
+        if number != KEY {
             return self.has_row(session, carrier, "IS NOT NULL").await;
         }
-        // Apps give new rows their ids, so only those of the backfill prove something.
+        // Apps give new rows their ids, so only the ids from the backfill prove something. If the
+        // backfill has not ended, or had no rows to fill, the column has had no such ids to lose.
         if self.state.phase < Phase::Backfilled
             || store::chunks(session, &plan.name, 0).await?.is_empty()
         {
             return Ok(true);
         }
-        let (sql, lanes) = (session.sql(), plan.target.lanes()?);
-        let fence = lanes.scheme().format(lanes.least_of(plan.fence.unwrap_or(0))?).to_string();
-        let fence = sql.constant(&fence, &sql.new_column(&plan.target, &carrier.new));
-        Ok(self.has_row(session, carrier, &format!("< {fence}")).await?
+        // All ids from the backfill lie below the first id of the tick `plan.fence`.
+        let sql = session.sql();
+        let lanes = plan.target.lanes()?;
+        let limit = lanes.scheme().format(lanes.least_of(plan.fence.unwrap_or(0))?).to_string();
+        let literal = sql.constant(&limit, &sql.new_column(&plan.target, &carrier.new));
+        Ok(self.has_row(session, carrier, &format!("< {literal}")).await?
             && session.row(&self.wrong_ids(carrier), &[]).await?.is_none())
     }
 
-    /// Returns a difference if a new column lacks ids that the backfill has written. If the column
-    /// `is_bare` of twins, it may instead have been created with a default.
+    /// Returns a difference if a new column lacks ids that the backfill has written, or has wrong
+    /// ones.
     async fn lost_ids(
         &self,
         session: &mut Session,
         number: usize,
-        is_bare: bool,
+        has_any_twin: bool,
     ) -> Result<Option<Difference>, Error> {
         if self.state.phase < Phase::Backfilled {
             return Ok(None);
         }
         let carrier = &self.plan.carriers[number];
-        let subject = column_fact(&carrier.new, &self.plan.tables[carrier.table]);
-        let is_wrong = is_bare && session.row(&self.wrong_ids(carrier), &[]).await?.is_some();
-        if !is_wrong && !self.has_row(session, carrier, "IS NULL").await? {
+        // A column without twins may have been created again with a default. It then has no NULL,
+        // but the same value in every row.
+        let has_wrong_ids =
+            !has_any_twin && session.row(&self.wrong_ids(carrier), &[]).await?.is_some();
+        if !has_wrong_ids && !self.has_row(session, carrier, "IS NULL").await? {
             return Ok(None);
         }
-        let advice = match number {
-            0 => self.state.advice_on_lost_key(),
-            _ if is_wrong => "drop this column, so that an adoption can restore it".into(),
-            _ => return Ok(Some(self.restoration(subject, "lost its ids", number))),
+        let advice = if number == KEY {
+            // A second backfill could give the rows other ids than those that clients have seen.
+            self.state.advice_on_lost_key()
+        } else if has_wrong_ids {
+            "drop this column, so that an adoption can restore it".into()
+        } else {
+            // The ids of a referring column can be copied from the key again.
+            return Ok(Some(self.restoration("lost its ids", number)));
         };
-        Ok(Some(Difference::advised(subject, "lost its ids", advice)))
+        Ok(Some(Difference::advised(self.subject(number), "lost its ids", advice)))
     }
 
-    /// A query that yields a row if the key repeats a new id, or if a reference has that of another row.
+    /// A query that yields a row if the key repeats a new id, or if a reference has that of another
+    /// row.
     fn wrong_ids(&self, carrier: &Carrier) -> String {
         let sql = dialect(self.plan.engine);
         let [root, table] = [0, carrier.table].map(|it| sql.table(self.plan, it));
@@ -156,19 +212,20 @@ impl Comparison<'_> {
         if carrier == key {
             return format!("SELECT 1 FROM {root} GROUP BY {new} HAVING count({new}) > 1 LIMIT 1");
         }
-        let passes =
+        // A declared reference may hold values that are no ids, and those are not wrong.
+        let is_no_id =
             passes(self.plan, carrier, &|it| format!("c.{}", sql.quote(it)), &carrier.column.name);
         format!(
             "SELECT 1 FROM {table} c JOIN {root} r ON r.{id} = c.{old} WHERE r.{id_new} <> c.{new}{} LIMIT 1",
-            passes.map(|it| format!(" AND NOT {it}")).unwrap_or_default()
+            is_no_id.map(|it| format!(" AND NOT {it}")).unwrap_or_default()
         )
     }
 
     /// Says for each planned index and foreign key whether its twin exists under its name.
     fn twins_present(&self, carrier: &Carrier, planned: &Backlog) -> Vec<bool> {
         let table = &self.plan.tables[carrier.table];
-        let on_column = self.catalog.indexes_of(table).map(|it| &it.index);
-        let on_column = Vec::from_iter(on_column.filter(|it| it.columns.contains(&carrier.new)));
+        let indexes = self.catalog.indexes_of(table).map(|it| &it.index);
+        let on_column = Vec::from_iter(indexes.filter(|it| it.columns.contains(&carrier.new)));
         let has_index = |original: &Index| {
             let name = self.plan.twin_name(&original.name);
             on_column.iter().any(|it| it.name == name || it.primary && original.primary)
@@ -178,25 +235,30 @@ impl Comparison<'_> {
                 .foreign_key(&self.plan.tables[it.table], &self.plan.twin_name(&it.name))
                 .is_some()
         };
-        let references = planned.references.iter().filter(|_| !self.has_table_sql());
-        planned.indexes.iter().map(has_index).chain(references.map(has_foreign_key)).collect()
+        let mut present = Vec::from_iter(planned.indexes.iter().map(has_index));
+        if !self.has_table_sql() {
+            present.extend(planned.references.iter().map(has_foreign_key));
+        }
+        present
     }
 
-    /// Whether a twin has all its columns although the new column is missing.
-    fn has_twin_elsewhere(&self, planned: &Backlog) -> bool {
+    /// Whether the twin of an index has as many columns as planned. A dropped column would be
+    /// missing there.
+    fn has_complete_twin(&self, planned: &Backlog) -> bool {
         planned
             .indexes
             .iter()
             .any(|it| self.twin_of(it).is_some_and(|twin| twin.columns.len() == it.columns.len()))
     }
 
+    /// The index that has the name of this original's twin, unless it must be one of the app's own.
     fn twin_of(&self, original: &Index) -> Option<&Index> {
-        let found = self
-            .catalog
-            .index(&self.plan.tables[original.table], &self.plan.twin_name(&original.name));
-        found
-            .map(|it| &it.index)
-            .filter(|it| self.twins() != Presence::None && !self.has_old_ids(it.table, &it.columns))
+        if self.twins() == Presence::None {
+            return None;
+        }
+        let table = &self.plan.tables[original.table];
+        let found = &self.catalog.index(table, &self.plan.twin_name(&original.name))?.index;
+        (!self.has_old_ids(found.table, &found.columns)).then_some(found)
     }
 
     /// Whether a row has an old id, and a new id that passes `test`.
@@ -217,14 +279,17 @@ impl Comparison<'_> {
         Ok(session.row(&query, &[]).await?.is_some())
     }
 
-    fn restoration(&self, subject: String, change: &str, number: usize) -> Difference {
-        let mut difference = Difference::new(subject, change, Remedy::Restore);
+    /// The difference for a column that an adoption creates and fills again, with its triggers and
+    /// twins.
+    fn restoration(&self, change: &str, number: usize) -> Difference {
+        let mut difference = Difference::new(self.subject(number), change, Remedy::Restore);
         difference.repairs.restored.push(number);
         difference.repairs.early = self.drop_remnants(number);
         difference
     }
 
-    /// MariaDB removes a dropped column from an index, and keeps the rest of the index.
+    /// MariaDB removes a dropped column from an index, and keeps the rest of the index. That rest
+    /// has the name that the restored twin needs, so it must be dropped first.
     fn drop_remnants(&self, number: usize) -> Vec<Repair> {
         let Carrier { table, new, .. } = &self.plan.carriers[number];
         let planned = self.plan.backlog_of(&[number]);
@@ -233,60 +298,72 @@ impl Comparison<'_> {
         remnants.map(|it| Repair::DropIndex { table: *table, name: it.name.clone() }).collect()
     }
 
-    /// Returns the difference for a column that has lost all its twins, perhaps by being dropped.
-    /// Returns `None` if no original is at stake.
-    fn choice(
-        &self,
-        subject: String,
-        number: usize,
-        mut left: Backlog,
-    ) -> Result<Option<Difference>, Error> {
+    /// The column has no twin left, and nothing shows whether the app has dropped the twins or the
+    /// whole column. So the operator must choose, and gets the SQL for both cases. Returns `None`
+    /// if no original is at stake.
+    fn lost_all_twins(&self, number: usize, planned: Backlog) -> Result<Option<Difference>, Error> {
         let Self { plan, catalog, .. } = self;
         let Some(adopting) = plan.method().adopting() else { return Ok(None) };
-        let Carrier { table, column, new } = &plan.carriers[number];
-        // The app has renamed or replaced a twin, which it does on purpose.
+        let Carrier { table, new, .. } = &plan.carriers[number];
+        // The column has another index. So the app has renamed or replaced a twin, on purpose.
         if catalog.indexes_of(&plan.tables[*table]).any(|it| it.index.columns.contains(new)) {
             return Ok(None);
         }
-        left.indexes.retain(|it| catalog.index(&plan.tables[it.table], &it.name).is_some());
-        left.references
-            .retain(|it| catalog.foreign_key(&plan.tables[it.table], &it.name).is_some());
-        left.carriers.retain(|_| {
-            !column.nullable
-                && catalog.column(&plan.tables[*table], &column.name).is_some_and(|it| !it.nullable)
-        });
-        if left.indexes.iter().any(|it| it.primary) {
-            return Ok(Some(self.restoration(subject, "lost all its twins", number)));
+        let originals = self.remaining_originals(number, planned);
+        // Dropping the primary key is no choice.
+        if originals.indexes.iter().any(|it| it.primary) {
+            return Ok(Some(self.restoration("lost all its twins", number)));
         }
-
-        let keys = left
-            .references
-            .iter()
-            .map(|it| Repair::DropForeignKey { table: it.table, name: it.name.clone() });
-        let indexes = left
-            .indexes
-            .iter()
-            .map(|it| Repair::DropIndex { table: it.table, name: it.name.clone() });
-        let not_null = left
-            .carriers
-            .iter()
-            .map(|it| Repair::SetNullable { carrier: number, column: it.column.name.clone() });
-        let mut loosened = (*plan).clone();
-        loosened.apply(&Edit::Nullable { carrier: number, nullable: true });
-        let drop = loosened.steps_of(&Vec::from_iter(keys.chain(indexes).chain(not_null)));
-        if drop.is_empty() {
+        let drop_originals = self.steps_that_drop(number, &originals);
+        if drop_originals.is_empty() {
             return Ok(None);
         }
-        let mut keep = Vec::from_iter(
-            left.indexes.iter().flat_map(|it| adopting.add_index(plan, &plan.twin_index(it))),
+        let mut create_twins = Vec::from_iter(
+            originals.indexes.iter().flat_map(|it| adopting.add_index(plan, &plan.twin_index(it))),
         );
-        keep.extend(adopting.constrain(plan, &plan.target.lanes()?, &left, Phase::Constrained)?);
+        let lanes = plan.target.lanes()?;
+        create_twins.extend(adopting.constrain(plan, &lanes, &originals, Phase::Constrained)?);
         let remnants = plan.steps_of(&self.drop_remnants(number));
-        let [keep, drop] =
-            [keep, drop].map(|steps| Step::script(&[remnants.clone(), steps].concat()));
+        let [keep, drop] = [create_twins, drop_originals]
+            .map(|steps| Step::script(&[remnants.clone(), steps].concat()));
         let advice = format!(
             "to keep their originals, run: {keep}; to drop their originals, run: {drop}; then try again"
         );
-        Ok(Some(Difference::advised(subject, "lost all its twins", advice)))
+        Ok(Some(Difference::advised(self.subject(number), "lost all its twins", advice)))
+    }
+
+    /// Those planned originals of a column that still exist. `carriers` has the column if it was
+    /// planned as NOT NULL, and still is.
+    fn remaining_originals(&self, number: usize, mut planned: Backlog) -> Backlog {
+        let Self { plan, catalog, .. } = self;
+        let Carrier { table, column, .. } = &plan.carriers[number];
+        planned.indexes.retain(|it| catalog.index(&plan.tables[it.table], &it.name).is_some());
+        planned
+            .references
+            .retain(|it| catalog.foreign_key(&plan.tables[it.table], &it.name).is_some());
+        let is_not_null =
+            catalog.column(&plan.tables[*table], &column.name).is_some_and(|it| !it.nullable);
+        if column.nullable || !is_not_null {
+            planned.carriers.clear();
+        }
+        planned
+    }
+
+    /// The steps that drop these [`remaining_originals`](Self::remaining_originals).
+    fn steps_that_drop(&self, number: usize, originals: &Backlog) -> Vec<Step> {
+        let mut repairs = Vec::new();
+        for key in &originals.references {
+            repairs.push(Repair::DropForeignKey { table: key.table, name: key.name.clone() });
+        }
+        for index in &originals.indexes {
+            repairs.push(Repair::DropIndex { table: index.table, name: index.name.clone() });
+        }
+        for Carrier { column, .. } in &originals.carriers {
+            repairs.push(Repair::SetNullable { carrier: number, column: column.name.clone() });
+        }
+        // `SetNullable` makes a column as the plan says, so the plan must allow NULL.
+        let mut plan = self.plan.clone();
+        plan.apply(&Edit::Nullable { carrier: number, nullable: true });
+        plan.steps_of(&repairs)
     }
 }

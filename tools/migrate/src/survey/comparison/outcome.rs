@@ -18,6 +18,7 @@ pub(super) struct Found<T> {
 
 /// What has become of an original or of a twin.
 pub(super) enum Fate<T> {
+    /// It is unchanged, or it is missing and the phase explains that.
     Kept,
     Removed,
     /// The definition is the same, and this is the new name.
@@ -55,8 +56,12 @@ pub(super) fn fates<T>(
     found: &mut Vec<Found<T>>,
     presence: Presence,
 ) -> Vec<Fate<T>> {
-    let mut take = |is_it: &dyn Fn(&Found<T>) -> bool| {
-        let position = found.iter().position(is_it).filter(|_| presence != Presence::None)?;
+    // If the migration has created none of these objects yet, whatever was found is the app's own.
+    if presence == Presence::None {
+        return expected.iter().map(|_| Fate::Kept).collect();
+    }
+    let mut take = |matches: &dyn Fn(&Found<T>) -> bool| {
+        let position = found.iter().position(matches)?;
         Some(found.remove(position))
     };
     // Match all names first, so that an equal neighbour does not pass for a renamed object.
@@ -64,7 +69,8 @@ pub(super) fn fates<T>(
     let each = expected.iter().zip(by_name).map(|((_, definition), by_name)| match by_name {
         Some(now) if now.definition == *definition => Fate::Kept,
         Some(now) => Fate::Changed { before: definition.clone(), now },
-        None if presence != Presence::All => Fate::Kept,
+        // The migration itself may have dropped it, or may not have created it yet.
+        None if presence == Presence::Uncertain => Fate::Kept,
         None => take(&|it| it.definition == *definition)
             .map_or(Fate::Removed, |it| Fate::Renamed(it.name)),
     });
@@ -83,7 +89,9 @@ pub(super) enum Changed {
 /// The result of comparing the fates of an original and of its twin.
 pub(super) enum Outcome<T> {
     Unchanged,
+    /// The migration follows this side, which has had this fate.
     Follow(Changed, Fate<T>),
+    /// The app has changed the two sides in different ways.
     Conflict(Box<Difference>),
 }
 
@@ -111,15 +119,19 @@ pub(super) fn outcome<T>(
     Outcome::Conflict(Box::new(conflict.stopping_rollback(twin.blocks_leaving())))
 }
 
-/// Returns the name that an object has in the end, if the app has renamed its `changed` side to
-/// `name`. A twin that keeps the suffix of twins loses it then.
+/// Returns the name that an object has after the migration, if the app has renamed its `changed`
+/// side to `name`. For example, a twin that was renamed to `by_user` and the plan's suffix ends as
+/// `by_user`.
 pub(super) fn final_name(plan: &Plan, changed: Changed, name: &str) -> String {
-    let stem = name.strip_suffix(&plan.suffix).filter(|_| changed == Changed::Twin);
-    stem.filter(|stem| !stem.is_empty()).unwrap_or(name).into()
+    match name.strip_suffix(&plan.suffix) {
+        Some(stem) if changed == Changed::Twin && !stem.is_empty() => stem.into(),
+        _ => name.into(),
+    }
 }
 
-/// Lists the renames, from and to, after which an original has the name `to`, and its twin has the
-/// matching name. `from` is the planned name, and the app has renamed the `changed` side to `chosen`.
+/// Lists the renames, from and to, after which an original has its [`final_name`], and its twin has
+/// the matching name. `from` is the planned name. The app has renamed the `changed` side to
+/// `chosen`.
 pub(super) fn renames(
     plan: &Plan,
     changed: Changed,

@@ -4,7 +4,7 @@ use super::outcome::Found;
 use super::{Comparison, Difference, Presence, Remedy};
 use crate::Phase;
 use crate::engine::dialect;
-use crate::schema::{Edit, Index, PlannedIndex, Repair, index_fact};
+use crate::schema::{Edit, Index, Plan, PlannedIndex, Repair, index_fact};
 use crate::survey::sharing;
 
 impl Comparison<'_> {
@@ -12,17 +12,22 @@ impl Comparison<'_> {
         self.plan.primaries().filter_map(|planned| self.primary_key(planned)).collect()
     }
 
-    /// Finds the twin and the kept index of a table's primary key among the unmatched indexes, and
-    /// removes them there. The steps know both only by their names.
+    /// Finds out whether the app has renamed one of the two unique indexes that help to move a
+    /// primary key: the twin, which becomes the key, and the index that keeps the old ids unique
+    /// afterwards. The steps know both only by their names, so they would miss them.
+    ///
+    /// `originals` and `twins` are the indexes that match nothing in the plan. A renamed index is
+    /// removed there, so that it does not count as added too.
     pub(super) fn renamed_helpers(
         &self,
         table: usize,
         originals: &mut Vec<Found<PlannedIndex>>,
         twins: &mut Vec<Found<PlannedIndex>>,
     ) -> Vec<Difference> {
-        let key = self.plan.replaced().find(|it| it.table == table);
-        let Some(key) = key.filter(|_| self.twins() == Presence::All && !self.has_table_sql())
-        else {
+        if self.twins() != Presence::All || self.has_table_sql() {
+            return Vec::new();
+        }
+        let Some(key) = self.plan.replaced().find(|it| it.table == table) else {
             return Vec::new();
         };
         let missing = self.plan.missing_indexes(self.catalog);
@@ -53,18 +58,24 @@ impl Comparison<'_> {
     fn primary_key(&self, planned: &Index) -> Option<Difference> {
         let table = &self.plan.tables[planned.table];
         let found = self.catalog.indexes_of(table).map(|it| &it.index).find(|it| it.primary);
-        // An adoption moves the key of a damaged column. SQLite's steps create the whole table.
         let is_damaged = self.damaged.indexes.contains(planned);
-        let is_on_either = is_damaged || self.state.under_way.is_some() || self.has_table_sql();
-        let columns = match self.state.phase >= Phase::Swapped && !is_damaged {
+        let has_moved = self.state.phase >= Phase::Swapped && !is_damaged;
+        let columns = match has_moved {
             true => self.plan.twin_columns(planned.table, &planned.columns),
             false => planned.columns.clone(),
         };
-        let is_in_place = |found: &Index| match is_on_either {
-            true => {
-                self.plan.mirrored().twin_columns(planned.table, &found.columns) == planned.columns
+        // The phase does not always tell on which side the key is. An unfinished phase may have
+        // moved it, an adoption moves the key of a restored column, and SQLite's steps create the
+        // whole table.
+        let may_be_on_either_side =
+            is_damaged || self.state.under_way.is_some() || self.has_table_sql();
+        let is_in_place = |found: &Index| {
+            if may_be_on_either_side {
+                let in_old_names = self.plan.mirrored().twin_columns(planned.table, &found.columns);
+                in_old_names == planned.columns
+            } else {
+                found.columns == columns
             }
-            false => found.columns == columns,
         };
         let change = match found {
             Some(found) if is_in_place(found) => return self.renamed_key(planned, found),
@@ -79,8 +90,8 @@ impl Comparison<'_> {
         Some(difference.stopping_rollback(&[Phase::Swapped]))
     }
 
-    /// Names the statement that replaces the primary key `found` with `wanted`. The app's own statement
-    /// would not do, because it does not know on which side the key is.
+    /// Names the statement that replaces the primary key `found` with `wanted`. The app's own
+    /// statement would not do, because it does not know on which side the key is.
     fn advice_to_restore(&self, wanted: &Index, found: Option<&Index>) -> Option<String> {
         let adopting = self.plan.method().adopting()?;
         let table = &self.plan.tables[wanted.table];
@@ -100,6 +111,7 @@ impl Comparison<'_> {
         ))
     }
 
+    /// Returns a difference if a primary key that is in place has another name than planned.
     fn renamed_key(&self, planned: &Index, found: &Index) -> Option<Difference> {
         let Index { table, name, .. } = planned;
         let subject = index_fact(name, &self.plan.tables[*table]);
@@ -108,20 +120,21 @@ impl Comparison<'_> {
         }
         let remedy = match self.twins() {
             _ if sharing::is_shared(self.others, &self.plan.tables[*table], name) => Remedy::Undo,
+            // No helping index exists yet, so only the plan must change.
             Presence::None => Remedy::Automatic,
             _ => Remedy::Adopt,
         };
         let mut difference =
             Difference::new(subject, format!("was renamed to {}", found.name), remedy);
         difference.blocks_leaving = &[Phase::Swapped];
-        let twin = [name, &found.name].map(|it| self.plan.twin_name(it));
-        let kept = [name, &found.name].map(|it| self.plan.kept_name(it));
-        let each = [twin, kept].into_iter().filter(|_| remedy == Remedy::Adopt);
-        difference.repairs.early.extend(each.map(|[from, to]| Repair::RenameIndex {
-            table: *table,
-            from,
-            to,
-        }));
+        if remedy == Remedy::Adopt {
+            // The names of both helping indexes derive from the name of the key.
+            for name_of in [Plan::twin_name, Plan::kept_name] {
+                let from = name_of(self.plan, name);
+                let to = name_of(self.plan, &found.name);
+                difference.repairs.early.push(Repair::RenameIndex { table: *table, from, to });
+            }
+        }
         let index = Index { name: found.name.clone(), ..planned.clone() };
         let now = Some(PlannedIndex { index, shape: None });
         Some(Difference {

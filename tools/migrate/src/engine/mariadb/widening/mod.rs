@@ -3,6 +3,13 @@
 //! The server can neither widen a column nor move an AUTO_INCREMENT in place. So each table gets a
 //! *copy* with wide columns, and triggers repeat each write there. One RENAME TABLE then exchanges
 //! all tables with their copies.
+//!
+//! 1. `expanded` creates the empty copies. Their triggers are *lenient*: they skip a write that the
+//!    copy refuses.
+//! 2. The backfill copies the existing rows.
+//! 3. `constrained` repairs the copies, and gives them a *twin* of each foreign key. The triggers
+//!    become *strict*: if a copy refuses a write, the client's statement fails.
+//! 4. `contracted` exchanges the tables, and drops the narrow ones, which are then called *retired*.
 
 mod locks;
 mod originals;
@@ -32,7 +39,7 @@ use crate::session::Session;
 use crate::target::Lanes;
 use crate::{Error, Phase, fnv};
 
-/// Marks the names of a widening's triggers.
+/// The `kind` in the names of a widening's triggers: see [`object_name`].
 const TRIGGER_KIND: &str = "repeat";
 
 /// Widens a key through a copy of each table, which has all its columns, indexes and checks.
@@ -100,7 +107,8 @@ impl Method for WiderKey {
         rows::expected_triggers(plan, mode, original)
     }
 
-    /// Before `constrained`, a copy may be stale anyway, and that phase repairs it.
+    /// Creates missing triggers again. The copies have missed the writes in between. Before
+    /// `constrained`, they need no repair here, because that phase repairs them anyway.
     fn renew_widening(&self, plan: &Plan, phase: Phase) -> Result<Vec<Step>, Error> {
         let widening = Widening::of(plan)?;
         Ok(match phase < Phase::Constrained {
@@ -109,7 +117,8 @@ impl Method for WiderKey {
         })
     }
 
-    /// The last repair always runs, because an earlier attempt may have ended just before it.
+    /// The last repair runs even if no trigger is missing. An earlier attempt may have created the
+    /// triggers and then crashed, so that the copies still lack the writes that they have missed.
     fn restore_triggers(&self, plan: &Plan, _: &Lanes) -> Result<Vec<Step>, Error> {
         let widening = Widening::of(plan)?;
         let lacking = lacking(plan, &self.expected_triggers(plan, [Phase::Constrained; 2]));
@@ -121,7 +130,9 @@ impl Method for WiderKey {
 
     fn read_triggers(&self, plan: &Plan, _: &Lanes) -> Result<Vec<Step>, Error> {
         let step = Widening::of(plan)?.repeat_writes();
-        Ok(Vec::from_iter(flavor(plan).replaces_triggers.then_some(step)))
+        // CREATE OR REPLACE TRIGGER makes MariaDB read the triggers again. MySQL has no such
+        // statement.
+        Ok(if flavor(plan).replaces_triggers { vec![step] } else { Vec::new() })
     }
 
     fn table_copies(&self) -> Option<&'static dyn TableCopies> {

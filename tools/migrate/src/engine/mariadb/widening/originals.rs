@@ -27,7 +27,7 @@ pub(super) struct Originals {
 
 #[derive(Serialize, Deserialize)]
 pub(super) struct Original {
-    /// The result of SHOW CREATE TABLE, without the counter.
+    /// The result of SHOW CREATE TABLE, without the next AUTO_INCREMENT value.
     definition: String,
     /// The definitions of the columns of ids, as BIGINT.
     pub(super) widened: Vec<String>,
@@ -46,7 +46,8 @@ pub(super) struct ForeignKey {
     on_update: String,
     /// The name of an index on exactly these columns.
     pub(super) index: Option<String>,
-    /// False if only one side is widened. The plan reports such a foreign key as lost.
+    /// Whether the copy gets this foreign key. False if only one side is widened, because the types
+    /// would differ. The plan reports such a foreign key as lost.
     pub(super) is_kept: bool,
 }
 
@@ -81,15 +82,17 @@ impl Originals {
         serde_json::from_str(text).map_err(|error| Error::Kept(error.to_string()))
     }
 
-    /// Lists the tables that the steps alter for the sake of `plan.tables[table]`: that table or its
-    /// copy, and the tables outside the plan that refer to it. With a `phase`, lists only those whose
-    /// steps into it would fail without a lock.
+    /// Lists the tables that the steps alter for the sake of `plan.tables[table]`: that table or
+    /// its copy, and the tables outside the plan that refer to it. With a `phase`, lists only those
+    /// whose steps into it would fail without a lock.
     fn altered(&self, plan: &Plan, table: usize, phase: Option<Phase>) -> BTreeSet<String> {
         let name = &plan.tables[table].name;
         let is_outside = |key: &ForeignKey| plan.tables.iter().all(|it| it.name != key.table);
+        // Only the last phase alters the foreign keys of tables outside the plan.
         let alters_outside = phase.is_none_or(Phase::is_destructive);
         let keys = self.keys.iter().filter(|key| {
-            key.table == *name || alters_outside && key.to == *name && is_outside(key)
+            let refers_from_outside = key.to == *name && is_outside(key);
+            key.table == *name || alters_outside && refers_from_outside
         });
         let mut names = BTreeSet::from_iter(keys.map(|key| key.table.clone()));
         // The last phase sets the counter of the copy.
@@ -125,9 +128,13 @@ pub(super) async fn inspect(session: &mut Session, plan: &mut Plan) -> Result<()
                 "has no key by which triggers could find a row's copy: add a primary key first";
             plan.findings.push(Finding::stop(DEPENDENTS, format!("{name} {what}")));
         }
-        let is_named =
+        // MySQL calls a check without a name TABLE_chk_N, and so gives the copy's checks such
+        // names.
+        let is_named_check =
             |line: &str| line.contains("` CHECK (") && !line.contains(&format!("`{name}_chk_"));
-        if !flavor(plan).keeps_checks && originals.tables[table].definition.lines().any(is_named) {
+        if !flavor(plan).keeps_checks
+            && originals.tables[table].definition.lines().any(is_named_check)
+        {
             plan.findings.push(Finding::care(format!(
                 "the checks of {name} keep their conditions, but get the names {name}_chk_1 and so \
                  on, because MySQL cannot rename a check"
@@ -138,20 +145,20 @@ pub(super) async fn inspect(session: &mut Session, plan: &mut Plan) -> Result<()
         plan.findings.push(Finding::care("this user cannot see open transactions, and one that is older than the phase constrained \
              would miss rows after the last phase: grant PROCESS, or end such transactions yourself"));
     }
-    for (what, is_of_migration) in obstacles(session, plan).await? {
-        let what = match is_of_migration {
+    for Obstacle { what, is_of_migration } in obstacles(session, plan).await? {
+        let finding = match is_of_migration {
             true => format!("{what} belongs to another migration: finish that migration first"),
             false => format!(
                 "{what} cannot move to the copy of a table: drop it until the migration has ended"
             ),
         };
-        plan.findings.push(Finding::stop(DEPENDENTS, what));
+        plan.findings.push(Finding::stop(DEPENDENTS, finding));
     }
     Ok(())
 }
 
-/// Returns the findings about the locks that the steps into `phase` need for a table, unless the plan has
-/// announced a lock. A rollback alters only copies that an advance has altered before.
+/// Returns the findings about the locks that the steps into `phase` need for a table, unless the
+/// plan has announced a lock. A rollback alters only copies that an advance has altered before.
 pub(super) async fn new_locks(
     session: &mut Session,
     plan: &Plan,
@@ -180,25 +187,31 @@ pub(super) async fn changes(
     session: &mut Session,
     plan: &Plan,
 ) -> Result<Vec<(String, String)>, Error> {
-    let (before, now) = (Originals::of(plan)?, Originals::read(session, plan).await?);
-    let tables = plan.tables.iter().zip(before.tables.iter().zip(&now.tables));
-    let altered = tables.filter(|(_, (before, now))| before.definition != now.definition);
-    let mut found: Vec<_> =
-        altered.map(|(table, _)| (format!("table {}", table.name), "was altered".into())).collect();
-    for (these, others, how) in
-        [(&before.keys, &now.keys, "was removed"), (&now.keys, &before.keys, "was added")]
-    {
-        let keys = these.iter().filter(|key| !others.contains(key));
-        found.extend(
-            keys.map(|key| (format!("reference {} of {}", key.name, key.table), how.into())),
-        );
+    let before = Originals::of(plan)?;
+    let now = Originals::read(session, plan).await?;
+    let mut found = Vec::new();
+    for (table, (before, now)) in plan.tables.iter().zip(before.tables.iter().zip(&now.tables)) {
+        if before.definition != now.definition {
+            found.push((format!("table {}", table.name), "was altered".into()));
+        }
     }
-    let added = obstacles(session, plan).await?.into_iter();
-    found.extend(added.map(|(what, _)| (what, "was added".into())));
+    let subject = |key: &ForeignKey| format!("reference {} of {}", key.name, key.table);
+    for removed in before.keys.iter().filter(|key| !now.keys.contains(key)) {
+        found.push((subject(removed), "was removed".into()));
+    }
+    for added in now.keys.iter().filter(|key| !before.keys.contains(key)) {
+        found.push((subject(added), "was added".into()));
+    }
+    // A plan with an obstacle cannot begin, so each one is new.
+    for obstacle in obstacles(session, plan).await? {
+        found.push((obstacle.what, "was added".into()));
+    }
     let gone = Remains::of(plan).gone;
-    let copies =
-        (0..plan.tables.len()).map(|table| copy(plan, table)).filter(|it| gone.contains(it));
-    found.extend(copies.map(|name| (format!("table {name}"), "was removed".into())));
+    for name in (0..plan.tables.len()).map(|table| copy(plan, table)) {
+        if gone.contains(&name) {
+            found.push((format!("table {name}"), "was removed".into()));
+        }
+    }
     Ok(found)
 }
 
@@ -206,10 +219,19 @@ fn table_names(plan: &Plan) -> String {
     plan.tables.iter().map(|table| MariaDb.literal(&table.name)).collect::<Vec<_>>().join(", ")
 }
 
-/// Describes the triggers on the tables that are not ours, and the foreign keys from and to other
-/// databases. Says of each whether it belongs to another migration.
-async fn obstacles(session: &mut Session, plan: &Plan) -> Result<Vec<(String, bool)>, Error> {
-    let (names, ours) = (table_names(plan), object_prefix(plan, TRIGGER_KIND));
+/// An object that cannot move to the copy of its table.
+struct Obstacle {
+    /// Such as `trigger audit of orders`.
+    what: String,
+    /// Whether it is a trigger of another migration.
+    is_of_migration: bool,
+}
+
+/// Finds the triggers on the tables that are not ours, and the foreign keys from and to other
+/// databases.
+async fn obstacles(session: &mut Session, plan: &Plan) -> Result<Vec<Obstacle>, Error> {
+    let names = table_names(plan);
+    let ours = object_prefix(plan, TRIGGER_KIND);
     let triggers = format!(
         "SELECT CONCAT('trigger ', trigger_name, ' of ', event_object_table), LEFT(trigger_name, {}) = '{}' \
          FROM information_schema.triggers WHERE event_object_schema = DATABASE() \
@@ -226,7 +248,9 @@ async fn obstacles(session: &mut Session, plan: &Plan) -> Result<Vec<(String, bo
     );
     let mut rows = session.rows(&triggers, &[]).await?;
     rows.extend(session.rows(&keys, &[]).await?);
-    rows.iter().map(|row| Ok((row.text(0)?, row.integer(1)? == 1))).collect()
+    rows.iter()
+        .map(|row| Ok(Obstacle { what: row.text(0)?, is_of_migration: row.integer(1)? == 1 }))
+        .collect()
 }
 
 async fn original(session: &mut Session, plan: &Plan, table: usize) -> Result<Original, Error> {
@@ -237,8 +261,8 @@ async fn original(session: &mut Session, plan: &Plan, table: usize) -> Result<Or
         MariaDb.table(plan, table),
         super::locks::RESTORE_SESSION
     );
-    let shown = session.batch(&show, super::locks::RESTORE_SESSION).await?;
-    let shown = shown.first().and_then(|row| row.optional(1)).unwrap_or_default();
+    let rows = session.batch(&show, super::locks::RESTORE_SESSION).await?;
+    let shown = rows.first().and_then(|row| row.optional(1)).unwrap_or_default();
     let widen = |name: &String| {
         shown.lines().find_map(|line| widened(line, name)).ok_or_else(|| {
             Error::Schema(format!("{} has no column {name}", plan.tables[table].name))
@@ -257,14 +281,17 @@ async fn original(session: &mut Session, plan: &Plan, table: usize) -> Result<Or
 
 /// If a line of SHOW CREATE TABLE defines the column `name`, returns the definition as BIGINT.
 fn widened(line: &str, name: &str) -> Option<String> {
+    // The tokens begin with the name and the type, and perhaps a display width: `id` int ( 11 ).
     let tokens = tokens_of(FACTS.syntax, line);
-    let name = Some(MariaDb.quote(name))
-        .filter(|name| tokens.first().is_some_and(|it| it.text == name))?;
-    // Skip the type, and its display width unless ZEROFILL shows it.
-    let is_padded = tokens.iter().any(|token| token.is_word("zerofill"));
-    let last =
-        if !is_padded && tokens.get(2).is_some_and(|token| token.is_word("(")) { 4 } else { 1 };
-    Some(format!("{name} BIGINT{}", line[tokens.get(last)?.end()..].trim_end_matches(',')))
+    let quoted = MariaDb.quote(name);
+    if tokens.first()?.text != quoted {
+        return None;
+    }
+    let has_width = tokens.get(2).is_some_and(|token| token.is_word("("));
+    // With ZEROFILL, the display width decides how values are shown, so it stays.
+    let keeps_width = tokens.iter().any(|token| token.is_word("zerofill"));
+    let last_replaced = tokens.get(if has_width && !keeps_width { 4 } else { 1 })?;
+    Some(format!("{quoted} BIGINT{}", line[last_replaced.end()..].trim_end_matches(',')))
 }
 
 /// Removes the next AUTO_INCREMENT value from the options of a table.
@@ -286,17 +313,17 @@ async fn foreign_keys(session: &mut Session, plan: &Plan) -> Result<Vec<ForeignK
     };
     let mut keys = Vec::new();
     for row in session.rows(&query, &[]).await? {
-        let (table, to, columns, to_columns) =
-            (row.text(0)?, row.text(2)?, row.texts(3)?, row.texts(4)?);
+        let table = row.text(0)?;
+        let name = row.text(1)?;
+        let to = row.text(2)?;
+        let columns = row.texts(3)?;
+        let to_columns = row.texts(4)?;
+        let rule = |field| row.optional(field).filter(|rule| rule != usual).unwrap_or_default();
+        let on_update = rule(5);
+        let on_delete = rule(6);
         let is_kept =
             columns.iter().zip(&to_columns).all(|(a, b)| widens(&table, a) == widens(&to, b));
-        let [on_delete, on_update] =
-            [6, 5].map(|at| row.optional(at).filter(|rule| rule != usual).unwrap_or_default());
-        let name = row.text(1)?;
-        let index = "SELECT index_name FROM information_schema.statistics WHERE table_schema = DATABASE() \
-            AND table_name = ? GROUP BY index_name HAVING group_concat(column_name ORDER BY seq_in_index) = ? ORDER BY 1";
-        let index = session.row(index, &[table.as_str().into(), columns.join(",").into()]).await?;
-        let index = index.and_then(|row| row.optional(0));
+        let index = index_on(session, &table, &columns).await?;
         keys.push(ForeignKey {
             table,
             index,
@@ -312,10 +339,23 @@ async fn foreign_keys(session: &mut Session, plan: &Plan) -> Result<Vec<ForeignK
     Ok(in_firing_order(keys))
 }
 
+/// The name of the first index on exactly these columns.
+async fn index_on(
+    session: &mut Session,
+    table: &str,
+    columns: &[String],
+) -> Result<Option<String>, Error> {
+    let query = "SELECT index_name FROM information_schema.statistics WHERE table_schema = DATABASE() \
+        AND table_name = ? GROUP BY index_name HAVING group_concat(column_name ORDER BY seq_in_index) = ? ORDER BY 1";
+    let row = session.row(query, &[table.into(), columns.join(",").into()]).await?;
+    Ok(row.and_then(|row| row.optional(0)))
+}
+
 /// Arranges foreign keys so that their twins act in the same order as they do. InnoDB runs foreign
 /// keys in the order of their names, and the name of a twin ends in its position in this list.
 fn in_firing_order(mut keys: Vec<ForeignKey>) -> Vec<ForeignKey> {
     keys.sort_by(|a, b| a.name.cmp(&b.name));
+    // Names sort as text, so the twins act in the order 0, 1, 10, 11, 2 and so on.
     let mut positions = Vec::from_iter(0..keys.len());
     positions.sort_by_key(usize::to_string);
     BTreeMap::from_iter(positions.into_iter().zip(keys)).into_values().collect()

@@ -1,4 +1,4 @@
-//! Reads from the server what the app has left of a widening's tables and columns.
+//! Finds out which tables and columns of a widening the app has dropped or renamed.
 
 use super::super::{Dialect, MariaDb};
 use super::originals::Originals;
@@ -8,44 +8,72 @@ use crate::Error;
 use crate::schema::{Plan, Property};
 use crate::session::Session;
 
+/// Records the present [`Remains`] in the plan.
 pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<(), Error> {
     let originals = Originals::of(plan)?;
+    let expected = expected_tables(plan, &originals);
+    let columns = writable_columns(session, &expected).await?;
+    let exists = |table: &String| columns.iter().any(|(name, _)| name == table);
+
+    let mut remains = Remains::default();
+    remains.gone.extend(expected.into_iter().filter(|name| !exists(name)));
+    for (number, original) in originals.tables.iter().enumerate() {
+        let table_and_copy = [plan.tables[number].name.clone(), copy(plan, number)];
+        for column in &original.columns {
+            let lacks_column = |table: &String| {
+                exists(table) && !columns.contains(&(table.clone(), column.clone()))
+            };
+            if table_and_copy.iter().any(lacks_column) {
+                remains.lost_columns.push((number, column.clone()));
+            }
+        }
+    }
+    // A table that seems gone may have been renamed, and then still has our triggers. A rollback
+    // can only drop them if it locks the table under its new name.
+    if plan.tables.iter().any(|table| remains.gone.contains(&table.name)) {
+        remains.watched = tables_with_our_triggers(session, plan).await?;
+    }
+    let is_complete = remains == Remains::default();
+    let text = if is_complete { None } else { serde_json::to_string(&remains).ok() };
+    plan.set_text(Property::Remains, text);
+    Ok(())
+}
+
+/// The tables of the plan, those that share a foreign key with them, and the copies.
+fn expected_tables(plan: &Plan, originals: &Originals) -> Vec<String> {
     let mut names = Vec::from_iter(plan.tables.iter().map(|table| table.name.clone()));
     names.extend(originals.keys.iter().flat_map(|key| [key.table.clone(), key.to.clone()]));
-    // The plan gets its fence before the first copy is created.
-    names.extend((0..plan.tables.len()).filter(|_| plan.fence.is_some()).map(|it| copy(plan, it)));
+    // The phase `expanded` sets `plan.fence` before it creates the first copy.
+    let may_have_copies = plan.fence.is_some();
+    if may_have_copies {
+        names.extend((0..plan.tables.len()).map(|table| copy(plan, table)));
+    }
+    names
+}
+
+/// The table and the name of each column of these tables that is not generated.
+async fn writable_columns(
+    session: &mut Session,
+    tables: &[String],
+) -> Result<Vec<(String, String)>, Error> {
     let query = format!(
         "SELECT table_name, column_name FROM information_schema.columns WHERE table_schema = DATABASE() \
          AND table_name IN ({}) AND coalesce(generation_expression, '') = ''",
-        Vec::from_iter(names.iter().map(|name| MariaDb.literal(name))).join(", ")
+        Vec::from_iter(tables.iter().map(|name| MariaDb.literal(name))).join(", ")
     );
     let rows = session.rows(&query, &[]).await?;
-    let present =
-        Vec::from_iter(rows.iter().filter_map(|row| row.optional(0).zip(row.optional(1))));
-    let exists = |table: &String| present.iter().any(|it| it.0 == *table);
-    let mut remains = Remains::default();
-    remains.gone.extend(names.into_iter().filter(|name| !exists(name)));
-    for (number, original) in originals.tables.iter().enumerate() {
-        let both = [plan.tables[number].name.clone(), copy(plan, number)];
-        let is_lost = |column: &&String| {
-            both.iter().any(|table| {
-                exists(table) && !present.contains(&(table.clone(), (*column).clone()))
-            })
-        };
-        remains
-            .lost_columns
-            .extend(original.columns.iter().filter(is_lost).map(|it| (number, it.clone())));
-    }
-    if plan.tables.iter().any(|table| remains.gone.contains(&table.name)) {
-        let ours = object_prefix(plan, TRIGGER_KIND);
-        let query = format!(
-            "SELECT DISTINCT event_object_table FROM information_schema.triggers \
-             WHERE event_object_schema = DATABASE() AND LEFT(trigger_name, {}) = '{ours}'",
-            ours.len()
-        );
-        remains.watched = session.texts(&query).await?;
-    }
-    let text = serde_json::to_string(&remains).ok().filter(|_| remains != Remains::default());
-    plan.set_text(Property::Remains, text);
-    Ok(())
+    Ok(rows.iter().filter_map(|row| row.optional(0).zip(row.optional(1))).collect())
+}
+
+async fn tables_with_our_triggers(
+    session: &mut Session,
+    plan: &Plan,
+) -> Result<Vec<String>, Error> {
+    let ours = object_prefix(plan, TRIGGER_KIND);
+    let query = format!(
+        "SELECT DISTINCT event_object_table FROM information_schema.triggers \
+         WHERE event_object_schema = DATABASE() AND LEFT(trigger_name, {}) = '{ours}'",
+        ours.len()
+    );
+    session.texts(&query).await
 }

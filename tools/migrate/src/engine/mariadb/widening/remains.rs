@@ -1,5 +1,7 @@
-//! What the app has left of a widening's tables and columns. A rollback must work with that, and
-//! a trigger that names a missing column fails every write.
+//! The tables and columns that the app has dropped or renamed during a widening.
+//!
+//! A rollback must leave them out of its statements. LOCK TABLES would fail on a missing table, and
+//! a trigger that names a missing column would fail every write of the app.
 
 use serde::{Deserialize, Serialize};
 
@@ -11,7 +13,8 @@ use crate::schema::{Plan, Property};
 pub(super) struct Remains {
     /// The names of the tables and copies that no longer exist.
     pub(super) gone: Vec<String>,
-    /// If a table is gone, the names of all tables that have our triggers. It may have been renamed.
+    /// If a table is gone, the names of all tables that have our triggers. It may have been
+    /// renamed.
     pub(super) watched: Vec<String>,
     /// The columns that a table or its copy no longer has, each with its position in `plan.tables`.
     pub(super) lost_columns: Vec<(usize, String)>,

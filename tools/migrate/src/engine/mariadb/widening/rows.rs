@@ -38,9 +38,12 @@ struct Pair {
 
 impl Pair {
     fn new(plan: &Plan, table: usize) -> Self {
-        // The steps report a plan without definitions.
-        let columns = Originals::of(plan).map(|mut all| all.tables.swap_remove(table).columns);
-        let mut columns = columns.unwrap_or_default();
+        let mut columns = match Originals::of(plan) {
+            Ok(mut originals) => originals.tables.swap_remove(table).columns,
+            // `Widening::of` reports this error, so no step runs with the empty list.
+            Err(_) => Vec::new(),
+        };
+        // A trigger that named a dropped column would fail every write.
         let lost = Remains::of(plan).lost_columns;
         columns.retain(|name| !lost.contains(&(table, name.clone())));
         Self {
@@ -99,6 +102,7 @@ fn joined(names: &[String], separator: &str, each: impl Fn(&String) -> String) -
     names.iter().map(each).collect::<Vec<_>>().join(separator)
 }
 
+/// Lists the columns of a row, such as `NEW.a, NEW.b`.
 fn qualified(row: &str, names: &[String]) -> String {
     joined(names, ", ", |name| format!("{row}.{name}"))
 }
@@ -113,7 +117,10 @@ impl TableCopies for MariaDb {
             qualified("c", &pair.key),
             pair.rows_without_copy()
         );
-        let (replace, mode) = (pair.replace(&keys), "sql_mode = 'NO_AUTO_VALUE_ON_ZERO'");
+        let replace = pair.replace(&keys);
+        // In another mode, a row whose id is 0 would get a new id in the copy.
+        let mode = "sql_mode = 'NO_AUTO_VALUE_ON_ZERO'";
+        // MariaDB sets the mode before the word REPLACE, and MySQL in a hint after it.
         (flavor(plan).replace_unlocked)(mode, &replace["REPLACE".len()..])
     }
 
@@ -130,7 +137,7 @@ impl TableCopies for MariaDb {
         )
     }
 
-    /// InnoDB shows the start in the system's time zone, rounded down to a second.
+    /// InnoDB shows the start of a transaction in the system's time zone, rounded down to a second.
     fn older_snapshots(&self) -> &'static str {
         "SELECT CONCAT('connection ', p.id, ', in a transaction since ', t.trx_started) \
          FROM information_schema.innodb_trx t JOIN information_schema.processlist p ON p.id = t.trx_mysql_thread_id \
@@ -167,7 +174,9 @@ impl TableCopies for MariaDb {
 /// Returns the step that makes a copy equal to its original. It finds the differences without
 /// locks, and then locks only those rows.
 pub(super) fn repair(plan: &Plan, table: usize) -> Step {
-    let (pair, keys) = (Pair::new(plan, table), "idgen_migrate_keys");
+    let pair = Pair::new(plan, table);
+    // A temporary table for the keys of the rows that differ.
+    let keys = "idgen_migrate_keys";
     let Pair { original, copy, key, .. } = &pair;
     let drop = format!("DROP TEMPORARY TABLE IF EXISTS {keys}");
     let list = key.join(", ");
@@ -178,6 +187,8 @@ pub(super) fn repair(plan: &Plan, table: usize) -> Step {
             qualified("c", key),
             pair.rows_without_copy()
         ),
+        // Lock the original's rows first, as a client's write does, so that none changes before the
+        // commit.
         format!(
             "SELECT count(*) FROM {keys} k STRAIGHT_JOIN {original} c ON {} LOCK IN SHARE MODE",
             pair.same_key("c", "k")
@@ -226,6 +237,8 @@ pub(super) fn triggers(plan: &Plan, table: usize, mode: Mode) -> Vec<String> {
     let Pair { original, copy, columns, .. } = &pair;
     let old_row = pair.same_key(copy, "OLD");
     let assigned = joined(columns, ", ", |name| format!("{name} = NEW.{name}"));
+    // The rest of the DELETE, the UPDATE and the INSERT that repeat a write, in the order of
+    // `EVENTS`.
     let bodies = [
         format!("FROM {copy} WHERE {old_row}"),
         format!("{copy} SET {assigned} WHERE {old_row}"),
@@ -239,14 +252,13 @@ pub(super) fn triggers(plan: &Plan, table: usize, mode: Mode) -> Vec<String> {
         let [lenient, strict] =
             [Mode::Lenient, Mode::Strict].map(|it| trigger(plan, table, event, it));
         let when = format!("AFTER {event} ON {original} FOR EACH ROW");
+        // The lenient trigger is created in both modes, because PRECEDES must name an existing one.
         sql.push(format!("CREATE {how} {lenient} {when} {event} IGNORE {body}"));
         if mode == Mode::Strict {
             sql.push(format!("CREATE {how} {strict} {when} PRECEDES {lenient} {event} {body}"));
         }
-        sql.push(format!(
-            "DROP TRIGGER IF EXISTS {}",
-            if mode == Mode::Strict { lenient } else { strict }
-        ));
+        let of_other_mode = if mode == Mode::Strict { lenient } else { strict };
+        sql.push(format!("DROP TRIGGER IF EXISTS {of_other_mode}"));
     }
     sql
 }

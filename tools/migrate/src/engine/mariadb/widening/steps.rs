@@ -14,10 +14,12 @@ use crate::engine::step::none_of;
 use crate::engine::{Lock, Step, Work};
 use crate::schema::Plan;
 
+/// Builds the steps for one plan.
 pub(super) struct Widening<'a> {
     plan: &'a Plan,
     originals: Originals,
-    /// Only a rollback makes do with what is left. An advance needs everything.
+    /// What the app has dropped. Only a rollback leaves that out, because an advance needs
+    /// everything.
     remains: Remains,
 }
 
@@ -59,8 +61,8 @@ impl<'a> Widening<'a> {
 
     pub(super) fn expand(&self) -> Vec<Step> {
         let create = |table: usize| {
-            let (name, copy) =
-                (&self.plan.tables[table].name, MariaDb.quote(&copy(self.plan, table)));
+            let name = &self.plan.tables[table].name;
+            let copy = MariaDb.quote(&copy(self.plan, table));
             let widened = self.originals.tables[table].widened.iter();
             let changes: Vec<_> = widened.map(|column| format!("MODIFY {column}")).collect();
             let sql = vec![
@@ -90,80 +92,90 @@ impl<'a> Widening<'a> {
         self.tables().map(|table| rows::repair(self.plan, table)).collect()
     }
 
-    /// A stale copy must refuse no write, so it is repaired with lenient triggers. The caller must
-    /// repair it once more, as `constrain` explains.
+    /// While triggers were missing, the copies have missed writes. With strict triggers, a stale
+    /// row could then fail a client's valid write, for example as a duplicate key. So the copies
+    /// are repaired under lenient triggers first. The caller must repair them once more, as
+    /// `constrain` does.
     pub(super) fn renew_strict_triggers(&self) -> Vec<Step> {
         let strict =
             self.under_lock("let the copies refuse writes", copy, self.triggers(Mode::Strict));
         [vec![self.repeat_writes()], self.repairs(), vec![strict]].concat()
     }
 
+    /// Gives the copies their foreign keys and strict triggers.
+    ///
     /// A cascade fires no trigger. So a copy misses the cascades until it has the foreign keys that
-    /// cause them, and needs a repair afterwards. Only then may it refuse a write. A second repair
-    /// finds the writes that a stale row has kept out of the copy during the first.
+    /// cause them, and needs a repair afterwards. Only then may it refuse a write. During that
+    /// repair, a lenient trigger may skip a write that conflicts with a stale row. A second repair
+    /// copies such writes.
     pub(super) fn constrain(&self) -> Vec<Step> {
-        let add = |cascading: bool| {
-            let keys = self
-                .foreign_keys_of_copies()
-                .filter(|(key, _)| key.cascades() == cascading && key.is_kept);
-            keys.map(|(key, twin)| self.add_twin(key, &twin, Vec::new())).collect::<Vec<_>>()
-        };
-        let strict = [add(false), self.triggers(Mode::Strict)].concat();
+        let mut add_cascading = Vec::new();
+        let mut add_restricting = Vec::new();
+        for (key, twin) in self.foreign_keys_of_copies().filter(|(key, _)| key.is_kept) {
+            let sql = if key.cascades() { &mut add_cascading } else { &mut add_restricting };
+            sql.push(self.add_twin(key, &twin, Vec::new()));
+        }
         let strict = self.alter_under_lock(
             "add the foreign keys that refuse writes to the copies",
             copy,
-            strict,
+            [add_restricting, self.triggers(Mode::Strict)].concat(),
         );
-        if add(true).is_empty() {
+        if add_cascading.is_empty() {
             return [self.repairs(), vec![strict]].concat();
         }
-        let cascading = self.alter_under_lock(
-            "add the foreign keys that cascade to the copies",
-            copy,
-            add(true),
-        );
+        let title = "add the foreign keys that cascade to the copies";
+        let cascading = self.alter_under_lock(title, copy, add_cascading);
         [vec![cascading], self.repairs(), vec![strict], self.repairs()].concat()
     }
 
-    /// A copy goes stale without its cascades, so it first stops refusing writes.
+    /// A copy goes stale without its cascading foreign keys, and could then refuse valid writes. So
+    /// those go last, after the strict triggers and the other foreign keys, in case the step is
+    /// interrupted.
     pub(super) fn undo_constrain(&self) -> Step {
         let mut keys: Vec<_> = self.foreign_keys_of_copies().collect();
         keys.sort_by_key(|(key, _)| key.cascades());
-        let keys = keys
-            .into_iter()
-            .map(|(key, twin)| self.drop_foreign_key(&self.copy_of(&key.table), &twin));
-        let sql = self.triggers(Mode::Lenient).into_iter().chain(keys).collect();
+        let mut sql = self.triggers(Mode::Lenient);
+        for (key, twin) in keys {
+            sql.push(self.drop_foreign_key(&self.copy_of(&key.table), &twin));
+        }
         self.alter_under_lock("drop the foreign keys of the copies", copy, sql)
     }
 
-    /// MySQL renames the tables under the lock that it holds already. MariaDB refuses that.
     pub(super) fn contract(&self) -> Vec<Step> {
-        let needed = rows::expected_triggers(self.plan, Mode::Strict, original);
-        let (mut sql, title) =
-            (self.prepare_exchange(), "replace the tables with their 64-bit copies");
-        let steps = if flavor(self.plan).renames_under_lock {
-            sql.push(self.exchange());
-            vec![self.alter_under_lock(title, copy, sql)]
-        } else {
-            let exchange =
-                Step { transaction: false, ..Step::exclusive(title, vec![self.exchange()]) };
-            let title = "give the copies the counters and the remaining foreign keys";
-            vec![self.alter_under_lock(title, copy, sql), exchange.on(self.tables())]
-        };
-        let checked =
-            |step: Step| step.relying_on(self.plan, &needed).unless(is_exchanged(self.plan));
-        let mut steps = Vec::from_iter(steps.into_iter().map(checked));
-        let is_done = none_of(&has_table(&retired(self.plan, self.tables().end - 1)));
-        steps.push(
-            self.alter_under_lock(
-                "give the foreign keys their names",
-                retired,
-                self.restore_foreign_key_names(),
-            )
-            .unless(is_done),
-        );
+        // If a trigger is missing, a copy may lack writes, and the exchange would lose them for
+        // good.
+        let triggers = rows::expected_triggers(self.plan, Mode::Strict, original);
+        let guarded =
+            |step: Step| step.relying_on(self.plan, &triggers).unless(is_exchanged(self.plan));
+        let mut steps = Vec::from_iter(self.exchange_steps().into_iter().map(guarded));
+
+        // The next step locks the retired tables, so it would fail if an earlier attempt has begun
+        // to drop them. `drop_tables` begins with the last one.
+        let last_retired = retired(self.plan, self.tables().end - 1);
+        let has_drop_begun = none_of(&has_table(&last_retired));
+        let sql = self.restore_foreign_key_names();
+        let naming = self.alter_under_lock("give the foreign keys their names", retired, sql);
+        steps.push(naming.unless(has_drop_begun));
         steps.push(self.drop_tables("drop the narrow tables permanently", retired));
         steps
+    }
+
+    /// MySQL renames the tables under the lock that it holds already. MariaDB refuses RENAME TABLE
+    /// under LOCK TABLES, and so needs two steps.
+    fn exchange_steps(&self) -> Vec<Step> {
+        let title = "replace the tables with their 64-bit copies";
+        let mut sql = self.prepare_exchange();
+        if flavor(self.plan).renames_under_lock {
+            sql.push(self.exchange());
+            return vec![self.alter_under_lock(title, copy, sql)];
+        }
+        let preparation = self.alter_under_lock(
+            "give the copies the counters and the remaining foreign keys",
+            copy,
+            sql,
+        );
+        let exchange = Step { transaction: false, ..Step::exclusive(title, vec![self.exchange()]) };
+        vec![preparation, exchange.on(self.tables())]
     }
 
     /// Lets the copies alone enforce the foreign keys, through the triggers. Otherwise the frozen
@@ -173,17 +185,20 @@ impl<'a> Widening<'a> {
         let mut sql = Vec::new();
         for (key, twin) in self.foreign_keys() {
             if self.position_in_plan(&key.table).is_none() {
+                // This table has no copy, so its own foreign key must refer to the copy from now
+                // on.
                 sql.push(self.add_twin(key, &twin, vec![drop_clause(&key.name)]));
             } else if !key.cascades() {
                 sql.push(self.drop_foreign_key(&key.table, &key.name));
             }
         }
-        // The original's counter is ahead if its last rows were deleted.
+        // If the original's last rows were deleted, its AUTO_INCREMENT counter is ahead of the
+        // copy's. The copy would then issue the ids of those rows again.
         for table in self.tables() {
-            let alter =
-                format!("ALTER TABLE {} AUTO_INCREMENT = ", MariaDb.quote(&copy(self.plan, table)));
-            let (alter, next) =
-                (MariaDb.literal(&alter), next_number(&self.plan.tables[table].name));
+            let copy = MariaDb.quote(&copy(self.plan, table));
+            let alter = MariaDb.literal(&format!("ALTER TABLE {copy} AUTO_INCREMENT = "));
+            let next = next_number(&self.plan.tables[table].name);
+            // For a table without a counter, `next` yields NULL, and DO 0 does nothing.
             sql.push(execute(&format!("coalesce(CONCAT({alter}, ({next})), 'DO 0')")));
         }
         sql
@@ -203,8 +218,11 @@ impl<'a> Widening<'a> {
         let mut sql: Vec<_> =
             self.tables().flat_map(|it| rows::drop_triggers(self.plan, it)).collect();
         for (key, twin) in self.foreign_keys() {
-            if let Some(table) = self.position_in_plan(&key.table).filter(|_| key.cascades()) {
-                // A name that the server has generated follows the name of its table.
+            // `prepare_exchange` has left only the cascading foreign keys on the retired tables.
+            if key.cascades()
+                && let Some(table) = self.position_in_plan(&key.table)
+            {
+                // RENAME TABLE has also renamed a foreign key whose name the server had generated.
                 let retired = retired(self.plan, table);
                 let number = key.name.strip_prefix(&format!("{}_ibfk_", key.table));
                 sql.extend(
@@ -220,13 +238,16 @@ impl<'a> Widening<'a> {
         sql
     }
 
-    /// Returns SQL that adds a foreign key between the copies, after `changes` in the same statement.
+    /// Returns SQL that adds a foreign key between the copies, after `changes` in the same
+    /// statement.
     fn add_twin(&self, key: &ForeignKey, twin: &str, mut changes: Vec<String>) -> String {
         let table = self.copy_of(&key.table);
         changes.push(key.clause(twin, &self.copy_of(&key.to)));
         only_if(&none_of(&has_reference(&table, twin)), &self.alter(&table, &changes))
     }
 
+    /// If a table or its copy is gone, or lacks a column of its key, the triggers are dropped
+    /// instead.
     fn triggers(&self, mode: Mode) -> Vec<String> {
         let each = self.tables().flat_map(|table| {
             match self.remains.can_have_triggers(self.plan, table) {
@@ -270,8 +291,8 @@ impl<'a> Widening<'a> {
         }
     }
 
-    /// If the server has made an index for a foreign key, it renames the index when it adds the foreign
-    /// key again. Returns SQL that undoes this.
+    /// If the server has made an index for a foreign key, it renames the index when it adds the
+    /// foreign key again. Returns SQL that undoes this.
     fn restore_index_name(&self, key: &ForeignKey) -> Option<String> {
         let index = key.index.as_ref().filter(|index| **index != key.name)?;
         let has = |name: &str| has_index(&key.table, name);

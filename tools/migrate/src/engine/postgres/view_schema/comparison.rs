@@ -36,7 +36,7 @@ pub(super) async fn compare(session: &mut Session, scope: &Scope) -> Result<Comp
 struct Differences {
     /// What has changed since the last refresh, or gives a role more than its table does.
     changes: Vec<String>,
-    /// What all views of the release 1cded443 lack. In such views, it must not close a gate.
+    /// What the first release with views left out of all views. In those, it must not block a phase.
     gaps: Vec<String>,
 }
 

@@ -173,7 +173,7 @@ fn aliases(scope: &Scope, table: &Relation, present: Option<&View>) -> BTreeMap<
     let mut recorded = contents.tables.iter();
     let recorded = recorded.find(|it| (&it.schema, &it.name) == (&table.schema, &table.name));
     let mut aliases = recorded.map(|it| it.aliases.clone()).unwrap_or_default();
-    // The release 1cded443 has not recorded them, but a new column's name begins with the old one.
+    // The first release with views recorded no aliases. But a new column's name begins with the old one.
     let has_forgotten =
         migrations.iter().filter(|it| it.is_shown).count() < contents.migrations.len();
     if let Some(view) = present.filter(|_| has_forgotten && contents.tables.is_empty()) {

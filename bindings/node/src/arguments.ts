@@ -29,18 +29,19 @@ export function isIdgenError(error: unknown): error is IdgenError {
 
 /**
  * What to do about an error. It matches the error's `code`, except that it is `refused` where an
- * `ERR_IDGEN_UNAVAILABLE` lasts until an operator acts. It is `undefined` unless the error is from idgen.
+ * `ERR_IDGEN_UNAVAILABLE` lasts until an operator acts. For an error from elsewhere, it is that error's
+ * `code` in lower case, or `undefined` if there is none.
  */
 export function errorKind(error: IdgenError): ErrorKind;
-export function errorKind(error: unknown): ErrorKind | undefined;
+export function errorKind(error: unknown): string | undefined;
 // For a callback, as in `errors.map(errorKind)`, TypeScript looks only at the last signature.
 export function errorKind(error: IdgenError): ErrorKind;
-export function errorKind(error: unknown): ErrorKind | undefined {
-  if (!isIdgenError(error)) {
+export function errorKind(error: unknown): string | undefined {
+  const { code, kind } = (error ?? {}) as { code?: unknown; kind?: string };
+  if (typeof code !== "string") {
     return undefined;
   }
-  const ofCode = error.code.replace("ERR_IDGEN_", "").toLowerCase() as ErrorKind;
-  return (error as { kind?: ErrorKind }).kind ?? ofCode;
+  return kind ?? code.replace("ERR_IDGEN_", "").toLowerCase();
 }
 
 /** A whole number. A `number` must be a safe integer, and a string must have only digits. */

@@ -70,9 +70,9 @@ test("an error's kind says whether a retry helps, beside its released code", asy
   assert.deepEqual(await told(Ids.open("snowflak")), ["ERR_IDGEN_INVALID", "invalid"]);
 });
 
-test("a foreign error has no kind", () => {
-  const missing = Object.assign(new Error("no such file"), { code: "ENOENT", kind: "refused" });
-  for (const error of [new Error("no code"), missing, { code: 5 }, "text", null, undefined]) {
+test("the kind of a foreign error is its code, if it has one", () => {
+  assert.equal(errorKind(Object.assign(new Error("no such file"), { code: "ENOENT" })), "enoent");
+  for (const error of [new Error("no code"), { code: 5 }, "text", null, undefined]) {
     assert.equal(errorKind(error), undefined);
   }
 });

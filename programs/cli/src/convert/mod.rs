@@ -16,7 +16,7 @@ use idgen_loops::Quick;
 use idgen_loops::convert::{Converter, Side};
 use serde::Serialize;
 
-use self::sides::{SHORT_UUID, conversion, own_scheme, side_names, sides, usage};
+use self::sides::{SHORT_UUID, conversion, own_scheme, side_names, sides, target_names, usage};
 use crate::arguments::{Custom, SchemeNames, form, form_names};
 use crate::exit::{Failure, note};
 use crate::input::{self, Id, Source};
@@ -60,7 +60,7 @@ pub(crate) struct Arguments {
     #[arg(value_parser = SchemeNames(side_names))]
     pub(crate) from: String,
     /// Scheme or text form to convert to
-    #[arg(value_parser = SchemeNames(side_names))]
+    #[arg(value_parser = SchemeNames(target_names))]
     pub(crate) to: String,
     /// Ids or files to convert; without any, reads standard input
     #[arg(allow_negative_numbers = true)]

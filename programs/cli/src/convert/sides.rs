@@ -34,6 +34,15 @@ pub(super) fn side_names() -> Vec<PossibleValue> {
     values
 }
 
+/// The names for TO. The parser still accepts `shortuuid`, so that [`sides`] can name its two alphabets.
+pub(super) fn target_names() -> Vec<PossibleValue> {
+    let hide_short_uuid = |value: PossibleValue| {
+        let is_short_uuid = value.get_name() == SHORT_UUID;
+        if is_short_uuid { value.hide(true) } else { value }
+    };
+    side_names().into_iter().map(hide_short_uuid).collect()
+}
+
 /// The scheme that the flags describe. FROM or TO must stand for it.
 pub(super) fn own_scheme(names: [&str; 2], custom: &Custom) -> Result<Option<Scheme>, Failure> {
     match (names.contains(&CUSTOM.as_str()), custom.has_scheme()) {

@@ -250,8 +250,8 @@ impl fmt::Display for NoShardError {
             }
             (Some(shard), None) => write!(
                 f,
-                "{scheme} ids have no field for the caller's shard {shard}; call generate(), or use \
-                 the scheme sharded"
+                "{scheme} ids have no field for the caller's shard {shard}; use the scheme sharded, \
+                 or if their shard is the node id, open a handle with that node id"
             ),
         }
     }

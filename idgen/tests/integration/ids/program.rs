@@ -18,4 +18,3 @@ pub(super) fn program() -> Command {
     command.env_clear().env(IS_PROGRAM, "1");
     command
 }
-

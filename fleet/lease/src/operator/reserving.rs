@@ -79,7 +79,8 @@ impl Client {
         if let Some((_, from)) = fleet.open_reserve() {
             return self.fence_all(&fleet).map(|()| from);
         }
-        let fleet = self.change(&fleet, Some(Recorded { reserve, stage: Stage::Changing }))?;
+        let fleet =
+            self.record_and_fence(&fleet, Some(Recorded { reserve, stage: Stage::Changing }))?;
         let namespaces = self.namespaces.read_all(None)?;
         // A loss may have hidden an earlier reserve, whose windows are still in use.
         let last_loss = namespaces.iter().filter_map(|(_, read)| read.reading.last_loss()).max();
@@ -114,7 +115,8 @@ impl Client {
             return self.fence_all(&fleet).map(|()| None);
         };
         let Stage::Ended(over) = stage else {
-            let fleet = self.change(&fleet, Some(Recorded { reserve, stage: Stage::Changing }))?;
+            let fleet =
+                self.record_and_fence(&fleet, Some(Recorded { reserve, stage: Stage::Changing }))?;
             let recorded = self.namespaces.read_all(None)?.into_iter();
             let recorded = recorded.filter_map(|(_, it)| Some(it.reading.namespace?.margins));
             let margins =
@@ -130,11 +132,15 @@ impl Client {
         }
         // A holder whose clock is behind must not get ticks that the reserve has issued.
         self.namespaces()?.into_iter().try_for_each(|namespace| self.skip_past(namespace))?;
-        self.change(&fleet, None).map(|_| None)
+        self.record_and_fence(&fleet, None).map(|_| None)
     }
 
     /// Records a reserve, and makes every holder read it before its next window.
-    fn change(&self, read: &Fleet, reserve: Option<Recorded>) -> Result<Fleet, StoreError> {
+    fn record_and_fence(
+        &self,
+        read: &Fleet,
+        reserve: Option<Recorded>,
+    ) -> Result<Fleet, StoreError> {
         let fleet = self.record(read, reserve)?;
         self.fence_all(&fleet).map(|()| fleet)
     }

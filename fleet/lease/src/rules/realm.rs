@@ -30,8 +30,8 @@ pub struct Realm {
     namespace: Name,
     scheme: Scheme,
     /// The namespace before [`named`](Self::named) changed it.
-    own: Name,
-    /// Whether `own` was derived from the layout.
+    original: Name,
+    /// Whether `original` was derived from the layout.
     by_layout: bool,
 }
 
@@ -39,7 +39,7 @@ impl Realm {
     /// Creates a realm whose namespace has the scheme's name.
     #[must_use]
     pub const fn of(scheme: Scheme) -> Self {
-        Self { namespace: scheme.name, scheme, own: scheme.name, by_layout: false }
+        Self { namespace: scheme.name, scheme, original: scheme.name, by_layout: false }
     }
 
     /// Creates a realm whose namespace consists of the scheme's name and a fingerprint of its
@@ -48,7 +48,7 @@ impl Realm {
     #[must_use]
     pub fn by_layout(scheme: Scheme) -> Self {
         let name = namespace_by_layout(&Self::of(scheme).describe()).unwrap_or(scheme.name);
-        Self { namespace: name, scheme, own: name, by_layout: true }
+        Self { namespace: name, scheme, original: name, by_layout: true }
     }
 
     /// The same scheme in another namespace.
@@ -100,7 +100,7 @@ impl Realm {
             _ => name.to_string(),
         };
         // `--layout` alone leads to the namespaces of the scheme `custom`.
-        if self.namespace != self.own || (self.by_layout && name.as_str() != "custom") {
+        if self.namespace != self.original || (self.by_layout && name.as_str() != "custom") {
             arguments.push_str(&format!(" --namespace {}", self.namespace));
         }
         arguments

@@ -21,14 +21,14 @@ enum Step {
     Refuse(Error),
     /// Return this error without the record, which is sealed. The caller then keeps the record that
     /// it knows, with which it can record a loss in the target of the move.
-    Leave(Error),
+    Sealed(Error),
     /// This process proves a loss. Stop the sequence, and others as far as the loss reaches.
-    Stop(Reach),
+    Stop(LossScope),
 }
 
 /// What the lost writes of one sequence mean for the others.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Reach {
+enum LossScope {
     /// Nothing, because the store knows that this one record was removed.
     Record,
     /// The loss that the store has suspected is real, so no sequence may be resumed.
@@ -56,20 +56,20 @@ impl Step {
         match refusal {
             // The caller keeps its buffer, unless the store has lost writes.
             Some(Error::Moved) if is_proven || record.history.stopped => {
-                Self::Leave(Error::stopped(&known.name, Loss::Forgotten))
+                Self::Sealed(Error::stopped(&known.name, Loss::Forgotten))
             }
-            Some(Error::Moved) => Self::Leave(Error::Moved),
+            Some(Error::Moved) => Self::Sealed(Error::Moved),
             _ if !is_proven => refusal.map_or(Self::Grant, Self::Refuse),
-            _ if entry.was_removed => Self::Stop(Reach::Record),
-            _ if entry.text.is_none() => Self::Stop(Reach::Missing),
-            _ if is_unnoticed && !was_set => Self::Stop(Reach::Store),
-            _ => Self::Stop(Reach::Suspected),
+            _ if entry.was_removed => Self::Stop(LossScope::Record),
+            _ if entry.text.is_none() => Self::Stop(LossScope::Missing),
+            _ if is_unnoticed && !was_set => Self::Stop(LossScope::Store),
+            _ => Self::Stop(LossScope::Suspected),
         }
     }
 }
 
 /// A function that records a verdict in all sequences of a store.
-type Spread = fn(&dyn SequenceStore) -> Result<(), Error>;
+type StopOthers = fn(&dyn SequenceStore) -> Result<(), Error>;
 
 impl Ledger {
     /// Reserves a range. Returns the latest record, together with the range or the reason for
@@ -87,25 +87,25 @@ impl Ledger {
         let Request { known, floor, .. } = request;
         let run = Run { first: known.next, count: 0, step: known.step.get() };
         let blank = Grant { run, date: 0, era: restore::era(), expires: self.clock.monotonic() };
-        let (record, range, spread) = self.update(&key(&known.name), |entry| {
+        let (record, range, stop_others) = self.update(&key(&known.name), |entry| {
             let (mut record, refusal) = match entry.text {
                 Some(_) => self.examine(&known.name, entry)?,
                 None => (known.clone(), None),
             };
-            let mut spread: Option<Spread> = None;
+            let mut stop_others: Option<StopOthers> = None;
             let step = Step::of(request, entry, &record, refusal, self.store.is_durable());
             let (text, range) = match step {
-                Step::Leave(error) => return Err(error),
-                Step::Stop(reach) => {
-                    self.record_proof(reach)?;
-                    spread = (reach == Reach::Store).then_some(stop_all);
+                Step::Sealed(error) => return Err(error),
+                Step::Stop(scope) => {
+                    self.record_proof(scope)?;
+                    stop_others = (scope == LossScope::Store).then_some(stop_all);
                     record.restore(known, *floor);
                     record.history = record.history.stopping(entry)?;
                     (Some(encode(&record)?), Err(Error::stopped(&known.name, Loss::Forgotten)))
                 }
                 Step::Refuse(error) => {
                     let is_unsafe = error.loss() == Some(Loss::UnsafeSettings);
-                    spread = (is_unsafe && !record.history.stopped).then_some(stop_unsafe);
+                    stop_others = (is_unsafe && !record.history.stopped).then_some(stop_unsafe);
                     // The store has noticed a loss that no read may record. A write makes it begin a
                     // new incarnation, which also stops programs that cannot notice that loss.
                     let is_unproven = error.loss().is_some_and(Loss::is_unproven);
@@ -116,10 +116,10 @@ impl Ledger {
                 }
                 Step::Grant => self.grant_range(&mut record, entry, request, blank)?,
             };
-            Ok((text, (record, range, spread)))
+            Ok((text, (record, range, stop_others)))
         })?;
         // Ignore a failure, because the caller must learn that its own sequence is stopped.
-        drop(spread.map(|spread| spread(&*self.store)));
+        drop(stop_others.map(|stop_others| stop_others(&*self.store)));
         Ok((record, range))
     }
 
@@ -144,14 +144,14 @@ impl Ledger {
     }
 
     /// The writes to other records that must come before a sequence is stopped for a proven loss.
-    fn record_proof(&self, reach: Reach) -> Result<(), Error> {
+    fn record_proof(&self, scope: LossScope) -> Result<(), Error> {
         // `is_complete` detects an emptied store, and records that loss. Otherwise the other
         // sequences would look new and begin at 1 again.
         self.is_complete()?;
-        if reach != Reach::Record {
+        if scope != LossScope::Record {
             stop_outdated(&*self.store)?;
         }
-        if reach == Reach::Missing { self.record_incomplete() } else { Ok(()) }
+        if scope == LossScope::Missing { self.record_incomplete() } else { Ok(()) }
     }
 }
 

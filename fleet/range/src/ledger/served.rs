@@ -145,7 +145,7 @@ impl Served<'_> {
             false => self.take_range(&record, request).map(|run| (0, run)),
         };
         let grant = match taken {
-            Ok((date, run)) => self.note(&mut record, Grant { run, date, ..blank }),
+            Ok((date, run)) => self.advance(&mut record, Grant { run, date, ..blank }),
             Err(Error::Unknown { name }) => Err(Error::stopped(&name, Loss::Forgotten)),
             Err(Error::Exhausted { name, .. }) => {
                 Err(Error::Exhausted { name, limit: record.limit })
@@ -254,7 +254,7 @@ impl Served<'_> {
     }
 
     /// Moves the record past a grant, unless the grant has numbers that the options leave out.
-    fn note(self, record: &mut Record, grant: Grant) -> Result<Grant, Error> {
+    fn advance(self, record: &mut Record, grant: Grant) -> Result<Grant, Error> {
         let Grant { run, date, .. } = grant;
         if let Some(cycle) = record.kind.as_cycle() {
             record.next = (run.end() - cycle.low) % cycle.size;

@@ -7,7 +7,7 @@ use crate::name::key;
 use crate::record::{History, Record, Undo, encode};
 
 /// A record has room for 1,000 bytes, and a move adds up to 75.
-const ROOM: usize = 925;
+const MAX_RECORD_BYTES: usize = 925;
 
 impl Ledger {
     /// Sets the next number. `known` is the record as this process last saw it. If the store has
@@ -50,7 +50,7 @@ impl Ledger {
             new.undo = match &old {
                 _ if is_guess => Some(Undo::Kind),
                 Some((old, Some(Error::Stopped { loss, .. }))) if loss.is_unproven() => {
-                    wait_of(old, &new)
+                    undo_for_wait(old, &new)
                 }
                 Some((old, None)) if !was_guess => old.undo.clone(),
                 _ => None,
@@ -87,7 +87,7 @@ impl Ledger {
                 if !accepts(Loss::Restored) {
                     let old = record.clone();
                     self.restart_waits(&mut record)?;
-                    record.undo = wait_of(&old, &record);
+                    record.undo = undo_for_wait(&old, &record);
                 }
                 write(Record { history: record.history.continued(entry)?, ..record })
             }
@@ -117,10 +117,10 @@ impl Ledger {
 }
 
 /// What `new` must keep of the cycle `old` to take its wait back, if there is room for that.
-fn wait_of(old: &Record, new: &Record) -> Option<Undo> {
+fn undo_for_wait(old: &Record, new: &Record) -> Option<Undo> {
     let undo = old.kind.as_cycle().map(|_| Undo::Wait(old.next, old.first, old.granted.clone()));
     let whole = Record { undo, ..new.clone() };
-    encode(&whole).ok().filter(|text| text.len() <= ROOM).and(whole.undo)
+    encode(&whole).ok().filter(|text| text.len() <= MAX_RECORD_BYTES).and(whole.undo)
 }
 
 /// The kind of a record that replaces `old`. Fails if the caller wants another kind than `old` has.

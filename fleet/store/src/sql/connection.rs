@@ -20,7 +20,7 @@ use crate::client::{Fault, Refusal};
 use crate::request::{self, Obstacle};
 
 /// How often a request looks whether an old backend is still busy, and the pause between two looks.
-const LOOKS: u32 = 20;
+const SWEEPS: u32 = 20;
 const PAUSE: Duration = Duration::from_millis(25);
 
 /// A connection is replaced this long before the server would close it as idle.
@@ -103,7 +103,7 @@ impl<DB: Engine> Own<DB> {
         request::set_tag(open.tag);
         let is_new = !core::mem::replace(&mut open.has_swept, true);
         let mut lent = Lent::of(Loan::Own(open, slot, &self.leftovers), is_new);
-        for _ in 0..LOOKS {
+        for _ in 0..SWEEPS {
             if !(is_new && self.leftovers.sweep::<DB>(&mut lent).await?) {
                 return Ok(lent);
             }

@@ -6,7 +6,7 @@ use futures_util::future::BoxFuture;
 use idgen_connect::Address;
 use sqlx::{Connection, Database};
 
-use super::evidence::Testimony;
+use super::evidence::EvidenceSource;
 use crate::check::hosts::Hosts;
 use crate::client::{Answer, Pending};
 
@@ -22,7 +22,7 @@ pub(crate) type Batch<'a> = [(&'a str, &'a [Value])];
 /// A kind of database, with the parts of the SQL that differ.
 ///
 /// Statements have a `?` for each parameter.
-pub(crate) trait Engine: Database + Testimony {
+pub(crate) trait Engine: Database + EvidenceSource {
     /// An SQL expression for the server's time, in microseconds since 1970. The time must not be
     /// earlier than the start of the statement.
     const NOW: &'static str;

@@ -89,7 +89,7 @@ impl Facts {
     }
 }
 
-/// Whether the client must not open the token's table: see `Testimony::harms_replica`.
+/// Whether the client must not open the token's table: see `EvidenceSource::harms_replica`.
 pub(super) async fn hides_token<DB: Engine>(
     connection: &mut DB::Connection,
     prefix: &str,

@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use super::connection::Lent;
 use super::evidence::{
-    CANARY, Evidence, Mishap, NOTE, RESTORE_NOTE, SYNCHRONOUS, TOKEN, note_name, other_storage,
+    CANARY, Evidence, LossEvent, NOTE, RESTORE_NOTE, SYNCHRONOUS, TOKEN, note_name, other_storage,
 };
 use super::facts::Facts;
 use super::statements::{Statements, numbered};
@@ -21,7 +21,7 @@ pub(crate) enum Verdict {
     /// The server has no token: it is new, or it has lost the token in a crash or a failover.
     NoToken,
     /// The token has survived this event, which may have lost writes.
-    Lost(Mishap),
+    Lost(LossEvent),
     /// The token is valid, but its evidence is missing or has changed harmlessly.
     Unrecorded,
     Intact,
@@ -50,7 +50,7 @@ pub(crate) struct Examined {
     notes: (Option<String>, Evidence),
     /// An SQL condition that holds until a fact changes.
     is_unchanged: String,
-    /// The fact that the write of the evidence must add, as in `Testimony::WRITER`.
+    /// The fact that the write of the evidence must add, as in `EvidenceSource::WRITER`.
     writer: Option<(&'static str, &'static str)>,
 }
 
@@ -112,7 +112,7 @@ impl Identity {
             _ if probes.is_empty() && !hides_token => Verdict::Intact,
             _ if token.is_none() => Verdict::NoToken,
             None if seen.as_deref() == token => {
-                Verdict::Lost(Mishap::Restore("the tables were restored or emptied"))
+                Verdict::Lost(LossEvent::Restore("the tables were restored or emptied"))
             }
             None => Verdict::Unrecorded,
             Some(recorded) => {
@@ -138,7 +138,7 @@ impl Identity {
             verdict,
             statements: Statements::new::<DB>(&self.prefix, &server, restored),
             restored,
-            is_suspect: matches!(event, Some((Mishap::Suspicion(_), _))),
+            is_suspect: matches!(event, Some((LossEvent::Suspicion(_), _))),
             blind_spot: other_storage(product, &self.prefix)
                 .or_else(|| DB::blind_spot(&self.prefix, live).filter(|_| !hides_token)),
             hides_token: *hides_token,

@@ -74,12 +74,12 @@ const PAUSE: Duration = Duration::from_millis(20);
 pub(crate) struct SqlClient<DB: Engine> {
     connections: Connections<DB>,
     location: Location<DB>,
-    doubt: standby::Doubt,
+    unconfirmed: standby::UnconfirmedWrites,
 }
 
 impl<DB: Engine> SqlClient<DB> {
     pub(crate) fn on(connections: Connections<DB>, location: Location<DB>) -> Arc<dyn Client> {
-        Arc::new(Self { connections, location, doubt: Default::default() })
+        Arc::new(Self { connections, location, unconfirmed: Default::default() })
     }
 
     fn identity(&self) -> &Identity {
@@ -115,7 +115,7 @@ impl<DB: Engine> SqlClient<DB> {
         if results.is_some() {
             // A caller whose write has failed would use what it finds here.
             let touch = &self.location.tables().statements.touch;
-            self.doubt.resolve(DB::rows(&mut connection, touch, &[])).await?;
+            self.unconfirmed.resolve(DB::rows(&mut connection, touch, &[])).await?;
         }
         connection.give_back();
         Ok(results)
@@ -197,7 +197,8 @@ impl<DB: Engine> SqlClient<DB> {
         let mut connection = self.lend().await?;
         connection.before_write().await?;
         let write = DB::updated(&mut connection, sql(&examined.statements), values);
-        let changed = match self.doubt.watch(examined.has_synchronous_standby(), write).await {
+        let changed = match self.unconfirmed.watch(examined.has_synchronous_standby(), write).await
+        {
             Err(sqlx::Error::Database(error)) if error.is_unique_violation() => None,
             Err(error) if is_conflict(&error) => None,
             changed => connection.after_write(changed).inspect_err(|_| self.identity().forget())?,
@@ -250,7 +251,7 @@ impl<DB: Engine> Client for SqlClient<DB> {
     fn succeed(&self, old: &dyn Any) {
         if let Some(old) = old.downcast_ref::<Self>() {
             self.connections.inherit(&old.connections);
-            self.doubt.inherit(&old.doubt);
+            self.unconfirmed.inherit(&old.unconfirmed);
         }
     }
 

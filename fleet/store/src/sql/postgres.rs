@@ -115,7 +115,7 @@ impl Engine for Postgres {
     /// another client at any moment. So an idle one counts only if the server itself has received
     /// this connection's login, with its random name. A pooler logs in with settings of its own.
     ///
-    /// If the backend waits for a standby, its write then shows without a confirmation: see `Doubt`.
+    /// If the backend waits for a standby, its write then shows without a confirmation: see `UnconfirmedWrites`.
     fn sweep<'a>(
         connection: &'a mut Self::Connection,
         tags: &'a [u64],

@@ -4,9 +4,9 @@ use futures_util::future::BoxFuture;
 use sqlx::Sqlite;
 
 use super::engine::{Batch, Engine, Row, Value, results};
-use super::evidence::Testimony;
+use super::evidence::EvidenceSource;
 
-impl Testimony for Sqlite {}
+impl EvidenceSource for Sqlite {}
 
 impl Engine for Sqlite {
     const NOW: &'static str = "CAST(unixepoch('subsec') * 1000000 AS integer)";

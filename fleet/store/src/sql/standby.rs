@@ -26,9 +26,9 @@ static LISTENERS: PerProcess<[Dispatch; 2]> = PerProcess::new();
 /// Whether the primary may show a write of this process that the standby lacks. The store's one
 /// thread uses it, or a thread that holds the client's lock, so relaxed ordering is enough.
 #[derive(Default)]
-pub(super) struct Doubt(AtomicBool);
+pub(super) struct UnconfirmedWrites(AtomicBool);
 
-impl Doubt {
+impl UnconfirmedWrites {
     pub(super) fn inherit(&self, old: &Self) {
         self.0.fetch_or(old.0.load(Ordering::Relaxed), Ordering::Relaxed);
     }
@@ -42,7 +42,7 @@ impl Doubt {
         if !is_synchronous {
             return write.await;
         }
-        let unconfirmed = Unconfirmed(self);
+        let unconfirmed = PendingWrite(self);
         let [listener, _] =
             LISTENERS.try_here(|| Ok::<_, sqlx::Error>([Listener; 2].map(Dispatch::new)))?;
         let write = write.with_subscriber(listener.clone());
@@ -68,9 +68,9 @@ impl Doubt {
 }
 
 /// Raises the doubt when it is dropped, as after an error or a timeout.
-struct Unconfirmed<'a>(&'a Doubt);
+struct PendingWrite<'a>(&'a UnconfirmedWrites);
 
-impl Drop for Unconfirmed<'_> {
+impl Drop for PendingWrite<'_> {
     fn drop(&mut self) {
         self.0.0.store(true, Ordering::Relaxed);
     }

@@ -77,7 +77,9 @@ impl<DB: Engine> SqlClient<DB> {
         };
         let writes: Vec<_> = records.into_iter().map(write).collect();
         let writes: Vec<_> = writes.iter().map(|(sql, values)| (&***sql, &**values)).collect();
-        self.doubt.watch(examined.has_synchronous_standby(), connection.commit(&writes)).await?;
+        self.unconfirmed
+            .watch(examined.has_synchronous_standby(), connection.commit(&writes))
+            .await?;
         Ok(Some(now))
     }
 }

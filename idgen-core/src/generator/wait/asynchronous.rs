@@ -33,14 +33,14 @@ where
     W: Fn(&mut [u128]) -> Result<usize, Stall>,
     L: Fn(Stall) -> Duration,
 {
-    /// Waits until the caller is served. `own` makes what it wants.
+    /// Waits until the caller is served. `try_generate` makes what it wants.
     ///
     /// # Errors
     /// If `max_wait` has passed, or waiting cannot help.
     pub async fn wait<R, F: Future<Output = ()>>(
         self,
         mut timer: Timer<impl Clock, impl FnMut(Duration) -> F>,
-        mut own: impl FnMut() -> Result<R, Stall>,
+        mut try_generate: impl FnMut() -> Result<R, Stall>,
     ) -> Result<Served<R>, GenerateError> {
         let mut wait = Wait::new(self.scheme, self.stall);
         let mut place = self.queue.join(self.wants);
@@ -60,7 +60,7 @@ where
             let elapsed = timer.clock.monotonic().saturating_sub(began);
             let retry = wait.woke(planned, elapsed, (self.max_wait)(wait.stall));
             place.set_urgent(retry.is_urgent);
-            match place.attempt(retry.is_last, &self.words, &mut own) {
+            match place.attempt(retry.is_last, &self.words, &mut try_generate) {
                 Some(Ok(served)) => return Ok(served),
                 Some(Err(again)) => wait.stall = again,
                 None => {}

@@ -9,7 +9,7 @@ use crate::{GenerateError, Name, Stall};
 const WINDOW_POLL: Duration = Duration::from_millis(1);
 
 /// A caller's place among the others.
-trait Turn {
+trait QueuePosition {
     fn is_first(&self) -> bool;
 
     /// Blocks until there is news from the callers ahead. Returns how long that took.
@@ -19,7 +19,7 @@ trait Turn {
 /// The place of a caller that has no queue.
 struct Alone;
 
-impl Turn for Alone {
+impl QueuePosition for Alone {
     fn is_first(&self) -> bool {
         true
     }
@@ -43,7 +43,7 @@ pub(in crate::generator) fn block_alone<R>(
 
 /// Sleeps and retries until `attempt` succeeds or the time is over. `poll` limits each sleep for a
 /// tick. `attempt` returns `None` if it is not the caller's turn.
-fn drive<P: Turn, R>(
+fn drive<P: QueuePosition, R>(
     mut wait: Wait,
     mut place: P,
     max_wait: impl Fn(Stall) -> Duration,
@@ -81,7 +81,7 @@ mod queued {
     use std::sync::{Arc, Condvar, Mutex, PoisonError};
     use std::task::Wake;
 
-    use super::{Retry, Turn, Wait, drive};
+    use super::{QueuePosition, Retry, Wait, drive};
     use crate::clock::{Clock, SystemClock};
     use crate::generator::queue::{Place, Served};
     use crate::generator::wait::Call;
@@ -92,7 +92,7 @@ mod queued {
         W: Fn(&mut [u128]) -> Result<usize, Stall>,
         L: Fn(Stall) -> Duration,
     {
-        /// Blocks until the caller is served. `own` makes what it wants. `wait_for` is that of the
+        /// Blocks until the caller is served. `try_generate` makes what it wants. `wait_for` is that of the
         /// generator's `Ticks`, and is asked to sleep for at most `poll` at a time.
         ///
         /// # Errors
@@ -101,18 +101,18 @@ mod queued {
             self,
             wait_for: impl Fn(u64, Duration) -> Duration,
             poll: Duration,
-            mut own: impl FnMut() -> Result<R, Stall>,
+            mut try_generate: impl FnMut() -> Result<R, Stall>,
         ) -> Result<Served<R>, GenerateError> {
             let wait = Wait::new(self.scheme, self.stall);
             let attempt = |place: &mut Place<'_>, retry: Retry| {
                 place.set_urgent(retry.is_urgent);
-                place.attempt(retry.is_last, &self.words, &mut own)
+                place.attempt(retry.is_last, &self.words, &mut try_generate)
             };
             drive(wait, self.queue.join(self.wants), &self.max_wait, wait_for, poll, attempt)
         }
     }
 
-    impl Turn for Place<'_> {
+    impl QueuePosition for Place<'_> {
         fn is_first(&self) -> bool {
             self.is_first()
         }

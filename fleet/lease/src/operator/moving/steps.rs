@@ -57,7 +57,7 @@ pub fn run<E: From<StoreError>>(
         return Ok(Moved { source, fleet: target, was_complete: true, namespaces: Vec::new() });
     };
     let terms = merged(from, &source, to, &target)?;
-    check(from, to)?;
+    check_copyable(from, to)?;
     if source.door == Door::Open {
         check_votes(from, to, &terms)?;
     }
@@ -66,15 +66,15 @@ pub fn run<E: From<StoreError>>(
 
     let sealed = seal_source(from, to, seal)?;
     let arrival = close_target(from, &sealed, to, seal)?;
-    let mut arrivals = Vec::new();
+    let mut copies = Vec::new();
     for namespace in from.namespaces()? {
-        arrivals.extend(CopiedNamespace::copy(from, &sealed, to, namespace)?);
+        copies.extend(CopiedNamespace::copy(from, &sealed, to, namespace)?);
     }
     copy_more()?;
     // Once the source names this target, no other can open. So the target must still be arriving.
     let fleet = opened(to, &to.fleet()?, arrival)?;
     name_target(from, to, seal, arrival)?;
-    let namespaces = begin_target(from, to, &fleet, (seal, arrival), &arrivals)?;
+    let namespaces = begin_target(from, to, &fleet, (seal, arrival), &copies)?;
     // A server that failed over may have kept a later write of the move and lost an earlier one.
     if servers()? != before {
         let why = format!("or {} may have lost writes during the move; run it again", to.place());
@@ -95,7 +95,7 @@ fn seal_to_use(
         (Door::Arriving { .. }, _) => return source.check_not_moving(&from.place()).map(|()| None),
         (Door::Sealed { seal, arrival: Some(named), to: first }, door) => {
             if matches!(door, Door::Arriving { arrival, .. } if arrival == named)
-                || caught_up(source, to, door).is_some()
+                || named_attempt(source, to, door).is_some()
             {
                 return Ok(Some(*seal));
             }
@@ -122,7 +122,7 @@ fn seal_to_use(
 
 /// A failover can take the target back to an earlier attempt of this move. If the source has named
 /// the target's address, returns the target's state for the attempt that it has named.
-fn caught_up(source: &Fleet, to: &Client, door: &Door) -> Option<Door> {
+fn named_attempt(source: &Fleet, to: &Client, door: &Door) -> Option<Door> {
     match (&source.door, door) {
         (
             Door::Sealed { seal: ours, to: named, arrival: Some(arrival) },
@@ -216,7 +216,7 @@ fn merged(
 }
 
 /// Finds what would fail later, while the source still grants.
-fn check(from: &dyn Records, to: &Client) -> Result<(), StoreError> {
+fn check_copyable(from: &dyn Records, to: &Client) -> Result<(), StoreError> {
     let probe = to.server().random()?.to_string();
     put_note(to, PROBE, &probe)?;
     if from.note(PROBE)? == Some(probe) {
@@ -255,7 +255,7 @@ fn close_target(
     let fleet = update_fleet(to, |fleet| {
         check_target(from, to, fleet, seal)?;
         if matches!(fleet.door, Door::Arriving { .. }) {
-            let door = caught_up(sealed, to, &fleet.door).unwrap_or_else(|| fleet.door.clone());
+            let door = named_attempt(sealed, to, &fleet.door).unwrap_or_else(|| fleet.door.clone());
             return Ok(Fleet { door, ..fleet.clone() });
         }
         // Another run of this move may have completed it since this run began.
@@ -293,9 +293,9 @@ fn begin_target(
     to: &Client,
     fleet: &Fleet,
     (seal, ours): (u64, u64),
-    arrivals: &[CopiedNamespace],
+    copies: &[CopiedNamespace],
 ) -> Result<Vec<Copied>, StoreError> {
-    let namespaces = arrivals.iter().map(|arrival| arrival.begin(to, fleet));
+    let namespaces = copies.iter().map(|arrival| arrival.begin(to, fleet));
     let namespaces: Vec<_> = namespaces.collect::<Result<_, _>>()?;
     for other in to.namespaces()? {
         if namespaces.iter().all(|copied| copied.namespace != other) {

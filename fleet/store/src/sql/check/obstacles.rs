@@ -17,7 +17,7 @@ impl<DB: Engine> SqlClient<DB> {
             Some(others) if !others.has_own => {
                 return refuse(format!("{}; {}", others.fact, others.remedy));
             }
-            Some(others) if is_refused && self.lacks(tables).await? => Some(others.schemas),
+            Some(others) if is_refused && self.lacks_tables(tables).await? => Some(others.schemas),
             _ => self.location.substitute().filter(|_| is_refused),
         };
         if let Some(schemas) = elsewhere {
@@ -38,7 +38,7 @@ impl<DB: Engine> SqlClient<DB> {
         }
     }
 
-    async fn lacks(&self, tables: &Tables) -> Result<bool, Fault> {
+    async fn lacks_tables(&self, tables: &Tables) -> Result<bool, Fault> {
         Ok(self.query(&tables.statements.note, &[Value::Text(String::new())]).await?.is_none())
     }
 }

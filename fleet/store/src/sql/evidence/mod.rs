@@ -43,7 +43,7 @@ const SAFE: &str = "safe";
 
 /// An event that may have lost writes, with its description.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Mishap {
+pub(crate) enum LossEvent {
     /// A restart or a failover, or a restore that looks the same.
     Restart(&'static str),
     /// A failover or a recovery from a backup: see [`suspicion`].
@@ -54,7 +54,7 @@ pub(crate) enum Mishap {
     Recovery(&'static str),
 }
 
-impl Mishap {
+impl LossEvent {
     /// The number by which sequences know this event, if it overrules `durable=true`. `token` is the
     /// one that the backup had. The number is negative if the server need not be a copy.
     pub(super) fn restore(self, token: Option<i64>) -> Option<i64> {
@@ -75,7 +75,7 @@ impl Mishap {
 }
 
 /// How one kind of database gives evidence. The defaults suit a database without a token.
-pub(crate) trait Testimony {
+pub(crate) trait EvidenceSource {
     /// Queries whose answers together name the product and its version.
     const PRODUCT: &'static [&'static str] = &[];
 
@@ -95,7 +95,7 @@ pub(crate) trait Testimony {
     }
 
     /// Compares the evidence of one token. Returns the event that may have lost writes, if any.
-    fn loss(_recorded: &Evidence, _live: &Evidence) -> Option<Mishap> {
+    fn loss(_recorded: &Evidence, _live: &Evidence) -> Option<LossEvent> {
         None
     }
 

@@ -13,7 +13,7 @@ use core::time::Duration;
 
 use sqlx::MySql;
 
-use super::{CANARY, Evidence, Mishap, Probe, Purpose, SAFE, TOKEN, Testimony};
+use super::{CANARY, Evidence, EvidenceSource, LossEvent, Probe, Purpose, SAFE, TOKEN};
 use crate::sql::MYSQL_NOW;
 use crate::visit::VISIT;
 
@@ -21,7 +21,7 @@ use crate::visit::VISIT;
 const IS_SAFE: &str =
     "@@innodb_flush_log_at_trx_commit IN (1, 3) AND (@@log_bin = 0 OR @@sync_binlog = 1)";
 
-impl Testimony for MySql {
+impl EvidenceSource for MySql {
     const PRODUCT: &'static [&'static str] =
         &["SELECT VERSION()", "SHOW VARIABLES LIKE 'aurora_version'"];
 
@@ -75,7 +75,7 @@ impl Testimony for MySql {
         ))
     }
 
-    fn loss(recorded: &Evidence, live: &Evidence) -> Option<Mishap> {
+    fn loss(recorded: &Evidence, live: &Evidence) -> Option<LossEvent> {
         let both = |fact| recorded.number(fact).zip(live.number(fact));
         // The server shows `create_time` as a local time. In the hour that repeats when daylight
         // saving time ends, sessions in different time zones convert it differently.
@@ -89,7 +89,7 @@ impl Testimony for MySql {
         };
         // A restart empties a `MEMORY` table, and resets InnoDB's time of the last write. A replica
         // gets the token in the same ways as a restore does, but has another `server_id`.
-        let has_arrived = match [recorded, live].map(|side| side.get("engine")) {
+        let was_token_imported = match [recorded, live].map(|side| side.get("engine")) {
             [Some("MEMORY"), Some("MEMORY")] => live.get(TOKEN).is_some(),
             [_, Some("InnoDB")] => {
                 was_dumped.unwrap_or(is_new_table)
@@ -98,16 +98,16 @@ impl Testimony for MySql {
             _ => false,
         };
         let is_same_id = both("id").is_some_and(|(recorded, live)| recorded == live);
-        if has_arrived && is_same_id && recorded.differs(live, "started") {
-            Some(Mishap::Restore("the tables were loaded into a restarted or new server"))
+        if was_token_imported && is_same_id && recorded.differs(live, "started") {
+            Some(LossEvent::Restore("the tables were loaded into a restarted or new server"))
         } else if recorded.differs(live, "uuid") {
-            Some(Mishap::Restart("another server has taken over"))
+            Some(LossEvent::Restart("another server has taken over"))
         } else if recorded.differs(live, "started") {
-            Some(Mishap::Restart("the server was restarted or replaced"))
+            Some(LossEvent::Restart("the server was restarted or replaced"))
         } else if was_dumped == Some(true) || is_new_table && was_loaded {
-            Some(Mishap::Restore("the tables were restored or copied"))
+            Some(LossEvent::Restore("the tables were restored or copied"))
         } else if both("replays").is_some_and(|(recorded, live)| live > recorded) {
-            Some(Mishap::Restore("a binary log was replayed"))
+            Some(LossEvent::Restore("a binary log was replayed"))
         } else {
             None
         }

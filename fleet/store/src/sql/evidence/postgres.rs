@@ -17,7 +17,7 @@
 
 use sqlx::Postgres;
 
-use super::{Evidence, Mishap, NOTE, Probe, Purpose, SAFE, SYNCHRONOUS, Testimony};
+use super::{Evidence, EvidenceSource, LossEvent, NOTE, Probe, Purpose, SAFE, SYNCHRONOUS};
 use crate::suspicion;
 use crate::visit::VISIT;
 
@@ -43,7 +43,7 @@ const HAS_TARGET: &str = "concat(current_setting('recovery_target'), \
 const IS_SAFE: &str =
     "current_setting('fsync') = 'on' AND current_setting('full_page_writes') = 'on'";
 
-impl Testimony for Postgres {
+impl EvidenceSource for Postgres {
     const PRODUCT: &'static [&'static str] =
         &["SELECT concat(version(), (SELECT max(CAST(proname AS text)) FROM pg_proc \
          WHERE proname = 'aurora_version'))"];
@@ -80,10 +80,10 @@ impl Testimony for Postgres {
         ]
     }
 
-    fn loss(recorded: &Evidence, live: &Evidence) -> Option<Mishap> {
+    fn loss(recorded: &Evidence, live: &Evidence) -> Option<LossEvent> {
         let differs = |fact| recorded.differs(live, fact);
         if ["namespaces", "nodes", "sequences", "row"].into_iter().any(differs) {
-            return Some(Mishap::Restore("the tables were restored or copied"));
+            return Some(LossEvent::Restore("the tables were restored or copied"));
         }
         // `pg_upgrade` moves the tables' files into a new cluster. Unlike a restored dump, it
         // keeps the tables' oids and the rows' transaction ids.
@@ -94,11 +94,11 @@ impl Testimony for Postgres {
         // A recovery empties an unlogged table. If its token is still there, no recovery has run.
         let is_logged = [recorded, live].iter().any(|side| side.get("logged") != Some("f"));
         if differs("system") || differs("database") {
-            Some(Mishap::Restore("the database was restored or copied"))
+            Some(LossEvent::Restore("the database was restored or copied"))
         } else if differs("timeline") {
             Some(new_timeline(live))
         } else if is_logged && differs("recovery") && live.get("recovery") != Some("none") {
-            Some(Mishap::Restart("the server has recovered from a crash or from a backup"))
+            Some(LossEvent::Restart("the server has recovered from a crash or from a backup"))
         } else {
             None
         }
@@ -122,13 +122,13 @@ impl Testimony for Postgres {
 }
 
 /// The event that has begun a new timeline.
-fn new_timeline(live: &Evidence) -> Mishap {
+fn new_timeline(live: &Evidence) -> LossEvent {
     const EITHER: &str = "a standby was promoted, or a backup was recovered";
     match ["target", "archive", "stream"].map(|fact| live.get(fact)) {
-        [Some("t"), _, _] => Mishap::Recovery("the server was recovered to a point in time"),
-        [_, Some("t"), _] => Mishap::Recovery("the server was recovered from an archive"),
-        [_, _, Some("f")] => Mishap::Suspicion(EITHER),
-        _ => Mishap::Restart(EITHER),
+        [Some("t"), _, _] => LossEvent::Recovery("the server was recovered to a point in time"),
+        [_, Some("t"), _] => LossEvent::Recovery("the server was recovered from an archive"),
+        [_, _, Some("f")] => LossEvent::Suspicion(EITHER),
+        _ => LossEvent::Restart(EITHER),
     }
 }
 

@@ -33,7 +33,8 @@ where
     W: Fn(&mut [u128]) -> Result<usize, Stall>,
     L: Fn(Stall) -> Duration,
 {
-    /// Waits until the caller is served. `try_generate` makes what it wants.
+    /// Waits until the caller is served. `try_generate` makes the caller's own ids, or returns why
+    /// the generator still has none.
     ///
     /// # Errors
     /// If `max_wait` has passed, or waiting cannot help.
@@ -43,26 +44,36 @@ where
         mut try_generate: impl FnMut() -> Result<R, Stall>,
     ) -> Result<Served<R>, GenerateError> {
         let mut wait = Wait::new(self.scheme, self.stall);
-        let mut place = self.queue.join(self.wants);
+        let mut queued = self.queue.join(self.wants);
         loop {
-            let (until, at_most) = wait.sleep(place.is_first(), (self.max_wait)(wait.stall))?;
+            // 1. Plan the sleep, or fail if the time is over. Only the first caller in the queue
+            // waits for the generator. The others wait for the callers ahead of them.
+            let (until, at_most) = wait.sleep(queued.is_first(), (self.max_wait)(wait.stall))?;
             let planned = match until {
                 Until::Tick(_) => at_most.min(time_to_retry(wait.stall, timer.timebase)),
                 Until::Window | Until::Turn => at_most,
             };
+
+            // 2. Sleep. Another caller wakes this task early if it has made the task's ids, or if
+            // the task has become the first in the queue.
             let began = timer.clock.monotonic();
             let mut pause = pin!((timer.pause)(planned));
-            poll_fn(|context| match place.has_news(context.waker()) {
-                true => Poll::Ready(()),
-                false => pause.as_mut().poll(context),
+            poll_fn(|context| {
+                let is_served_or_promoted = queued.has_news(context.waker());
+                if is_served_or_promoted { Poll::Ready(()) } else { pause.as_mut().poll(context) }
             })
             .await;
+
+            // 3. Count the sleep against `max_wait`.
             let elapsed = timer.clock.monotonic().saturating_sub(began);
             let retry = wait.woke(planned, elapsed, (self.max_wait)(wait.stall));
-            place.set_urgent(retry.is_urgent);
-            match place.attempt(retry.is_last, &self.words, &mut try_generate) {
+            queued.set_urgent(retry.is_urgent);
+
+            // 4. Collect the ids that another caller has made, or try the generator again.
+            match queued.attempt(retry.is_last, &self.words, &mut try_generate) {
                 Some(Ok(served)) => return Ok(served),
-                Some(Err(again)) => wait.stall = again,
+                Some(Err(stall)) => wait.stall = stall,
+                // The callers ahead are making progress, so this task does not overtake them.
                 None => {}
             }
         }
@@ -79,8 +90,9 @@ fn time_to_retry(stall: Stall, timebase: Option<Timebase>) -> Duration {
     else {
         return POLL;
     };
-    // The current tick may be nearly over, so only a part of it counts.
-    let whole = retry.saturating_sub(now).saturating_sub(1);
-    let due = Duration::from_nanos(whole.saturating_mul(base.tick_nanos())).max(base.tick() / 4);
-    due.clamp(SHORTEST_SLEEP, LONGEST_TURN)
+    // The current tick may be nearly over, so sleep only through the whole ticks between it and
+    // `retry`. If there are none, poll four times a tick.
+    let whole_ticks = retry.saturating_sub(now).saturating_sub(1);
+    let whole_time = Duration::from_nanos(whole_ticks.saturating_mul(base.tick_nanos()));
+    whole_time.max(base.tick() / 4).clamp(SHORTEST_SLEEP, LONGEST_TURN)
 }

@@ -8,15 +8,16 @@ use crate::{GenerateError, Name, Stall};
 /// How often the first caller checks for a new window.
 const WINDOW_POLL: Duration = Duration::from_millis(1);
 
-/// A caller's place among the others.
+/// A caller's position in the queue of waiting callers.
 trait QueuePosition {
     fn is_first(&self) -> bool;
 
-    /// Blocks until there is news from the callers ahead. Returns how long that took.
+    /// Blocks until another caller has made this caller's ids, or until this caller has become the
+    /// first. Returns how long that took.
     fn sleep(&self, at_most: Duration) -> Duration;
 }
 
-/// The place of a caller that has no queue.
+/// A caller without a queue, which is always the first.
 struct Alone;
 
 impl QueuePosition for Alone {
@@ -29,7 +30,8 @@ impl QueuePosition for Alone {
     }
 }
 
-/// Waits without a queue. `wait_for` is that of the generator's `Ticks`.
+/// Waits without a queue. `wait_for(tick, at_most)` sleeps until that tick begins, and returns how
+/// long it slept. It comes from the generator's `Ticks`.
 pub(in crate::generator) fn block_alone<R>(
     scheme: Name,
     stall: Stall,
@@ -45,14 +47,14 @@ pub(in crate::generator) fn block_alone<R>(
 /// tick. `attempt` returns `None` if it is not the caller's turn.
 fn drive<P: QueuePosition, R>(
     mut wait: Wait,
-    mut place: P,
+    mut position: P,
     max_wait: impl Fn(Stall) -> Duration,
     wait_for: impl Fn(u64, Duration) -> Duration,
     poll: Duration,
     mut attempt: impl FnMut(&mut P, Retry) -> Option<Result<R, Stall>>,
 ) -> Result<R, GenerateError> {
     loop {
-        let (until, at_most) = wait.sleep(place.is_first(), max_wait(wait.stall))?;
+        let (until, at_most) = wait.sleep(position.is_first(), max_wait(wait.stall))?;
         let planned = at_most.min(match until {
             Until::Tick(_) => poll,
             Until::Window => WINDOW_POLL,
@@ -60,14 +62,20 @@ fn drive<P: QueuePosition, R>(
         });
         let elapsed = match until {
             Until::Tick(tick) => wait_for(tick, planned),
+            // No tick ends this stall, so sleep for the whole time.
             Until::Window => wait_for(u64::MAX, planned),
-            Until::Turn => place.sleep(planned),
+            Until::Turn => position.sleep(planned),
         };
-        // Some sources of ticks sleep only in whole ticks. Such a sleep counts in full, unless the
-        // caller polls for a lease, whose keeper may have been stopped too.
-        let may_round_up = until == Until::Window && poll == Duration::MAX;
-        let planned = if may_round_up { planned.max(elapsed) } else { planned };
-        match attempt(&mut place, wait.woke(planned, elapsed, max_wait(wait.stall))) {
+        // `Wait::woke` ignores a long overrun, because it assumes that the process was suspended.
+        // But some sources of ticks sleep only in whole ticks, and a wait for a window would then
+        // last far longer than `max_wait`. So such a sleep counts in full. A caller that polls for
+        // a lease is the exception: the thread that renews the lease may have been suspended too,
+        // and needs time to get a window.
+        let polls_for_lease = poll != Duration::MAX;
+        let overrun_counts = until == Until::Window && !polls_for_lease;
+        let expected = if overrun_counts { planned.max(elapsed) } else { planned };
+        let retry = wait.woke(expected, elapsed, max_wait(wait.stall));
+        match attempt(&mut position, retry) {
             Some(Ok(made)) => return Ok(made),
             Some(Err(again)) => wait.stall = again,
             None => {}
@@ -92,8 +100,8 @@ mod queued {
         W: Fn(&mut [u128]) -> Result<usize, Stall>,
         L: Fn(Stall) -> Duration,
     {
-        /// Blocks until the caller is served. `try_generate` makes what it wants. `wait_for` is that of the
-        /// generator's `Ticks`, and is asked to sleep for at most `poll` at a time.
+        /// Blocks until the caller is served. `try_generate` makes the caller's own ids. `wait_for`
+        /// comes from the generator's `Ticks`, and is asked to sleep for at most `poll` at a time.
         ///
         /// # Errors
         /// If `max_wait` has passed, or waiting cannot help.
@@ -104,9 +112,9 @@ mod queued {
             mut try_generate: impl FnMut() -> Result<R, Stall>,
         ) -> Result<Served<R>, GenerateError> {
             let wait = Wait::new(self.scheme, self.stall);
-            let attempt = |place: &mut Place<'_>, retry: Retry| {
-                place.set_urgent(retry.is_urgent);
-                place.attempt(retry.is_last, &self.words, &mut try_generate)
+            let attempt = |position: &mut Place<'_>, retry: Retry| {
+                position.set_urgent(retry.is_urgent);
+                position.attempt(retry.is_last, &self.words, &mut try_generate)
             };
             drive(wait, self.queue.join(self.wants), &self.max_wait, wait_for, poll, attempt)
         }

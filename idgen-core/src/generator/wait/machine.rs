@@ -2,6 +2,9 @@
 //! sleep, a retry or a failure comes out.
 //!
 //! **Invariant:** only this module counts `max_wait`.
+//!
+//! A *stall* is the reason why a generator has no id at the moment. A *window* is the range of
+//! ticks in which it may issue ids.
 
 use core::time::Duration;
 
@@ -75,10 +78,11 @@ impl Wait {
             (None, true) => (Until::Window, for_window),
             (None, false) => (Until::Turn, for_window),
         };
-        // The callers ahead learn only from an attempt that this one has become urgent.
+        // The callers ahead learn only from an attempt that this one has become urgent. So a caller
+        // that waits for its turn must wake up at that moment.
         let until_urgent = urgent_after(max_wait).saturating_sub(self.waited);
-        let must_tell = until == Until::Turn && !until_urgent.is_zero();
-        Ok((until, at_most.min(if must_tell { until_urgent } else { left })))
+        let wakes_when_urgent = until == Until::Turn && !until_urgent.is_zero();
+        Ok((until, at_most.min(if wakes_when_urgent { until_urgent } else { left })))
     }
 
     /// Counts a sleep that was to take at most `planned`, and took `elapsed`.

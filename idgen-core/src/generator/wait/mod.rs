@@ -39,7 +39,7 @@ pub struct Call<'a, W, L> {
     pub stall: Stall,
     /// How many ids the call lacks.
     pub wants: Wants,
-    /// Makes ids for other callers, as `try_fill_words` does.
+    /// Makes the ids of other waiting callers as raw 128-bit words, as `try_fill_words` does.
     pub words: W,
     /// Returns `max_wait` for the latest stall. The limit may change during the wait, and zero ends
     /// the wait at once.

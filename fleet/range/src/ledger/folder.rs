@@ -1,4 +1,7 @@
 //! Looks for a sequence in the machine's state folder before another store creates it.
+//!
+//! A program may begin with the folder, and later be given a server without a move. Its sequences
+//! would then begin at 1 again on that server.
 
 use super::Ledger;
 use crate::error::Error;
@@ -17,26 +20,33 @@ impl Ledger {
         // A folder that this process cannot read is not one that it has used.
         let Ok(entry) = folder.read(&key(name)) else { return Ok(()) };
         let in_folder = |next| Error::InFolder { name: name.into(), folder: path.clone(), next };
-        match decode::<Record>(&entry) {
-            Ok(Decoded::Missing) if !entry.was_removed => Ok(()),
-            _ if has_moved(&folder) => Ok(()),
-            Ok(Decoded::Intact(old)) if !old.kind.reuses_numbers() => {
-                let stride = self.options.stride.unwrap_or(Stride::ALL);
-                // A stopped sequence may have issued its stored number.
-                let least = old.next.saturating_add(old.history.stopped.into());
-                if !stride.overlaps(old.stride()) {
-                    Ok(())
-                } else if first.is_none_or(|first| first < least) {
-                    Err(in_folder((!old.history.stopped).then_some(old.next)))
-                } else {
-                    old.check_stride(stride)
-                }
-            }
-            _ => first.map(drop).ok_or_else(|| in_folder(None)),
+        let decoded = decode::<Record>(&entry);
+        let was_never_used = matches!(decoded, Ok(Decoded::Missing)) && !entry.was_removed;
+        if was_never_used || has_moved(&folder) {
+            return Ok(());
         }
+        let old = match decoded {
+            Ok(Decoded::Intact(old)) if !old.kind.reuses_numbers() => old,
+            // The record is removed or unreadable, or its numbers come round again. It does not
+            // show which numbers are unused, so the operator must choose one.
+            _ => return if first.is_some() { Ok(()) } else { Err(in_folder(None)) },
+        };
+        let stride = self.options.stride.unwrap_or(Stride::ALL);
+        if !stride.overlaps(old.stride()) {
+            // For example, the folder issues odd numbers and this store even ones.
+            return Ok(());
+        }
+        // A stopped sequence may have issued its stored number.
+        let least = old.next.saturating_add(old.history.stopped.into());
+        let begins_above_folder = first.is_some_and(|first| first >= least);
+        if !begins_above_folder {
+            return Err(in_folder((!old.history.stopped).then_some(old.next)));
+        }
+        old.check_stride(stride)
     }
 }
 
+/// Whether `idgen store move` has copied all sequences of the folder to another store.
 fn has_moved(folder: &FileSequences) -> bool {
     let own = folder.read(STORE_KEY).and_then(|entry| History::of(&entry));
     matches!(own, Ok(Some(History { seal: Some(Seal::Copied), .. })))

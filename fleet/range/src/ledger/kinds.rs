@@ -2,6 +2,9 @@
 //!
 //! **Invariant:** `next` is a position that only grows, also where numbers come round again. So the
 //! rules for losses and moves are those of plain sequences.
+//!
+//! A cycle's position is `lap * size + (number - low)`, and a dated sequence's is `date * SPAN +
+//! count`.
 
 use core::time::Duration;
 
@@ -18,27 +21,42 @@ use crate::record::Record;
 use crate::run::{MAX_NUMBER, Run};
 use crate::stride::Stride;
 
+/// Whether processes may have issued numbers that a new record does not show.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum EarlierUse {
+    /// The numbers count as unused.
+    None,
+    /// The store may have lost the sequence's writes, or the state folder has used its name.
+    Possible,
+}
+
 impl Ledger {
     /// Gives a new record its kind, and turns its number into a position. `old` is the record that
-    /// it replaces. If `may_be_in_use`, a cycle counts all its numbers as issued just now.
+    /// it replaces.
     pub(super) fn begin_kind(
         &self,
         mut record: Record,
         kind: &Kind,
         old: Option<&Record>,
-        may_be_in_use: bool,
+        earlier_use: EarlierUse,
     ) -> Result<Record, Error> {
         self.check_kind(&record, kind)?;
+        let may_be_in_use = earlier_use == EarlierUse::Possible;
         let after = old.map_or(0, |old| old.next);
         if let Some(cycle) = kind.as_cycle() {
             let now = self.now()?;
             record.next = cycle.position(record.next, after, now);
             record.limit = cycle.low + cycle.size - 1;
+            // Any number may be in use after a loss, so all count as issued just now. The time 0
+            // means that a slice was never granted.
             record.granted = vec![if may_be_in_use { now } else { 0 }; SLICES];
         } else if let Kind::Dated { period, zone, .. } = kind {
-            // A lost write may have begun a period that this time does not show yet.
+            // A lost write may have begun the next period, if its reading of the clock was a little
+            // ahead. The operator's number must then count in that period, which would otherwise
+            // begin at 1 again.
             let now = self.now()? + if may_be_in_use { CLOCK_ERROR_SECONDS } else { 0 };
-            record.next += self.zones.period_at(zone, *period, now, after / SPAN)?.0 * SPAN;
+            let (date, _) = self.zones.period_at(zone, *period, now, after / SPAN)?;
+            record.next += date * SPAN;
             record.limit = record.limit.min(MAX_COUNT);
         }
         Ok(Record { first: record.next, kind: kind.clone(), ..record })
@@ -55,7 +73,7 @@ impl Ledger {
     }
 
     /// Grants numbers, and moves the record past them. After an error the record is unchanged.
-    /// `blank` has the era and the monotonic time from before the request.
+    /// `blank` is an empty grant, with the era and the monotonic time from before the request.
     pub(super) fn grant(
         &self,
         record: &mut Record,
@@ -63,7 +81,11 @@ impl Ledger {
         blank: Grant,
     ) -> Result<Grant, Error> {
         let Request { needed, size, .. } = *request;
-        if needed == 0 || request.is_ahead && record.history.term != request.known.history.term {
+        let only_checks = needed == 0;
+        let was_set_meanwhile = record.history.term != request.known.history.term;
+        // For the reason, see `Request::is_ahead`.
+        let is_prefetch_after_set = request.is_ahead && was_set_meanwhile;
+        if only_checks || is_prefetch_after_set {
             return Ok(blank);
         }
         if let Some(cycle) = record.kind.as_cycle() {
@@ -71,30 +93,36 @@ impl Ledger {
             return Ok(Grant { run, expires: blank.expires + GRANT_LASTS, ..blank });
         }
         let Kind::Dated { period, zone, is_ordered, .. } = &record.kind else {
-            let run = next_range(record, request, if record.kind.is_plain() { size } else { 0 })?;
+            // An ordered sequence has no buffer, so it gets only the numbers that are needed.
+            let wanted = if record.kind.is_plain() { size } else { 0 };
+            let run = next_range(record, request, wanted)?;
             record.next = run.end();
             return Ok(Grant { run, ..blank });
         };
         check_fits(record, needed, record.limit)?;
         let now = self.now()?;
         let (date, end) = self.zones.period_at(zone, *period, now, record.next / SPAN)?;
+        // In a new period, the count begins at 1.
         let first = record.next.max(date * SPAN + 1) - date * SPAN;
         let left = (record.limit + 1).saturating_sub(first);
         if left < needed {
             return Err(none_free(record, end, now));
         }
-        // The buffer expires before any reading of the store's clock can show the next period.
-        let seconds = if *is_ordered { 0 } else { end.saturating_sub(now + CLOCK_ERROR_SECONDS) };
-        let count = if seconds == 0 { needed } else { size.clamp(needed, left) };
+        // How long the process may buffer numbers. The buffer expires before any reading of the
+        // store's clock can show the next period, so that no text is issued with an outdated date.
+        let buffer_seconds =
+            if *is_ordered { 0 } else { end.saturating_sub(now + CLOCK_ERROR_SECONDS) };
+        let count = if buffer_seconds == 0 { needed } else { size.clamp(needed, left) };
         record.next = date * SPAN + first + count;
-        let expires = blank.expires + GRANT_LASTS.min(Duration::from_secs(seconds));
+        let expires = blank.expires + GRANT_LASTS.min(Duration::from_secs(buffer_seconds));
         Ok(Grant { run: Run { first, count, step: 1 }, date, expires, ..blank })
     }
 
     /// Checks that a record, which still has a number as `next`, can become one of this kind.
     fn check_kind(&self, record: &Record, kind: &Kind) -> Result<(), Error> {
         kind.check()?;
-        let (Record { name, next, .. }, limit) = (record, self.options.limit);
+        let Record { name, next, .. } = record;
+        let limit = self.options.limit;
         let stride = self.options.stride.filter(|&stride| stride != Stride::ALL);
         let why = match (kind, stride, limit) {
             (Kind::Plain, ..) => return Ok(()),
@@ -153,8 +181,9 @@ fn grant_of_cycle(
         return Err(none_free(record, free_at(request.needed), now));
     }
     // One process may not keep much of a small cycle from the others.
-    let wanted = request.size.clamp(request.needed, request.needed + cycle.size / 64);
-    let wanted = wanted.min(cycle.rest_of_lap(start));
+    let fair_share = request.size.clamp(request.needed, request.needed + cycle.size / 64);
+    let wanted = fair_share.min(cycle.rest_of_lap(start));
+    // The extra numbers for the buffer may reach into a slice that is not free yet.
     let count = if free_at(wanted) > now { request.needed } else { wanted };
     cycle.note_grant(start..start + count, now, &mut record.granted);
     record.next = start + count;
@@ -163,6 +192,8 @@ fn grant_of_cycle(
 
 /// The range for a request, cut off at the limit.
 fn next_range(record: &Record, request: &Request, size: u64) -> Result<Run, Error> {
+    // Near the limit, the new range may be too short by itself. It is still enough if it continues
+    // the process's last buffered range, and no operator has set the sequence between them.
     let is_same_term = record.history.term == request.known.history.term;
     let adjacent = request.tail.filter(|tail| is_same_term && tail.end() == record.next);
     let count = size.max(request.needed).min(record.remaining());

@@ -5,6 +5,11 @@
 //! changed since the record was read. (The incarnation is a text that changes whenever the store
 //! may have lost writes.) A record's `next` only grows, with one exception: the process that
 //! reserved the last range may give back the numbers that it has not issued.
+//!
+//! A *loss* means that the store has forgotten writes, as after a failover or a restored backup. A
+//! sequence then *stops* until an operator sets or resumes it. A record's *term* is a random number
+//! that changes when the sequence is created or set. A *sealed* record belongs to a store whose
+//! sequences have moved to another.
 
 mod folder;
 mod kinds;
@@ -20,6 +25,7 @@ use std::sync::atomic::AtomicU64;
 
 use idgen_core::clock::{Clock, SystemClock};
 
+use self::kinds::EarlierUse;
 use crate::calendar::Zones;
 use crate::error::{Error, Loss};
 use crate::kind::Kind;
@@ -61,8 +67,9 @@ pub(crate) struct Request {
     pub(crate) needed: u64,
     /// How many numbers to reserve, if the limit allows.
     pub(crate) size: u64,
-    /// Whether no caller waits for the numbers. Such a request reserves nothing after an operator's
-    /// leap, because a recovery looks for buffers only just above the numbers that were issued.
+    /// Whether this is a prefetch, for which no caller waits. A prefetch reserves nothing if an
+    /// operator has set the sequence meanwhile. It would buffer numbers far above those in use, and
+    /// a recovery from a later loss looks for buffers only just above the numbers that were issued.
     pub(crate) is_ahead: bool,
 }
 
@@ -89,7 +96,8 @@ impl Ledger {
         options: Options,
         folder: Option<PathBuf>,
     ) -> Self {
-        let (clock, zones) = (Arc::new(SystemClock), Zones::default());
+        let clock = Arc::new(SystemClock);
+        let zones = Zones::default();
         Self { store, options, clock, zones, folder, store_term: AtomicU64::new(0) }
     }
 
@@ -129,6 +137,7 @@ impl Ledger {
                 return Err(Error::stopped(name, Loss::Forgotten));
             }
             Decoded::Missing => return Err(Error::Unknown { name: name.into() }),
+            // A move also seals a damaged record. The sequence must be repaired in the target.
             _ if History::of(entry)?.is_some_and(|history| history.is_sealed()) => {
                 return Err(Error::Moved);
             }
@@ -156,25 +165,22 @@ impl Ledger {
                 Err(error) | Ok((_, Some(error @ Error::Moved))) => return Err(error),
                 Ok(_) => return Err(Error::Exists { name: name.into() }),
             }
-            let chosen = first.filter(|&first| matches!(creator, Creator::Operator) || first > 1);
-            self.check_folder(name, chosen)?;
+            // On first use, 1 is only the default, and says nothing about the folder's numbers.
+            let is_chosen = matches!(creator, Creator::Operator) || first > Some(1);
+            self.check_folder(name, if is_chosen { first } else { None })?;
             let is_complete = self.is_complete()?;
-            let history = match (creator, is_complete) {
-                (Creator::Operator, _) => History::begun_by_operator(entry)?,
-                (Creator::FirstUse, true) => History::begun_by_first_use(entry)?,
-                (Creator::FirstUse, false) => {
-                    return Err(Error::stopped(name, Loss::PossiblyForgotten));
-                }
+            let history = match creator {
+                Creator::Operator => History::begun_by_operator(entry)?,
+                Creator::FirstUse if is_complete => History::begun_by_first_use(entry)?,
+                // The store may have lost a sequence of this name, whose numbers would repeat.
+                Creator::FirstUse => return Err(Error::stopped(name, Loss::PossiblyForgotten)),
             };
-            let first = first.unwrap_or(kind.as_cycle().map_or(1, |cycle| cycle.low));
             let may_be_in_use =
                 kind.reuses_numbers() && (!is_complete || self.check_folder(name, None).is_err());
-            write(self.begin_kind(
-                self.begin(name, first, None, history)?,
-                kind,
-                None,
-                may_be_in_use,
-            )?)
+            let earlier_use = if may_be_in_use { EarlierUse::Possible } else { EarlierUse::None };
+            let next = first.unwrap_or(kind.as_cycle().map_or(1, |cycle| cycle.low));
+            let plain = self.begin(name, next, None, history)?;
+            write(self.begin_kind(plain, kind, None, earlier_use)?)
         })?;
         self.check_unsealed().map(|()| record)
     }
@@ -236,8 +242,10 @@ impl Ledger {
         Err(Error::BadValue { why })
     }
 
+    /// The error for a record whose stride differs from this process's options.
     fn other_stride(&self, record: &Record) -> Option<Error> {
-        let (name, stored) = (&record.name, record.stride());
+        let name = &record.name;
+        let stored = record.stride();
         let wanted = self.options.stride.filter(|&wanted| wanted != stored)?;
         if record.kind.reuses_numbers() {
             return None;
@@ -254,6 +262,7 @@ impl Ledger {
     }
 }
 
+/// The decision to store this record, and to return it.
 fn write(record: Record) -> Decision<Record> {
     Ok((Some(encode(&record)?), record))
 }

@@ -1,12 +1,22 @@
 //! The rules for the store's own record, which tells whether whole sequences may be missing.
 //!
 //! **Invariant:** only [`Ledger::confirm`] clears a loss that a process has recorded here.
+//!
+//! A sequence's record can show that it has lost writes, but not that it is gone. Without this
+//! extra record under `STORE_KEY`, a lost sequence would look new, and begin at 1 again.
 
 use std::sync::atomic::Ordering;
 
 use super::Ledger;
 use crate::error::{Error, Loss};
 use crate::record::{Decoded, History, STORE_KEY, decode, encode, random};
+
+/// What to record about the store's set of sequences.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Completeness {
+    NoneMissing,
+    MayBeMissing,
+}
 
 impl Ledger {
     /// Makes sure that this process has read the record under `STORE_KEY` at least once. The
@@ -31,13 +41,16 @@ impl Ledger {
                 Decoded::Missing => History::of_blank_store(entry)?,
                 Decoded::Damaged => return Ok((None, (known_term, false))),
             };
-            let was_lost = entry.was_removed
-                || (entry.text.is_none() && self.store.may_come_back_empty())
-                || (known_term != 0 && history.is_recreated(known_term));
+            // On a store that can restart empty, a missing record may mean that all data is gone.
+            let may_be_emptied = entry.text.is_none() && self.store.may_come_back_empty();
+            // This process has read an earlier record, which is gone or was created again.
+            let was_recreated = known_term != 0 && history.is_recreated(known_term);
+            let was_lost = entry.was_removed || may_be_emptied || was_recreated;
             if was_lost {
                 history = history.stopping(entry)?;
             }
-            let text = (was_lost || entry.text.is_none()).then(|| encode(&history)).transpose()?;
+            let must_write = was_lost || entry.text.is_none();
+            let text = if must_write { Some(encode(&history)?) } else { None };
             Ok((text, (history.term, history.loss(&*self.store, entry).is_none())))
         })?;
         self.store_term.store(term, Ordering::Relaxed);
@@ -82,6 +95,8 @@ impl Ledger {
             return Ok(());
         }
         let entry = self.store.read(STORE_KEY)?;
+        // `is_complete` would create the store's record. A store that was never used needs no such
+        // write, because it has lost nothing.
         let is_new_store = entry.text.is_none()
             && !entry.was_removed
             && entry.restore.is_none()
@@ -96,17 +111,23 @@ impl Ledger {
     /// Records that whole sequences may be missing.
     pub(crate) fn record_incomplete(&self) -> Result<(), Error> {
         self.is_complete()?;
-        self.rewrite_own(Loss::is_unproven, true)
+        self.rewrite_own(Loss::is_unproven, Completeness::MayBeMissing)
     }
 
-    /// Accepts the store's incarnation, unless the record shows a loss that `accepts` refuses.
+    /// Lets programs create sequences on first use again, if `accepts` the loss that the store's
+    /// record shows.
     pub(crate) fn resume_store(&self, accepts: fn(Loss) -> bool) -> Result<(), Error> {
         self.is_complete()?;
-        self.rewrite_own(accepts, false)
+        self.rewrite_own(accepts, Completeness::NoneMissing)
     }
 
     /// Rewrites the record in the current incarnation, unless `accepts` refuses its loss.
-    fn rewrite_own(&self, accepts: fn(Loss) -> bool, stopped: bool) -> Result<(), Error> {
+    fn rewrite_own(
+        &self,
+        accepts: fn(Loss) -> bool,
+        completeness: Completeness,
+    ) -> Result<(), Error> {
+        let stopped = completeness == Completeness::MayBeMissing;
         self.update(STORE_KEY, |entry| match History::of(entry)? {
             Some(History { seal: Some(seal), .. }) => Err(seal.refusal()),
             Some(own) if own.loss(&*self.store, entry).is_none_or(accepts) => {

@@ -22,7 +22,8 @@ enum Step {
     /// Return this error without the record, which is sealed. The caller then keeps the record that
     /// it knows, with which it can record a loss in the target of the move.
     Sealed(Error),
-    /// This process proves a loss. Stop the sequence, and others as far as the loss reaches.
+    /// The store lacks writes that this process has seen. Stop the sequence, and the others that
+    /// the same loss can have hit.
     Stop(LossScope),
 }
 
@@ -48,27 +49,38 @@ impl Step {
         refusal: Option<Error>,
         is_durable: bool,
     ) -> Self {
-        let is_proven = entry.text.is_none() || record.has_forgotten(known, *floor);
-        // After a known loss, an operator may have set only this sequence too low.
+        let is_loss_proven = entry.text.is_none() || record.has_forgotten(known, *floor);
+        if matches!(refusal, Some(Error::Moved)) {
+            // After `Moved`, the caller goes on issuing its buffer. If the source lost writes
+            // before the move, the target can grant those numbers again, so the caller must stop
+            // instead.
+            let has_lost_writes = is_loss_proven || record.history.stopped;
+            return Self::Sealed(match has_lost_writes {
+                true => Error::stopped(&known.name, Loss::Forgotten),
+                false => Error::Moved,
+            });
+        }
+        if !is_loss_proven {
+            return refusal.map_or(Self::Grant, Self::Refuse);
+        }
+        // After a known loss, an operator may have set this sequence too low. That mistake says
+        // nothing about the sequences that were set correctly, so they must not stop again.
         let was_set = record.history.term != known.history.term && record.first >= known.first;
         let is_unnoticed =
             matches!(record.history.verdict(entry, is_durable), Verdict::Kept | Verdict::Trusted);
-        match refusal {
-            // The caller keeps its buffer, unless the store has lost writes.
-            Some(Error::Moved) if is_proven || record.history.stopped => {
-                Self::Sealed(Error::stopped(&known.name, Loss::Forgotten))
-            }
-            Some(Error::Moved) => Self::Sealed(Error::Moved),
-            _ if !is_proven => refusal.map_or(Self::Grant, Self::Refuse),
-            _ if entry.was_removed => Self::Stop(LossScope::Record),
-            _ if entry.text.is_none() => Self::Stop(LossScope::Missing),
-            _ if is_unnoticed && !was_set => Self::Stop(LossScope::Store),
-            _ => Self::Stop(LossScope::Suspected),
-        }
+        Self::Stop(if entry.was_removed {
+            LossScope::Record
+        } else if entry.text.is_none() {
+            LossScope::Missing
+        } else if is_unnoticed && !was_set {
+            LossScope::Store
+        } else {
+            LossScope::Suspected
+        })
     }
 }
 
-/// A function that records a verdict in all sequences of a store.
+/// A function that stops the store's other sequences, after this one's record is written.
 type StopOthers = fn(&dyn SequenceStore) -> Result<(), Error>;
 
 impl Ledger {
@@ -90,6 +102,7 @@ impl Ledger {
         let (record, range, stop_others) = self.update(&key(&known.name), |entry| {
             let (mut record, refusal) = match entry.text {
                 Some(_) => self.examine(&known.name, entry)?,
+                // The record is gone. Write it back from memory, as a stopped sequence.
                 None => (known.clone(), None),
             };
             let mut stop_others: Option<StopOthers> = None;
@@ -104,22 +117,29 @@ impl Ledger {
                     (Some(encode(&record)?), Err(Error::stopped(&known.name, Loss::Forgotten)))
                 }
                 Step::Refuse(error) => {
+                    // The server has changed, and its settings can lose writes. Record that in all
+                    // sequences. Otherwise they would go on once an operator corrects the settings.
                     let is_unsafe = error.loss() == Some(Loss::UnsafeSettings);
                     stop_others = (is_unsafe && !record.history.stopped).then_some(stop_unsafe);
-                    // The store has noticed a loss that no read may record. A write makes it begin a
-                    // new incarnation, which also stops programs that cannot notice that loss.
+                    // The store has noticed a possible loss, and has no valid incarnation. Only a
+                    // write makes it begin a new one, which also stops programs that cannot notice
+                    // that loss themselves. So write the same text again.
                     let is_unproven = error.loss().is_some_and(Loss::is_unproven);
-                    match is_unproven && entry.incarnation.is_empty() {
-                        true => (entry.text.clone(), Err(error)),
-                        false => (without_disproven_undo(&mut record, known)?, Err(error)),
-                    }
+                    let needs_incarnation = is_unproven && entry.incarnation.is_empty();
+                    let text = match needs_incarnation {
+                        true => entry.text.clone(),
+                        false => without_disproven_undo(&mut record, known)?,
+                    };
+                    (text, Err(error))
                 }
                 Step::Grant => self.grant_range(&mut record, entry, request, blank)?,
             };
             Ok((text, (record, range, stop_others)))
         })?;
         // Ignore a failure, because the caller must learn that its own sequence is stopped.
-        drop(stop_others.map(|stop_others| stop_others(&*self.store)));
+        if let Some(stop_others) = stop_others {
+            _ = stop_others(&*self.store);
+        }
         Ok((record, range))
     }
 
@@ -133,13 +153,17 @@ impl Ledger {
     ) -> Result<(Option<String>, Result<Grant, Error>), Error> {
         let is_first = record.next == record.first;
         let range = self.grant(record, request, blank);
-        if !range.as_ref().is_ok_and(|range| range.run.count > 0) {
+        let has_numbers = range.as_ref().is_ok_and(|range| range.run.count > 0);
+        if !has_numbers {
             return Ok((without_disproven_undo(record, &request.known)?, range));
         }
         if is_first {
+            // The record may have been created during a move, too late to be sealed and copied. The
+            // target would then issue the same numbers.
             self.check_unsealed()?;
         }
-        (record.history, record.undo) = (record.history.continued(entry)?, None);
+        record.history = record.history.continued(entry)?;
+        record.undo = None;
         Ok((Some(encode(record)?), range))
     }
 
@@ -155,11 +179,15 @@ impl Ledger {
     }
 }
 
-/// A process that was granted more than a cycle's old record shows has proven the loss, so the cycle
-/// must keep its wait. Returns the text to write in that case.
+/// Makes a cycle's wait final if this process can prove the loss. Returns the text to write then.
+///
+/// An operator has set or resumed the cycle after a suspected loss, and could still cancel its
+/// wait. But this process has seen a position beyond the saved one, from before the wait. So the
+/// store did lose grants, and cancelling the wait would issue their numbers again.
 fn without_disproven_undo(record: &mut Record, known: &Record) -> Result<Option<String>, Error> {
-    let Some(Undo::Wait(was, ..)) = record.undo else { return Ok(None) };
-    if !(was + 1..record.first).contains(&known.next) {
+    let Some(Undo::Wait(saved)) = &record.undo else { return Ok(None) };
+    let has_seen_lost_grant = saved.next < known.next && known.next < record.first;
+    if !has_seen_lost_grant {
         return Ok(None);
     }
     record.undo = None;

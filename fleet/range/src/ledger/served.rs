@@ -68,7 +68,9 @@ impl Served<'_> {
             Ok(_) => return Err(Error::Exists { name: name.into() }),
         }
         let is_first_use = matches!((creator, first), (Creator::FirstUse, Some(1)));
-        self.ledger.check_folder(name, first.filter(|_| !is_first_use))?;
+        // On first use, 1 is only the default, and says nothing about the folder's numbers.
+        let chosen = if is_first_use { None } else { first };
+        self.ledger.check_folder(name, chosen)?;
         if is_first_use && self.ledger.options.limit.is_none() {
             return self.create_on_first_use(name);
         }
@@ -83,12 +85,14 @@ impl Served<'_> {
         };
         let record = usable(self.examine(self.server.put(name, change)?))?;
         // Another process may have created the sequence since the read.
-        if record.kind != *kind || !kind.reuses_numbers() && Some(record.next) < first {
+        let begins_too_low = !kind.reuses_numbers() && Some(record.next) < first;
+        if record.kind != *kind || begins_too_low {
             return Err(Error::Exists { name: name.into() });
         }
         Ok((record, None))
     }
 
+    /// As [`Ledger::set`].
     pub(super) fn set(
         self,
         name: &str,
@@ -104,15 +108,18 @@ impl Served<'_> {
             Err(Error::Unknown { .. }) => {
                 self.ledger.check_folder(name, Some(next)).map(|()| None)?
             }
+            // The record is damaged or lost. Setting it is the repair.
             Err(Error::Stopped { .. }) => None,
             Err(error) => return Err(error),
         };
         self.check_shape(old.as_ref().map(|(record, _)| record))?;
+        // Numbers that come round again have no order, so only the server can judge those.
         match old.filter(|(old, _)| !old.kind.reuses_numbers()) {
             Some((old, Some(Error::Stopped { loss, .. }))) if next < old.next => {
                 Err(Error::TooLow { name: name.into(), loss })
             }
-            // The server first gives its own buffer back, so it may accept a lower number.
+            // The numbers in the server's own buffer are reserved, but unused. The server gives
+            // them back first, so it may accept a number below `old.next`.
             Some((old, _)) if old.stride().round_up(next) < lowest_unused(&old) => {
                 Err(Error::Backwards { name: name.into(), least: old.next })
             }
@@ -129,11 +136,15 @@ impl Served<'_> {
         let run = Run { first: known.next, count: 0, step: known.step.get() };
         let expires = self.ledger.clock.monotonic() + GRANT_LASTS;
         let blank = Grant { run, date: 0, era: restore::era(), expires };
+        // The server has two requests: one for finished texts, and one for a range.
         let takes_texts = *needed > 0
             && (known.kind.reuses_numbers()
                 || known.kind == Kind::Ordered && *needed <= MAX_ORDERED_TEXTS);
         let mut record = known.clone();
-        if !takes_texts || self.ledger.other_stride(known).is_some() {
+        // A request for a range would create a sequence that the store has lost, so read it first.
+        // Also read it if its stride was wrong, which an operator may have corrected since.
+        let must_read = !takes_texts || self.ledger.other_stride(known).is_some();
+        if must_read {
             let refusal;
             (record, refusal) = self.read_again(request)?;
             if refusal.is_some() || *needed == 0 {
@@ -146,6 +157,7 @@ impl Served<'_> {
         };
         let grant = match taken {
             Ok((date, run)) => self.advance(&mut record, Grant { run, date, ..blank }),
+            // This process has used the sequence, so the server's store has lost it.
             Err(Error::Unknown { name }) => Err(Error::stopped(&name, Loss::Forgotten)),
             Err(Error::Exhausted { name, .. }) => {
                 Err(Error::Exhausted { name, limit: record.limit })
@@ -165,15 +177,18 @@ impl Served<'_> {
     /// first request for numbers creates it, if the server allows that. Either way, the server
     /// chooses the stride.
     fn create_on_first_use(self, name: &str) -> Result<(Record, Option<Grant>), Error> {
-        let (era, expires) = (restore::era(), self.ledger.clock.monotonic());
+        let era = restore::era();
+        let expires = self.ledger.clock.monotonic();
         match self.server.put(name, Change::CreatePlain(1)) {
             Err(Error::Refused { .. }) => {}
             created => return Ok((usable(self.examine(created?))?, None)),
         }
         let run = self.server.numbers(name, 1, 1)?;
         let record = usable(self.read(name))?;
-        let is_own = record.kind.is_plain() && stride_of(run) == record.stride();
-        Ok((record, is_own.then_some(Grant { run, date: 0, era, expires })))
+        // Another process may have created the sequence first, with another kind or stride. The
+        // number is then dropped.
+        let is_usable = record.kind.is_plain() && stride_of(run) == record.stride();
+        Ok((record, is_usable.then_some(Grant { run, date: 0, era, expires })))
     }
 
     /// Fails if the options would give a sequence another stride or limit, which no request can do.
@@ -195,7 +210,8 @@ impl Served<'_> {
             Err(Error::Unknown { .. }) => return Err(forgotten()),
             read => read?,
         };
-        // Without its lap, the position of a cycle proves nothing.
+        // The server reports a cycle's number without its lap. A lower number is then normal, and
+        // proves no loss.
         let is_same_cycle = record.kind == known.kind && known.kind.as_cycle().is_some();
         if !is_same_cycle && record.has_forgotten(known, *floor) {
             return Err(forgotten());
@@ -209,15 +225,17 @@ impl Served<'_> {
     /// function drops those, in ranges that double, so that the process's numbers increase.
     fn take_range(self, record: &Record, request: &Request) -> Result<Run, Error> {
         let Request { floor, tail, needed, .. } = *request;
-        let (name, left) = (&record.name, record.remaining());
+        let name = &record.name;
+        let left = record.remaining();
         if record.stride().round_up(floor) > record.limit {
             return Err(Error::Exhausted { name: name.clone(), limit: record.limit });
         }
         // The last numbers of a sequence may be enough together with the end of the buffer.
-        let buffered = tail.filter(|_| left < needed).map_or(0, |tail| tail.count);
+        let buffered = if left < needed { tail.map_or(0, |tail| tail.count) } else { 0 };
         let least = needed.saturating_sub(buffered).max(1);
         let size = if record.kind.is_plain() { request.size.max(needed) } else { needed };
-        let (begun, timeout) = (SystemClock.monotonic(), self.ledger.options.timeout);
+        let begun = SystemClock.monotonic();
+        let timeout = self.ledger.options.timeout;
         let mut most = size;
         loop {
             let run = self.server.numbers(name, least, most.min(left).max(least))?;
@@ -240,6 +258,7 @@ impl Served<'_> {
         let (date, mut run) = read_texts(record, &texts).ok_or_else(|| unreadable(&record.name))?;
         let is_ordered =
             matches!(record.kind, Kind::Ordered | Kind::Dated { is_ordered: true, .. });
+        // An ordered sequence never goes back, unless the server's store has lost writes.
         if is_ordered && date * SPAN + run.first < record.next {
             return Err(Error::stopped(&record.name, Loss::Forgotten));
         }
@@ -296,11 +315,12 @@ const fn stride_of(run: Run) -> Stride {
     Stride::through(run.first, run.step)
 }
 
-/// The lowest number that no process may have got from the server.
+/// The lowest number that the server has not handed out: the start of its own buffer.
 const fn lowest_unused(record: &Record) -> u64 {
     record.next.saturating_sub(record.told.buffered.saturating_mul(record.step.get()))
 }
 
+/// The record, or the reason why this process must not use it.
 fn usable(read: Read) -> Result<Record, Error> {
     read.and_then(|(record, refusal)| refusal.map_or(Ok(record), Err))
 }

@@ -1,17 +1,76 @@
 //! What an operator does to one sequence: sets it, resumes it, or takes such a step back.
+//!
+//! After a possible loss of writes, a cycle cannot know which of its numbers are in use. So it
+//! *waits*: it treats all numbers as issued just now, until they may be reused. The record's field
+//! `undo` lets the operator cancel that wait, or correct a guessed kind, until the next number is
+//! issued.
 
+use super::kinds::EarlierUse;
 use super::{Ledger, write};
 use crate::error::{Error, Loss};
 use crate::kind::Kind;
 use crate::name::key;
-use crate::record::{History, Record, Undo, encode};
+use crate::record::{History, Record, SavedCycle, Undo, encode};
+use crate::store::Entry;
 
 /// A record has room for 1,000 bytes, and a move adds up to 75.
 const MAX_RECORD_BYTES: usize = 925;
 
+/// What [`Ledger::set`] finds in the store.
+enum Found {
+    /// The store has no readable record. The name is new, or its record was lost or damaged.
+    Missing,
+    /// The sequence is usable.
+    Healthy(Record),
+    /// An earlier `set` found no record and was given no kind, so it made the sequence plain. No
+    /// number was issued since, so the operator may still name another kind.
+    KindGuessed(Record),
+    /// The same, and the operator now names a cycle or a dated sequence. Those count positions, so
+    /// the guessed record's plain numbers mean nothing for them, and it is discarded.
+    WrongGuess,
+    /// The sequence is stopped, because the store may have lost writes. Even a guessed kind is now
+    /// final, because a lost write may have issued numbers of that kind.
+    Stopped(Record, Loss),
+    /// This process may not reserve from the record for another reason, such as a stride that
+    /// differs from its options.
+    Refused(Record),
+}
+
+impl Found {
+    /// The stored record that the new one continues.
+    const fn record(&self) -> Option<&Record> {
+        match self {
+            Self::Missing | Self::WrongGuess => None,
+            Self::Healthy(record)
+            | Self::KindGuessed(record)
+            | Self::Stopped(record, _)
+            | Self::Refused(record) => Some(record),
+        }
+    }
+
+    /// Fails if `new` would issue numbers that the stored record may have issued.
+    fn check_forwards(&self, name: &str, new: &Record) -> Result<(), Error> {
+        let Some(old) = self.record() else { return Ok(()) };
+        let goes_back = new.next < old.next;
+        if let Self::Stopped(_, loss) = *self {
+            // To continue at the stored number is to declare that nothing was lost. As in `resume`,
+            // that is accepted after a mere restart or failover. After a restored backup or a
+            // proven loss, the numbers from there on may be in use.
+            let denies_loss = new.next == old.next && !loss.is_suspected();
+            if goes_back || denies_loss {
+                return Err(Error::TooLow { name: name.into(), loss });
+            }
+        } else if goes_back {
+            return Err(Error::Backwards { name: name.into(), least: old.next_number() });
+        }
+        Ok(())
+    }
+}
+
 impl Ledger {
     /// Sets the next number. `known` is the record as this process last saw it. If the store has
-    /// lost the record, the stride, the limit and the kind come from `known`.
+    /// lost the record, the stride, the limit and the kind come from `known`. Only with
+    /// `may_widen` can the new stride have numbers that the old one left to other stores.
     pub(crate) fn set(
         &self,
         name: &str,
@@ -24,59 +83,76 @@ impl Ledger {
             return served.set(name, next, kind, may_widen);
         }
         let record = self.update(&key(name), |entry| {
-            let old = match self.examine(name, entry) {
-                Ok((_, Some(error @ Error::Moved))) => return Err(error),
-                Ok((record, refusal)) => Some((record, refusal)),
-                Err(Error::Unknown { .. }) => match self.check_folder(name, Some(next)) {
-                    Err(Error::WiderStride { .. }) if may_widen => None,
-                    checked => checked.map(|()| None)?,
-                },
-                Err(Error::Stopped { .. }) => None,
-                Err(error) => return Err(error),
-            };
+            let found = self.find(name, entry, next, kind, may_widen)?;
+            // If the store was emptied, record that now. Other sequences may be missing too.
             self.is_complete()?;
-            // A lost write may have issued numbers, so only a record without a loss is still a guess.
-            let was_guess = matches!(&old, Some((Record { undo: Some(Undo::Kind), .. }, None)));
-            let corrects = was_guess && kind.is_some_and(Kind::reuses_numbers);
-            let old = old.filter(|_| !corrects);
-            let before = old.as_ref().map(|(record, _)| record).or(known).filter(|_| !corrects);
-            let is_guess = kind.is_none() && (was_guess || before.is_none());
-            let kind = kept_kind(before.filter(|_| !was_guess), kind)?;
+            let previous = match &found {
+                Found::Missing => known,
+                found => found.record(),
+            };
+            let with_final_kind = match &found {
+                Found::KindGuessed(_) => None,
+                _ => previous,
+            };
+            let is_kind_guessed = kind.is_none() && with_final_kind.is_none();
+            let new_kind = kept_kind(with_final_kind, kind)?;
+
             // A cycle has its own range of numbers, and neither a stride nor a limit to keep.
-            let shape = before.filter(|_| kind.as_cycle().is_none());
-            let new = self.begin(name, next, shape, History::begun_by_operator(entry)?)?;
-            // An operator also sets a sequence after a loss that nothing in the store shows.
-            let mut new = self.begin_kind(new, kind, before, true)?;
-            new.undo = match &old {
-                _ if is_guess => Some(Undo::Kind),
-                Some((old, Some(Error::Stopped { loss, .. }))) if loss.is_unproven() => {
-                    undo_for_wait(old, &new)
-                }
-                Some((old, None)) if !was_guess => old.undo.clone(),
+            let inherits_from = if new_kind.as_cycle().is_some() { None } else { previous };
+            let plain =
+                self.begin(name, next, inherits_from, History::begun_by_operator(entry)?)?;
+            // An operator also sets a sequence after a loss that nothing in the store shows. So
+            // even a healthy record does not prove that the numbers are unused.
+            let mut new = self.begin_kind(plain, new_kind, previous, EarlierUse::Possible)?;
+            new.undo = match &found {
+                _ if is_kind_guessed => Some(Undo::Kind),
+                // The operator may yet find that the store has lost nothing.
+                Found::Stopped(old, loss) if loss.is_unproven() => undo_for_wait(old, &new),
+                // This call issues no number, so an earlier wait can still be cancelled.
+                Found::Healthy(old) => old.undo.clone(),
                 _ => None,
             };
-            if let Some(before) = before.filter(|_| !may_widen) {
-                before.check_stride(new.stride())?;
+
+            if !may_widen && let Some(previous) = previous {
+                previous.check_stride(new.stride())?;
             }
-            match old {
-                // To continue at the stored number is to declare that nothing was lost. As for
-                // `resume`, that is refused if more than a restart speaks against it.
-                Some((old, Some(Error::Stopped { loss, .. })))
-                    if new.next < old.next || new.next == old.next && !loss.is_suspected() =>
-                {
-                    Err(Error::TooLow { name: name.into(), loss })
-                }
-                Some((old, _)) if new.next < old.next => {
-                    Err(Error::Backwards { name: name.into(), least: old.next_number() })
-                }
-                _ => write(new),
-            }
+            found.check_forwards(name, &new)?;
+            write(new)
         })?;
         self.check_unsealed().map(|()| record)
     }
 
-    /// Accepts the store's incarnation for a sequence, unless `accepts` refuses its loss. The term
-    /// stays, so that a process that remembers a lost write still detects the loss.
+    /// Classifies `entry` for [`set`](Self::set), whose arguments the others are.
+    fn find(
+        &self,
+        name: &str,
+        entry: &Entry,
+        next: u64,
+        kind: Option<&Kind>,
+        may_widen: bool,
+    ) -> Result<Found, Error> {
+        match self.examine(name, entry) {
+            Ok((record, None)) if record.undo != Some(Undo::Kind) => Ok(Found::Healthy(record)),
+            Ok((_, None)) if kind.is_some_and(Kind::reuses_numbers) => Ok(Found::WrongGuess),
+            Ok((record, None)) => Ok(Found::KindGuessed(record)),
+            Ok((record, Some(Error::Stopped { loss, .. }))) => Ok(Found::Stopped(record, loss)),
+            // The target of the move issues the numbers now. A write here would revive the source.
+            Ok((_, Some(Error::Moved))) => Err(Error::Moved),
+            Ok((record, Some(_))) => Ok(Found::Refused(record)),
+            // The name is new to this store, but the machine's state folder may have used it.
+            Err(Error::Unknown { .. }) => match self.check_folder(name, Some(next)) {
+                Ok(()) => Ok(Found::Missing),
+                Err(Error::WiderStride { .. }) if may_widen => Ok(Found::Missing),
+                Err(error) => Err(error),
+            },
+            // The record is damaged or was removed. Setting it is the repair.
+            Err(Error::Stopped { .. }) => Ok(Found::Missing),
+            Err(error) => Err(error),
+        }
+    }
+
+    /// Lets a stopped sequence continue at its stored number, if `accepts` its kind of loss. The
+    /// record keeps its term, so a process that remembers a lost write still detects the loss.
     ///
     /// A cycle waits as after a loss, unless the operator has declared that even a restore lost
     /// nothing.
@@ -84,7 +160,8 @@ impl Ledger {
         self.update(&key(name), |entry| match self.examine(name, entry)? {
             (mut record, Some(Error::Stopped { loss, .. })) if accepts(loss) => {
                 record.undo = None;
-                if !accepts(Loss::Restored) {
+                let is_declared_intact = accepts(Loss::Restored);
+                if !is_declared_intact {
                     let old = record.clone();
                     self.restart_waits(&mut record)?;
                     record.undo = undo_for_wait(&old, &record);
@@ -101,26 +178,34 @@ impl Ledger {
     pub(crate) fn undo_wait(&self, name: &str) -> Result<Option<Record>, Error> {
         self.update(&key(name), |entry| {
             let (old, refusal) = self.examine(name, entry)?;
-            let (Some(Undo::Wait(was, first, granted)), Some(cycle), None) =
+            let (Some(Undo::Wait(saved)), Some(cycle), None) =
                 (old.undo.clone(), old.kind.as_cycle(), refusal)
             else {
                 return Ok((None, None));
             };
-            // Positions only grow. The present slice is checked again only if it was before.
-            let next = cycle.position(cycle.number(was), old.next, 0);
-            let (first, history) =
-                (next - u64::from(first != was), History::begun_by_operator(entry)?);
-            let new = Record { next, first, granted, undo: None, history, ..old };
+            // Go back to the saved number, but in a later lap. A lower position would look like a
+            // loss to every process that has read the waiting record.
+            let next = cycle.position(cycle.number(saved.next), old.next, 0);
+            // `first == next` makes the next grant wait for the slice that it begins in (see
+            // `Cycle::free_at`). Keep that as it was. Otherwise a cycle that was in the middle of a
+            // slice would wait for its own last grant.
+            let had_entered_slice = saved.first != saved.next;
+            let first = if had_entered_slice { next - 1 } else { next };
+            let history = History::begun_by_operator(entry)?;
+            let new = Record { next, first, granted: saved.granted, undo: None, history, ..old };
             Ok((Some(encode(&new)?), Some(new)))
         })
     }
 }
 
-/// What `new` must keep of the cycle `old` to take its wait back, if there is room for that.
+/// The `undo` with which `new` can cancel its wait and return to `old`. It is `None` if `old` is no
+/// cycle, or if the record would become too long. The wait is then final, which is safe.
 fn undo_for_wait(old: &Record, new: &Record) -> Option<Undo> {
-    let undo = old.kind.as_cycle().map(|_| Undo::Wait(old.next, old.first, old.granted.clone()));
-    let whole = Record { undo, ..new.clone() };
-    encode(&whole).ok().filter(|text| text.len() <= MAX_RECORD_BYTES).and(whole.undo)
+    old.kind.as_cycle()?;
+    let saved = SavedCycle { next: old.next, first: old.first, granted: old.granted.clone() };
+    let with_undo = Record { undo: Some(Undo::Wait(saved)), ..new.clone() };
+    let fits = encode(&with_undo).is_ok_and(|text| text.len() <= MAX_RECORD_BYTES);
+    if fits { with_undo.undo } else { None }
 }
 
 /// The kind of a record that replaces `old`. Fails if the caller wants another kind than `old` has.

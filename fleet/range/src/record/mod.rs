@@ -74,8 +74,29 @@ pub(crate) struct Record {
 pub(crate) enum Undo {
     /// The record was lost, and is plain only because no kind was named.
     Kind,
-    /// A cycle waits for a loss that is unproven. These were its `next`, `first` and `granted`.
-    Wait(u64, u64, Vec<u64>),
+    /// A cycle waits for a loss that is unproven. This was its state before the wait.
+    Wait(SavedCycle),
+}
+
+/// The fields of a cycle's [`Record`] that a wait overwrites. They are stored as an array.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(from = "(u64, u64, Vec<u64>)", into = "(u64, u64, Vec<u64>)")]
+pub(crate) struct SavedCycle {
+    pub(crate) next: u64,
+    pub(crate) first: u64,
+    pub(crate) granted: Vec<u64>,
+}
+
+impl From<(u64, u64, Vec<u64>)> for SavedCycle {
+    fn from((next, first, granted): (u64, u64, Vec<u64>)) -> Self {
+        Self { next, first, granted }
+    }
+}
+
+impl From<SavedCycle> for (u64, u64, Vec<u64>) {
+    fn from(saved: SavedCycle) -> Self {
+        (saved.next, saved.first, saved.granted)
+    }
 }
 
 impl Record {
@@ -310,6 +331,14 @@ mod tests {
             let read = decode::<Record>(&Entry::new("key", Some(text), ""));
             assert!(matches!(read, Ok(Decoded::Intact(read)) if read == record));
         }
+    }
+
+    #[test]
+    fn a_saved_cycle_is_stored_as_an_array() {
+        let text = r#"{"wait":[7,3,[0,9]]}"#;
+        let undo = Undo::Wait(SavedCycle { next: 7, first: 3, granted: vec![0, 9] });
+        assert_eq!(serde_json::to_string(&undo).unwrap(), text);
+        assert_eq!(serde_json::from_str::<Undo>(text).unwrap(), undo);
     }
 
     #[test]

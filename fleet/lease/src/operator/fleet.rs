@@ -46,12 +46,14 @@ pub fn terms(store: &dyn Records) -> Result<FleetTerms, StoreError> {
     let mut window = None;
     for name in store.likely_namespaces()?.into_iter().filter(|&it| !Reserve::is_namespace(it)) {
         let next = stored(store, name)?.filter(|it| it.is_binding()).map(|it| it.configuration);
+        // The latest voted configuration counts, even if its namespace has no records yet.
         if let Some(next) = &next
             && stored(store, next.namespace)?.is_none_or(|it| !it.is_binding())
         {
             window = window.max(Some(next.window));
         }
-        if next.is_none_or(|next| store.wall() < next.at) {
+        let is_replaced = next.is_some_and(|next| store.wall() >= next.at);
+        if !is_replaced {
             window = window.max(store.contents(name)?.map(|it| it.window()));
         }
     }

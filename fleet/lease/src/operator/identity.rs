@@ -15,8 +15,9 @@ use crate::rules::stored_scheme::is_short_counter;
 use crate::stores::remote::{Client, Incarnation, Initialised, Namespace, Reading, Rewrite, TRIES};
 use crate::{Block, Realm, StoreError};
 
-/// How long after a recorded loss a recovery counts as the answer to it. A later one may follow a
-/// restore without a trace, of a backup that still shows the old loss.
+/// A recovery within this time after a recorded loss is taken to be about that loss, and needs no
+/// second wait. An older record proves nothing: the server may since have been restored, unnoticed,
+/// from a backup that still shows it.
 const SAME_LOSS_WITHIN: Duration = Duration::from_secs(86_400);
 
 impl Client {
@@ -35,6 +36,8 @@ impl Client {
         let is_known = self.read(realm, Some(Block::FIRST))?.reading.namespace.is_some();
         let pinned = self.terms.fleet;
         let is_restored = self.restore_identity()?;
+        // If another namespace has had a loss, the server may have lost this one entirely. Its wait
+        // then counts from that loss.
         let last_loss = others.iter().filter_map(|(_, it)| it.reading.last_loss()).max();
         let is_unused = pinned.is_none() && self.create(realm, last_loss)?;
         let opened = self.open(realm, Some(Block::FIRST))?;
@@ -62,8 +65,13 @@ impl Client {
     pub fn identify(&self) -> Result<(Fleet, bool), StoreError> {
         let id = Some(FleetId(self.server().random()?));
         let fleet = update_fleet(self, |fleet| Ok(Fleet { id: fleet.id.or(id), ..fleet.clone() }))?;
-        if fleet.id == id { self.adopt_server() } else { self.review_settings() }?;
-        Ok((fleet.clone(), fleet.id == id))
+        let is_new = fleet.id == id;
+        if is_new {
+            self.adopt_server()?;
+        } else {
+            self.review_settings()?;
+        }
+        Ok((fleet, is_new))
     }
 
     /// Reads the fleet's record for an operator, and writes nothing.
@@ -140,9 +148,9 @@ impl Client {
         Ok(is_new)
     }
 
-    /// Creates a namespace that was first seen at this time, unless it exists. A counter that is too
-    /// short to skip a loss is created as unused, because it could never be used otherwise.
-    fn create(&self, realm: &Realm, first_seen: Option<UnixTime>) -> Result<bool, StoreError> {
+    /// Creates a namespace, and returns `false` if it exists. Its first windows wait as after a
+    /// loss at the time `lost_at`, or begin at once if that is `None`.
+    fn create(&self, realm: &Realm, lost_at: Option<UnixTime>) -> Result<bool, StoreError> {
         for _ in 0..TRIES {
             let reading = self.read(realm, Some(Block::FIRST))?.reading;
             let fleet = self.admit_with_range(&reading)?;
@@ -151,6 +159,7 @@ impl Client {
                 return Ok(false);
             }
             let Some(server) = reading.server else {
+                // The server has no identity yet. Give it one, and read again.
                 self.server().prepare()?;
                 continue;
             };
@@ -159,8 +168,10 @@ impl Client {
             // Another store may have used the node ids of a range until now. So grant no past tick,
             // even to a holder whose clock is behind.
             let past = fleet.restricts().then(|| before(reading.now, margins.wait()));
+            // A counter with too few bits to skip a loss could never be used after a wait. So it
+            // is created as unused.
             let first_seen =
-                first_seen.max(past).filter(|_| !is_short_counter(&realm_text, reading.now));
+                if is_short_counter(&realm_text, reading.now) { None } else { lost_at.max(past) };
             let record = Namespace {
                 format: fleet.format(),
                 realm: realm_text,

@@ -3,6 +3,9 @@
 //! The reserve is a part of the node ids with windows that outlast an outage. The others are the
 //! *usual* node ids. A *loss* means that the server may have forgotten writes, as after a failover
 //! or a restore.
+//!
+//! To *fence* the holders of node ids is to fail their next renewal, so that they read the fleet's
+//! record before they get another window.
 
 use core::time::Duration;
 
@@ -16,6 +19,13 @@ use crate::rules::records::{Records, check_open, contended, error_with_remedy, u
 use crate::rules::reserve::{Recorded, Reserve, Stage};
 use crate::stores::remote::{Client, Incarnation, Namespace, Rewrite, TRIES};
 use crate::{Block, Realm, Remedy, StoreError};
+
+/// The server's time and this machine's. Either may be wrong, so a wait begins by the later clock
+/// and ends by the earlier one.
+struct Clocks {
+    earlier: UnixTime,
+    later: UnixTime,
+}
 
 impl Client {
     /// Creates the reserve of a namespace that was just declared to be unused, if the fleet has one.
@@ -62,7 +72,10 @@ impl Client {
             record_range(&client, nodes)?;
         }
         let is_settled = fleet.open_reserve().is_some() || fleet.end_of_reserve().is_some();
-        reserve.filter(|_| !is_settled).map_or(Ok(()), |it| client.set_aside(it).map(drop))
+        if !is_settled && let Some(reserve) = reserve {
+            client.set_aside(reserve)?;
+        }
+        Ok(())
     }
 
     /// Takes the reserve's node ids out of usual use, creates its namespaces, and records it as
@@ -77,6 +90,7 @@ impl Client {
             ));
         }
         if let Some((_, from)) = fleet.open_reserve() {
+            // An earlier call has opened the reserve, but may have failed before its last step.
             return self.fence_all(&fleet).map(|()| from);
         }
         let fleet =
@@ -90,7 +104,9 @@ impl Client {
             wait = wait.max(usual.margins.wait());
             self.create_reserve(reserve.namespace(*name), reserve, usual, last_loss)?;
         }
-        let from = seconds_after(self.times()?.1, wait);
+        // Usual windows that were granted before the fence may still cover the reserve's node ids.
+        // The reserve begins after the longest of them.
+        let from = seconds_after(self.clocks()?.later, wait);
         self.record(&fleet, Some(Recorded { reserve, stage: Stage::Open(from) }))?;
         // The holders read the record again, and find the reserve open.
         self.fence_all(&fleet)?;
@@ -111,28 +127,38 @@ impl Client {
             let why = "may have lost the record of a reserve that is still in use; first run";
             return Err(error_with_remedy(self, why, Remedy::Recover));
         }
-        let Some(Recorded { reserve, stage }) = fleet.reserve else {
-            return self.fence_all(&fleet).map(|()| None);
-        };
-        let Stage::Ended(over) = stage else {
-            let fleet =
-                self.record_and_fence(&fleet, Some(Recorded { reserve, stage: Stage::Changing }))?;
-            let recorded = self.namespaces.read_all(None)?.into_iter();
-            let recorded = recorded.filter_map(|(_, it)| Some(it.reading.namespace?.margins));
-            let margins =
-                recorded.chain([self.terms.margins]).map(|it| it.with_window(reserve.outage()));
-            let wait = margins.map(|it| it.wait()).max().unwrap_or_default();
-            let over = seconds_after(self.times()?.1, wait);
-            self.record(&fleet, Some(Recorded { reserve, stage: Stage::Ended(over) }))?;
-            return Ok(Some(UnixTime::from_seconds(over.cast_signed())));
-        };
-        let over = UnixTime::from_seconds(over.cast_signed());
-        if self.times()?.0 < over {
-            return Ok(Some(over));
+        match fleet.reserve {
+            // An earlier call may have removed the reserve, and failed before its last step.
+            None => self.fence_all(&fleet).map(|()| None),
+            Some(Recorded { stage: Stage::Ended(over), .. }) => {
+                let over = UnixTime::from_seconds(over.cast_signed());
+                if self.clocks()?.earlier < over {
+                    return Ok(Some(over));
+                }
+                // A holder whose clock is behind must not get ticks that the reserve has issued.
+                self.namespaces()?
+                    .into_iter()
+                    .try_for_each(|namespace| self.skip_past(namespace))?;
+                self.record_and_fence(&fleet, None).map(|_| None)
+            }
+            Some(Recorded { reserve, .. }) => self.stop_granting(&fleet, reserve).map(Some),
         }
-        // A holder whose clock is behind must not get ticks that the reserve has issued.
-        self.namespaces()?.into_iter().try_for_each(|namespace| self.skip_past(namespace))?;
-        self.record_and_fence(&fleet, None).map(|_| None)
+    }
+
+    /// Makes the reserve grant no more windows. Records and returns the time at which all that it
+    /// has granted are over.
+    fn stop_granting(&self, read: &Fleet, reserve: Reserve) -> Result<UnixTime, StoreError> {
+        // Read the clock only after the fence. Until then, a holder can still extend its window.
+        let fleet =
+            self.record_and_fence(read, Some(Recorded { reserve, stage: Stage::Changing }))?;
+        let namespaces = self.namespaces.read_all(None)?.into_iter();
+        let recorded = namespaces.filter_map(|(_, it)| Some(it.reading.namespace?.margins));
+        let margins =
+            recorded.chain([self.terms.margins]).map(|it| it.with_window(reserve.outage()));
+        let wait = margins.map(|it| it.wait()).max().unwrap_or_default();
+        let over = seconds_after(self.clocks()?.later, wait);
+        self.record(&fleet, Some(Recorded { reserve, stage: Stage::Ended(over) }))?;
+        Ok(UnixTime::from_seconds(over.cast_signed()))
     }
 
     /// Records a reserve, and makes every holder read it before its next window.
@@ -174,6 +200,8 @@ impl Client {
         for _ in 0..TRIES {
             let reading = self.namespaces.read(name, Some(Block::FIRST))?.reading;
             let (None, Some(server)) = (reading.namespace, reading.server) else { return Ok(()) };
+            // Windows begin one wait after `first_seen`. Without a loss, they thus begin now and no
+            // earlier, so that a holder whose clock is behind gets no past tick.
             let first_seen = last_loss.max(Some(before(reading.now, margins.wait())));
             let incarnation = Incarnation { token: self.server().random()?, server, first_seen };
             let realm = usual.realm.clone();
@@ -185,11 +213,10 @@ impl Client {
         Err(self.namespaces.contended())
     }
 
-    /// The earlier and the later of the server's time and this machine's.
-    fn times(&self) -> Result<(UnixTime, UnixTime), StoreError> {
+    fn clocks(&self) -> Result<Clocks, StoreError> {
         // Any namespace will do, and it need not exist.
         let server = self.server().read(Name::new("any"), Some(Block::FIRST))?.now;
-        Ok((server.min(self.wall()), server.max(self.wall())))
+        Ok(Clocks { earlier: server.min(self.wall()), later: server.max(self.wall()) })
     }
 }
 

@@ -46,9 +46,11 @@ impl Order {
     #[must_use]
     pub fn new(realm: &Realm, bits: u32, first: u64) -> Self {
         let index = |node: u64| node.checked_shr(bits).unwrap_or(0);
-        let (first, last) = (index(first & realm.last_node()), index(realm.last_node()));
+        let first = index(first & realm.last_node());
+        let last = index(realm.last_node());
         let middle = last / 2;
-        let (lower, upper) = (0..=middle, middle + 1..=last);
+        let lower = 0..=middle;
+        let upper = middle + 1..=last;
         let (half, other) = if first <= middle { (lower, upper) } else { (upper, lower) };
         let below = match first.checked_sub(1) {
             Some(before) => *half.start()..=before,
@@ -61,11 +63,15 @@ impl Order {
     /// outside, it is mapped into the range.
     #[must_use]
     pub fn within(realm: &Realm, bits: u32, first: u64, nodes: &RangeInclusive<u64>) -> Self {
-        let (start, end) = (*nodes.start(), *nodes.end());
-        let first = match (first & realm.last_node(), (end - start).checked_add(1)) {
-            (node, Some(count)) if !nodes.contains(&node) => start + first % count,
-            (node, _) => node,
+        let start = *nodes.start();
+        let end = *nodes.end();
+        let node = first & realm.last_node();
+        let first = match (end - start).checked_add(1) {
+            Some(count) if !nodes.contains(&node) => start + first % count,
+            _ => node,
         };
+        // The numbers of the first and the last whole block. A block at either end of the range is
+        // left out if it sticks out. `high` is `None` if even the block 0 does.
         let lowest = Block::containing(start, bits);
         let highest = Block::containing(end, bits);
         let low = (start >> lowest.bits()) + u64::from(lowest.first() < start);
@@ -157,6 +163,7 @@ pub fn take_any<T, E>(
     let mut later = Vec::new();
     while let Some(block) = order.next() {
         match mark_of(block) {
+            // The record is damaged, so it is unknown which ticks the block has used.
             None => {}
             Some(mark) if comes_last(&realm, block) => {
                 later.push((mark.max(due).saturating_add(penalty), block));

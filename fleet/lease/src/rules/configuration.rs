@@ -2,6 +2,9 @@
 //!
 //! The *fence* is the time at which a voted [change](crate::change) takes effect. A store keeps
 //! each configuration as a *note*, a short text under a key.
+//!
+//! A *holder* is a process with a node id. A *loss* means that the store may have forgotten writes,
+//! as after a failover or a restore.
 
 use core::fmt;
 use core::ops::RangeInclusive;
@@ -90,8 +93,11 @@ impl Configuration {
         Self { namespace: name.unwrap_or(self.replaces), ..self }
     }
 
-    /// What the file of a voted layout tells of its configuration, once for each namespace that it
-    /// is known to retire.
+    /// Rebuilds a configuration from a successor's file, for a store that has lost the vote.
+    ///
+    /// The file does not say which namespace the vote replaced. So this returns the configuration
+    /// once for each namespace that it is known to retire. It returns nothing if no vote made the
+    /// successor.
     pub(crate) fn recalled(
         succession: &Succession,
         window: Duration,
@@ -100,23 +106,39 @@ impl Configuration {
         let new = *succession.successor();
         let at = succession.change();
         let namespace = new.name;
-        let stem = Self::stem(new.name.as_str());
-        let first = Name::try_new(stem).ok().filter(|_| stem.len() < Self::LONGEST_STEM);
-        let is_own =
-            format!("{:.*}", Self::LONGEST_STEM, Self::stem(old.scheme.name.as_str())) == stem;
-        let ids = succession
-            .time(old.last_id.into())
-            .zip(new.timebase)
-            .filter(|_| Self::is_namespace(namespace));
-        let ids = ids.map(|(gap_ends, timebase)| NewIds { layout: new.layout, timebase, gap_ends });
-        let retired = first.into_iter().chain(is_own.then_some(old.scheme.name));
-        retired.filter(move |_| ids.is_some()).map(move |replaces| {
-            let number = 1;
-            let old_wait = window;
-            Self { number, namespace, replaces, at, window, nodes: None, ids, old_wait }
+        let stem = Self::stem(namespace.as_str());
+        let mut retired = Vec::new();
+        // The stem is the name of the fleet's first namespace, unless a vote may have cut it.
+        if stem.len() < Self::LONGEST_STEM {
+            retired.extend(Name::try_new(stem).ok());
+        }
+        // The predecessor's name counts only if a vote can have derived the new name from it.
+        let old_stem = format!("{:.*}", Self::LONGEST_STEM, Self::stem(old.scheme.name.as_str()));
+        if old_stem == stem {
+            retired.push(old.scheme.name);
+        }
+        let voted_ids = match (succession.time(old.last_id.into()), new.timebase) {
+            (Some(gap_ends), Some(timebase)) if Self::is_namespace(namespace) => {
+                Some(NewIds { layout: new.layout, timebase, gap_ends })
+            }
+            _ => None,
+        };
+        retired.into_iter().filter_map(move |replaces| {
+            let ids = Some(voted_ids?);
+            Some(Self {
+                number: 1,
+                namespace,
+                replaces,
+                at,
+                window,
+                nodes: None,
+                ids,
+                old_wait: window,
+            })
         })
     }
 
+    /// The text of the configuration's note.
     pub(crate) fn text(&self) -> String {
         let seconds = |time: UnixTime| i64::try_from(time.as_millis() / 1_000).unwrap_or(i64::MAX);
         let millis = |time: Duration| u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
@@ -144,6 +166,7 @@ impl Configuration {
             .filter(|it| it.namespace == namespace)
     }
 
+    /// Like [`parse`](Self::parse), without checking that the name fits the text.
     pub(crate) fn read(namespace: Name, text: &str) -> Option<Self> {
         let Stored { n, of, at, window_ms, old_ms, nodes, ids } =
             serde_json::from_str(text).ok()?;
@@ -281,6 +304,7 @@ impl Known {
     /// The change that begins this namespace, in any stage.
     pub(crate) fn origin(&self, namespace: Name) -> Option<Change> {
         let state = self.states().filter(|it| it.configuration.namespace == namespace).last()?;
+        // A later proposal for the same old namespace may have replaced that change.
         self.next(state.configuration.replaces).filter(|it| it.configuration.namespace == namespace)
     }
 
@@ -294,7 +318,8 @@ impl Known {
     /// Keeps a change, unless another thread has just read a later state.
     pub(crate) fn remember(&self, change: &Change) {
         let known = self.next(change.configuration.replaces);
-        if known.is_none_or(|known| known != *change && known.rank() <= change.rank()) {
+        let is_news = known.is_none_or(|known| known != *change && known.rank() <= change.rank());
+        if is_news {
             self.0.push(change.clone());
         }
     }

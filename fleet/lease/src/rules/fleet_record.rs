@@ -1,4 +1,13 @@
 //! The record that a store keeps about its fleet.
+//!
+//! A *fleet* is the set of processes that take their node ids from one store. The record has the
+//! fleet's identity, the range of node ids that the store grants, the part of them that is set
+//! aside for outages (the *reserve*), and the store's state in a move to another server. It is one
+//! of the store's *notes*, which are short texts under a key.
+//!
+//! A move first *seals* its source, which then grants nothing more. The target is *arriving* until
+//! the copy is complete. Two random numbers keep overlapping attempts apart: `seal` identifies the
+//! move, and `arrival` its target. The type that holds this state is called [`Door`].
 
 use core::fmt;
 use core::str::FromStr;
@@ -10,13 +19,14 @@ use super::nodes::Nodes;
 use super::reserve::{Recorded, Reserve, Stage};
 use crate::{Remedy, StoreError};
 
-/// The format of a namespace that every released program can use.
+/// The format number of a namespace that every released program can use.
 pub(crate) const PLAIN: u64 = 1;
 
-/// The format of a namespace that only a program that obeys the [`Fleet`] record may use.
+/// The format number of a namespace whose users must obey the [`Fleet`] record. Releases that do
+/// not know the record refuse this number, and so cannot take node ids outside the range.
 pub(crate) const FENCED: u64 = 2;
 
-/// How many bytes of the target's address a seal records at most.
+/// The most bytes of the target's address that the source of a move records.
 const LONGEST_ADDRESS: usize = 56;
 
 /// The most bytes that a [note](crate::fleet::Records) can have.
@@ -44,10 +54,13 @@ impl FromStr for FleetId {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        let is_whole = text.len() == 16 && text.bytes().all(|byte| byte.is_ascii_hexdigit());
-        let number = u64::from_str_radix(text, 16).ok().filter(|_| is_whole);
-        let rule = "a fleet's id has 16 hexadecimal digits; `idgen store setup` prints it";
-        number.map(Self).ok_or_else(|| rule.into())
+        let has_right_form = text.len() == 16 && text.bytes().all(|byte| byte.is_ascii_hexdigit());
+        match u64::from_str_radix(text, 16) {
+            Ok(number) if has_right_form => Ok(Self(number)),
+            _ => {
+                Err("a fleet's id has 16 hexadecimal digits; `idgen store setup` prints it".into())
+            }
+        }
     }
 }
 
@@ -76,7 +89,7 @@ pub struct Fleet {
     /// The node ids that the store grants. `None`, if no range was ever set, means all.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub nodes: Option<Nodes>,
-    /// A record with a reserve also has a range.
+    /// The reserve and its stage. A record with a reserve also has a range.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) reserve: Option<Recorded>,
     /// When the range or the reserve was last set, in Unix seconds, or 0. It grows with each change,
@@ -144,7 +157,8 @@ impl Fleet {
     }
 
     /// Returns this record with the range and the reserve that an address names, unless it has a
-    /// range already. Only a store that has granted nothing may begin like this.
+    /// range already. The reserve is open at once, so this suits only a store that has granted
+    /// nothing. On any other, usual windows may still cover the reserve's node ids.
     pub(crate) fn or_named(&self, nodes: Option<Nodes>, reserve: Option<Reserve>) -> Self {
         if self.nodes.is_some() {
             return self.clone();
@@ -170,21 +184,33 @@ impl Fleet {
         u64::try_from(now.as_millis() / 1_000).unwrap_or(0).max(self.set_at + 1)
     }
 
-    /// Returns this record with the parts of `known` that a store must have lost to show it.
+    /// Merges the store's record with `known`, the one that this process has seen before.
+    ///
+    /// If the store returns an older record, as after a restore from a backup, the result keeps the
+    /// newer range and reserve. Otherwise the store would grant node ids that belong to another
+    /// store or to the reserve by now. The state of a move always comes from the store.
     pub(crate) fn restored(&self, known: &Self) -> Self {
-        let is_older = self.nodes.is_none() || self.set_at < known.set_at;
-        let Self { nodes, mut reserve, set_at, .. } = *if is_older { known } else { self };
-        // A loss has undone the end of the reserve. It may have granted windows since, which the old
-        // end does not wait for. So the operator must end it again.
-        let has_ended =
-            |it: Option<Recorded>| it.is_none_or(|it| matches!(it.stage, Stage::Ended(_)));
-        if has_ended(reserve) && !has_ended(self.reserve) {
-            reserve = self.reserve.map(|it| Recorded { stage: Stage::Changing, ..it });
+        let is_outdated = self.nodes.is_none() || self.set_at < known.set_at;
+        let newer = if is_outdated { known } else { self };
+        let is_active = |it: &Recorded| !matches!(it.stage, Stage::Ended(_));
+        let was_ended = !newer.reserve.as_ref().is_some_and(is_active);
+        let reserve = match self.reserve.filter(is_active) {
+            // The operator had ended the reserve, but the store has gone back to a time before
+            // that. It may have granted long windows since, which the recorded end does not wait
+            // for. So the node ids stay aside, and the operator must end the reserve again.
+            Some(revived) if was_ended => Some(Recorded { stage: Stage::Changing, ..revived }),
+            _ => newer.reserve,
+        };
+        Self {
+            id: self.id.or(known.id),
+            nodes: newer.nodes,
+            reserve,
+            set_at: newer.set_at,
+            door: self.door.clone(),
         }
-        Self { id: self.id.or(known.id), nodes, reserve, set_at, door: self.door.clone() }
     }
 
-    /// How many bytes of an address fit into this record, once it has a complete seal.
+    /// How many bytes of the target's address fit into this record when it is the source of a move.
     pub(crate) fn room_for_address(&self) -> usize {
         let door = Door::Sealed { seal: u64::MAX, to: String::new(), arrival: Some(u64::MAX) };
         let text = serde_json::to_string(&Self { door, ..self.clone() }).unwrap_or_default();

@@ -1,4 +1,7 @@
 //! The node ids that a store grants in one namespace.
+//!
+//! They are the store's range, cut to the layout. A part may be set aside as the *reserve*, whose
+//! windows outlast an outage; the rest are the *usual* node ids. A vote can narrow them further.
 
 use core::ops::RangeInclusive;
 
@@ -38,7 +41,9 @@ impl GrantedNodes {
     /// Divides these node ids between usual windows and a reserve. A scheme without time has no
     /// reserve, because its windows do not expire.
     pub(crate) fn split(self, realm: &Realm, reserve: Option<Reserve>) -> (Self, Option<Self>) {
-        let reserve = reserve.filter(|_| realm.scheme().timebase.is_some());
+        if realm.scheme().timebase.is_none() {
+            return (self, None);
+        }
         let part = |nodes| Self { nodes, place: self.place.clone() };
         match reserve.and_then(|reserve| reserve.split(&self.nodes)) {
             Some((usual, reserved)) => (part(usual), Some(part(reserved))),

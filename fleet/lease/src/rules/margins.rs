@@ -51,6 +51,7 @@ impl Margins {
     pub fn not_before(&self, realm: &Realm, end: u64) -> UnixTime {
         let base = pace_of(realm);
         let shown = base.time_of(Reach::of(Some(base), self.longest_window).shown(end));
+        // Subtract the skew, and round up to a microsecond.
         let micros = -(nanos(self.max_skew) - shown.as_nanos()).div_euclid(1_000);
         UnixTime::from_nanos(micros * 1_000)
     }

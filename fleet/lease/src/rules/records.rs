@@ -1,4 +1,8 @@
 //! A store as an operator sees it: its notes, and the records of all its namespaces.
+//!
+//! A *note* is a short text under a key. An address can name the fleet's *terms*: its identity,
+//! range, reserve and longest window. `idgen store setup` prints such an address, with a checksum
+//! of the store's *place*, which is its host, database and prefix.
 
 use core::time::Duration;
 
@@ -220,6 +224,7 @@ pub(crate) fn error_with_remedy(store: &dyn Records, why: &str, remedy: Remedy) 
     remedy.error(&store.place(), why)
 }
 
+/// The error after [`TRIES`] attempts that other processes have all overtaken.
 pub(crate) fn contended(store: &dyn Records) -> StoreError {
     error_with_remedy(store, "is being changed by other processes;", Remedy::Wait)
 }
@@ -240,8 +245,11 @@ pub(crate) fn is_elsewhere(store: &dyn Records) -> bool {
     store.is_at_printed_place() == Some(false)
 }
 
-/// Fails if the store is not that of the fleet in its address. An empty store cannot show whether it
-/// was emptied or is the wrong one, so there the address's checksum decides.
+/// Fails if the store is not that of the fleet in its address.
+///
+/// A store without an identity was either emptied, or the address has a wrong host or database. In
+/// the second case, a second set of records would grant the same node ids. The store cannot tell
+/// which it is, so the address's checksum decides.
 pub(crate) fn check_id(store: &dyn Records, fleet: &Fleet) -> Result<(), StoreError> {
     match (fleet.id, store.pinned()) {
         (None, Some(id)) if is_elsewhere(store) => {

@@ -3,8 +3,8 @@
 //! The reserve of a namespace is a second namespace with longer margins. So the rules of
 //! [`remote`](crate::remote) apply to it unchanged, including its own wait after a loss.
 //!
-//! **Invariant:** a node id belongs either to the usual namespace or to its reserve. The border moves
-//! only when no window can cross it: see [`Stage`].
+//! **Invariant:** a node id belongs either to the usual namespace or to its reserve. It changes
+//! sides only after all windows from its old side have ended: see [`Stage`].
 
 use core::fmt;
 use core::ops::RangeInclusive;
@@ -75,7 +75,8 @@ impl Reserve {
         self,
         nodes: &RangeInclusive<u64>,
     ) -> Option<(RangeInclusive<u64>, RangeInclusive<u64>)> {
-        let (first, last) = (*nodes.start(), *nodes.end());
+        let first = *nodes.start();
+        let last = *nodes.end();
         let share = (u128::from(last - first) + 1) * u128::from(self.percent) / 100;
         let border = last - u64::try_from(share).ok()?.checked_sub(1)?;
         Some((first..=border - 1, border..=last))
@@ -102,13 +103,17 @@ impl Reserve {
         self.text("", " --percent ")
     }
 
-    fn text(self, outage: &str, share: &str) -> String {
-        let share =
-            if self.percent == HALF { String::new() } else { format!("{share}{}", self.percent) };
+    /// Formats the outage and the share, each after its label. The default share is left out.
+    fn text(self, outage_label: &str, share_label: &str) -> String {
+        let share = if self.percent == HALF {
+            String::new()
+        } else {
+            format!("{share_label}{}", self.percent)
+        };
         match self.seconds {
-            seconds if seconds % 3_600 == 0 => format!("{outage}{}h{share}", seconds / 3_600),
-            seconds if seconds % 60 == 0 => format!("{outage}{}m{share}", seconds / 60),
-            seconds => format!("{outage}{seconds}s{share}"),
+            seconds if seconds % 3_600 == 0 => format!("{outage_label}{}h{share}", seconds / 3_600),
+            seconds if seconds % 60 == 0 => format!("{outage_label}{}m{share}", seconds / 60),
+            seconds => format!("{outage_label}{seconds}s{share}"),
         }
     }
 }
@@ -132,7 +137,8 @@ pub(crate) struct Recorded {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub(crate) enum Stage {
-    /// An operator is fencing the holders, to open the reserve or to end it.
+    /// An operator is opening or ending the reserve, and first makes every holder read this record.
+    /// The reserve grants nothing meanwhile.
     Changing,
     /// The reserve grants windows. No holder uses a tick before this time, because its node ids may
     /// have had usual windows until then.

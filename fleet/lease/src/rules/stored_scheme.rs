@@ -83,20 +83,24 @@ pub(crate) fn namespace_by_layout(description: &str) -> Option<Name> {
 /// The part of a name before `mark` and a fingerprint, if the name ends with those.
 pub(crate) fn stem<'a>(name: &'a str, mark: &str) -> Option<&'a str> {
     let (stem, end) = name.split_at_checked(name.len().checked_sub(8)?)?;
-    stem.strip_suffix(mark).filter(|_| end.bytes().all(|byte| byte.is_ascii_hexdigit()))
+    let is_fingerprint = end.bytes().all(|byte| byte.is_ascii_hexdigit());
+    if is_fingerprint { stem.strip_suffix(mark) } else { None }
 }
 
-/// Whether such a text describes a counter that has too few bits to continue at the microseconds of
-/// `now`. It cannot skip what a store has forgotten.
+/// Whether such a text describes a *short counter*.
+///
+/// After a loss, a scheme without time continues at the microseconds since 1970, which lie above
+/// every count that the store may have forgotten. A short counter has too few bits for that.
 pub(crate) fn is_short_counter(description: &str, now: UnixTime) -> bool {
-    let layout = layout_in(description).filter(|_| time_in(description).is_none());
-    layout.is_some_and(|layout| counter_at(&layout, now) == 0)
+    let is_counter = time_in(description).is_none();
+    is_counter && layout_in(description).is_some_and(|layout| counter_at(&layout, now) == 0)
 }
 
 /// The microseconds from 1970 to `time`, or 0 if they are half or more of the layout's ticks.
 pub(crate) fn counter_at(layout: &Layout, time: UnixTime) -> u64 {
     let count = Timebase::UNIX_MICROS.nearest_tick(time);
-    layout.tick_bits().checked_sub(1).filter(|half| count >> half == 0).map_or(0, |_| count)
+    let is_in_lower_half = layout.tick_bits().checked_sub(1).is_some_and(|bits| count >> bits == 0);
+    if is_in_lower_half { count } else { 0 }
 }
 
 #[cfg(test)]

@@ -59,7 +59,9 @@ impl FleetTerms {
     #[must_use]
     pub fn address(&self, bare: &str) -> String {
         let [id, nodes, reserve, window] = self.options();
-        let nodes = nodes.filter(|_| self.nodes != Some(Nodes::All) || reserve.is_none());
+        // A reserve without a range implies `nodes=all`.
+        let is_range_implied = self.nodes == Some(Nodes::All) && reserve.is_some();
+        let nodes = if is_range_implied { None } else { nodes };
         let all = [id, nodes, reserve, window, self.place.map(|sum| format!("place={sum:08x}"))];
         with_options(bare, all.iter().flatten().map(String::as_str))
     }
@@ -73,41 +75,67 @@ impl FleetTerms {
             (Term::Id, self.id != store.id),
             (Term::Nodes, self.nodes.or(Some(Nodes::All)) != store.nodes),
             (Term::Reserve, self.reserve != store.reserve),
+            // An emptied store takes the length of its wait from the address. So a longer window
+            // there is safe, and only a shorter one counts.
             (Term::Window, longest < store.window),
         ];
         let options = self.options().into_iter().zip(store.options());
-        let differing = terms.into_iter().zip(options).filter(|((_, differs), _)| *differs);
-        let described = differing.map(|((term, _), (named, has))| {
-            let has = has.unwrap_or_else(|| "no reserve".into());
-            let fact = match (term, self.id, store.id, &named) {
-                (.., None) => format!("has {has} but the address does not name it"),
-                (Term::Id, Some(ours), Some(id), _) => {
-                    format!("belongs to the fleet {id}, not to {ours}")
-                }
-                (Term::Id, Some(ours), ..) => format!("has no record of the fleet {ours}"),
-                (.., Some(named)) => format!("has {has}, but the address says {named}"),
-            };
-            let (remedy, or) = match term {
-                _ if named.is_none() => (Remedy::Redeploy, ""),
-                Term::Id if store.id.is_none() => {
-                    (Remedy::Recover, "if the store has lost its data, run")
-                }
-                Term::Nodes => (Remedy::Range(self.nodes), "change the store's range with"),
-                Term::Reserve if store.reserve.is_none() => {
-                    (Remedy::Reserve(self.reserve), "set the reserve aside with")
-                }
-                _ => (Remedy::Redeploy, ""),
-            };
-            let advice = match remedy {
-                _ if named.is_none() => format!("add {has} to the address of every process"),
-                Remedy::Redeploy => remedy.text(flag),
-                _ => format!("correct the address, or {or} {}", remedy.text(flag)),
-            };
-            Difference { term, is_conflict: named.is_some(), fact, advice, remedy }
-        });
-        described.collect()
+        let mut differences = Vec::new();
+        for ((term, differs), (named, stored)) in terms.into_iter().zip(options) {
+            if !differs {
+                continue;
+            }
+            let stored = stored.unwrap_or_else(|| "no reserve".into());
+            differences.push(match named {
+                Some(named) => self.conflict(&store, term, &named, &stored, flag),
+                None => Difference {
+                    term,
+                    is_conflict: false,
+                    fact: format!("has {stored} but the address does not name it"),
+                    advice: format!("add {stored} to the address of every process"),
+                    remedy: Remedy::Redeploy,
+                },
+            });
+        }
+        differences
     }
 
+    /// Describes a term for which the address has the option `named`, and the store has `stored`.
+    fn conflict(
+        &self,
+        store: &Self,
+        term: Term,
+        named: &str,
+        stored: &str,
+        flag: &str,
+    ) -> Difference {
+        let fact = match (term, self.id, store.id) {
+            (Term::Id, Some(ours), Some(id)) => format!("belongs to the fleet {id}, not to {ours}"),
+            (Term::Id, Some(ours), None) => format!("has no record of the fleet {ours}"),
+            _ => format!("has {stored}, but the address says {named}"),
+        };
+        // The command that adapts the store to the address, if there is one, with its introduction.
+        let command = match term {
+            Term::Id if store.id.is_none() => {
+                Some((Remedy::Recover, "if the store has lost its data, run"))
+            }
+            Term::Nodes => Some((Remedy::Range(self.nodes), "change the store's range with")),
+            Term::Reserve if store.reserve.is_none() => {
+                Some((Remedy::Reserve(self.reserve), "set the reserve aside with"))
+            }
+            _ => None,
+        };
+        let advice = match &command {
+            Some((remedy, words)) => {
+                format!("correct the address, or {words} {}", remedy.text(flag))
+            }
+            None => Remedy::Redeploy.text(flag),
+        };
+        let remedy = command.map_or(Remedy::Redeploy, |(remedy, _)| remedy);
+        Difference { term, is_conflict: true, fact, advice, remedy }
+    }
+
+    /// Each term as an option of an address, in the order of [`Term`].
     fn options(&self) -> [Option<String>; 4] {
         [
             self.id.map(|id| format!("fleet={id}")),

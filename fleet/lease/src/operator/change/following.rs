@@ -36,7 +36,9 @@ fn try_start(
     at: UnixTime,
     window: Duration,
 ) -> Result<(), String> {
-    // A handle keeps the data fields of its start, and a borrower fills no random bits.
+    // A running process can follow only if both layouts consist of tick, node id and sequence. A
+    // handle keeps the data fields with which it started, and one that borrows its node id from a
+    // server fills no random bits.
     if Method::of(old) != Ok(Method::Shared) {
         return Err(format!("{} ids have random bits or data", old.name));
     }
@@ -44,6 +46,7 @@ fn try_start(
         return Err("the new layout has random bits or data".into());
     }
     Blueprint::new(*new).map_err(|error| error.to_string())?;
+    // Build a generator as such a process would, with any node id, at the time of the change.
     let mut settings = *settings;
     settings.node.get_or_insert(0);
     settings.start = Start::Nothing;

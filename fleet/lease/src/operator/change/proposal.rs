@@ -66,11 +66,12 @@ pub(super) struct Present<'a> {
     pub(super) realm: &'a Realm,
     /// The scheme that the operator has named. Earlier votes may have led from it to `realm`.
     pub(super) named: &'a Scheme,
+    /// The configuration that is in force; `None` if no vote has changed the namespace.
     pub(super) origin: Option<&'a Configuration>,
     pub(super) contents: &'a Contents,
     pub(super) fleet: &'a Fleet,
     pub(super) now: UnixTime,
-    /// The wait that the new namespace takes over from changes that the store has once forgotten.
+    /// The extra wait of the new namespace, if the store has once forgotten an earlier change.
     pub(super) inherited_wait: Duration,
 }
 
@@ -127,7 +128,8 @@ impl Proposal {
             Some(Nodes::All) => None,
             Some(nodes) => Some(nodes.of(&layout)?),
         };
-        if ids.is_none() && (window, &nodes) == (present.window(), &present_nodes) {
+        let changes_nothing = ids.is_none() && window == present.window() && nodes == present_nodes;
+        if changes_nothing {
             return Err(
                 "it has this configuration; name another layout, tick, range or window".into()
             );
@@ -154,9 +156,11 @@ impl Proposal {
         Ok(new.with_own_namespace())
     }
 
+    /// The time of the fence. Fails if the operator's choice is too early or too late.
     fn time(&self, present: &Present<'_>, window: Duration) -> Result<UnixTime, String> {
         let lead = present.lead(window);
-        // A loss of the store makes the vote longer by its wait.
+        // The default leaves time for the vote, and for one loss of the store, after which the
+        // holders need `reach` to appear again.
         let soon = after(present.now, self.wait + present.contents.reach + lead);
         let at = whole_seconds(self.at.unwrap_or(soon));
         if at < after(present.now, lead) {
@@ -174,17 +178,21 @@ impl Proposal {
         Ok(at)
     }
 
+    /// Computes the epoch that puts the ids of `wanted` above all old ids up to the end of the gap.
     fn successor(
         &self,
         present: &Present<'_>,
         wanted: Scheme,
         at: UnixTime,
     ) -> Result<NewIds, String> {
+        // The epoch depends on the time. Stores that share the ids must compute the same one.
         if self.at.is_none() && present.fleet.nodes.is_some_and(|nodes| nodes != Nodes::All) {
             return Err("the store has a range, so other stores may make these ids too; name a \
                  time, and make the same change with the same time on each of them"
                 .into());
         }
+        // If the store forgets the change, old windows can reach past the fence. The gap keeps
+        // their ids apart from the new ones.
         if self.gap < present.contents.reach {
             return Err("the gap is shorter than a window; choose a longer one".into());
         }
@@ -229,10 +237,12 @@ fn check_nodes(new: &Configuration, present: &Present<'_>) -> Result<(), String>
     Ok(())
 }
 
+/// Rounds up to a second.
 fn whole_seconds(time: UnixTime) -> UnixTime {
     UnixTime::from_nanos(-(-time.as_nanos()).div_euclid(1_000_000_000) * 1_000_000_000)
 }
 
+/// Rounds up to a millisecond.
 fn whole_millis(time: Duration) -> Duration {
     Duration::from_millis(time.as_nanos().div_ceil(1_000_000).try_into().unwrap_or(u64::MAX))
 }

@@ -93,6 +93,8 @@ pub fn starting_nodes(
 pub fn status(store: &dyn Records, realm: &Realm) -> Result<Status, StoreError> {
     let mut realm = *realm;
     let mut succession = None;
+    // Follow the changes that have taken effect, up to the namespace that is in force. `change` is
+    // the latest proposal to replace that one.
     let change = loop {
         let change = stored(store, realm.namespace())?;
         let Some(binding) = change.as_ref().filter(|it| it.is_binding()) else { break change };
@@ -109,8 +111,13 @@ pub fn status(store: &dyn Records, realm: &Realm) -> Result<Status, StoreError> 
     let configuration = configuration(store, namespace)?;
     let previous = configuration.as_ref().map(|it| it.replaces);
     let origin = previous.map(|previous| stored(store, previous)).transpose()?.flatten();
-    let about = change.as_ref().filter(|it| it.stage != Stage::Aborted || origin.is_none());
-    let holders = holders(store, namespace, contents.as_ref(), about.or(origin.as_ref()))?;
+    // The ballots are about the latest proposal. If that was aborted, they are again about the
+    // change that began this namespace: they tell whether each holder's own settings name it.
+    let subject = match &change {
+        Some(change) if change.stage != Stage::Aborted => Some(change),
+        aborted_or_none => origin.as_ref().or(aborted_or_none.as_ref()),
+    };
+    let holders = holders(store, namespace, contents.as_ref(), subject)?;
     let left_behind = origin.map(|it| left_behind(store, &it)).transpose()?.unwrap_or_default();
     Ok(Status { realm, configuration, succession, contents, change, holders, left_behind })
 }
@@ -121,15 +128,21 @@ pub fn status(store: &dyn Records, realm: &Realm) -> Result<Status, StoreError> 
 pub fn for_file(both: Succession, given: &Scheme, earlier: Option<Succession>) -> Succession {
     let mut old = *both.predecessor();
     old.since = old.since.or(earlier.map(|it| it.change()));
-    // A server finds the generator's name in the predecessor's, which an earlier vote may have cut.
-    let voted = earlier.filter(|_| Configuration::is_namespace(given.name));
-    let first = voted.map_or(given.name, |it| it.predecessor().scheme.name);
+    // A server finds the generator's name in the predecessor's. An earlier vote may have cut that
+    // name, so take the whole one from before the votes.
+    let first = match earlier {
+        Some(earlier) if Configuration::is_namespace(given.name) => {
+            earlier.predecessor().scheme.name
+        }
+        _ => given.name,
+    };
     if Configuration::stem(first.as_str()).len() >= Configuration::LONGEST_STEM {
         old.scheme.name = first;
     }
     Succession::new(old, *both.successor(), both.change()).unwrap_or(both)
 }
 
+/// See [`Status::left_behind`].
 fn left_behind(store: &dyn Records, change: &Change) -> Result<Vec<Voter>, StoreError> {
     let old = change.configuration.replaces;
     let mut voters = Vec::new();

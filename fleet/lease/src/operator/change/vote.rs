@@ -79,6 +79,8 @@ impl Vote {
         store.check_successor(namespace)?;
         let lead = present.lead(configuration.window);
         let millis = u64::try_from(now.as_millis()).unwrap_or(0);
+        // The serial number is a time, so that it also grows if the store has lost earlier
+        // proposals.
         let serial = millis.max(old.as_ref().map_or(0, |old| old.serial + 1));
         let change = Change { configuration, stage: Stage::Voting, serial, restored: 0 };
         if !replace(store, old.as_ref(), &change)? {
@@ -128,7 +130,8 @@ impl Vote {
     pub fn count(&mut self, store: &dyn Records) -> Result<bool, StoreError> {
         let namespace = self.realm.namespace();
         let found = next(store, namespace)?;
-        if found.as_ref().map(Change::rank) < Some(self.change.rank()) {
+        let is_forgotten = found.as_ref().map(Change::rank) < Some(self.change.rank());
+        if is_forgotten {
             check_open(store)?;
             replace(store, found.as_ref(), &written_back(store, self.change.clone()))?;
             return Ok(false);
@@ -137,16 +140,20 @@ impl Vote {
         let contents = store.contents(namespace)?;
         self.voters = holders(store, namespace, contents.as_ref(), Some(&self.change))?;
         let now = now(store, contents.as_ref());
-        // A loss counts as happening now until it is recorded, and no process may run to do that.
-        if contents.as_ref().is_some_and(|it| it.last_loss >= Some(it.now)) {
+        // A loss counts as happening now until a process records it. If no process runs, the wait
+        // below would never end, so record it here.
+        let has_unrecorded_loss = contents.as_ref().is_some_and(|it| it.last_loss >= Some(it.now));
+        if has_unrecorded_loss {
             let _ = store.prepare(&self.realm);
         }
-        // After a loss, the holders need the store's wait to appear again.
-        let is_whole = contents.is_some_and(|it| {
+        // After a loss, running holders are missing from the records until the store's wait is
+        // over. A vote that ended before then would pass without them.
+        let lists_all_holders = contents.is_some_and(|it| {
             it.last_loss.is_none_or(|loss| now >= after(loss, it.reach + Duration::from_secs(1)))
         });
         let have_all_voted = self.voters.iter().all(|voter| voter.ballot.is_some());
-        Ok(is_whole && (have_all_voted || now >= self.ends) || self.is_late(store))
+        let is_over = lists_all_holders && (have_all_voted || now >= self.ends);
+        Ok(is_over || self.is_late(store))
     }
 
     /// How many holders can follow.
@@ -166,7 +173,7 @@ impl Vote {
         let yes = self.in_favour();
         let all = self.voters.len();
         let passes = yes == all || (may_leave_behind && 2 * yes > all);
-        let is_late = || {
+        let is_late_by_either_clock = || {
             let now = now(store, store.contents(namespace)?.as_ref());
             Ok::<_, StoreError>(after(now, self.lead) > self.configuration().at)
         };
@@ -176,13 +183,15 @@ impl Vote {
             // if no process runs until then. If this fails, the first process begins it.
             let _ = store.prepare(&self.configuration().realm(&self.realm));
         }
-        let stage = if passes && !is_late()? { Stage::Committed } else { Stage::Aborted };
+        let stage =
+            if passes && !is_late_by_either_clock()? { Stage::Committed } else { Stage::Aborted };
         advance(store, namespace, |found| self.check_is_open(store, found).map(|()| stage))?;
         if !passes {
             return Ok(stage);
         }
-        // This process may have been paused before its write.
-        if stage == Stage::Aborted || is_late()? {
+        // Check the time again, because this process may have been paused before its write. Holders
+        // may then have got old windows that reach past the fence, so the commit must be undone.
+        if stage == Stage::Aborted || is_late_by_either_clock()? {
             if stage == Stage::Committed {
                 abort(store, &self.realm)?;
             }
@@ -190,7 +199,10 @@ impl Vote {
                 "the vote has ended too close to the change, so it is aborted; choose a later time";
             return Err(cannot(store, "change", namespace, why));
         }
-        store.set_fenced(namespace, true)?;
+        // Keep out releases that know no votes, which would go on past the fence. Then make each
+        // holder read the commit.
+        let is_fenced = true;
+        store.set_fenced(namespace, is_fenced)?;
         store.interrupt(namespace).map(|()| stage)
     }
 
@@ -209,8 +221,11 @@ impl Vote {
     }
 }
 
-/// The longest wait of the earlier namespaces with the same ids whose change was written back. A store
-/// may forget such a change again, so every later namespace begins only after that wait.
+/// The extra wait for a new namespace that keeps the ids of `namespace`.
+///
+/// If the store has once forgotten an earlier change, a process may have got windows in the
+/// namespace before that change. The store may forget it again. So every later namespace with the
+/// same ids begins only after the longest wait of such a namespace.
 fn forgotten_wait(store: &dyn Records, mut namespace: Name) -> Result<Duration, StoreError> {
     let mut longest = Duration::ZERO;
     while let Some(origin) = configuration(store, namespace)?.filter(|it| it.ids.is_none()) {
@@ -229,10 +244,14 @@ fn forgotten_wait(store: &dyn Records, mut namespace: Name) -> Result<Duration, 
 pub fn abort(store: &dyn Records, realm: &Realm) -> Result<Change, StoreError> {
     let fleet = check_open(store)?;
     let mut namespace = realm.namespace();
+    // Find the latest change. An aborted successor hides a final change, but not one that is only
+    // committed: if no process has run since that one, it can still be aborted too.
     while let Some(done) = stored(store, namespace)?.filter(Change::is_binding) {
-        // If no process has run since a change, it is only committed, and can have a successor.
-        let later = stored(store, done.configuration.namespace)?;
-        if later.is_none_or(|it| it.stage == Stage::Aborted && done.stage != Stage::Final) {
+        let is_latest = match stored(store, done.configuration.namespace)? {
+            None => true,
+            Some(later) => later.stage == Stage::Aborted && done.stage != Stage::Final,
+        };
+        if is_latest {
             break;
         }
         namespace = done.configuration.namespace;

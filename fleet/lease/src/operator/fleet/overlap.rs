@@ -44,33 +44,47 @@ pub fn overlaps_with_advice(
     of: Option<Name>,
     is_built_in: &dyn Fn(&str) -> bool,
 ) -> Result<Vec<[String; 2]>, StoreError> {
-    let names = if of.is_some() { store.used_namespaces()? } else { store.namespaces()? };
+    let all = if of.is_some() { store.used_namespaces()? } else { store.namespaces()? };
     // Read only the namespaces that can be in a pair. Each pair has a built-in scheme, or a name
     // that ends in a fingerprint.
-    let stems: Vec<_> = names.iter().filter_map(|name| stem(name.as_str(), "-")).collect();
+    let stems: Vec<_> = all.iter().filter_map(|name| stem(name.as_str(), "-")).collect();
     let is_candidate = |name: &str| {
         is_built_in(name)
             || stem(name, "-").is_some()
             || stems.iter().any(|it| name.starts_with(it))
     };
-    let names: Vec<_> = names.iter().filter(|name| is_candidate(name.as_str())).collect();
-    if names.len() < 2 || of.is_some_and(|of| !names.contains(&&of)) {
+    let names: Vec<_> = all.iter().copied().filter(|name| is_candidate(name.as_str())).collect();
+    if names.len() < 2 || of.is_some_and(|of| !names.contains(&of)) {
         return Ok(Vec::new());
     }
+    let read = |name| {
+        let contents = store.contents(name)?;
+        Ok::<_, StoreError>(contents.and_then(|it| Space::new(name, it, is_built_in)))
+    };
     let mut spaces = Vec::new();
-    // The caller's own namespace can have thousands of records, and usually no other is in use.
-    let others = names.into_iter().copied().filter(|&name| Some(name) != of);
-    for name in others.chain(of) {
-        if Some(name) != of || !spaces.is_empty() {
-            spaces.extend(store.contents(name)?.and_then(|it| Space::new(name, it, is_built_in)));
-        }
+    for name in names.into_iter().filter(|&name| Some(name) != of) {
+        spaces.extend(read(name)?);
+    }
+    // The caller's own namespace can have thousands of records, and usually no other is in use. So
+    // read it last, and only if there is one to compare it with.
+    if !spaces.is_empty()
+        && let Some(of) = of
+    {
+        spaces.extend(read(of)?);
     }
     spaces.sort_by(|a, b| a.name.as_str().cmp(b.name.as_str()));
-    let pairs = (0..spaces.len()).flat_map(|i| (0..i).map(move |j| (j, i)));
-    let pairs = pairs.map(|(j, i)| (&spaces[j], &spaces[i]));
-    let pairs = pairs.map(|(a, b)| if of == Some(a.name) { (b, a) } else { (a, b) });
-    let pairs = pairs.filter(|(a, b)| of.is_none_or(|of| of == b.name) && a.overlaps(b));
-    Ok(pairs.map(|(a, b)| warning(a, b)).collect())
+    let mut warnings = Vec::new();
+    for (index, later) in spaces.iter().enumerate() {
+        for earlier in &spaces[..index] {
+            // A warning advises using its first namespace, so the caller's own comes second.
+            let (first, second) =
+                if of == Some(earlier.name) { (later, earlier) } else { (earlier, later) };
+            if of.is_none_or(|of| of == second.name) && first.overlaps(second) {
+                warnings.push(warning(first, second));
+            }
+        }
+    }
+    Ok(warnings)
 }
 
 /// A namespace whose name the user did not choose with `--namespace`.
@@ -85,38 +99,43 @@ struct Space {
 }
 
 impl Space {
+    /// Returns `None` if the user named the namespace, or if it has never granted a node id.
     fn new(name: Name, contents: Contents, is_built_in: &dyn Fn(&str) -> bool) -> Option<Self> {
         let scheme = scheme_in(&contents.realm);
-        let is_plain = name.as_str() == scheme;
-        if contents.nodes.is_empty()
-            || !is_plain && Some(name) != namespace_by_layout(&contents.realm)
-        {
+        let has_scheme_name = name.as_str() == scheme;
+        let is_named_by_user =
+            !has_scheme_name && Some(name) != namespace_by_layout(&contents.realm);
+        if contents.nodes.is_empty() || is_named_by_user {
             return None;
         }
-        let is_ours = is_built_in(scheme) || (!is_plain && scheme == "custom");
+        // `--layout` alone leads to the scheme `custom`.
+        let is_ours = is_built_in(scheme) || (!has_scheme_name && scheme == "custom");
         let own_scheme = (!is_ours).then(|| scheme.into());
         let layout = contents.layout()?;
-        let is_built_in = is_plain && is_ours;
+        let is_built_in = has_scheme_name && is_ours;
         Some(Self { name, contents, layout, own_scheme, is_built_in })
     }
 
     fn overlaps(&self, other: &Self) -> bool {
-        let (ours, theirs) = (&self.contents.realm, &other.contents.realm);
-        if self.own_scheme != other.own_scheme
-            || (self.is_built_in && other.is_built_in && time_in(ours) != time_in(theirs))
-        {
+        let ours = &self.contents.realm;
+        let theirs = &other.contents.realm;
+        let are_presets_with_other_times =
+            self.is_built_in && other.is_built_in && time_in(ours) != time_in(theirs);
+        // These schemes differ by the user's own choice, and not by a forgotten flag.
+        if self.own_scheme != other.own_scheme || are_presets_with_other_times {
             return false;
         }
         if is_same_space(ours, theirs) && self.contents.has_time() {
+            // Equal ids would need the same tick, so both namespaces must be used at the same time.
             return self.is_in_use() && other.is_in_use();
         }
-        let (a, b) = (self.future_ids(), other.future_ids());
-        let a_mask = constant_bits(&self.layout);
-        let b_mask = constant_bits(&other.layout);
-        self.layout.width() == other.layout.width()
-            && (self.layout.stamp(0) ^ other.layout.stamp(0)) & a_mask & b_mask == 0
-            && a.start() <= b.end()
-            && b.start() <= a.end()
+        let a = self.future_ids();
+        let b = other.future_ids();
+        let constant_in_both = constant_bits(&self.layout) & constant_bits(&other.layout);
+        let constants_agree =
+            (self.layout.stamp(0) ^ other.layout.stamp(0)) & constant_in_both == 0;
+        let ranges_meet = a.start() <= b.end() && b.start() <= a.end();
+        self.layout.width() == other.layout.width() && constants_agree && ranges_meet
     }
 
     fn is_in_use(&self) -> bool {
@@ -128,8 +147,11 @@ impl Space {
     /// Bounds on the ids that the namespace has yet to issue.
     fn future_ids(&self) -> RangeInclusive<u128> {
         let tick = self.contents.nodes.iter().map(|node| node.record.mark).min().unwrap_or(0);
-        let first = self.layout.pack(Parts { tick, ..Parts::default() }).ok();
-        first.filter(|_| self.layout.is_time_ordered()).unwrap_or(0)..=self.layout.stamp(u128::MAX)
+        let first = match self.layout.pack(Parts { tick, ..Parts::default() }) {
+            Ok(first) if self.layout.is_time_ordered() => first,
+            _ => 0,
+        };
+        first..=self.layout.stamp(u128::MAX)
     }
 }
 
@@ -139,7 +161,8 @@ fn constant_bits(layout: &Layout) -> u128 {
 }
 
 fn warning(first: &Space, second: &Space) -> [String; 2] {
-    let (a, b) = (first.name, second.name);
+    let a = first.name;
+    let b = second.name;
     let (cause, remedy) = match is_same_space(&first.contents.realm, &second.contents.realm) {
         true => ("lease the same node ids", format!("use only one (--namespace {a})")),
         false => {

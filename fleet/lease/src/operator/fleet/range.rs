@@ -1,4 +1,7 @@
 //! Gives a store that is in use another range of node ids.
+//!
+//! A *holder* is a process with a node id; the `stamp` in its record is not 0. The *reserve* is the
+//! highest part of the range, which is set aside for windows that outlast an outage.
 
 use core::time::Duration;
 
@@ -58,8 +61,11 @@ fn effects_of(
     // The node ids that a namespace keeps, or why it keeps none.
     let granted = |contents: &Contents| -> Result<_, String> {
         let all = nodes.of(&contents.layout().ok_or("its layout cannot be read")?)?;
-        let split = reserve.and_then(|it| it.split(&all)).filter(|_| contents.has_time());
-        Ok(split.map_or(all, |(usual, _)| usual))
+        Ok(match reserve.and_then(|it| it.split(&all)) {
+            // A scheme without time has no reserve.
+            Some((usual, _)) if contents.has_time() => usual,
+            _ => all,
+        })
     };
     let mut effects = Vec::new();
     let mut unused = Vec::new();
@@ -69,14 +75,17 @@ fn effects_of(
         let is_inside = |node: &Node| {
             range.as_ref().is_ok_and(|it| it.contains(&node.first) && it.contains(&node.last()))
         };
-        let list =
-            if range.is_err() && contents.nodes.is_empty() { &mut unused } else { &mut effects };
-        let mut outside = contents.nodes;
-        outside.retain(|node| node.record.stamp != 0);
-        let holders = outside.len();
-        outside.retain(|node| !is_inside(node));
+        let is_unused_and_refused = range.is_err() && contents.nodes.is_empty();
+        let held: Vec<_> = contents.nodes.into_iter().filter(|it| it.record.stamp != 0).collect();
+        let holders = held.len();
+        let outside = held.into_iter().filter(|node| !is_inside(node)).collect();
         let settles_in = contents.reach;
-        list.push(Effect { namespace, refusal: range.err(), holders, outside, settles_in });
+        let effect = Effect { namespace, refusal: range.err(), holders, outside, settles_in };
+        if is_unused_and_refused {
+            unused.push(effect);
+        } else {
+            effects.push(effect);
+        }
     }
     // A setup prepares many namespaces that stay unused. They matter only if no other remains.
     Ok(if effects.is_empty() { unused } else { effects })
@@ -96,16 +105,22 @@ pub fn set_range(store: &dyn Records, nodes: Nodes) -> Result<(), StoreError> {
     record_range(store, nodes)
 }
 
-/// [`set_range`], whatever votes have decided.
+/// Like [`set_range`], but also if a vote has left a namespace no node id in the new range.
 pub(crate) fn record_range(store: &dyn Records, nodes: Nodes) -> Result<(), StoreError> {
     let place = store.place();
     let check = |fleet: &Fleet| {
         check_id(store, fleet)?;
         fleet.check_not_moving(&place)?;
-        // If the store has lost its reserve, a new range would make processes forget it too.
+        // The address may name a reserve that the store has lost. A new range would make the record
+        // newer than the one that running processes remember, so they would drop the reserve too.
         check_terms(store, fleet.into(), &[Term::Reserve])?;
-        // The reserve is a share of the range, so its border would move under its windows.
-        let why = match fleet.reserve.filter(|_| fleet.nodes != Some(nodes)).map(|it| it.stage) {
+        if fleet.nodes == Some(nodes) {
+            return Ok(());
+        }
+        // The reserve is a percentage of the range. With another range, node ids would change sides
+        // between the reserve and usual use while their windows are still valid. Two processes
+        // could then issue ids with the same node id and tick.
+        let why = match fleet.reserve.map(|it| it.stage) {
             None => return Ok(()),
             Some(Stage::Ended(over)) => {
                 let over = UnixTime::from_seconds(over.cast_signed());
@@ -116,11 +131,14 @@ pub(crate) fn record_range(store: &dyn Records, nodes: Nodes) -> Result<(), Stor
         Err(error_with_remedy(store, &why, Remedy::Reserve(None)))
     };
     check(&store.fleet()?)?;
-    // Node ids that the store gains were used elsewhere until now.
+    // Another store may have granted the new node ids until now. A holder whose clock is behind
+    // must not get their past ticks again.
     store.namespaces()?.into_iter().try_for_each(|namespace| store.skip_past(namespace))?;
     let fleet = update_fleet(store, |fleet| {
         let set_at = fleet.next_set_at(store.wall());
         check(fleet).map(|()| Fleet { nodes: Some(nodes), set_at, ..fleet.clone() })
     })?;
+    // Renewals do not read the record. Fail the next one of each holder, so that it reads the
+    // range.
     store.namespaces()?.into_iter().try_for_each(|namespace| store.fence(namespace, &fleet))
 }

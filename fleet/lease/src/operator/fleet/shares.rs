@@ -45,9 +45,8 @@ pub(crate) fn check_shares(
     let fleet = store.fleet()?;
     for share in shares(store)? {
         let stop = |nodes, reserve| share.shortfall(nodes, reserve).filter(|it| it.stops_ids);
-        if let Some(Shortfall { fact, .. }) = stop(nodes, reserve)
-            && stop(fleet.nodes, fleet.reserve()).is_none()
-        {
+        let is_stopped_already = stop(fleet.nodes, fleet.reserve()).is_some();
+        if !is_stopped_already && let Some(Shortfall { fact, .. }) = stop(nodes, reserve) {
             let why = format!(
                 "would stop ids, so nothing has changed: {fact}; first widen the voted range, with \
                  `idgen fleet propose --nodes all {}` and the flags of its scheme",
@@ -69,17 +68,20 @@ impl Share {
     fn shortfall(&self, nodes: Option<Nodes>, reserve: Option<Reserve>) -> Option<Shortfall> {
         let Configuration { namespace, nodes: voted, .. } = &self.configuration;
         let all = nodes.unwrap_or(Nodes::All).of(&self.layout).ok()?;
-        let lacks = |part: RangeInclusive<u64>, name: &str, stops_ids| {
-            let voted = voted.as_ref().filter(|_| self.configuration.share(&part).is_empty())?;
-            let fact = format!(
+        let voted = voted.as_ref()?;
+        // Returns the fact if the voted range has no node id of `part`.
+        let lacks = |part: RangeInclusive<u64>, name: &str| {
+            self.configuration.share(&part).is_empty().then(|| format!(
                 "a vote has given {namespace} the node ids {voted:?}, and so none of {name}, {part:?}"
-            );
-            Some(Shortfall { stops_ids, fact })
+            ))
         };
+        let stops_now = |fact| Shortfall { stops_ids: true, fact };
+        let stops_in_outage = |fact| Shortfall { stops_ids: false, fact };
         match reserve.and_then(|reserve| reserve.split(&all)) {
-            None => lacks(all, "the store's range", true),
-            Some((usual, reserved)) => lacks(usual, "those outside the reserve", true)
-                .or_else(|| lacks(reserved, "the reserve", false)),
+            None => lacks(all, "the store's range").map(stops_now),
+            Some((usual, reserved)) => lacks(usual, "those outside the reserve")
+                .map(stops_now)
+                .or_else(|| lacks(reserved, "the reserve").map(stops_in_outage)),
         }
     }
 }
@@ -89,7 +91,9 @@ fn shares(store: &dyn Records) -> Result<Vec<Share>, StoreError> {
     let mut shares = Vec::<Share>::new();
     let pending = |name| stored(store, name).map(|it| it.filter(|it| it.stage != Stage::Aborted));
     for name in store.likely_namespaces()?.into_iter().filter(|&it| !Reserve::is_namespace(it)) {
-        // A configuration may have no records yet, and after a loss its predecessor may have none.
+        // Follow the chain of changes from each namespace that has records. Begin with the change
+        // that created the namespace, if one did. No single start is enough: a new configuration
+        // may have no records yet, and after a loss its predecessor may have none.
         let mut change = match configuration(store, name)? {
             Some(own) => pending(own.replaces)?.filter(|it| it.configuration.namespace == name),
             None => pending(name)?,
@@ -101,11 +105,11 @@ fn shares(store: &dyn Records) -> Result<Vec<Share>, StoreError> {
         while let Some(Change { configuration, .. }) = change {
             layout = configuration.ids.map_or(layout, |ids| ids.layout);
             change = pending(configuration.namespace)?;
-            let is_over = |it: &Change| it.is_binding() && store.wall() >= it.configuration.at;
-            if configuration.nodes.is_some()
-                && !change.as_ref().is_some_and(is_over)
-                && shares.iter().all(|it| it.configuration != configuration)
-            {
+            let has_taken_effect =
+                |it: &Change| it.is_binding() && store.wall() >= it.configuration.at;
+            let is_replaced = change.as_ref().is_some_and(has_taken_effect);
+            let is_listed = shares.iter().any(|it| it.configuration == configuration);
+            if configuration.nodes.is_some() && !is_replaced && !is_listed {
                 shares.push(Share { configuration, layout });
             }
         }

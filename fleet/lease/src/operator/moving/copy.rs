@@ -2,6 +2,10 @@
 //!
 //! A record's *mark* is the end of its last window, and its *stamp* identifies its holder, or is 0.
 //! [The parent module](super) lists the steps of a move.
+//!
+//! To *fence* a namespace is to fail the next renewal of each holder. A new *incarnation* of a
+//! namespace does that, and can make new windows wait as after a loss. A *short counter* is a
+//! scheme without time whose ticks have too few bits for such a wait.
 
 use idgen_core::{Name, UnixTime};
 
@@ -58,14 +62,16 @@ impl CopiedNamespace {
         notes::copy(from, to, namespace)?;
         // A folder forgets its holders in the fence. If the move were interrupted there, new
         // processes could take their node ids. So the target learns of them first.
-        let held =
-            before.nodes.iter().filter(|it| before.margins.is_none() && it.record.stamp != 0);
-        if held.clone().next().is_some() {
+        let is_folder = before.margins.is_none();
+        let folder_holders: Vec<_> =
+            before.nodes.iter().filter(|it| is_folder && it.record.stamp != 0).collect();
+        if !folder_holders.is_empty() {
             Self::write(to, namespace, before.clone())?;
         }
         from.fence(namespace, sealed)?;
         let mut source = from.contents(namespace)?.unwrap_or_else(|| before.clone());
-        for held in held {
+        // These marks are final. Put back the holders that the folder has just forgotten.
+        for held in folder_holders {
             if let Some(node) = source.nodes.iter_mut().find(|it| it.block() == held.block()) {
                 node.record.stamp = held.record.stamp;
                 node.holder = held.holder.clone();
@@ -77,12 +83,13 @@ impl CopiedNamespace {
     /// Fences the target's namespace, and raises its marks to those of `source`.
     fn write(to: &Client, namespace: Name, source: Contents) -> Result<Self, StoreError> {
         // If the source's clock is far ahead, the holders' windows still followed their own clocks.
+        // A wait from the source's time would stop ids for no reason.
         let now = source.now.min(after(to.server().clock().wall(), CLOCKS_AGREE_WITHIN));
         let granted_until = source.last_loss.map_or(now, |loss| loss.max(now));
-        let mut arrival = Self { namespace, source, granted_until };
-        arrival.rewrite(to, FENCED)?;
-        arrival.raise_marks(to)?;
-        Ok(arrival)
+        let mut copied = Self { namespace, source, granted_until };
+        copied.rewrite(to, FENCED)?;
+        copied.raise_marks(to)?;
+        Ok(copied)
     }
 
     /// Gives the namespace the incarnation with which the target opens.
@@ -108,10 +115,11 @@ impl CopiedNamespace {
             known.map_or(Ok(()), |known| to.check_realm(name, realm, known))?;
             let margins = known.map(|known| known.margins).or(self.source.margins);
             let margins = margins.unwrap_or(to.terms.margins);
-            let is_intact = known.is_none()
+            let target_had_no_loss = known.is_none()
                 || read.reading.current().is_some_and(|it| it.incarnation.first_seen.is_none());
             let is_written = match &read.reading.server {
-                Some(server) if is_intact && self.is_intact_short_counter() => {
+                // A recorded loss would stop a short counter for good. Its copied marks suffice.
+                Some(server) if target_had_no_loss && self.is_intact_short_counter() => {
                     let token = to.server().random()?;
                     let server = server.clone();
                     let incarnation = Incarnation { token, server, first_seen: None };
@@ -120,12 +128,13 @@ impl CopiedNamespace {
                     to.server().rewrite(name, Rewrite { replaces, record, is_loss: false })?
                 }
                 _ => {
+                    // The source may have granted windows that the copy lacks, so wait for them.
                     let record = (format, known.map_or(&**realm, |known| &known.realm), margins);
                     to.namespaces.record_loss(name, &read, record, self.wait_from(&margins))?
                 }
             };
             let read = to.namespaces.read(name, Some(Block::FIRST))?;
-            if let Some(record) = read.reading.namespace.filter(|_| is_written) {
+            if is_written && let Some(record) = read.reading.namespace {
                 return Ok(record);
             }
         }
@@ -143,10 +152,13 @@ impl CopiedNamespace {
         self.source.last_loss.is_none() && is_short_counter(&self.source.realm, self.source.now)
     }
 
+    /// Copies the record of each block to the target. No mark there goes down.
     fn raise_marks(&mut self, to: &Client) -> Result<(), StoreError> {
         let mut nodes = self.source.nodes.clone();
         // Held blocks come last, because a write removes the holders of overlapping blocks.
         nodes.sort_by_key(|node| (node.record.stamp != 0, node.record.written));
+        // Such a server has blocks of only one size in a namespace: that of its present records, or
+        // else that of the source's latest.
         if to.server().has_one_block_size() {
             let present = to.namespaces.read(self.namespace, None)?.reading.nodes;
             let bits = present.first().or(nodes.last()).map_or(0, |node| node.bits);
@@ -181,15 +193,19 @@ impl CopiedNamespace {
             let overlapping: Vec<_> =
                 reading.nodes.iter().map(|it| (it.block(), it.record)).collect();
             let own = overlapping.iter().find(|(other, _)| *other == block);
-            if own.is_some_and(|(_, own)| {
+            let is_copied = own.is_some_and(|(_, own)| {
                 own.mark >= node.record.mark && (own.stamp != 0 || !is_held)
-            }) {
+            });
+            if is_copied {
                 return Ok(());
             }
             let records = || overlapping.iter().map(|(_, record)| record).chain([&node.record]);
             let is_live = |it: &&Node| !it.record.is_free(reading.now, to.terms.time_to_live);
             let present = reading.nodes.iter().filter(is_live).find(|it| it.block() == block);
-            let kept = present.filter(|_| !is_held && self.source.margins.is_none());
+            // An earlier attempt may have copied a holder that the folder's fence has removed
+            // since. That process still runs, so its node id must not look free.
+            let is_folder = self.source.margins.is_none();
+            let kept = if is_folder && !is_held { present } else { None };
             let holder = kept.unwrap_or(node).holder.clone();
             let acquisition = Acquisition {
                 incarnation: known.incarnation.token,

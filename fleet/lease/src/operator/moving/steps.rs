@@ -2,6 +2,9 @@
 //!
 //! [The parent module](super) lists them. Each store records its state in the move, a [`Door`]. Two
 //! random numbers keep moves apart: `seal` identifies the move, and `arrival` its target.
+//!
+//! The source is *sealed* when it grants nothing more, and the target is *arriving* until it opens.
+//! Once the copy is complete, the source *names* its target by recording that target's `arrival`.
 
 use super::copy::{Copied, CopiedNamespace, begin_other};
 use super::votes::check_votes;
@@ -48,7 +51,8 @@ pub fn run<E: From<StoreError>>(
     to: &Client,
     copy_more: impl FnOnce() -> Result<(), E>,
 ) -> Result<Moved, E> {
-    let (source, target) = (from.fleet()?, to.fleet()?);
+    let source = from.fleet()?;
+    let target = to.fleet()?;
     check_id(from, &source)?;
     if let id @ Some(_) = target.id.or(source.id) {
         check_id(to, &Fleet { id, ..Fleet::default() })?;
@@ -92,14 +96,17 @@ fn seal_to_use(
     target: &Fleet,
 ) -> Result<Option<u64>, StoreError> {
     let seal = match (&source.door, &target.door) {
+        // The source is itself the target of an unfinished move, which is an error.
         (Door::Arriving { .. }, _) => return source.check_not_moving(&from.place()).map(|()| None),
         (Door::Sealed { seal, arrival: Some(named), to: first }, door) => {
-            if matches!(door, Door::Arriving { arrival, .. } if arrival == named)
-                || named_attempt(source, to, door).is_some()
-            {
+            // The source has named a target. Only that one may open, or two stores would grant the
+            // same node ids.
+            let is_named = matches!(door, Door::Arriving { arrival, .. } if arrival == named);
+            if is_named || named_attempt(source, to, door).is_some() {
                 return Ok(Some(*seal));
             }
-            if to.note(&key_of_move(*seal))? == Some(named.to_string()) {
+            let has_opened = to.note(&key_of_move(*seal))? == Some(named.to_string());
+            if has_opened {
                 return Ok(None);
             }
             let why = format!(
@@ -108,8 +115,10 @@ fn seal_to_use(
             );
             return Err(Remedy::Redeploy.error(&from.place(), why));
         }
+        // An earlier attempt was interrupted before it named a target, so any target may go on.
         (Door::Sealed { seal, .. }, _) => *seal,
-        // The source has forgotten the seal of this very move.
+        // The source has lost the seal of this very move, as in a failover. The target still has
+        // it.
         (Door::Open, Door::Arriving { seal, source, .. })
             if from.labels().iter().any(|label| *source == key_of_source(label)) =>
         {
@@ -120,8 +129,11 @@ fn seal_to_use(
     check_target(from, to, target, seal).map(|()| Some(seal))
 }
 
-/// A failover can take the target back to an earlier attempt of this move. If the source has named
-/// the target's address, returns the target's state for the attempt that it has named.
+/// Returns the state that the target must have for the attempt that the source has named.
+///
+/// A failover can take the target back to an earlier attempt of this move, with another `arrival`.
+/// The move could then never finish. So the target's address counts too. The result is `None` if
+/// the source has named another address, or none.
 fn named_attempt(source: &Fleet, to: &Client, door: &Door) -> Option<Door> {
     match (&source.door, door) {
         (
@@ -152,6 +164,7 @@ fn check_target(
 ) -> Result<(), StoreError> {
     match &target.door {
         Door::Arriving { seal, .. } if *seal == ours => Ok(()),
+        // The fleet once moved from the target to the source, and now comes back.
         Door::Sealed { seal, arrival: Some(arrival), .. }
             if from.note(&key_of_move(*seal))? == Some(arrival.to_string()) =>
         {
@@ -169,7 +182,8 @@ fn merged(
     target: &Fleet,
 ) -> Result<Fleet, StoreError> {
     // If the source has lost its terms, its address still has them.
-    let (ours, theirs) = (from.named_terms(), to.named_terms());
+    let ours = from.named_terms();
+    let theirs = to.named_terms();
     let source = Fleet { id: source.id.or(ours.id), ..source.or_named(ours.nodes, ours.reserve) };
     let mut new = target.or_named(theirs.nodes, theirs.reserve);
     if matches!(target.door, Door::Sealed { .. }) {
@@ -177,13 +191,17 @@ fn merged(
         new.nodes = source.nodes.or(new.nodes);
         new.reserve = source.reserve;
     }
-    // A reserve records the range `all` by itself. That is no wish to take other regions' node ids.
-    let is_implied = new.reserve.is_some() && (new.nodes, theirs.nodes) == (Some(Nodes::All), None);
-    if new.nodes.is_none() || is_implied && source.nodes.is_some_and(|it| it != Nodes::All) {
+    // A target with a reserve records the range `all` even if its address names none. If it kept
+    // that, it would grant the node ids that the source has left to other stores.
+    let is_all_implied =
+        new.reserve.is_some() && new.nodes == Some(Nodes::All) && theirs.nodes.is_none();
+    let is_source_narrower = source.nodes.is_some_and(|it| it != Nodes::All);
+    if new.nodes.is_none() || (is_all_implied && is_source_narrower) {
         new.nodes = source.nodes;
-        // The reserve's border moves with the range.
+        // The reserve is a percentage of the range. With the source's range, node ids would change
+        // sides between the reserve and usual use while their windows are still valid.
         let reserved =
-            to.namespaces()?.into_iter().filter(|&it| is_implied && Reserve::is_namespace(it));
+            to.namespaces()?.into_iter().filter(|&it| is_all_implied && Reserve::is_namespace(it));
         for name in reserved {
             if to.contents(name)?.is_some_and(|it| !it.nodes.is_empty()) {
                 let why = "has used its reserve, so it cannot take the source's range; use a new \
@@ -192,7 +210,8 @@ fn merged(
             }
         }
     }
-    // Windows of the source's reserve last far longer than the target's wait.
+    // Windows of the source's reserve last far longer than the target's wait. So the target must
+    // set exactly the same node ids aside.
     let kept = FleetTerms {
         reserve: new.reserve().or(theirs.reserve).or(source.reserve()),
         ..(&new).into()
@@ -206,6 +225,7 @@ fn merged(
         );
         return Err(error_with_remedy(from, &why, Remedy::Reserve(None)));
     }
+    // Processes that remember the target's earlier range must take this record for the newer one.
     let set_at = new.set_at + u64::from(target.nodes.is_some());
     Ok(Fleet {
         id: target.id.or(source.id),
@@ -217,6 +237,7 @@ fn merged(
 
 /// Finds what would fail later, while the source still grants.
 fn check_copyable(from: &dyn Records, to: &Client) -> Result<(), StoreError> {
+    // Two addresses can lead to one store, which the move would seal for good.
     let probe = to.server().random()?.to_string();
     put_note(to, PROBE, &probe)?;
     if from.note(PROBE)? == Some(probe) {
@@ -231,6 +252,7 @@ fn check_copyable(from: &dyn Records, to: &Client) -> Result<(), StoreError> {
 /// Step 1: makes the source stop granting.
 fn seal_source(from: &dyn Records, to: &Client, ours: u64) -> Result<Fleet, StoreError> {
     update_fleet(from, |fleet| match fleet.door {
+        // An earlier attempt has named its target. That must never be undone.
         Door::Sealed { seal, arrival: Some(_), .. } if seal == ours => Ok(fleet.clone()),
         Door::Sealed { seal, .. } if seal != ours => Err(changed_during_move(from)),
         Door::Arriving { .. } => Err(changed_during_move(from)),
@@ -258,7 +280,8 @@ fn close_target(
             let door = named_attempt(sealed, to, &fleet.door).unwrap_or_else(|| fleet.door.clone());
             return Ok(Fleet { door, ..fleet.clone() });
         }
-        // Another run of this move may have completed it since this run began.
+        // Another run of this move may have completed it since this run began. The target is then
+        // in use, and must not be closed again.
         if matches!(from.fleet()?.door, Door::Sealed { arrival: Some(_), .. }) {
             return Err(changed_during_move(from));
         }
@@ -295,13 +318,14 @@ fn begin_target(
     (seal, ours): (u64, u64),
     copies: &[CopiedNamespace],
 ) -> Result<Vec<Copied>, StoreError> {
-    let namespaces = copies.iter().map(|arrival| arrival.begin(to, fleet));
+    let namespaces = copies.iter().map(|copy| copy.begin(to, fleet));
     let namespaces: Vec<_> = namespaces.collect::<Result<_, _>>()?;
     for other in to.namespaces()? {
         if namespaces.iter().all(|copied| copied.namespace != other) {
             begin_other(to, fleet, other)?;
         }
     }
+    // These notes show later that the move is complete, and where the fleet came from.
     for key in [key_of_move(seal), key_of_source(&from.label())] {
         put_note(to, &key, &ours.to_string())?;
     }

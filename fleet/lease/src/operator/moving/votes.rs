@@ -22,9 +22,10 @@ pub(super) fn check_votes(
     terms: &Fleet,
 ) -> Result<(), StoreError> {
     let id = from.fleet()?.id;
-    // The target then has an earlier state of the source.
-    let is_one_fleet =
-        id.is_some() && id == to.fleet()?.id || from.note(&key_of_source(&to.label()))?.is_some();
+    let has_same_id = id.is_some() && id == to.fleet()?.id;
+    // If the target is a copy of the source, or the fleet once came from there, its votes are only
+    // an earlier state of the source's.
+    let is_one_fleet = has_same_id || from.note(&key_of_source(&to.label()))?.is_some();
     for namespace in from.namespaces()? {
         for name in lineage(from, namespace)? {
             if let Some(why) = conflict(from, to, name, is_one_fleet)? {
@@ -49,7 +50,9 @@ fn conflict(
     name: Name,
     is_one_fleet: bool,
 ) -> Result<Option<String>, StoreError> {
-    let (ours, theirs) = (stored(from, name)?, stored(to, name)?);
+    let ours = stored(from, name)?;
+    let theirs = stored(to, name)?;
+    // Both stores have the same change, perhaps in different stages.
     if let (Some(ours), Some(theirs)) = (&ours, &theirs)
         && (ours.configuration.namespace == theirs.configuration.namespace
             || is_recalled_from(to, ours, theirs)?
@@ -57,25 +60,33 @@ fn conflict(
     {
         return Ok(None);
     }
-    let (kept, undone, other) =
+    let (kept, undone, store_of_undone) =
         match ours.as_ref().map(Change::rank) < theirs.as_ref().map(Change::rank) {
             true => (theirs, ours, from),
             false => (ours, theirs, to),
         };
-    if undone.is_some_and(|it| it.stage == Stage::Final || it.is_binding() && !is_one_fleet) {
+    // Processes use the windows of a final change. A committed one matters only if it belongs to
+    // another fleet; within one fleet, the kept state has replaced it.
+    let is_followed = |it: Change| it.stage == Stage::Final || (it.is_binding() && !is_one_fleet);
+    if undone.is_some_and(is_followed) {
         return Ok(Some("a move would undo one of them".into()));
     }
-    // With an unchanged layout, the new windows begin after all old ones, also those of a reserve.
+    // If the kept change leaves the layout as it is, its windows begin after all old ones. The
+    // other store's reserve may have granted old windows for hours ahead, and ids would stop until
+    // then.
     let Some(kept) = kept.filter(|it| it.is_binding() && it.configuration.ids.is_none()) else {
         return Ok(None);
     };
-    let until =
-        end_of_reserve(other, name)?.filter(|&end| end > kept.configuration.at.max(to.wall()));
+    let until = end_of_reserve(store_of_undone, name)?
+        .filter(|&end| end > kept.configuration.at.max(to.wall()));
     Ok(until.map(|end| format!("ids would wait for the windows of a reserve, until {end}")))
 }
 
-/// Whether `change` was rebuilt from a file, and may stand for `other` and the changes that follow
-/// that one in its store.
+/// Whether `change` may be the same vote as `other`, or as a change that follows `other` in
+/// `store`.
+///
+/// A process rebuilds a lost change from its configuration file, with the serial number `RECALLED`.
+/// The file lacks the steps between the first namespace and the last, so the names need not match.
 fn is_recalled_from(
     store: &dyn Records,
     change: &Change,

@@ -21,9 +21,13 @@ impl StoreError {
     pub(crate) fn kept(self: &Arc<Self>) -> Option<&'static (dyn Error + Send + Sync)> {
         static ERRORS: List<(String, Arc<StoreError>)> = List::new();
         let text = self.to_string();
-        let known = ERRORS.iter().find(|(known, _)| *known == text);
-        let new = || ERRORS.get(ERRORS.push((text, Arc::clone(self))));
-        let (_, error) = known.or_else(|| (ERRORS.iter().count() < MAX_TEXTS).then(new))?;
+        if let Some((_, error)) = ERRORS.iter().find(|(known, _)| *known == text) {
+            return Some(&**error);
+        }
+        if ERRORS.iter().count() >= MAX_TEXTS {
+            return None;
+        }
+        let (_, error) = ERRORS.get(ERRORS.push((text, Arc::clone(self))));
         Some(&**error)
     }
 

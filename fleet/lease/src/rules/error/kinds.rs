@@ -9,9 +9,11 @@ use super::{LeaseError, StoreError};
 use crate::process::lock;
 use crate::{ErrorKind, PerProcess, Remedy};
 
-/// The remedy of each recent [`StoreError::Fleet`], by a hash of the error. When the first map is
-/// full, it replaces the second. Programs match on that variant's two fields, so it cannot get a
-/// third.
+/// The remedy of each recent [`StoreError::Fleet`], by a hash of the error. Programs match on that
+/// variant's two fields, so the remedy cannot be a third.
+///
+/// New entries go into the first map. When that is full, it replaces the second, which bounds the
+/// memory.
 static REMEDIES: PerProcess<Mutex<[BTreeMap<u64, Remedy>; 2]>> = PerProcess::new();
 
 /// An error keeps its remedy while the process makes at least this many different ones.

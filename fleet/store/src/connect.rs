@@ -199,7 +199,9 @@ mod databases {
                     }
                     prefix => prefix.unwrap_or_else(|| address.prefix().into()),
                 };
-                Ok(SqlClient::on(connections, Location::fixed(&prefix, true)))
+                // The program has configured its pool, so the session's schema is its own choice.
+                let is_chosen = true;
+                Ok(SqlClient::on(connections, Location::fixed(&prefix, is_chosen)))
             })
         }
 

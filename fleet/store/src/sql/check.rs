@@ -23,7 +23,9 @@ pub(crate) struct Database<'a, DB: Engine> {
 }
 
 impl<DB: Engine> Database<'_, DB> {
-    /// `verdict` is `None` if the tables are missing or cannot be read.
+    /// `verdict` is `None` if the tables are missing or cannot be read. `blind_spot` is the fact
+    /// and the remedy for losses that this server cannot show. `others` are idgen's tables in other
+    /// schemas.
     pub(crate) async fn findings(
         &mut self,
         verdict: Option<Verdict>,
@@ -68,8 +70,8 @@ impl<DB: Engine> Database<'_, DB> {
             Some((fact, remedy)) => Finding::warning("losses", fact, remedy),
             None => Finding::ok("losses", format!("idgen notices {noticed}; not {unnoticed}")),
         });
-        if let Some(Verdict::Lost(mishap)) = verdict {
-            let fact = format!("{}; the next write records a possible loss", mishap.event());
+        if let Some(Verdict::Lost(event)) = verdict {
+            let fact = format!("{}; the next write records a possible loss", event.description());
             let remedy = "ids resume 12 s later; for stopped sequences, run";
             findings.push(Finding::warning("losses", fact, remedy).running("store recover"));
         }
@@ -140,6 +142,7 @@ impl<DB: Engine> Database<'_, DB> {
         findings.extend(self.mysql_group().await);
         findings.extend(self.mysql_tables().await);
         let replicas = self.mysql_replicas(has_log, durability).await;
+        // In a Galera cluster, a report that there are no ordinary replicas would mislead.
         match self.galera().await {
             Some(galera) if replicas.remedy.is_none() => findings.push(galera),
             galera => findings.extend(galera.into_iter().chain([replicas])),
@@ -237,8 +240,9 @@ impl<DB: Engine> Database<'_, DB> {
         let setting = |part: &str| {
             settings.iter().find(|row| row.text(0).is_some_and(|it| it.contains(part)))?.text(1)
         };
-        let timeout = setting("_timeout").and_then(|it| it.parse::<u64>().ok()).unwrap_or(0);
-        let timeout = if setting("_wait_no_") == Some("OFF") { 0 } else { timeout };
+        let waits_without_replica = setting("_wait_no_") != Some("OFF");
+        let configured = setting("_timeout").and_then(|it| it.parse::<u64>().ok()).unwrap_or(0);
+        let timeout = if waits_without_replica { configured } else { 0 };
         let waits = status("status") == Some("ON") && timeout >= ENDLESS_MILLIS;
         match count {
             _ if waits && status("clients") == Some("0") => Finding::fault(

@@ -1,4 +1,7 @@
 //! The connection of a process to its database.
+//!
+//! A *backend* is the server's process or thread for a connection. It can outlive a connection that
+//! we have given up, so a new connection first *sweeps*: see `leftovers`.
 
 use core::ops::{Deref, DerefMut};
 use core::time::Duration;
@@ -19,7 +22,8 @@ use super::{Engine, Row};
 use crate::client::{Fault, Refusal};
 use crate::request::{self, Obstacle};
 
-/// How often a request looks whether an old backend is still busy, and the pause between two looks.
+/// How often a request checks whether an old backend is still busy, and the pause between two
+/// checks.
 const SWEEPS: u32 = 20;
 const PAUSE: Duration = Duration::from_millis(25);
 
@@ -42,10 +46,12 @@ pub(crate) struct Own<DB: Engine> {
     leftovers: Leftovers,
 }
 
+/// Where our own connection is while no request uses it.
 pub(super) struct Slot<DB: Engine> {
     idle: Option<Open<DB>>,
-    /// Waits for a connection that the process may not give up yet.
+    /// Waits for a failed connection to answer. A new one would be one backend too many until then.
     closing: Option<JoinHandle<()>>,
+    /// An attempt to connect, which outlives the request that began it.
     opening: Option<JoinHandle<sqlx::Result<Open<DB>>>>,
 }
 
@@ -83,7 +89,8 @@ impl<DB: Engine> Connections<DB> {
             Self::ProgramPool(pool, permits) => {
                 let permit = request::queue(Arc::clone(permits).acquire_owned()).await;
                 let permit = permit.map_err(|_| sqlx::Error::PoolClosed)?;
-                Ok(Lent::of(Loan::ProgramPool(patiently(|| pool.acquire()).await?, permit), false))
+                let loan = Some(Loan::ProgramPool(patiently(|| pool.acquire()).await?, permit));
+                Ok(Lent { loan, is_new: false, is_in_transaction: false })
             }
         }
     }
@@ -102,13 +109,21 @@ impl<DB: Engine> Own<DB> {
         };
         request::set_tag(open.tag);
         let is_new = !core::mem::replace(&mut open.has_swept, true);
-        let mut lent = Lent::of(Loan::Own(open, slot, &self.leftovers), is_new);
+        let loan = Some(Loan::Own(open, slot, &self.leftovers));
+        let mut lent = Lent { loan, is_new, is_in_transaction: false };
+        if !is_new {
+            return Ok(lent);
+        }
+        // The statement of a failed request may still wait on the server. Each further request
+        // would wait behind it and leave another backend, until the server has no connection left.
         for _ in 0..SWEEPS {
-            if !(is_new && self.leftovers.sweep::<DB>(&mut lent).await?) {
+            let is_old_backend_busy = self.leftovers.sweep::<DB>(&mut lent).await?;
+            if !is_old_backend_busy {
                 return Ok(lent);
             }
             sleep(PAUSE).await;
         }
+        // Keep the connection, and let the next request sweep again.
         if let Some(Loan::Own(open, ..)) = &mut lent.loan {
             open.has_swept = false;
         }
@@ -138,6 +153,7 @@ impl<DB: Engine> Slot<DB> {
                     return Ok(open);
                 }
                 Err(sqlx::Error::Io(error)) if error.kind() == ErrorKind::TimedOut => {}
+                // The attempt failed before this request began, and the server may be back by now.
                 Err(_) if is_outdated => {}
                 Err(error) => return Err(error),
             }
@@ -145,6 +161,7 @@ impl<DB: Engine> Slot<DB> {
     }
 }
 
+/// Whether the server may close this idle connection before a request has ended.
 fn is_stale<DB: Engine>(open: &Open<DB>) -> bool {
     DB::IDLE_LIMIT.is_some_and(|limit| SystemClock.monotonic() + IDLE_MARGIN > open.used + limit)
 }
@@ -164,10 +181,6 @@ enum Loan<'a, DB: Engine> {
 }
 
 impl<'a, DB: Engine> Lent<'a, DB> {
-    const fn of(loan: Loan<'a, DB>, is_new: bool) -> Self {
-        Self { loan: Some(loan), is_new, is_in_transaction: false }
-    }
-
     /// Prepares the connection for one transaction that writes.
     pub(super) async fn before_write(&mut self) -> sqlx::Result<()> {
         match &mut self.loan {
@@ -176,7 +189,7 @@ impl<'a, DB: Engine> Lent<'a, DB> {
         }
     }
 
-    /// Passes on the result of a write. If the server is read-only, leaves it.
+    /// Passes on the result of a write. If the server is read-only, makes the request disconnect.
     pub(super) fn after_write<T>(
         &mut self,
         result: Result<T, impl Into<Fault>>,
@@ -262,6 +275,7 @@ impl<DB: Engine> Drop for Lent<'_, DB> {
     fn drop(&mut self) {
         match self.loan.take() {
             Some(Loan::Own(Open { mut connection, tag, .. }, mut slot, leftovers)) => {
+                // If too many old backends may live already, keep this connection until it answers.
                 let backoff = leftovers.backoff::<DB>();
                 leftovers.add(tag);
                 if !backoff.is_zero() {
@@ -270,6 +284,8 @@ impl<DB: Engine> Drop for Lent<'_, DB> {
                 }
             }
             Some(Loan::ProgramPool(mut connection, permit)) => {
+                // The program's next query must not find our transaction or our running statement.
+                // So the connection returns to the pool only after it has answered.
                 let sql = if self.is_in_transaction { DB::ROLLBACK } else { "SELECT ''" };
                 tokio::spawn(async move {
                     let answer = timeout(UNSEEN_FOR, DB::rows(&mut connection, sql, &[])).await;

@@ -10,7 +10,8 @@ use super::evidence::EvidenceSource;
 use crate::check::hosts::Hosts;
 use crate::client::{Answer, Pending};
 
-/// An old backend that the server still shows.
+/// The server's process or thread for a connection that we have given up, as the server still shows
+/// it.
 pub(crate) struct Backend {
     pub(super) tag: u64,
     pub(super) is_busy: bool,
@@ -77,7 +78,8 @@ pub(crate) trait Engine: Database + EvidenceSource {
     /// The SQL that makes the table for the token that identifies the server.
     fn server_table(prefix: &str) -> String;
 
-    /// Makes the missing tables. For `is_chosen`, see `Location::is_chosen`.
+    /// Makes the missing tables. `is_chosen` says that the user has chosen their schema, which may
+    /// then get tables although another schema has a set.
     fn make_tables<'a>(
         connection: &'a mut Self::Connection,
         prefix: &'a str,
@@ -334,7 +336,8 @@ macro_rules! results {
             if matches!(steps, Ok(_) | Err(sqlx::Error::Database(_))) {
                 crate::request::note_answer();
             }
-            let (mut results, mut rows) = (Vec::new(), Vec::new());
+            let mut results = Vec::new();
+            let mut rows = Vec::new();
             for step in steps? {
                 let sqlx::Either::Right(row) = step else {
                     results.push(core::mem::take(&mut rows));

@@ -1,4 +1,7 @@
 //! Reads the facts of the evidence from a server, as far as the server allows.
+//!
+//! A *fact* is a value that a restore or a failover changes, and a *probe* is the SQL that reads
+//! it. The module `evidence` explains both.
 
 use super::evidence::{Evidence, NOTE, Probe, Purpose, TOKEN};
 use super::{Engine, Row, is_missing_table};
@@ -6,10 +9,13 @@ use super::{Engine, Row, is_missing_table};
 /// The facts and the stored evidence, as one statement saw them.
 #[derive(Default)]
 pub(super) struct Facts {
+    /// The server's description of itself, in lower case.
     pub(super) product: String,
     /// The probes that the server allows.
     pub(super) probes: Vec<Probe>,
+    /// The facts as they are now.
     pub(super) live: Evidence,
+    /// The text of the evidence that a client has recorded earlier, if there is any.
     pub(super) note: Option<String>,
     /// An SQL condition that holds until a fact changes.
     pub(super) is_unchanged: String,
@@ -18,6 +24,8 @@ pub(super) struct Facts {
 }
 
 impl Facts {
+    /// Reads all facts in one statement. If the server refuses that, finds the probes that it
+    /// allows.
     pub(super) async fn take<DB: Engine>(
         connection: &mut DB::Connection,
         prefix: &str,
@@ -38,9 +46,11 @@ impl Facts {
         // Managed services lack or forbid some functions. Go on with the others.
         facts.probes = vec![token];
         while let Some(probe) = probes.pop() {
-            let select = if probe.purpose == Purpose::Show { "" } else { "SELECT CONCAT(" };
-            let end = if select.is_empty() { "" } else { ")" };
-            match DB::rows(connection, &format!("{select}{}{end}", probe.sql), &[]).await {
+            let sql = match probe.purpose {
+                Purpose::Show => probe.sql.clone(),
+                _ => format!("SELECT CONCAT({})", probe.sql),
+            };
+            match DB::rows(connection, &sql, &[]).await {
                 Err(error) if is_unavailable(&error) => {}
                 result => result.map(|_| facts.probes.push(probe))?,
             }
@@ -83,13 +93,16 @@ impl Facts {
         }
         self.is_unchanged = conditions.join(" AND ");
         for (probe, rows) in shown.into_iter().zip(results) {
-            rows.first().and_then(|row| row.text(1)).inspect(|it| self.live.set(probe.fact, it));
+            if let Some(value) = rows.first().and_then(|row| row.text(1)) {
+                self.live.set(probe.fact, value);
+            }
         }
         Ok(())
     }
 }
 
-/// Whether the client must not open the token's table: see `EvidenceSource::harms_replica`.
+/// Whether the client must not open the token's table, because this is a replica on which that
+/// would log a write. See `EvidenceSource::harms_replica`.
 pub(super) async fn hides_token<DB: Engine>(
     connection: &mut DB::Connection,
     prefix: &str,
@@ -138,6 +151,7 @@ fn is_unavailable(error: &sqlx::Error) -> bool {
     let is_missing = is_missing_table(error);
     let Some(error) = error.as_database_error() else { return false };
     let code = error.code().unwrap_or_default();
+    // These SQLSTATEs mean: unknown or forbidden, unsupported, wrong state, internal, and general.
     let is_lasting = ["42", "0A", "55000", "XX000", "HY000"].iter().any(|it| code.starts_with(it));
     // MySQL reports a missing system table with the same code as one of ours.
     let is_system_table = error.message().contains("global_status");

@@ -2,6 +2,10 @@
 //!
 //! **Invariant:** a statement sees the server's identity only while the facts that the client last
 //! examined are unchanged. So a failover between a client's read and its write fails the write.
+//!
+//! The *token* is a random number in a table, and the server's *identity* is made from it. A new
+//! token tells all clients that writes may be lost. The *evidence* is a set of facts that a restore
+//! or a failover changes, recorded together with the token.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -24,6 +28,7 @@ pub(crate) enum Verdict {
     Lost(LossEvent),
     /// The token is valid, but its evidence is missing or has changed harmlessly.
     Unrecorded,
+    /// The token is valid, and its evidence is up to date.
     Intact,
 }
 
@@ -42,12 +47,17 @@ pub(crate) struct Examined {
     pub(crate) blind_spot: Option<(String, String)>,
     /// The token of a restored backup, if the server has no newer one yet.
     restored: Option<i64>,
-    /// Whether the event that has voided the token opens a suspicion.
+    /// Whether the token has survived an event that was either a failover or a recovery from a
+    /// backup.
     is_suspect: bool,
+    /// Whether the server is a replica on which the client must not read the token.
     hides_token: bool,
+    /// The facts as they are now.
     live: Evidence,
-    /// The stored evidence, and the evidence that should be stored.
-    notes: (Option<String>, Evidence),
+    /// The text of the stored evidence.
+    stored: Option<String>,
+    /// The evidence that should be stored.
+    wanted: Evidence,
     /// An SQL condition that holds until a fact changes.
     is_unchanged: String,
     /// The fact that the write of the evidence must add, as in `EvidenceSource::WRITER`.
@@ -100,17 +110,23 @@ impl Identity {
     fn judge<DB: Engine>(&self, facts: &Facts) -> Examined {
         let Facts { product, probes, live, note, is_unchanged, hides_token } = facts;
         let token = live.get(TOKEN);
-        // Evidence of another token is void. A client that knows no evidence has replaced the
-        // token, and so has signalled the loss already.
+        // Evidence of another token is void. An earlier release, which records no evidence, has
+        // replaced the token, and so has signalled the loss already.
         let recorded = note.as_deref().map(Evidence::parse).filter(|it| it.get(TOKEN) == token);
         let mut wanted = recorded.clone().unwrap_or_default();
         for probe in probes.iter().filter(|probe| probe.is_recorded()) {
-            live.get(probe.fact).inspect(|value| wanted.set(probe.fact, value));
+            if let Some(value) = live.get(probe.fact) {
+                wanted.set(probe.fact, value);
+            }
         }
         let seen = &mut self.memory().token_with_evidence;
+        // SQLite has neither a token nor evidence.
+        let needs_no_token = probes.is_empty() && !hides_token;
         let verdict = match &recorded {
-            _ if probes.is_empty() && !hides_token => Verdict::Intact,
+            _ if needs_no_token => Verdict::Intact,
             _ if token.is_none() => Verdict::NoToken,
+            // This process has seen evidence for this token, and clients never remove it. So the
+            // tables have gone back to an earlier state, while the token has survived.
             None if seen.as_deref() == token => {
                 Verdict::Lost(LossEvent::Restore("the tables were restored or emptied"))
             }
@@ -122,28 +138,31 @@ impl Identity {
                 DB::loss(recorded, live).map_or(harmless, Verdict::Lost)
             }
         };
-        let event = match verdict {
-            Verdict::Lost(mishap) => Some((mishap, live.number(TOKEN))),
+        // The event that may have lost writes, and the token from before it.
+        let loss = match verdict {
+            Verdict::Lost(event) => Some((event, live.number(TOKEN))),
             // A dump can lack the token, and still have the token's evidence.
             Verdict::NoToken => (note.as_deref().map(Evidence::parse))
                 .and_then(|old| Some((DB::loss(&old, live)?, old.number(TOKEN)))),
             _ => None,
         };
-        let restored = event.and_then(|(mishap, token)| mishap.restore(token));
+        let restored = loss.and_then(|(event, token)| event.restore(token));
         let server = match verdict.is_valid() {
             true => format!("CASE WHEN {is_unchanged} THEN {} END", DB::server(&self.prefix)),
             false => "NULL".into(),
         };
+        // If no facts were read, it is unknown which of them the server hides.
+        let hidden_facts = || if *hides_token { None } else { DB::blind_spot(&self.prefix, live) };
         Examined {
             verdict,
             statements: Statements::new::<DB>(&self.prefix, &server, restored),
             restored,
-            is_suspect: matches!(event, Some((LossEvent::Suspicion(_), _))),
-            blind_spot: other_storage(product, &self.prefix)
-                .or_else(|| DB::blind_spot(&self.prefix, live).filter(|_| !hides_token)),
+            is_suspect: matches!(loss, Some((LossEvent::Suspicion(_), _))),
+            blind_spot: other_storage(product, &self.prefix).or_else(hidden_facts),
             hides_token: *hides_token,
             live: live.clone(),
-            notes: (note.clone(), wanted),
+            stored: note.clone(),
+            wanted,
             is_unchanged: is_unchanged.clone(),
             writer: DB::WRITER.filter(|(fact, _)| probes.iter().any(|probe| probe.fact == *fact)),
         }
@@ -181,18 +200,24 @@ impl Identity {
                     );
                     (sql, vec![token])
                 }
+                // A new token tells every client of the loss, also those that know no evidence.
                 Verdict::Lost(_) => (update("token = ?"), vec![token, old]),
+                // An earlier dump has rounded the canary. Reset it, so that the next dump shows
+                // too.
                 Verdict::Unrecorded
                     if examined.live.number("canary").is_some_and(|it| it != CANARY) =>
                 {
                     (update(&format!("canary = {CANARY}")), vec![old])
                 }
                 Verdict::Unrecorded => {
+                    // The server's times have whole seconds. A restore within this second would
+                    // leave the same evidence, so let the second pass.
                     tokio::time::sleep(DB::ambiguous_for(&examined.live)).await;
                     examined.record::<DB>(prefix)
                 }
             };
             connection.before_write().await?;
+            // If another client got there first, the next examination shows its result.
             match DB::rows(connection, &numbered::<DB>(&sql), &values).await {
                 Err(sqlx::Error::Database(error)) if error.is_unique_violation() => {}
                 Err(error) if is_conflict(&error) => {}
@@ -225,8 +250,11 @@ impl Examined {
         self.live.get(SYNCHRONOUS) == Some("t")
     }
 
-    /// Notes a restore or a suspicion, unless a fact has changed. This must come before the new token,
-    /// after which no evidence shows the event. Returns `false` if another client got in the way.
+    /// Records a restore or a suspected one, unless a fact has changed. Returns `false` if another
+    /// client got in the way.
+    ///
+    /// This must come before the new token, after which no evidence shows the event. Sequences
+    /// would then take the restore for a restart, and with `durable=true` repeat their numbers.
     async fn note_event<DB: Engine>(
         &self,
         connection: &mut Lent<'_, DB>,
@@ -240,6 +268,7 @@ impl Examined {
             None => return Ok(true),
         };
         let condition = self.write_condition::<DB>();
+        // Insert the row, or else update it. The databases have no common statement for both.
         for sql in [
             insert(prefix, &name, &text, &condition),
             format!(
@@ -263,7 +292,8 @@ impl Examined {
 
     /// The statement that stores the evidence, unless the note or a fact has changed.
     fn record<DB: Engine>(&self, prefix: &str) -> (String, Vec<Value>) {
-        let (old, mut new) = self.notes.clone();
+        let old = self.stored.clone();
+        let mut new = self.wanted.clone();
         let text = match self.writer {
             Some((fact, sql)) => {
                 new.remove(fact);

@@ -1,7 +1,9 @@
 //! Remembers the connections that a process has given up, because their backends can live on.
 //!
-//! A backend that waits for a standby or a lock does not notice that its client has left. Nor does
-//! an idle one behind a broken network.
+//! A *backend* is the server's process or thread for a connection, and a *tag* is the number by
+//! which we find it. A backend that waits for a standby or a lock does not notice that its client
+//! has left. Nor does an idle one behind a broken network. Without a limit, retries would use up
+//! the server's connections.
 //!
 //! **Invariant:** a process sends no request while the server shows that an old backend is busy, and
 //! it gives up no connection while two old backends may live. So it occupies at most three.
@@ -53,6 +55,8 @@ impl Leftovers {
 
     /// How long the process must wait for its connection before it may give up that one too.
     pub(super) fn backoff<DB: Engine>(&self) -> Duration {
+        // With this many old backends and the present one, the process is at its limit. It must
+        // wait until the oldest of them has timed out on the server.
         let Some(older) = self.all().iter().rev().nth(MOST_BACKENDS - 2).copied() else {
             return Duration::ZERO;
         };

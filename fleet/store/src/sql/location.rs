@@ -1,11 +1,12 @@
 //! Finds the tables of an address that names a schema of PostgreSQL.
 //!
-//! Release `5182362f` sends the schema as an option of the login. If a pooler drops that option, or a
-//! `#` in the address cuts it off, the release uses the tables on the role's search path. Later
-//! releases write the schema before each table's name. All of them must share one set of tables.
+//! An earlier release sent the schema as an option of the login, which sets the search path. If a
+//! pooler dropped that option, or a `#` in the address cut it off, that release used the tables on
+//! the role's own search path. Later releases write the schema before each table's name. All of
+//! them must share one set of tables, because two sets would grant the same node ids.
 //!
 //! **Invariant:** if the named schema has tables, the client uses those. Otherwise it uses the
-//! tables that the login of `5182362f` finds, and begins a set only if that login finds none.
+//! tables that a login with the option finds, and creates a set only if that login finds none.
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
@@ -29,8 +30,8 @@ pub(super) struct Tables {
 /// The sets of tables that a client could use, and its decision between them.
 pub(crate) struct Location<DB: Engine> {
     tables: Tables,
-    /// If the address names a schema: the tables on the role's search path, and a host that logs
-    /// in as `5182362f` does.
+    /// If the address names a schema: the tables on the role's search path, and a host whose login
+    /// sends the schema as an option, as the earlier release did.
     fallback: Option<(Tables, Host<DB>)>,
     decision: Mutex<Option<Decision>>,
 }
@@ -56,10 +57,11 @@ impl<DB: Engine> Location<DB> {
         Self { tables: Tables::new::<DB>(prefix), fallback: None, decision }
     }
 
-    /// For a prefix that begins with the address's schema. `host` logs in as `5182362f` does.
+    /// For a prefix that begins with the address's schema. `host` sends that schema as an option of
+    /// its login.
     pub(crate) fn named(prefix: &str, host: Host<DB>) -> Self {
         let fallback = Some((Tables::new::<DB>(split_prefix(prefix).1), host));
-        Self { fallback, ..Self::fixed(prefix, false) }
+        Self { tables: Tables::new::<DB>(prefix), fallback, decision: Mutex::new(None) }
     }
 
     fn decision(&self) -> MutexGuard<'_, Option<Decision>> {
@@ -106,8 +108,9 @@ impl<DB: Engine> SqlClient<DB> {
     /// the first tables exist.
     pub(super) async fn locate(&self) -> sqlx::Result<&Tables> {
         let location = &self.location;
-        let is_open = location.decision().is_none();
-        if let Some((_, host)) = location.fallback.as_ref().filter(|_| is_open)
+        let is_undecided = location.decision().is_none();
+        if is_undecided
+            && let Some((_, host)) = &location.fallback
             && let Some(decision) = self.decide(host).await?
         {
             // Another thread may have decided meanwhile, and may use its tables already.
@@ -116,6 +119,7 @@ impl<DB: Engine> SqlClient<DB> {
         Ok(location.tables())
     }
 
+    /// Looks for the tables. Returns `None` if the question stays open, as when there are none yet.
     async fn decide(&self, host: &Host<DB>) -> sqlx::Result<Option<Decision>> {
         let prefix = &self.location.tables.prefix;
         let mut connection = self.lend().await?;
@@ -124,7 +128,9 @@ impl<DB: Engine> SqlClient<DB> {
             connection.give_back();
             return Ok((found == Whereabouts::Named).then_some(Decision::Chosen));
         }
-        // A pooler or a role may allow only one session, so the usual connection must end first.
+        // The named schema has no tables, but the search path has some. Log in with the option, to
+        // see whether the earlier release would have used those. A pooler or a role may allow only
+        // one session, so the usual connection must end first.
         let _turn = connection.close().await;
         let mut other = match patiently(|| host(None)).await {
             // A pooler refuses the option, so no release has used these tables with this address.

@@ -4,6 +4,9 @@
 //! holds one random token, and serves to detect lost writes. It is `UNLOGGED` on PostgreSQL, so a
 //! crash empties it. A missing token therefore warns that the other three tables may have lost
 //! writes. If the token survives a loss, as on MySQL, the evidence beside it shows that.
+//!
+//! The token gives the server its *identity*, on which every write is conditional. To *examine* the
+//! server is to compare the token with the recorded evidence: see `identity` and `evidence`.
 
 mod check;
 mod connection;
@@ -88,7 +91,8 @@ impl<DB: Engine> SqlClient<DB> {
 
     /// The last examination. A new connection may lead to a restarted server, and so has none.
     fn known_identity(&self) -> Option<Arc<Examined>> {
-        self.identity().known().filter(|_| !self.connections.is_closed())
+        let known = self.identity().known()?;
+        if self.connections.is_closed() { None } else { Some(known) }
     }
 
     async fn lend(&self) -> sqlx::Result<Lent<'_, DB>> {
@@ -113,7 +117,9 @@ impl<DB: Engine> SqlClient<DB> {
             results => Some(results?),
         };
         if results.is_some() {
-            // A caller whose write has failed would use what it finds here.
+            // An earlier write may have failed because the standby did not confirm it, and still
+            // show on the primary. Its caller would find it here and rely on it, although a
+            // failover can lose it. So wait for the standby first.
             let touch = &self.location.tables().statements.touch;
             self.unconfirmed.resolve(DB::rows(&mut connection, touch, &[])).await?;
         }
@@ -161,6 +167,8 @@ impl<DB: Engine> SqlClient<DB> {
                 let Some(results) = self.queries(&all).await? else { break };
                 let has_identity =
                     results.iter().take(1).flatten().any(|row| row.text(0).is_some());
+                // A statement sees no identity once a fact has changed since the examination. Then
+                // examine again. If the token was invalid anyway, NULL is the right answer.
                 if has_identity || !examined.verdict.is_valid() {
                     return Ok(Some(results));
                 }
@@ -170,6 +178,8 @@ impl<DB: Engine> SqlClient<DB> {
                 break;
             }
         }
+        // A table is missing, or the facts keep changing. Read without an identity, which callers
+        // treat as a possible loss.
         Ok(self.queries(&[&[(sql(&tables.statements), values)], more].concat()).await?)
     }
 
@@ -210,7 +220,8 @@ impl<DB: Engine> SqlClient<DB> {
     /// Makes the tables if the token or the table that `sql` reads is missing. Then gives the
     /// server a valid identity.
     async fn prepare_for(&self, sql: fn(&Statements) -> &str) -> Result<(), Fault> {
-        let (mut tries, key) = (0..TRIES, [Value::Text(String::new())]);
+        let mut tries = 0..TRIES;
+        let key = [Value::Text(String::new())];
         loop {
             let tables = self.locate().await?;
             if self.query(sql(&tables.statements), &key).await?.is_some()
@@ -224,7 +235,8 @@ impl<DB: Engine> SqlClient<DB> {
             match (connection.after_write(made), tries.next()) {
                 (Ok(()), Some(_)) => connection.give_back(),
                 (Ok(()), None) => return Err("the server does not keep the tables".into()),
-                // Another client may have made tables since `locate` looked for them.
+                // A refusal says that another schema has tables. Another client may have made them
+                // since `locate` looked, so the first refusal leads to a second look.
                 (Err(error), Some(0)) if error.is::<Refusal>() => connection.give_back(),
                 // If several clients make the tables at the same time, some of them may fail.
                 (Err(error), Some(_)) if !error.is::<Refusal>() => {
@@ -338,6 +350,7 @@ impl<DB: Engine> Client for SqlClient<DB> {
             let new =
                 [incarnation.token.into(), incarnation.server.into(), is_loss, seen.clone(), seen];
             let Some(token) = rewrite.replaces else {
+                // The namespace is new.
                 let Margins { longest_window, max_skew, server_skew } = margins;
                 let margins = [longest_window, max_skew, server_skew]
                     .map(|time| Value::from(u64::try_from(time.as_micros()).unwrap_or(0)));
@@ -369,11 +382,13 @@ impl<DB: Engine> Client for SqlClient<DB> {
     fn update(self: Arc<Self>, namespace: Name, update: Update) -> Answer<Option<UnixTime>> {
         Box::pin(async move {
             let values = [
+                // The new stamp and mark.
                 update.write.0.into(),
                 update.write.1.into(),
                 namespace.to_string().into(),
                 update.block.first().into(),
                 i64::from(update.block.bits()).into(),
+                // The stamp and the mark that the record must still have.
                 update.read.0.into(),
                 update.read.1.into(),
                 update.incarnation.into(),

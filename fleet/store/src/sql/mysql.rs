@@ -20,8 +20,11 @@ const MODES: &str = "SELECT CAST(@@autocommit AS SIGNED), \
 /// deadlock tries again.
 const READ_COMMITTED: &str = "TRANSACTION ISOLATION LEVEL READ COMMITTED";
 
-/// If the server logs statements, its read-only replicas evaluate [`Engine::WRITABLE`] again. The log
-/// has this variable too, so the condition fails only on the server that the client has asked.
+/// Remembers which server the client has asked.
+///
+/// If the server logs statements, its read-only replicas evaluate [`Engine::WRITABLE`] again, and
+/// its failure would stop their replication. The log has this variable too, so the condition can
+/// fail only on the original server.
 const NOTE_ORIGIN: &str = "SET @idgen_origin = @@global.server_id";
 
 /// The seconds after which the server closes an idle connection of our own.
@@ -85,7 +88,8 @@ impl Engine for MySql {
             );
             let row =
                 Self::rows(connection, &settings, &[]).await?.pop().unwrap_or(Row(Vec::new()));
-            if row.number(1) == Some(1) {
+            let logs_statements = row.number(1) == Some(1);
+            if logs_statements {
                 let usual = "SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ";
                 Self::rows(connection, &format!("{usual}; {NOTE_ORIGIN}"), &[]).await?;
             }
@@ -96,15 +100,15 @@ impl Engine for MySql {
     fn configure_write(connection: &mut Self::Connection) -> BoxFuture<'_, sqlx::Result<()>> {
         Box::pin(async {
             let modes = Self::rows(connection, MODES, &[]).await?.pop().unwrap_or(Row(Vec::new()));
-            if modes.number(0) != Some(1) {
+            let has_autocommit = modes.number(0) == Some(1);
+            if !has_autocommit {
                 let why = "the pool's connections commit no write; run `SET autocommit = 1` in its \
                     `after_connect`, or connect by an address";
                 return Err(sqlx::Error::Configuration(Refusal(why.into()).into()));
             }
-            let setting = match modes.number(1) {
-                Some(1) => NOTE_ORIGIN.into(),
-                _ => format!("SET {READ_COMMITTED}"),
-            };
+            let logs_statements = modes.number(1) == Some(1);
+            let setting =
+                if logs_statements { NOTE_ORIGIN.into() } else { format!("SET {READ_COMMITTED}") };
             Self::rows(connection, &setting, &[]).await.map(drop)
         })
     }

@@ -1,4 +1,6 @@
 //! Opens a connection, and retries while the server cannot take one yet.
+//!
+//! A *backend* is the server's side of a connection. `leftovers` explains why old ones matter.
 
 use core::time::Duration;
 use std::io;
@@ -36,7 +38,8 @@ pub(crate) fn direct<DB: Engine>(options: <DB::Connection as Connection>::Option
 /// The same host, which notes the result of each attempt in `obstacle`.
 pub(super) fn reporting<DB: Engine>(host: Host<DB>, obstacle: Obstacle) -> Host<DB> {
     Arc::new(move |tag| {
-        let (attempt, obstacle) = (host(tag), Arc::clone(&obstacle));
+        let attempt = host(tag);
+        let obstacle = Arc::clone(&obstacle);
         Box::pin(async move {
             let opened = attempt.await;
             let why = opened.as_ref().err().map(|error| match error {
@@ -76,12 +79,14 @@ pub(super) async fn open<DB: Engine>(host: Host<DB>, must_sweep: bool) -> sqlx::
 pub(super) async fn patiently<T, F: Future<Output = sqlx::Result<T>>>(
     open: impl Fn() -> F,
 ) -> sqlx::Result<T> {
-    let (mut tries, mut backoff) = (0..TRIES, 1..TRIES);
+    let mut tries_at_limit = 0..TRIES;
+    let mut growing_pauses = 1..TRIES;
     loop {
         let pauses = match open().await {
-            Err(error) if is_restarting(&error) => backoff.next().ok_or(error)?,
+            Err(error) if is_restarting(&error) => growing_pauses.next().ok_or(error)?,
             Err(sqlx::Error::Database(error)) if is_at_limit(&*error) => {
-                tries.next().map(|_| 1).ok_or(sqlx::Error::Database(error))?
+                tries_at_limit.next().ok_or(sqlx::Error::Database(error))?;
+                1
             }
             connection => return connection,
         };

@@ -115,7 +115,8 @@ impl Engine for Postgres {
     /// another client at any moment. So an idle one counts only if the server itself has received
     /// this connection's login, with its random name. A pooler logs in with settings of its own.
     ///
-    /// If the backend waits for a standby, its write then shows without a confirmation: see `UnconfirmedWrites`.
+    /// If the backend waits for a standby, its write then shows without a confirmation: see the
+    /// module `standby`.
     fn sweep<'a>(
         connection: &'a mut Self::Connection,
         tags: &'a [u64],
@@ -136,6 +137,7 @@ impl Engine for Postgres {
             );
             let listed = Self::batch(connection, &[(&list, &[])]).await?;
             let [_, tracks, rows] = &listed[..] else { return Ok(None) };
+            // Without this setting, the server shows no statements, and so no tags.
             if tracks.first().and_then(|row| row.text(0)) != Some("on") {
                 return Ok(None);
             }

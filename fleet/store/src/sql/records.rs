@@ -42,6 +42,7 @@ pub(super) fn read_found(rows: &[Row]) -> Result<Reading, Fault> {
     Ok(Reading { server: row.text(0).map(Into::into), now, namespace: record(), nodes: Vec::new() })
 }
 
+/// Parses a row of `Statements::nodes`: first node id, bits, stamp, mark, term, time and holder.
 pub(super) fn read_node(row: &Row) -> Option<Node> {
     let record = Record {
         stamp: row.unsigned(2)?,

@@ -66,13 +66,15 @@ impl Sets {
 }
 
 impl Schemas {
-    /// For `is_chosen`, see `Location::is_chosen`.
+    /// `is_chosen` says that the user has chosen the schema, so that every release would use it.
     pub(super) async fn read(
         connection: &mut PgConnection,
         prefix: &str,
         is_chosen: bool,
     ) -> sqlx::Result<Self> {
         let Sets { all: mut others, visible, named } = Sets::read(connection, prefix).await?;
+        // The cases are: the schema in the address, the set on the search path, the set in that
+        // schema.
         let own = match (split_prefix(prefix).0, visible, named) {
             (None, Some(schema), _) | (Some(_), _, Some(schema)) => Own::Schema(schema),
             (None, None, _) => Own::from_search_path(connection, is_chosen).await?,
@@ -85,7 +87,8 @@ impl Schemas {
 
     /// If another schema has the tables, returns that fact and the ways to go on.
     pub(super) fn conflict(&self, prefix: &str) -> Option<OtherTables> {
-        let (other, all) = (self.others.first()?, self.others.join(", "));
+        let other = self.others.first()?;
+        let all = self.others.join(", ");
         let (_, prefix) = split_prefix(prefix);
         let elsewhere = |why: String| {
             format!(
@@ -186,6 +189,8 @@ pub(super) async fn make_tables(
     let mut transaction = connection.begin_with(begin).await?;
     let may_lock = "SELECT CAST(1 AS bigint) FROM pg_proc WHERE proname = 'pg_advisory_xact_lock' \
         AND pronargs = 1 AND has_function_privilege(oid, 'EXECUTE')";
+    // Without the lock, two roles that start together could each create a set. Some servers lack or
+    // forbid the function.
     if !Postgres::rows(&mut transaction, may_lock, &[]).await?.is_empty() {
         let lock = "SELECT CAST(1 AS bigint) FROM pg_advisory_xact_lock($1)";
         Postgres::rows(&mut transaction, lock, &[LOCK.into()]).await?;

@@ -1,4 +1,7 @@
 //! Sequences and notes in SQL databases.
+//!
+//! A *shelf* is one of these two kinds of texts under a key. An entry's *incarnation* is the
+//! server's identity when it was read, and a write of a sequence succeeds only under the same one.
 
 use idgen_range::Entry;
 
@@ -14,6 +17,8 @@ impl<DB: Engine> Shelves for SqlClient<DB> {
                 let note = &self.locate().await?.statements.note;
                 let rows = self.query(note, &[note_name(key).into()]).await?;
                 let text = rows.iter().flatten().find_map(|row| row.text(0)).map(Into::into);
+                // A note's write does not depend on the identity. Its incarnation only tells
+                // `replace` whether the table exists.
                 return Ok(Entry::new(key, text, if rows.is_some() { "table" } else { "" }));
             }
             let name = [key.to_owned().into()];
@@ -24,6 +29,8 @@ impl<DB: Engine> Shelves for SqlClient<DB> {
 
     fn replace<'a>(&'a self, shelf: Shelf, read: &'a Entry, text: &'a str) -> Pending<'a, bool> {
         Box::pin(async move {
+            // The tables or the server's identity are missing. Create them, and let the caller read
+            // again.
             if read.incarnation.is_empty() {
                 let needed: fn(&Statements) -> &str = match shelf {
                     Shelf::Notes => |all| &all.note,
@@ -31,7 +38,9 @@ impl<DB: Engine> Shelves for SqlClient<DB> {
                 };
                 return self.prepare_for(needed).await.map(|()| false);
             }
-            let (key, note, server) = (&*read.key, &*note_name(&read.key), &*read.incarnation);
+            let key = &*read.key;
+            let note = &*note_name(&read.key);
+            let server = &*read.incarnation;
             let (sql, values): (fn(&Statements) -> &str, _) = match (shelf, read.text.as_deref()) {
                 (Shelf::Sequences, Some(old)) => {
                     (|all| &all.replace_sequence, vec![text, key, old, server])

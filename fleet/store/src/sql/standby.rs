@@ -1,8 +1,10 @@
 //! Notices a commit that PostgreSQL's synchronous standby has not confirmed.
 //!
-//! A commit shows once its backend has ended, as after a request that timed out. And if the wait
-//! for the standby is cancelled, the commit succeeds with a warning. sqlx passes a
-//! warning only to `tracing`, so this module listens there while such a server commits.
+//! A failover can lose such a commit, so no id may depend on it. The primary shows it in two cases:
+//!
+//! - The request timed out, and its backend was ended while it waited for the standby.
+//! - The wait for the standby was cancelled. The commit then succeeds with a warning. sqlx passes a
+//!   warning only to `tracing`, so this module listens there while such a server commits.
 
 use core::cell::Cell;
 use core::fmt;
@@ -20,7 +22,9 @@ tokio::task_local! {
     static WAS_CANCELLED: Cell<bool>;
 }
 
-/// With only one subscriber, `tracing` would let another thread turn the warning off for good.
+/// Two equal subscribers, of which one is used. `tracing` caches whether any subscriber wants an
+/// event. While only one exists, it asks the current thread's subscriber instead, so another thread
+/// could turn the warning off for good.
 static LISTENERS: PerProcess<[Dispatch; 2]> = PerProcess::new();
 
 /// Whether the primary may show a write of this process that the standby lacks. The store's one
@@ -39,35 +43,39 @@ impl UnconfirmedWrites {
         is_synchronous: bool,
         write: impl Future<Output = sqlx::Result<T>>,
     ) -> sqlx::Result<T> {
-        if !is_synchronous {
-            return write.await;
-        }
-        let unconfirmed = PendingWrite(self);
+        if is_synchronous { self.confirmed(write).await } else { write.await }
+    }
+
+    /// Runs a write, and fails unless the standby has confirmed it.
+    async fn confirmed<T>(&self, write: impl Future<Output = sqlx::Result<T>>) -> sqlx::Result<T> {
+        let pending = PendingWrite(self);
         let [listener, _] =
             LISTENERS.try_here(|| Ok::<_, sqlx::Error>([Listener; 2].map(Dispatch::new)))?;
         let write = write.with_subscriber(listener.clone());
         let watched = async { (write.await, WAS_CANCELLED.with(Cell::get)) };
-        let (result, false) = WAS_CANCELLED.scope(Cell::new(false), watched).await else {
+        let (result, was_cancelled) = WAS_CANCELLED.scope(Cell::new(false), watched).await;
+        if was_cancelled {
             let why = "the wait for the synchronous standby was cancelled; bring the standby back";
             return Err(sqlx::Error::Configuration(Refusal(why.into()).into()));
-        };
-        result.inspect(|_| core::mem::forget(unconfirmed))
+        }
+        result.inspect(|_| core::mem::forget(pending))
     }
 
-    /// If there is a doubt, runs `write`. Its confirmation covers all earlier writes.
+    /// If a write may be unconfirmed, runs `write`. The standby receives the log in order, so this
+    /// confirmation covers all earlier writes.
     pub(super) async fn resolve<T>(
         &self,
         write: impl Future<Output = sqlx::Result<T>>,
     ) -> sqlx::Result<()> {
         if self.0.load(Ordering::Relaxed) {
-            self.watch(true, write).await?;
+            self.confirmed(write).await?;
             self.0.store(false, Ordering::Relaxed);
         }
         Ok(())
     }
 }
 
-/// Raises the doubt when it is dropped, as after an error or a timeout.
+/// Records an unconfirmed write when it is dropped, as after an error or a timeout.
 struct PendingWrite<'a>(&'a UnconfirmedWrites);
 
 impl Drop for PendingWrite<'_> {

@@ -12,7 +12,7 @@ pub(crate) struct Statements {
     pub(super) find: String,
     /// Reads and locks the same record. Returns no row if there is none.
     pub(super) lock: String,
-    /// Writes to the log, and changes no row.
+    /// Writes to the log, and changes no row. Its commit waits for the synchronous standby.
     pub(super) touch: String,
     /// Records a namespace.
     pub(super) add_namespace: String,
@@ -53,7 +53,9 @@ impl Statements {
     /// `server` is an SQL expression for the server's identity. `restored` identifies a restore
     /// that is not noted yet.
     pub(super) fn new<DB: Engine>(prefix: &str, server: &str, restored: Option<i64>) -> Self {
-        let (now, lock, durable) = (DB::NOW, DB::LOCK, DB::DURABLE);
+        let now = DB::NOW;
+        let lock = DB::LOCK;
+        let durable = DB::DURABLE;
         let writable = DB::WRITABLE;
         let record =
             "format, realm, longest_window, max_skew, server_skew, incarnation, server, first_seen";

@@ -11,7 +11,8 @@ use super::records::{micros, read_found, read_node};
 use super::{Engine, Row, SqlClient, Value};
 use crate::client::Fault;
 
-/// How often to wait a second for the namespace's lock. That outlasts a vanished holder.
+/// How often to wait a second for the namespace's lock. If a client vanishes while it holds the
+/// lock, the server ends its transaction after 10 s, well within this time.
 const WAITS: u32 = 30;
 
 /// The server's time, and the records to write.
@@ -31,11 +32,14 @@ impl<DB: Engine> SqlClient<DB> {
             let examined = self.settled().await?;
             let mut connection = self.lend().await?;
             let name = Value::Text(namespace.to_string());
-            let taken = self.transact(&mut connection, &examined, name, acquisition, holder).await;
-            let taken = connection.after_write(taken);
-            let error = taken.as_ref().err().and_then(|error| error.downcast_ref());
+            let attempt =
+                self.transact(&mut connection, &examined, name, acquisition, holder).await;
+            let outcome = connection.after_write(attempt);
+            let error = outcome.as_ref().err().and_then(|error| error.downcast_ref());
             let must_wait = error.is_some_and(is_lock_timeout) && waits.next().is_some();
-            let taken = if must_wait || error.is_some_and(is_conflict) { None } else { taken? };
+            // After a deadlock or a serialization failure, the caller reads again and retries.
+            let has_lost_race = error.is_some_and(is_conflict);
+            let taken = if must_wait || has_lost_race { None } else { outcome? };
             connection.roll_back().await?;
             connection.give_back();
             if !must_wait {
@@ -53,7 +57,8 @@ impl<DB: Engine> SqlClient<DB> {
         acquisition: &Acquisition,
         holder: &str,
     ) -> Result<Option<UnixTime>, Fault> {
-        let (own, statements) = (acquisition.block, &examined.statements);
+        let own = acquisition.block;
+        let statements = &examined.statements;
         let range = [name.clone(), own.first().into(), own.last().into()];
         let locks = [(&*statements.lock, &range[..1]), (&*statements.lock_nodes, &range[..])];
         let locked = connection.begin(&locks).await?;
@@ -63,6 +68,7 @@ impl<DB: Engine> SqlClient<DB> {
         let write = |(block, record): (Block, Record)| {
             let key = [name.clone(), block.first().into(), i64::from(block.bits()).into()];
             if block != own {
+                // An overlapping block of another size loses its holder.
                 return (&statements.vacate, key.to_vec());
             }
             let record = [
@@ -105,6 +111,8 @@ fn decide(
             |block: &Block| (block.first(), block.bits()) == (node.first, node.bits);
         Some((known.clone().find(is_same_block)?, node.record))
     });
+    // Another client may have added an overlapping block since the caller read the records. The
+    // caller's mark does not cover that block's windows.
     let Some(nodes) = nodes.collect::<Option<Vec<_>>>() else { return Ok(None) };
     let present = Present { server, now: found.now, incarnation: Some(incarnation) };
     Ok(acquisition.decide(&present, &nodes).ok().map(|records| (found.now, records)))

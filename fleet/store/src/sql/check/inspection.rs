@@ -8,17 +8,18 @@ use crate::sql::{Engine, OtherTables, SqlClient, evidence, facts};
 use crate::suspicion;
 
 impl<DB: Engine> SqlClient<DB> {
-    /// See `Client::warnings`.
+    /// The warnings for a starting process: about a second set of tables, and about losses that the
+    /// server cannot show. See `Client::warnings`.
     pub(in crate::sql) async fn first_warnings(&self) -> Result<Vec<String>, Fault> {
         self.locate().await?;
-        let second_set = self.other_tables().await?.filter(|others| others.has_own);
-        let second_set = second_set.map(|others| (others.fact, others.remedy));
+        let others = self.other_tables().await?;
+        let second_set = others.filter(|it| it.has_own).map(|it| (it.fact, it.remedy));
         let blind_spot = self.blind_spot(self.examine_after(None).await?.as_deref()).await?;
         let all = [self.location.warning(), second_set, blind_spot].into_iter().flatten();
         Ok(all.map(|(fact, remedy)| format!("{fact}; {remedy}")).collect())
     }
 
-    /// See `Client::check`.
+    /// The findings of `idgen store check` about the server. See `Client::check`.
     pub(in crate::sql) async fn findings(&self, is_durable: bool) -> Result<Vec<Finding>, Fault> {
         let prefix = &self.locate().await?.prefix;
         let others = self.other_tables().await?;
@@ -40,7 +41,8 @@ impl<DB: Engine> SqlClient<DB> {
         Ok(findings)
     }
 
-    /// The losses that the server cannot show. Without tables, only the product can tell.
+    /// The fact and the remedy for losses that the server cannot show. If there are no tables to
+    /// examine, only the product's name can tell.
     async fn blind_spot(
         &self,
         examined: Option<&Examined>,

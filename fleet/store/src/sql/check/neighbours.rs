@@ -16,14 +16,15 @@ impl<DB: Engine> Database<'_, DB> {
         let prefix = if is_postgres { prefix.to_ascii_lowercase() } else { prefix.into() };
         let is_new = !tables.contains(&&*format!("{prefix}_namespaces"));
         let may_choose = is_postgres && is_new && named.is_none();
-        let apart = "for a schema of their own, set up with `idgen store setup --schema idgen` (if \
-            this setup has created them, drop them first, before any process has used them)";
+        let use_own_schema = "for a schema of their own, set up with `idgen store setup --schema \
+            idgen` (if this setup has created them, drop them first, before any process has used \
+            them)";
         let Some(neighbour) = tables.iter().find(|table| !is_idgens(table, &tables)) else {
             // Flyway refuses its first migration in a schema that has any table.
             let fact = "they will be in the schema public, where an app's schema tool may drop \
                 them or refuse to start";
             return (may_choose && schema == "public")
-                .then(|| Finding::unknown("tables", fact, apart));
+                .then(|| Finding::unknown("tables", fact, use_own_schema));
         };
         let fact = format!(
             "the tables {prefix}_* {} {} with others, such as {neighbour}; an app's schema tool \
@@ -32,7 +33,8 @@ impl<DB: Engine> Database<'_, DB> {
             if is_postgres { format!("the schema {schema}") } else { "their database".into() }
         );
         let lines = protections(&prefix, is_postgres.then_some(schema), &tables);
-        let remedy = if may_choose { format!("{apart}; otherwise, {lines}") } else { lines };
+        let remedy =
+            if may_choose { format!("{use_own_schema}; otherwise, {lines}") } else { lines };
         Some(Finding::unknown("tables", fact, remedy))
     }
 }

@@ -7,18 +7,26 @@ use crate::sql::location::Tables;
 use crate::sql::{Engine, SqlClient, Value, split_prefix};
 
 impl<DB: Engine> SqlClient<DB> {
-    /// See `Client::refuse_hidden_records`.
+    /// Fails if the store's records are in another schema, or if row security hides them. The
+    /// caller would take the store for new, and grant the same node ids and numbers again. See
+    /// `Client::refuse_hidden_records`.
     pub(in crate::sql) async fn refuse_hidden(&self, second_set: SecondSet) -> Result<(), Fault> {
         let tables = self.locate().await?;
-        let Some(secured) = secured_tables::<DB>(&tables.prefix) else { return Ok(()) };
+        // Only PostgreSQL has schemas and row security.
+        let Some(secured_query) = secured_tables::<DB>(&tables.prefix) else { return Ok(()) };
         let refuse = |why: String| Err(Refusal(why).into());
-        let is_refused = second_set == SecondSet::Refused;
-        let elsewhere = match self.other_tables().await? {
-            Some(others) if !others.has_own => {
+        let elsewhere = match (self.other_tables().await?, second_set) {
+            // This connection has no place for tables, and another schema has a set.
+            (Some(others), _) if !others.has_own => {
                 return refuse(format!("{}; {}", others.fact, others.remedy));
             }
-            Some(others) if is_refused && self.lacks_tables(tables).await? => Some(others.schemas),
-            _ => self.location.substitute().filter(|_| is_refused),
+            // The address names an empty schema, which would get a second set.
+            (Some(others), SecondSet::Refused) if self.lacks_tables(tables).await? => {
+                Some(others.schemas)
+            }
+            // The client may be using another schema's tables in place of the named one's.
+            (_, SecondSet::Refused) => self.location.substitute(),
+            _ => None,
         };
         if let Some(schemas) = elsewhere {
             return refuse(format!(
@@ -29,7 +37,7 @@ impl<DB: Engine> SqlClient<DB> {
             ));
         }
         // Some servers that speak PostgreSQL's protocol have no row security, and refuse the query.
-        let secured = self.query(&secured, &[]).await.ok().flatten().unwrap_or_default();
+        let secured = self.query(&secured_query, &[]).await.ok().flatten().unwrap_or_default();
         match row_security(&secured) {
             Some(Finding { level: Level::Fault, fact, remedy: Some(remedy), .. }) => {
                 refuse(format!("{fact}; {remedy}"))

@@ -18,9 +18,14 @@ impl<DB: Engine> Database<'_, DB> {
     /// `EXPLAIN` needs the same rights as the statement, and does not run it.
     pub(super) async fn rights(&mut self) -> Result<Finding, Fault> {
         let prefix = self.prefix;
+        // On some replicas, even opening the token's table would log a write. Leave it out there.
         let hides_token = hides_token::<DB>(self.connection, prefix).await?;
-        let (mut denied, mut missing) = (Vec::new(), Vec::new());
-        for (table, column) in TABLES.into_iter().filter(|it| !(hides_token && it.0 == "server")) {
+        let mut denied = Vec::new();
+        let mut missing = Vec::new();
+        for (table, column) in TABLES {
+            if hides_token && table == "server" {
+                continue;
+            }
             let table = format!("{prefix}_{table}");
             let mut rights = Vec::new();
             for (right, rest) in [
@@ -129,6 +134,7 @@ pub(super) fn secured_tables<DB: Engine>(prefix: &str) -> Option<String> {
 pub(super) fn row_security(secured: &[Row]) -> Option<Finding> {
     let names =
         |rows: Vec<&Row>| Vec::from_iter(rows.iter().filter_map(|it| it.text(0))).join(", ");
+    // The role needs a policy for each of the three commands.
     let (permitted, barred): (Vec<_>, Vec<_>) =
         secured.iter().partition(|row| row.number(1) == Some(3));
     if !barred.is_empty() {

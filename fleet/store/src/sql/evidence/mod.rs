@@ -55,8 +55,11 @@ pub(crate) enum LossEvent {
 }
 
 impl LossEvent {
-    /// The number by which sequences know this event, if it overrules `durable=true`. `token` is the
-    /// one that the backup had. The number is negative if the server need not be a copy.
+    /// The number under which sequences record this event as a restore, which stops them even with
+    /// `durable=true`. It is `None` for an event that may be a mere restart or failover.
+    ///
+    /// `token` is the one that the backup had. A recovery from the log gets its negative, which
+    /// shows that the server need not be a copy of another.
     pub(super) fn restore(self, token: Option<i64>) -> Option<i64> {
         match self {
             Self::Restart(_) | Self::Suspicion(_) => None,
@@ -65,12 +68,12 @@ impl LossEvent {
         }
     }
 
-    pub(super) const fn event(self) -> &'static str {
-        let (Self::Restart(event)
-        | Self::Suspicion(event)
-        | Self::Restore(event)
-        | Self::Recovery(event)) = self;
-        event
+    pub(super) const fn description(self) -> &'static str {
+        let (Self::Restart(text)
+        | Self::Suspicion(text)
+        | Self::Restore(text)
+        | Self::Recovery(text)) = self;
+        text
     }
 }
 
@@ -184,7 +187,9 @@ impl Evidence {
         self.0.remove(fact);
     }
 
-    /// See [`Client::is_visited`](crate::client::Client::is_visited). An identity ends with the token.
+    /// Whether a process has recorded that it used this run of the server at the address's own
+    /// place: see [`Client::is_visited`](crate::client::Client::is_visited). The record names the
+    /// run by its identity, which ends with the token.
     pub(super) fn is_visited(&self) -> bool {
         let visit = self.get(VISIT).and_then(Visit::parse);
         visit.and_then(|visit| visit.run.rsplit('-').next()) == self.get(TOKEN)
@@ -195,7 +200,8 @@ impl Evidence {
         self.get(SAFE).map(|is_safe| ["t", "1"].contains(&is_safe))
     }
 
-    /// Whether the store has the note of an open suspicion.
+    /// Whether the store has noted an event that was either a failover or a recovery from a backup,
+    /// and no operator has settled it yet.
     pub(super) fn has_suspicion(&self) -> bool {
         self.get(suspicion::KEY) == Some(suspicion::OPEN)
     }

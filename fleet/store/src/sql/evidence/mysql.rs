@@ -81,14 +81,19 @@ impl EvidenceSource for MySql {
         // saving time ends, sessions in different time zones convert it differently.
         let is_new_table =
             both("created").is_some_and(|(a, b)| ![0, 3_600].contains(&(a - b).abs()));
-        let was_dumped = both("canary").filter(|it| it.0 == CANARY).map(|it| it.1 != CANARY);
+        // `None` if the canary cannot tell: the table has none, or it was rounded before.
+        let was_dumped = match both("canary") {
+            Some((CANARY, live)) => Some(live != CANARY),
+            _ => None,
+        };
         let was_loaded = match live.get("engine") {
             // OPTIMIZE and ALTER also create the table again, but InnoDB counts neither as a write.
             Some("InnoDB") => live.number("written") >= live.number("created"),
             _ => !recorded.differs(live, "engine"),
         };
-        // A restart empties a `MEMORY` table, and resets InnoDB's time of the last write. A replica
-        // gets the token in the same ways as a restore does, but has another `server_id`.
+        // Whether the token was written into this run of the server, and did not just survive in
+        // its files. A restart empties a `MEMORY` table, and resets InnoDB's time of the last
+        // write.
         let was_token_imported = match [recorded, live].map(|side| side.get("engine")) {
             [Some("MEMORY"), Some("MEMORY")] => live.get(TOKEN).is_some(),
             [_, Some("InnoDB")] => {
@@ -97,6 +102,8 @@ impl EvidenceSource for MySql {
             }
             _ => false,
         };
+        // A replica gets the token in the same ways as a restored server, but has another
+        // `server_id`.
         let is_same_id = both("id").is_some_and(|(recorded, live)| recorded == live);
         if was_token_imported && is_same_id && recorded.differs(live, "started") {
             Some(LossEvent::Restore("the tables were loaded into a restarted or new server"))
@@ -104,7 +111,7 @@ impl EvidenceSource for MySql {
             Some(LossEvent::Restart("another server has taken over"))
         } else if recorded.differs(live, "started") {
             Some(LossEvent::Restart("the server was restarted or replaced"))
-        } else if was_dumped == Some(true) || is_new_table && was_loaded {
+        } else if was_dumped == Some(true) || (is_new_table && was_loaded) {
             Some(LossEvent::Restore("the tables were restored or copied"))
         } else if both("replays").is_some_and(|(recorded, live)| live > recorded) {
             Some(LossEvent::Restore("a binary log was replayed"))

@@ -40,6 +40,7 @@ mod targets;
 #[cfg(feature = "tls")]
 #[doc(hidden)]
 pub mod tls;
+mod warning;
 
 pub use address::Address;
 #[cfg(any(feature = "mysql", feature = "postgres"))]

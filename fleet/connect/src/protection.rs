@@ -14,6 +14,7 @@ use crate::pem;
 use crate::secrecy::shown_name;
 use crate::settings::{Origin, Setting, Settings};
 use crate::table::{Effect, Level};
+use crate::warning::Warning;
 
 /// An unknown option that contains one of these asks for protection.
 const STEMS: [&str; 12] = [
@@ -55,7 +56,7 @@ pub(crate) struct Protection {
     pub(crate) needs_tcp: Option<String>,
     /// Whether `sslfactory` makes pgJDBC accept any certificate. It does not lower the level.
     pub(crate) has_lenient_factory: bool,
-    pub(crate) warnings: Vec<String>,
+    pub(crate) warnings: Vec<Warning>,
 }
 
 /// What the protection of an address follows from.
@@ -211,7 +212,8 @@ impl Request<'_> {
         let default = || Some(self.default_file("postgresql.key")?.to_str()?.to_owned());
         protection.key = protection.key.take().or_else(default);
         if protection.key.is_none() && protection.level > Level::Off {
-            protection.warnings.push(format!("{} has no effect; add sslkey", setting.subject()));
+            let fact = format!("{} has no effect", setting.subject());
+            protection.warnings.push(Warning::new(fact, "add sslkey"));
         }
     }
 
@@ -226,7 +228,8 @@ impl Request<'_> {
                 return Err(format!("{} would have no effect; {remedy}", own.name));
             }
             if self.settings.get(Effect::Mode).is_some() {
-                protection.warnings.push(format!("{} has no effect; {remedy}", own.subject()));
+                let fact = format!("{} has no effect", own.subject());
+                protection.warnings.push(Warning::new(fact, remedy));
                 return Ok(());
             }
             protection.level = Level::Encrypted;
@@ -256,7 +259,8 @@ impl Request<'_> {
             if self.is_store || protection.level == Level::Encrypted {
                 return Err(format!("{} would have no effect; {remedy}", list.subject()));
             }
-            protection.warnings.push(format!("{} has no effect; {remedy}", list.subject()));
+            let fact = format!("{} has no effect", list.subject());
+            protection.warnings.push(Warning::new(fact, remedy));
         }
         Ok(())
     }
@@ -288,11 +292,13 @@ impl Request<'_> {
             Effect::Peer => protection.needs_tcp = Some(subject),
             Effect::ChannelBinding if !is_off(&value) => protection.needs_tcp = Some(subject),
             Effect::Ciphers => {
-                protection.warnings.push(format!("{subject} has no effect on idgen's ciphers"));
+                let fact = format!("{subject} has no effect on idgen's ciphers");
+                protection.warnings.push(Warning::without_advice(fact));
             }
             Effect::Verification if is_lenient(setting) && protection.level > Level::Encrypted => {
                 let why = "another option makes idgen verify the certificate";
-                protection.warnings.push(format!("{subject} has no effect, because {why}"));
+                let fact = format!("{subject} has no effect, because {why}");
+                protection.warnings.push(Warning::without_advice(fact));
             }
             _ => {}
         }

@@ -12,6 +12,7 @@ use crate::kind::Kind;
 use crate::options::OURS;
 use crate::service;
 use crate::table::Row;
+use crate::warning::Warning;
 
 /// Released programs accepted libpq's form only if it began with one of these.
 const FIRST_KEYWORDS: [&str; 7] =
@@ -68,9 +69,9 @@ pub(crate) fn without_jdbc_mode(address: &str) -> String {
 }
 
 /// The warning for a form whose driver finds its servers in the SRV records of the host.
-pub(crate) fn srv_warning(address: &str) -> Option<String> {
-    let warning = "idgen looks up no SRV records, and takes the name for a host; name the primary";
-    address.starts_with("jdbc:mysql+srv:").then(|| warning.into())
+pub(crate) fn srv_warning(address: &str) -> Option<Warning> {
+    let fact = "idgen looks up no SRV records, and takes the name for a host";
+    address.starts_with("jdbc:mysql+srv:").then(|| Warning::new(fact, "name the primary"))
 }
 
 /// Returns our scheme for that of the address, and the text after its colon.

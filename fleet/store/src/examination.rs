@@ -21,11 +21,11 @@ impl RemoteStore {
     pub fn check(&self) -> Vec<Finding> {
         let (connection, terms) = (&self.connection, &self.client.terms);
         let flag = flag_for(&self.address_with_options());
-        let mut findings = Vec::from_iter(connection.address.warnings().iter().map(|warning| {
-            let remedy = "correct its spelling, or remove it";
-            let (fact, remedy) = warning.split_once("; ").unwrap_or((warning, remedy));
-            Finding::warning("address", fact, remedy)
-        }));
+        let mut findings = Vec::new();
+        for (fact, advice) in connection.address.warnings_with_advice() {
+            let remedy = advice.as_deref().unwrap_or("correct its spelling, or remove it");
+            findings.push(Finding::warning("address", fact, remedy));
+        }
         #[cfg(feature = "sqlite")]
         if let Some(file) = sqlite_file(connection.address.url()) {
             findings.extend(crate::check::files::of_database(&file));

@@ -18,6 +18,7 @@ use crate::secrecy::{shown_option, without};
 use crate::settings::{Origin, Settings};
 use crate::table::Level;
 use crate::targets::{Reader, Target};
+use crate::warning::Warning;
 use crate::{Fault, search_path, selection, separators, spelling};
 
 /// The prefix if the address has no `idgen=` option.
@@ -50,7 +51,7 @@ pub struct Address {
     pub(crate) protection: Protection,
     /// Empty unless the server is PostgreSQL, MariaDB or MySQL.
     pub(crate) target: Target,
-    warnings: Vec<String>,
+    warnings: Vec<Warning>,
 }
 
 impl Address {
@@ -149,7 +150,7 @@ impl Address {
                 }
                 if self.url.contains('#') {
                     let what = "idgen reads no database or login after the # in the address";
-                    self.warnings.push(format!("{what}; within a value, write # as %23"));
+                    self.warnings.push(Warning::new(what, "within a value, write # as %23"));
                 }
             }
             _ => {}
@@ -157,7 +158,7 @@ impl Address {
         if let Some(service) = &self.settings.missing_service {
             let what =
                 format!("{} has no effect, because no file has that service", service.subject());
-            self.warnings.push(format!("{what}; name the file in PGSERVICEFILE"));
+            self.warnings.push(Warning::new(what, "name the file in PGSERVICEFILE"));
         }
         Ok(())
     }
@@ -166,10 +167,21 @@ impl Address {
     /// clients read differently. No warning shows a value.
     #[must_use]
     pub fn warnings(&self) -> Vec<String> {
-        let ignored = self.options.ignored.iter();
-        let ignored =
-            ignored.map(|name| format!("the option '{name}' in the address has no effect"));
-        ignored.chain(self.warnings.iter().cloned()).collect()
+        self.all_warnings().map(|warning| warning.to_string()).collect()
+    }
+
+    /// Like [`warnings`](Self::warnings), with the fact and the advice of each warning apart.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn warnings_with_advice(&self) -> Vec<(String, Option<String>)> {
+        self.all_warnings().map(|warning| (warning.fact, warning.advice)).collect()
+    }
+
+    fn all_warnings(&self) -> impl Iterator<Item = Warning> {
+        let ignored = self.options.ignored.iter().map(|name| {
+            Warning::without_advice(format!("the option '{name}' in the address has no effect"))
+        });
+        ignored.chain(self.warnings.iter().cloned())
     }
 
     /// Creates a placeholder address with the name `shown`, for use in error messages. A store that

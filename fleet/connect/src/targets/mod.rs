@@ -15,6 +15,7 @@ use idgen_core::environment::Environment;
 use crate::kind::Kind;
 use crate::settings::{Origin, Settings};
 use crate::table::Effect;
+use crate::warning::Warning;
 use libpq::Escapes;
 
 /// The values with which a driver connects. `None` leaves a value to the driver.
@@ -60,7 +61,7 @@ pub(crate) struct Reader<'a> {
 
 impl Reader<'_> {
     /// Returns the target, and a warning if the server's own client or a release would go elsewhere.
-    pub(crate) fn target(&self, is_store: bool) -> Result<(Target, Option<String>), String> {
+    pub(crate) fn target(&self, is_store: bool) -> Result<(Target, Option<Warning>), String> {
         let released = released::target(self);
         let mut target = match (&released, libpq::target(self, Escapes::Url)) {
             (None, _) if self.kind == Kind::MySql => {
@@ -75,12 +76,12 @@ impl Reader<'_> {
         };
         let Ok(theirs) = libpq::target(self, Escapes::Libpq) else { return Ok((target, None)) };
         if let Some(part) = target.difference(&theirs) {
-            let warning = format!(
+            let fact = format!(
                 "other clients read another {part} from this address and its variables, but idgen \
-                 keeps the {part} that its earlier releases used; name that one in the address, \
-                 and write # as %23 and + as %2B"
+                 keeps the {part} that its earlier releases used"
             );
-            return Ok((target, Some(warning)));
+            let advice = "name that one in the address, and write # as %23 and + as %2B";
+            return Ok((target, Some(Warning::new(fact, advice))));
         }
         // Only now is it certain that libpq's password is meant for this server and this user.
         target.passwords.extend(theirs.passwords);
@@ -89,10 +90,11 @@ impl Reader<'_> {
             self.settings.with(Effect::Service).any(|it| it.origin == Origin::Address);
         let moved = released.filter(|_| !names_service).and_then(|it| target.difference(&it));
         let warning = moved.map(|part| {
-            format!(
+            let fact = format!(
                 "earlier releases of idgen read another {part} from this address and its variables, \
-                 but this one reads the same as psql; name the {part} in the address, before any #"
-            )
+                 but this one reads the same as psql"
+            );
+            Warning::new(fact, format!("name the {part} in the address, before any #"))
         });
         Ok((target, warning))
     }

@@ -38,14 +38,17 @@ impl Cli {
         let mut root = help::grouped(Self::command());
         let matches = grammar::matches(&mut root, &words)
             .or_else(|error| neighbours::answer(&mut root, &mut words, error));
-        matches.and_then(|matches| Self::from_arg_matches(&matches)).unwrap_or_else(|mut error| {
+        let parsed = matches.and_then(|matches| Ok(Self::from_arg_matches(&matches)?));
+        parsed.unwrap_or_else(|neighbours::Rejection { mut error, has_command }| {
             if error.kind() == ErrorKind::DisplayHelp {
                 let text = help::asked(&mut root, &words);
                 // A closed pipe is no failure.
                 let _ = write!(anstream::stdout(), "{}", text.ansi());
                 std::process::exit(0);
             }
-            suggest_inspect(&mut error, &words);
+            if !has_command {
+                suggest_inspect(&mut error, &words);
+            }
             suggest_at(&mut error, &words);
             // clap's error quotes the argument as it was typed, so it may be very long, or contain
             // a password or control characters. Hide the password, and shorten and escape the rest.
@@ -92,9 +95,9 @@ fn suggest_inspect(error: &mut clap::Error, words: &[OsString]) {
     let begins_with_flag = words.get(1).is_some_and(|it| it.as_encoded_bytes().starts_with(b"-"));
     let has_no_subcommand = error.kind() == ErrorKind::InvalidSubcommand
         || (error.kind() == ErrorKind::UnknownArgument && begins_with_flag);
-    let applies = has_no_subcommand && !neighbours::has_command(error);
-    let mut words = words.iter().skip(1).filter(|_| applies);
-    if let Some(hint) = words.find_map(|word| inspect_hint(word.to_str()?)) {
+    if has_no_subcommand
+        && let Some(hint) = words.iter().skip(1).find_map(|word| inspect_hint(word.to_str()?))
+    {
         error.remove(ContextKind::SuggestedSubcommand);
         error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![StyledStr::from(hint)]));
     }

@@ -19,16 +19,29 @@ use crate::grammar;
 use crate::plausible::likely_scheme;
 use crate::times::is_time;
 
+/// Why a command line is not run.
+pub(crate) struct Rejection {
+    pub(crate) error: clap::Error,
+    /// Whether the error's tips already have the whole command that does the job.
+    pub(crate) has_command: bool,
+}
+
+impl From<clap::Error> for Rejection {
+    fn from(error: clap::Error) -> Self {
+        Self { error, has_command: false }
+    }
+}
+
 /// Tries `words` again in our words, which then replace them. Or adds advice to their error.
 pub(crate) fn answer(
     root: &mut Command,
     words: &mut Vec<OsString>,
     mut error: clap::Error,
-) -> Result<ArgMatches, clap::Error> {
+) -> Result<ArgMatches, Rejection> {
     let texts: Option<VecDeque<_>> =
         words.iter().skip(1).map(|it| Some(it.to_str()?.into())).collect();
     let Some(given) = texts.filter(|texts| error.use_stderr() && !texts.is_empty()) else {
-        return Err(error);
+        return Err(error.into());
     };
     let line = Translation::of(root, given);
     let ours: Vec<_> =
@@ -36,7 +49,7 @@ pub(crate) fn answer(
     let parsed = grammar::matches(root, &ours);
     if line.fit == Fit::Same {
         *words = ours;
-        return parsed;
+        return Ok(parsed?);
     }
     let works = line.fit == Fit::Near && parsed.is_ok();
     let command = match works {
@@ -56,15 +69,7 @@ pub(crate) fn answer(
         }
         error.insert(ContextKind::Suggested, ContextValue::StyledStrs(tips));
     }
-    Err(error)
-}
-
-/// Whether [`answer`] has put a whole command into the error.
-pub(crate) fn has_command(error: &clap::Error) -> bool {
-    let Some(ContextValue::StyledStrs(tips)) = error.get(ContextKind::Suggested) else {
-        return false;
-    };
-    tips.iter().any(|tip| tip.to_string().starts_with("run "))
+    Err(Rejection { error, has_command: works })
 }
 
 /// How well our words replace the user's, from best to worst.

@@ -6,11 +6,12 @@ use futures_util::future::BoxFuture;
 use idgen_connect::Address;
 use sqlx::{Connection, Database};
 
-use super::evidence::Testimony;
+use super::evidence::EvidenceSource;
 use crate::check::hosts::Hosts;
 use crate::client::{Answer, Pending};
 
-/// An old backend that the server still shows.
+/// The server's process or thread for a connection that we have given up, as the server still shows
+/// it.
 pub(crate) struct Backend {
     pub(super) tag: u64,
     pub(super) is_busy: bool,
@@ -22,7 +23,7 @@ pub(crate) type Batch<'a> = [(&'a str, &'a [Value])];
 /// A kind of database, with the parts of the SQL that differ.
 ///
 /// Statements have a `?` for each parameter.
-pub(crate) trait Engine: Database + Testimony {
+pub(crate) trait Engine: Database + EvidenceSource {
     /// An SQL expression for the server's time, in microseconds since 1970. The time must not be
     /// earlier than the start of the statement.
     const NOW: &'static str;
@@ -77,7 +78,8 @@ pub(crate) trait Engine: Database + Testimony {
     /// The SQL that makes the table for the token that identifies the server.
     fn server_table(prefix: &str) -> String;
 
-    /// Makes the missing tables. For `is_chosen`, see `Location::is_chosen`.
+    /// Makes the missing tables. `is_chosen` says that the user has chosen their schema, which may
+    /// then get tables although another schema has a set.
     fn make_tables<'a>(
         connection: &'a mut Self::Connection,
         prefix: &'a str,
@@ -334,7 +336,8 @@ macro_rules! results {
             if matches!(steps, Ok(_) | Err(sqlx::Error::Database(_))) {
                 crate::request::note_answer();
             }
-            let (mut results, mut rows) = (Vec::new(), Vec::new());
+            let mut results = Vec::new();
+            let mut rows = Vec::new();
             for step in steps? {
                 let sqlx::Either::Right(row) = step else {
                     results.push(core::mem::take(&mut rows));

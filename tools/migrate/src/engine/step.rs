@@ -27,16 +27,17 @@ pub struct Step {
     /// transaction fails.
     pub frame: Option<(String, String)>,
     /// A safety check: a query that lists anything that the step would destroy by accident, such as
-    /// an index that was added after the plan was made. The query runs before the statements of each
-    /// attempt, in the step's transaction or frame. The step fails if it returns any row. If a row has
-    /// a second field, that is the advice.
+    /// an index that was added after the plan was made. The query runs before the statements of
+    /// each attempt, in the step's transaction or frame. The step fails if it returns any row. If a
+    /// row has a second field, that is the advice.
     #[serde(skip)]
     pub guard: Option<String>,
     /// A query that yields 1 if the step is done already.
     #[serde(skip)]
     pub done: Option<String>,
-    /// A query and a statement that clean up after a failed attempt. The query returns 1 if the
-    /// attempt left something behind, such as an invalid index. The statement then removes it.
+    /// A query and a statement that clean up after a failed attempt, before the next one. The query
+    /// returns 1 if something was left behind, such as the invalid index of an interrupted CREATE
+    /// INDEX CONCURRENTLY. The statement then removes it.
     #[serde(skip)]
     pub ruin: Option<(String, String)>,
     /// A query that counts invalid rows, such as dangling references. The step fails unless the
@@ -51,9 +52,9 @@ pub struct Step {
 pub enum Lock {
     /// Blocks nothing.
     None,
-    /// Blocks nothing, although the step reads or writes whole tables.
+    /// Blocks nothing, although the step reads or writes whole tables, as online DDL does.
     Beside,
-    /// Blocks all access to the step's tables, for a moment.
+    /// Blocks all access to the step's tables for a moment, with an exclusive lock.
     Moment,
     /// Blocks writes to the step's tables, while the step reads or writes all rows.
     Writers,
@@ -79,8 +80,9 @@ pub enum Work {
 }
 
 impl Step {
-    /// Creates a step that runs in one transaction and briefly blocks all other clients.
-    pub(crate) fn moment(title: impl Into<String>, sql: Vec<String>) -> Self {
+    /// Creates a step that runs in one transaction, and briefly holds an exclusive lock on its
+    /// tables.
+    pub(crate) fn exclusive(title: impl Into<String>, sql: Vec<String>) -> Self {
         Self {
             title: one_line(&title.into()),
             tables: Vec::new(),
@@ -98,19 +100,19 @@ impl Step {
 
     /// Creates a step that runs in one transaction and touches no table of the app.
     pub(crate) fn unlocked(title: impl Into<String>, sql: Vec<String>) -> Self {
-        Self { lock: Lock::None, ..Self::moment(title, sql) }
+        Self { lock: Lock::None, ..Self::exclusive(title, sql) }
     }
 
     /// Creates a step that does not block other clients. Each statement runs in its own
     /// transaction.
-    pub(crate) fn beside(title: impl Into<String>, sql: Vec<String>) -> Self {
-        Self { lock: Lock::Beside, transaction: false, ..Self::moment(title, sql) }
+    pub(crate) fn online(title: impl Into<String>, sql: Vec<String>) -> Self {
+        Self { lock: Lock::Beside, transaction: false, ..Self::exclusive(title, sql) }
     }
 
-    /// Creates a step that does not block other clients, and destroys nothing. It runs the statement
-    /// in the first row of `query`, again and again, until the query returns no row.
+    /// Creates a step that does not block other clients, and destroys nothing. It runs the
+    /// statement in the first row of `query`, again and again, until the query returns no row.
     pub(crate) fn generated(title: impl Into<String>, query: &str) -> Self {
-        Self::beside(title, vec![format!("{query}{GENERATES}")])
+        Self::online(title, vec![format!("{query}{GENERATES}")])
     }
 
     /// The query of a step that generates its statements.
@@ -132,7 +134,7 @@ impl Step {
     /// elsewhere, by the backfill or the verification.
     pub(crate) fn shown(title: impl Into<String>, lock: Lock, sql: Vec<String>) -> Self {
         let transaction = lock == Lock::Chunk;
-        Self { lock, transaction, ..Self::moment(title, sql) }
+        Self { lock, transaction, ..Self::exclusive(title, sql) }
     }
 
     /// Returns the statements of these steps in one line, for the operator to run.
@@ -145,10 +147,11 @@ impl Step {
     }
 
     /// Whether the step is atomic, so that a failure changes nothing.
-    pub(crate) fn is_whole(&self) -> bool {
+    pub(crate) fn is_atomic(&self) -> bool {
         self.transaction || self.sql.len() <= 1 && self.none.is_none()
     }
 
+    /// Skips the step if the query `done` yields 1.
     pub(crate) fn unless(self, done: impl Into<String>) -> Self {
         Self { done: Some(done.into()), ..self }
     }
@@ -158,8 +161,13 @@ impl Step {
         self.unless(none_of(query))
     }
 
-    /// Sets the SQL that runs before and after the step.
-    pub(crate) fn framed(self, before: impl Into<String>, after: impl Into<String>) -> Self {
+    /// Sets the SQL that prepares the session before the step, and the SQL that restores it
+    /// afterwards.
+    pub(crate) fn with_session_setup(
+        self,
+        before: impl Into<String>,
+        after: impl Into<String>,
+    ) -> Self {
         Self { frame: Some((before.into(), after.into())), ..self }
     }
 }

@@ -3,6 +3,13 @@
 //! The server can neither widen a column nor move an AUTO_INCREMENT in place. So each table gets a
 //! *copy* with wide columns, and triggers repeat each write there. One RENAME TABLE then exchanges
 //! all tables with their copies.
+//!
+//! 1. `expanded` creates the empty copies. Their triggers are *lenient*: they skip a write that the
+//!    copy refuses.
+//! 2. The backfill copies the existing rows.
+//! 3. `constrained` repairs the copies, and gives them a *twin* of each foreign key. The triggers
+//!    become *strict*: if a copy refuses a write, the client's statement fails.
+//! 4. `contracted` exchanges the tables, and drops the narrow ones, which are then called *retired*.
 
 mod locks;
 mod originals;
@@ -32,8 +39,8 @@ use crate::session::Session;
 use crate::target::Lanes;
 use crate::{Error, Phase, fnv};
 
-/// Marks the names of a widening's triggers.
-const PREFIX: &str = "repeat";
+/// The `kind` in the names of a widening's triggers: see [`object_name`].
+const TRIGGER_KIND: &str = "repeat";
 
 /// Widens a key through a copy of each table, which has all its columns, indexes and checks.
 pub(super) struct WiderKey;
@@ -100,7 +107,8 @@ impl Method for WiderKey {
         rows::expected_triggers(plan, mode, original)
     }
 
-    /// Before `constrained`, a copy may be stale anyway, and that phase repairs it.
+    /// Creates missing triggers again. The copies have missed the writes in between. Before
+    /// `constrained`, they need no repair here, because that phase repairs them anyway.
     fn renew_widening(&self, plan: &Plan, phase: Phase) -> Result<Vec<Step>, Error> {
         let widening = Widening::of(plan)?;
         Ok(match phase < Phase::Constrained {
@@ -109,7 +117,8 @@ impl Method for WiderKey {
         })
     }
 
-    /// The last repair always runs, because an earlier attempt may have ended just before it.
+    /// The last repair runs even if no trigger is missing. An earlier attempt may have created the
+    /// triggers and then crashed, so that the copies still lack the writes that they have missed.
     fn restore_triggers(&self, plan: &Plan, _: &Lanes) -> Result<Vec<Step>, Error> {
         let widening = Widening::of(plan)?;
         let lacking = lacking(plan, &self.expected_triggers(plan, [Phase::Constrained; 2]));
@@ -121,7 +130,9 @@ impl Method for WiderKey {
 
     fn read_triggers(&self, plan: &Plan, _: &Lanes) -> Result<Vec<Step>, Error> {
         let step = Widening::of(plan)?.repeat_writes();
-        Ok(Vec::from_iter(flavor(plan).replaces_triggers.then_some(step)))
+        // CREATE OR REPLACE TRIGGER makes MariaDB read the triggers again. MySQL has no such
+        // statement.
+        Ok(if flavor(plan).replaces_triggers { vec![step] } else { Vec::new() })
     }
 
     fn table_copies(&self) -> Option<&'static dyn TableCopies> {
@@ -131,11 +142,11 @@ impl Method for WiderKey {
 
 /// Returns the name of one of the migration's objects. It is short, because the server derives the
 /// names of constraints from the name of a table.
-fn own(plan: &Plan, kind: &str, number: usize) -> String {
-    format!("{}{number}", own_prefix(plan, kind))
+fn object_name(plan: &Plan, kind: &str, number: usize) -> String {
+    format!("{}{number}", object_prefix(plan, kind))
 }
 
-fn own_prefix(plan: &Plan, kind: &str) -> String {
+fn object_prefix(plan: &Plan, kind: &str) -> String {
     format!("{OWN_PREFIX}{kind}_{:08x}_", fnv::hash(plan.name.as_bytes()) >> 32)
 }
 
@@ -145,7 +156,7 @@ fn is_exchanged(plan: &Plan) -> String {
 }
 
 /// Whether the operator has accepted that the server copies a table while it is locked.
-fn is_locked(plan: &Plan) -> bool {
+fn may_block_writes(plan: &Plan) -> bool {
     (0..plan.tables.len()).any(|table| plan.has(Property::Locked(table)))
 }
 
@@ -156,10 +167,10 @@ fn original(plan: &Plan, table: usize) -> String {
 
 /// The name of a table's copy, until the copy takes the table's name.
 fn copy(plan: &Plan, table: usize) -> String {
-    own(plan, "wide", table)
+    object_name(plan, "wide", table)
 }
 
 /// The name of an original table after its copy has replaced it.
 fn retired(plan: &Plan, table: usize) -> String {
-    own(plan, "narrow", table)
+    object_name(plan, "narrow", table)
 }

@@ -115,7 +115,7 @@ java_install_lines() {
     for file in core/target/idgen-rs-0.1.{1,2,3}.jar "$installed"/idgen-{rs,hibernate,spring-boot-starter}/0.1.{1,2,3}/*.jar; do
         (cd bindings/java && [[ -s $file ]]) || fail "Maven has not made $file"
     done
-    install=$(grep -oP 'mvn \K\S+install-file' docs/guides/java.md)
+    install=$(grep -oP 'mvn \K\S+install-file' docs/start/install.md)
     build_jar 0.1.0 0.1.1 0.1.2 0.1.3
     for file in "$jar" "$scratch"/idgen-rs-0.1.{0,1,2,3}.jar; do
         version=$(basename "${file##*-}" .jar)

@@ -1,4 +1,4 @@
-//! Provides ids for tests on databases, and runs the examples of three guides.
+//! Provides ids for tests on databases, and runs the examples of several guides.
 //! Users do not need this crate: it tests idgen itself.
 //!
 //! Each library has one module in `tests/`, which checks each scheme on each database. The
@@ -13,6 +13,16 @@ use idgen_testkit::SplitMix64;
 #[cfg(doctest)]
 #[doc = include_str!("../../../docs/guides/databases.md")]
 pub struct Guide;
+
+/// The examples of JSON and serde's adapters, as tests.
+#[cfg(doctest)]
+#[doc = include_str!("../../../docs/guides/json.md")]
+pub struct Json;
+
+/// The example of repeatable ids, as a test.
+#[cfg(doctest)]
+#[doc = include_str!("../../../docs/guides/testing.md")]
+pub struct Testing;
 
 /// The example of ids for a given time, as a test.
 #[cfg(doctest)]

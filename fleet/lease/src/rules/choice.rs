@@ -1,8 +1,12 @@
 //! Chooses a node id for a process that accepts any free node id. All stores use this rule.
 //!
-//! Architecture invariant: only [`take_any`] decides which block of node ids is tried first. A
-//! store supplies just three inputs: the node id at which the search starts, the earliest tick at
-//! which each block can be used again, and a function that tries to take a block.
+//! Architecture invariant: [`take_any`] decides which block of node ids is tried first. A store
+//! supplies just three inputs: the node id at which the search starts, the earliest tick at which
+//! each block can be used again, and a function that tries to take a block.
+//!
+//! There are two exceptions. If the clock was set back, the folder store first tries the blocks
+//! that have a record. If the chosen block is announced by a peer or barred, the gossip store walks
+//! an [`Order`] by itself. Both still respect [`comes_last`].
 
 use core::ops::RangeInclusive;
 use core::time::Duration;
@@ -172,7 +176,7 @@ pub fn take_any<T, E>(
             Some(_) => match take(block)? {
                 Ok(taken) => return Ok(Some(taken)),
                 // The held block may be larger than this one. Skip all blocks inside it.
-                Err(holder) => order.leave_out(holder),
+                Err(held) => order.leave_out(held),
             },
         }
     }

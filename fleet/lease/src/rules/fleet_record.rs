@@ -8,6 +8,9 @@
 //! A move first *seals* its source, which then grants nothing more. The target is *arriving* until
 //! the copy is complete. Two random numbers keep overlapping attempts apart: `seal` identifies the
 //! move, and `arrival` its target. The type that holds this state is called [`Door`].
+//!
+//! A *window* is a span of time in which a holder may issue ids with its node id. The reserve has
+//! windows that outlast an outage. All other node ids have short ones, the *usual* windows.
 
 use core::fmt;
 use core::str::FromStr;
@@ -92,8 +95,9 @@ pub struct Fleet {
     /// The reserve and its stage. A record with a reserve also has a range.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) reserve: Option<Recorded>,
-    /// When the range or the reserve was last set, in Unix seconds, or 0. It grows with each change,
-    /// so a running process can tell a newer record from one that a restore has brought back.
+    /// When the range or the reserve was last set, in Unix seconds. It grows with each change, so a
+    /// running process can tell a newer record from one that a restore has brought back. It starts
+    /// at 0, and [taking the range from an address](Self::or_named) does not change it.
     pub(crate) set_at: u64,
     /// The store's state in a move, which decides whether it grants anything.
     pub door: Door,
@@ -157,8 +161,9 @@ impl Fleet {
     }
 
     /// Returns this record with the range and the reserve that an address names, unless it has a
-    /// range already. The reserve is open at once, so this suits only a store that has granted
-    /// nothing. On any other, usual windows may still cover the reserve's node ids.
+    /// range already. The reserve is open at once. If the store has granted node ids before, their
+    /// usual windows may still cover the reserve. A caller that stores the result must then delay
+    /// the reserve: see [`with_reserve_after`](Self::with_reserve_after).
     pub(crate) fn or_named(&self, nodes: Option<Nodes>, reserve: Option<Reserve>) -> Self {
         if self.nodes.is_some() {
             return self.clone();
@@ -167,13 +172,18 @@ impl Fleet {
         Self { nodes: nodes.or(reserve.map(|_| Nodes::All)), reserve, ..self.clone() }
     }
 
-    /// Returns this record with a reserve that issues no id before `time`.
+    /// Returns this record with an open reserve delayed until after `time`. Changes nothing if the
+    /// reserve is not open, or begins late enough already.
+    ///
+    /// While a store lacks this record after a loss, it can grant the reserve's node ids with usual
+    /// windows. The process that writes the record back passes the time at which those are over.
     pub(crate) fn with_reserve_after(mut self, time: Option<UnixTime>) -> Self {
         let second = time.and_then(|time| u64::try_from(time.as_millis() / 1_000 + 1).ok());
         if let Some(Recorded { stage: Stage::Open(from), .. }) = &mut self.reserve
             && let Some(second) = second.filter(|second| second > from)
         {
             *from = second;
+            // Other processes must prefer this record to the one that they remember.
             self.set_at += 1;
         }
         self
@@ -187,17 +197,20 @@ impl Fleet {
     /// Merges the store's record with `known`, the one that this process has seen before.
     ///
     /// If the store returns an older record, as after a restore from a backup, the result keeps the
-    /// newer range and reserve. Otherwise the store would grant node ids that belong to another
-    /// store or to the reserve by now. The state of a move always comes from the store.
+    /// newer range and reserve. With the older ones, the store would grant node ids that belong to
+    /// another store or to the reserve by now. The state of a move always comes from the store.
     pub(crate) fn restored(&self, known: &Self) -> Self {
+        // No command removes a range, so a record without one is never the newer. `set_at` alone
+        // would miss that if `known` has its range from an address, because both times are then 0.
         let is_outdated = self.nodes.is_none() || self.set_at < known.set_at;
         let newer = if is_outdated { known } else { self };
         let is_active = |it: &Recorded| !matches!(it.stage, Stage::Ended(_));
         let was_ended = !newer.reserve.as_ref().is_some_and(is_active);
         let reserve = match self.reserve.filter(is_active) {
             // The operator had ended the reserve, but the store has gone back to a time before
-            // that. It may have granted long windows since, which the recorded end does not wait
-            // for. So the node ids stay aside, and the operator must end the reserve again.
+            // that. The revived reserve may have granted windows that last beyond the known end.
+            // `Changing` stops further grants and keeps the node ids aside, until the operator ends
+            // the reserve again.
             Some(revived) if was_ended => Some(Recorded { stage: Stage::Changing, ..revived }),
             _ => newer.reserve,
         };

@@ -11,11 +11,13 @@
 pub enum Sign {
     /// The server has the same [identity](crate::remote::Incarnation::server).
     None,
-    /// It has another: it has crashed, failed over or restarted, or its files were restored.
+    /// The server has another identity: it has crashed, failed over or restarted, or its files were
+    /// restored.
     Change,
-    /// The same, and its settings can lose writes, although they were recorded as safe.
+    /// Like `Change`, and the server's settings can lose writes, although those of an earlier run
+    /// were recorded as safe.
     UnsafeChange,
-    /// It has loaded a dump, or was recovered to a point in time.
+    /// The server has loaded a dump, or was recovered to a point in time.
     Restore,
 }
 

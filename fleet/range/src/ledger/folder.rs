@@ -1,7 +1,7 @@
 //! Looks for a sequence in the machine's state folder before another store creates it.
 //!
-//! A program may begin with the folder, and later be given a server without a move. Its sequences
-//! would then begin at 1 again on that server.
+//! A program may begin with the folder, and later be given a server without `idgen store move`. Its
+//! sequences would then begin at 1 again on that server.
 
 use super::Ledger;
 use crate::error::Error;
@@ -13,11 +13,12 @@ use crate::stride::Stride;
 
 impl Ledger {
     /// Fails if a new sequence could repeat numbers of the folder's sequence of the same name.
-    /// `first` is the first number if an operator has chosen it.
+    /// `first` is the first number if the operator or the program has chosen it. It is `None` for
+    /// the default, which says nothing about the folder's numbers.
     pub(crate) fn check_folder(&self, name: &str, first: Option<u64>) -> Result<(), Error> {
         let Some(path) = &self.folder else { return Ok(()) };
         let folder = FileSequences::new(path);
-        // A folder that this process cannot read is not one that it has used.
+        // If the read fails for any reason, assume that this program has never used the folder.
         let Ok(entry) = folder.read(&key(name)) else { return Ok(()) };
         let in_folder = |next| Error::InFolder { name: name.into(), folder: path.clone(), next };
         let decoded = decode::<Record>(&entry);
@@ -36,12 +37,16 @@ impl Ledger {
             // For example, the folder issues odd numbers and this store even ones.
             return Ok(());
         }
-        // A stopped sequence may have issued its stored number.
+        // A sequence is stopped if its store may have lost writes. It may then have issued `next`
+        // and an unknown count of further numbers. So `first` must be greater than `next`, and the
+        // error suggests no number.
         let least = old.next.saturating_add(old.history.stopped.into());
         let begins_above_folder = first.is_some_and(|first| first >= least);
         if !begins_above_folder {
             return Err(in_folder((!old.history.stopped).then_some(old.next)));
         }
+        // If the folder issued only odd numbers, another store may have issued even ones above
+        // `first`. So the new stride must have no numbers that the old one left to other stores.
         old.check_stride(stride)
     }
 }

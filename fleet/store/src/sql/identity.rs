@@ -1,11 +1,14 @@
 //! Decides whether the server's token is still valid, and replaces it if not.
 //!
-//! **Invariant:** a statement sees the server's identity only while the facts that the client last
-//! examined are unchanged. So a failover between a client's read and its write fails the write.
-//!
 //! The *token* is a random number in a table, and the server's *identity* is made from it. A new
 //! token tells all clients that writes may be lost. The *evidence* is a set of facts that a restore
-//! or a failover changes, recorded together with the token.
+//! or a failover changes, recorded together with the token. It is stored as a *note*: a row of the
+//! table of namespaces that holds a text. A *guard* is a fact that is cheap enough to check in
+//! each statement: see `evidence::Purpose`.
+//!
+//! **Invariant:** a statement sees the server's identity only while the guards that the client last
+//! examined are unchanged. So if the server fails over after a client's read, a write that depends
+//! on the identity changes nothing.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -22,7 +25,8 @@ use crate::{Fault, suspicion};
 /// What an examination has found.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Verdict {
-    /// The server has no token: it is new, or it has lost the token in a crash or a failover.
+    /// The server has no token: it is new, or it has lost the token in a crash or a failover. This
+    /// is also the verdict on a replica whose token the client must not read.
     NoToken,
     /// The token has survived this event, which may have lost writes.
     Lost(LossEvent),
@@ -41,16 +45,18 @@ impl Verdict {
 /// The result of one examination.
 pub(crate) struct Examined {
     pub(crate) verdict: Verdict,
-    /// Statements that see an identity only if it is valid, and only while no fact changes.
+    /// Statements that see an identity only if it is valid, and only while no guard changes.
     pub(super) statements: Statements,
     /// The losses that this server cannot show, and a remedy.
     pub(crate) blind_spot: Option<(String, String)>,
-    /// The token of a restored backup, if the server has no newer one yet.
+    /// The number that identifies a restore, from `LossEvent::restore`. It is `None` once a client
+    /// has replaced the backup's token; the row `RESTORE_NOTE` has the number then.
     restored: Option<i64>,
     /// Whether the token has survived an event that was either a failover or a recovery from a
     /// backup.
     is_suspect: bool,
-    /// Whether the server is a replica on which the client must not read the token.
+    /// Whether the server is a replica on which the client must not read the token, because the
+    /// read would log a write there. No facts were read: see `EvidenceSource::harms_replica`.
     hides_token: bool,
     /// The facts as they are now.
     live: Evidence,
@@ -58,9 +64,10 @@ pub(crate) struct Examined {
     stored: Option<String>,
     /// The evidence that should be stored.
     wanted: Evidence,
-    /// An SQL condition that holds until a fact changes.
+    /// An SQL condition that holds until a guard changes.
     is_unchanged: String,
-    /// The fact that the write of the evidence must add, as in `EvidenceSource::WRITER`.
+    /// The name and the SQL of a fact that the write of the evidence itself changes. On PostgreSQL,
+    /// it is the id of the transaction that wrote the note. See `EvidenceSource::WRITER`.
     writer: Option<(&'static str, &'static str)>,
 }
 
@@ -110,16 +117,18 @@ impl Identity {
     fn judge<DB: Engine>(&self, facts: &Facts) -> Examined {
         let Facts { product, probes, live, note, is_unchanged, hides_token } = facts;
         let token = live.get(TOKEN);
-        // Evidence of another token is void. An earlier release, which records no evidence, has
-        // replaced the token, and so has signalled the loss already.
+        // Evidence of another token is void. A client has replaced the token, and so has signalled
+        // the loss already. That client records the new evidence in a later step, or never if it
+        // runs an earlier release.
         let recorded = note.as_deref().map(Evidence::parse).filter(|it| it.get(TOKEN) == token);
+        // Keep the recorded facts that this client cannot read. Other clients may have more rights.
         let mut wanted = recorded.clone().unwrap_or_default();
         for probe in probes.iter().filter(|probe| probe.is_recorded()) {
             if let Some(value) = live.get(probe.fact) {
                 wanted.set(probe.fact, value);
             }
         }
-        let seen = &mut self.memory().token_with_evidence;
+        let token_with_evidence = &mut self.memory().token_with_evidence;
         // SQLite has neither a token nor evidence.
         let needs_no_token = probes.is_empty() && !hides_token;
         let verdict = match &recorded {
@@ -127,12 +136,12 @@ impl Identity {
             _ if token.is_none() => Verdict::NoToken,
             // This process has seen evidence for this token, and clients never remove it. So the
             // tables have gone back to an earlier state, while the token has survived.
-            None if seen.as_deref() == token => {
+            None if token_with_evidence.as_deref() == token => {
                 Verdict::Lost(LossEvent::Restore("the tables were restored or emptied"))
             }
             None => Verdict::Unrecorded,
             Some(recorded) => {
-                *seen = token.map(Into::into);
+                *token_with_evidence = token.map(Into::into);
                 let harmless =
                     if *recorded == wanted { Verdict::Intact } else { Verdict::Unrecorded };
                 DB::loss(recorded, live).map_or(harmless, Verdict::Lost)
@@ -202,16 +211,16 @@ impl Identity {
                 }
                 // A new token tells every client of the loss, also those that know no evidence.
                 Verdict::Lost(_) => (update("token = ?"), vec![token, old]),
-                // An earlier dump has rounded the canary. Reset it, so that the next dump shows
-                // too.
+                // On MySQL, the canary is a `float` beside the token. A dump rounds it, which
+                // reveals a restore. Reset a rounded canary, or it could not reveal the next one.
                 Verdict::Unrecorded
                     if examined.live.number("canary").is_some_and(|it| it != CANARY) =>
                 {
                     (update(&format!("canary = {CANARY}")), vec![old])
                 }
                 Verdict::Unrecorded => {
-                    // The server's times have whole seconds. A restore within this second would
-                    // leave the same evidence, so let the second pass.
+                    // MySQL's evidence has times in whole seconds. A restore within the same second
+                    // would leave the same evidence, so let that second pass.
                     tokio::time::sleep(DB::ambiguous_for(&examined.live)).await;
                     examined.record::<DB>(prefix)
                 }
@@ -250,8 +259,9 @@ impl Examined {
         self.live.get(SYNCHRONOUS) == Some("t")
     }
 
-    /// Records a restore or a suspected one, unless a fact has changed. Returns `false` if another
-    /// client got in the way.
+    /// Records a restore or a suspected one, if the examination has found either. Returns `false`
+    /// after a deadlock or a serialization failure; the caller must then examine the server again.
+    /// If a guard has changed since the examination, this writes nothing, and still returns `true`.
     ///
     /// This must come before the new token, after which no evidence shows the event. Sequences
     /// would then take the restore for a restart, and with `durable=true` repeat their numbers.
@@ -290,11 +300,12 @@ impl Examined {
         format!("{} AND {} AND {}", self.is_unchanged, DB::WRITABLE, DB::DURABLE)
     }
 
-    /// The statement that stores the evidence, unless the note or a fact has changed.
+    /// The statement that stores the evidence, unless the note or a guard has changed.
     fn record<DB: Engine>(&self, prefix: &str) -> (String, Vec<Value>) {
         let old = self.stored.clone();
         let mut new = self.wanted.clone();
         let text = match self.writer {
+            // This write changes the fact, so the statement must compute the value to record.
             Some((fact, sql)) => {
                 new.remove(fact);
                 format!("CONCAT(CAST(? AS text), ' {fact}=', {sql})")

@@ -7,6 +7,8 @@
 //!
 //! **Invariant:** if the named schema has tables, the client uses those. Otherwise it uses the
 //! tables that a login with the option finds, and creates a set only if that login finds none.
+//!
+//! The client tries that login only if the role's own search path has tables.
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
@@ -31,15 +33,17 @@ pub(super) struct Tables {
 pub(crate) struct Location<DB: Engine> {
     tables: Tables,
     /// If the address names a schema: the tables on the role's search path, and a host whose login
-    /// sends the schema as an option, as the earlier release did.
+    /// is that of the earlier release.
     fallback: Option<(Tables, Host<DB>)>,
+    /// `None` while the question is open. The client then uses `tables`. A decision is final.
     decision: Mutex<Option<Decision>>,
 }
 
 enum Decision {
-    /// The user's choice of a schema holds.
+    /// The client uses `Location::tables`, in the schema that the user has chosen.
     Chosen,
-    /// The option gets lost, and the search path has the tables in this schema.
+    /// The option does not reach the server, so the earlier release used the tables on the role's
+    /// search path. They are in this schema, and the client uses them too.
     Dropped(String),
 }
 
@@ -51,14 +55,15 @@ impl Tables {
 }
 
 impl<DB: Engine> Location<DB> {
-    /// The tables with this prefix. See [`is_chosen`](Self::is_chosen).
+    /// For a client that has no second set to consider: it uses the program's pool, or its prefix
+    /// has no schema. [`is_chosen`](Self::is_chosen) explains the flag, which never changes here.
     pub(crate) fn fixed(prefix: &str, is_chosen: bool) -> Self {
         let decision = Mutex::new(is_chosen.then_some(Decision::Chosen));
         Self { tables: Tables::new::<DB>(prefix), fallback: None, decision }
     }
 
-    /// For a prefix that begins with the address's schema. `host` sends that schema as an option of
-    /// its login.
+    /// For a prefix that begins with the address's schema. `host` logs in as the earlier release
+    /// did: it sends that schema as an option, unless a `#` cuts the option off.
     pub(crate) fn named(prefix: &str, host: Host<DB>) -> Self {
         let fallback = Some((Tables::new::<DB>(split_prefix(prefix).1), host));
         Self { tables: Tables::new::<DB>(prefix), fallback, decision: Mutex::new(None) }
@@ -104,8 +109,8 @@ impl<DB: Engine> Location<DB> {
 }
 
 impl<DB: Engine> SqlClient<DB> {
-    /// Returns the tables to use. Each request must begin with this. It asks the server only until
-    /// the first tables exist.
+    /// Returns the tables to use. Each request must begin with this. If the address names a schema,
+    /// each call asks the server until [`decide`](Self::decide) has reached a decision.
     pub(super) async fn locate(&self) -> sqlx::Result<&Tables> {
         let location = &self.location;
         let is_undecided = location.decision().is_none();
@@ -119,7 +124,8 @@ impl<DB: Engine> SqlClient<DB> {
         Ok(location.tables())
     }
 
-    /// Looks for the tables. Returns `None` if the question stays open, as when there are none yet.
+    /// Looks for the tables. Returns `None` if the question stays open: the client finds no tables
+    /// yet, or the login with the option is refused.
     async fn decide(&self, host: &Host<DB>) -> sqlx::Result<Option<Decision>> {
         let prefix = &self.location.tables.prefix;
         let mut connection = self.lend().await?;
@@ -131,17 +137,23 @@ impl<DB: Engine> SqlClient<DB> {
         // The named schema has no tables, but the search path has some. Log in with the option, to
         // see whether the earlier release would have used those. A pooler or a role may allow only
         // one session, so the usual connection must end first.
-        let _turn = connection.close().await;
+        // The guard keeps other requests from opening it again meanwhile.
+        let _slot_guard = connection.close().await;
         let mut other = match patiently(|| host(None)).await {
-            // A pooler refuses the option, so no release has used these tables with this address.
+            // The server or a pooler refuses this login, so it cannot show which tables the earlier
+            // release used. Without a decision, `make_tables` refuses to begin a second set.
             Err(sqlx::Error::Database(_)) => return Ok(None),
             other => other?,
         };
+        // The login counts as an answer, so the request does not take this time for silence.
         request::note_answer();
         let found = DB::whereabouts(&mut other, prefix).await?;
         _ = other.close().await;
         Ok(Some(match found {
+            // The login still finds tables outside the named schema, as the earlier release did.
             Whereabouts::SearchPath(schema) => Decision::Dropped(schema),
+            // `Nowhere`: the option has replaced the search path, so the earlier release did not
+            // see the other tables. `Named`: another client has just made tables in our schema.
             Whereabouts::Named | Whereabouts::Nowhere => Decision::Chosen,
         }))
     }

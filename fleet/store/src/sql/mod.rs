@@ -3,10 +3,12 @@
 //! Three tables hold the namespaces, the blocks of node ids, and the sequences. A fourth table
 //! holds one random token, and serves to detect lost writes. It is `UNLOGGED` on PostgreSQL, so a
 //! crash empties it. A missing token therefore warns that the other three tables may have lost
-//! writes. If the token survives a loss, as on MySQL, the evidence beside it shows that.
+//! writes. If the token survives a loss, as on MySQL, clients detect the loss by the *evidence*:
+//! facts about the server that they have recorded for that token.
 //!
-//! The token gives the server its *identity*, on which every write is conditional. To *examine* the
-//! server is to compare the token with the recorded evidence: see `identity` and `evidence`.
+//! The token gives the server its *identity*. Writes of blocks and of sequences are conditional on
+//! it; writes of namespaces and of notes are not. To *examine* the server is to compare its present
+//! facts with the recorded evidence: see `identity` and `evidence`.
 
 mod check;
 mod connection;
@@ -62,8 +64,8 @@ use prefix::split_prefix;
 use records::{micros, read_found, read_node, time};
 use statements::Statements;
 
-/// [`Engine::NOW`] of MySQL. It uses UTC: `NOW()` is local time, which repeats an hour when daylight
-/// saving time ends.
+/// [`Engine::NOW`] of MySQL. It uses UTC: `NOW()` is local time, which repeats an hour when
+/// daylight saving time ends.
 #[cfg(feature = "mysql")]
 const MYSQL_NOW: &str = "TIMESTAMPDIFF(MICROSECOND, '1970-01-01', UTC_TIMESTAMP(6))";
 
@@ -89,7 +91,8 @@ impl<DB: Engine> SqlClient<DB> {
         &self.location.tables().identity
     }
 
-    /// The last examination. A new connection may lead to a restarted server, and so has none.
+    /// The last examination, if it found a valid token. Returns `None` if the next request must
+    /// open a connection, because that may lead to a restarted server.
     fn known_identity(&self) -> Option<Arc<Examined>> {
         let known = self.identity().known()?;
         if self.connections.is_closed() { None } else { Some(known) }
@@ -152,7 +155,7 @@ impl<DB: Engine> SqlClient<DB> {
     }
 
     /// Runs a query whose first column is the server's identity, or NULL if it has no valid one.
-    /// Then runs `more`.
+    /// Runs `more` after it, in the same round trip. Returns `None` if a table is missing.
     async fn query_identified(
         &self,
         sql: fn(&Statements) -> &str,
@@ -217,7 +220,7 @@ impl<DB: Engine> SqlClient<DB> {
         Ok(changed)
     }
 
-    /// Makes the tables if the token or the table that `sql` reads is missing. Then gives the
+    /// Makes the tables if `sql` or the examination finds that one is missing. Then gives the
     /// server a valid identity.
     async fn prepare_for(&self, sql: fn(&Statements) -> &str) -> Result<(), Fault> {
         let mut tries = 0..TRIES;
@@ -347,6 +350,8 @@ impl<DB: Engine> Client for SqlClient<DB> {
             let name = Value::Text(namespace.to_string());
             let seen = incarnation.first_seen.map_or(Value::Null, |seen| micros(seen).into());
             let is_loss = i64::from(rewrite.is_loss).into();
+            // After a loss, the statement raises `first_seen` to the server's time. It takes our
+            // time twice: once to compare, and once to store.
             let new =
                 [incarnation.token.into(), incarnation.server.into(), is_loss, seen.clone(), seen];
             let Some(token) = rewrite.replaces else {

@@ -15,16 +15,18 @@ const MODES: &str = "SELECT CAST(@@autocommit AS SIGNED), \
 
 /// A client that renews a lease updates the block's record, and only reads the namespace's record.
 /// At the default isolation level, that read would take a lock too. A client that acquires a block
-/// locks the same two records in the opposite order, so the two clients could deadlock. A server that
-/// logs statements refuses writes at this level. There the default level applies, and the loser of a
-/// deadlock tries again.
+/// locks the same two records in the opposite order, so the two clients could deadlock.
+///
+/// A server that logs statements (`binlog_format = STATEMENT`) refuses writes at `READ COMMITTED`.
+/// There the default level applies, and the loser of a deadlock tries again.
 const READ_COMMITTED: &str = "TRANSACTION ISOLATION LEVEL READ COMMITTED";
 
-/// Remembers which server the client has asked.
+/// Stores the id of the server that the client is connected to in a variable of the session.
 ///
-/// If the server logs statements, its read-only replicas evaluate [`Engine::WRITABLE`] again, and
-/// its failure would stop their replication. The log has this variable too, so the condition can
-/// fail only on the original server.
+/// If the server logs statements, its replicas run each write again, with [`Engine::WRITABLE`]. On
+/// a read-only replica, that condition would raise its error and stop the replication. The log
+/// carries this variable along with the statement. So the condition sees that a replica has another
+/// id, and raises no error there.
 const NOTE_ORIGIN: &str = "SET @idgen_origin = @@global.server_id";
 
 /// The seconds after which the server closes an idle connection of our own.
@@ -37,15 +39,19 @@ impl Engine for MySql {
     const REPORT_CHANGE: &'static str = "";
     const IDLE_LIMIT: Option<Duration> = Some(Duration::from_secs(IDLE_SECONDS));
 
-    // An administrator may write despite `read_only`. SQL has no function that raises an error, so
-    // this adds 1 to the greatest number. Newer versions of MariaDB show the setting as a word.
+    // The server lets an administrator write despite `read_only`, so the statement must fail by
+    // itself. No SQL function raises an error, so this condition causes an overflow: `~0` is the
+    // greatest unsigned number, and a read-only server adds 1 to it. `is_read_only` recognises that
+    // error. `NOTE_ORIGIN` explains `@idgen_origin`, which is NULL unless statements are logged.
+    // Newer versions of MariaDB show `read_only` as a word, so it is compared as text.
     const WRITABLE: &'static str = "~0 + (CONCAT(@@read_only) NOT IN ('0', 'OFF') \
         AND COALESCE(@idgen_origin = @@global.server_id, 1)) > 0";
 
     const READ_ONLY: Option<&'static str> =
         Some("SELECT '' FROM DUAL WHERE CONCAT(@@read_only) NOT IN ('0', 'OFF')");
 
-    // Only a session has time limits, so the end of the transaction restores them.
+    // MySQL cannot set time limits for one transaction. So `BEGIN` saves and changes those of the
+    // session, and `COMMIT` and `ROLLBACK` restore them.
     const BEGIN: &'static str = "SET @idgen_idle = @@session.wait_timeout, \
         @idgen_lock = @@session.innodb_lock_wait_timeout; \
         SET SESSION wait_timeout = 10, innodb_lock_wait_timeout = 1; BEGIN";
@@ -76,11 +82,12 @@ impl Engine for MySql {
         )
     }
 
-    /// The tag is the server's id of the connection.
+    /// Returns `CONNECTION_ID()` as the tag by which `sweep` finds this connection later.
     fn configure(connection: &mut Self::Connection) -> BoxFuture<'_, sqlx::Result<Option<u64>>> {
         Box::pin(async {
             // Without `autocommit`, a write would never become durable. MySQL 8 and later would
-            // show a table's time of change from a cache; other servers skip the comment.
+            // show a table's time of change from a cache, and that time is part of the evidence.
+            // Only those versions run the `/*!80003 … */` comment, which turns the cache off.
             let settings = format!(
                 "SET /*!80003 information_schema_stats_expiry = 0, */ autocommit = 1, \
                  wait_timeout = {IDLE_SECONDS}, lock_wait_timeout = 10, innodb_lock_wait_timeout = 10; \
@@ -97,6 +104,8 @@ impl Engine for MySql {
         })
     }
 
+    /// Prepares a connection from the program's pool for one transaction. The session's settings
+    /// belong to the program, so this fails if `autocommit` is off instead of turning it on.
     fn configure_write(connection: &mut Self::Connection) -> BoxFuture<'_, sqlx::Result<()>> {
         Box::pin(async {
             let modes = Self::rows(connection, MODES, &[]).await?.pop().unwrap_or(Row(Vec::new()));
@@ -113,15 +122,19 @@ impl Engine for MySql {
         })
     }
 
-    /// Ends no backend. An idle one shows no statement, and `KILL` would commit the write of a busy
-    /// one without its replica's confirmation. The session's time limits end the others.
+    /// Lists the *backends*, the server's threads for connections that we have given up. Ends none.
+    ///
+    /// An idle backend shows no statement, so it could belong to another client. If it is ours, the
+    /// session's `wait_timeout` ends it. A busy backend may be waiting for a replica, and `KILL`
+    /// would commit its write without that confirmation.
     fn sweep<'a>(
         connection: &'a mut Self::Connection,
         tags: &'a [u64],
     ) -> BoxFuture<'a, sqlx::Result<Option<Vec<Backend>>>> {
         Box::pin(async move {
-            // After a restart or a failover, another client can have an old id. Our statements are
-            // those with a hexadecimal text, and the commit.
+            // After a restart or a failover, another client can have one of our old ids. So a
+            // backend counts as busy only if its statement looks like ours: it is a commit, or it
+            // has a hexadecimal literal from `with_values`.
             let ids: Vec<_> = tags.iter().map(u64::to_string).collect();
             let sql = format!(
                 "SELECT CAST(id AS SIGNED), CAST(info REGEXP '^COMMIT|_utf8mb4 X' AS SIGNED) \
@@ -154,7 +167,8 @@ impl Engine for MySql {
         let all: Vec<_> = statements.iter().map(|(sql, values)| with_values(sql, values)).collect();
         Box::pin(async move {
             let sql = all.join("; ");
-            // MariaDB gives the result of `CAST(… AS SIGNED)` the type `INT` if that is wide enough.
+            // MariaDB gives the result of `CAST(… AS SIGNED)` the type `INT` if that is wide
+            // enough.
             results!(connection, sql.as_str(), "BIGINT" | "INT").await
         })
     }

@@ -48,7 +48,8 @@ impl<DB: Engine> SqlClient<DB> {
         }
     }
 
-    /// Leaves the transaction open unless it takes the block.
+    /// Locks the records, and takes the block if they are still as the caller read them. Returns
+    /// the server's time. After any other result, the transaction may still be open.
     async fn transact(
         &self,
         connection: &mut Lent<'_, DB>,
@@ -64,7 +65,7 @@ impl<DB: Engine> SqlClient<DB> {
         let locked = connection.begin(&locks).await?;
         let [.., found, nodes] = &locked[..] else { return Ok(None) };
         let Some((now, records)) = decide(acquisition, found, nodes)? else { return Ok(None) };
-        let is_known = acquisition.overlapping.iter().any(|&(block, _)| block == own);
+        let has_record = acquisition.overlapping.iter().any(|&(block, _)| block == own);
         let write = |(block, record): (Block, Record)| {
             let key = [name.clone(), block.first().into(), i64::from(block.bits()).into()];
             if block != own {
@@ -78,7 +79,7 @@ impl<DB: Engine> SqlClient<DB> {
                 micros(record.written).into(),
                 holder.to_owned().into(),
             ];
-            let sql = if is_known { &statements.take } else { &statements.add };
+            let sql = if has_record { &statements.take } else { &statements.add };
             (sql, [&record[..], &key, &[own.last().into()]].concat())
         };
         let writes: Vec<_> = records.into_iter().map(write).collect();
@@ -91,15 +92,20 @@ impl<DB: Engine> SqlClient<DB> {
 }
 
 /// Judges an acquisition by the locked records. Returns `None` if it is refused.
+///
+/// `found` is the namespace's row, and `nodes` are the rows of the blocks that overlap ours.
 fn decide(
     acquisition: &Acquisition,
     found: &[Row],
     nodes: &[Row],
 ) -> Result<Option<Decision>, Fault> {
+    // The caller has read the namespace's record, so the server has lost it since.
     if found.is_empty() {
         return Ok(None);
     }
     let found = read_found(found)?;
+    // If a fact has changed since the examination, as in a failover, the row has no identity. The
+    // server may have lost writes, so the caller must read again.
     let (Some(server), Some(Namespace { incarnation, .. })) = (&found.server, &found.namespace)
     else {
         return Ok(None);

@@ -6,16 +6,19 @@ use crate::check::Finding;
 use crate::sql::{Engine, split_prefix};
 
 impl<DB: Engine> Database<'_, DB> {
+    /// Reports tables of others in our schema. On PostgreSQL, also reports that new tables would go
+    /// to `public` by default. Returns `None` if neither applies, or if the query fails.
+    ///
     /// The level is `unknown`, because the server cannot show how a tool is configured.
     pub(super) async fn neighbours(&mut self) -> Option<Finding> {
         let rows = DB::rows(self.connection, &tables_beside::<DB>(self.prefix), &[]).await.ok()?;
         let schema = rows.first()?.text(0)?;
         let tables: Vec<_> = rows.iter().filter_map(|row| row.text(1)).collect();
-        let (named, prefix) = split_prefix(self.prefix);
+        let (named_schema, prefix) = split_prefix(self.prefix);
         let is_postgres = DB::NAME == "PostgreSQL";
         let prefix = if is_postgres { prefix.to_ascii_lowercase() } else { prefix.into() };
         let is_new = !tables.contains(&&*format!("{prefix}_namespaces"));
-        let may_choose = is_postgres && is_new && named.is_none();
+        let may_choose_schema = is_postgres && is_new && named_schema.is_none();
         let use_own_schema = "for a schema of their own, set up with `idgen store setup --schema \
             idgen` (if this setup has created them, drop them first, before any process has used \
             them)";
@@ -23,7 +26,7 @@ impl<DB: Engine> Database<'_, DB> {
             // Flyway refuses its first migration in a schema that has any table.
             let fact = "they will be in the schema public, where an app's schema tool may drop \
                 them or refuse to start";
-            return (may_choose && schema == "public")
+            return (may_choose_schema && schema == "public")
                 .then(|| Finding::unknown("tables", fact, use_own_schema));
         };
         let fact = format!(
@@ -34,7 +37,7 @@ impl<DB: Engine> Database<'_, DB> {
         );
         let lines = protections(&prefix, is_postgres.then_some(schema), &tables);
         let remedy =
-            if may_choose { format!("{use_own_schema}; otherwise, {lines}") } else { lines };
+            if may_choose_schema { format!("{use_own_schema}; otherwise, {lines}") } else { lines };
         Some(Finding::unknown("tables", fact, remedy))
     }
 }

@@ -60,7 +60,7 @@
 //!   back: see [`FileStore`].
 //!
 //! Architecture invariant: for every store, [`grant::next`] alone decides where a window begins,
-//! and [`choice::take_any`] alone decides which free node id a holder gets.
+//! and the module [`choice`] decides which free node id a holder gets.
 
 #![cfg_attr(docsrs, feature(doc_cfg))]
 

@@ -260,8 +260,7 @@ impl Examined {
     }
 
     /// Records a restore or a suspected one, if the examination has found either. Returns `false`
-    /// after a deadlock or a serialization failure; the caller must then examine the server again.
-    /// If a guard has changed since the examination, this writes nothing, and still returns `true`.
+    /// if the note could not be written; the caller must then examine the server again.
     ///
     /// This must come before the new token, after which no evidence shows the event. Sequences
     /// would then take the restore for a restart, and with `durable=true` repeat their numbers.
@@ -293,7 +292,12 @@ impl Examined {
                 result => _ = result?,
             }
         }
-        Ok(true)
+        // If a guard has changed since the examination, as in a reload of the server's settings,
+        // both statements have succeeded without writing anything.
+        let note = format!(
+            "SELECT realm FROM {prefix}_namespaces WHERE namespace = '{name}' AND realm = {text}"
+        );
+        Ok(!DB::rows(connection, &note, &[]).await?.is_empty())
     }
 
     fn write_condition<DB: Engine>(&self) -> String {

@@ -63,6 +63,25 @@ fn a_restore_between_a_read_and_a_write_fails_the_write() {
 
 #[test]
 #[ignore = "needs a PostgreSQL: scripts/test stores"]
+fn the_token_stays_until_the_restore_is_noted() {
+    let shop = Shop::open(&new_database("noted"));
+    let db = &shop.address;
+    shell(&format!("d=$(pg_dump -c {db}); psql {db} <<<\"$d\""));
+    // The first insert of the note succeeds without a row, as it does if a guard has just changed.
+    for statement in [
+        "CREATE SEQUENCE attempts",
+        "CREATE FUNCTION skip_first() RETURNS trigger LANGUAGE plpgsql AS \
+         $$ BEGIN IF nextval('attempts') = 1 THEN RETURN NULL; END IF; RETURN NEW; END $$",
+        "CREATE TRIGGER skip_first BEFORE INSERT ON idgen_namespaces FOR EACH ROW \
+         WHEN (NEW.namespace = 'server.restore') EXECUTE FUNCTION skip_first()",
+    ] {
+        sql(db, statement);
+    }
+    shop.has_noticed("a restore whose note needs a second attempt", Loss::Restored);
+}
+
+#[test]
+#[ignore = "needs a PostgreSQL: scripts/test stores"]
 fn a_token_without_evidence_is_adopted() {
     let shop = Shop::open(&new_database("adopted"));
     let db = &shop.address;

@@ -57,7 +57,8 @@ pub enum Error {
     },
     /// There is a migration of this name already.
     #[error(
-        "the migration '{}' exists already, in phase {phase}; continue it, or roll it back first",
+        "the migration '{}' exists already, in phase {phase}; continue it, or roll it back \
+         to planned and forget it",
         escaped(.name)
     )]
     Exists {

@@ -75,7 +75,7 @@ enum Action {
     /// Go back to the previous phase, or to an earlier one
     Rollback(Move),
     /// Take in what the app has changed in the foreign keys, indexes and NOT NULL of ids, without
-    /// changing the phase or any id
+    /// changing the phase. Also restore the migration's triggers, and repair rows that missed them
     Adopt(adopt::Arguments),
     /// Show a migration's phase, progress, history and the checks for its next phase, or list all
     /// migrations

@@ -40,6 +40,10 @@ use crate::store::{self, Chunk, State};
 use crate::target::Lanes;
 use crate::{Error, fnv, runner};
 
+/// The advice that gives every row of the migrated table an id again, in the planned order.
+pub(crate) const FILL_AGAIN: &str = "roll back to planned, and advance again, which destroys all new \
+    ids, even those that clients have seen";
+
 /// The interval between keep-alive queries on the operator's session while the workers run. Without
 /// these queries, the server could close the session as idle.
 const KEEP_ALIVE: Duration = Duration::from_secs(5);
@@ -175,16 +179,31 @@ pub(crate) fn missing_ids_check(plan: &Plan, number: usize, missing: i64, advice
     let advice = match number {
         // If a row of the migrated table has no new id, it was written without firing the triggers.
         // No id was planned for it, so the backfill must be planned again.
-        _ if !copies(plan, number) => {
-            "such rows bypassed the triggers; roll back to planned, and advance again, which \
-             destroys all new ids, even those that clients have seen"
-        }
+        _ if !copies(plan, number) => &format!("such rows bypassed the triggers; {FILL_AGAIN}"),
         _ => advice,
     };
     match missing {
         0 => Check::new(MISSING, true, found),
         _ => Check::new(MISSING, false, format!("{found}: {advice}")),
     }
+}
+
+/// Whether the key's new column still has an id from the backfill. It has none if the app has dropped the
+/// column and created it again.
+pub(crate) async fn has_filled_key(session: &mut Session, plan: &Plan) -> Result<bool, Error> {
+    let sql = session.sql();
+    let key = plan.key();
+    // All ids from the backfill lie below the first id of the tick `plan.fence`.
+    let lanes = plan.target.lanes()?;
+    let limit = lanes.scheme().format(lanes.least_of(plan.fence.unwrap_or(0))?).to_string();
+    let query = format!(
+        "SELECT 1 FROM {} WHERE {} IS NOT NULL AND {} < {} LIMIT 1",
+        sql.table(plan, 0),
+        sql.quote(&key.column.name),
+        sql.quote(&key.new),
+        sql.constant(&limit, &sql.new_column(&plan.target, &key.new))
+    );
+    Ok(session.row(&query, &[]).await?.is_some())
 }
 
 /// Says that `missing` rows lack their value in the column `plan.carriers[number]`.

@@ -293,6 +293,16 @@ async fn rows_have_new_ids(
         let found = backfill::lacking_rows(&state.plan, number, missing);
         return Ok(Check::new(MISSING, false, found + &advice_on_mismatch(&state.plan)));
     }
+    let lacks_keys = missing > 0 && !copies(&state.plan, number);
+    if lacks_keys && backfill::has_filled_key(session, &state.plan).await? {
+        let found = format!(
+            "{}: such rows bypassed the triggers; give them ids of the present time with {}, or {}",
+            backfill::lacking_rows(&state.plan, number, missing),
+            schema::adopt_command(&state.plan),
+            backfill::FILL_AGAIN
+        );
+        return Ok(Check::new(MISSING, false, found));
+    }
     let advice = "roll back to backfilling, and advance: the backfill then fills these rows too";
     Ok(missing_ids_check(&state.plan, number, missing, advice))
 }

@@ -19,7 +19,9 @@ pub(crate) async fn as_planned(session: &mut Session, plan: &Plan) -> Result<Che
     let catalog = sharing::as_defined(&catalog, plan, &others);
     let others = others.iter().map(|other| &other.plan);
     let changes = schema::changes(plan, &catalog, others, |it| session.sql().normalized(it));
-    Ok(Check::of_list(SCHEMA, &changes, MATCHES, |changes| advised(&changes, "plan again")))
+    let name = idgen_lease::shell::quoted(&plan.name);
+    let advice = format!("plan again, after `idgen migrate forget {name}`");
+    Ok(Check::of_list(SCHEMA, &changes, MATCHES, |changes| advised(&changes, &advice)))
 }
 
 /// Checks the schema before a migration that has its new columns enters the phase `to`. Returns the
@@ -47,7 +49,7 @@ pub(super) async fn back(session: &mut Session, state: &State) -> Result<Check, 
     }
     // The rollback of a table's copy drops no original, and an unfinished phase may lack columns.
     if state.plan.table_copies().is_some() || !state.has_new_ids() {
-        return Ok(Check::new(SCHEMA, true, MATCHES));
+        return Ok(Check::new(SCHEMA, true, "no change of the schema hinders the rollback"));
     }
     let mut differences = survey::differences(session, state, &catalog).await?;
     differences.retain(|it| it.remedy != Remedy::Automatic);

@@ -14,6 +14,9 @@ use crate::{Error, Phase, backfill, gate, plural, runner};
 /// How many rows a message lists for each column.
 const LISTED_ROWS: usize = 10;
 
+/// What an adoption says that it has repaired, if it has not counted the rows.
+const BYPASSED_ROWS: &str = "the ids of rows that have bypassed the triggers";
+
 /// PostgreSQL's code for a repeated value in a unique index.
 const UNIQUE_VIOLATION: &str = "23505";
 
@@ -64,14 +67,35 @@ impl Migration {
         if plan.table_copies().is_some() {
             return Ok(None);
         }
+        // References can only be repaired once the rows that they point to have their ids.
+        let has_completed_keys = self.complete_bypassed_keys().await?;
         match self.repair_rows().await {
             Err(error) if plan.widens() && error.has_code(&[UNIQUE_VIOLATION]) => {
                 self.begin_restoring(plan, &Repairs::default()).await?;
                 self.restore_widening().await?;
-                Ok(Some("the ids of rows that have bypassed the triggers".into()))
+                Ok(Some(BYPASSED_ROWS.into()))
             }
+            Ok(_) if has_completed_keys => Ok(Some(BYPASSED_ROWS.into())),
             repaired => repaired,
         }
+    }
+
+    /// Gives new ids to the rows of the migrated table that lack them after the backfill, as after
+    /// fixtures were loaded with disabled triggers. Returns whether there were any.
+    async fn complete_bypassed_keys(&mut self) -> Result<bool, Error> {
+        let plan = &self.state.plan;
+        if plan.widens() || self.state.phase < Phase::Backfilled {
+            return Ok(false);
+        }
+        // If the column has lost all its ids, ids of the present time would lose the planned order.
+        let has_gaps = backfill::missing(&mut self.session, plan, 0).await? > 0
+            && backfill::has_filled_key(&mut self.session, plan).await?;
+        if has_gaps {
+            let repairs = Repairs { unwatched: vec![0], ..Repairs::default() };
+            let steps = self.steps_for_keys(&repairs).await?;
+            runner::carry_out(&mut self.session, &steps, &self.options).await?;
+        }
+        Ok(has_gaps)
     }
 
     /// Stores the repairs of a widening. The gates stay closed until they are made.

@@ -130,8 +130,9 @@ async fn a_row_without_its_id_closes_the_gate(engine: Engine) {
     let lost = format!("UPDATE customers SET id_new = NULL WHERE id = '{}'", old_id(PATH, 7));
     run_past_triggers(&mut session, "customers", 0, &lost).await;
     let error = migration.advance().await.unwrap_err();
-    let expected = "1 row of customers lacks id_new: such rows bypassed the triggers; roll back to \
-        planned, and advance again, which destroys all new ids";
+    let expected = "1 row of customers lacks id_new: such rows bypassed the triggers; give them \
+        ids of the present time with `idgen migrate adopt customers`, or roll back to planned, and \
+        advance again, which destroys all new ids";
     assert!(
         matches!(&error, Error::Gate { into: "constrained", reasons } if reasons.starts_with(expected)),
         "{error}"

@@ -13,7 +13,7 @@ use tokio::runtime::Handle;
 
 use crate::dump::rows;
 use crate::obstacles::closed;
-use crate::server::{Database, run};
+use crate::server::{Database, run, run_past_triggers};
 use crate::shop::flakes;
 use crate::trial::{Trial, accepting};
 
@@ -195,6 +195,27 @@ async fn a_key_gets_the_id_that_its_trigger_would_have_made(engine: Engine) {
     }
 }
 
+async fn rows_that_have_bypassed_working_triggers_get_their_ids(engine: Engine) {
+    let (mut trial, mut migration) = migrated_to(engine, flakes(), Phase::Backfilled).await;
+    let filled = "SELECT id_new FROM p WHERE id < 3";
+    let before = rows(&mut trial.session, filled).await;
+    run_past_triggers(&mut trial.session, "p", 0, "UPDATE p SET id_new = NULL WHERE id = 3").await;
+    let refer = "UPDATE a SET p = 3, p_new = NULL WHERE n = 2";
+    run_past_triggers(&mut trial.session, "p", 1, refer).await;
+    assert!(closed(&mut migration).await.contains("with `idgen migrate adopt p`"));
+    adopt(&mut migration).await.unwrap();
+    assert_eq!(rows(&mut trial.session, filled).await, before);
+    assert_eq!(end(&mut trial, &mut migration, "a").await, "1|1 2|3");
+}
+
+async fn a_key_that_has_lost_all_its_ids_gets_none_of_the_present_time(engine: Engine) {
+    let (mut trial, mut migration) = migrated_to(engine, flakes(), Phase::Backfilled).await;
+    run_past_triggers(&mut trial.session, "p", 0, "UPDATE p SET id_new = NULL").await;
+    assert!(closed(&mut migration).await.contains("triggers; roll back to planned"));
+    _ = adopt(&mut migration).await;
+    assert_eq!(trial.count("p WHERE id_new IS NULL").await, 3);
+}
+
 async fn the_operator_chooses_if_a_client_may_have_written_either_id(engine: Engine) {
     for (side, expected) in [("old", "1|1 2|3"), ("new", "1|- 2|2")] {
         let (mut trial, mut migration) = migrated_to(engine, flakes(), Phase::Swapped).await;
@@ -265,6 +286,8 @@ crate::every_engine!(
     schemas: each_trigger_is_missed_and_restored,
     before_apps_write_new_ids_every_row_is_repaired,
     a_key_gets_the_id_that_its_trigger_would_have_made,
+    rows_that_have_bypassed_working_triggers_get_their_ids,
+    a_key_that_has_lost_all_its_ids_gets_none_of_the_present_time,
     the_operator_chooses_if_a_client_may_have_written_either_id,
     the_last_phase_checks_again
 );

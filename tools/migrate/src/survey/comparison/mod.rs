@@ -104,7 +104,8 @@ impl Difference {
     fn unwatched(subject: String, carriers: &[usize]) -> Self {
         let repairs =
             Repairs { replaces_triggers: true, unwatched: carriers.into(), ..Repairs::default() };
-        let difference = Self::new(subject, "lost its triggers", Remedy::Restore);
+        let change = "lost its triggers (dropped, disabled, or set to another mode)";
+        let difference = Self::new(subject, change, Remedy::Restore);
         Self { repairs, lacks_only_triggers: true, ..difference }
     }
 

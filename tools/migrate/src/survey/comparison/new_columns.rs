@@ -11,7 +11,7 @@ use crate::engine::{Step, and_refers, dialect, passes};
 use crate::schema::{Backlog, Carrier, Column, Edit, Index, Reference, Repair, column_fact};
 use crate::session::Session;
 use crate::survey::triggers;
-use crate::{Error, Phase, store};
+use crate::{Error, Phase, backfill, store};
 
 /// The position of the migrated key in `plan.carriers`. The other columns refer to it.
 const KEY: usize = 0;
@@ -160,12 +160,7 @@ impl Comparison<'_> {
         {
             return Ok(true);
         }
-        // All ids from the backfill lie below the first id of the tick `plan.fence`.
-        let sql = session.sql();
-        let lanes = plan.target.lanes()?;
-        let limit = lanes.scheme().format(lanes.least_of(plan.fence.unwrap_or(0))?).to_string();
-        let literal = sql.constant(&limit, &sql.new_column(&plan.target, &carrier.new));
-        Ok(self.has_row(session, carrier, &format!("< {literal}")).await?
+        Ok(backfill::has_filled_key(session, plan).await?
             && session.row(&self.wrong_ids(carrier), &[]).await?.is_none())
     }
 

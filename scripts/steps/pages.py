@@ -196,28 +196,27 @@ STUB = re.compile(r"This page has moved to \[.*\]\((.*)\)\.\n")
 NAMED_PAGE = re.compile(r"\b(docs/[\w/-]+\.md)(?:#([\w-]+))?")
 
 
-def anchors(text):
+def anchors(text: str) -> set[str]:
     headings = re.findall(r"^#+ (.*)", BLOCK.sub("", text), re.MULTILINE)
     return {re.sub(r"[^\w -]", "", heading.lower()).replace(" ", "-") for heading in headings}
 
 
-def is_printed(path, line):
+def is_printed(path: str, line: str) -> bool:
     """Whether users see this line of a file without having the sources."""
     if path.startswith("deploy/") or path.endswith("/alerts.yml"):
         return True
-    is_product = re.search(r"/src/|^bindings/(go|python/python)/", path)
+    is_product = bool(re.search(r"/src/|^bindings/(go|python/python)/", path))
     return is_product and not re.match(r"\s*(//|#|\*)", line) and "CARGO_MANIFEST_DIR" not in line
 
 
-def missing_pages(pages):
-    """Yields pairs of a file and a problem."""
+def missing_pages(pages: dict[str, str]) -> structure.Problems:
     for page in sorted(PRINTED - pages.keys()):
         yield page, "released programs name this page; leave a stub that says where it has moved"
     redirects = tomllib.loads(Path("docs/book.toml").read_text())["output"]["html"]["redirect"]
     for page, text in pages.items():
-        if stub := STUB.fullmatch(text):
-            if redirects.get(page.removeprefix("docs").replace(".md", ".html")) != stub[1].replace(".md", ".html"):
-                yield page, f"docs/book.toml does not redirect it to {stub[1]}"
+        stub = STUB.fullmatch(text)
+        if stub and redirects.get(page.removeprefix("docs").replace(".md", ".html")) != stub[1].replace(".md", ".html"):
+            yield page, f"docs/book.toml does not redirect it to {stub[1]}"
     for found in git("grep", "-I", "docs/.*[.]md", "--", ":!*.md").stdout.splitlines():
         path, line = found.split(":", 1)
         for page, anchor in NAMED_PAGE.findall(line):
@@ -227,7 +226,7 @@ def missing_pages(pages):
                 yield path, f"users see the name {page}; add it to PRINTED in scripts/steps/pages.py"
 
 
-def wrong_titles(pages):
+def wrong_titles(pages: dict[str, str]) -> structure.Problems:
     """Yields each page whose title is not its entry in the contents."""
     for title, link in re.findall(r"\[(.*)\]\((.*)\)", pages[structure.INDEX]):
         if f"# {title}" not in pages.get(f"docs/{link}", "").splitlines()[:3]:

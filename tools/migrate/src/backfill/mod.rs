@@ -188,24 +188,6 @@ pub(crate) fn missing_ids_check(plan: &Plan, number: usize, missing: i64, advice
     }
 }
 
-/// Whether the key's new column still has an id from the backfill. It has none if the app has dropped the
-/// column and created it again.
-pub(crate) async fn has_filled_key(session: &mut Session, plan: &Plan) -> Result<bool, Error> {
-    let sql = session.sql();
-    let key = plan.key();
-    // All ids from the backfill lie below the first id of the tick `plan.fence`.
-    let lanes = plan.target.lanes()?;
-    let limit = lanes.scheme().format(lanes.least_of(plan.fence.unwrap_or(0))?).to_string();
-    let query = format!(
-        "SELECT 1 FROM {} WHERE {} IS NOT NULL AND {} < {} LIMIT 1",
-        sql.table(plan, 0),
-        sql.quote(&key.column.name),
-        sql.quote(&key.new),
-        sql.constant(&limit, &sql.new_column(&plan.target, &key.new))
-    );
-    Ok(session.row(&query, &[]).await?.is_some())
-}
-
 /// Says that `missing` rows lack their value in the column `plan.carriers[number]`.
 pub(crate) fn lacking_rows(plan: &Plan, number: usize, missing: i64) -> String {
     let carrier = &plan.carriers[number];

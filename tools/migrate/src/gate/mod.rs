@@ -294,7 +294,7 @@ async fn rows_have_new_ids(
         return Ok(Check::new(MISSING, false, found + &advice_on_mismatch(&state.plan)));
     }
     let lacks_keys = missing > 0 && !copies(&state.plan, number);
-    if lacks_keys && backfill::has_filled_key(session, &state.plan).await? {
+    if lacks_keys && survey::has_filled_key(session, &state.plan).await? {
         let found = format!(
             "{}: such rows bypassed the triggers; give them ids of the present time with {}, or {}",
             backfill::lacking_rows(&state.plan, number, missing),

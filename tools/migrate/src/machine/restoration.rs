@@ -8,7 +8,7 @@ use crate::check::{Check, REFERENCES};
 use crate::engine::{Mismatch, Step, Work};
 use crate::schema::{Carrier, Catalog, Edit, Plan, Property, Repairs};
 use crate::store;
-use crate::survey::{Links, Remedy};
+use crate::survey::{Links, Remedy, has_filled_key};
 use crate::{Error, Phase, backfill, gate, plural, runner};
 
 /// How many rows a message lists for each column.
@@ -89,7 +89,7 @@ impl Migration {
         }
         // If the column has lost all its ids, ids of the present time would lose the planned order.
         let has_gaps = backfill::missing(&mut self.session, plan, 0).await? > 0
-            && backfill::has_filled_key(&mut self.session, plan).await?;
+            && has_filled_key(&mut self.session, plan).await?;
         if has_gaps {
             let repairs = Repairs { unwatched: vec![0], ..Repairs::default() };
             let steps = self.steps_for_keys(&repairs).await?;

@@ -25,7 +25,7 @@ pub(crate) use comparison::{Difference, Remedy, differences, follow_twins};
 pub(crate) use dangling::dangling_indirectly;
 pub use links::Links;
 pub(crate) use links::dismiss;
-pub(crate) use rows::{have_keys, repeated_keys};
+pub(crate) use rows::{has_filled_key, have_keys, repeated_keys};
 pub(crate) use unlinked::suspects;
 
 use idgen_core::clock::Clock;

@@ -10,8 +10,8 @@ use super::{Comparison, Difference, Presence, Remedy};
 use crate::engine::{Step, and_refers, dialect, passes};
 use crate::schema::{Backlog, Carrier, Column, Edit, Index, Reference, Repair, column_fact};
 use crate::session::Session;
-use crate::survey::triggers;
-use crate::{Error, Phase, backfill, store};
+use crate::survey::{has_filled_key, triggers};
+use crate::{Error, Phase, store};
 
 /// The position of the migrated key in `plan.carriers`. The other columns refer to it.
 const KEY: usize = 0;
@@ -160,7 +160,7 @@ impl Comparison<'_> {
         {
             return Ok(true);
         }
-        Ok(backfill::has_filled_key(session, plan).await?
+        Ok(has_filled_key(session, plan).await?
             && session.row(&self.wrong_ids(carrier), &[]).await?.is_none())
     }
 

@@ -173,7 +173,7 @@ c_from_go() (
     cd "$scratch/go"
     export GOPATH=$scratch/go-path GOPROXY=off
     run sh -c "$(grep '^go mod init' "$OLDPWD/docs/guides/c.md")" | grep -E '[0-9]{18}'
-    [[ -z $(gofmt -d . | tee /dev/stderr) ]] || fail "the Go code is not formatted"
+    [[ -z $(gofmt -l .) ]] || fail "the Go code is not formatted:" "$(gofmt -d .)"
     run go vet .
     run go test .
 )

@@ -41,7 +41,7 @@ step_go() {
 }
 
 check_go_module() {
-    [[ -z $(gofmt -d "$1" | tee /dev/stderr) ]] || fail "the Go code is not formatted"
+    [[ -z $(gofmt -l "$1") ]] || fail "the Go code is not formatted:" "$(gofmt -d "$1")"
     run go -C "$1" vet -tags checkout ./...
     run env -C "$1" "$scratch/staticcheck" -tags checkout ./...
 }

@@ -12,7 +12,7 @@ step_mongodb() {
     RUSTDOCFLAGS='-D warnings' run cargo doc --locked "${adapter[@]}" --no-deps
 
     local programs
-    from_conda 'mongodb=8.*'
+    from_conda 'mongodb>=8.3,<9'
     start_mongodb
     # The tests also initiate the replica sets, because the package has no shell.
     run cargo test --locked "${adapter[@]}"
@@ -28,7 +28,9 @@ lints_of() {
 
 # Starts a replica set and a sharded cluster from $programs, and exports their addresses.
 start_mongodb() {
-    new_mongod mongodb IDGEN_TEST_MONGODB --setParameter enableTestCommands=1
+    # Tests read the profile. By default, the server drops an entry that waits 1 ms for its lock.
+    new_mongod mongodb IDGEN_TEST_MONGODB --setParameter enableTestCommands=1 \
+        --setParameter internalQueryGlobalProfilingLockDeadlineMs=60000
     # The cluster's config server is also its only shard.
     new_mongod mongodb-config IDGEN_TEST_MONGODB_CONFIG --configsvr
     local port

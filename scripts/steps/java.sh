@@ -112,12 +112,12 @@ shop_on_boot3() {
 # The guide's lines for a built jar, and those of the releases.
 java_install_lines() {
     local jar file version install installed=$target_dir/maven/idgen
-    for file in core/target/idgen-rs-0.1.{1,2,3}.jar "$installed"/idgen-{rs,hibernate,spring-boot-starter}/0.1.{1,2,3}/*.jar; do
+    for file in core/target/idgen-rs-0.1.{1,2,3,4}.jar "$installed"/idgen-{rs,hibernate,spring-boot-starter}/0.1.{1,2,3,4}/*.jar; do
         (cd bindings/java && [[ -s $file ]]) || fail "Maven has not made $file"
     done
     install=$(grep -oP 'mvn \K\S+install-file' docs/start/install.md)
-    build_jar 0.1.0 0.1.1 0.1.2 0.1.3
-    for file in "$jar" "$scratch"/idgen-rs-0.1.{0,1,2,3}.jar; do
+    build_jar 0.1.0 0.1.1 0.1.2 0.1.3 0.1.4
+    for file in "$jar" "$scratch"/idgen-rs-0.1.{0,1,2,3,4}.jar; do
         version=$(basename "${file##*-}" .jar)
         rm -rf "$installed"
         (cd "$scratch" && maven "$install" -Dfile="$file")

@@ -1,10 +1,11 @@
 //! The open handles of this process, which it closes when it exits.
 
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak, mpsc};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::Duration;
 
 use idgen::lease::PerProcess;
+use idgen_fork::Wakeup;
 
 use crate::{Error, guard};
 
@@ -62,7 +63,10 @@ impl Listed {
 pub fn close_all() {
     let handles = std::mem::take(&mut *open());
     let (count, handles) = (handles.len(), Arc::new(Mutex::new(handles)));
-    let (running, ended) = mpsc::channel::<()>();
+
+    // The last thread to finish drops the guard.
+    let ended = Wakeup::new();
+    let running = Arc::new(ended.wake_on_drop());
     let work = move || {
         let _running = running;
         let next = || handles.lock().unwrap_or_else(PoisonError::into_inner).pop();
@@ -78,7 +82,7 @@ pub fn close_all() {
     } else {
         drop(work)
     }
-    let _ = ended.recv_timeout(CLOSE_WITHIN);
+    ended.wait_timeout(CLOSE_WITHIN);
 }
 
 extern "C" fn at_exit() {

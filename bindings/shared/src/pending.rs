@@ -4,11 +4,11 @@ use std::fmt;
 use std::pin::Pin;
 use std::sync::mpsc::{self, TryRecvError};
 use std::sync::{Arc, Mutex, PoisonError};
-use std::task::{Context, Poll, Wake, Waker};
-use std::thread::{self, Thread};
+use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 
 use idgen::clock::{Clock, SystemClock};
+use idgen_fork::Wakeup;
 
 use crate::{Environment, Error, Kind, guard};
 
@@ -76,15 +76,20 @@ impl<T: Send + 'static> Pending<T> {
     /// Waits for at most this long. Returns `None` if the call goes on; then call this again.
     pub fn wait(&mut self, at_most: Duration) -> Option<Result<T, Error>> {
         let end = SystemClock.monotonic().saturating_add(at_most);
-        let waker = Waker::from(Arc::new(Unpark(thread::current())));
+        let wakeup = Wakeup::new();
+        let waker = Waker::from(Arc::clone(&wakeup));
+
         loop {
             if let Poll::Ready(result) = Pin::new(&mut *self).poll(&mut Context::from_waker(&waker))
             {
                 return Some(result);
             }
-            thread::park_timeout(
-                end.checked_sub(SystemClock.monotonic()).filter(|left| !left.is_zero())?,
-            );
+
+            let left = end.saturating_sub(SystemClock.monotonic());
+            if left.is_zero() {
+                return None;
+            }
+            wakeup.wait_timeout(left);
         }
     }
 }
@@ -130,14 +135,6 @@ async fn on_thread<T: Send + 'static>(job: Job<T>) -> Result<T, Error> {
         }
     };
     std::future::poll_fn(poll).await
-}
-
-struct Unpark(Thread);
-
-impl Wake for Unpark {
-    fn wake(self: Arc<Self>) {
-        self.0.unpark();
-    }
 }
 
 impl<T> fmt::Debug for Pending<T> {

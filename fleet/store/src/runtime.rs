@@ -11,6 +11,7 @@ use core::time::Duration;
 use std::io;
 use std::sync::mpsc;
 
+use idgen_fork::Wakeup;
 use idgen_lease::PerProcess;
 use tokio::runtime::{Builder, EnterGuard, Handle};
 use tokio::sync::oneshot;
@@ -50,9 +51,14 @@ pub(crate) fn wait_for<T: Send + 'static>(
     answer: impl Future<Output = Result<T, Fault>> + Send + 'static,
 ) -> Result<T, Fault> {
     let (send, receive) = mpsc::channel();
+    let ended = Wakeup::new();
+    let running = ended.wake_on_drop();
     handle()?.spawn(async move {
         // Sending fails only if the process is ending.
         let _ = send.send(request::limited(limit, answer).await);
+        drop(running);
     });
-    receive.recv().unwrap_or_else(|_| Err("the client library panicked".into()))
+
+    ended.wait();
+    receive.try_recv().unwrap_or_else(|_| Err("the client library panicked".into()))
 }

@@ -276,6 +276,7 @@ fn run(cell: &Weak<Cell>, clock: &dyn Clock) {
             word::fall_asleep(&cell.tick);
         }
         while cell.upgrade().is_some_and(|cell| word::is_asleep(&cell.tick)) {
+            #[allow(clippy::disallowed_methods, reason = "this is our own thread")]
             std::thread::park();
         }
         let is_soon = clock.monotonic().saturating_sub(asleep_since) <= SOON;

@@ -63,6 +63,7 @@ mod restore;
 mod signal;
 mod slot;
 mod thread;
+mod wakeup;
 
 pub use cell::ForkCell;
 pub use cursor::Cursor;
@@ -74,3 +75,4 @@ pub use restore::restored;
 pub use signal::{block_sigpipe, without_signals};
 pub use slot::Restore;
 pub use thread::{Thread, spawn};
+pub use wakeup::Wakeup;

@@ -43,6 +43,7 @@ fn watch(jvm: &JavaVM) {
     // SAFETY: the pointers are valid. Once the JVM has ended, it blocks the calls of a daemon.
     unsafe { ((**raw).v1_4.AttachCurrentThreadAsDaemon)(raw, &raw mut env, (&raw mut how).cast()) };
     loop {
+        #[allow(clippy::disallowed_methods, reason = "this is our own thread")]
         thread::park_timeout(PAUSE);
         let gone: jni::errors::Result<Vec<_>> = jvm.attach_current_thread_for_scope(|env| {
             let mut owners = owners();

@@ -109,6 +109,7 @@ fn end_epoch_soon() -> bool {
     static IS_DUE: AtomicBool = AtomicBool::new(false);
     static THREAD: OnceBox<Option<Thread>> = OnceBox::new();
     let count = || loop {
+        #[allow(clippy::disallowed_methods, reason = "this is our own thread")]
         thread::park();
         SystemClock.wait(Duration::from_millis(1));
         // In this order, a caller that has seen the flag has read an epoch that ends here.

@@ -3,4 +3,5 @@
 #![allow(clippy::unwrap_used, reason = "a test that cannot be set up should panic")]
 
 mod calls;
+mod parking;
 mod vectors;

@@ -230,11 +230,12 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
     fn run(&self) {
         while !self.has_ended() {
             self.keep();
-            // The store can park this thread during a request, and swallow an `unpark` that was
+            // A user's store or watch can park this thread, and swallow an `unpark` that was
             // meant for this loop. So check for the end and compute the pause only now, after `keep`.
             // Otherwise the thread could sleep through that wake-up.
             let pause = self.pause();
             if !self.has_ended() {
+                #[allow(clippy::disallowed_methods, reason = "this is our own thread")]
                 thread::park_timeout(pause);
             }
         }

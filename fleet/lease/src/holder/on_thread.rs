@@ -32,6 +32,7 @@ pub(crate) fn on_thread<T: Send + 'static>(
             waker.wake();
         }
         while !own.is_dropped.load(Ordering::Relaxed) {
+            #[allow(clippy::disallowed_methods, reason = "this is our own thread")]
             thread::park();
         }
         let untaken = lock(&own.state).result.take();

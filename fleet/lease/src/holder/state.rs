@@ -6,12 +6,12 @@
 
 use core::time::Duration;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, mpsc};
+use std::sync::{Arc, Mutex};
 
 use idgen_core::generator::ErasedGenerator;
 use idgen_core::generator::queue::Queue;
 use idgen_core::{Scheme, Windowed};
-use idgen_fork::{List, Thread, generation};
+use idgen_fork::{List, Thread, Wakeup, generation};
 
 use super::generators::Generators;
 use super::node::LeasedNode;
@@ -265,15 +265,17 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
         if !self.lease().has_keeper {
             return self.release_all();
         }
+
         let state = Arc::clone(self);
-        let (done, is_done) = mpsc::channel::<()>();
+        let released = Wakeup::new();
+        let releasing = released.wake_on_drop();
         let last = move || {
             state.release_all();
-            drop(done);
+            drop(releasing);
         };
         // Without the thread, the unused ticks are wasted, as in a crash.
         if idgen_fork::spawn("idgen-release", last).is_ok() {
-            let _ = is_done.recv_timeout(RELEASE_WAIT);
+            released.wait_timeout(RELEASE_WAIT);
         }
     }
 

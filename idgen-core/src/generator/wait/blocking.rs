@@ -86,8 +86,9 @@ fn drive<P: QueuePosition, R>(
 #[cfg(feature = "std")]
 mod queued {
     use core::time::Duration;
-    use std::sync::{Arc, Condvar, Mutex, PoisonError};
-    use std::task::Wake;
+    use std::sync::Arc;
+
+    use idgen_fork::Wakeup;
 
     use super::{QueuePosition, Retry, Wait, drive};
     use crate::clock::{Clock, SystemClock};
@@ -127,27 +128,11 @@ mod queued {
 
         fn sleep(&self, at_most: Duration) -> Duration {
             let began = SystemClock.monotonic();
-            let wakeup = Arc::new(Wakeup::default());
+            let wakeup = Wakeup::new();
             if !self.has_news(&Arc::clone(&wakeup).into()) {
-                let is_woken = wakeup.is_woken.lock().unwrap_or_else(PoisonError::into_inner);
-                drop(wakeup.changed.wait_timeout_while(is_woken, at_most, |is_woken| !*is_woken));
+                wakeup.wait_timeout(at_most);
             }
             SystemClock.monotonic().saturating_sub(began)
-        }
-    }
-
-    /// Wakes a blocked thread. Parking would use up an `unpark` that is meant for the caller's own
-    /// code.
-    #[derive(Default)]
-    struct Wakeup {
-        is_woken: Mutex<bool>,
-        changed: Condvar,
-    }
-
-    impl Wake for Wakeup {
-        fn wake(self: Arc<Self>) {
-            *self.is_woken.lock().unwrap_or_else(PoisonError::into_inner) = true;
-            self.changed.notify_one();
         }
     }
 }

@@ -234,6 +234,10 @@ impl Meter {
 }
 
 impl Watch for Meter {
+    fn may_use_signals(&self) -> bool {
+        false
+    }
+
     fn shows_waits(&self) -> bool {
         false
     }

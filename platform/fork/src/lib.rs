@@ -72,7 +72,7 @@ pub use handler::{era, generation};
 pub use list::List;
 pub use process::PerProcess;
 pub use restore::restored;
-pub use signal::{block_sigpipe, without_signals};
+pub use signal::{SignalMask, block_sigpipe, without_signals};
 pub use slot::Restore;
 pub use thread::{Thread, spawn};
 pub use wakeup::Wakeup;

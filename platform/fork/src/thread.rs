@@ -14,6 +14,8 @@ use std::io;
 use std::sync::atomic::{Ordering, fence};
 use std::sync::{Arc, OnceLock};
 
+use crate::signal::IS_OUR_THREAD;
+
 type Job = Box<dyn FnOnce() + Send>;
 
 /// A thread that [`spawn`] has started. Dropping this handle leaves the thread running.
@@ -48,6 +50,7 @@ pub fn spawn(name: &str, run: impl FnOnce() + Send + 'static) -> io::Result<Thre
     let own = Arc::new(OnceLock::new());
     let thread = Thread(Arc::clone(&own));
     let job = move || {
+        IS_OUR_THREAD.set(true);
         own.get_or_init(std::thread::current);
         fence(Ordering::SeqCst);
         run();

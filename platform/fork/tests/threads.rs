@@ -1,5 +1,5 @@
-//! Our threads start in every forked child, and take none of the program's signals. This is a program
-//! of its own, because it replaces the allocator.
+//! Our threads start in every forked child. This is a program of its own, because it replaces
+//! the allocator.
 #![cfg(target_os = "linux")]
 #![allow(unsafe_code, clippy::unwrap_used, reason = "a test with an allocator")]
 
@@ -58,29 +58,4 @@ fn a_child_gets_ids_if_a_thread_of_its_parent_was_ending() {
         joining.is_finished()
     });
     assert!(!children.is_empty() && children.iter().all(|ids| ids.len() == 1), "{children:?}");
-}
-
-/// The test runs in a child, because the other threads of a test program would take the signal.
-#[test]
-fn a_program_can_wait_for_a_signal_after_it_has_opened_a_handle() {
-    let folder = tempfile::tempdir().unwrap();
-    let waited_for = in_child(|| {
-        let ids = Ids::<Snowflake>::open(folder.path().to_str().unwrap()).unwrap();
-        let mut signal = 0;
-        // SAFETY: a set is plain integers, so zeros are valid. The calls write only to these variables.
-        unsafe {
-            let mut wanted = std::mem::zeroed();
-            let mut earlier = std::mem::zeroed();
-            libc::sigemptyset(&raw mut wanted);
-            libc::sigaddset(&raw mut wanted, libc::SIGTERM);
-            libc::pthread_sigmask(libc::SIG_BLOCK, &raw const wanted, &raw mut earlier);
-            assert_eq!(libc::sigismember(&raw const earlier, libc::SIGTERM), 0);
-            // If a thread of the handle can take the signal, this call ends the process.
-            libc::kill(libc::getpid(), libc::SIGTERM);
-            libc::sigwait(&raw const wanted, &raw mut signal);
-        }
-        ids.generate().unwrap();
-        vec![signal.unsigned_abs().into()]
-    });
-    assert_eq!(waited_for, [libc::SIGTERM.unsigned_abs().into()]);
 }

@@ -8,6 +8,7 @@ use idgen_core::catalog::Settings;
 use idgen_core::generator::wait::{DEFAULT_MAX_WAIT, default_max_wait};
 use idgen_core::succession::Succession;
 use idgen_core::{IdScheme, Scheme, UnixTime};
+use idgen_fork::SignalMask;
 
 use crate::rules::configuration::{Change, Configuration};
 use crate::rules::grant::Reach;
@@ -56,6 +57,8 @@ pub struct Lease {
     pub(crate) interval: Option<Interval>,
     pub(crate) max_start_wait: Duration,
     pub(crate) watch: Option<Arc<dyn Watch>>,
+    /// The mask of the thread that started the lease, if the watch may need it.
+    pub(crate) signal_mask: Option<SignalMask>,
     /// Whether a background thread renews the windows.
     pub(crate) has_keeper: bool,
     pub(crate) takes_reserve: bool,
@@ -98,6 +101,7 @@ impl Lease {
             interval: None,
             max_start_wait: MAX_START_WAIT,
             watch: None,
+            signal_mask: None,
             has_keeper: true,
             takes_reserve: true,
             idle: Idle::Auto,
@@ -305,9 +309,22 @@ impl Lease {
         }
         #[cfg(feature = "tracing")]
         super::trace::event(&self.realm, event);
-        if let Some(watch) = &self.watch {
-            watch.event(event);
+
+        let Some(watch) = &self.watch else { return };
+        match (event, &self.signal_mask) {
+            // A watch may answer these events with a signal that stops the program. During routine
+            // events, our thread must not take a signal that the program awaits with `sigwait`.
+            (Event::Lost { .. } | Event::Failed { .. }, Some(mask)) => {
+                mask.run(|| watch.event(event));
+            }
+            _ => watch.event(event),
         }
+    }
+
+    /// Remembers the calling thread's signal mask for the watch.
+    pub(crate) fn with_signal_mask(self) -> Self {
+        let is_needed = self.watch.as_ref().is_some_and(|watch| watch.may_use_signals());
+        Self { signal_mask: is_needed.then(SignalMask::of_this_thread), ..self }
     }
 
     /// Tells the operator why the start will wait so long. A program without a log would seem to hang.

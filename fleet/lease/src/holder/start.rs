@@ -41,7 +41,8 @@ impl Lease {
         self,
         make: impl Fn(&Scheme, &Settings) -> Result<G, BuildError> + Send + Sync + 'static,
     ) -> Result<Leased<G>, LeaseError> {
-        LeaseState::begin(self, Arc::new(make), &AtomicBool::new(false)).map(Leased::new)
+        let lease = self.with_signal_mask();
+        LeaseState::begin(lease, Arc::new(make), &AtomicBool::new(false)).map(Leased::new)
     }
 
     /// [`start`](Self::start) as a future, for asynchronous programs. It runs on its own thread, so
@@ -83,8 +84,9 @@ impl Lease {
         self,
         make: impl Fn(&Scheme, &Settings) -> Result<G, BuildError> + Send + Sync + 'static,
     ) -> Result<Leased<G>, LeaseError> {
+        let lease = self.with_signal_mask();
         let start =
-            move |ended: &_| LeaseState::begin(self, Arc::new(make), ended).map(Leased::new);
+            move |ended: &_| LeaseState::begin(lease, Arc::new(make), ended).map(Leased::new);
         on_thread(start).map_err(LeaseError::Keeper)?.await
     }
 }

@@ -218,6 +218,9 @@ pub enum Event {
 
 /// Receives the events of a lease. It may be called on the caller's thread, or on the background
 /// threads that start, keep and release the lease.
+///
+/// These threads block signals. For [`Event::Lost`] and [`Event::Failed`], they use the signal mask of
+/// the thread that started the lease, so the watch can stop the program with `raise(SIGTERM)`.
 pub trait Watch: Send + Sync {
     /// Handles one event.
     fn event(&self, event: &Event);
@@ -226,6 +229,12 @@ pub trait Watch: Send + Sync {
     /// wait to standard error.
     #[doc(hidden)]
     fn shows_waits(&self) -> bool {
+        true
+    }
+
+    /// Whether the watch may raise a signal or start a process. Otherwise signals stay blocked.
+    #[doc(hidden)]
+    fn may_use_signals(&self) -> bool {
         true
     }
 }

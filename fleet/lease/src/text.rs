@@ -4,3 +4,4 @@
 pub mod password;
 pub mod saved;
 pub mod shell;
+pub(crate) mod warning;

@@ -13,6 +13,7 @@ use idgen_fork::SignalMask;
 use crate::rules::configuration::{Change, Configuration};
 use crate::rules::grant::Reach;
 use crate::rules::store::MAX_START_WAIT;
+use crate::text::warning::write_to_stderr;
 use crate::{Event, Idle, Interval, LeaseError, Realm, Store, Wanted, Watch};
 
 /// The default idle time after which a lease rests, which means that it stops renewing windows.
@@ -346,9 +347,7 @@ impl Lease {
             return;
         }
         if !self.watch.as_ref().is_some_and(|watch| watch.shows_waits()) {
-            // Unlike `eprintln!`, this does not panic if standard error is closed.
-            let line = format!("idgen: {}: {message}\n", self.realm.namespace());
-            let _ = std::io::Write::write_all(&mut std::io::stderr(), line.as_bytes());
+            write_to_stderr(&format!("{}: {message}", self.realm.namespace()));
         }
     }
 }

@@ -4,4 +4,5 @@
 #![cfg(target_os = "linux")]
 #![allow(unsafe_code, clippy::unwrap_used, reason = "these tests call C functions")]
 
+mod sandbox;
 mod signals;

@@ -21,6 +21,12 @@ pub trait Disk: Send + Sync + fmt::Debug + 'static {
         false
     }
 
+    /// Whether other users use this subfolder, and could not read the files that this process creates.
+    #[doc(hidden)]
+    fn would_hide_files(&self, _subfolder: &Path) -> bool {
+        false
+    }
+
     /// Opens a folder.
     ///
     /// # Errors
@@ -116,4 +122,8 @@ pub trait Lock: Send + fmt::Debug {
     /// # Errors
     /// What the operating system reports.
     fn note(&mut self, text: &str) -> io::Result<()>;
+
+    /// Lets the other users of a shared folder take this lock later.
+    #[doc(hidden)]
+    fn share_with_group(&self) {}
 }

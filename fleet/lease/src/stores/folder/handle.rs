@@ -128,7 +128,8 @@ mod elsewhere {
 
     impl Handle {
         pub(crate) fn open(folder: &Path) -> io::Result<Self> {
-            if folder.is_dir() {
+            // A folder that this user may not read must not count as missing.
+            if fs::metadata(folder)?.is_dir() {
                 Ok(Self(folder.into()))
             } else {
                 Err(io::ErrorKind::NotFound.into())

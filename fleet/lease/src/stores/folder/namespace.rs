@@ -207,7 +207,7 @@ impl Folders {
 }
 
 impl OpenFolder {
-    /// Locks a file, and waits if another process has the lock.
+    /// Locks a file that all users of the folder need, and waits if another process has the lock.
     pub(super) fn wait_for_lock(
         &self,
         name: &str,
@@ -215,6 +215,7 @@ impl OpenFolder {
     ) -> Result<Box<dyn Lock>, StoreError> {
         for _ in 0..ATTEMPTS {
             if let Some(lock) = self.lock(name, false)? {
+                lock.share_with_group();
                 return Ok(lock);
             }
             clock.wait(PAUSE);

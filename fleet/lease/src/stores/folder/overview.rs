@@ -6,7 +6,7 @@
 use core::ops::RangeInclusive;
 use core::time::Duration;
 use std::io;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use idgen_core::{Name, UnixTime};
 use serde::{Deserialize, Serialize};
@@ -18,12 +18,13 @@ use super::namespace::{LOCK, RECORD};
 use super::owner::Holder;
 use super::record::{NamespaceRecord, Record, Stored};
 use crate::rules::configuration::{Ballot, Changes, Known};
-use crate::rules::fleet_record::{FENCED, Fleet};
-use crate::rules::records::{Contents, Records};
+use crate::rules::fleet_record::{Door, FENCED, Fleet};
+use crate::rules::records::{Contents, FLEET, Records};
 use crate::stores::host;
 use crate::stores::notes;
 use crate::stores::remote::{self, Node};
 use crate::text::shell::quoted;
+use crate::text::warning::warn;
 use crate::{Block, Realm, Store, StoreError};
 
 /// The subfolder for notes. No namespace has this name, because their names contain no dot.
@@ -48,17 +49,82 @@ impl<D: Disk> FileStore<D> {
         opened.filter(|opened| !opened.as_ref().is_err_and(is_no_folder)).collect()
     }
 
-    /// Fails if a new subfolder of `root` would be closed to other users of this namespace.
-    fn check_sharing(&self, root: &Path, namespace: Name) -> Result<(), StoreError> {
-        if !self.disk.would_shut_out(&root.join(namespace.as_str())) {
+    /// Fails if writing this note would stop another user's ids. Every process reads the notes.
+    fn check_note_is_readable(&self, key: &str, text: &str) -> Result<(), StoreError> {
+        let Some(namespace) = self.excluded_by_note(key)? else { return Ok(()) };
+        if key != FLEET || !is_seal(text) {
+            return Err(self.excludes_users(namespace));
+        }
+
+        // After a move, the folder grants nothing. Only a running process must read the seal, to follow.
+        let is_move_under_way = self.note(FLEET)?.is_some_and(|old| is_seal(&old));
+        if is_move_under_way {
             return Ok(());
         }
-        let root = quoted(&root.display().to_string());
+        if self.has_holders()? {
+            return Err(self.excludes_users(namespace));
+        }
+        warn(&format!(
+            "another user has used {}, and will not be able to read where it has moved; give that \
+             service the new address as IDGEN_STORE before it starts",
+            self.place()
+        ));
+        Ok(())
+    }
+
+    /// Returns a namespace whose users could not read this note if this process wrote it.
+    fn excluded_by_note(&self, key: &str) -> Result<Option<Name>, StoreError> {
+        for root in self.roots() {
+            let notes = OpenFolder::open(&*self.disk, root.join(NOTES));
+            let creates_folder = notes.is_err_and(|error| is_missing(&error));
+            // The other notes belong to a vote, which `check_successor` has allowed.
+            if !creates_folder && key != FLEET {
+                continue;
+            }
+
+            for namespace in self.names_in(root)? {
+                let subfolder = root.join(namespace.as_str());
+                let is_shut_out = creates_folder && self.disk.would_shut_out(&subfolder);
+                if is_shut_out || self.disk.would_hide_files(&subfolder) {
+                    return Ok(Some(namespace));
+                }
+            }
+        }
+        Ok(None)
+    }
+
+    fn excludes_users(&self, namespace: Name) -> StoreError {
+        let roots = Vec::from_iter(self.roots().map(|root| quoted(&root.to_string_lossy())));
+        let roots = roots.join(" ");
         let why = format!(
-            "has other users in {namespace}, and a new private subfolder would stop their ids; \
-             first give a group of all users the folder: `chgrp GROUP {root} && chmod g+rwxs {root}`"
+            "has other users in {namespace}, and this user's new files would stop their ids; run \
+             the command as the owner of their files (sudo -u OWNER); if several users make ids, \
+             use umask 002, and first give their group the folder: \
+             `chgrp GROUP {roots} && chmod g+rwxs {roots}`"
         );
-        Err(StoreError::fleet(&self.place(), why))
+        StoreError::fleet(&self.place(), why)
+    }
+
+    fn has_holders(&self) -> Result<bool, StoreError> {
+        for namespace in self.namespaces()? {
+            for folder in self.existing(namespace.as_str())? {
+                for block in folder.blocks(".lock")? {
+                    if folder.is_locked(&lock_name(block))? {
+                        return Ok(true);
+                    }
+                }
+            }
+        }
+        Ok(false)
+    }
+
+    /// The entries of a state folder whose names a namespace could have.
+    fn names_in(&self, root: &Path) -> Result<Vec<Name>, StoreError> {
+        let entries = match OpenFolder::open(&*self.disk, root.into()) {
+            Err(error) if is_missing(&error) => return Ok(Vec::new()),
+            root => root?.names()?,
+        };
+        Ok(entries.iter().filter_map(|entry| Name::try_new(entry).ok()).collect())
     }
 
     /// The later of a note's copies. If one is damaged, the other suffices.
@@ -128,16 +194,8 @@ impl<D: Disk> Records for FileStore<D> {
     }
 
     fn replace_note(&self, key: &str, old: Option<&str>, new: &str) -> Result<bool, StoreError> {
-        // Every process reads the notes, so a private folder for them would stop all other users.
-        for root in self.roots() {
-            if OpenFolder::open(&*self.disk, root.join(NOTES)).is_err_and(|it| is_missing(&it)) {
-                let names = OpenFolder::open(&*self.disk, root.clone()).and_then(|it| it.names());
-                for name in names.unwrap_or_default().iter().filter_map(|it| Name::try_new(it).ok())
-                {
-                    self.check_sharing(root, name)?;
-                }
-            }
-        }
+        self.check_note_is_readable(key, new)?;
+
         let folders = self.roots().map(|root| OpenFolder::create(&*self.disk, root.join(NOTES)));
         let folders: Vec<_> = folders.collect::<Result<_, _>>()?;
         let _lock = folders[0].wait_for_lock("notes.lock", &*self.clock)?;
@@ -154,21 +212,24 @@ impl<D: Disk> Records for FileStore<D> {
     }
 
     fn check_successor(&self, namespace: Name) -> Result<(), StoreError> {
-        self.roots().try_for_each(|root| self.check_sharing(root, namespace))
+        for root in self.roots() {
+            let subfolder = root.join(namespace.as_str());
+            if self.disk.would_shut_out(&subfolder) || self.disk.would_hide_files(&subfolder) {
+                return Err(self.excludes_users(namespace));
+            }
+        }
+        Ok(())
     }
 
     fn namespaces(&self) -> Result<Vec<Name>, StoreError> {
         let mut names = Vec::new();
-        for root in self.roots().map(PathBuf::from) {
-            match OpenFolder::open(&*self.disk, root) {
-                Err(error) if is_missing(&error) => {}
-                root => names.extend(root?.names()?),
-            }
+        for root in self.roots() {
+            names.extend(self.names_in(root)?);
         }
-        names.sort_unstable();
+        names.sort_unstable_by(|one, other| one.as_str().cmp(other.as_str()));
         names.dedup();
         let mut namespaces = Vec::new();
-        for name in names.iter().filter_map(|name| Name::try_new(name).ok()) {
+        for name in names {
             for folder in self.existing(name.as_str())? {
                 if folder.names()?.iter().any(|file| file == RECORD) {
                     namespaces.push(name);
@@ -257,6 +318,11 @@ impl<D: Disk> Changes for FileStore<D> {
         self.write_format(&folders, true)?;
         revoke_locks(&folders, &voters)
     }
+}
+
+/// Whether this record of the fleet seals the folder for a move.
+fn is_seal(text: &str) -> bool {
+    matches!(serde_json::from_str(text), Ok(Fleet { door: Door::Sealed { .. }, .. }))
 }
 
 /// Takes away the lock files of all but the `spared` blocks, because a holder checks its lock file

@@ -1,42 +1,134 @@
-//! The rights of a new subfolder, in a state folder that several users share.
+//! Permissions in a state folder that several users share.
 //!
 //! A folder is *shared* if its group may write, and it has the setgid bit. A new subfolder of such a
-//! folder is shared too. Any other is private.
+//! folder is shared too. Any other is private. No file's owner is ever changed.
 
-use std::fs::{self, DirBuilder, Metadata, Permissions};
+use std::collections::BTreeSet;
+use std::fs::{self, DirBuilder, File, Metadata, Permissions};
+use std::hash::{BuildHasher, RandomState};
 use std::io;
 use std::os::unix::fs::{DirBuilderExt, MetadataExt, PermissionsExt};
 use std::path::Path;
 
-const PRIVATE: u32 = 0o700;
-const SHARED: u32 = 0o2770;
+use crate::text::shell::quoted;
+use crate::text::warning::warn;
 
-/// The setgid bit, and the group's right to write.
-const SIGNS_OF_SHARING: u32 = 0o2020;
+const PRIVATE: u32 = 0o700;
+const FOR_GROUP: u32 = 0o770;
+const SETGID: u32 = 0o2000;
+const SHARED: u32 = SETGID | FOR_GROUP;
+
+const GROUP_READS: u32 = 0o040;
+const GROUP_WRITES: u32 = 0o020;
+const OTHERS_READ: u32 = 0o004;
+
+const ROOT: u32 = 0;
 
 /// Creates a folder in an existing one. Unless `may_share`, it is private.
 pub(super) fn create(folder: &Path, may_share: bool) -> io::Result<()> {
-    let is_shared = may_share && folder.parent().is_some_and(is_shared);
-    DirBuilder::new().mode(if is_shared { SHARED } else { PRIVATE }).create(folder)?;
-    // The umask may have taken rights away.
-    if is_shared && fs::metadata(folder)?.mode() & SHARED != SHARED {
-        fs::set_permissions(folder, Permissions::from_mode(SHARED))?;
+    if !may_share || !is_in_shared_folder(folder) {
+        return DirBuilder::new().mode(PRIVATE).create(folder);
+    }
+
+    // systemd's `RestrictSUIDSGID=` denies every call that names the setgid bit. Linux passes that bit
+    // on from the parent, so with umask 002 no such call is needed.
+    DirBuilder::new().mode(FOR_GROUP).create(folder)?;
+    if let Err(error) = share_folder(folder) {
+        let folder = quoted(&folder.to_string_lossy());
+        warn(&format!(
+            "cannot share {folder} with its group: {error}; if other users need it, run this \
+             program with umask 002, and run `chmod -R g+rwX {folder}` once"
+        ));
+    }
+    Ok(())
+}
+
+/// Lets the group of a shared folder take this lock too, whatever the umask of its creator was.
+pub(super) fn share_lock(file: &File, path: &Path) -> io::Result<()> {
+    let mode = file.metadata()?.mode();
+    if mode & GROUP_WRITES == 0 && is_in_shared_folder(path) {
+        file.set_permissions(Permissions::from_mode(mode | GROUP_READS | GROUP_WRITES))?;
     }
     Ok(())
 }
 
 /// Whether other users use this subfolder, and a new one beside it would be closed to them.
 pub(super) fn would_shut_out(subfolder: &Path) -> bool {
-    let own = rustix::process::geteuid().as_raw();
-    // No mode stops root.
-    let is_foreign = |file: Metadata| ![own, 0].contains(&file.uid());
-    let has_foreign_files = || {
-        let files = fs::read_dir(subfolder).into_iter().flatten().flatten();
-        files.filter_map(|file| file.metadata().ok()).any(is_foreign)
-    };
-    !subfolder.parent().is_some_and(is_shared) && (is_shared(subfolder) || has_foreign_files())
+    if is_shared(subfolder) && !is_in_shared_folder(subfolder) {
+        return true;
+    }
+    Sample::for_other_users(subfolder).is_some_and(|new| new.folder.mode() & SHARED != SHARED)
+}
+
+/// Whether other users use this subfolder, and could not read the files that this process creates.
+pub(super) fn would_hide_files(subfolder: &Path) -> bool {
+    let has_group = is_shared(subfolder) || is_in_shared_folder(subfolder);
+    let readers = if has_group { GROUP_READS } else { OTHERS_READ };
+    Sample::for_other_users(subfolder).is_some_and(|new| new.file.mode() & readers == 0)
+}
+
+/// A subfolder and a file that this process has created and removed again.
+///
+/// Their owner and modes cannot be computed. They depend on the umask, on a sandbox, and on the user
+/// id mapping of an NFS server.
+struct Sample {
+    folder: Metadata,
+    file: Metadata,
+}
+
+impl Sample {
+    /// Takes a sample beside a subfolder, unless this process's user and root own all files in it.
+    fn for_other_users(subfolder: &Path) -> Option<Self> {
+        let mut others = owners_in(subfolder);
+        others.remove(&ROOT);
+        others.remove(&rustix::process::geteuid().as_raw());
+        if others.is_empty() {
+            return None;
+        }
+
+        // If this process cannot create a subfolder, its real write reports the cause.
+        let sample = Self::take(subfolder.parent()?).ok()?;
+        others.remove(&sample.file.uid());
+        (!others.is_empty()).then_some(sample)
+    }
+
+    fn take(parent: &Path) -> io::Result<Self> {
+        // No namespace has a dot in its name.
+        let path = parent.join(format!("sample.{:x}", RandomState::new().hash_one(())));
+        if is_shared(parent) {
+            DirBuilder::new().mode(FOR_GROUP).create(&path)?;
+            // A failure shows in the sample's mode.
+            let _ = share_folder(&path);
+        } else {
+            DirBuilder::new().mode(PRIVATE).create(&path)?;
+        }
+
+        let folder = fs::metadata(&path);
+        let file = File::create_new(path.join("file")).and_then(|file| file.metadata());
+        fs::remove_dir_all(&path)?;
+        Ok(Self { folder: folder?, file: file? })
+    }
+}
+
+/// The users who own a file in this folder. Files that cannot be inspected are no evidence of a user.
+fn owners_in(folder: &Path) -> BTreeSet<u32> {
+    let files = fs::read_dir(folder).into_iter().flatten().flatten();
+    files.filter_map(|file| file.metadata().ok()).map(|metadata| metadata.uid()).collect()
+}
+
+/// Adds the bits that the umask has removed, or that the system has not passed on.
+fn share_folder(folder: &Path) -> io::Result<()> {
+    if fs::metadata(folder)?.mode() & SHARED != SHARED {
+        fs::set_permissions(folder, Permissions::from_mode(SHARED))?;
+    }
+    Ok(())
+}
+
+fn is_in_shared_folder(path: &Path) -> bool {
+    path.parent().is_some_and(is_shared)
 }
 
 fn is_shared(folder: &Path) -> bool {
-    fs::metadata(folder).is_ok_and(|it| it.mode() & SIGNS_OF_SHARING == SIGNS_OF_SHARING)
+    const SIGNS: u32 = SETGID | GROUP_WRITES;
+    fs::metadata(folder).is_ok_and(|metadata| metadata.mode() & SIGNS == SIGNS)
 }

@@ -49,6 +49,11 @@ impl Disk for SystemDisk {
         super::sharing::would_shut_out(subfolder)
     }
 
+    #[cfg(unix)]
+    fn would_hide_files(&self, subfolder: &Path) -> bool {
+        super::sharing::would_hide_files(subfolder)
+    }
+
     fn open_folder(&self, folder: &Path) -> io::Result<Box<dyn Folder>> {
         let handle = Handle::open(folder)?;
         let open_record = RefCell::new(None);
@@ -220,6 +225,12 @@ impl Lock for FileLock {
     #[cfg(not(unix))]
     fn is_in_place(&self) -> io::Result<bool> {
         self.path.try_exists()
+    }
+
+    #[cfg(unix)]
+    fn share_with_group(&self) {
+        // The lock works for this user anyway. Another user gets an error that names the file.
+        let _ = super::sharing::share_lock(&self.file, &self.path);
     }
 
     fn note(&mut self, text: &str) -> io::Result<()> {

@@ -1,6 +1,7 @@
-//! Checks the rights and the room that a state folder and a file of SQLite need.
+//! Checks the permissions, disk space and locks that a state folder and a SQLite file need.
 
 use std::fs;
+use std::hash::{BuildHasher, RandomState};
 use std::path::{Path, PathBuf};
 
 use idgen_core::Name;
@@ -13,16 +14,52 @@ const TOPIC: &str = "rights";
 /// The findings for a state folder, and for what other users may have created in it.
 pub(super) fn of_folder(folder: &Path) -> Vec<Finding> {
     let mut findings = vec![rights_in(folder)];
-    let barred = children(folder).into_iter().filter_map(|child| barred_in(&child));
-    let faults = Vec::from_iter(barred.map(|path| {
-        let remedy = "let its owner give a group of all users the right to write: `chgrp -R GROUP` \
-            and `chmod -R g+rwX` on the state folder, and `chmod g+s` on each folder";
-        Finding::fault(TOPIC, format!("this user may not use {}", path.display()), remedy)
-    }));
-    if !faults.is_empty() {
-        findings.retain(|it| it.remedy.is_some());
+    let barred = Vec::from_iter(children(folder).iter().filter_map(|child| of_subfolder(child)));
+    if !barred.is_empty() {
+        findings.retain(|finding| finding.remedy.is_some());
     }
-    findings.into_iter().chain(faults).chain(lack_of_room(folder)).collect()
+
+    findings.extend(barred);
+    findings.extend(lack_of_room(folder));
+    findings.extend(lack_of_locks(folder));
+    findings
+}
+
+fn of_subfolder(subfolder: &Path) -> Option<Finding> {
+    const REMEDY: &str = "let its owner give a group of all users the right to write: \
+        `chgrp -R GROUP` and `chmod -R g+rwX` on the state folder, and `chmod g+s` on each folder";
+    let fact = format!("this user may not use {}", barred_in(subfolder)?.display());
+
+    // Nothing shows whether an empty folder, such as `backup`, is meant for idgen.
+    let is_empty = fs::read_dir(subfolder).is_ok_and(|mut files| files.next().is_none());
+    if is_empty && !is_shelf(subfolder) {
+        let remedy = format!("if a scheme or a namespace has this name, {REMEDY}");
+        return Some(Finding::warning(TOPIC, fact, remedy));
+    }
+    Some(Finding::fault(TOPIC, fact, REMEDY))
+}
+
+/// Reports a file system that grants one exclusive lock twice. Locks that work only within one
+/// container or machine pass this test.
+fn lack_of_locks(folder: &Path) -> Option<Finding> {
+    let folder = nearest_existing(folder);
+    let path = folder.join(format!("idgen-check.{:x}", RandomState::new().hash_one(())));
+    // Other findings say why no file can be created.
+    let first = fs::File::create_new(&path).ok()?;
+    let second = fs::File::options().write(true).open(&path);
+    let is_granted_twice =
+        second.is_ok_and(|second| first.try_lock().is_ok() && second.try_lock().is_ok());
+
+    drop(first);
+    // An empty file that stays behind does no harm.
+    let _ = fs::remove_file(&path);
+
+    is_granted_twice.then(|| {
+        let folder = folder.display();
+        let fact = format!("file locks in {folder} exclude nobody, so ids and numbers can repeat");
+        let remedy = "stop all processes, and move the folder to a local disk or a named volume";
+        Finding::fault("server", fact, remedy)
+    })
 }
 
 /// The findings for a file of SQLite.
@@ -59,7 +96,7 @@ fn rights_in(path: &Path) -> Finding {
 /// A node id's own files do not count, because a process passes over those.
 fn barred_in(subfolder: &Path) -> Option<PathBuf> {
     let name = subfolder.file_name()?.to_str()?;
-    let is_shelf = [Shelf::Notes, Shelf::Sequences].iter().any(|shelf| shelf.name() == name);
+    let is_shelf = is_shelf(subfolder);
     let files = children(subfolder);
     let is_namespace = Name::try_new(name).is_ok()
         && (files.is_empty() || subfolder.join("namespace.json").exists());
@@ -76,6 +113,10 @@ fn barred_in(subfolder: &Path) -> Option<PathBuf> {
         _ => false,
     };
     files.into_iter().find(is_barred)
+}
+
+fn is_shelf(subfolder: &Path) -> bool {
+    [Shelf::Notes, Shelf::Sequences].iter().any(|shelf| subfolder.ends_with(shelf.name()))
 }
 
 fn children(folder: &Path) -> Vec<PathBuf> {

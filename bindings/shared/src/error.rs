@@ -174,7 +174,9 @@ impl From<OpenError> for Error {
         let failed = Self::new(error.kind().into(), &error);
         match &error {
             OpenError::Lease(LeaseError::Store(cause)) if is_io(cause) => {
-                failed.of_folder(cause.remedy()).released_as_unavailable()
+                // The message for too many open files has its own advice.
+                let remedy = if cause.is_limit_on_files() { None } else { cause.remedy() };
+                failed.of_folder(remedy).released_as_unavailable()
             }
             OpenError::Lease(LeaseError::Store(cause)) => failed.formerly(former_kind(cause)),
             OpenError::Lease(LeaseError::Drift { drift, longest }) => Self::new(

@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 
 use idgen_core::UnixTime;
 use idgen_core::clock::{Clock, SystemClock};
-use idgen_lease::{Disk, Folder, SystemDisk};
+use idgen_lease::{Disk, Folder, StoreError, SystemDisk};
 
 use crate::error::Error;
 use crate::store::{Entry, SequenceStore};
@@ -86,7 +86,10 @@ impl FileSequences {
 
     fn failed(&self, verb: &'static str) -> impl Fn(io::Error) -> Error {
         let path = self.path.display();
-        move |error| Error::unavailable(format!("cannot {verb} sequences in {path}: {error}"))
+        move |error| {
+            let advice = StoreError::advice_on_limit(&error);
+            Error::unavailable(format!("cannot {verb} sequences in {path}: {error}{advice}"))
+        }
     }
 }
 

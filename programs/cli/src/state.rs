@@ -210,9 +210,7 @@ pub(crate) fn failure(error: &StoreError) -> Failure {
 fn failure_or(error: &StoreError, alternative: &str) -> Failure {
     Failure::Data(match error {
         _ if error.kind() == ErrorKind::Invalid => return Failure::Usage(error.to_string()),
-        _ if error.is_limit_on_files() => {
-            format!("{error}; {}", error.remedy().unwrap_or_default())
-        }
+        _ if error.is_limit_on_files() => error.to_string(),
         // The folder could not be created, so it has no records, and it is safe to use another one.
         StoreError::Io { doing: StoreError::MAKING_FOLDER, .. } => {
             format!("{error}; give --state DIR with a writable folder{alternative}")

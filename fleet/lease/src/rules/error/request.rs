@@ -13,7 +13,7 @@ use crate::DatedTick;
 #[non_exhaustive]
 pub enum StoreError {
     /// The operating system reports an error.
-    #[error("cannot {doing} {}: {source}", .path.display())]
+    #[error("cannot {doing} {}: {source}{}", .path.display(), Self::advice_on_limit(.source))]
     Io {
         /// What the store was doing.
         doing: &'static str,
@@ -261,12 +261,14 @@ impl StoreError {
     /// case, trying another state folder would not help.
     #[must_use]
     pub fn is_limit_on_files(&self) -> bool {
-        #[cfg(unix)]
-        if let Self::Io { source, .. } = self {
-            use rustix::io::Errno;
-            return matches!(Errno::from_io_error(source), Some(Errno::MFILE | Errno::NFILE));
-        }
-        false
+        matches!(self, Self::Io { source, .. } if is_limit_on_files(source))
+    }
+
+    /// The end of a message about this error. It is empty unless too many files are open.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn advice_on_limit(error: &io::Error) -> String {
+        if is_limit_on_files(error) { format!("; {RAISE_LIMIT}") } else { String::new() }
     }
 
     /// Returns advice for the operator if this is an I/O error. Returns `None` for all other
@@ -280,7 +282,7 @@ impl StoreError {
             }
             io::ErrorKind::ReadOnlyFilesystem => "make it writable",
             io::ErrorKind::PermissionDenied => "make it writable for this user",
-            _ if self.is_limit_on_files() => "raise the limit on open files (ulimit -n)",
+            _ if self.is_limit_on_files() => RAISE_LIMIT,
             _ => "check the disk for faults",
         })
     }
@@ -293,6 +295,20 @@ impl StoreError {
         let path = path.into();
         move |source| Self::Io { doing, path, source }
     }
+}
+
+const RAISE_LIMIT: &str = "raise the limit on open files (ulimit -n)";
+
+#[cfg(unix)]
+fn is_limit_on_files(error: &io::Error) -> bool {
+    use rustix::io::Errno;
+
+    matches!(Errno::from_io_error(error), Some(Errno::MFILE | Errno::NFILE))
+}
+
+#[cfg(not(unix))]
+fn is_limit_on_files(_: &io::Error) -> bool {
+    false
 }
 
 /// Returns the clause that the `NoneFree` message adds if some node ids have damaged records.

@@ -96,7 +96,7 @@ impl FileSequences {
 impl SequenceStore for FileSequences {
     fn read(&self, key: &str) -> Result<Entry, Error> {
         match self.existing_folder()? {
-            Some(folder) => entry(&*folder, key).map_err(self.failed("read")),
+            Some(folder) => entry(&*folder, &self.path, key).map_err(self.failed("read")),
             None => Ok(Entry::new(key, None, INCARNATION)),
         }
     }
@@ -118,18 +118,16 @@ impl SequenceStore for FileSequences {
             .filter_map(|file| file.strip_suffix(RECORD).or_else(|| file.strip_suffix(LOCK)));
         let mut entries = Vec::new();
         for key in keys.collect::<BTreeSet<_>>() {
-            entries.push(entry(&*folder, key).map_err(self.failed("read"))?);
+            entries.push(entry(&*folder, &self.path, key).map_err(self.failed("read"))?);
         }
         entries.retain(|entry| entry.text.is_some() || entry.was_removed);
         Ok(entries)
     }
 }
 
-fn entry(folder: &dyn Folder, key: &str) -> io::Result<Entry> {
+fn entry(folder: &dyn Folder, path: &Path, key: &str) -> io::Result<Entry> {
     let mut entry = Entry::new(key, record(folder, key)?, INCARNATION);
-    if entry.text.is_none()
-        && folder.read(&format!("{key}{LOCK}"))?.is_some_and(|note| !note.is_empty())
-    {
+    if entry.text.is_none() && has_note(folder, path, key)? {
         // The first writer of a record leaves a note in the lock file. We found the note but no
         // record, so the record may have been deleted. Read it again to be sure: another process
         // may have written the record and the note since our first read.
@@ -137,6 +135,20 @@ fn entry(folder: &dyn Folder, key: &str) -> io::Result<Entry> {
         entry.was_removed = entry.text.is_none();
     }
     Ok(entry)
+}
+
+/// Whether the lock file of a record has any contents.
+fn has_note(folder: &dyn Folder, path: &Path, key: &str) -> io::Result<bool> {
+    const ERROR_LOCK_VIOLATION: i32 = 33;
+
+    let name = format!("{key}{LOCK}");
+    match folder.read(&name) {
+        // Windows refuses to read a file that a writer has locked, but still reports its length.
+        Err(error) if cfg!(windows) && error.raw_os_error() == Some(ERROR_LOCK_VIOLATION) => {
+            Ok(path.join(name).metadata()?.len() > 0)
+        }
+        note => Ok(note?.is_some_and(|note| !note.is_empty())),
+    }
 }
 
 /// The text of a record. Bytes that are not UTF-8 are replaced, and then fail the checksum.

@@ -19,7 +19,6 @@ pub(super) enum Backend<G: ErasedGenerator + 'static> {
     Unleased {
         generator: Arc<G>,
         tasks: Arc<AsyncWaits>,
-        #[cfg_attr(not(feature = "lamport"), expect(dead_code, reason = "only clocks observe"))]
         observer: Observer,
     },
 }

@@ -47,6 +47,12 @@ fn renewals_open_no_files() {
         ids.generate().unwrap();
     }
     assert!(ids.held() == held && ids.health().is_good(), "{:?}", ids.health());
+
+    let refused = Lease::of::<Snowflake>(FileStore::new(folder.path()))
+        .start(|settings| Builder::<Snowflake>::new().settings(settings).shared())
+        .unwrap_err();
+    assert!(refused.to_string().ends_with("(ulimit -n)"), "{refused}");
+
     drop(files);
     drop(ids);
     let names = std::fs::read_dir(folder.path().join("snowflake")).unwrap();

@@ -16,11 +16,7 @@ use super::tasks::{AsyncWaits, explained};
 
 pub(super) enum Backend<G: ErasedGenerator + 'static> {
     Leased(Leased<G>),
-    Unleased {
-        generator: Arc<G>,
-        tasks: Arc<AsyncWaits>,
-        observer: Observer,
-    },
+    Unleased { generator: Arc<G>, tasks: Arc<AsyncWaits>, observer: Observer },
 }
 
 /// Where a logical clock without a lease records the ids that it observes.

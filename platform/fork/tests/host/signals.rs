@@ -33,7 +33,7 @@ fn a_pending_signal_outlasts_watched_renewals() {
         let _ids = start(lease(folder, |_: &Event| _ = EVENTS.fetch_add(1, SeqCst)));
         wait_for_sigterm_after(|| {
             EVENTS.store(0, SeqCst);
-            eventually("renewals", || EVENTS.load(SeqCst) >= 3);
+            eventually(|| EVENTS.load(SeqCst) >= 3);
         });
     });
 }
@@ -56,7 +56,7 @@ fn a_watch_can_raise_a_signal_when_the_lease_is_lost() {
         }));
 
         lose_lease(folder);
-        eventually("the signal", || WAS_HANDLED.load(SeqCst));
+        eventually(|| WAS_HANDLED.load(SeqCst));
     });
 }
 
@@ -69,7 +69,7 @@ fn a_watch_has_the_openers_mask_only_during_a_failure() {
         let _ids = block_on(starting).unwrap();
 
         lose_lease(folder);
-        eventually("a new node id", || MASKS.lock().unwrap().len() >= 2);
+        eventually(|| MASKS.lock().unwrap().len() >= 2);
         let masks = MASKS.lock().unwrap().clone();
         assert_eq!(masks[0], [SIGUSR1, SIGPIPE]);
         assert_eq!(masks[1], [SIGTERM, SIGUSR1, SIGPIPE]);
@@ -83,7 +83,7 @@ fn a_callers_thread_keeps_its_mask_in_a_watch() {
         block(SIGTERM);
 
         lose_lease(folder);
-        eventually("the loss", || {
+        eventually(|| {
             ids.keep();
             !MASKS.lock().unwrap().is_empty()
         });

@@ -44,14 +44,16 @@
 //! | `counter` | a clock that reads the processor's time-stamp counter |
 //! | `js` | on `wasm32-unknown-unknown`, the time and random bits of JavaScript |
 //! | `random` | random bits, and the generators of schemes with random bits |
-//! | `serde`, `jiff` | ids as serde values, conversions of instants to jiff |
-//! | `schemars`, `utoipa` | schemas of ids, for JSON and OpenAPI |
-//! | `arbitrary`, `proptest` | valid ids as input for fuzzers and property tests |
-//! | `uuid`, `ulid` | conversions of 128-bit ids to the types of these crates |
+//! | `serde` | ids as values of serde 1 |
+//! | `jiff1`, `jiff` | conversions of instants for jiff 1, or for jiff 0.2 |
+//! | `schemars`, `utoipa` | schemas of ids, for JSON (schemars 1) and OpenAPI (utoipa 6) |
+//! | `arbitrary`, `proptest` | valid ids as input for fuzzers (arbitrary 1) and property tests (proptest 1) |
+//! | `uuid`, `ulid` | conversions of 128-bit ids to the types of uuid 1, or of ulid 3 |
 //! | `sqlx-postgres`, `sqlx-mysql`, `sqlx-sqlite` | ids as values of sqlx 0.8 |
 //! | `sqlx09-postgres`, `sqlx09-mysql`, `sqlx09-sqlite` | ids as values of sqlx 0.9 |
 //! | `diesel-postgres`, `diesel-mysql`, `diesel-sqlite` | ids as values of diesel 2.3 and 2.4 |
-//! | `tokio-postgres`, `rusqlite`, `sea-orm` | ids as values of these libraries |
+//! | `tokio-postgres`, `sea-orm` | ids as values of tokio-postgres 0.7, or of sea-orm 2 |
+//! | `rusqlite`, `rusqlite044` | ids as values of rusqlite 0.32 to 0.43, or of rusqlite 0.44 |
 //! | `rusqlite044` | ids as values of rusqlite 0.44; `rusqlite` serves 0.32 to 0.43 |
 //!
 //! Without any of them the crate is `no_std` and needs a target with 64-bit atomics.

@@ -64,8 +64,8 @@
 //! | `snowflake` | [`snowflake`]: 64-bit ids that sort by time, and the layouts of other systems |
 //! | `sonyflake` | [`sonyflake`]: more machines than `snowflake`, but fewer ids a second on each |
 //! | `instagram` | [`instagram`]: ids that contain the shard of their row |
-//! | `uuid` | [`uuid`]: UUIDs of RFC 9562, with conversions for the `uuid` crate |
-//! | `wide`, or `ulid` | [`wide`]: ULIDs, with conversions for the `ulid` crate, and ids with nanoseconds |
+//! | `uuid` | [`uuid`]: UUIDs of RFC 9562, with conversions for version 1 of the `uuid` crate |
+//! | `wide`, or `ulid` | [`wide`]: ULIDs, with conversions for version 3 of the `ulid` crate, and ids with nanoseconds |
 //! | `lamport` | [`lamport`]: logical clocks, whose ids are in causal order |
 //! | `lease` | [`Ids`], [`AnyIds`] and [`lease`]: node ids that are safe across restarts |
 //! | `config` | [`config`]: schemes and settings from TOML |
@@ -86,16 +86,17 @@
 //! | `public` | the module `public`: encrypted texts of ids, for URLs |
 //! | `metrics` | the module `metrics`: rate, latency and clock skew, for Prometheus |
 //! | `gossip` | the module `gossip`: finds a node id that two processes use |
-//! | `tracing` | logs of a lease's waits and changes of health |
+//! | `tracing` | logs of a lease's waits and changes of health, through tracing 0.1 |
 //! | `plan` | the module `plan`: chooses a scheme for a load |
-//! | `serde` | ids as strings in human-readable formats and numbers in binary ones; the module `serde` has other forms |
-//! | `schemars`, `utoipa` | schemas of these strings, for JSON and OpenAPI |
+//! | `serde` | for serde 1, ids as strings in human-readable formats and numbers in binary ones; the module `serde` has other forms |
+//! | `schemars`, `utoipa` | schemas of these strings, for JSON (schemars 1) and OpenAPI (utoipa 6) |
 //! | `sqlx-postgres`, `sqlx-mysql`, `sqlx-sqlite` | ids as values of sqlx 0.8; the module `db` has the column types |
 //! | `sqlx09-postgres`, `sqlx09-mysql`, `sqlx09-sqlite` | the same for sqlx 0.9 |
 //! | `diesel-postgres`, `diesel-mysql`, `diesel-sqlite` | the same for diesel 2.3 and 2.4 |
-//! | `tokio-postgres`, `sea-orm`, `rusqlite`, `rusqlite044` | the same for these libraries; the last is for rusqlite 0.44 |
-//! | `arbitrary`, `proptest` | ids as input of tests |
-//! | `jiff` | conversions between [`UnixTime`] and `jiff::Timestamp` |
+//! | `tokio-postgres`, `sea-orm` | the same for tokio-postgres 0.7 and postgres 0.19, or for sea-orm 2 |
+//! | `rusqlite`, `rusqlite044` | the same for rusqlite 0.32 to 0.43, or for rusqlite 0.44 |
+//! | `arbitrary`, `proptest` | ids as test input, for version 1 of either crate |
+//! | `jiff1`, `jiff` | conversions between [`UnixTime`] and the `Timestamp` of jiff 1, or of jiff 0.2 |
 //! | `counter` | `clock::CounterClock`, which reads the processor's time-stamp counter |
 //! | `private-ip` | `sonyflake::private_ipv4`, from which the original Sonyflake takes its machine id |
 //! | `js` | in WebAssembly, the time and random bits of JavaScript |

@@ -169,7 +169,7 @@ step_powerset() {
     # in every combination. The step clippy checks all of them together.
     local foreign=counter,js,schemars,ulid,uuid,sqlx-postgres,sqlx-mysql,sqlx-sqlite,diesel-postgres,diesel-mysql,diesel-sqlite
     foreign+=,sqlx09-postgres,sqlx09-mysql,sqlx09-sqlite,tokio-postgres,rusqlite,sea-orm
-    foreign+=,utoipa,arbitrary,proptest
+    foreign+=,jiff1,utoipa,arbitrary,proptest
     # `rusqlite044` needs a newer rusqlite than our lock file has. The step `newest` tests it.
     run cargo hack clippy --locked -p idgen-core --feature-powerset --exclude-features "$foreign,rusqlite044" \
         -- -D warnings

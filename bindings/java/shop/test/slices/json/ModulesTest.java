@@ -69,6 +69,17 @@ class ModulesTest {
         }
     }
 
+    /** Writes a number, and then the same value as a string in a second property. */
+    static class WithString extends ValueSerializer<Object> {
+        @Override
+        public void serialize(Object value, JsonGenerator out, SerializationContext context) {
+            assertThatNoException().isThrownBy(() -> {
+                out.writeNumber((Long) value);
+                out.writeStringProperty("id_str", value.toString());
+            });
+        }
+    }
+
     /** Writes a second property after its own. */
     static class Marking extends BeanPropertyWriter {
         Marking(BeanPropertyWriter base) {
@@ -121,6 +132,17 @@ class ModulesTest {
         assertJson(mapper, new KeysTest.Invoice(), "{'id':'nID'}");
         assertJson(mapper, new KeysTest.Node(), "{'id':'nID','next':'nID'}");
         assertJson(mapper, new KeysTest.Line(), "{'orders':['nID']}");
+    }
+
+    @ParameterizedTest
+    @EnumSource
+    void aListHasStringsIfTheSerializerAddsAProperty(Position position) throws Exception {
+        ObjectMapper mapper = mapper(position, changingLongs(writer -> {
+            writer.assignSerializer(new WithString());
+            return writer;
+        }));
+        assertJson(mapper, new KeysTest.Invoice(), "{'id':ID,'id_str':'ID'}");
+        assertJson(mapper, new KeysTest.Line(), "{'orders':['ID']}");
     }
 
     @ParameterizedTest

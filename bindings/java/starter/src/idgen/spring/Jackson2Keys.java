@@ -24,7 +24,6 @@ import com.fasterxml.jackson.databind.util.NameTransformer;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Objects;
 
 /** Makes Jackson 2 write our keys, and the references to them, as strings. {@link JsonKeys} explains how. */
 final class Jackson2Keys extends BeanSerializerModifier {
@@ -127,7 +126,26 @@ final class Jackson2Keys extends BeanSerializerModifier {
 
         @Override
         public void serialize(Object id, JsonGenerator out, SerializerProvider context) throws IOException {
-            Objects.requireNonNullElse(key.getSerializer(), ToStringSerializer.instance).serialize(id, out, context);
+            JsonSerializer<Object> own = key.getSerializer();
+            boolean isString = own == null || own == ToStringSerializer.instance;
+            if (isString || !out.getOutputContext().inObject() && addsProperties(id, context)) {
+                ToStringSerializer.instance.serialize(id, out, context);
+            } else {
+                own.serialize(id, out, context);
+            }
+        }
+
+        /** Whether the key's serializer also writes a property such as {@code id_str}, which a list cannot hold. */
+        private boolean addsProperties(Object id, SerializerProvider context) {
+            try (var trial = context.bufferForValueConversion()) {
+                trial.writeStartObject();
+                trial.writeFieldName(key.getName());
+                key.getSerializer().serialize(id, trial, context);
+                return trial.getOutputContext().getEntryCount() > 1;
+            } catch (IOException | RuntimeException needsRealOutput) {
+                // If the serializer fails on the real output too, the application gets that exception.
+                return false;
+            }
         }
     }
 

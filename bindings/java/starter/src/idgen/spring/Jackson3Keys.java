@@ -3,7 +3,6 @@ package idgen.spring;
 import com.fasterxml.jackson.annotation.JsonFormat;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Objects;
 import tools.jackson.core.JsonGenerator;
 import tools.jackson.databind.BeanDescription;
 import tools.jackson.databind.BeanProperty;
@@ -129,7 +128,26 @@ final class Jackson3Keys extends ValueSerializerModifier {
 
         @Override
         public void serialize(Object id, JsonGenerator out, SerializationContext context) {
-            Objects.requireNonNullElse(key.getSerializer(), ToStringSerializer.instance).serialize(id, out, context);
+            ValueSerializer<Object> own = key.getSerializer();
+            boolean isString = own == null || own == ToStringSerializer.instance;
+            if (isString || !out.streamWriteContext().inObject() && addsProperties(id, context)) {
+                ToStringSerializer.instance.serialize(id, out, context);
+            } else {
+                own.serialize(id, out, context);
+            }
+        }
+
+        /** Whether the key's serializer also writes a property such as {@code id_str}, which a list cannot hold. */
+        private boolean addsProperties(Object id, SerializationContext context) {
+            try (var trial = context.bufferForValueConversion()) {
+                trial.writeStartObject();
+                trial.writeName(key.getName());
+                key.getSerializer().serialize(id, trial, context);
+                return trial.streamWriteContext().getEntryCount() > 1;
+            } catch (RuntimeException needsRealOutput) {
+                // If the serializer fails on the real output too, the application gets that exception.
+                return false;
+            }
         }
     }
 

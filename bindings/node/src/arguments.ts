@@ -31,6 +31,9 @@ export function isIdgenError(error: unknown): error is IdgenError {
  * What to do about an error. It matches the error's `code`, except that it is `refused` where an
  * `ERR_IDGEN_UNAVAILABLE` lasts until an operator acts. For an error from elsewhere, it is that error's
  * `code` in lower case, or `undefined` if there is none.
+ *
+ * The argument of a `catch` callback may be any error, so the result is then not an `ErrorKind`. Check it
+ * with {@link isIdgenError} first, or write `errorKind(error as IdgenError)`.
  */
 export function errorKind(error: IdgenError): ErrorKind;
 export function errorKind(error: unknown): string | undefined;

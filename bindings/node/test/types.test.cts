@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import test from "node:test";
-import { type ErrorKind, errorKind, type IdgenError, Ids, Scheme } from "idgen";
+import { type ErrorKind, errorKind, type IdgenError, Ids, isIdgenError, Scheme } from "idgen";
 import { timeOf } from "idgen/web";
 
 test("the option bigint decides the type, and await using closes", async () => {
@@ -25,6 +25,21 @@ test("only a foreign error may lack a kind", () => {
   // @ts-expect-error: it may be undefined
   const foreign: ErrorKind = errorKind(new Error());
   assert.deepEqual([kinds, foreign], [["closed"], undefined]);
+});
+
+test("the kind of a rejection indexes a record after a check or a cast", async () => {
+  const status: Record<ErrorKind, number> = {
+    invalid: 400,
+    unavailable: 503,
+    refused: 500,
+    closed: 500,
+    internal: 500,
+  };
+  const opening = Ids.open("no-such-scheme");
+
+  assert.equal(await opening.catch((error) => status[errorKind(error as IdgenError)]), 400);
+  assert.equal(await opening.catch((error) => isIdgenError(error) && status[errorKind(error)]), 400);
+  assert.equal(await opening.catch((error) => errorKind(error) === "enoent"), false);
 });
 
 test("the entry for browsers has types", () => {

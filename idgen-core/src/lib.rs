@@ -54,7 +54,6 @@
 //! | `diesel-postgres`, `diesel-mysql`, `diesel-sqlite` | ids as values of diesel 2.3 and 2.4 |
 //! | `tokio-postgres`, `sea-orm` | ids as values of tokio-postgres 0.7, or of sea-orm 2 |
 //! | `rusqlite`, `rusqlite044` | ids as values of rusqlite 0.32 to 0.43, or of rusqlite 0.44 |
-//! | `rusqlite044` | ids as values of rusqlite 0.44; `rusqlite` serves 0.32 to 0.43 |
 //!
 //! Without any of them the crate is `no_std` and needs a target with 64-bit atomics.
 

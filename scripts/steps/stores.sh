@@ -56,10 +56,15 @@ step_checks() {
         lending_test checks.py "$scenario"
     done
     run unshare --map-root-user --mount python3 -B testing/fleet/checks.py "$scratch" full_disk
+    need_debian strace strace
+    lending_test folders.py locks
     if ((EUID == 0)); then
         lending_test checks.py users
+        for scenario in as_owner with_group strict_umask move backup; do
+            lending_test folders.py "$scenario"
+        done
     else
-        echo "warning: only root can run the scenario in which two users share a folder" >&2
+        echo "warning: only root can run the scenarios in which two users share a folder" >&2
     fi
     lending_test logs.py open_files
     lending_test logs.py outage

@@ -1,0 +1,118 @@
+"""Root runs commands on the state folder of a service, which must keep working.
+
+usage: folders.py SCRATCH_FOLDER SCENARIO
+
+PATH must have idgen and strace. All scenarios but `locks` need root.
+"""
+
+import os
+import shutil
+import subprocess
+import sys
+from pathlib import Path
+
+from lenders import output_of
+from operating import User, part_of
+from processes import Process, report, running_in, wait_until
+
+SERVICE = "60001"
+PROPOSE = ["fleet", "propose", "--window", "3s"]
+RANGE = ["store", "range", "0-511", "--yes"]
+
+
+def service_and_root() -> tuple[User, User]:
+    """Both users of a private folder, in which the service has made ids and numbers."""
+    os.umask(0o022)
+    folder = str(Path("state").absolute())
+    output_of("install", "-d", "-m", "700", "-o", SERVICE, "-g", SERVICE, folder)
+
+    # The service may not be able to enter the checkout.
+    program = str(shutil.copy(shutil.which("idgen") or "idgen", Path("idgen").absolute()))
+    service = User(folder, ["setpriv", f"--reuid={SERVICE}", f"--regid={SERVICE}", "--clear-groups", program])
+    service.works("a private folder")
+    return service, User(folder)
+
+
+def serve(user: User) -> Process:
+    server = Process("service", [*user.program, "serve", "--listen", "0", "--state", user.place])
+    wait_until("the server runs", lambda: "INFO ready" in server.log.read_text())
+    return server
+
+
+def refusal(user: User, command: list[str]) -> str:
+    """Returns the error of a command that must fail, and must leave nothing behind."""
+    before = sorted(Path(user.place).rglob("*"))
+    done = user.run(*command)
+    assert done.returncode == 1 and "has other users" in done.stderr, done
+    assert sorted(Path(user.place).rglob("*")) == before
+    return done.stderr
+
+
+def as_owner() -> None:
+    service, root = service_and_root()
+    for command in (RANGE, PROPOSE):
+        assert "as the owner" in refusal(root, command)
+        service.ok(*command)
+    service.works("a range and a vote by the owner")
+
+
+def with_group() -> None:
+    service, root = service_and_root()
+    remedy = part_of(refusal(root, PROPOSE), "`(chgrp .*)`")
+    subprocess.run(remedy.replace("GROUP", SERVICE), shell=True, check=True)
+
+    serve(service)
+    root.ok(*PROPOSE)
+    service.works("a vote by root, with umask 022")
+    service.ok(*RANGE)
+
+
+def strict_umask() -> None:
+    service, root = service_and_root()
+    Path(root.place).chmod(0o2770)
+    os.umask(0o077)
+    for command in (RANGE, PROPOSE):
+        refusal(root, command)
+    service.works("root's files would have been unreadable")
+
+
+def move() -> None:
+    service, root = service_and_root()
+    target = User(f"sqlite:{Path('ids.db').absolute()}?mode=rwc")
+    command = ["idgen", "store", "move", root.place, target.place]
+
+    server = serve(service)
+    refused = subprocess.run(command, capture_output=True, text=True, check=False)
+    assert refused.returncode == 1 and "has other users" in refused.stderr, refused
+    service.works("a refused move")
+    server.kill()
+
+    moved = subprocess.run(command, capture_output=True, text=True, check=False)
+    assert moved.returncode == 0 and moved.stderr.count("the new address") == 1, moved
+    for request in (["generate"], ["sequence", "next", "orders-0"]):
+        assert service.run(*request).returncode == 1, "the old folder must grant nothing"
+        target.ok(*request)
+    report("the move of a stopped service")
+
+
+def backup() -> None:
+    service, root = service_and_root()
+    Path(root.place, "backup").mkdir()
+    service.works("an empty folder of root")
+
+
+def locks() -> None:
+    folder = Path("state").absolute()
+    folder.mkdir()
+    granting_every_lock = ["strace", "--output=/dev/null", "--trace=flock", "--inject=flock:retval=0", "idgen"]
+    User(str(folder), granting_every_lock).finding("fault", "exclude nobody")
+
+    assert not User(str(folder)).at("fault")
+    assert not os.listdir(folder)
+    report("locks that exclude nobody")
+
+
+SCENARIOS = [as_owner, with_group, strict_umask, move, backup, locks]
+
+with running_in(sys.argv[1]):
+    {scenario.__name__: scenario for scenario in SCENARIOS}[sys.argv[2]]()

@@ -20,7 +20,8 @@ jobs:
     timeout-minutes: 90
     # The script installs Debian's packages. Some tests need namespaces and mounts of their own.
     container:
-      image: rust:bookworm
+      # Warnings are errors, so a new lint must not arrive by itself. The nightly run has the newest Rust.
+      image: rust:1.95-bookworm
       options: --privileged --init
     steps:
       - uses: actions/checkout@v7
@@ -31,3 +32,17 @@ jobs:
           git config --global --add safe.directory "$PWD"
           rustup component add clippy rustfmt
           .ci/run
+
+  # The README's two commands, as a newcomer runs them.
+  readme:
+    strategy:
+      fail-fast: false
+      matrix:
+        system: [macos-latest, windows-latest]
+    runs-on: ${{ matrix.system }}
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v7
+      - run: rustup update stable --no-self-update
+      - run: cargo idgen generate -n 5
+      - run: cargo test

@@ -20,6 +20,35 @@ step_clippy() {
     run cargo clippy --locked -p idgen-uuid --no-default-features --features light -- -D warnings
 }
 
+# The step `clippy` enables all features, so it misses code that needs a feature without saying so.
+step_alone() {
+    local engines schemes stores feature
+    engines=$(enabled_by default tools/migrate)
+    schemes=$(enabled_by all-schemes)
+    stores=$(enabled_by all-stores)
+    [[ -n $engines && -n $schemes && -n $stores ]] || fail "a manifest lists no engines, schemes or stores"
+
+    enter_lints_folder
+    forbid_parking
+    for feature in $engines; do
+        run cargo clippy --locked -p idgen-migrate --no-default-features --features "$feature" -- -D warnings
+    done
+    for feature in $schemes $stores; do
+        run cargo clippy --locked -p idgen --no-default-features --features "$feature" -- -D warnings
+    done
+    # The rest of the code that runs on a caller's thread.
+    run cargo clippy --locked --package=idgen{,-c,-java,-node,-python} --features idgen/gossip -- -D warnings
+}
+
+# Extends clippy.toml for the libraries; tests and programs may park. platform/fork/src/wakeup.rs has the reason.
+forbid_parking() {
+    local parking=(thread::{park,park_timeout,scope} sync::mpsc::{Receiver::{iter,recv,recv_timeout},SyncSender::send})
+    local reason='parking can kill a forked child on macOS; use idgen_fork::Wakeup'
+    export CLIPPY_CONF_DIR=$scratch
+    printf "    { path = \"std::%s\", reason = \"$reason\" },\n" "${parking[@]}" >"$scratch/parking"
+    sed "/^disallowed-methods/r $scratch/parking" clippy.toml >"$CLIPPY_CONF_DIR/clippy.toml"
+}
+
 step_purity() {
     local feature most allowed crates families
     # The most crates that a feature may compile, unless that is 15.
@@ -56,11 +85,11 @@ step_purity() {
     check_one_build
 }
 
-# enabled_by FEATURE: prints what this feature of the crate idgen enables, one entry on each line.
+# enabled_by FEATURE [FOLDER]: prints what this feature enables, one entry on each line. The default crate is idgen.
 enabled_by() {
     awk -F '"' -v start="$1 = [" 'index($0, start) == 1 { is_inside = 1 }
         is_inside { for (i = 2; i < NF; i += 2) print $i }
-        is_inside && /]/ { exit }' idgen/Cargo.toml
+        is_inside && /]/ { exit }' "${2:-idgen}/Cargo.toml"
 }
 
 # The further tests of this script must not change the features of any crate that `cargo test` builds.
@@ -116,7 +145,7 @@ step_docs() {
     run ruff check --no-cache --line-length 120 testing/apps/orm
     python3 scripts/picture.py | cmp - benches/picture.svg || fail "run scripts/report picture"
     need_debian shellcheck shellcheck
-    run shellcheck -x .ci/run testing/rig/without-settings scripts/{package,release,licences} \
+    run shellcheck -x .ci/run testing/rig/without-settings scripts/{package,release,licences,steps/systems.sh} \
         scripts/platforms/{*.sh,link-windows} bindings/*/package bindings/java/add-libraries
     # Leave out the command's binary, because it is also called `idgen` and its pages would
     # overwrite the library's. Include the examples, so that dependencies get the same features as

@@ -96,17 +96,9 @@ unpack_arm() {
 }
 
 try_on_win32() (
-    local wine=/usr/lib/wine/wine64
-    need_debian wine64 "$wine"
     programs=$scratch/windows
     run micromamba create -q -y --no-pyc --platform win-64 -p "$programs" -c conda-forge python=3.11 nodejs=20 openjdk=17
-    export WINEPREFIX=$scratch/wine WINEDEBUG=-all WINEDLLOVERRIDES='mscoree,mshtml=' WINEPATH=$programs
-    at_exit '/usr/lib/wine/wineserver64 --kill || true'
-    mkdir "$WINEPREFIX"
-    /usr/lib/wine/wineserver64 --persistent
-    run "$wine" winecfg -v win10
-    run python -m ziglang cc -target x86_64-windows-gnu -shared scripts/platforms/bcryptprimitives.c \
-        -ladvapi32 -o "$programs/bcryptprimitives.dll"
+    start_wine "$programs"
     # Under Wine, Node cannot write a warning to a pipe, and Python does not start if its errors go to a file.
     trial "emulator=$wine" "python=$programs/python.exe" "node=$programs/node.exe --no-warnings" \
         "java=$programs/Library/lib/jvm/bin/java.exe" "pip=--platform $wheel_tag" npm=--force 2>&1 | cat

@@ -1,0 +1,46 @@
+# The steps `wine` and `macos`: the tests of `cargo test` for other systems. Sourced by scripts/test.
+# shellcheck shell=bash disable=SC2154,SC2034 # scripts/test and scripts/platforms share the other variables
+
+wine=/usr/lib/wine/wine64
+
+# cross_tools_for PLATFORM: puts a Rust toolchain and a C compiler for the platform first in PATH, and
+# sets `triple` and `target_flags`.
+cross_tools_for() {
+    local wanted=("$1") cross=$target_dir/cross
+    need_debian python3-venv '/usr/lib/python3.*/ensurepip/__init__.py'
+    source scripts/platforms/table.sh
+    source scripts/platforms/compile.sh
+    enter_cross
+
+    target_flags=(--target "$triple" --target-dir "$cross/tests")
+    has_target || target_flags+=(-Zbuild-std)
+}
+
+# start_wine FOLDER: starts Wine with an empty Windows 10, which searches the folder for programs and DLLs.
+start_wine() {
+    need_debian wine64 "$wine"
+    export WINEPREFIX=$scratch/wine WINEDEBUG=-all WINEDLLOVERRIDES='mscoree,mshtml=' WINEPATH=$1
+    at_exit '/usr/lib/wine/wineserver64 --kill || true'
+    mkdir -p "$WINEPREFIX" "$1"
+    /usr/lib/wine/wineserver64 --persistent
+
+    run "$wine" winecfg -v win10
+    run python -m ziglang cc -target x86_64-windows-gnu -shared scripts/platforms/bcryptprimitives.c \
+        -ladvapi32 -o "$1/bcryptprimitives.dll"
+}
+
+step_macos() (
+    cross_tools_for darwin-arm64
+    run cargo-zigbuild check --locked "${target_flags[@]}" --all-targets
+)
+
+step_wine() (
+    local skips
+    cross_tools_for win32-x64
+    start_wine "$scratch/windows"
+    export CARGO_TARGET_X86_64_PC_WINDOWS_GNU_LINKER=$PWD/scripts/platforms/link-windows
+    export CARGO_TARGET_X86_64_PC_WINDOWS_GNU_RUNNER=$wine
+
+    mapfile -t skips < <(sed -n 's/^[a-z]/--skip=&/p' scripts/platforms/wine-failures.txt)
+    run cargo-zigbuild test --locked "${target_flags[@]}" --no-fail-fast -- "${skips[@]}"
+)

@@ -19,14 +19,14 @@ const SEARCHES = {
 
 // The entries of the sidebar to click, and a text on the page that they lead to.
 const TASKS = [
-  [["Install"], "cargo install"],
+  [["Installation"], "cargo install"],
   [["Backfill: ids for a given time"], "--times"],
-  [["Ids in databases"], "Which column"],
-  [["Convert ids"], "idgen convert uuid ulid"],
-  [["Find duplicates and gaps"], "idgen verify"],
-  [["Run on several machines or pods"], "kind: Deployment"],
+  [["Storing ids in databases"], "Column types"],
+  [["Converting ids"], "idgen convert uuid ulid"],
+  [["Finding duplicates and gaps"], "idgen verify"],
+  [["Running on multiple machines or pods"], "kind: Deployment"],
   [["Recover after a crash, a failover or a restore"], "idgen store recover"],
-  [["Deploy: systemd, containers, Kubernetes"], "Behind a proxy"],
+  [["Deploying with systemd, Docker or Kubernetes"], "Behind a proxy"],
   [["Change the ids of a live database", "Rehearse a migration on a copy"], "idgen migrate rehearse"],
   [["Python"], "import idgen"],
   [["Subcommands and flags", "idgen generate"], "--max-drift"],

@@ -1,10 +1,10 @@
-//! Ids of 128 bits that are not UUIDs.
-//! Most programs get this crate through `idgen`, with its feature `wide`.
+//! ULIDs, and 128-bit ids with nanosecond timestamps.
+//! Most programs use this crate through the `wide` feature of `idgen`.
 //!
 //! | scheme | made of | needs |
 //! |---|---|---|
-//! | [`Nano128`] | 64 bits of nanoseconds, 48 of node, 16 of sequence | a node id, time windows |
-//! | [`Ulid`] | 48 bits of milliseconds, 80 random bits | nothing |
+//! | [`Nano128`] | 64-bit nanosecond timestamp, 48-bit node id, 16-bit sequence | a node id, time windows |
+//! | [`Ulid`] | 48-bit millisecond timestamp, 80 random bits | nothing |
 //!
 //! ```
 //! # #[cfg(feature = "std")] {
@@ -61,7 +61,7 @@ use idgen_core::{Id, IdScheme, Name};
 pub const CATALOG: &[Entry] = &[
     Entry::new::<Nano128>(
         "nanoseconds from 1970 to 2554, 281 trillion nodes",
-        "idgen; the 128-bit nanosecond scheme of its case study",
+        "idgen's own 128-bit layout, with nanosecond timestamps",
         "the node id, and windows of time that never overlap for one node id",
     )
     .made_by(|settings| Ok(Box::new(Builder::<Nano128>::new().settings(settings).ticked()?))),

@@ -1,6 +1,6 @@
-//! The engine of distributed unique ids: bit layouts, clocks, generators and text forms.
-//! Most programs need only the crate `idgen`, which re-exports its API. Depend on this one for a
-//! scheme in a crate of its own, or without std.
+//! The core of idgen: bit layouts, clocks, generators and string encodings. Most programs need only
+//! the `idgen` crate, which re-exports this API. Depend on this crate directly to publish your own
+//! scheme, or for `no_std` targets.
 //!
 //! An id starts as a *position*: its tick (time step) and sequence number, combined into one
 //! growing integer. A *layout* then combines the position with the node id into a *word*, the id as
@@ -23,17 +23,17 @@
 //!
 //! | to | see |
 //! |---|---|
-//! | make ids | [`generator`] |
+//! | generate ids | [`generator`] |
 //! | define a scheme | [`IdScheme`], [`layout`] |
-//! | take an id apart | [`Id`] |
-//! | write and read ids | [`text`], and `serde` with its feature |
+//! | read an id's fields | [`Id`] |
+//! | format and parse ids | [`text`], and `serde` with its feature |
 //! | control time or random bits in a test | [`clock::ScriptedClock`], [`random::ScriptedRandom`] |
 //! | give order ids and user ids different types | [`typed`] |
-//! | store ids in a database | the module `db`, which needs the database library's feature |
+//! | store ids in a database | the `db` module, which needs the database library's feature |
 //! | run in a restored snapshot of a process or machine | `after_restore`, which needs `std` |
-//! | find all ids of a time range | [`Id::between`], [`Scheme::words_between`] |
-//! | make an id for a given time | `Id::at`, which needs `random` |
-//! | replace a layout that ends | [`succession`] |
+//! | find all ids in a time range | [`Id::between`], [`Scheme::words_between`] |
+//! | generate an id for a given time | `Id::at`, which needs `random` |
+//! | replace an exhausted layout | [`succession`] |
 //!
 //! # Features
 //!

@@ -1,10 +1,10 @@
-//! Ids that contain the shard of their row: Instagram's, and a form for apps with several replicas.
-//! Most programs get this crate through `idgen`, with its feature `instagram`.
+//! Ids that embed a shard number: Instagram's layout, and a variant for apps with several replicas.
+//! Most programs use this crate through the `instagram` feature of `idgen`.
 //!
 //! | to | see |
 //! |---|---|
-//! | make ids for any shard, in any process | [`Sharded`] |
-//! | make a shard's ids in one process, or read Instagram's | [`Instagram`] |
+//! | generate ids for any shard, in any process | [`Sharded`] |
+//! | generate ids with one writer per shard, or decode Instagram ids | [`Instagram`] |
 //! | find the server of a key, a shard or an id; add servers; move shards | `Router`, `Plan` |
 //! | run one generator for each shard of a server, and hand shards over | `Host` |
 //! | generate plain numbers that interleave: odd and even, or every N-th | [`Stride`] |
@@ -42,7 +42,7 @@
 //! # Features
 //!
 //! - `std` (default): generators that use the operating system's clock, and the catalog entries.
-//! - `router` (default): `Router`, `Host`, and the hash of keys.
+//! - `router` (default): `Router`, `Host`, and key hashing.
 //! - `serde`: serialises routers and handovers, so that you can store and send them.
 
 #![cfg_attr(docsrs, feature(doc_cfg))]

@@ -1,13 +1,13 @@
 //! Ids from logical clocks: if one event happened before another, its id is smaller.
-//! Most programs get this crate through `idgen`, with its feature `lamport`.
+//! Most programs use this crate through the `lamport` feature of `idgen`.
 //!
 //! | scheme | contents | needs |
 //! |---|---|---|
-//! | [`Lamport`] | a sign bit, 53 bits of counter, 10 of node | a node id, and windows |
-//! | [`Hlc`] | 48 bits of milliseconds, 16 of logical count, 64 of node | nothing, or a node id |
+//! | [`Lamport`] | a sign bit, a 53-bit counter, a 10-bit node id | a node id, and windows |
+//! | [`Hlc`] | a 48-bit millisecond timestamp, a 16-bit counter, a 64-bit node id | nothing, or a node id |
 //!
-//! Like all generators, both schemes take their ids from a counter that only grows (`Line`). When a
-//! [`LogicalClock`] receives a message with an id, it raises its counter above that id, and
+//! Like most generators, both schemes take their ids from a counter that only grows (`Line`). When
+//! a [`LogicalClock`] receives a message with an id, it raises its counter above that id, and
 //! continues from there. A hybrid clock ([`Hlc`]) also raises its counter as time passes, and
 //! refuses received ids that are too far in the future. A Lamport clock ignores time.
 //!
@@ -35,8 +35,8 @@
 //! - [`Hlc`]: a random 64-bit node id for each clock, or a node id that you assign, as for a
 //!   snowflake.
 //!
-//! `idgen::Ids` takes care of both, also after a fork. If you build a clock yourself, a forked child's
-//! copy issues no ids. The child must be granted its own window, or make a new clock.
+//! `idgen::Ids` handles both, including after a fork. If you build a clock yourself, a forked
+//! child's copy issues no ids. The child must be granted its own window, or make a new clock.
 //!
 //! # Features
 //!

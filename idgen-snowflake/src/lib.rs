@@ -1,8 +1,8 @@
-//! Snowflake ids: a tick, a node id and a sequence in 64 bits.
-//! Most programs get this crate through `idgen`, with its feature `snowflake`.
+//! Snowflake ids: a timestamp (tick), a node id (worker ID) and a sequence number in 64 bits.
+//! Most programs use this crate through the `snowflake` feature of `idgen`.
 //!
-//! [`Snowflake`] is this workspace's own layout. The presets read and write the ids of existing
-//! systems: [`Twitter`], [`Discord`], [`Mastodon`], [`Leaf`] and [`Baidu`]. Ids of [`Js53`] have at
+//! [`Snowflake`] is idgen's default layout. The presets read and write the ids of existing
+//! systems: [`Twitter`], [`Discord`], [`Mastodon`], [`Leaf`] and [`Baidu`]. [`Js53`] ids have at
 //! most 53 bits, which a JavaScript number holds exactly.
 //!
 //! ```
@@ -26,7 +26,7 @@
 //! conditions: no two generators use the node id at the same time, and the clock is not set back
 //! across a restart.
 //!
-//! Nothing protects against an operator that assigns one node id to two generators, or against
+//! Nothing protects against assigning one node id to two generators, or against
 //! cloning a virtual machine in the middle of a window.
 
 #![cfg_attr(docsrs, feature(doc_cfg))]

@@ -1,5 +1,5 @@
-//! Sonyflake ids: a tick of 10 ms, a sequence and a machine id in 63 bits.
-//! Most programs get this crate through `idgen`, with its feature `sonyflake`.
+//! Sonyflake ids: a timestamp in 10 ms ticks, a sequence number and a machine id in 63 bits.
+//! Most programs use this crate through the `sonyflake` feature of `idgen`.
 //!
 //! [`Sonyflake`] has the layout and epoch of version 1 of Sony's library. [`SonyflakeV2`] has the
 //! defaults of its version 2. [`Settings`] let you choose the field widths, the tick length and the
@@ -22,14 +22,14 @@
 //! overlap.
 //!
 //! A machine id can be the low 16 bits of a private address ([`machine_id_from_private_ipv4`]).
-//! This is not always unique: the same bits can occur in different networks, behind address
-//! translation, and in containers with their own addresses.
+//! This is not always unique: the same bits can occur in different networks, behind NAT, and in
+//! containers with their own addresses.
 //!
 //! # Features
 //!
 //! - `std` (default): generators that use the operating system's clock. Also `CATALOG`, which lets
 //!   programs choose a scheme at run time.
-//! - `private-ip`: the function `private_ipv4`, which finds the host's address.
+//! - `private-ip`: the `private_ipv4` function, which finds the host's address.
 
 #![cfg_attr(docsrs, feature(doc_cfg))]
 #![cfg_attr(not(any(feature = "std", test)), no_std)]

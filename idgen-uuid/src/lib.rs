@@ -1,5 +1,5 @@
-//! UUIDs of RFC 9562. Each version has its own source file.
-//! Most programs get this crate through `idgen`, with its feature `uuid`.
+//! RFC 9562 UUIDs. Each version has its own source file.
+//! Most programs use this crate through the `uuid` feature of `idgen`.
 //!
 //! | version | contents | order |
 //! |---|---|---|
@@ -10,7 +10,7 @@
 //! | [`UuidV7`] | Unix milliseconds, a counter, random bits | strictly increasing per generator |
 //! | [`UuidV8`] | a SHA-256 of a name, or a 64-bit id | 64-bit ids keep their order |
 //!
-//! [`AnyUuid`] reads UUIDs of all versions. If you have no reason for another version, choose 7.
+//! [`AnyUuid`] parses any UUID version. If in doubt, use version 7.
 //!
 //! ```
 //! # #[cfg(feature = "std")] {
@@ -24,26 +24,26 @@
 //! To generate batches, change settings or use a test clock, create your own generator with
 //! `UuidV7::generator()`.
 //!
-//! With the feature `uuid` of `idgen-core`, ids of every version convert to `uuid::Uuid`. The
+//! With the `uuid` feature of `idgen-core`, ids of every version convert to `uuid::Uuid`. The
 //! conversion from `uuid::Uuid` checks the version.
 //!
 //! # What uniqueness depends on
 //!
 //! - Version 4 relies on random bits alone. They come from a cryptographically secure source, and
-//!   the child of a fork gets different bits than its parent.
+//!   a forked child gets different bits than its parent.
 //! - Version 7, and versions 1 and 6 without a node id, also rely on random bits. In addition, a
 //!   single generator never uses the same time and counter twice.
 //! - Versions 1 and 6 with a node id work like a snowflake: generators with the same node id must
 //!   use ranges of time (windows) that do not overlap.
-//! - Versions 3, 5 and 8 from names are unique as long as the names differ and their hashes do not
-//!   collide.
+//! - Name-based UUIDs (versions 3, 5 and 8) are unique as long as the names differ and their hashes
+//!   do not collide.
 //!
 //! # Features
 //!
 //! - `std` (default): generators, and the catalog entries.
 //! - `names` (default): name-based UUIDs, and [`Carrier`], which embeds a 64-bit id in a UUID.
 //! - `light`: only `UuidV4::generate` and `UuidV7::generate`, for programs that must compile
-//!   quickly. Without `std`, each id costs a request to the operating system for random bits.
+//!   quickly. Without `std`, each id needs a system call to get random bits.
 //!
 //! # Source
 //! RFC 9562, *Universally Unique IDentifiers (UUIDs)*, May 2024.

@@ -1,8 +1,8 @@
-//! Distributed unique ids. This is the one crate that most programs need. Each family of id schemes
-//! is behind a Cargo feature.
+//! Distributed unique ids. This is the only crate that most programs need. Each family of id
+//! schemes is behind a Cargo feature.
 //!
-//! [`Ids`] makes the ids of any scheme. If the scheme needs a node id, as 64-bit ids do, it takes
-//! one from where the environment says:
+//! [`Ids`] is a thread-safe generator for any scheme. If the scheme needs a node id (worker ID), as
+//! 64-bit ids do, it leases one from the store configured in the environment:
 //!
 //! ```
 //! # #[cfg(all(feature = "snowflake", feature = "lease"))] {
@@ -14,17 +14,17 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 //!
-//! Five names serve most programs:
+//! Most programs need only these five items:
 //!
-//! | name | is |
+//! | item | purpose |
 //! |---|---|
-//! | [`Ids`] | the handle that makes ids; its clones share one generator |
+//! | [`Ids`] | the handle that generates ids; its clones share one generator |
 //! | [`AnyIds`] | the same for a scheme that is chosen at run time |
-//! | [`Id`] | an id, which prints, parses and shows its parts |
-//! | [`IdScheme`] | the trait of all schemes; implement it for a scheme of your own |
+//! | [`Id`] | an id, with parsing, formatting and access to its fields |
+//! | [`IdScheme`] | the trait to implement for a custom scheme |
 //! | [`Dual`](dual::Dual) | writes old and new ids while an app changes its scheme |
 //!
-//! Each of their errors has a [kind](ErrorKind), which says what to do:
+//! Every error has a [kind](ErrorKind), which says what to do:
 //!
 //! ```
 //! use idgen::{ErrorKind, GenerateError};
@@ -38,16 +38,16 @@
 //! }
 //! ```
 //!
-//! # Behind the handles
+//! # Common tasks
 //!
 //! | to | see |
 //! |---|---|
-//! | make a UUID or a ULID without a handle | `UuidV7::generate()`, `UuidV4::generate()`, `Ulid::generate()` |
+//! | generate a UUID or ULID without a handle | `UuidV7::generate()`, `UuidV4::generate()`, `Ulid::generate()` |
 //! | keep one handle for the whole process | [`Ids::install`] |
 //! | get the same ids in every test run | [`Ids::for_test`] |
 //! | change a setting, such as `max_wait` | [`Ids::builder`] |
 //! | give order ids and user ids different types | [`typed`] |
-//! | save the last nanosecond, or assign node ids without a store | [`generator`] |
+//! | minimise overhead, or assign node ids without a store | [`generator`] |
 //! | lease a node id for such a generator, or write a store | [`lease`] |
 //! | list the schemes of the enabled features | [`catalog()`] |
 //!

@@ -1,9 +1,9 @@
-//! Dual write and its backfill on MongoDB, through the official driver.
+//! Dual write and backfill for MongoDB, using the official driver.
 //!
-//! [`Fields`] names the two fields of a record's ids or of a reference, and turns the decisions of
-//! [`idgen_dual`] into filters and updates. [`MongoStore`] is the store for the
-//! [`Backfill`](idgen_dual::Backfill), and keeps the phase. [`BsonId`] says how an id is stored,
-//! and the module [`serde`] stores the ids of a struct in that form.
+//! [`Fields`] identifies a pair of old and new id fields, and builds the filters and updates for
+//! [`idgen_dual`]. [`MongoStore`] stores the phase and supports the
+//! [`Backfill`](idgen_dual::Backfill). [`BsonId`] defines an id's BSON representation, and the
+//! [`serde`] module applies it to struct fields.
 //!
 //! ```
 //! use idgen::dual::{Known, Moment, New, Old, Phase};
@@ -17,7 +17,7 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 //!
-//! `docs/guides/dual-write-mongodb.md` in the repository has a whole program.
+//! `docs/guides/dual-write-mongodb.md` in the repository has a complete example.
 
 mod backfill;
 mod bulk;

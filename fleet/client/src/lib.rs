@@ -1,5 +1,5 @@
-//! Ids and numbers from `idgen serve`, fetched in batches before the program needs them.
-//! You need this crate only to ask that server for ids; `idgen::Ids` makes them in memory.
+//! A client for `idgen serve` that prefetches ids and sequence numbers in batches.
+//! You need this crate only to fetch ids from a server; `idgen::Ids` generates them in-process.
 //!
 //! ```no_run
 //! use idgen_client::Client;
@@ -11,10 +11,11 @@
 //! # Ok::<(), idgen_client::Error>(())
 //! ```
 //!
-//! A [`Client`] knows the servers. [`Ids`] buffers the ids of one namespace, and [`Sequence`] the
-//! numbers of one sequence. Each method that can wait has an `_async` form for any runtime.
+//! A [`Client`] manages the server connections. [`Ids`] buffers the ids of one namespace, and
+//! [`Sequence`] the numbers of one sequence. Each method that can wait has an `_async` form for any
+//! runtime.
 //!
-//! A [`Lender`] is the other way to use the servers: it borrows a node id, and ids are made here.
+//! Alternatively, use a [`Lender`] to borrow a node id from the servers and generate ids locally.
 //!
 //! # How an id reaches the caller
 //!
@@ -24,12 +25,12 @@
 //! | `supply` | fills lanes from the `buffer` or a local `fallback` generator, or waits for ids |
 //! | `refill` | one thread fetches batches; another discards old ids and ends waits that time out |
 //! | `rotation` | chooses a server; each has a circuit `breaker` and a `ceiling` on batch size |
-//! | `source`, `transport` | the requests, and the checks of their answers |
+//! | `source`, `transport` | sends requests and validates responses |
 //!
 //! Architecture invariant: only the fetcher thread sends a buffer's requests, and it does not
-//! hold the buffer's lock during a request. So a slow server cannot block the buffered ids.
+//! hold the buffer's lock during a request, so a slow server cannot block the buffered ids.
 //!
-//! Architecture invariant: a forked child process uses no id, lock or connection of its parent.
+//! Architecture invariant: a forked child never uses its parent's ids, locks or connections.
 
 #![cfg_attr(docsrs, feature(doc_cfg))]
 

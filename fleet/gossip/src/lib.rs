@@ -1,9 +1,9 @@
-//! Finds what no store can see: two processes with one node id, and clocks that are apart.
-//! Most programs get this crate through `idgen`, with its feature `gossip`.
+//! Detects duplicate node ids and clock skew between processes.
+//! Most programs use this crate through the `gossip` feature of `idgen`.
 //!
 //! The processes of a fleet tell each other over UDP which node ids they hold, with their windows,
-//! rates and clocks. If two hold the same node id, the younger gives it up, and both report the
-//! range of ids that may have repeated. `docs/guides/gossip.md` is the manual.
+//! rates and clocks. If two hold the same node id, the newer holder releases it, and both report
+//! the range of ids that may have repeated. `docs/guides/gossip.md` is the manual.
 //!
 //! ```
 //! # fn main() -> Result<(), Box<dyn std::error::Error>> {
@@ -23,19 +23,18 @@
 //! # }
 //! ```
 //!
-//! | noun | is |
+//! | type | purpose |
 //! |---|---|
 //! | [`Settings`] | the builder: addresses, the secret, metrics and a log |
-//! | [`Gossip`] | this process as a *member* of a fleet; [`Gossip::store`] puts a store under its watch |
+//! | [`Gossip`] | this process as a *member* of a fleet; [`Gossip::store`] monitors a store |
 //! | [`Status`] | what the member knows: each [`Member`] with its [`Holding`]s, and each [`Conflict`] |
 //!
-//! The crate foca finds the members and notices failures, by the protocol SWIM. On top of that, each
-//! member *visits* the others in turn: it sends its report, and gets theirs with the time of their
-//! clock.
+//! Membership and failure detection use the SWIM protocol from the `foca` crate. Each member also
+//! *visits* the others in turn, to exchange reports and clock readings.
 //!
-//! Architecture invariant: gossip is a witness. It can refuse a node id or a window, but only the
-//! store grants them. So no message, and no loss of messages, can cause a duplicate that the store
-//! alone would have prevented.
+//! Architecture invariant: gossip can veto a node id or window, but only the store can grant one.
+//! Neither a message nor its loss can therefore cause a duplicate that the store alone would have
+//! prevented.
 
 #![cfg_attr(docsrs, feature(doc_cfg))]
 

@@ -1,10 +1,10 @@
 //! Leases node ids from a store, so that ids stay unique across processes and restarts.
 //! Most programs do not need this crate, because `idgen::Ids` holds a lease for them. Use it, as
-//! `idgen::lease`, for other settings or a store of your own.
+//! `idgen::lease`, for advanced settings or a custom store.
 //!
 //! A *window* is a range of ticks in which one holder of a node id may issue ids. The store records
 //! a window durably before any id from the window is issued. The next window of that node id starts
-//! at or after the recorded end, whichever process gets the node id. So no id is issued twice,
+//! at or after the recorded end, whichever process gets the node id. Ids therefore stay unique
 //! despite wrong clocks, pauses, crashes and restarts.
 //!
 //! ```
@@ -23,20 +23,20 @@
 //! # }
 //! ```
 //!
-//! | noun | is |
+//! | item | purpose |
 //! |---|---|
 //! | [`Realm`] | a namespace, and the scheme whose ids are unique in it |
 //! | [`Store`] | records where each node id's last window ends; [`FileStore`] needs only a folder |
 //! | [`Hold`] | the exclusive right to use a node id, or a block of node ids |
 //! | [`Lease`] | the builder; [`Lease::start`] takes a node id and builds the generator |
 //! | [`Leased`] | the generator; a background thread renews its window well before it ends |
-//! | [`Idle`] | whether a lease stops renewing its window (*rests*) while no ids are made |
+//! | [`Idle`] | whether a lease stops renewing its window (*rests*) while it is idle |
 //! | [`fleet`], [`moving`] | a store's identity, range and reserve of node ids, and its move to another store |
 //! | [`change`] | a new layout, range or window for a running fleet, by vote |
 //! | [`Health`] | whether windows are renewed, and if not, when ids will run out |
 //!
 //! Async programs use [`Lease::start_async`] and [`Leased::generate_async`], on any runtime. With the
-//! feature `tracing`, a lease logs its [events](Event), waits and changes of health.
+//! `tracing` feature, a lease logs its [events](Event), waits and health changes.
 //!
 //! Each hold has a [*term*](Hold::term), a number that grows whenever the node id gets a new
 //! holder.
@@ -60,7 +60,7 @@
 //!   back: see [`FileStore`].
 //!
 //! Architecture invariant: for every store, [`grant::next`] alone decides where a window begins,
-//! and the module [`choice`] decides which free node id a holder gets.
+//! and the [`choice`] module decides which free node id a holder gets.
 
 #![cfg_attr(docsrs, feature(doc_cfg))]
 

@@ -1,5 +1,5 @@
 //! Measures generators, leases and sequences, and encodes the results for Prometheus.
-//! Most programs get this crate through `idgen`, with its feature `metrics`.
+//! Most programs use this crate through the `metrics` feature of `idgen`.
 //!
 //! ```
 //! # let folder = tempfile::tempdir()?;
@@ -24,18 +24,18 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 //!
-//! | noun | is |
+//! | type | purpose |
 //! |---|---|
 //! | [`Metrics`] | all measurements of a process |
 //! | [`Meter`] | records what the generators of one namespace do |
 //! | [`Metered`] | a generator that reports each call to a meter |
 //! | [`Requests`] | records the requests of one protocol, for servers |
-//! | [`Snapshot`] | a copy of all measurements, for a program's own displays |
+//! | [`Snapshot`] | a copy of all measurements, for custom reporting |
 //! | [`Alert`] | a rule of [`ALERT_RULES`] that fires in a snapshot |
 //!
-//! The crate starts no thread and no timer. A thread holds a lock for a moment while it records a
-//! measurement. If another thread forks in that moment, the lock stays held in the child, so the
-//! child must create its own [`Metrics`].
+//! The crate does not start threads or timers. Recording a measurement briefly takes a lock. If
+//! another thread forks at that moment, the lock stays held in the child, so the child must create
+//! its own [`Metrics`].
 
 #![cfg_attr(docsrs, feature(doc_cfg))]
 

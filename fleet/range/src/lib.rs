@@ -1,5 +1,5 @@
 //! Named sequences of plain numbers, reserved in ranges from a store and issued from memory.
-//! Most programs get this crate through `idgen`, with its feature `sequence`.
+//! Most programs use this crate through the `sequence` feature of `idgen`.
 //!
 //! ```
 //! use idgen_range::{FileSequences, Options, Sequences};

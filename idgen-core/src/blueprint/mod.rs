@@ -1,6 +1,6 @@
 //! Chooses and builds the generator for a layout. The handles, the configuration files and the
-//! testkit all use this one decision. The module serves idgen's own crates, and may change in any
-//! release.
+//! testkit all use this one decision. The module is internal to idgen: its paths stay, but
+//! signatures and behaviour may change in any release.
 //!
 //! **Invariant:** the layout and the timebase alone choose the [`Method`], so a type and a file with
 //! the same layout need the same lease.

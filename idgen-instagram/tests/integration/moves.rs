@@ -214,7 +214,7 @@ fn a_refused_handover_is_returned() {
 }
 
 /// A router sends each user to one of two servers. One server issues odd numbers and the other even
-/// numbers, so no number repeats. The example is from the case study.
+/// numbers, so no number repeats.
 #[test]
 fn interleaved_numbers_behind_the_router() {
     let router = Router::new(["shard1", "shard2"]).unwrap();

@@ -1,7 +1,7 @@
 //! Checks published example ids. Each must decode to its fields, and encode back to its text.
 
+use idgen_core::Scheme;
 use idgen_core::layout::Parts;
-use idgen_core::{Scheme, UnixTime};
 use idgen_snowflake::{CATALOG, Snowflake};
 use idgen_testkit::VECTORS;
 use serde_json::Value;
@@ -73,13 +73,10 @@ fn reference_epochs() {
     }
 }
 
-/// The case study (see docs/reference/case-study.md) gives an example id, and says that it
-/// is from 2021-10-28, datacenter 1 and machine 5. The case study is wrong. The id decodes to
-/// another time, datacenter 30, machine 11 and sequence 0.
+/// The high five bits of the node id are the datacenter, and the low five are the machine.
 #[test]
-fn reference_of_the_case_study_is_an_illustration() {
+fn a_node_id_splits_into_datacenter_and_machine() {
     let scheme = Scheme::of::<Snowflake>();
     let parts = scheme.layout.unpack(431_963_606_540_398_592);
     assert_eq!((parts.node >> 5, parts.node & 31, parts.sequence), (30, 11, 0));
-    assert_ne!(scheme.time(431_963_606_540_398_592), Some(UnixTime::from_seconds(1_635_379_200)));
 }

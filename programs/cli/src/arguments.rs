@@ -18,10 +18,11 @@ use idgen_guess::{Codec, Format, PRESETS};
 /// Flags that define a custom scheme, or that change the epoch or tick length of a built-in scheme.
 #[derive(Args, Clone, Debug)]
 pub(crate) struct Custom {
-    /// Take scheme and settings from a TOML file
+    /// Read the scheme and settings from a TOML file
     #[arg(long, value_name = "FILE")]
     pub(crate) config: Option<PathBuf>,
-    /// Use your own layout: bits such as 41:5:5:12, or fields such as tick=41:worker=10:sequence=12
+    /// Use a custom layout: bit widths such as 41:5:5:12, or fields such as
+    /// tick=41:worker=10:sequence=12
     #[arg(long, conflicts_with = "config", value_parser = layout)]
     pub(crate) layout: Option<Layout>,
     /// Time of tick 0, such as 2020-01-01, 2020-01-01T00:00:00Z or Unix time

@@ -22,14 +22,14 @@ const HEADING: &str = "Ids for a given time, only uuid-v7 and ulid";
 /// The flags that give the time.
 #[derive(Args, Debug)]
 pub(crate) struct Backdated {
-    /// Make ids with this time, such as 2024-01-01T09:30:00Z
+    /// Generate ids with this timestamp, such as 2024-01-01T09:30:00Z
     #[arg(long, value_name = "TIME", conflicts_with_all = OF_A_GENERATOR, help_heading = HEADING)]
     at: Option<String>,
-    /// Make an id for each time in a file or in standard input
+    /// Generate an id for each timestamp in a file or standard input
     #[arg(long, conflicts_with_all = OF_A_GENERATOR, conflicts_with_all = ["at", "count"])]
     #[arg(help_heading = HEADING)]
     times: bool,
-    /// Keep the order of neighbouring rows whose times fall into one millisecond
+    /// Preserve the order of consecutive rows within the same millisecond
     #[arg(long, help_heading = HEADING)]
     in_order: bool,
     #[command(flatten)]

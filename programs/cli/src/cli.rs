@@ -120,11 +120,11 @@ Examples:
   idgen inspect 1541815603606036480
   idgen schemes
 
-A scheme, a file or a store may be a plain argument, or follow --scheme, --input or --store.
+Pass a scheme, file or store as a positional argument, or with --scheme, --input or --store.
 
 Exit codes:
   0  success
-  1  data: a bad id or file, or no id in time
+  1  data: a bad id or file, or a timeout
   2  usage: a bad flag or value";
 
 #[derive(Debug, Subcommand)]
@@ -132,7 +132,7 @@ pub(crate) enum Command {
     /// Print new ids, one per line
     #[command(after_help = generate::EXAMPLES)]
     Generate(Box<generate::Arguments>),
-    /// Show the fields and the time of an id, and its likely scheme
+    /// Decode an id's timestamp and fields, and guess its scheme
     #[command(after_help = inspect::EXAMPLES)]
     Inspect(inspect::Arguments),
     /// List the schemes, or describe one
@@ -149,13 +149,13 @@ pub(crate) enum Command {
         #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
         arguments: Vec<OsString>,
     },
-    /// Recommend a scheme for your workload, with its costs and its lifetime
+    /// Recommend a scheme for your workload, with its cost and lifetime
     #[command(after_help = plan::EXAMPLES)]
     Plan(Box<plan::PlanArguments>),
     /// Print name-based UUIDs: versions 3, 5 and 8
     #[command(after_help = name::EXAMPLES)]
     Name(name::Arguments),
-    /// Convert ids to another scheme or text form
+    /// Convert ids to another scheme or encoding
     #[command(after_help = convert::EXAMPLES)]
     Convert(convert::Arguments),
     /// Encrypt ids for use in URLs, and decrypt them
@@ -168,7 +168,7 @@ pub(crate) enum Command {
     #[cfg(feature = "stores")]
     #[command(after_help = crate::store::EXAMPLES)]
     Store(Box<crate::store::Arguments>),
-    /// Change the layout, range or windows of a running fleet, by vote
+    /// Change a running fleet's layout, node id range or window
     #[cfg(feature = "stores")]
     #[command(after_help = crate::fleet::EXAMPLES)]
     Fleet(Box<crate::fleet::Arguments>),
@@ -176,10 +176,10 @@ pub(crate) enum Command {
     #[cfg(feature = "stores")]
     #[command(after_help = crate::sequence::EXAMPLES)]
     Sequence(Box<crate::sequence::Arguments>),
-    /// Print the first and the last id of a time range, for index scans
+    /// Print the first and last id in a time range, for index scans
     #[command(after_help = range::EXAMPLES)]
     Range(range::Arguments),
-    /// Print SQL functions that generate ids inside a database, or read their times
+    /// Print SQL functions that generate ids or extract their timestamps
     #[command(after_help = sql::EXAMPLES)]
     Sql(Box<sql::Arguments>),
     /// Change the ids of a live database, phase by phase
@@ -191,10 +191,10 @@ pub(crate) enum Command {
     #[command(hide = true, name = "migrate")]
     #[cfg_attr(not(feature = "stores"), command(aliases = ["fleet", "sequence", "store"]))]
     Missing(Missing),
-    /// Check a configuration file and list every fault in it
+    /// Check a configuration file and list all errors
     #[command(after_help = validate::EXAMPLES)]
     Validate(validate::Arguments),
-    /// Check a set of ids for duplicates, disorder and gaps
+    /// Check ids for duplicates, ordering errors and gaps
     #[command(after_help = verify::EXAMPLES)]
     Verify(verify::Arguments),
     /// Stress generators with kills, pauses, forks and wrong clocks, and look for duplicate ids

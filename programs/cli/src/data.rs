@@ -14,7 +14,7 @@ pub(crate) struct DataFlags {
     /// Shard of the ids, for a scheme such as sharded
     #[arg(long, value_name = "N", allow_negative_numbers = true, conflicts_with_all = ["at", "times"])]
     shard: Option<u64>,
-    /// Value of a data field of your layout, such as kind=2; give it once for each field
+    /// Value of a data field, such as kind=2; repeat for each field
     #[arg(long, value_name = "NAME=N", value_parser = pair, value_delimiter = ',')]
     #[arg(conflicts_with_all = ["at", "times"])]
     data: Vec<(String, u64)>,

@@ -54,7 +54,7 @@ they can all reach: \
 
 Exit codes:
   0  success
-  1  data: a bad file, or no id in time
+  1  data: a bad file, or a timeout
   2  usage: a bad flag or value";
 
 #[derive(Args, Debug)]
@@ -65,7 +65,7 @@ pub(crate) struct Arguments {
     /// Number of ids
     #[arg(short = 'n', long, value_name = "N", default_value_t = 1, value_parser = grouped)]
     pub(crate) count: u64,
-    /// Node id of this generator [default: a free one from the state folder]
+    /// Node id (worker ID) of this generator [default: a free one from the state folder]
     #[arg(long, value_name = "N")]
     pub(crate) node: Option<u64>,
     #[command(flatten)]
@@ -77,7 +77,7 @@ pub(crate) struct Arguments {
     #[arg(long, value_name = "N", conflicts_with_all = ["config", "layout"],
           value_parser = clap::value_parser!(u8).range(1..=21))]
     pub(crate) node_bits: Option<u8>,
-    /// Text form of the ids; native is the scheme's own form
+    /// Text form of the ids; native is the scheme's default
     #[arg(long, value_name = "FORM", default_value = "native", value_parser = form_names())]
     pub(crate) form: String,
     /// Print typed ids with this prefix, such as order_01h455vb4pex5vsknk084sn02q (TypeID)
@@ -94,10 +94,10 @@ pub(crate) struct Arguments {
     /// How long to wait for an id, such as 1s
     #[arg(long, value_name = "DURATION", value_parser = idgen::config::parse_duration)]
     pub(crate) max_wait: Option<Duration>,
-    /// Make `id % n` even at low rates too, for sharding
+    /// Distribute `id % n` evenly at any rate, for sharding
     #[arg(long)]
     pub(crate) spread: bool,
-    /// Longest window in a state folder, from 1s to 1h [default: 2s]
+    /// Maximum window length in a state folder, from 1s to 1h [default: 2s]
     #[arg(long, value_name = "DURATION", value_parser = idgen::config::parse_window)]
     pub(crate) window: Option<Duration>,
     #[command(flatten)]

@@ -11,7 +11,7 @@ const GROUPS: [(&str, &[&str]); 5] = [
     ("Commands", &["generate", "inspect", "verify", "serve"]),
     ("Commands for several machines", &["store", "sequence", "node", "fleet"]),
     ("Commands for databases", &["migrate", "range", "sql"]),
-    ("Commands for other forms of ids", &["convert", "public", "name"]),
+    ("Commands for converting ids", &["convert", "public", "name"]),
     ("Commands for choosing a scheme", &["plan", "schemes", "validate", "bench"]),
 ];
 

@@ -20,11 +20,11 @@ pub(crate) struct Source {
     /// Read this file instead of standard input. Repeat the flag for several files
     #[arg(long, value_name = "FILE")]
     input: Vec<PathBuf>,
-    /// Read this column of a table. That may be CSV, TSV, an SQL client's output or an SQL dump. Give
-    /// its name, or its number counting from 1; in a dump, also TABLE.NAME
+    /// Read this column of a table. Accepts CSV, TSV, SQL client output and SQL dumps. Pass a name,
+    /// a 1-based index or, for dumps, TABLE.NAME
     #[arg(long, value_name = "NAME")]
     column: Option<String>,
-    /// Read this key of JSON objects or of a log, such as order_id or order.id
+    /// Read this key from JSON objects or log lines, such as order_id or order.id
     #[arg(long, value_name = "NAME", conflicts_with = "column")]
     #[arg(value_parser = clap::builder::NonEmptyStringValueParser::new())]
     key: Option<String>,

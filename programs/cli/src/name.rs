@@ -26,7 +26,7 @@ Examples:
 A name in a namespace has the same UUID everywhere. RFC 9562 defines the hashes: MD5 for version \
 3, SHA-1 for 5, SHA-256 for 8. If an attacker could gain from a collision, use version 8.
 
-Names are hashed as UTF-8, whatever the encoding of the input is. Line ends and byte-order marks are \
+Names are hashed as UTF-8, regardless of the input encoding. Line endings and byte-order marks are \
 not part of any name. Spaces and quotes are hashed. An empty line between names gives an empty line.
 
 Exit codes:
@@ -39,14 +39,14 @@ pub(crate) struct Arguments {
     /// Scheme of the UUIDs
     #[arg(value_parser = SchemeNames(|| ["uuid-v3", "uuid-v5", "uuid-v8"].map(Into::into).into()))]
     pub(crate) scheme: String,
-    /// Names to hash; without any, reads them from --input or standard input, one per line
+    /// Names to hash; if omitted, they are read from --input or standard input, one per line
     #[arg(conflicts_with_all = ["input", "column", "key", "encoding"])]
     pub(crate) names: Vec<String>,
     /// Namespace of the names: dns, url, oid, x500, or a UUID. Without it, uuid-v3 hashes only the
     /// name, as Java's UUID.nameUUIDFromBytes does
     #[arg(long, value_name = "NAMESPACE", value_parser = namespace)]
     pub(crate) namespace: Option<Namespace>,
-    /// Text form of the UUIDs; native is the scheme's own form
+    /// Text form of the UUIDs; native is the scheme's default
     #[arg(long, value_name = "FORM", default_value = "native", value_parser = form_names())]
     pub(crate) form: String,
     #[command(flatten)]

@@ -37,9 +37,9 @@ pub(crate) struct Arguments {
 enum Action {
     /// Print a new secret key
     Key,
-    /// Print the public text of each id
+    /// Encrypt ids into public ids
     Encode(Conversion),
-    /// Print the id in each public text
+    /// Decrypt public ids
     Decode(Conversion),
 }
 
@@ -47,7 +47,7 @@ enum Action {
 struct Conversion {
     /// The kind of entity, such as order
     prefix: String,
-    /// Ids, texts or files; without any, reads standard input
+    /// Ids, public ids or files; defaults to standard input
     #[arg(allow_negative_numbers = true, conflicts_with_all = ["column", "key", "encoding"])]
     ids: Vec<String>,
     /// Scheme of the ids, or its file; uuid accepts every version [default: decimal, up to 64 bits]

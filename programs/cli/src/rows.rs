@@ -29,7 +29,7 @@ type Handle<'a> = &'a mut dyn FnMut(&[Value]) -> Vec<Answer>;
 /// The flag that writes the input back.
 #[derive(Args, Clone, Debug, Default)]
 pub(crate) struct NewColumn {
-    /// Print the input's table, with the results in a new last column of this name
+    /// Print the input table with the results appended as this column
     #[arg(long, value_name = "NAME", value_parser = clap::builder::NonEmptyStringValueParser::new())]
     add_column: Option<String>,
 }

@@ -1,4 +1,4 @@
-//! `idgen sql`: SQL functions that generate ids inside a database, or read their times.
+//! `idgen sql`: SQL functions that generate ids or extract their timestamps.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -32,11 +32,11 @@ why, and under which conditions. No other database or program may use the same n
 function takes no lease, so the command warns if a store may grant its node id.
 
 You can run the script again. If a --config file has changed the layout, epoch or tick of a working \
-function, the script fails unless the ids go on rising. Changed flags give another function, whose \
-ids can repeat those of the first.
+function, the script fails unless the ids keep increasing. Changing those flags creates a separate \
+function, which can duplicate existing ids.
 
 With --times, the script has two other functions: idgen_SCHEME_time(id) returns the time of an id, \
-and idgen_SCHEME_first(time) the first id of a time. The script for uuid-v7 always has them.
+and idgen_SCHEME_first(time) the first id at a given time. The script for uuid-v7 always has them.
 
 Set ON_ERROR_STOP: without it, psql continues after an error and exits with 0.
 
@@ -55,7 +55,7 @@ pub(crate) struct Arguments {
     /// Database that will run the function
     #[arg(long, value_enum, default_value = "postgres")]
     pub(crate) dialect: Dialect,
-    /// Print only the functions from an id to its time and back. They also exist for ulid
+    /// Print only the functions that convert between ids and timestamps. Also supports ulid
     #[arg(long, conflicts_with_all = ["node", "store", "table", "max_drift", "max_wait", "spread"])]
     pub(crate) times: bool,
     /// Node id of the function. Required if the layout has a node field
@@ -65,7 +65,7 @@ pub(crate) struct Arguments {
     /// node id, and changes nothing there [default: $IDGEN_STORE]
     #[arg(long, value_name = "URL")]
     pub(crate) store: Option<String>,
-    /// The same for a state folder
+    /// Like --store, for a state folder
     #[arg(long, value_name = "DIR", conflicts_with_all = ["store", "times"])]
     pub(crate) state: Option<PathBuf>,
     /// Existing schema for the function and its sequences
@@ -84,7 +84,7 @@ pub(crate) struct Arguments {
     /// How long a call may wait for the clock to catch up, such as 1s
     #[arg(long, value_name = "DURATION", value_parser = idgen::config::parse_duration)]
     pub(crate) max_wait: Option<Duration>,
-    /// Make `id % n` even at low rates too, for sharding
+    /// Distribute `id % n` evenly at any rate, for sharding
     #[arg(long)]
     pub(crate) spread: bool,
     #[command(flatten)]

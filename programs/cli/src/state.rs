@@ -21,11 +21,11 @@ static HAS_NOTED_BLANK: AtomicBool = AtomicBool::new(false);
 
 #[derive(Args, Clone, Debug)]
 pub(crate) struct State {
-    /// Server through which several machines share node ids, for example redis://cache or
+    /// Connection string of the shared store for node ids, for example redis://cache or
     /// postgres://app@db/shop [default: $IDGEN_STORE]
     #[arg(long, value_name = "URL", conflicts_with_all = ["state", "replica"])]
     pub(crate) store: Option<String>,
-    /// Folder for the records of node ids and windows [default: $IDGEN_STATE, $XDG_STATE_HOME/idgen
+    /// Directory that records node ids and windows [default: $IDGEN_STATE, $XDG_STATE_HOME/idgen
     /// or ~/.local/state/idgen]
     #[arg(long, value_name = "DIR")]
     pub(crate) state: Option<PathBuf>,

@@ -13,16 +13,16 @@ pub(crate) const ONLY_UTC: &str =
 
 #[derive(Args, Clone, Debug)]
 pub(crate) struct TimeFlags {
-    /// Time zone of those times that name none, such as UTC or Europe/Berlin
+    /// Time zone for timestamps without one, such as UTC or Europe/Berlin
     #[arg(long, value_name = "ZONE", allow_hyphen_values = true)]
     zone: Option<String>,
     /// How dates are written: day-first, month-first, or a pattern such as '%d/%m/%y %H:%M'
     #[arg(long, value_name = "FORMAT", value_parser = format)]
     time_format: Option<Format>,
-    /// What a time counts if it is a number [default: Unix time, in the unit that its size tells]
+    /// Unit of numeric timestamps [default: Unix time, with the unit inferred from its size]
     #[arg(long, value_name = "UNIT")]
     time_unit: Option<UnitName>,
-    /// Which time is meant in the hour that repeats when clocks are set back
+    /// How to resolve ambiguous times when daylight saving time ends
     #[arg(long, value_name = "WHICH")]
     repeated_hour: Option<Pass>,
 }
@@ -41,12 +41,12 @@ enum UnitName {
     /// Unix nanoseconds
     #[value(alias = "nanoseconds")]
     Ns,
-    /// Ticks of .NET
+    /// .NET ticks
     #[value(alias = "ticks")]
     Dotnet,
     /// Windows' FILETIME
     Filetime,
-    /// A spreadsheet's days since 1900
+    /// Spreadsheet days since 1900
     Excel,
 }
 

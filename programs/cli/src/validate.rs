@@ -27,15 +27,15 @@ A configuration file selects a scheme and sets how to generate its ids:
   node = 7
 
 Exit codes:
-  0  no fault
-  1  faults, each of which is listed
+  0  no errors
+  1  the file has errors
   2  usage: a bad flag or value";
 
 #[derive(Args, Debug)]
 pub(crate) struct Arguments {
     /// The TOML file
     pub(crate) file: PathBuf,
-    /// Print the faults as a JSON list
+    /// Print the errors as a JSON list
     #[arg(long)]
     pub(crate) json: bool,
 }

@@ -1,7 +1,7 @@
-//! The loops of the command `idgen` that run once for each id.
-//! Users do not need this crate: it is a part of that command.
+//! The per-id loops of the `idgen` CLI.
+//! Users do not need this crate: it is internal to the CLI.
 //!
-//! The profile `light`, which `cargo idgen` uses, compiles the command without optimisation, to
+//! The `light` profile, which `cargo idgen` uses, compiles the command without optimisation, to
 //! shorten the build. It optimises this crate, so ids are still written, converted and measured at
 //! full speed.
 //!

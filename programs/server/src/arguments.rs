@@ -22,8 +22,8 @@ Examples:
   idgen serve --listen 7475 --gossip 7474
 
 Then `curl localhost:7474/v1/ids` prints an id, and http://localhost:7474 shows the dashboard. \
-A flag takes priority over its environment variable. IDGEN_TOKEN sets a token with all rights. \
-SIGHUP reads the configuration again. SIGTERM finishes the open requests and stops the server.
+A flag takes priority over its environment variable. IDGEN_TOKEN sets a token with full permissions. \
+SIGHUP reloads the configuration. SIGTERM finishes in-flight requests and stops the server.
 
 Exit codes:
   0  success
@@ -50,53 +50,52 @@ pub struct Arguments {
     /// ~/.local/state/idgen]
     #[arg(long, value_name = "DIR")]
     pub(crate) state: Option<PathBuf>,
-    /// Longest window in a state folder, from 1s to 1h [default: 2s]
+    /// Maximum window length in a state folder, from 1s to 1h [default: 2s]
     #[arg(long, value_name = "DURATION", value_parser = parse_window, env = "IDGEN_WINDOW")]
     pub(crate) window: Option<Duration>,
     /// TOML file with limits, tokens and TLS certificates
     #[arg(long, value_name = "FILE", env = "IDGEN_CONFIG")]
     pub(crate) config: Option<PathBuf>,
-    /// Generator to start with the server: a scheme's name, or its TOML file. If you give several,
-    /// again or with commas, the first one answers /v1/ids. Other schemes start when a client asks
-    /// for them
-    /// [default: snowflake]
+    /// Generator to start with the server: a scheme's name, or its TOML file. Repeat the flag or
+    /// use commas for several; the first one serves /v1/ids. Other schemes start when a client asks
+    /// for them [default: snowflake]
     #[arg(long = "generator", value_name = "SCHEME|FILE", env = "IDGEN_GENERATOR")]
     #[arg(alias = "scheme")]
     generators: Vec<String>,
-    /// Answer clients that have no token, even on an address that other machines can reach
+    /// Accept clients without a token, even on an address that other machines can reach
     #[arg(long, value_parser = BoolishValueParser::new(), env = "IDGEN_ALLOW_ANONYMOUS")]
     pub(crate) allow_anonymous: bool,
-    /// File with a token that has all rights, like that of $IDGEN_TOKEN
+    /// File containing a token with full permissions, like $IDGEN_TOKEN
     #[arg(long, value_name = "FILE", env = "IDGEN_TOKEN_FILE")]
     pub(crate) token_file: Option<PathBuf>,
-    /// Lend node ids to clients whose token has the right lease. The file has a secret of 32 or more
-    /// characters, the same on all replicas
+    /// Lend node ids to clients whose token has the lease permission. The file contains a secret of
+    /// 32 or more characters, the same on all replicas
     #[arg(long, value_name = "FILE", env = "IDGEN_LEND_KEY_FILE")]
     pub(crate) lend_key_file: Option<PathBuf>,
-    /// File with another key whose tickets are accepted, while you replace the key. It may be empty
+    /// File containing a second key to accept during key rotation. It may be empty
     #[arg(long, value_name = "FILE", requires = "lend_key_file")]
     #[arg(env = "IDGEN_LEND_SECOND_KEY_FILE")]
     pub(crate) lend_second_key_file: Option<PathBuf>,
     /// Host names under which clients without a token may reach the server, separated by commas.
-    /// Addresses and localhost always work [default: any name gets ids]
+    /// Addresses and localhost always work [default: any name can request ids]
     #[arg(long = "allow-host", value_name = "NAMES", value_delimiter = ',', value_parser = host)]
     #[arg(env = "IDGEN_ALLOW_HOST")]
     pub(crate) allowed_hosts: Vec<String>,
-    /// Node id of all generators, such as the index of a StatefulSet's pod [default: a free one]
+    /// Node id of all generators, such as a StatefulSet pod ordinal [default: a free one]
     #[arg(long, value_name = "N", value_parser = NodeParser, env = "IDGEN_NODE")]
     node: Option<Node>,
     /// Renew all leases even while the server is idle, so that no request has to wait for the store
     #[arg(long, value_parser = BoolishValueParser::new(), env = "IDGEN_ALWAYS_RENEW")]
     pub(crate) always_renew: bool,
-    /// Gossip with these members and all that they know, to find doubled node ids and wrong clocks:
+    /// Gossip with these seed members to detect duplicate node ids and clock skew:
     /// HOST:PORT, separated by commas. The list may include this server. A port alone means 127.0.0.1
     #[arg(long, value_name = "ADDRESSES", value_delimiter = ',', env = "IDGEN_GOSSIP")]
     pub(crate) gossip: Vec<String>,
-    /// UDP address to receive gossip on [default: that of --listen]
+    /// UDP address to receive gossip on [default: same as --listen]
     #[arg(long, value_name = "ADDRESS", value_parser = address, requires = "gossip")]
     #[arg(env = "IDGEN_GOSSIP_LISTEN")]
     pub(crate) gossip_listen: Option<SocketAddr>,
-    /// Address at which the other members reach this one [default: that of --gossip-listen; for
+    /// Address at which the other members reach this one [default: same as --gossip-listen; for
     /// 0.0.0.0, this machine's address on the route to them]
     #[arg(long, value_name = "ADDRESS", value_parser = address, requires = "gossip")]
     #[arg(env = "IDGEN_GOSSIP_ADVERTISE")]
@@ -105,17 +104,17 @@ pub struct Arguments {
     /// [default: the secret is $IDGEN_GOSSIP_SECRET]
     #[arg(long, value_name = "FILE", requires = "gossip", env = "IDGEN_GOSSIP_SECRET_FILE")]
     pub(crate) gossip_secret_file: Option<PathBuf>,
-    /// Threads that answer requests [default: one for each processor]
+    /// Number of worker threads [default: one per CPU]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=1_024))]
     #[arg(env = "IDGEN_THREADS")]
     pub(crate) threads: Option<u16>,
-    /// Least important messages to log
+    /// Minimum log level
     #[arg(long, value_name = "LEVEL", value_enum, default_value_t, env = "IDGEN_LOG_LEVEL")]
     pub(crate) log_level: LogLevel,
-    /// Form of the log's lines
+    /// Log format
     #[arg(long, value_name = "FORMAT", value_enum, default_value_t, env = "IDGEN_LOG_FORMAT")]
     pub(crate) log_format: LogFormat,
-    /// Log every request, whatever the level. This makes the server slower
+    /// Log every request, regardless of the log level. This makes the server slower
     #[arg(long, value_parser = BoolishValueParser::new(), env = "IDGEN_ACCESS_LOG")]
     pub(crate) access_log: bool,
 }

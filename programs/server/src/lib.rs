@@ -1,8 +1,8 @@
 //! Ids and number ranges for programs in any language: the server behind `idgen serve`.
-//! You need this crate only to run that server inside a program of your own.
+//! You need this crate only to embed the server in your own program.
 //!
 //! Every id comes from a generator in memory, and every number from a buffer. The server uses the
-//! store only to reserve windows of time and ranges of numbers, so any number of replicas can share
+//! store only to reserve time windows and number ranges, so any number of replicas can share
 //! a store. `docs/guides/server.md` is the manual.
 //!
 //! A program can offer the server as one of its own subcommands:
@@ -19,7 +19,7 @@
 //! ```
 //!
 //! Architecture invariant: the protocol modules (`http` and `redis`) only translate requests and
-//! answers. They get all ids and numbers from `service`, which checks rights and limits.
+//! responses. They get all ids and numbers from `service`, which checks permissions and limits.
 
 #![cfg_attr(docsrs, feature(doc_cfg))]
 

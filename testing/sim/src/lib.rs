@@ -25,7 +25,7 @@
 //! A [`Drill`] has milder faults, and an operator who uses all features together. Half of the drills
 //! have a lender, with the borrower of `idgen-client`.
 //!
-//! A [`Mutation`] is a bug that is put in on purpose. `tests/finds.rs` checks that the simulator
+//! A [`Mutation`] is a deliberate bug. `tests/finds.rs` checks that the simulator
 //! finds every mutation.
 
 mod counter;

@@ -1,5 +1,5 @@
 //! A conformance suite for id schemes and generators, with scripted time.
-//! Add it to your dev-dependencies to test a scheme or a generator of your own.
+//! Add it to your dev-dependencies to test a custom scheme or generator.
 //!
 //! With a few lines, a test can check any scheme or generator, including one from another crate:
 //!
@@ -21,7 +21,7 @@
 //!
 //! | to check | call |
 //! |---|---|
-//! | any function that returns ids, under threads | [`unique`] |
+//! | any function that returns ids, from multiple threads | [`unique`] |
 //! | a scheme of any layout, with its generators | [`any_scheme`] |
 //! | a scheme's layout, bounds, text forms and times | [`scheme`] |
 //! | a generator under scripted clocks, restarts and threads | [`generator`] |
@@ -30,13 +30,13 @@
 //! | a generator that depends on random bits | [`drawn`] |
 //! | the ids of your own simulation | [`Oracle`] |
 //! | ids in the child of a real fork (feature `fork`) | `in_child` |
-//! | a store for the backfill of dual write (feature `dual`) | `backfill_store` |
+//! | a dual-write backfill store (feature `dual`) | `backfill_store` |
 //!
 //! If a generator breaks a promise, the suite panics. The message shows the values, and the
 //! schedule of events that led there. [`replay`] runs the schedule of a given seed again. If the
-//! generator passes, the suite prints a [`Report`] of what it showed and what it could not show.
+//! generator passes, the suite prints a [`Report`] of what it could and could not test.
 //!
-//! To test an application, use [`create_test_generator`], which makes the same ids in every run.
+//! To test an application, use [`create_test_generator`], which is deterministic.
 
 #![cfg_attr(docsrs, feature(doc_cfg))]
 

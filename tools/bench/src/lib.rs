@@ -1,5 +1,5 @@
 //! Compares the speed of functions, even on a machine that is busy with other work.
-//! You need this crate only to write a benchmark of your own.
+//! You need this crate only to write your own benchmarks.
 //!
 //! The functions, called *contenders*, take turns: in each round, each one runs for a few
 //! milliseconds. If other work slows the machine down, it slows all contenders of that round about
@@ -18,10 +18,10 @@
 //! assert!(figures[0].nanos() > 0.0 && figures[0].ratio_to(&figures[1]) > 0.0);
 //! ```
 //!
-//! [`Contender::generating`] accepts any generator, of this workspace's schemes or of your own.
+//! [`Contender::generating`] accepts any built-in or custom generator.
 //!
 //! A measurement is only valid if the results are correct. [`verify`] checks that ids are distinct
-//! and have the present time.
+//! and have current timestamps.
 
 /// The crate's README, with its example as a test.
 #[cfg(doctest)]

@@ -1,5 +1,5 @@
 //! Writes old and new ids while an app changes its id scheme, and reads by either.
-//! Most programs get this crate through `idgen`, with its feature `dual`.
+//! Most programs use this crate through the `dual` feature of `idgen`.
 //!
 //! The app gives [`Dual`] two generators, and the [`Phase`] from its own settings. It does all reads
 //! and writes itself, so any store works, with or without `async`.
@@ -30,7 +30,8 @@
 //! | old-writes-stopped, contracted | the new id | the new id |
 //!
 //! **Invariant:** instances of the app that are at most one phase apart find each other's records,
-//! and the same target for each reference. No trigger fills in or corrects an id, so the app must:
+//! and the same target for each reference. There are no triggers to keep ids in sync, so the app
+//! must:
 //!
 //! - write references with [`Moment::set_reference`] and [`Moment::clear_reference`], and read them
 //!   with [`Dual::follow`];

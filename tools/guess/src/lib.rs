@@ -1,10 +1,10 @@
 //! Identifies and decodes unknown ids.
-//! You need this crate only to do in a program what `idgen inspect` does.
+//! You need this crate only to use `idgen inspect` as a library.
 //!
 //! - A [`Format`] is a kind of id. It can be a scheme or preset of this workspace, or come from
 //!   another system, such as MongoDB.
-//! - A [`Reading`] is what a text means if it is decoded in one format.
-//! - A [`Guesser`] ranks all readings of a text by probability. It can judge a text alone, or use
+//! - A [`Reading`] is the result of decoding a string in one format.
+//! - A [`Guesser`] ranks all readings of a string by probability. It can evaluate one id, or use
 //!   other ids from the same source as evidence.
 //! - [`fit`] finds the epoch and the tick of an unknown system, from ids whose times are known.
 //! - A [`Codec`] reads and writes the ids of another system, such as ObjectIds.

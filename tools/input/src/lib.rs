@@ -1,6 +1,6 @@
-//! Extracts ids from text: plain lines, CSV, the tables of SQL clients, SQL dumps, JSON or logs.
-//! With the feature `compressed`, the text may be compressed with gzip, Zstandard, xz or bzip2.
-//! Most programs get this crate through `idgen`, with its feature `input`.
+//! Extracts ids from text: plain lines, CSV, SQL client output, SQL dumps, JSON or logs.
+//! With the `compressed` feature, the text may be compressed with gzip, Zstandard, xz or bzip2.
+//! Most programs use this crate through the `input` feature of `idgen`.
 //!
 //! ```
 //! use idgen_input::{Options, Reader};
@@ -26,7 +26,8 @@
 //! # Limits
 //! An id may be at most [`MAX_ID_BYTES`] long, and a line at most [`MAX_LINE_BYTES`]. A JSON
 //! document or an SQL dump may have any size, even if it is all on one line. A reader uses a few megabytes of
-//! memory, however large the input is. Compressed input also needs its window, of up to 128 MiB.
+//! memory, however large the input is. Compressed input also needs a decompression window of up to
+//! 128 MiB.
 
 /// The crate's README, with its example as a test.
 #[cfg(doctest)]

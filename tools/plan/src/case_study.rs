@@ -1,5 +1,5 @@
-//! Checks the cost example in "Distributed Unique ID Generator", the case study on which idgen is
-//! based. Each figure in that document is recomputed from the document's own inputs.
+//! The worked example behind `idgen plan --case-study`: a central id service, with rough estimates
+//! of its cost and capacity. Each estimate is recomputed from the example's inputs.
 
 use serde::Serialize;
 
@@ -7,19 +7,19 @@ use crate::bits::values_of;
 use crate::load::{Architecture, Load, YEAR_SECONDS};
 use crate::spelling::amount;
 
-/// The number of seconds in a month of 30 days. The case study's request cost of $2,592 a month
+/// The number of seconds in a month of 30 days. The example's request cost of $2,592 a month
 /// implies that its months have 30 days.
 const MONTH_SECONDS: f64 = 30.0 * 86_400.0;
 
-/// A figure that the case study states, together with our own result for it.
+/// One of the example's estimates, together with our own result for it.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[non_exhaustive]
 pub struct Claim {
     /// What the figure is, with its unit.
     pub figure: &'static str,
-    /// The document's value.
+    /// The estimated value.
     pub stated: f64,
-    /// The value that follows from the document's inputs.
+    /// The value that follows from the example's inputs.
     pub computed: f64,
     /// The calculation that gives `computed`.
     pub arithmetic: String,
@@ -27,8 +27,8 @@ pub struct Claim {
     pub agrees: bool,
 }
 
-/// The document's load: a million 128-bit ids a second from a central service. Each request fetches
-/// one id, and rows are kept for a year. The prices are the document's.
+/// The example's load: a million 128-bit ids a second from a central service. Each request fetches
+/// one id, and rows are kept for a year. A request costs $0.0001.
 #[must_use]
 pub fn load() -> Load {
     let mut load = Load::new(1e6);
@@ -40,7 +40,7 @@ pub fn load() -> Load {
     load
 }
 
-/// Returns the case study's figures on cost and capacity. Like the case study, we leave indexes out
+/// Returns the example's cost and capacity estimates. Indexes are left out
 /// of the storage cost.
 #[must_use]
 pub fn claims() -> Vec<Claim> {

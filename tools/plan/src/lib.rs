@@ -1,9 +1,9 @@
-//! Chooses an id scheme for a load, and computes its capacity, collisions and cost.
-//! Most programs get this crate through `idgen`, with its feature `plan`.
+//! Chooses an id scheme for a workload, and computes its capacity, collision risk and cost.
+//! Most programs use this crate through the `plan` feature of `idgen`.
 //!
 //! A [`Load`] describes a workload: how many ids are needed, and which requirements ([`Wish`]) they
-//! should meet. The [`Planner`] ranks the candidate schemes by the wishes that they fail to meet,
-//! and returns a [`Plan`] for the best one. The plan contains the figures, and its [`Report`]
+//! should meet. The [`Planner`] ranks the candidate schemes by the requirements that they fail to
+//! meet, and returns a [`Plan`] for the best one. The plan contains the figures, and its [`Report`]
 //! presents them as text or as an HTML page.
 //!
 //! ```
@@ -19,9 +19,9 @@
 //! # Ok::<(), idgen_plan::LoadError>(())
 //! ```
 //!
-//! [`Planner::successor`] plans the layout that follows one that ends.
+//! [`Planner::successor`] plans a replacement for an exhausted layout.
 //!
-//! Planning reads no clock, file or network: the same load and day give the same plan.
+//! Planning is deterministic: it depends only on the workload and the date that you pass in.
 
 mod answer;
 mod architecture;

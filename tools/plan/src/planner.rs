@@ -61,8 +61,8 @@ pub struct Plan {
     pub cost: Cost,
     /// The measured rate of one generator in ids per second, if the caller has set it.
     pub measured_rate: Option<f64>,
-    /// Figures from the case study, to show beside the plan. Empty unless the caller fills it with
-    /// [`claims`](crate::case_study::claims).
+    /// The worked example's estimates, to show beside the plan. Empty unless the caller fills it
+    /// with [`claims`](crate::case_study::claims).
     pub case_study: Vec<Claim>,
 }
 

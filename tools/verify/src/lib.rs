@@ -1,7 +1,6 @@
 //! Checks large sets of ids of one scheme. It counts the ids, and finds duplicates and where they
-//! occur. It also finds invalid records, ids of a node that are out of order, and ticks without
-//! ids.
-//! You need this crate only to do in a program what `idgen verify` does.
+//! occur. It also finds invalid records, out-of-order ids within a node, and time gaps.
+//! You need this crate only to use `idgen verify` as a library.
 //!
 //! ```
 //! use idgen_core::Scheme;

@@ -31,17 +31,17 @@ This takes less than two minutes, or about ten seconds with --quick. The ids are
 no node id is locked. Other work on the machine slows all schemes down equally, because they take \
 turns. For comparison, the command also measures an atomic addition and filling memory.
 
-Your own scheme is measured with the default settings, beside the schemes that you name. If \
-ids need data, such as a shard, each turn has other values.
+A custom scheme is measured with default settings, alongside any schemes you list. Data fields, \
+such as a shard, get different values in each round.
 
 Exit codes:
   0  success
-  1  data: a bad id or file, or no id in time
+  1  data: a bad id or file, or a timeout
   2  usage: a bad flag or value";
 
 #[derive(Args, Debug)]
 pub(crate) struct Arguments {
-    /// Measure for a shorter time, which is less exact
+    /// Run a shorter, less accurate benchmark
     #[arg(long)]
     pub(crate) quick: bool,
     /// Measure only this scheme. Repeat the flag for several schemes

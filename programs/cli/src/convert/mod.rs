@@ -42,34 +42,34 @@ Examples:
   idgen convert instagram shortcode 3093067492212155469
   idgen convert hex uuid --from-bytes mysql 11ECFB5702D6C9809AB60242C0A80A0B
 
-Every 128-bit id converts to uuid and back with the same bits. If FROM or TO is a text form, only \
-the way the id is written changes. For the scheme of --config or --layout, write custom.
+Every 128-bit id converts to uuid and back with the same bits. If FROM or TO is an encoding, only \
+the representation changes. To use the scheme from --config or --layout, pass custom.
 
-UUIDs of versions 1 and 6 have the same fields in a different order. A UUID of version 8 can hold \
+UUIDv1 and UUIDv6 have the same fields in a different order. A UUIDv8 can hold \
 any 64-bit id, together with a 58-bit tag of its namespace. Converting it back checks the tag. The \
 converted ids sort like the originals.
 
 Exit codes:
   0  success
-  1  data: a bad id, or a tag of another namespace
+  1  data: a bad id, or a tag from another namespace
   2  usage: a bad flag or value";
 
 #[derive(Args, Debug)]
 pub(crate) struct Arguments {
-    /// Scheme or text form to convert from
+    /// Scheme or encoding to convert from
     #[arg(value_parser = SchemeNames(side_names))]
     pub(crate) from: String,
-    /// Scheme or text form to convert to
+    /// Scheme or encoding to convert to
     #[arg(value_parser = SchemeNames(target_names))]
     pub(crate) to: String,
-    /// Ids or files to convert; without any, reads standard input
+    /// Ids or files to convert; defaults to standard input
     #[arg(allow_negative_numbers = true)]
     pub(crate) ids: Vec<String>,
     /// For uuid-v8: the namespace of the 64-bit ids, such as their table's name [default: the name
     /// of their scheme]
     #[arg(long, value_name = "TEXT")]
     pub(crate) namespace: Option<String>,
-    /// Text form of the converted ids; native is the scheme's own form
+    /// Text form of the converted ids; native is the scheme's default
     #[arg(long, value_name = "FORM", default_value = "native", value_parser = form_names())]
     pub(crate) form: String,
     /// Print hex digits and UUIDs in upper case
@@ -90,7 +90,7 @@ pub(crate) struct Arguments {
     pub(crate) source: Source,
     #[command(flatten)]
     pub(crate) new_column: NewColumn,
-    /// Print one JSON object per line: both schemes, both ids, and the line of the input
+    /// Print one JSON object per line: both schemes, both ids, and the input line
     #[arg(long)]
     pub(crate) json: bool,
 }
@@ -102,7 +102,7 @@ pub(crate) enum ByteOrder {
     Microsoft,
     /// UUID_TO_BIN(id, 1): the third group first
     Mysql,
-    /// MongoDB's old driver for Java: the bytes in each half are reversed
+    /// MongoDB's legacy Java driver: the bytes in each half are reversed
     Java,
 }
 

@@ -26,8 +26,8 @@ Examples:
   idgen fleet status --write next.toml --store redis://cache
   idgen fleet abort --store redis://cache
 
-Each process that holds a node id votes on whether it can follow. If all can, the change is \
-committed, and they follow at its time without a restart.
+Each process that holds a node id votes on the change. If all of them support it, it is committed, \
+and they switch at the scheduled time without a restart.
 
 Exit codes:
   0  success
@@ -55,7 +55,7 @@ enum Action {
         #[arg(long)]
         json: bool,
     },
-    /// Abort a change, unless the new configuration grants windows already
+    /// Abort a change, unless the new configuration is already in use
     Abort(NodeIds),
 }
 

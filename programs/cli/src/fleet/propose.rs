@@ -29,22 +29,24 @@ pub(super) struct Arguments {
     /// The new layout, such as 43:10:10. Its epoch is computed, so that new ids are greater
     #[arg(long, value_name = "LAYOUT", value_parser = layout, group = "what")]
     new_layout: Option<Layout>,
-    /// The new length of a tick, such as 10ms
+    /// The new tick length, such as 10ms
     #[arg(long, value_name = "TICK", value_parser = parse_duration, group = "what")]
     new_tick: Option<Duration>,
     /// The namespace's share of the store's node ids: FIRST-LAST, datacenter=NUMBER, or all
     #[arg(long, value_name = "RANGE", group = "what")]
     nodes: Option<Nodes>,
-    /// The new longest window, from 1s to 1h: the grace in an outage, and the wait after a loss
+    /// The new maximum window, from 1s to 1h: sets the outage tolerance and the delay after data
+    /// loss
     #[arg(long, value_name = "DURATION", value_parser = parse_window, group = "what")]
     window: Option<Duration>,
-    /// When the change takes effect [default: about a minute from now, plus the reserve's outage]
+    /// When the change takes effect [default: about a minute from now, plus the length of the
+    /// reserve]
     #[arg(long, value_name = "TIME", value_parser = parse_instant)]
     at: Option<UnixTime>,
-    /// The same as a span from now, such as 10m or 7d
+    /// Like --at, but relative to now, such as 10m or 7d
     #[arg(long = "in", value_name = "SPAN", value_parser = span, conflicts_with = "at")]
     within: Option<Duration>,
-    /// How much time of old ids a new layout leaves out, in case the store forgets the change
+    /// How long old-layout ids remain safe, in case the store loses the change
     /// [default: 30d]
     #[arg(long, value_name = "SPAN", value_parser = span)]
     gap: Option<Duration>,
@@ -54,7 +56,7 @@ pub(super) struct Arguments {
     /// Commit if more than half of the holders can follow. The others stop
     #[arg(long)]
     leave_behind: bool,
-    #[command(flatten, next_help_heading = "The present scheme and its store")]
+    #[command(flatten, next_help_heading = "Current scheme and store")]
     ids: NodeIds,
 }
 

@@ -42,18 +42,18 @@ Examples:
   idgen inspect 683603311722524672 --at 2024-03-01T09:15:30Z
   idgen generate -n 3 | idgen inspect --scheme snowflake
 
-Without --scheme, the command guesses and says how sure it is. It ranks the schemes and the \
-formats of other systems by how common each is, and by how plausible time, node and sequence are. \
-Several ids of one system give a better guess than one. idgen schemes lists the names.
+Without --scheme, the command guesses the format and reports its confidence. It ranks formats by \
+popularity and by how plausible the decoded fields are. Passing several ids from the same system \
+improves the guess. idgen schemes lists the names.
 
-If you know when an id was made, give --at. The command then works out the epoch and the tick, \
-and prints the flags that decode such ids. For a table with times, give --column and --time-column.
+If you know when an id was created, pass --at. The command then works out the epoch and the tick, \
+and prints the flags that decode such ids. For a table with timestamps, pass --column and --time-column.
 
-With --add-column, the new column has the time of each id.
+With --add-column, the new column contains each id's timestamp.
 
-If the file of --config is a successor's, each id is decoded with the layout that made it.
+If --config is a successor file, each id is decoded with the layout that made it.
 
-The row 'next' shows the id that follows in the same tick, for schemes that define it, such as \
+The 'next' row shows the id that follows in the same tick, for schemes that define it, such as \
 ULID.
 
 Exit codes:
@@ -63,7 +63,7 @@ Exit codes:
 
 #[derive(Args, Debug)]
 pub(crate) struct Arguments {
-    /// Ids or files to inspect; without any, reads standard input
+    /// Ids or files to inspect; defaults to standard input
     #[arg(allow_negative_numbers = true)]
     pub(crate) ids: Vec<String>,
     /// Scheme or format of the ids [default: guessed]
@@ -85,7 +85,7 @@ pub(crate) struct Arguments {
     /// Show all details for every scheme that fits
     #[arg(long)]
     pub(crate) all: bool,
-    /// When the id was made; finds the flags that decode it. Give it once for each id
+    /// Known creation time, used to infer the layout. Repeat for each id
     #[arg(long, value_name = "TIME", requires = "ids")]
     #[arg(conflicts_with_all = ["scheme", "config", "layout", "epoch", "tick", "add_column"])]
     at: Vec<String>,

@@ -26,7 +26,7 @@ pub(super) struct Demand {
     /// Number of processes that generate ids on each machine [default: 1]
     #[arg(long, value_name = "N", value_parser = parse_count)]
     processes: Option<u64>,
-    /// For how many years new ids are needed [default: 10]
+    /// Number of years the scheme must last [default: 10]
     #[arg(long, value_parser = parse_years)]
     years: Option<f64>,
     /// Load on the busiest generator, as a multiple of the average load [default: 1.5]
@@ -44,7 +44,7 @@ pub(super) struct Demand {
 }
 
 #[derive(Args, Debug)]
-#[command(next_help_heading = "Wishes")]
+#[command(next_help_heading = "Requirements")]
 pub(super) struct Wishes {
     /// Ids fit in a JavaScript number without rounding
     #[arg(long, alias = "js")]
@@ -52,7 +52,7 @@ pub(super) struct Wishes {
     /// Width of the column, such as 32, 64 or 128
     #[arg(long, value_name = "N")]
     bits: Option<u32>,
-    /// Ids of all machines sort by time
+    /// Ids sort by time across machines
     #[arg(long, aliases = ["ordered", "sortable"])]
     sorted: bool,
     /// Ids count up from 1, with gaps
@@ -64,7 +64,7 @@ pub(super) struct Wishes {
     /// Ids reveal neither time, rate nor machine
     #[arg(long)]
     private: bool,
-    /// One id does not help to guess another
+    /// Ids cannot be predicted from other ids
     #[arg(long)]
     unguessable: bool,
     /// Machines need neither a shared server nor assigned node ids
@@ -79,7 +79,7 @@ pub(super) struct Wishes {
     /// Acceptable chance of at least one collision during --years [default: 0.1%]
     #[arg(long, value_name = "CHANCE", value_parser = parse_number)]
     risk: Option<f64>,
-    /// Where ids are made: embedded, ticket-server (or centralised), database-sequence or
+    /// Where ids are generated: embedded, ticket-server (or centralised), database-sequence or
     /// sharded-database
     #[arg(long, value_name = "NAME")]
     architecture: Option<Architecture>,
@@ -91,7 +91,7 @@ pub(super) struct Costs {
     /// postgres, mariadb, mysql or sqlite [default: postgres]
     #[arg(long, value_name = "NAME")]
     database: Option<Database>,
-    /// How long rows are kept, such as 90d; 0 if ids are not stored [default: for ever]
+    /// How long rows are kept, such as 90d; 0 if ids are not stored [default: forever]
     #[arg(long, alias = "retention", value_name = "SPAN", value_parser = parse_years)]
     keep: Option<f64>,
     /// Number of indexed foreign keys that store a copy of each id [default: 0]
@@ -106,13 +106,13 @@ pub(super) struct Costs {
     /// Rate of requests that one server or database can handle [default: 20k/s]
     #[arg(long, value_name = "RATE", value_parser = parse_rate)]
     server_rate: Option<f64>,
-    /// Price of a gigabyte for a month [default: 0.10]
+    /// Price per gigabyte-month [default: 0.10]
     #[arg(long, value_name = "DOLLARS", value_parser = parse_number)]
     storage_price: Option<f64>,
-    /// Price of a million requests [default: 0.10]
+    /// Price per million requests [default: 0.10]
     #[arg(long, value_name = "DOLLARS", value_parser = parse_number)]
     request_price: Option<f64>,
-    /// Price of a machine for an hour [default: 0.10]
+    /// Price per machine-hour [default: 0.10]
     #[arg(long, value_name = "DOLLARS", value_parser = parse_number)]
     machine_price: Option<f64>,
 }

@@ -1,4 +1,4 @@
-//! `idgen plan`: recommends a scheme for a workload, with its costs and its lifetime.
+//! `idgen plan`: recommends a scheme for a workload, with its cost and lifetime.
 //!
 //! The library computes and renders the plan. This module reads the flags, takes measurements and
 //! writes the files.
@@ -37,7 +37,7 @@ Examples:
   idgen plan --case-study
 
 Exit codes:
-  0  a plan, even if it cannot meet every wish
+  0  a plan, even if it cannot meet every requirement
   1  data: a file or a server cannot be used
   2  usage: a bad flag or value";
 
@@ -57,11 +57,10 @@ pub(crate) struct PlanArguments {
     scheme: Option<String>,
     #[command(flatten)]
     successor: successor::Successor,
-    /// Plan the example in the case study "Distributed Unique ID Generator", and check the study's
-    /// figures
+    /// Plan a built-in example: a ticket server that issues a million ids per second
     #[arg(long, conflicts_with = "rate", help_heading = "Load")]
     case_study: bool,
-    /// Plan as if it were this day
+    /// Use this date as today
     #[arg(long, value_name = "DATE", value_parser = parse_instant, help_heading = "Load")]
     today: Option<UnixTime>,
     /// Write the configuration file

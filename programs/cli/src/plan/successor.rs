@@ -53,7 +53,7 @@ pub(super) struct Successor {
     /// When the successor may begin [default: now]
     #[arg(long, value_name = "TIME", value_parser = parse_instant, requires = "successor_of")]
     change_at: Option<UnixTime>,
-    /// For how long after the change old generators may still run [default: 30d]
+    /// How long old generators may keep running after the change [default: 30d]
     #[arg(long, value_name = "SPAN", value_parser = span, requires = "successor_of")]
     gap: Option<Duration>,
     /// What old generators do after their last tick: stop, overflow (into the sign bit) or wrap
@@ -64,7 +64,7 @@ pub(super) struct Successor {
     #[arg(conflicts_with_all = ["rate", "peak", "machines", "processes"])]
     #[arg(conflicts_with_all = ["bits", "javascript", "shards"])]
     pub(super) new_layout: Option<Layout>,
-    /// The length of a new tick [default: the shortest that fits; 1ms with --new-layout]
+    /// The new tick length [default: the shortest that fits; 1ms with --new-layout]
     #[arg(long, value_name = "TICK", value_parser = parse_duration, requires = "successor_of")]
     new_tick: Option<Duration>,
 }

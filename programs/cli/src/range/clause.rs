@@ -54,8 +54,8 @@ impl Column {
     }
 }
 
-/// An id as a text literal. If a dialect is given, the literal compares by bytes, whatever the
-/// column's collation is.
+/// An id as a text literal. If a dialect is given, the literal compares by bytes, regardless of the
+/// column's collation.
 pub(super) fn text_literal(id: &str, dialect: Option<Dialect>) -> String {
     match dialect {
         None => format!("'{id}'"),

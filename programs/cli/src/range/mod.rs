@@ -33,11 +33,11 @@ Examples:
   idgen range objectid --at 2024-01-01
   idgen range --layout 41:10:12 --epoch 2023-01-01 --at 1709284530
 
-The range holds the ids whose tick begins at --from or later, but before --to. So adjacent ranges \
+The range holds the ids whose tick begins at --from or later, but before --to, so adjacent ranges \
 neither overlap nor leave a gap. A range that reaches past the scheme's epoch or last tick ends \
 there. With --at, the range is the one tick that contains the given time.
 
-If the file of --config is a successor's, the answer covers the ids of both layouts. It can then be \
+If --config is a successor file, the output covers both layouts. It can then be \
 several ranges: two lines or one JSON object for each, or one SQL clause for all.
 
 A time is a date, a date and time, Unix time, or words such as yesterday and '7 days ago'. A time of \
@@ -67,7 +67,7 @@ pub(crate) struct Arguments {
     pub(crate) at: Option<String>,
     #[command(flatten)]
     time_flags: TimeFlags,
-    /// Text form of the ids; native is the scheme's own form
+    /// Text form of the ids; native is the scheme's default
     #[arg(long, value_name = "FORM", default_value = "native", value_parser = form_names())]
     pub(crate) form: String,
     /// Print typed ids with this prefix, such as order_01h455vb4pex5vsknk084sn02q (TypeID)
@@ -81,12 +81,12 @@ pub(crate) struct Arguments {
     /// Print an SQL WHERE clause for this column, such as id or "order items".id
     #[arg(long, value_name = "COLUMN", value_parser = Column::parse)]
     pub(crate) sql: Option<Column>,
-    /// Type of the column of --sql [default: text for ids such as ObjectIds, otherwise integer
+    /// Type of the --sql column [default: text for ids such as ObjectIds, otherwise integer
     /// for 64-bit ids and uuid for others]
     #[arg(long, value_enum, requires = "sql")]
     pub(crate) column_type: Option<ColumnType>,
     /// Database that will run the clause. With this flag, text ids are compared byte by byte,
-    /// whatever the column's collation is
+    /// regardless of the column's collation
     #[arg(long, value_enum, requires = "sql")]
     pub(crate) dialect: Option<Dialect>,
 }

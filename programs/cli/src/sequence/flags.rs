@@ -54,15 +54,15 @@ pub(super) struct Shape {
     /// means every number
     #[arg(long)]
     pub(super) stride: Option<Stride>,
-    /// Greatest number to issue, such as 2147483647 for a column of 32 bits
+    /// Maximum number to issue, such as 2147483647 for a 32-bit column
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(..=MAX_NUMBER))]
     pub(super) limit: Option<u64>,
     /// Allow a stride with numbers that the sequence's old stride left to other sites. The next
     /// number must be above all numbers of all sites
     #[arg(long, requires = "stride")]
     pub(super) change_stride: bool,
-    /// Declare that a sequence of the same name in this machine's state folder has nothing to do
-    /// with this one, so that their numbers may be equal
+    /// Declare that a sequence of the same name in this machine's state folder is unrelated, so
+    /// their numbers may overlap
     #[arg(long)]
     pub(super) unrelated: bool,
 }
@@ -86,24 +86,24 @@ impl Shape {
 #[derive(Args, Debug)]
 #[command(next_help_heading = "Kind of sequence")]
 pub(crate) struct KindFlags {
-    /// Issue the numbers from LOW to HIGH, and then begin again, such as 1..9999
+    /// Issue the numbers from LOW to HIGH and then wrap around, such as 1..9999
     #[arg(long, value_name = "LOW..HIGH", requires = "reuse_after")]
     #[arg(conflicts_with_all = ["format", "ordered"])]
     cycle: Option<String>,
-    /// Least time until a number of the cycle is issued again, such as 12h
+    /// Minimum time before a number is reused, such as 12h
     #[arg(long, value_name = "DURATION", requires = "cycle")]
     #[arg(value_parser = idgen::config::parse_duration)]
     reuse_after: Option<Duration>,
-    /// Begin a new count in each period, and print it in this text, such as 'INV-{date}-{n:05}'
+    /// Reset the counter each period and format it with this template, such as 'INV-{date}-{n:05}'
     #[arg(long, value_name = "TEXT", requires = "zone")]
     format: Option<String>,
-    /// Period of one count: day, month or year [default: day]
+    /// How often the counter resets: day, month or year [default: day]
     #[arg(long, value_name = "PERIOD", requires = "format")]
     per: Option<Period>,
     /// Time zone of the periods, such as Europe/Berlin or UTC
     #[arg(long, value_name = "NAME", requires = "format")]
     zone: Option<String>,
-    /// Make the numbers increase over all processes; each request then writes to the store
+    /// Make the numbers increase across all processes; each request then writes to the store
     #[arg(long)]
     ordered: bool,
 }

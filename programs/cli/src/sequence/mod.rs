@@ -82,7 +82,7 @@ enum Action {
     Next {
         /// Name of the sequence
         name: String,
-        /// How many neighbouring numbers to take, up to 1000000000
+        /// How many consecutive numbers to issue, up to 1000000000
         #[arg(short = 'n', long, default_value_t = 1)]
         #[arg(value_parser = clap::value_parser!(u64).range(1..=1_000_000_000))]
         count: u64,
@@ -90,14 +90,14 @@ enum Action {
         #[arg(long)]
         json: bool,
     },
-    /// Move a sequence forwards, or start a stopped sequence again
+    /// Advance a sequence, or restart a stopped one
     ///
     /// Running processes see the change only when they next reserve numbers. Until then, they keep
     /// issuing the numbers that they already have. If the store has lost writes, use `idgen store
     /// recover`, or choose a number above every number that was issued or is still reserved.
     ///
     /// A cycle then issues nothing until its --reuse-after has passed. If the store has lost the
-    /// record, give the flags of its kind again.
+    /// record, repeat the flags that set the sequence's kind.
     Set {
         /// Name of the sequence
         name: String,
@@ -128,8 +128,9 @@ enum Action {
     /// handles both cases.
     Resume {
         /// Declare that the store has every write, as after a clean restart, or after restoring a
-        /// backup that was made with all writers stopped. If it has not, numbers repeat. Required
-        /// after a restore that idgen has recognised; otherwise a terminal is asked
+        /// backup that was made with all writers stopped. If it does not, numbers will repeat.
+        /// Required after a restore that idgen has recognised; otherwise the command prompts on a
+        /// terminal
         #[arg(long)]
         nothing_was_lost: bool,
     },

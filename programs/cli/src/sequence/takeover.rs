@@ -16,7 +16,7 @@ use crate::state::failure;
 
 #[derive(Debug, Subcommand)]
 pub(super) enum Action {
-    /// Stop a sequence of PostgreSQL or MariaDB, and continue its numbers
+    /// Disable a PostgreSQL or MariaDB sequence and take over from it
     ///
     /// This lowers the old sequence's maximum, so that nextval fails once the headroom is used up.
     /// The new sequence gets the old one's increment as its stride, and the old one's original
@@ -36,9 +36,9 @@ pub(super) enum Action {
         #[command(flatten)]
         settings: Settings,
     },
-    /// Stop a counter of Redis, and continue its numbers
+    /// Disable a Redis counter and take over from it
     ///
-    /// This replaces the key's number with a text, so that INCR fails.
+    /// This replaces the key's number with a string, so that INCR fails.
     #[command(name = "from-redis")]
     Redis {
         /// Address of the server, such as redis://cache
@@ -51,7 +51,7 @@ pub(super) enum Action {
         #[command(flatten)]
         settings: Settings,
     },
-    /// Stop the counters of the id service Leaf, and create a sequence for each of Leaf's tags
+    /// Disable Leaf's counters and create a sequence for each tag
     ///
     /// This renames Leaf's table. Leaf's servers still issue the numbers that they have in memory,
     /// and fail when they need more.

@@ -42,14 +42,14 @@ libfaketime is installed (Debian's package libfaketime), some clocks are wrong b
 
 The command uses its own state folder, not yours. With --store it keeps its records under the name \
 idgen_torture, and leaves them on the server. The command keeps all ids until the end, which takes \
-about 30 MB per second for 64-bit ids on two cores. Of a configuration file, it takes only the scheme.
+about 30 MB per second for 64-bit ids on two cores. Only the scheme is read from a configuration file.
 
 If the ids need data, such as a shard, the processes vary it. They check it in each id, and then \
 set it to 0, so that other data cannot hide a duplicate.
 
 Exit codes:
-  0  no duplicates and no disorder
-  1  duplicates or disorder, or no ids
+  0  no duplicates or ordering errors
+  1  duplicates, ordering errors or no ids
   2  usage: a bad flag or value";
 
 #[derive(Args, Debug)]
@@ -65,7 +65,7 @@ pub(crate) struct Arguments {
     #[arg(long, value_name = "N", conflicts_with = "minutes",
           value_parser = clap::value_parser!(u64).range(1..))]
     seconds: Option<u64>,
-    /// Number of processes at a time
+    /// Number of concurrent processes
     #[arg(long, value_name = "N", default_value_t = 6,
           value_parser = clap::value_parser!(u16).range(1..=256))]
     processes: u16,

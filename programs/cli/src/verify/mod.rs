@@ -36,22 +36,22 @@ Examples:
   idgen generate -n 100000 | idgen verify
   idgen generate uuid-v7 -n 1000 --json | idgen verify --scheme uuid-v7 --ordered --json
 
-Files may be lines of ids, CSV, the table of an SQL client, an SQL dump, JSON or a log, also \
-compressed. Select the ids with --column or --key. To draw them, add --html ids.html.
+Files may be lines of ids, CSV, SQL client output, SQL dumps, JSON or logs, optionally compressed. \
+Select the ids with --column or --key. For charts, add --html ids.html.
 
-If the file of --config is a successor's, the set may mix the ids of both layouts.
+If --config is a successor file, the set may mix the ids of both layouts.
 
 To read ids that a program wrote as binary words, add for example --scheme snowflake --binary \
 u128le.
 
-The command finds duplicates across all files, and disorder within each file: an id is out of \
+The command finds duplicates across all files, and ordering errors within each file: an id is out of \
 order if it is less than the previous id of the same node. Ids that do not fit in memory are \
 sorted in a temporary folder. That folder needs 8 or 16 bytes per id, and room for a copy of piped \
 input.
 
 Exit codes:
   0  no duplicates and no invalid records
-  1  duplicates, invalid records or unreadable files; with --ordered, also disorder
+  1  duplicates, invalid records or unreadable files; with --ordered, also ordering errors
   2  usage: a bad flag or value";
 
 /// Input of at least this many bytes gets a progress bar.
@@ -76,7 +76,7 @@ pub(crate) struct Arguments {
     #[arg(long, value_name = "WORDS", value_parser = binary_names())]
     #[arg(conflicts_with_all = ["form", "column", "key", "encoding"])]
     pub(crate) binary: Option<String>,
-    /// Treat disorder as an error
+    /// Treat out-of-order ids as an error
     #[arg(long)]
     pub(crate) ordered: bool,
     /// Memory for sorting, such as 512M or 4G [default: half of the free memory]. It is lowered to fit

@@ -55,7 +55,7 @@ fn every_input_reaches_the_cost() {
     assert_near(&plan["cost"]["savings"][0]["dollars_per_year"], terms[0] * (1.0 - 0.95 / 1.8));
 }
 
-/// `--case-study` recomputes the cost example of the case study "Distributed Unique ID Generator".
+/// `--case-study` recomputes the estimates of the built-in cost example.
 /// This test checks our results for its first two figures:
 ///
 /// - Requests: 2.592e12 requests a month, at $0.0001 each, cost $259.2 million.

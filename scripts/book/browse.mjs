@@ -21,10 +21,10 @@ const SEARCHES = {
 const TASKS = [
   [["Installation"], "cargo install"],
   [["Backfill: ids for a given time"], "--times"],
-  [["Storing ids in databases"], "Column types"],
+  [["Storing ids in databases"], "Primary key column types"],
   [["Converting ids"], "idgen convert uuid ulid"],
   [["Finding duplicates and gaps"], "idgen verify"],
-  [["Running on multiple machines or pods"], "kind: Deployment"],
+  [["Assigning worker IDs across machines and pods"], "kind: Deployment"],
   [["Recover after a crash, a failover or a restore"], "idgen store recover"],
   [["Deploying with systemd, Docker or Kubernetes"], "Behind a proxy"],
   [["Change the ids of a live database", "Rehearse a migration on a copy"], "idgen migrate rehearse"],

@@ -203,6 +203,10 @@ impl Folders {
 
     /// The process that is named in the lock file of a block.
     pub(super) fn holder(&self, block: Block) -> Option<Holder> {
+        // Windows refuses to read a locked file. Wine allows it, and would hide that from our tests.
+        if cfg!(windows) {
+            return None;
+        }
         let text = self.folder_of_lock(block)?.bytes(&lock_name(block)).ok()??;
         Holder::from_text(&String::from_utf8(text).ok()?)
     }

@@ -25,7 +25,7 @@ use crate::stores::notes;
 use crate::stores::remote::{self, Node};
 use crate::text::shell::quoted;
 use crate::text::warning::warn;
-use crate::{Block, Realm, Store, StoreError};
+use crate::{Block, Realm, Remedy, Store, StoreError};
 
 /// The subfolder for notes. No namespace has this name, because their names contain no dot.
 const NOTES: &str = "fleet.d";
@@ -332,11 +332,27 @@ fn revoke_locks(folders: &[OpenFolder], spared: &[Block]) -> Result<(), StoreErr
     let is_taken = |block: Block| !spared.iter().any(|it| it.overlaps(block));
     for folder in folders {
         for block in folder.blocks(".lock")?.into_iter().filter(|&it| is_taken(it)) {
-            folder.rename_if_exists(&lock_name(block), "lock.void")?;
+            folder.rename_if_exists(&lock_name(block), "lock.void").map_err(explain_held_lock)?;
         }
         folder.cancel_drafts(is_taken)?;
     }
     Ok(())
+}
+
+/// Adds the way out if Windows has refused to rename the lock file of a running process.
+fn explain_held_lock(error: StoreError) -> StoreError {
+    const ERROR_SHARING_VIOLATION: i32 = 32;
+
+    match error {
+        StoreError::Io { path, source, .. }
+            if cfg!(windows) && source.raw_os_error() == Some(ERROR_SHARING_VIOLATION) =>
+        {
+            let why = "is open in a running process, which idgen cannot interrupt on Windows; stop \
+                the processes that use the folder, and try again";
+            Remedy::Wait.error(&path.display().to_string(), why)
+        }
+        error => error,
+    }
 }
 
 /// Names the process that holds a block, as a server's record would.

@@ -178,7 +178,11 @@ impl Folder for SystemFolder {
             opened => opened?,
         };
         match file.try_lock_shared() {
-            Ok(()) => file.unlock().map(|()| false),
+            Ok(()) => {
+                // If this fails, closing the file releases the lock. Under Wine it always reports an error.
+                let _ = file.unlock();
+                Ok(false)
+            }
             Err(TryLockError::WouldBlock) => Ok(true),
             Err(TryLockError::Error(error)) => Err(error),
         }

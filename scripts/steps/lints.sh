@@ -146,7 +146,7 @@ step_docs() {
     python3 scripts/picture.py | cmp - benches/picture.svg || fail "run scripts/report picture"
     need_debian shellcheck shellcheck
     run shellcheck -x .ci/run testing/rig/without-settings scripts/{package,release,licences,steps/systems.sh} \
-        scripts/platforms/{*.sh,link-windows} bindings/*/package bindings/java/add-libraries
+        scripts/platforms/{*.sh,*-windows} bindings/*/package bindings/java/add-libraries
     # Leave out the command's binary, because it is also called `idgen` and its pages would
     # overwrite the library's. Include the examples, so that dependencies get the same features as
     # in the step `clippy`, and Cargo can reuse that step's results.

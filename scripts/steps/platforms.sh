@@ -98,7 +98,8 @@ unpack_arm() {
 try_on_win32() (
     programs=$scratch/windows
     run micromamba create -q -y --no-pyc --platform win-64 -p "$programs" -c conda-forge python=3.11 nodejs=20 openjdk=17
-    start_wine "$programs"
+    export WINEPATH=$programs
+    start_wine
     # Under Wine, Node cannot write a warning to a pipe, and Python does not start if its errors go to a file.
     trial "emulator=$wine" "python=$programs/python.exe" "node=$programs/node.exe --no-warnings" \
         "java=$programs/Library/lib/jvm/bin/java.exe" "pip=--platform $wheel_tag" npm=--force 2>&1 | cat

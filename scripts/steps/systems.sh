@@ -16,17 +16,17 @@ cross_tools_for() {
     has_target || target_flags+=(-Zbuild-std)
 }
 
-# start_wine FOLDER: starts Wine with an empty Windows 10, which searches the folder for programs and DLLs.
+# Starts Wine with an empty Windows 10.
 start_wine() {
     need_debian wine64 "$wine"
-    export WINEPREFIX=$scratch/wine WINEDEBUG=-all WINEDLLOVERRIDES='mscoree,mshtml=' WINEPATH=$1
+    export WINEPREFIX=$scratch/wine WINEDEBUG=-all WINEDLLOVERRIDES='mscoree,mshtml='
     at_exit '/usr/lib/wine/wineserver64 --kill || true'
-    mkdir -p "$WINEPREFIX" "$1"
+    mkdir "$WINEPREFIX"
     /usr/lib/wine/wineserver64 --persistent
 
     run "$wine" winecfg -v win10
     run python -m ziglang cc -target x86_64-windows-gnu -shared scripts/platforms/bcryptprimitives.c \
-        -ladvapi32 -o "$1/bcryptprimitives.dll"
+        -ladvapi32 -o "$WINEPREFIX/drive_c/windows/system32/bcryptprimitives.dll"
 }
 
 step_macos() (
@@ -37,9 +37,9 @@ step_macos() (
 step_wine() (
     local skips
     cross_tools_for win32-x64
-    start_wine "$scratch/windows"
+    start_wine
     export CARGO_TARGET_X86_64_PC_WINDOWS_GNU_LINKER=$PWD/scripts/platforms/link-windows
-    export CARGO_TARGET_X86_64_PC_WINDOWS_GNU_RUNNER=$wine
+    export CARGO_TARGET_X86_64_PC_WINDOWS_GNU_RUNNER=$PWD/scripts/platforms/run-windows
 
     mapfile -t skips < <(sed -n 's/^[a-z]/--skip=&/p' scripts/platforms/wine-failures.txt)
     run cargo-zigbuild test --locked "${target_flags[@]}" --no-fail-fast -- "${skips[@]}"

@@ -133,6 +133,7 @@ impl Hold for Careless<Box<dyn Hold>> {
 }
 
 #[test]
+#[cfg_attr(windows, ignore = "Windows cannot remove a held lock file")]
 fn each_change_in_an_outage_is_logged_once_and_without_the_password() {
     let folder = tempfile::tempdir().unwrap();
     let is_down = Arc::new(AtomicBool::new(false));

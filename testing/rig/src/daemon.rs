@@ -1,12 +1,14 @@
 //! A server that is a child of the test.
 
-use std::process::{Child, Command, ExitStatus, Stdio};
+#[cfg(unix)]
+use std::process::ExitStatus;
+use std::process::{Child, Command, Stdio};
 use std::{fs, thread};
 
-use rustix::process::{Pid, Signal, WaitOptions, waitpid};
+#[cfg(unix)]
+use rustix::process::{Pid, Signal, WaitOptions, kill_process, waitpid};
 use tempfile::NamedTempFile;
 
-use super::process::signal;
 use crate::port::listens;
 use crate::wait_until;
 
@@ -52,10 +54,18 @@ impl Daemon {
         }
     }
 
+    /// All that the server has printed.
+    pub fn log(&self) -> String {
+        String::from_utf8_lossy(&fs::read(&self.log).unwrap()).into()
+    }
+}
+
+#[cfg(unix)]
+impl Daemon {
     /// Sends a signal, and waits until the server has ended.
     pub fn stop(&mut self, with: Signal) -> ExitStatus {
+        self.signal(with);
         let child = self.child.as_mut().unwrap();
-        signal(child.id(), with);
         wait_until("the server has ended", || child.try_wait().unwrap().is_some());
         self.child.take().unwrap().wait().unwrap()
     }
@@ -63,13 +73,13 @@ impl Daemon {
     /// Stops all threads of the server. The kernel still accepts connections for it.
     pub fn freeze(&self) {
         let child = self.child.as_ref().unwrap();
-        signal(child.id(), Signal::STOP);
+        self.signal(Signal::STOP);
         waitpid(Some(Pid::from_child(child)), WaitOptions::UNTRACED).unwrap();
     }
 
     /// Lets a frozen server go on.
     pub fn thaw(&self) {
-        signal(self.child.as_ref().unwrap().id(), Signal::CONT);
+        self.signal(Signal::CONT);
     }
 
     /// Freezes the server while `meanwhile` runs.
@@ -80,15 +90,15 @@ impl Daemon {
         result
     }
 
-    /// All that the server has printed.
-    pub fn log(&self) -> String {
-        String::from_utf8_lossy(&fs::read(&self.log).unwrap()).into()
-    }
-
     /// Kills this server's process, and takes that of the other server instead.
-    pub(super) fn adopt(&mut self, other: &mut Self) {
+    pub(crate) fn adopt(&mut self, other: &mut Self) {
         self.kill();
         self.child = other.child.take();
+    }
+
+    /// Sends a signal, unless the server has ended.
+    fn signal(&self, signal: Signal) {
+        _ = kill_process(Pid::from_child(self.child.as_ref().unwrap()), signal);
     }
 }
 

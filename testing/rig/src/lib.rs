@@ -20,6 +20,7 @@
     reason = "a test that cannot be set up should panic"
 )]
 
+mod daemon;
 mod environment;
 mod port;
 mod proxy;
@@ -29,6 +30,7 @@ mod schemes;
 mod servers;
 mod wait;
 
+pub use daemon::Daemon;
 pub use environment::{isolated, zone_at_noon};
 pub use port::free_port;
 pub use proxy::{Chunk, Fate, Proxy};

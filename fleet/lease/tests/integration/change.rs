@@ -203,6 +203,7 @@ fn an_abort_works_until_a_holder_has_followed() {
 }
 
 #[test]
+#[cfg_attr(windows, ignore = "Windows cannot remove a held lock file")]
 fn a_paused_holder_and_a_new_process_with_old_settings_follow() {
     let fleet = Fleet::new();
     let [one, two, paused] = [(); 3].map(|()| fleet.follower(fleet.lease()).unwrap());
@@ -219,6 +220,7 @@ fn a_paused_holder_and_a_new_process_with_old_settings_follow() {
 }
 
 #[test]
+#[cfg_attr(windows, ignore = "Windows cannot remove a held lock file")]
 fn a_holder_writes_back_a_change_that_the_folder_has_lost() {
     let fleet = Fleet::new();
     let ids = fleet.follower(fleet.lease()).unwrap();

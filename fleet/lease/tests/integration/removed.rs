@@ -255,16 +255,19 @@ fn removed_in_a_grant(second: bool, removed: &'static [&'static str]) {
 }
 
 #[test]
+#[cfg_attr(windows, ignore = "Windows cannot remove a held lock file")]
 fn the_folder_is_removed_in_the_middle_of_a_grant() {
     removed_in_a_grant(false, &["one"]);
 }
 
 #[test]
+#[cfg_attr(windows, ignore = "Windows cannot remove a held lock file")]
 fn the_first_of_two_folders_is_removed_in_the_middle_of_a_grant() {
     removed_in_a_grant(true, &["one"]);
 }
 
 #[test]
+#[cfg_attr(windows, ignore = "Windows cannot remove a held lock file")]
 fn the_second_folder_is_removed_in_the_middle_of_a_grant() {
     removed_in_a_grant(true, &["two"]);
 }
@@ -297,16 +300,19 @@ fn unlocked_in_a_grant(second: bool, removed: &'static [&'static str], block: (u
 }
 
 #[test]
+#[cfg_attr(windows, ignore = "Windows cannot remove a held lock file")]
 fn the_lock_file_is_removed_in_the_middle_of_a_grant() {
     unlocked_in_a_grant(false, &["one/snowflake/node-7.lock"], (7, 0));
 }
 
 #[test]
+#[cfg_attr(windows, ignore = "Windows cannot remove a held lock file")]
 fn the_lock_file_of_a_block_around_it_is_removed_in_the_middle_of_a_grant() {
     unlocked_in_a_grant(false, &["one/snowflake/nodes-6-to-7.lock"], (6, 1));
 }
 
 #[test]
+#[cfg_attr(windows, ignore = "Windows cannot remove a held lock file")]
 fn a_holder_restores_one_removed_lock_file_of_the_second_folder() {
     at_every_call(true, |fixture, pause, calls| {
         let mut hold = fixture.renewed(pause);
@@ -318,6 +324,7 @@ fn a_holder_restores_one_removed_lock_file_of_the_second_folder() {
 }
 
 #[test]
+#[cfg_attr(windows, ignore = "Windows cannot remove a held lock file")]
 fn the_lock_files_in_both_folders_are_removed_in_the_middle_of_a_grant() {
     let files = &["one/snowflake/node-7.lock", "two/snowflake/node-7.lock"];
     unlocked_in_a_grant(true, files, (7, 0));
@@ -355,6 +362,7 @@ fn a_folder_created_by_two_processes_at_once_records_the_longest_window() {
 /// must say that the node id is lost, and not that the disk failed. The difference matters, because
 /// a lease that has lost its node id looks for another one at once.
 #[test]
+#[cfg_attr(windows, ignore = "Windows cannot remove a held lock file")]
 fn a_grant_in_a_removed_folder_reports_a_lost_node_id() {
     at_every_call(false, |fixture, pause, calls| {
         let store = fixture.store(pause.clone());

@@ -9,7 +9,7 @@ use idgen::prelude::*;
 use idgen::{ErrorKind, Timebase};
 use tempfile::{TempDir, tempdir};
 
-use super::program::{is_program, output_of, program};
+use super::program::{in_own_process, is_program, output_of, program};
 
 const HOUR: Duration = Duration::from_secs(3_600);
 
@@ -157,7 +157,7 @@ fn a_forked_child_keeps_what_was_observed() {
 
 #[test]
 fn a_restored_snapshot_of_a_hybrid_handle_draws_another_node_id() {
-    idgen_testkit::alone(|| {
+    in_own_process(|| {
         let ids = Ids::<Hlc>::builder().max_drift(2 * HOUR).from_env().unwrap();
         let before = ids.generate().unwrap();
         let sent = ahead(HOUR);

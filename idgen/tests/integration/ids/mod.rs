@@ -1,7 +1,6 @@
 //! `Ids` and `AnyIds`: the same calls work for every scheme.
 
 mod clocks;
-#[cfg(unix)]
 mod crowds;
 mod dual;
 #[cfg(feature = "store-sqlite")]

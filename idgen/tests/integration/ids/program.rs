@@ -16,5 +16,21 @@ pub(super) fn is_program() -> bool {
 pub(super) fn program() -> Command {
     let mut command = idgen_rig::rerun();
     command.env_clear().env(IS_PROGRAM, "1");
+
+    // Without these, Windows has neither sockets nor a writable temporary folder.
+    if cfg!(windows) {
+        for name in ["SystemRoot", "TEMP"] {
+            command.envs(env::var_os(name).map(|value| (name, value)));
+        }
+    }
     command
+}
+
+/// Runs `test` in a process without other tests, because it changes the state of its whole process.
+pub(super) fn in_own_process(test: impl FnOnce()) {
+    if is_program() {
+        test();
+    } else {
+        output_of(&mut program());
+    }
 }

@@ -5,6 +5,8 @@ use std::collections::{BTreeSet, HashSet};
 use idgen::prelude::*;
 use idgen::{AnyId, ParseIdError};
 
+use super::program::in_own_process;
+
 #[test]
 fn the_flag_zero_pads_a_decimal_id_as_it_pads_an_integer() {
     let typed = Ids::<Snowflake>::for_test(7).generate().unwrap();
@@ -69,7 +71,7 @@ fn a_type_that_is_generic_over_the_scheme_has_the_standard_derives() {
 
 #[test]
 fn an_id_of_a_scheme_from_run_time_is_read_back() {
-    idgen_testkit::alone(|| {
+    in_own_process(|| {
         let ids = AnyIds::for_test("sonyflake", 7).unwrap();
         let id = ids.generate().unwrap();
         assert_eq!(ids.id_of(u64::try_from(id.word()).unwrap()), Ok(id));

@@ -439,7 +439,10 @@ fn node_ids_in_a_held_block_are_not_free() {
     let listed = in_folder(folder.path(), "node list").stdout;
     assert!(listed.contains("      5  see 4..=7 "), "{listed}");
     let shown = in_folder(folder.path(), "node show 5").stdout;
-    let holder = format!("  holder       process {}, as 4..=7\n", std::process::id());
+    // Windows refuses to read the process id from a locked file.
+    let process =
+        if cfg!(windows) { "held".into() } else { format!("process {}", std::process::id()) };
+    let holder = format!("  holder       {process}, as 4..=7\n");
     assert!(shown.starts_with(&format!("  node id      5\n{holder}")), "{shown}");
     let shown = in_folder(folder.path(), "node list --json").stdout;
     let shown: Value = serde_json::from_str(&shown).unwrap();
@@ -447,7 +450,7 @@ fn node_ids_in_a_held_block_are_not_free() {
     // The block 4..=7 is listed, but `written` is null: its record is only written when its holder
     // first reserves ticks.
     assert_eq!((&shown[0]["last"], &shown[0]["written"]), (&7.into(), &Value::Null));
-    let block = format!("  4..=7  process {} ", std::process::id());
+    let block = format!("  4..=7  {process} ");
     let block = listed.lines().find(|line| line.starts_with(&block));
     assert!(block.is_some_and(|line| line.ends_with("  nothing yet")), "{listed}");
 }

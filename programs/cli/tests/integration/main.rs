@@ -4,26 +4,32 @@
 
 mod bench;
 mod command;
-#[cfg(all(unix, feature = "migrate", feature = "stores", feature = "serve"))]
+#[cfg(all(feature = "migrate", feature = "stores", feature = "serve"))]
 mod every_tool;
 mod exports;
 mod first_start;
+// These tests use signals, pseudo-terminals and Unix servers.
 #[cfg(all(unix, feature = "stores", feature = "serve"))]
 mod fleet_changes;
+#[cfg(all(not(unix), feature = "stores", feature = "serve"))]
+#[allow(dead_code, unused_imports, reason = "`every_tool` needs only a part")]
+mod fleet_changes {
+    pub(crate) mod machine;
+}
 mod guesses;
 mod input;
 #[cfg(all(feature = "stores", feature = "serve"))]
 mod lent_sequences;
 #[cfg(feature = "migrate")]
 mod migrate;
-#[cfg(all(feature = "migrate", unix))]
+#[cfg(feature = "migrate")]
 mod migrate_killed;
 mod namespaces;
-#[cfg(unix)]
+#[cfg(unix)] // uses signals and libfaketime
 mod never_twice;
 mod newcomer;
 mod other_layouts;
-#[cfg(unix)]
+#[cfg(unix)] // tests POSIX's rules for pipes
 mod pipes;
 mod plan;
 mod program;
@@ -41,12 +47,12 @@ mod sequence;
 mod skew;
 mod sql;
 mod sql_times;
-#[cfg(unix)]
+#[cfg(unix)] // tests modes, limits and redirections in `sh`
 mod state_folder;
 #[cfg(feature = "stores")]
 mod store_check;
 mod times;
-#[cfg(unix)]
+#[cfg(unix)] // the subcommand exists only there
 mod torture;
 mod vectors;
 mod verify;

@@ -12,6 +12,7 @@ fn shell(folder: &Path, line: &str) -> Ended {
     program::shell(&script).env("IDGEN_STATE", folder).run()
 }
 
+#[cfg(target_os = "linux")] // elsewhere, Rust's runtime reopens it before we can look
 #[test]
 fn ids_for_a_closed_standard_output_are_an_error() {
     let folder = tempfile::tempdir().unwrap();

@@ -1,7 +1,6 @@
 //! The servers. They need Unix.
 
 mod consensus;
-mod daemon;
 mod mysql;
 mod pgbouncer;
 mod postgres;
@@ -9,7 +8,6 @@ mod process;
 mod redis;
 
 pub use consensus::{Etcd, ZooKeeper};
-pub use daemon::Daemon;
 pub use mysql::MySql;
 pub use pgbouncer::PgBouncer;
 pub use postgres::Postgres;

@@ -5,8 +5,8 @@ use std::{env, fs};
 
 use tempfile::TempDir;
 
-use super::daemon::Daemon;
 use super::process::{as_server, output_of, server_folder, shell, shell_as_server};
+use crate::Daemon;
 use crate::{free_port, wait_until};
 
 /// A server with a binary log. Its users `root` and `app` need no password.

@@ -4,8 +4,8 @@ use std::fs;
 
 use tempfile::TempDir;
 
-use super::daemon::Daemon;
 use super::process::{as_server, server_folder};
+use crate::Daemon;
 use crate::free_port;
 
 /// A PgBouncer in front of one database. It accepts every login.

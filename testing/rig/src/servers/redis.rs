@@ -6,8 +6,8 @@ use std::{env, fs};
 
 use tempfile::TempDir;
 
-use super::daemon::Daemon;
 use super::process::{as_server, server_folder};
+use crate::Daemon;
 use crate::{free_port, wait_until};
 
 /// A Redis or a Sentinel.

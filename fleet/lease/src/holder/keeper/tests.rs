@@ -1,3 +1,5 @@
+#![cfg_attr(not(unix), allow(dead_code, unused_imports, reason = "the tests for Unix need them"))]
+
 use std::sync::{Mutex, Weak, mpsc};
 
 use idgen_core::catalog::Settings;
@@ -129,6 +131,7 @@ fn a_window_that_comes_after_the_drop_is_given_back() {
 }
 
 #[test]
+#[cfg_attr(windows, ignore = "Windows cannot remove a held lock file")]
 fn the_health_names_the_wait_after_a_lost_node_id() {
     let folder = tempfile::tempdir().unwrap();
     let clock = Arc::new(ScriptedClock::at(UnixTime::from_seconds(1_700_000_000)));

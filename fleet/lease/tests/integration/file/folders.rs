@@ -6,6 +6,7 @@ use super::*;
 /// removed. So the first window must begin after any window that a removed folder could have
 /// granted.
 #[test]
+#[cfg_attr(windows, ignore = "Windows cannot remove a held lock file")]
 fn a_new_folder_begins_after_what_a_removed_one_granted() {
     let folder = tempfile::tempdir().unwrap();
     let clock = noon();
@@ -182,6 +183,7 @@ fn one_undamaged_copy_of_the_namespaces_record_suffices() {
 /// The lock file was removed from the first folder. The lock file in the second folder names the
 /// holder.
 #[test]
+#[cfg_attr(windows, ignore = "Windows cannot remove a held lock file")]
 fn the_holder_is_named_by_the_folder_that_still_has_its_lock() {
     let folder = tempfile::tempdir().unwrap();
     let clock = noon();
@@ -244,6 +246,8 @@ fn of_two_folders_the_higher_mark_wins() {
     let fifth = hold.grant(SECOND).unwrap();
     assert_eq!(fifth.start(), fourth.end());
     // The second folder is removed while the node id is held. The holder creates the folder again.
+    // Windows does not allow the removal.
+    #[cfg(unix)]
     fs::remove_dir_all(&two).unwrap();
     let sixth = hold.grant(SECOND).unwrap();
     assert_eq!(sixth.start(), fifth.end());

@@ -116,7 +116,7 @@ fn the_holder_of_a_block_is_listed_for_every_block_that_overlaps() {
     }
     let holders = || {
         let nodes = store.nodes(&realm()).unwrap();
-        let process = |holder: Option<_>| holder.map(|_| std::process::id());
+        let process = |holder: Option<_>| holder.and(listed_process());
         assert!(nodes.iter().all(|node| node.process == process(node.holder)), "{nodes:?}");
         nodes.into_iter().map(|node| (node.block, node.holder)).collect::<Vec<_>>()
     };
@@ -130,7 +130,8 @@ fn the_holder_of_a_block_is_listed_for_every_block_that_overlaps() {
     // holder has only a shared lock on the block's file, so the store has to identify it through
     // `node-5.lock`.
     let error = store.acquire(&realm(), Wanted::This(block), &|_| ()).unwrap_err().to_string();
-    let process = format!("by another process, {} ", std::process::id());
+    let number = listed_process().map_or(String::new(), |number| format!(", {number}"));
+    let process = format!("by another process{number} (");
     assert!(error.contains(&process) && error.contains("node-5.lock"), "{error}");
 }
 
@@ -147,7 +148,7 @@ fn a_holder_without_a_record_is_listed() {
     let nodes = store.nodes(&realm()).unwrap();
     let listed: Vec<_> =
         nodes.iter().map(|node| (node.block.first(), node.written, node.process)).collect();
-    let process = Some(std::process::id());
+    let process = listed_process();
     let written = Some(clock.wall());
     assert_eq!(listed, [(3, None, process), (4, written, None), (5, None, process)]);
     assert!(
@@ -249,4 +250,9 @@ fn read_access_suffices_to_list_the_node_ids() {
         nodes.iter().map(|node| (node.block.first(), node.holder.is_some())).collect();
     assert_eq!(listed, [(0, true), (7, false)]);
     assert_eq!(files(), before);
+}
+
+/// The process id that a folder reports for our locks. Windows refuses to read it from a locked file.
+fn listed_process() -> Option<u32> {
+    cfg!(unix).then(std::process::id)
 }

@@ -101,7 +101,7 @@ fn a_release_checks_all_records_that_overlap() {
     for refused in [store.reset(&realm(), node), store.forget(&realm(), node)] {
         let command = format!(
             "`idgen node release 4 --block 2 snowflake --state {} --yes --forget`",
-            folder.path().display()
+            idgen_lease::shell::quoted(folder.path().to_str().unwrap())
         );
         inside(refused.unwrap_err(), &command);
     }

@@ -221,6 +221,7 @@ fn a_disciplined_clock_continues_from_the_last_window() {
 }
 
 #[test]
+#[cfg_attr(windows, ignore = "Windows cannot remove a held lock file")]
 fn a_holder_whose_folder_was_removed_takes_another_node_id() {
     let folder = tempfile::tempdir().unwrap();
     let clock = clock();

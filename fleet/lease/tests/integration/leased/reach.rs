@@ -229,6 +229,7 @@ fn a_folder_of_minutes_begins_two_minutes_after_a_removed_one() {
 /// Uses up all 16 ids of each tick before the lease renews its window. Even under this load, no
 /// window may end more than `longest_window` (2 s) ahead of the clock.
 #[test]
+#[cfg_attr(windows, ignore = "Windows cannot remove a held lock file")]
 fn a_used_up_tick_makes_no_window_reach_farther() {
     let second = Duration::from_secs(1);
     let fixture = Fixture::new(second, second * 2, Duration::ZERO);
@@ -281,6 +282,7 @@ proptest! {
     /// its first window that far ahead. So its windows never overlap those of a removed folder,
     /// unless the clock was set back.
     #[test]
+    #[cfg_attr(windows, ignore = "Windows cannot remove a held lock file")]
     fn prop_no_window_reaches_past_where_a_new_folder_begins(
         tick in proptest::sample::select(&TICKS[..]), part in 0..1_000_000_u64,
         longest in 0..20_u64, rest in 0..4_u64, drift in 0..100_u64,

@@ -182,6 +182,7 @@ fn try_generate_waits_through_a_failed_grant_after_a_rest() {
 }
 
 #[test]
+#[cfg_attr(windows, ignore = "Windows cannot remove a held lock file")]
 fn a_resting_lease_notices_that_its_folder_was_removed() {
     let lease = Scripted::resting();
     std::fs::remove_dir_all(lease.folder.path()).unwrap();

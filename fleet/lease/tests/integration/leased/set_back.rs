@@ -97,6 +97,7 @@ fn eight_processes_start_with_a_clock_set_back_before_the_folder_was_made() {
 /// The test first makes the folder a day old. Otherwise the folder's creation time alone would keep
 /// the new ids ahead of the clock, and the test would prove nothing.
 #[test]
+#[cfg_attr(windows, ignore = "Windows cannot remove a held lock file")]
 fn a_process_with_a_new_clock_and_node_id_continues_where_it_was() {
     let folder = tempfile::tempdir().unwrap();
     let clock = clock();
@@ -203,7 +204,8 @@ fn the_error_names_the_remedy_after_a_first_start_with_a_clock_ahead() {
     process(folder.path(), &clock, None).unwrap().generate().unwrap();
     set_back(&clock, 3 * 365 * 24 * HOUR);
     let error = process(folder.path(), &clock, None).unwrap_err().to_string();
-    let command = format!("`idgen node release 1 snowflake --state {} ", folder.path().display());
+    let state = idgen_lease::shell::quoted(folder.path().to_str().unwrap());
+    let command = format!("`idgen node release 1 snowflake --state {state} ");
     assert!(error.contains(&command) && error.contains("created at 2026-11-13"), "{error}");
     let realm = Realm::of(Scheme::of::<Snowflake>());
     store(folder.path(), &clock).forget(&realm, realm.block(1, 0).unwrap()).unwrap();

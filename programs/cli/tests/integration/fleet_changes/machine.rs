@@ -10,8 +10,11 @@ use std::process::{Child, ChildStdout, Command, ExitStatus, Stdio};
 
 use idgen::clock::{Clock, SystemClock};
 use idgen_rig::wait_until;
+#[cfg(unix)]
 use rustix::fs::{Mode, OFlags};
+#[cfg(unix)]
 use rustix::process::{Pid, Signal, kill_process};
+#[cfg(unix)]
 use rustix::pty::{self, OpenptFlags};
 use serde_json::Value;
 use tempfile::{TempDir, tempdir};
@@ -56,6 +59,7 @@ impl Machine {
     }
 
     /// The command, with a wall clock that is wrong by `offset`, such as `+6` seconds or `-1h`.
+    #[cfg(unix)]
     pub(crate) fn with_clock(&self, offset: &str, line: &str) -> Command {
         let mut command = self.command(line);
         crate::skew::Skew::installed().unwrap().set(&mut command, offset);
@@ -89,6 +93,7 @@ impl Machine {
     }
 
     /// Runs the command on a terminal on which this was typed. Returns whether it succeeds.
+    #[cfg(unix)]
     pub(crate) fn on_terminal(&self, line: &str, typed: &str) -> bool {
         let screen = pty::openpt(OpenptFlags::RDWR | OpenptFlags::NOCTTY).unwrap();
         let mut screen = fs::File::from(screen);
@@ -139,6 +144,7 @@ impl Drop for Process {
     fn drop(&mut self) {
         let _ = self.0.kill();
         let _ = self.0.wait();
+        #[cfg(unix)]
         crate::skew::clean_up_after(self.0.id());
     }
 }
@@ -166,6 +172,7 @@ impl Stream {
     }
 
     /// Sends SIGTERM, and returns how the process has ended.
+    #[cfg(unix)]
     pub(crate) fn terminate(mut self) -> ExitStatus {
         kill_process(Pid::from_child(&self.process.0), Signal::TERM).unwrap();
         self.process.0.wait().unwrap()
@@ -198,6 +205,7 @@ impl Replica {
         Self { process: Process(child), address: line.rsplit('/').next().unwrap().into() }
     }
 
+    #[cfg(unix)]
     pub(crate) fn signal(&self, signal: Signal) {
         kill_process(Pid::from_child(&self.process.0), signal).unwrap();
     }

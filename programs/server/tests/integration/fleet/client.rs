@@ -101,6 +101,7 @@ fn a_batch_that_takes_longer_than_the_timeout_comes_in_parts() {
     assert_eq!(ids.generate_batch(40_000).unwrap().len(), 40_000);
 }
 
+#[cfg(unix)] // sends SIGSTOP
 #[test]
 fn old_ids_leave_the_buffer_and_the_lane() {
     let folder = tempdir().unwrap();
@@ -181,6 +182,7 @@ fn tls_needs_a_trusted_certificate() {
     assert_eq!(trusting.max_wait(PATIENCE).build().unwrap().sequence("t").take(), Ok(1));
 }
 
+#[cfg(unix)]
 #[test]
 #[ignore = "forks, so no other test may run in the process: scripts/test serve"]
 fn a_child_of_fork_repeats_nothing_that_its_parent_has_buffered() {
@@ -198,6 +200,7 @@ fn a_child_of_fork_repeats_nothing_that_its_parent_has_buffered() {
 
 /// Other copies of a restored snapshot would have the same buffers. A restore affects all threads,
 /// so the client runs in its own process.
+#[cfg(unix)]
 #[test]
 fn a_restored_client_uses_nothing_that_it_fetched_before() {
     let folder = tempdir().unwrap();

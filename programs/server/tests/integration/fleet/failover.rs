@@ -7,7 +7,7 @@ use std::time::Duration;
 use idgen::lease::FileStore;
 use idgen::prelude::*;
 use idgen_client::Error;
-use idgen_rig::{Signal, wait_until};
+use idgen_rig::wait_until;
 use tempfile::tempdir;
 
 use super::process::{Server, patient_client};
@@ -28,7 +28,7 @@ fn a_dead_server_is_avoided_until_it_is_back() {
     };
     take_until_both_answer();
 
-    servers[0].stop(Signal::KILL);
+    servers[0].kill();
     ids.generate_batch(200).unwrap();
     // The client's circuit breaker must mostly skip the dead server. Without it, each of the 200
     // requests would try that server first.
@@ -38,6 +38,7 @@ fn a_dead_server_is_avoided_until_it_is_back() {
     take_until_both_answer();
 }
 
+#[cfg(unix)] // sends SIGSTOP
 #[test]
 fn a_request_to_a_frozen_server_is_retried_on_another() {
     let folder = tempdir().unwrap();
@@ -49,6 +50,7 @@ fn a_request_to_a_frozen_server_is_retried_on_another() {
     assert_ne!(client.servers()[0].failures, 0);
 }
 
+#[cfg(unix)] // sends SIGSTOP
 #[tokio::test]
 async fn calls_end_at_the_wait_limit_and_succeed_once_the_server_is_back() {
     let folder = tempdir().unwrap();
@@ -59,7 +61,7 @@ async fn calls_end_at_the_wait_limit_and_succeed_once_the_server_is_back() {
     assert_eq!(tickets.take(), late);
     assert_eq!(tickets.take_async().await, late);
 
-    server.stop(Signal::KILL);
+    server.kill();
     wait_until("the error names the server", || {
         tickets.take().unwrap_err().to_string().contains(&server.url())
     });
@@ -67,6 +69,7 @@ async fn calls_end_at_the_wait_limit_and_succeed_once_the_server_is_back() {
     wait_until("a number comes", || tickets.take() == Ok(1));
 }
 
+#[cfg(unix)] // sends SIGSTOP
 #[tokio::test]
 async fn the_fallback_issues_ids_only_while_the_server_fails() {
     let folder = tempdir().unwrap();
@@ -83,7 +86,7 @@ async fn the_fallback_issues_ids_only_while_the_server_fails() {
     let hasty = hasty.ids_with_fallback_async::<Snowflake>("orders", store()).await.unwrap();
     assert_ne!(hasty.generate_async().await.unwrap().node(), 0);
 
-    server.stop(Signal::KILL);
+    server.kill();
     taken.extend(ids.generate_batch(10_000).unwrap());
     assert!(taken[70..].iter().all(|id| id.node() != 0));
     assert_eq!(taken.iter().collect::<HashSet<_>>().len(), 10_050);
@@ -101,16 +104,17 @@ fn a_fallback_that_was_seen_to_share_a_node_id_is_not_used() {
     let wrong_store = FileStore::new(folder.path().join("other"));
     let ids = client.ids_with_fallback::<Snowflake>("orders", wrong_store).unwrap();
     assert_eq!(ids.ready(), Err(Error::SharedNodeId(0)));
-    server.stop(Signal::KILL);
+    server.kill();
     assert_eq!(ids.generate_batch(100), Err(Error::SharedNodeId(0)));
 }
 
+#[cfg(unix)]
 #[test]
 #[ignore = "forks, so no other test may run in the process: scripts/test serve"]
 fn a_child_of_fork_falls_back_to_a_node_id_of_its_own() {
     let folder = tempdir().unwrap();
     let mut server = Server::in_folder(folder.path(), "");
-    server.stop(Signal::KILL);
+    server.kill();
     let client = patient_client([&server]).build().unwrap();
     let store = FileStore::new(folder.path().join("state"));
     let ids = client.ids_with_fallback::<Snowflake>("orders", store).unwrap();

@@ -11,7 +11,7 @@ use idgen_range::recovery::Recovery;
 use idgen_range::{
     Error, FileSequences, Kind, Loss, Options, Period, Sequence, Sequences, State, Stride,
 };
-use idgen_rig::{PATIENCE, Signal, wait_until};
+use idgen_rig::{PATIENCE, wait_until};
 use tempfile::{TempDir, tempdir};
 
 use super::process::Server;
@@ -107,7 +107,7 @@ fn a_buffer_outlasts_the_server_and_is_not_given_back() {
     process.close().unwrap();
     assert_eq!(orders.take(1).unwrap().first, 1_001);
 
-    fleet.replicas[0].stop(Signal::KILL);
+    fleet.replicas[0].kill();
     assert_eq!(orders.take(999).unwrap().first, 1_002);
     let error = orders.take(1).unwrap_err();
     assert!(matches!(error, Error::Unavailable(_)) && error.kind() == ErrorKind::Unavailable);
@@ -116,6 +116,7 @@ fn a_buffer_outlasts_the_server_and_is_not_given_back() {
     wait_until("the server is back", || orders.take(1).is_ok_and(|run| run.first > 2_000));
 }
 
+#[cfg(unix)] // sends SIGSTOP
 #[test]
 fn numbers_increase_when_the_next_replica_has_lower_ones() {
     let mut fleet = Fleet::new(2, "[sequences]\nmin-refill = 100000");
@@ -127,7 +128,7 @@ fn numbers_increase_when_the_next_replica_has_lower_ones() {
     let mut numbers = singly(&shop, 10);
     assert_eq!(numbers[0], 100_001);
     fleet.replicas[1].daemon.thaw();
-    fleet.replicas[0].stop(Signal::KILL);
+    fleet.replicas[0].kill();
     numbers.extend(singly(&shop, 5_000));
     assert!(numbers.is_sorted_by(|one, next| one < next) && numbers[5_000] > 200_000);
 }
@@ -278,7 +279,7 @@ fn a_process_stops_if_the_store_has_lost_its_numbers() {
         sequence.take(50).unwrap();
     }
     // The new server knows nothing of the loss.
-    fleet.replicas[0].stop(Signal::KILL);
+    fleet.replicas[0].kill();
     fs::remove_dir_all(fleet.folder.path().join("state")).unwrap();
     fleet.replicas[0].start();
     let is_stopped = |it: &Sequence, count| {
@@ -311,6 +312,7 @@ fn a_sequence_that_the_server_has_stopped_is_stopped() {
     assert!(matches!(fleet.process(SHOP).open_or_create("shop-2"), Err(Error::Stopped { .. })));
 }
 
+#[cfg(unix)]
 #[test]
 #[ignore = "forks, so no other test may run in the process: scripts/test serve"]
 fn a_child_of_fork_repeats_no_number() {

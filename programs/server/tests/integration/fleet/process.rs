@@ -5,7 +5,9 @@ use std::path::Path;
 use std::time::Duration;
 
 use idgen_client::{Builder, Client};
-use idgen_rig::{Daemon, PATIENCE, Signal, free_port};
+#[cfg(unix)]
+use idgen_rig::Signal;
+use idgen_rig::{Daemon, PATIENCE, free_port};
 use tempfile::NamedTempFile;
 
 pub(crate) struct Server {
@@ -42,7 +44,16 @@ impl Server {
         self.daemon.restart();
     }
 
+    /// Ends the process as a crash would.
+    pub(crate) fn kill(&mut self) {
+        #[cfg(unix)]
+        self.stop(Signal::KILL);
+        #[cfg(not(unix))]
+        self.daemon.kill();
+    }
+
     /// Ends the process with SIGKILL or SIGTERM. After SIGTERM, the exit code must be 0.
+    #[cfg(unix)]
     pub(crate) fn stop(&mut self, signal: Signal) {
         assert_eq!(self.daemon.stop(signal).code(), (signal == Signal::TERM).then_some(0));
     }

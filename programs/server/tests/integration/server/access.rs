@@ -5,6 +5,7 @@ use std::path::Path;
 use std::process::Command;
 
 use idgen_testkit::eventually;
+#[cfg(unix)]
 use rustix::process::Signal;
 use tempfile::TempDir;
 
@@ -95,6 +96,7 @@ fn a_web_page_cannot_use_an_open_server() {
     set.assert_refused(403, "web page");
 }
 
+#[cfg(unix)] // sends SIGHUP
 #[test]
 #[ignore = "needs curl and openssl: scripts/test serve"]
 fn curl_gets_ids_over_tls_and_a_reload_renews_the_certificate() {

@@ -5,6 +5,7 @@ use std::io::Read;
 use std::net::{TcpListener, TcpStream};
 
 use idgen_testkit::eventually;
+#[cfg(unix)]
 use rustix::process::Signal;
 use tempfile::TempDir;
 
@@ -63,6 +64,7 @@ fn an_empty_address_does_not_mean_the_folder() {
     }
 }
 
+#[cfg(unix)] // sends SIGTERM
 #[test]
 fn a_stopping_server_finishes_its_open_answer() {
     let mut server = Server::start(&format!("{ONE_LARGE}client-timeout = '60s'"));
@@ -77,6 +79,7 @@ fn a_stopping_server_finishes_its_open_answer() {
     assert_eq!(server.exit_code(), Some(0));
 }
 
+#[cfg(unix)] // sends SIGTERM
 #[test]
 fn load_balancers_are_warned_before_the_port_closes() {
     let mut server = Server::start("drain-delay = '10min'");
@@ -90,6 +93,7 @@ fn load_balancers_are_warned_before_the_port_closes() {
     assert_eq!(server.exit_code(), Some(0));
 }
 
+#[cfg(unix)] // sends SIGTERM
 #[test]
 fn the_health_routes_answer_haproxys_options() {
     let mut server = Server::start("drain-delay = '10min'");
@@ -107,6 +111,7 @@ fn the_health_routes_answer_haproxys_options() {
     assert_eq!(server.exit_code(), Some(0));
 }
 
+#[cfg(unix)] // sends SIGTERM
 #[test]
 fn a_clean_stop_leaves_no_gap_and_a_crash_repeats_nothing() {
     let mut server = Server::start("");

@@ -4,6 +4,7 @@ use std::io::Write;
 use std::thread;
 
 use idgen_testkit::eventually;
+#[cfg(unix)]
 use rustix::process::Signal;
 
 use super::peer::Peer;
@@ -15,6 +16,7 @@ pub(crate) const ONE_LARGE: &str = "max-batch = 300000\nanswer-memory-mib = 13\n
 /// A request whose answer of 11 MB exceeds the buffers of a socket.
 pub(crate) const LARGE: &str = "GET /v1/ids/uuid-v4?count=300000 HTTP/1.1\r\n\r\n";
 
+#[cfg(unix)] // sends SIGHUP
 #[test]
 fn a_rate_covers_both_protocols_and_changes_without_a_restart() {
     let server = Server::start("rate = 1");

@@ -5,6 +5,7 @@ use std::io::{BufRead, BufReader};
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
 
+#[cfg(unix)]
 use rustix::process::{Pid, Signal, kill_process};
 use tempfile::TempDir;
 
@@ -72,6 +73,7 @@ impl Server {
         Peer::connect(&self.http).request(line, headers, body)
     }
 
+    #[cfg(unix)]
     pub(crate) fn signal(&self, signal: Signal) {
         kill_process(Pid::from_child(&self.process), signal).unwrap();
     }
@@ -81,6 +83,7 @@ impl Server {
     }
 
     /// Stops the process by a signal, and starts another process on the same folder.
+    #[cfg(unix)]
     pub(crate) fn restart(&mut self, signal: Signal) {
         self.signal(signal);
         self.exit_code();

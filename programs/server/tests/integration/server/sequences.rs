@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use idgen_range::{FileSequences, Options, Sequences, Stride};
 use idgen_testkit::eventually;
+#[cfg(unix)]
 use rustix::process::Signal;
 use tempfile::TempDir;
 
@@ -23,6 +24,7 @@ fn machine(options: Options) -> TempDir {
     folder
 }
 
+#[cfg(unix)] // sends SIGTERM
 #[test]
 fn a_server_that_ends_after_a_restore_records_the_loss() {
     let mut server = Server::start_in(machine(Options::new()), TOKENS, &[]);

@@ -3,11 +3,13 @@
 use std::fs;
 
 use idgen_testkit::eventually;
+#[cfg(unix)]
 use rustix::process::Signal;
 use tempfile::TempDir;
 
 use super::running::{Server, command};
 
+#[cfg(unix)] // sends SIGHUP
 #[test]
 fn variables_alone_set_up_a_server_and_a_reload_reads_its_token_again() {
     let folder = TempDir::new().unwrap();

@@ -1,7 +1,7 @@
-//! What idgen's packages for Python, Node, Java and C have in common. This crate has no rule about
-//! ids, leases or clocks: it only gives [`idgen::AnyIds`] and sequences a shape that each language
-//! can wrap.
-//! Users do not need this crate: it is a part of those packages.
+//! Shared code for idgen's Python, Node, Java and C packages. This crate contains no id, lease or
+//! clock logic: it only exposes [`idgen::AnyIds`] and sequences in a form that each language can
+//! wrap.
+//! Users do not need this crate: it is part of those packages.
 //!
 //! ```
 //! use idgen_binding::{Error, Ids, Options};
@@ -20,15 +20,15 @@
 //! # What a package must do
 //!
 //! - Run each call from its language inside [`guard`], unless its framework catches panics.
-//! - Call a `try_` method first. It never waits, and need not say why it has failed. The method of
-//!   the same name without `try_` returns a [`Pending`], which waits and has the [`Error`].
+//! - Call a `try_` method first. It never blocks, and may fail without giving a reason. Its
+//!   counterpart without `try_` returns a [`Pending`], which waits and reports any [`Error`].
 //! - Open handles [within](Pending::within) its language's view of the environment.
 //! - Map each [`Kind`] of error to one exception. A handler for [`Error::former`] must catch the
-//!   error too. Without exceptions, give [`Error::code`], and the kind beside it.
-//! - Show an error by [`Error::message_in`], which names the calls of its language.
-//! - Send a handle to another process as its options and its [origin](Ids::origin). There, open it
-//!   once, and [share](Ids::share) it among equal copies.
-//! - Pass the events of [`log`] to its language's logging.
+//!   error too. In languages without exceptions, return [`Error::code`] and the kind.
+//! - Format errors with [`Error::message_in`], which uses the language's own method names.
+//! - Serialise a handle as its options and [origin](Ids::origin). In the receiving process, open it
+//!   once and [share](Ids::share) it among identical copies.
+//! - Forward [`log`] events to the language's logging system.
 //! - Pass the tests in `bindings/vectors.json`.
 //!
 //! # What a package can rely on
@@ -39,7 +39,7 @@
 //! - Handles are `Clone`, `Send` and `Sync`, and clones share their state. A handle may be closed
 //!   while other threads use it. Dropping its last clone closes it, which may wait for the store.
 //! - A forked child can use its parent's handles, and gets node ids and numbers of its own.
-//! - On Unix, C's `exit` closes all handles. See [`close_all`] for other ways to end.
+//! - On Unix, C's `exit` closes all handles. See [`close_all`] for other ways to exit.
 
 mod advice;
 mod ending;

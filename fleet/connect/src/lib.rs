@@ -1,8 +1,8 @@
-//! Reads the address of a database, and connects to it.
-//! Users do not need this crate: it serves idgen's stores and migrations.
+//! Parses database connection strings and opens connections.
+//! Users do not need this crate: it is internal to idgen's stores and migrations.
 //!
-//! An [`Address`] takes what a dashboard or an ORM prints. Each of its options is honoured, or is
-//! harmless and ignored, or gives a warning, or is refused.
+//! An [`Address`] accepts connection strings as printed by dashboards and ORMs. Each option is
+//! honoured, ignored as harmless, reported in a warning, or rejected.
 //!
 //! Architecture invariant: no other crate of idgen parses the address of a SQL server, or chooses
 //! how a connection to it is encrypted.

@@ -12,7 +12,7 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 //!
-//! [`Sequences`] opens a [`Sequence`] by its name. A sequence issues [`Run`]s of neighbouring
+//! [`Sequences`] opens a [`Sequence`] by name. A sequence issues [`Run`]s of consecutive
 //! numbers from a [`Buffer`], and refills the buffer from a [`SequenceStore`].
 //!
 //! Within one process, numbers increase. Across processes they are unique, but not ordered. Numbers
@@ -22,13 +22,13 @@
 //! Other [`Kind`]s of sequences are ordered across processes, reuse their numbers after a wait, or
 //! begin a new count each day, month or year.
 //!
-//! A store that has lost writes could hand out the same numbers again. So if a sequence sees signs
+//! A store that has lost writes could hand out the same numbers again. If a sequence detects signs
 //! of such a loss, it stops until an operator runs a [`recovery`], or calls
 //! [`Sequences::set_next`]. [`Loss`] lists these signs.
 //!
 //! Architecture invariant: a range is durable in the store before its first number is issued. A
-//! store only provides compare-and-swap on a text that it does not interpret. All decisions are
-//! made in the modules `ledger`, `stopping` and [`moving`], from the verdict of
+//! store only provides compare-and-swap on an opaque string. All decisions are
+//! made in the modules `ledger`, `stopping` and [`moving`], based on the result of
 //! [`idgen_lease::verdict`]. If the store is an idgen server, that server makes the decisions.
 
 /// The crate's README, whose example is a test.

@@ -1,6 +1,6 @@
 //! Leases node ids to many machines. The leases are kept on a server that you already run, such as
 //! PostgreSQL or Redis. All machines use the same URL for that server.
-//! Most programs do not need this crate: they give the URL to `idgen::Ids`, with a feature such as
+//! Most programs do not need this crate: they pass the URL to `idgen::Ids`, with a feature such as
 //! `store-postgres`.
 //!
 //! ```no_run
@@ -28,14 +28,14 @@
 //!
 //! With `?idgen=shop` in the address, all these names begin with `shop` instead of `idgen`.
 //!
-//! With `?fleet=ID`, a process refuses a server that belongs to another fleet or has lost its data.
+//! With `?fleet=ID`, a process rejects a server that belongs to another fleet or has lost its data.
 //! With `?nodes=32-511` or `?datacenter=3`, the server grants only these node ids. See
-//! [`idgen_lease::fleet`], and [`RemoteStore::move_from`] for a move to another server.
+//! [`idgen_lease::fleet`], and [`RemoteStore::move_from`] for moving to another server.
 //!
 //! The first client to connect creates the tables. To let an administrator create them instead, get
 //! the SQL from [`RemoteStore::schema`].
 //!
-//! With the feature `tls`, addresses can ask for encryption: `rediss://`, `etcds://`,
+//! With the `tls` feature, addresses can request encryption: `rediss://`, `etcds://`,
 //! `?sslmode=require` for PostgreSQL, and `?ssl-mode=REQUIRED` for MySQL.
 //!
 //! A process leases one node id by default, but can lease a block of several. On etcd, ZooKeeper
@@ -48,14 +48,14 @@
 //! could repeat numbers. If your server never loses a write, add `?durable=true` to the address to
 //! let them continue: see [`RemoteStore::durable`].
 //!
-//! To replace another system's counter with a sequence, use the module `takeover`. It stops the old
-//! counter, so that the sequence can continue from there. It needs the features `postgres`, `mysql`
-//! and `redis`.
+//! To replace another system's counter with a sequence, use the `takeover` module. It stops the old
+//! counter so that the sequence can continue from its last value. It requires the `postgres`,
+//! `mysql` and `redis` features.
 //!
-//! # In an asynchronous program
+//! # Async usage
 //!
-//! `Lease::start` blocks the thread until the server has answered and the first window begins.
-//! `Lease::start_async` does the same without blocking. After the start, ids are made in memory.
+//! `Lease::start` blocks the thread until the server has responded and the first window begins.
+//! `Lease::start_async` does the same without blocking. After startup, ids are generated in memory.
 //!
 //! Architecture invariant: all decisions about windows are made in `idgen_lease::remote`. The
 //! clients in this crate, one for each kind of server, only carry out those decisions.

@@ -1,7 +1,7 @@
 //! Detects that the process is a forked child, without a system call for each check.
-//! Users do not need this crate: it serves idgen's other crates.
+//! Users do not need this crate: it is internal to idgen's other crates.
 //!
-//! A child of `fork` starts with a copy of its parent's memory. So it would issue the same ids as
+//! A forked child starts with a copy of its parent's memory, so it would issue the same ids as
 //! the parent. This crate prevents that with two values:
 //!
 //! - A [`ForkCell`] is an atomic integer that reads 0 in every child. If the parent stores its
@@ -9,9 +9,9 @@
 //! - [`generation`] counts the forks since the first process. A random generator can remember the
 //!   count, and compare it later to find out whether its state was copied into a child.
 //!
-//! On Linux the kernel clears the cells while it makes the child. Elsewhere a fork handler does so,
-//! before `fork` returns. So reading either value takes only a read from memory, and no system
-//! call.
+//! On Linux, the kernel clears the cells when it creates the child. Elsewhere, a fork handler
+//! clears them before `fork` returns. Checking either value therefore costs one memory read and no
+//! system call.
 //!
 //! ```
 //! use idgen_fork::{ForkCell, generation};
@@ -27,7 +27,7 @@
 //! # What is not detected
 //!
 //! A restored snapshot of a process or machine is not detected. Code that learns of one calls
-//! [`restored`], which changes the [`era`] and resets the cells that asked for it.
+//! [`restored`], which changes the [`era`] and resets the cells that opted in.
 //!
 //! A child of `vfork` or `posix_spawn` is not detected either, but it has no copy of the parent's
 //! memory: it shares that memory, and may only call exec. On systems without fork, such as Windows,
@@ -41,7 +41,7 @@
 //! - Inside another fork handler that was registered before ours, and therefore runs first.
 //!
 //! Architecture invariant: the handler takes no lock, allocates nothing, and only stores to memory
-//! that is never freed. So the handler is safe whatever the parent's other threads were doing.
+//! that is never freed. It is therefore safe whatever the parent's other threads were doing.
 //!
 //! # Source
 //! POSIX.1-2024: see `pthread_atfork` for fork handlers. Section 2.4.3 lists the functions that a

@@ -1,7 +1,7 @@
 //! JavaScript's clocks, for `wasm32-unknown-unknown`. On other targets this crate is empty.
-//! Users do not need this crate: the feature `js` of `idgen` enables it.
+//! Users do not need this crate: the `js` feature of `idgen` enables it.
 //!
-//! The crate also makes `getrandom` take its bits from `crypto.getRandomValues`.
+//! The crate also makes `getrandom` use `crypto.getRandomValues`.
 
 #![no_std]
 

@@ -1,26 +1,26 @@
 //! Asks the kernel whether its clock is synchronised: one read-only call with a safe interface.
-//! Users do not need this crate: it serves `idgen-core`.
+//! Users do not need this crate: it is internal to `idgen-core`.
 //!
 //! A time service (chrony, ntpd, systemd-timesyncd) tells the kernel whether the clock is
-//! synchronised. Some services also report how much is still to be corrected; chrony does not.
-//! [`kernel_state`] reads both values. The call needs no privilege and changes nothing.
+//! synchronised. Some services also report the remaining offset; chrony does not.
+//! [`kernel_state`] reads both values. The call needs no privileges and changes nothing.
 //!
-//! | system | call | answer |
+//! | system | call | result |
 //! |---|---|---|
-//! | Linux | `adjtimex` | the kernel's state, unless a filter of system calls is in place |
+//! | Linux | `adjtimex` | the kernel's state, unless a seccomp filter is in place |
 //! | FreeBSD, DragonFly | `ntp_adjtime` | the kernel's state |
 //! | macOS | `ntp_adjtime` | the kernel's state if the clock is synchronised, otherwise none |
 //! | others, such as NetBSD and Windows | | none |
 //!
-//! A filter of system calls (seccomp) may kill the process for this call, as systemd's
-//! `@system-service` does. So under any filter, the crate asks only if the environment variable
-//! `IDGEN_ASK_TIME_SERVICE` is `1`.
+//! A system call filter (seccomp), such as systemd's `@system-service`, may kill the process for
+//! making this call. If any filter is active, the crate therefore queries the kernel only when the
+//! `IDGEN_ASK_TIME_SERVICE` environment variable is `1`.
 //!
 //! On macOS the system's own time service does not always inform the kernel. The kernel may then
 //! report "not synchronised" for a correct clock, so that answer is ignored.
 //!
 //! [`wall_nanos`] and [`coarse_wall_millis`] read wall time more cheaply than the standard library.
-//! [`Counter`] is cheaper still, but tells only whether time has passed. `since_boot` reads the
+//! [`Counter`] is cheaper still, but shows only whether time has passed. `since_boot` reads the
 //! monotonic clock that keeps counting while the machine sleeps.
 //!
 //! The tests run on Linux. For the other systems the crate is only compiled.

@@ -1,12 +1,12 @@
-//! SIMD routines for making and formatting ids, behind a safe interface.
-//! Users do not need this crate: it serves `idgen-core`.
+//! SIMD routines for generating and formatting ids, behind a safe interface.
+//! Users do not need this crate: it is internal to `idgen-core`.
 //!
-//! | item | job | x86-64 | aarch64 |
+//! | item | purpose | x86-64 | aarch64 |
 //! |---|---|---|---|
 //! | [`write`](write()) | fills slices, bypassing the caches | AVX2 or SSE2 | ordinary stores |
 //! | `keystream` | random words from AES, whose key is erased after each use | VAES or AES | AES |
 //! | `text` | UUIDs, hex, base 32, decimal digits | SSSE3 | NEON |
-//! | [`ascii`] | a `str` of a short buffer | any | any |
+//! | [`ascii`] | a `str` from a short buffer | any | any |
 //!
 //! [`cpu`] chooses the instructions at run time, so programs need no compiler flags.
 //!

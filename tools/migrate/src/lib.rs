@@ -1,11 +1,10 @@
-//! Changes the ids of a running system: dual writing, backfill, verification and cut-over.
-//! Operators use it through `idgen migrate`. A program needs it to drive a migration, or to follow
-//! its phases.
+//! Migrates ids in a running system: dual writes, backfill, verification and cutover.
+//! Operators use it through `idgen migrate`. Use the crate directly to run a migration from code or
+//! to follow its phases.
 //!
-//! The keys of a table get new values, and so does every foreign key that points at them. Apps read
-//! and write the whole time. A migration has eleven [phases](Phase). Each phase has a *gate*
-//! (checks that must pass first) and records what it did. Every phase except the last can be rolled
-//! back:
+//! A table's keys get new values, as does every foreign key that references them. Apps keep reading
+//! and writing throughout. A migration has eleven [phases](Phase). Each phase has a *gate* (checks
+//! that must pass first) and records what it did. Every phase except the last can be rolled back:
 //!
 //! ```text
 //! planned → expanded → dual-write → backfilling → backfilled → constrained → verified
@@ -16,12 +15,12 @@
 //! |---|---|
 //! | see what a migration would do | [`plan`] |
 //! | try it on a copy, and see what differs afterwards | [`Rehearsal`] |
-//! | carry it out | [`Migration`], [`Options`] |
+//! | run it | [`Migration`], [`Options`] |
 //! | make an app write both the old and the new id, and read by either | [`app`] |
 //! | keep the existing ids, but let the app assign new ones from reserved ranges | [`segment`] |
-//! | know which new id an old row gets, and why no two ids clash | [`slot`], [`target`] |
+//! | learn which new id an old row gets, and why ids cannot collide | [`slot`], [`target`] |
 //!
-//! The database that is being migrated also stores the migration's state, the progress of the
+//! The database being migrated also stores the migration's state, the progress of the
 //! backfill and an audit trail. A phase change succeeds only if no other operator has changed the
 //! state in the meantime. Every step is idempotent, so after a crash the next call continues where
 //! the last one stopped.

@@ -33,7 +33,12 @@ export const badge = (text, severity) => element("span", `badge ${severity}`, te
 export function table(items, columns) {
   const row = (cells) => element("tr", "", ...cells);
   const head = row(columns.map(([heading]) => element("th", "", heading)));
-  const rows = items.map((item) => row(columns.map(([, cell]) => element("td", "", cell(item)))));
+  const cell = (item, [heading, fill]) => {
+    const made = element("td", "", fill(item));
+    made.dataset.heading = heading; // A narrow screen shows it in each cell.
+    return made;
+  };
+  const rows = items.map((item) => row(columns.map((column) => cell(item, column))));
   return element("table", "", element("thead", "", head), element("tbody", "", ...rows));
 }
 

@@ -108,6 +108,8 @@ async function changeLooks() {
   await page.selectOption("#generator", "uuid-v7");
   await page.setViewportSize({ width: 320, height: 700 });
   assert.equal(await page.evaluate(() => document.documentElement.scrollWidth), 320);
+  const cutOff = (cells) => cells.filter((cell) => cell.getBoundingClientRect().right > 320).length;
+  assert.equal(await page.locator("td").evaluateAll(cutOff), 0);
   await shoot("narrow");
   await page.setViewportSize({ width: 1280, height: 900 });
 }

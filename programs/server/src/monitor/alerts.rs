@@ -107,11 +107,18 @@ pub(super) fn firing(
         let alert = if report.state == health::State::Starting { STARTING } else { NOT_READY };
         alerts.push(Alert { detail: report.problems.first().cloned(), ..alert });
     }
-    alerts.extend(snapshot.alerts().into_iter().map(|rule| Alert {
-        subjects: rule.subjects,
-        detail: detail(rule.name, snapshot, advice),
-        ..Alert::new(rule.name, rule.severity, rule.summary, rule.advice)
-    }));
+    for rule in snapshot.alerts() {
+        let detail = detail(rule.name, snapshot, advice);
+        // The rule's own advice lists the possible causes, because Prometheus does not know which.
+        let advice = match (rule.name, &detail) {
+            ("IdgenReserveLow", Some(_)) => {
+                "Without the store, ids stop when the reserve runs out."
+            }
+            _ => rule.advice,
+        };
+        let alert = Alert::new(rule.name, rule.severity, rule.summary, advice);
+        alerts.push(Alert { subjects: rule.subjects, detail, ..alert });
+    }
     let of_fleet = [
         Alert { subjects: fleet::nodes_in(State::Damaged, survey, place), ..RECORD_DAMAGED },
         Alert { subjects: fleet::nodes_in(State::Silent, survey, place), ..HOLDER_SILENT },
@@ -139,6 +146,11 @@ fn detail(rule: &str, snapshot: &Snapshot, advice: &Advice) -> Option<String> {
         "IdgenLeaseFailing" => {
             generators.find_map(|each| Some(advice.cause(each.lease.as_ref()?.error.as_ref()?)))
         }
+        "IdgenReserveLow" if advice.shows_store => generators.find_map(|each| {
+            let reserve = each.reserve()?;
+            let is_low = reserve.left < reserve.outage / 2;
+            (is_low && reserve.error.is_some()).then(|| reserve.to_string())
+        }),
         "IdgenSequenceFailing" => {
             sequences.find_map(|each| Some(advice.message(each.error.as_ref()?)))
         }

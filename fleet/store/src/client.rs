@@ -58,6 +58,17 @@ pub(crate) trait Client: Any + Send + Sync {
     /// `grant` the remedy for missing rights.
     fn check(self: Arc<Self>, is_durable: bool, grant: String) -> Answer<Vec<Finding>>;
 
+    /// The fault of tables that lack their keys, and so may have two records for one key.
+    fn damage(self: Arc<Self>) -> Answer<Option<Finding>> {
+        Box::pin(async { Ok(None) })
+    }
+
+    /// Asks a server that accepts writes whether it also receives records from another. The default
+    /// suits a server whose [check](Self::check) reports every replica as a fault.
+    fn replication(self: Arc<Self>) -> Answer<Replication> {
+        Box::pin(async { Ok(Replication::NONE) })
+    }
+
     /// Asks each host of the client's address, which has several. Changes no record.
     fn hosts(self: Arc<Self>, address: Address) -> Answer<Hosts>;
 
@@ -135,6 +146,21 @@ pub(crate) struct Doubts {
     pub(crate) has_unsafe_settings: bool,
     /// Whether a [suspicion](crate::suspicion) is open, or the next write will open one.
     pub(crate) suspects_recovery: bool,
+}
+
+/// What a server shows of its replication. A stream has the same name at both of its ends.
+pub(crate) struct Replication {
+    /// Whether it is set up to receive records, even if that is paused; `None` if it does not say.
+    pub(crate) is_replica: Option<bool>,
+    /// The active streams that write to idgen's tables.
+    pub(crate) receives: Vec<String>,
+    /// The streams that begin here.
+    pub(crate) sends: Vec<String>,
+}
+
+impl Replication {
+    pub(crate) const NONE: Self =
+        Self { is_replica: Some(false), receives: Vec::new(), sends: Vec::new() };
 }
 
 /// Whether a client may begin tables in a schema of its own, although another schema has them.

@@ -80,19 +80,7 @@ impl RemoteStore {
                 }))
             }),
             #[cfg(feature = "sqlite")]
-            Kind::Sqlite => Self::of_database::<sqlx::Sqlite>(address, |address| {
-                let options: sqlx::sqlite::SqliteConnectOptions = address.url().parse()?;
-                let options = options
-                    // With a weaker setting, a power failure could lose the record of a granted
-                    // window.
-                    .synchronous(sqlx::sqlite::SqliteSynchronous::Full)
-                    // On macOS, a plain fsync leaves the data in the disk's cache.
-                    .pragma("fullfsync", "ON")
-                    // How long SQLite waits for another process's lock. A long wait does no harm,
-                    // because each request also has its own timeout.
-                    .busy_timeout(core::time::Duration::from_secs(60));
-                Ok(crate::sql::direct::<sqlx::Sqlite>(options))
-            }),
+            Kind::Sqlite => Self::of_sqlite(address),
             #[cfg(feature = "redis")]
             Kind::Redis => Ok(Self::new(address, crate::redis::RedisClient::connect)),
             #[cfg(feature = "etcd")]
@@ -119,6 +107,49 @@ impl RemoteStore {
             }
         }
     }
+
+    #[cfg(feature = "sqlite")]
+    fn of_sqlite(address: Address) -> Result<Self, Fault> {
+        // Connections are opened later, and again in a forked child. If the working directory has
+        // changed by then, a relative name would lead to a second store.
+        let file = sqlite_file(&address)?;
+        let file_of_connections = file.clone();
+
+        let store = Self::of_database::<sqlx::Sqlite>(address, move |address| {
+            let mut options: sqlx::sqlite::SqliteConnectOptions = address.url().parse()?;
+            if let Some(file) = &file_of_connections {
+                options = options.filename(file);
+            }
+            let options = options
+                // With a weaker setting, a power failure could lose the record of a granted window.
+                .synchronous(sqlx::sqlite::SqliteSynchronous::Full)
+                // On macOS, a plain fsync leaves the data in the disk's cache.
+                .pragma("fullfsync", "ON")
+                // How long SQLite waits for another process's lock. A long wait does no harm,
+                // because each request also has its own timeout.
+                .busy_timeout(core::time::Duration::from_secs(60));
+            Ok(crate::sql::direct::<sqlx::Sqlite>(options))
+        })?;
+        Ok(Self { file, ..store })
+    }
+}
+
+/// The absolute path of the file that a SQLite address names, with its symlinks unresolved. Returns
+/// `None` for an in-memory or temporary database, and for a `file:` URI.
+#[cfg(feature = "sqlite")]
+fn sqlite_file(address: &Address) -> Result<Option<std::sync::Arc<std::path::Path>>, Fault> {
+    let options: sqlx::sqlite::SqliteConnectOptions = address.url().parse()?;
+    let path = options.get_filename();
+
+    let name = path.to_string_lossy();
+    let is_in_memory = name == ":memory:" || address.option("mode").as_deref() == Some("memory");
+    if is_in_memory || name.is_empty() || name.starts_with("file:") {
+        return Ok(None);
+    }
+
+    // sqlx opens only paths in UTF-8, which the working directory need not be.
+    let absolute = std::path::absolute(path).ok().filter(|path| path.to_str().is_some());
+    Ok(Some(absolute.as_deref().unwrap_or(path).into()))
 }
 
 /// Returns `https` if `scheme` equals `encrypted`, and `http` otherwise.

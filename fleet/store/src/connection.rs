@@ -180,6 +180,10 @@ impl Server for Connection {
         &self.place
     }
 
+    fn password_file(&self) -> Option<&str> {
+        self.address.options.password_file.as_deref()
+    }
+
     fn label(&self) -> String {
         self.address.label()
     }

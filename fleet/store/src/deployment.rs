@@ -161,11 +161,8 @@ impl RemoteStore {
     /// # Errors
     /// If the file cannot be created.
     pub fn create_file(&self) -> Result<(), StoreError> {
-        #[cfg(feature = "sqlite")]
-        let url = self.connection.address.url();
-        #[cfg(feature = "sqlite")]
-        if let Some(file) = crate::examination::sqlite_file(url)
-            && !(file.exists() || url.contains("mode=") || url.contains(":memory:"))
+        if let Some(file) = &self.file
+            && !(file.exists() || self.connection.address.url().contains("mode="))
             && self.fleet_id().is_none()
         {
             let created = std::fs::File::options().append(true).create(true).open(file);

@@ -14,65 +14,120 @@ use crate::client::Client;
 use crate::connection::copies;
 use crate::{RemoteStore, advice};
 
+/// The part of a check that is about the server and the address.
+pub(crate) struct ServerReport {
+    pub(crate) findings: Vec<Finding>,
+    /// Whether the check can go on to the records.
+    has_readable_records: bool,
+}
+
 impl RemoteStore {
     /// Examines the server, its records and the address. If the server cannot be reached, that is
     /// a finding too. See [`check`](crate::check).
     #[must_use]
     pub fn check(&self) -> Vec<Finding> {
-        let (connection, terms) = (&self.connection, &self.client.terms);
-        let flag = flag_for(&self.address_with_options());
-        let mut findings = Vec::new();
-        for (fact, advice) in connection.address.warnings_with_advice() {
-            let remedy = advice.as_deref().unwrap_or("correct its spelling, or remove it");
-            findings.push(Finding::warning("address", fact, remedy));
+        let flag = self.flag();
+        let ServerReport { mut findings, has_readable_records } = self.check_server();
+
+        if has_readable_records {
+            findings.extend(fleet::findings(self.records(), Some((&self.client.terms, &flag))));
+            findings.extend(self.check_copy());
+            findings.extend(fleet::sequences(self.stored_sequences()));
+        } else if self.would_create_file() {
+            let named = self.records().named_terms();
+            findings.extend(fleet::terms(
+                &Default::default(),
+                &Default::default(),
+                &named,
+                true,
+                &flag,
+            ));
+            findings.push(fleet::door(&Default::default()));
         }
-        #[cfg(feature = "sqlite")]
-        if let Some(file) = sqlite_file(connection.address.url()) {
-            findings.extend(crate::check::files::of_database(&file));
-            if connection.address.option("mode").as_deref() == Some("ro") {
-                let fact = "mode=ro opens the file read-only";
-                findings.push(Finding::fault("address", fact, "remove that option"));
-            }
-            // A connection would create the file.
-            if !file.exists() && connection.address.url().contains("mode=rwc") {
-                findings.push(Finding::ok("server", "SQLite; the first process creates the file"));
-                findings.extend(fleet::terms(
-                    &Default::default(),
-                    &Default::default(),
-                    &self.records().named_terms(),
-                    true,
-                    &flag,
-                ));
-                findings.push(fleet::door(&Default::default()));
-                return report(findings, &flag);
-            }
+        report(findings, &flag)
+    }
+
+    pub(crate) fn check_server(&self) -> ServerReport {
+        let connection = &self.connection;
+        let mut findings = self.check_address();
+        if self.would_create_file() {
+            findings.push(Finding::ok("server", "SQLite; the first process creates the file"));
+            return ServerReport { findings, has_readable_records: false };
         }
-        let is_durable = terms.is_durable;
+
+        let is_durable = self.client.terms.is_durable;
         let grant = advice::rights(&connection.address);
         let check = |client: Arc<dyn Client>| client.check(is_durable, grant.clone());
         match connection.query("reach the server", check) {
             Ok(found) => findings.extend(found),
             Err(error) => findings.push(fleet::failure("server", &error)),
         }
-        let has_answered = findings.iter().any(|it| it.topic == "losses");
+        let has_answered = findings.iter().any(|finding| finding.topic == "losses");
         if !has_answered {
-            return report(findings, &flag);
+            return ServerReport { findings, has_readable_records: false };
         }
+
         let hosts = connection.hosts().unwrap_or_default();
         // The records would be those of either server, and could call for a recovery.
         let is_split = hosts.separation().is_some();
         findings.extend(hosts.findings());
+
+        let damage = self.damage().unwrap_or_else(|error| Some(fleet::failure("tables", &error)));
+        let is_damaged = damage.is_some();
+        findings.extend(damage);
+
         // Each further request would fail for the same reason.
-        let is_barred = findings.iter().any(|it| it.level == Level::Fault && it.topic == "rights")
-            && self.records().fleet().is_err();
-        if !is_split && !is_barred {
+        let lacks_rights =
+            |finding: &Finding| finding.level == Level::Fault && finding.topic == "rights";
+        let is_barred = findings.iter().any(lacks_rights) && self.records().fleet().is_err();
+
+        let has_readable_records = !is_split && !is_damaged && !is_barred;
+        if has_readable_records {
             findings
                 .push(self.check_clock().unwrap_or_else(|error| fleet::failure("clock", &error)));
-            findings.extend(fleet::findings(self.records(), Some((terms, &flag))));
-            findings.extend(self.check_copy());
-            findings.extend(fleet::sequences(self.stored_sequences()));
         }
-        report(findings, &flag)
+        ServerReport { findings, has_readable_records }
+    }
+
+    fn check_address(&self) -> Vec<Finding> {
+        let address = &self.connection.address;
+        let mut findings = Vec::new();
+        for (fact, advice) in address.warnings_with_advice() {
+            let remedy = advice.as_deref().unwrap_or("correct its spelling, or remove it");
+            findings.push(Finding::warning("address", fact, remedy));
+        }
+
+        #[cfg(feature = "sqlite")]
+        if let Some(file) = &self.file {
+            findings.extend(crate::check::files::of_database(file));
+        }
+        if address.option("mode").as_deref() == Some("ro") {
+            let fact = "mode=ro opens the file read-only";
+            findings.push(Finding::fault("address", fact, "remove that option"));
+        }
+        findings
+    }
+
+    /// Whether a connection would create the file of a SQLite store.
+    fn would_create_file(&self) -> bool {
+        self.file.as_ref().is_some_and(|file| !file.exists())
+            && self.connection.address.url().contains("mode=rwc")
+    }
+
+    fn damage(&self) -> Result<Option<Finding>, StoreError> {
+        self.connection.query("inspect the tables", Client::damage)
+    }
+
+    /// Fails if a table lacks its key.
+    pub(crate) fn refuse_damage(&self) -> Result<(), StoreError> {
+        let damage = report(Vec::from_iter(self.damage()?), &self.flag()).pop();
+        let Some(Finding { fact, remedy, .. }) = damage else { return Ok(()) };
+        Err(self.failed("use the tables", format!("{fact}; {}", remedy.unwrap_or_default()).into()))
+    }
+
+    /// The flag that selects this store in an advised command.
+    pub(crate) fn flag(&self) -> String {
+        flag_for(&self.address_with_options())
     }
 
     /// The part of [`check`](Self::check) that is about the fleet's records.
@@ -126,11 +181,4 @@ impl RemoteStore {
         let step = Duration::from_secs(is_coarse.into());
         Ok(fleet::clock(reading.now, asked, SystemClock.wall(), step))
     }
-}
-
-/// The file that an address of SQLite names.
-#[cfg(feature = "sqlite")]
-pub(crate) fn sqlite_file(url: &str) -> Option<std::path::PathBuf> {
-    let options: sqlx::sqlite::SqliteConnectOptions = url.parse().ok()?;
-    url.starts_with("sqlite:").then(|| options.get_filename().into())
 }

@@ -1,5 +1,7 @@
 //! Moves node ids and sequences to another server, and lets a process follow.
 
+mod target;
+
 use core::time::Duration;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -7,7 +9,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use idgen_core::UnixTime;
 use idgen_core::clock::OnJump;
 use idgen_core::environment::Environment;
-use idgen_lease::fleet::{self, Fleet, Records};
+use idgen_lease::fleet::{self, Door, Fleet, Records};
 use idgen_lease::remote::Margins;
 use idgen_lease::{
     ErrorKind, Event, FileStore, Hold, NodeState, Realm, Store, StoreError, Wanted, moving,
@@ -64,9 +66,24 @@ impl RemoteStore {
     /// any write. [`idgen_lease::moving`] describes the steps.
     ///
     /// # Errors
-    /// If a store cannot be reached, or takes part in another move. Also if the two stores have one
-    /// name for different schemes, strides or kinds; nothing is sealed in that case.
+    /// If a store cannot be reached, or takes part in another move. Nothing is sealed if the two
+    /// stores have one name for different schemes, strides or kinds, or if this server is unfit: it
+    /// replicates `from`, accepts no writes, has separate primaries, or can lose writes despite
+    /// `durable=true`.
     pub fn move_from(&self, from: &Source) -> Result<Moved, StoreError> {
+        self.move_from_with_warnings(from, |_| {})
+    }
+
+    /// Like [`move_from`](Self::move_from), and passes each warning about this server to `warn`
+    /// before `from` is sealed.
+    ///
+    /// # Errors
+    /// As for [`move_from`](Self::move_from).
+    pub fn move_from_with_warnings(
+        &self,
+        from: &Source,
+        mut warn: impl FnMut(&str),
+    ) -> Result<Moved, StoreError> {
         let source: Arc<dyn SequenceStore> = match from {
             Source::Folder(store) => Arc::new(FileSequences::new(store.folder())),
             Source::Server(store) => store.stored_sequences(),
@@ -83,6 +100,16 @@ impl RemoteStore {
             return Err(StoreError::Fleet { place: records.place(), why });
         }
         sequences::check(source, target).map_err(failed)?;
+
+        if self.simulated.is_none() {
+            // An interrupted move must be able to finish, even if the source has lost its seal.
+            let has_begun = records.fleet()?.door != Door::Open
+                || matches!(self.client.fleet()?.door, Door::Arriving { .. });
+            if !has_begun {
+                target::check(from, self, &mut warn)?;
+            }
+        }
+
         // The source's windows outlive the move, so a loss of the target must wait for them too.
         let (mut terms, usual) = (self.client.named_terms(), Margins::default().longest_window);
         let window = fleet::terms(&*records)?.window.filter(|&window| window > usual);

@@ -17,12 +17,11 @@ use core::time::Duration;
 use std::sync::Arc;
 
 use idgen_lease::fleet::{Difference, Fleet, Nodes, Records, Term};
-use idgen_lease::shell::flag_for;
 use idgen_lease::{Remedy, StoreError};
 pub use idgen_range::recovery::{Answers, Issued};
 use idgen_range::{Error, FileSequences, Status, recovery};
 
-use crate::connection::doubts;
+use crate::connection::{copies, doubts};
 use crate::{RemoteStore, Source};
 
 /// What a server is to the fleet that its address names.
@@ -55,7 +54,7 @@ impl Recovery {
     /// # Errors
     /// If the store cannot be reached, takes part in a move, or cannot have this role. Also if the
     /// address would widen its range or change its reserve, or lists two separate servers that both
-    /// accept writes.
+    /// accept writes, or if a table lacks its key.
     pub fn examine(store: &Source, role: Role) -> Result<Self, Error> {
         let (sequences, server, lost_terms) = match store {
             Source::Folder(it) => {
@@ -63,6 +62,9 @@ impl Recovery {
             }
             Source::Server(server) => {
                 server.connection.refuse_separate_hosts().map_err(Error::unavailable)?;
+                if server.simulated.is_none() {
+                    server.refuse_damage().map_err(Error::unavailable)?;
+                }
                 let mut server = server.clone();
                 let lost = lost_terms(&mut server, role).map_err(Error::unavailable)?;
                 (server.stored_sequences(), Some(server), lost)
@@ -101,6 +103,16 @@ impl Recovery {
     /// If the store cannot be reached.
     pub fn holders(&self) -> Result<Vec<String>, Error> {
         holders::names(&self.store).map_err(Error::unavailable)
+    }
+
+    /// Whether the store shows that it was restored or copied. If it does not, the address may be a
+    /// second name of the original, from which [`Role::NewFleet`] would lock its fleet out.
+    ///
+    /// # Errors
+    /// If the store cannot be reached.
+    pub fn is_known_copy(&self) -> Result<bool, Error> {
+        let Some(server) = &self.server else { return Ok(false) };
+        copies::is_copy(&server.connection).map_err(Error::unavailable)
     }
 
     /// Restores the terms, makes ids wait for lost windows, and lets the sequences go on. Returns the
@@ -152,11 +164,12 @@ fn lost_terms(server: &mut RemoteStore, role: Role) -> Result<Vec<Difference>, S
     let (fleet, place) = (server.client.inspect()?, server.client.place());
     if role == Role::NewFleet && (is_home || fleet.id.is_none()) {
         let why = "is no copy of another fleet's store; correct the address, or for a new fleet, \
-                   run `idgen store setup` without fleet= and place=";
+                   run `idgen store setup` without fleet= and place=; if you have edited fleet= \
+                   after a refresh of staging, remove place= from the address, and run this again";
         return Err(Remedy::Redeploy.error(&place, why));
     }
-    let (named, flag) = (server.client.named_terms(), flag_for(&server.address_with_options()));
-    let mut lost = named.differences(&(&fleet).into(), &flag);
+    let named = server.client.named_terms();
+    let mut lost = named.differences(&(&fleet).into(), &server.flag());
     lost.retain(|it| it.is_conflict);
     // The address may be the outdated one, so it can only take node ids away.
     let is_safe = |it: &&Difference| match it.term {

@@ -2,14 +2,14 @@
 
 use core::fmt;
 use core::time::Duration;
+use std::path::Path;
 use std::sync::Arc;
 
 use idgen_connect::{Address, Kind};
 use idgen_core::UnixTime;
 use idgen_core::clock::OnJump;
 use idgen_lease::fleet::{FleetId, FleetTerms, Nodes, Records, Reserve};
-use idgen_lease::remote::{self, Initialised, Lending, Margins, Server, Terms};
-use idgen_lease::shell::with_options;
+use idgen_lease::remote::{self, Initialised, Lending, Margins, Terms};
 use idgen_lease::{Block, Event, Hold, NodeState, Realm, ReserveStore, Store, StoreError, Wanted};
 use idgen_range::{Options, SequenceStore, Sequences, moving};
 
@@ -46,6 +46,8 @@ pub struct RemoteStore {
     pub(crate) simulated: Option<Arc<dyn SequenceStore>>,
     /// The argument of [`in_schema`](Self::in_schema).
     pub(crate) chosen_schema: Option<Arc<str>>,
+    /// The file of a SQLite store, as it was resolved when the store was opened.
+    pub(crate) file: Option<Arc<Path>>,
 }
 
 impl RemoteStore {
@@ -70,7 +72,7 @@ impl RemoteStore {
     #[cfg(feature = "simulation")]
     pub fn simulated(
         address: &str,
-        server: Arc<impl Server + SequenceStore + 'static>,
+        server: Arc<impl remote::Server + SequenceStore + 'static>,
     ) -> Result<Self, String> {
         let store = Self::new(Address::read(address)?, |_| Err("the server is simulated".into()));
         let client = remote::Client::new(Arc::clone(&server) as _, store.client.terms);
@@ -94,6 +96,7 @@ impl RemoteStore {
             connection,
             simulated: None,
             chosen_schema: None,
+            file: None,
         }
     }
 
@@ -263,6 +266,7 @@ impl RemoteStore {
         let connection = Connection::new(address, Arc::clone(&self.connection.connect));
         Self {
             chosen_schema: self.chosen_schema.clone(),
+            file: self.file.clone(),
             ..Self::on(connection, self.client.terms)
         }
     }
@@ -302,19 +306,7 @@ impl RemoteStore {
     /// added, it selects the same records under the same conditions.
     #[must_use]
     pub fn address_with_options(&self) -> String {
-        let Terms { is_durable, takes_over, .. } = self.client.terms;
-        let address = self.client.named_terms().address(self.connection.place());
-        let options = [
-            is_durable.then(|| "durable=true".into()),
-            takes_over.then(|| "take-over=true".into()),
-            self.connection
-                .address
-                .options
-                .password_file
-                .as_ref()
-                .map(|it| format!("password-file={it}")),
-        ];
-        with_options(&address, options.iter().flatten().map(String::as_str))
+        self.client.terms.address(&*self.connection, self.client.named_terms())
     }
 
     /// Whether the address has a password, which the other methods leave out.

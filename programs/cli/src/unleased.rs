@@ -33,6 +33,8 @@ pub(crate) enum Leases {
 pub(crate) struct Grants {
     /// The store's address, without its password and its terms.
     place: String,
+    /// The address for advised commands, without the fleet's terms.
+    address: String,
     /// The terms of the address.
     named: FleetTerms,
     nodes: Nodes,
@@ -167,7 +169,8 @@ impl Grants {
             nodes => (nodes, fleet.reserve()),
         };
         let nodes = nodes.unwrap_or(Nodes::All);
-        Ok(Self { place: records.place(), named, nodes, reserve, schemes, used })
+        let address = records.address_with(FleetTerms::default());
+        Ok(Self { place: records.place(), address, named, nodes, reserve, schemes, used })
     }
 
     /// The store's new range, if a layout that has `granted` is to keep only `kept`.
@@ -189,7 +192,7 @@ impl Grants {
 
     /// The steps that give the store this range.
     fn steps(&self, range: Nodes) -> Vec<String> {
-        let flag = |terms: FleetTerms| flag_for(&terms.address(&self.place));
+        let flag = |terms: FleetTerms| flag_for(&terms.address(&self.address));
         let mut bare = self.named;
         bare.nodes = None;
         bare.reserve = None;

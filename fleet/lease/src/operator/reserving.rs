@@ -54,7 +54,18 @@ impl Client {
         if fleet.reserve().is_none() {
             check_shares(self, fleet.nodes.or(self.terms.nodes), Some(reserve))?;
         }
-        self.set_aside(reserve)
+        let mut usable_from = self.set_aside(reserve)?;
+
+        // After a loss or a move, the reserve also waits for the windows of a forgotten one.
+        for usual in self.likely_namespaces()? {
+            if !Reserve::is_namespace(usual)
+                && let Some(contents) = self.contents(reserve.namespace(usual))?
+                && let Some(end) = contents.end_of_wait()
+            {
+                usable_from = usable_from.max(end);
+            }
+        }
+        Ok(usable_from)
     }
 
     /// Gives the server the range and the reserve that its address names, after a loss. Ids could

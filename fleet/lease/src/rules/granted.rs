@@ -10,6 +10,7 @@ use idgen_core::layout::Layout;
 use super::choice::Order;
 use super::configuration::Configuration;
 use super::nodes::Nodes;
+use super::records::{Records, flag};
 use super::reserve::Reserve;
 use crate::text::shell::flag_for;
 use crate::{Block, Realm, Remedy, StoreError};
@@ -28,9 +29,27 @@ impl GrantedNodes {
         layout: &Layout,
         place: &str,
     ) -> Result<Self, StoreError> {
+        Self::with_advice(nodes, layout, place, || flag_for(place))
+    }
+
+    /// Like [`new`](Self::new), for a store that a command may not reach by its place alone.
+    pub(crate) fn of_store(
+        nodes: Option<Nodes>,
+        layout: &Layout,
+        store: &dyn Records,
+    ) -> Result<Self, StoreError> {
+        Self::with_advice(nodes, layout, &store.place(), || flag(store))
+    }
+
+    fn with_advice(
+        nodes: Option<Nodes>,
+        layout: &Layout,
+        place: &str,
+        flag: impl FnOnce() -> String,
+    ) -> Result<Self, StoreError> {
         let nodes = nodes.unwrap_or(Nodes::All);
         let range = nodes.of(layout).map_err(|why| {
-            let change = Remedy::Range(None).text(&flag_for(place));
+            let change = Remedy::Range(None).text(&flag());
             let way = format!("use another scheme or store, or change the range with {change}");
             Remedy::Redeploy
                 .error(place, format!("grants only {}, but {why}; {way}", nodes.option()))

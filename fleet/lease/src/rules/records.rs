@@ -11,7 +11,7 @@ use idgen_core::{Name, UnixTime};
 
 use super::configuration::Changes;
 use super::fleet_record::{Fleet, FleetId};
-use super::margins::Margins;
+use super::margins::{Margins, after};
 use super::node::Node;
 use super::reserve::Reserve;
 use super::stored_scheme::{layout_in, time_in};
@@ -49,7 +49,13 @@ pub trait Records: Store + Changes {
 
     /// The address for a command that an error advises.
     fn advised_address(&self) -> String {
-        self.named_terms().address(&self.place())
+        self.address_with(self.named_terms())
+    }
+
+    /// Like [`advised_address`](Self::advised_address), with other terms.
+    #[doc(hidden)]
+    fn address_with(&self, terms: FleetTerms) -> String {
+        terms.address(&self.place())
     }
 
     /// The checksum of the [label](Self::label), for [`FleetTerms::place`].
@@ -206,6 +212,15 @@ impl Contents {
         self.margins.map_or(self.reach, |it| it.longest_window)
     }
 
+    /// If windows are waiting after a loss, the first whole second after that wait.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn end_of_wait(&self) -> Option<UnixTime> {
+        let end = after(self.last_loss?, self.reach);
+        let second = i64::try_from(end.as_millis() / 1_000 + 1).ok()?;
+        (self.has_time() && end > self.now).then(|| UnixTime::from_seconds(second))
+    }
+
     /// Whether the ids contain a time.
     #[must_use]
     pub fn has_time(&self) -> bool {
@@ -260,9 +275,31 @@ pub(crate) fn check_id(store: &dyn Records, fleet: &Fleet) -> Result<(), StoreEr
             );
             Err(Remedy::Redeploy.error(&store.place(), why))
         }
-        (Some(id), Some(pinned)) if id != pinned => check_terms(store, fleet.into(), &[Term::Id]),
+        (Some(id), Some(pinned)) if id != pinned => {
+            let advice = advice_for_other_fleet(store, fleet);
+            let why = format!("belongs to the fleet {id}, not to {pinned}; {advice}");
+            Err(Remedy::Redeploy.error(&store.place(), why))
+        }
         _ => Ok(()),
     }
+}
+
+/// What to do about a store whose record, `fleet`, has another identity than its address.
+#[doc(hidden)]
+pub fn advice_for_other_fleet(store: &dyn Records, fleet: &Fleet) -> String {
+    let correct = Remedy::Redeploy.text("");
+    if store.is_at_printed_place() != Some(true) {
+        return correct;
+    }
+
+    // The address was right once, so another fleet's records may have replaced its own. The command
+    // must name that fleet, and must not claim that this place is its home.
+    let terms = FleetTerms { window: store.named_terms().window, ..fleet.into() };
+    format!(
+        "{correct}; or, if the store was just overwritten with a copy, as in a refresh of staging, \
+         run {}, and deploy the address that it prints",
+        Remedy::NewFleet.text(&flag_for(&store.address_with(terms)))
+    )
 }
 
 /// Reads the fleet's record. Fails if the store is another fleet's, or takes part in a move.
@@ -292,7 +329,8 @@ pub(crate) fn update_fleet(
 }
 
 /// Writes a note, whatever it was before.
-pub(crate) fn put_note(store: &dyn Records, key: &str, text: &str) -> Result<(), StoreError> {
+#[doc(hidden)]
+pub fn put_note(store: &dyn Records, key: &str, text: &str) -> Result<(), StoreError> {
     for _ in 0..TRIES {
         let old = store.note(key)?;
         if old.as_deref() == Some(text) || store.replace_note(key, old.as_deref(), text)? {

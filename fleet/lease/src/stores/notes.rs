@@ -327,7 +327,7 @@ pub(crate) fn usual_nodes(
     realm: &Realm,
 ) -> Result<RangeInclusive<u64>, StoreError> {
     let fleet = store.fleet()?;
-    let all = GrantedNodes::new(fleet.nodes, &realm.scheme().layout, &store.place())?;
+    let all = GrantedNodes::of_store(fleet.nodes, &realm.scheme().layout, store)?;
     Ok(all.split(realm, fleet.reserve()).0.nodes)
 }
 

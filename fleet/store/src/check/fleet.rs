@@ -12,7 +12,7 @@ use idgen_lease::remote::{CLOCKS_AGREE_WITHIN, Margins, Terms};
 use idgen_range::moving::survey;
 use idgen_range::{Error, Options, SequenceStore, Sequences, State};
 
-use super::Finding;
+use super::{Finding, Level};
 use crate::advice::Advised;
 
 /// The most names of sequences, or of unused namespaces, in one finding.
@@ -30,6 +30,22 @@ pub(crate) fn findings(store: &dyn Records, address: Option<(&Terms, &str)>) -> 
         let recorded = fleet::terms(store).unwrap_or_else(|_| (&fleet).into());
         let is_unused = names.as_ref().is_ok_and(Vec::is_empty);
         findings.extend(terms(&fleet, &recorded, &store.named_terms(), is_unused, flag));
+
+        let is_other_fleet = fleet.id.zip(store.pinned()).is_some_and(|(id, named)| id != named);
+        for finding in &mut findings {
+            match (finding.topic, finding.level) {
+                ("identity", _) if is_other_fleet => {
+                    finding.remedy = Some(fleet::advice_for_other_fleet(store, &fleet));
+                }
+                ("reserve", Level::Ok) => {
+                    // The finding about namespaces reports a failed read.
+                    if let Ok(Some(waiting)) = waiting_reserve(store, &fleet) {
+                        *finding = waiting;
+                    }
+                }
+                _ => {}
+            }
+        }
     } else {
         findings.push(range(fleet.nodes));
     }
@@ -129,6 +145,28 @@ fn reserve(fleet: &Fleet) -> Finding {
     }
 }
 
+/// Warns if the open reserve of a namespace in use grants nothing yet.
+fn waiting_reserve(store: &dyn Records, fleet: &Fleet) -> Result<Option<Finding>, StoreError> {
+    let Some((reserve, _)) = fleet.open_reserve() else { return Ok(None) };
+
+    let mut last_end = None;
+    for usual in store.used_namespaces()?.into_iter().filter(|&name| !Reserve::is_namespace(name)) {
+        let Some(contents) = store.contents(reserve.namespace(usual))? else { continue };
+        // A loss that no process has recorded has the time of each read, so its wait would never end.
+        if contents.last_loss != Some(contents.now) {
+            last_end = last_end.max(contents.end_of_wait());
+        }
+    }
+
+    Ok(last_end.map(|end| {
+        let fact = format!(
+            "{reserve} is not fully usable before {end}, because it waits after a loss, a move or \
+             the first use of a namespace"
+        );
+        Finding::warning("reserve", fact, "wait; until then, an outage of the store can stop ids")
+    }))
+}
+
 pub(crate) fn door(door: &Door) -> Finding {
     let again = "wait for `idgen store move`, or run it again if it was interrupted";
     match door {
@@ -139,7 +177,7 @@ pub(crate) fn door(door: &Door) -> Finding {
         Door::Sealed { to, .. } => Finding::fault(
             "move",
             format!("sealed; the fleet has moved to {to}"),
-            "use the new store's address",
+            "use the new store's address; if that store is sealed too, run `idgen store move` again",
         ),
         _ => Finding::fault("move", "the target of a move that is not complete", again),
     }
@@ -283,7 +321,6 @@ pub(crate) fn clock(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::check::Level;
 
     #[test]
     fn a_slow_answer_or_a_coarse_clock_is_no_difference() {

@@ -59,7 +59,9 @@ pub(crate) fn warning(store: &dyn Records) -> (&'static str, String) {
         was printed for another place, and no process has come from there since the server's last \
         crash or replacement";
     let remedy = format!(
-        "if it is the store behind a proxy, start one process with the printed address; if it \
+        "if you have only added or renamed hosts of the same store, deploy the line that \
+         `idgen store setup {flag}` prints; \
+         if it is the store behind a proxy, start one process with the printed address; if it \
          replaces the store, run `idgen store recover --moved-here {flag}`; if it is for other ids, \
          as in staging, run that with --new-fleet instead"
     );

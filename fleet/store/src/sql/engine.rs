@@ -78,6 +78,13 @@ pub(crate) trait Engine: Database + EvidenceSource {
     /// The SQL that makes the table for the token that identifies the server.
     fn server_table(prefix: &str) -> String;
 
+    /// A query that returns, for each unique index of a table, its sorted columns joined by commas. It
+    /// returns at least one row if the table exists. The default suits a database that cannot add a
+    /// primary key to an existing table.
+    fn unique_keys(_table: &str) -> Option<String> {
+        None
+    }
+
     /// Makes the missing tables. `is_chosen` says that the user has chosen their schema, which may
     /// then get tables although another schema has a set.
     fn make_tables<'a>(

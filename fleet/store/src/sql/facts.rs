@@ -147,7 +147,7 @@ fn description(results: &[Vec<Row>]) -> String {
 
 /// Whether the server lacks or forbids something that a statement uses. Errors that pass, such as
 /// a shutdown or a cancelled query, must not count: the client would go on with less evidence.
-fn is_unavailable(error: &sqlx::Error) -> bool {
+pub(super) fn is_unavailable(error: &sqlx::Error) -> bool {
     let is_missing = is_missing_table(error);
     let Some(error) = error.as_database_error() else { return false };
     let code = error.code().unwrap_or_default();

@@ -18,7 +18,7 @@ use super::evidence::{
 };
 use super::facts::Facts;
 use super::statements::{Statements, numbered};
-use super::{Engine, TRIES, Value, is_conflict};
+use super::{Engine, TRIES, Value, is_conflict, keys};
 use crate::client::Doubts;
 use crate::{Fault, suspicion};
 
@@ -194,6 +194,9 @@ impl Identity {
             let examined = self.examine::<DB>(connection).await?;
             if examined.hides_token {
                 return Err(connection.leave_read_only_server());
+            }
+            if examined.verdict != Verdict::Intact {
+                keys::require::<DB>(connection, prefix).await?;
             }
             if !examined.note_event::<DB>(connection, prefix).await? {
                 continue;

@@ -18,6 +18,7 @@ mod facts;
 #[cfg(feature = "postgres")]
 mod hosts;
 mod identity;
+mod keys;
 mod leftovers;
 mod location;
 #[cfg(feature = "mysql")]
@@ -27,6 +28,7 @@ mod opening;
 mod postgres;
 mod prefix;
 mod records;
+mod replication;
 #[cfg(feature = "postgres")]
 mod schemas;
 mod shelves;
@@ -47,7 +49,9 @@ use idgen_lease::remote::{Acquisition, Margins, Namespace, Reading, Rewrite, Upd
 
 use crate::check::Finding;
 use crate::check::hosts::Hosts;
-use crate::client::{Answer, Client, Doubts, Fault, Refusal, Search, SecondSet, Shelves};
+use crate::client::{
+    Answer, Client, Doubts, Fault, Refusal, Replication, Search, SecondSet, Shelves,
+};
 pub(crate) use connection::Connections;
 use connection::Lent;
 use engine::{Batch, is_conflict};
@@ -233,6 +237,8 @@ impl<DB: Engine> SqlClient<DB> {
                 return self.settled().await.map(drop);
             }
             let mut connection = self.lend().await?;
+            // A restore that has dropped or created only some of the tables will create the rest.
+            keys::require::<DB>(&mut connection, &tables.prefix).await?;
             let is_chosen = self.location.is_chosen();
             let made = DB::make_tables(&mut connection, &tables.prefix, is_chosen).await;
             match (connection.after_write(made), tries.next()) {
@@ -288,6 +294,14 @@ impl<DB: Engine> Client for SqlClient<DB> {
 
     fn check(self: Arc<Self>, is_durable: bool, _: String) -> Answer<Vec<Finding>> {
         Box::pin(async move { self.findings(is_durable).await })
+    }
+
+    fn damage(self: Arc<Self>) -> Answer<Option<Finding>> {
+        Box::pin(async move { self.missing_keys().await })
+    }
+
+    fn replication(self: Arc<Self>) -> Answer<Replication> {
+        Box::pin(async move { self.read_replication().await })
     }
 
     fn hosts(self: Arc<Self>, address: Address) -> Answer<Hosts> {

@@ -82,6 +82,21 @@ impl Engine for MySql {
         )
     }
 
+    fn unique_keys(table: &str) -> Option<String> {
+        let is_ours = format!("table_schema = DATABASE() AND table_name = '{table}'");
+        // A user with privileges on single columns may see the table without its indexes. So the
+        // table's own row comes from its columns, and names those of its primary key.
+        Some(format!(
+            "SELECT GROUP_CONCAT(column_name ORDER BY column_name) \
+             FROM information_schema.statistics WHERE {is_ours} AND non_unique = 0 \
+             GROUP BY index_name UNION ALL \
+             SELECT GROUP_CONCAT(IF(column_key = 'PRI', column_name, NULL) ORDER BY column_name) \
+             FROM information_schema.columns WHERE {is_ours} AND EXISTS (SELECT 1 \
+             FROM information_schema.tables WHERE {is_ours} AND table_type = 'BASE TABLE') \
+             GROUP BY table_name"
+        ))
+    }
+
     /// Returns `CONNECTION_ID()` as the tag by which `sweep` finds this connection later.
     fn configure(connection: &mut Self::Connection) -> BoxFuture<'_, sqlx::Result<Option<u64>>> {
         Box::pin(async {

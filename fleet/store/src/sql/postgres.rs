@@ -70,6 +70,18 @@ impl Engine for Postgres {
         )
     }
 
+    fn unique_keys(table: &str) -> Option<String> {
+        // The columns after the first `indnkeyatts` are those of `INCLUDE`.
+        Some(format!(
+            "SELECT (SELECT string_agg(CAST(attname AS text), ',' ORDER BY attname) \
+             FROM pg_attribute, generate_series(0, indnkeyatts - 1) AS place \
+             WHERE attrelid = indrelid AND attnum = indkey[place]) \
+             FROM pg_class LEFT JOIN pg_index ON indrelid = pg_class.oid \
+             AND indisunique AND indisvalid AND indpred IS NULL \
+             WHERE pg_class.oid = to_regclass('{table}') AND relkind IN ('r', 'p')"
+        ))
+    }
+
     fn make_tables<'a>(
         connection: &'a mut Self::Connection,
         prefix: &'a str,

@@ -8,6 +8,32 @@ use idgen_store::RemoteStore;
 use crate::server::Server;
 use crate::{declared, node, realm, take, unused};
 
+/// A store connects at its first request, as it does again in a forked child.
+#[test]
+fn a_relative_sqlite_path_outlasts_a_change_of_directory() {
+    const IS_CHILD: &str = "IDGEN_TEST_CHANGES_DIRECTORY";
+    if std::env::var_os(IS_CHILD).is_some() {
+        let store = RemoteStore::connect("sqlite:ids.db?mode=rwc").unwrap();
+        std::env::set_current_dir("elsewhere").unwrap();
+        assert!(store.declare_unused(&realm()).unwrap());
+        assert_eq!(store.address(), "sqlite:ids.db?mode=rwc");
+        assert!(store.check().iter().any(|finding| finding.topic == "namespaces"));
+
+        for in_memory in ["sqlite::memory:", "sqlite:ids.db?mode=memory", "sqlite:file::memory:"] {
+            assert!(RemoteStore::connect(in_memory).unwrap().declare_unused(&realm()).unwrap());
+        }
+        return;
+    }
+
+    let folder = tempfile::tempdir().unwrap();
+    let elsewhere = folder.path().join("elsewhere");
+    std::fs::create_dir(&elsewhere).unwrap();
+    idgen_rig::output_of(idgen_rig::rerun().env(IS_CHILD, "1").current_dir(&folder));
+
+    assert!(folder.path().join("ids.db").exists());
+    assert_eq!(elsewhere.read_dir().unwrap().count(), 0);
+}
+
 #[test]
 fn no_error_shows_a_password() {
     let closed = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port().to_string();

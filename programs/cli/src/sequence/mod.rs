@@ -251,7 +251,8 @@ fn may_lack_sequences(site: &Site) -> Result<bool, Failure> {
 
 fn may_lack(site: &Site) -> String {
     format!(
-        "{} may have lost whole sequences; run {}, or if none is missing, {}",
+        "{} may have lost whole sequences, and a restore with errors can lose any of them; run {}, \
+         or if none is missing, {}",
         site.place,
         site.command(&Remedy::Recover),
         site.command(&Remedy::Confirm)

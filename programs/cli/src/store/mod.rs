@@ -34,12 +34,12 @@ Examples:
   idgen store move redis://cache postgres://app@db/shop
   idgen store sql --store mysql://app@db/shop
 
-Without `idgen store setup` the first start on a new server waits for 12 s, in case the server had \
+Without `idgen store setup`, the first start on a new server waits for 12 s, in case the server had \
 granted node ids before and lost them.
 
 Exit codes:
   0  success
-  1  data: the server cannot be reached or refuses, or a check has found a fault
+  1  data: the server is unreachable or refuses the request, or a check found a fault
   2  usage: a bad flag or value";
 
 #[derive(Args, Debug)]
@@ -50,16 +50,18 @@ pub(crate) struct Arguments {
 
 #[derive(Debug, Subcommand)]
 enum Action {
-    /// Examine a server, prepare it for a fleet, and print the line to deploy
+    /// Check a server, prepare it for a fleet, and print the address to deploy
     ///
-    /// Without fleet= in the address, this succeeds once. Never run it in that form on a server that
+    /// Without fleet= in the address, this succeeds only once. Never run it in that form on a server that
     /// has lost its data. With fleet=, a deployment may run it every time.
     #[command(after_help = setup::EXAMPLES)]
     Setup(setup::Arguments),
-    /// After a loss or a restore, say what has happened, and go on safely
+    /// Resume ids and sequences safely after a crash, a failover or a restore
     ///
-    /// On a terminal, it asks for what it needs. It changes nothing until you confirm. If it is
-    /// interrupted, run it again.
+    /// On a terminal, the command prompts for missing answers. It changes nothing until you confirm.
+    /// If it is interrupted, run it again.
+    ///
+    /// When you restore a SQL dump, keep all processes disconnected until this command has finished.
     #[command(after_help = recover::EXAMPLES)]
     Recover(recover::Arguments),
     /// Prepare one namespace; `idgen store setup` prepares a whole server
@@ -71,24 +73,27 @@ enum Action {
     /// keeps the wait. A deployment may run it in that form every time. After a loss, use
     /// `idgen store recover`.
     Init(Init),
-    /// Report whether a store is fit for a fleet, and what to change
+    /// Check a store's settings and records, and report what to fix
     ///
-    /// The check changes nothing. It exits with code 1 if it finds a fault.
+    /// The check is read-only. It exits with code 1 if it finds a fault.
     Check(check::Arguments),
     /// Show or change the node ids that a store grants
     ///
     /// Stores with disjoint ranges never grant the same node id. The range applies to all
     /// namespaces of the store.
     Range(node_range::Arguments),
-    /// Show, open or end the reserve, from which ids go on while the server is away
+    /// Show, open or end the reserve, which keeps ids available while the server is unreachable
     ///
     /// A reserve sets aside half of the node ids. Each process holds one of them, with a window as
     /// long as the outage. A new server needs only outage=1h in its address.
     Reserve(reserve::Arguments),
     /// Move all node ids and sequences to another server, and seal their old store
     ///
-    /// Processes may keep running. Those with IDGEN_NEXT_STORE follow, and the others stop. Without a
-    /// reserve, ids pause for about 12 s at most. If the command is interrupted, run it again.
+    /// Processes may keep running. Those with IDGEN_NEXT_STORE switch to the new server, and the others
+    /// stop. Without a reserve, ids pause for up to about 12 s. If the command is interrupted, run it
+    /// again.
+    ///
+    /// The new server must not replicate idgen's tables from the old one.
     Move(moving::Arguments),
     /// Print the SQL that creates the tables, for an administrator to run
     ///

@@ -8,6 +8,7 @@ use idgen::input::escaped;
 use idgen::lease::FileStore;
 use idgen::lease::fleet::{Fleet, Nodes, Reserve};
 use idgen::lease::shell::flag_for;
+use idgen::sequence::SequenceStore;
 use idgen::sequence::moving::Copied;
 use idgen::store::{Moved, RemoteStore, Source};
 
@@ -18,9 +19,9 @@ use crate::state;
 
 #[derive(Args, Debug)]
 pub(super) struct Arguments {
-    /// The state folder, or the address of the server, that has the records now
+    /// The current store: a state folder or a server's address
     from: String,
-    /// The address of the server that gets them
+    /// The new server's address. It does not inherit durable=true from FROM
     to: String,
     /// The second folder of FROM, if its processes use one
     #[arg(long, value_name = "DIR")]
@@ -34,8 +35,19 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
         return Err(Failure::Usage(format!("TO must be the address of a server; {way}")));
     }
     let to = connect(&arguments.to)?;
-    let moved = to.move_from(&from).map_err(|error| state::failure(&error))?;
-    to.warnings().iter().for_each(|warning| note(warning));
+
+    let mut given = Vec::new();
+    let moved = to.move_from_with_warnings(&from, |warning| {
+        note(warning);
+        given.push(warning.to_owned());
+    });
+    let moved = moved.map_err(|error| state::failure(&error))?;
+    for warning in to.warnings() {
+        if !given.iter().any(|earlier| earlier.starts_with(&warning)) {
+            note(&warning);
+        }
+    }
+
     print(&report(&from, &to, &moved))?;
     let nodes = |fleet: &Fleet| fleet.nodes.unwrap_or(Nodes::All);
     let (old, new) = (nodes(&moved.node_ids.source), nodes(&moved.node_ids.fleet));
@@ -46,6 +58,15 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
     }
     if let Some(copied) = &moved.sequences {
         explain(copied, &moved.address);
+    }
+    let was_durable = matches!(&from, Source::Server(source) if source.is_durable());
+    if was_durable && !to.is_durable() {
+        note(&format!(
+            "the old address has durable=true and the new one does not, so a crash can stop \
+             sequences; to keep the option, deploy the line that `idgen store setup --durable {}` \
+             prints instead",
+            flag_for(&moved.address)
+        ));
     }
     print(&deployment(&to, &moved.address))?;
     if moved.node_ids.fleet.id.is_none() {

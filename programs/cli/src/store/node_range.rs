@@ -13,10 +13,10 @@ use crate::state::{self, State};
 
 #[derive(Args, Debug)]
 pub(super) struct Arguments {
-    /// The new range: FIRST-LAST such as 32-511, datacenter=NUMBER, or all [default: only print the
-    /// present range]
+    /// The new range: FIRST-LAST such as 32-511, datacenter=NUMBER, or all [default: print the
+    /// current range]
     nodes: Option<Nodes>,
-    /// Change the range although processes hold node ids
+    /// Change the range even if processes hold node ids
     #[arg(long, requires = "nodes")]
     yes: bool,
     /// Server whose range to change [default: $IDGEN_STORE]
@@ -26,7 +26,7 @@ pub(super) struct Arguments {
     /// ~/.local/state/idgen]
     #[arg(long, value_name = "DIR")]
     state: Option<PathBuf>,
-    /// The folder's second folder, if its processes use one
+    /// The second state folder, if its processes use one
     #[arg(long, value_name = "DIR")]
     replica: Option<PathBuf>,
 }

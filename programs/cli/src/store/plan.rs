@@ -1,5 +1,7 @@
 //! What `idgen store recover` tells the operator: its findings, its plan, and what the plan costs.
 
+use std::collections::BTreeSet;
+
 use idgen::input::escaped;
 use idgen::sequence::{Kind, Loss, MAX_NUMBER, Status, Stride};
 use idgen::store::recovery::{Answers, Issued, Recovery};
@@ -68,6 +70,22 @@ pub(super) fn note_holders(holders: &[String]) {
          process runs, and refuses --all-stopped if one does",
         escaped(first)
     ));
+}
+
+/// Warns before `--new-fleet` changes the identity of a store that may be the fleet's own.
+pub(super) fn warn_of_original(holders: &[String]) {
+    note(
+        "nothing proves that this store is a copy; it may be the original under a second name, and \
+         --new-fleet would then lock its fleet out",
+    );
+
+    let holders: BTreeSet<_> = holders.iter().map(|holder| escaped(holder).to_string()).collect();
+    if !holders.is_empty() {
+        note(&format!(
+            "these processes have current leases here: {}",
+            Vec::from_iter(holders).join("; ")
+        ));
+    }
 }
 
 /// The numbers at which sequences would continue with `--all-stopped`, where they differ.

@@ -7,7 +7,7 @@ use idgen::sequence::{Error, Status};
 use idgen::store::recovery::{Answers, Issued, Recovery, Role};
 
 use super::answers::{issued, issued_of};
-use super::plan::{findings, note_holders, outcome, savings, warn};
+use super::plan::{findings, note_holders, outcome, savings, warn, warn_of_original};
 use super::{deployed, deployment, print};
 use crate::exit::{Failure, note};
 use crate::sequence::flags::Location;
@@ -23,40 +23,44 @@ Examples:
   idgen store recover --issued 'bills=17 --format B-{date}-{n:04} --zone UTC'
   idgen store recover --nothing-was-lost --yes";
 
+const MISSING: &str = "  a sequence that is not listed here would begin at 1 again; a backup lacks \
+    the newer ones, and a restore with errors can lose any of them\n";
+
 const KIND: &str = "--plain or the flags of its kind, and any --stride and --limit";
 
 #[derive(Args, Debug)]
 pub(super) struct Arguments {
-    /// The greatest number that a sequence has issued; of a dated one, the count of the present
+    /// The greatest number that a sequence has issued; for a dated one, the count in the current
     /// period. If the store has lost its record, add --plain or the flags of its kind, and any
     /// --stride and --limit, within the same value
     #[arg(long, value_name = "NAME=N")]
     issued: Vec<String>,
-    /// Declare that no other sequence is missing, so that programs can create new ones
+    /// Declare that no other sequence is missing, so that programs can create new ones. A restore
+    /// with errors can lose any sequence
     #[arg(long)]
     none_missing: bool,
-    /// Declare that no process or client runs that could hold numbers, so that none are skipped. It
+    /// Declare that no running process or client holds numbers, so that none are skipped. This
     /// is refused while a process renews a node id
     #[arg(long)]
     all_stopped: bool,
-    /// How many numbers running processes may hold [default: 8 times the issued ones, and 2000000]
+    /// How many numbers running processes may hold [default: 8 times the issued ones, plus 2000000]
     #[arg(long, value_name = "N", conflicts_with = "all_stopped")]
     skip: Option<u64>,
-    /// Make ids wait for windows of this length, if one was voted and the address does not name it
+    /// Make ids wait for windows of this length, if the fleet voted for it and the address lacks it
     #[arg(long, value_name = "DURATION", value_parser = idgen::config::parse_window)]
     window: Option<Duration>,
-    /// Declare that the store has every write, as after a clean restart. If it has not, numbers repeat
+    /// Declare that the store has every write, as after a clean restart. If it does not, numbers repeat
     #[arg(long, conflicts_with_all = ["issued", "skip", "window"])]
     nothing_was_lost: bool,
-    /// The server is a copy whose ids never meet the fleet's, as in staging. Give it an identity of
-    /// its own
+    /// The server is a copy whose ids never mix with the fleet's, as in staging. Give it its own
+    /// identity
     #[arg(long, conflicts_with = "moved_here")]
     new_fleet: bool,
     /// The server has replaced the one that the address was printed for. If that one still grants
     /// node ids, ids repeat
     #[arg(long)]
     moved_here: bool,
-    /// Ask nothing, and go ahead
+    /// Proceed without prompting
     #[arg(long)]
     yes: bool,
     #[command(flatten)]
@@ -83,6 +87,9 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
     print(&format!("{place}:\n{}", findings(&recovery)))?;
     answers.nothing_was_lost |=
         role == Role::NewFleet && answers.issued.is_empty() && recovery.found.may_be_intact();
+    if !answers.nothing_was_lost {
+        print(MISSING)?;
+    }
     let may_ask = has_terminal() && !arguments.yes;
     if may_ask {
         interview(&recovery, &mut answers)?;
@@ -91,6 +98,9 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
     answers.issued.iter().for_each(|issued| warn(issued, &recovery.found.sequences, &planned));
     if answers.all_stopped && !answers.issued.is_empty() {
         note_holders(&site.checked(recovery.holders())?);
+    }
+    if role == Role::NewFleet && !site.checked(recovery.is_known_copy())? {
+        warn_of_original(&site.checked(recovery.holders())?);
     }
     if !arguments.yes {
         let plan = outcome(&recovery, &planned, &answers, server.is_some());

@@ -13,14 +13,14 @@ use crate::state::{State, failure};
 
 #[derive(Args, Debug)]
 pub(super) struct Arguments {
-    /// How long ids go on without the server, such as 1h; or off [default: only print the present
+    /// The longest outage to survive, such as 1h, or off [default: print the current
     /// reserve]
     #[arg(value_parser = parse_outage)]
     outage: Option<Outage>,
     /// The reserve's share of the node ids, from 1 to 50
     #[arg(long, value_name = "N", default_value_t = 50, requires = "outage")]
     percent: u8,
-    /// Open the reserve although processes hold node ids
+    /// Open the reserve even if processes hold node ids
     #[arg(long, requires = "outage")]
     yes: bool,
     /// Server whose reserve to change [default: $IDGEN_STORE]

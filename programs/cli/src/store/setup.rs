@@ -35,20 +35,20 @@ const CAVEAT: &str = "a restore of the server's files then repeats numbers, unle
 pub(super) struct Arguments {
     /// The server, such as postgres://app@db/shop [default: $IDGEN_STORE]
     address: Option<String>,
-    /// The same, as other commands take it
+    /// The server, as an alternative to ADDRESS
     #[arg(long, value_name = "URL", conflicts_with = "address")]
     store: Option<String>,
     /// On PostgreSQL, create this schema for the tables, where an app's schema tools leave them alone
     #[arg(long, value_name = "NAME")]
     schema: Option<String>,
-    /// Let sequences go on through a restart or a crash. The server's settings must keep every
-    /// confirmed write
+    /// Keep sequences running after a restart or a crash. The server's settings must keep every
+    /// acknowledged write
     #[arg(long)]
     durable: bool,
-    /// Keep all node ids for processes, although ids then stop within 10 s if the server is away
+    /// Set no node ids aside for outages. Ids then stop within 10 s if the server is unreachable
     #[arg(long)]
     no_reserve: bool,
-    /// Prepare this namespace of snowflakes, beside those of the built-in schemes
+    /// Prepare this snowflake namespace, in addition to those of the built-in schemes
     #[arg(long, value_name = "NAME")]
     namespace: Vec<String>,
     /// Prepare the namespace that these arguments of `idgen generate` select, such as

@@ -8,13 +8,15 @@
 
 use super::copy::{Copied, CopiedNamespace, begin_other};
 use super::votes::check_votes;
+use crate::operator::fleet;
 use crate::rules::fleet_record::{Door, Fleet};
 use crate::rules::nodes::Nodes;
 use crate::rules::records::{Records, check_id, error_with_remedy, put_note, update_fleet};
 use crate::rules::reserve::Reserve;
 use crate::rules::terms::{FleetTerms, Term};
 use crate::stores::following::{key_of_move, key_of_source};
-use crate::stores::remote::Client;
+use crate::stores::remote::{Client, Margins};
+use crate::text::shell::{flag_for, quoted};
 use crate::{Remedy, StoreError};
 
 /// The key of a note that shows whether two addresses lead to one store.
@@ -57,6 +59,9 @@ pub fn run<E: From<StoreError>>(
     if let id @ Some(_) = target.id.or(source.id) {
         check_id(to, &Fleet { id, ..Fleet::default() })?;
     }
+    check_seal_was_not_replicated(from, &source, to, &target)?;
+    // The operator may be trying to move back.
+    check_seal_was_not_replicated(to, &target, from, &source)?;
     let Some(seal) = seal_to_use(from, &source, to, &target)? else {
         return Ok(Moved { source, fleet: target, was_complete: true, namespaces: Vec::new() });
     };
@@ -86,6 +91,43 @@ pub fn run<E: From<StoreError>>(
     }
     let fleet = update_fleet(to, |fleet| opened(to, fleet, arrival))?;
     Ok(Moved { source, fleet, was_complete: false, namespaces })
+}
+
+/// Fails if `replica` was the target of a move from `original`, and has received that move's seal.
+///
+/// The original must stay sealed, because the replica may have granted before the seal arrived.
+fn check_seal_was_not_replicated(
+    original: &dyn Records,
+    sealed: &Fleet,
+    replica: &dyn Records,
+    replicated: &Fleet,
+) -> Result<(), StoreError> {
+    let Door::Sealed { seal, to, arrival } = &sealed.door else { return Ok(()) };
+    let has_same_seal = matches!(&replicated.door, Door::Sealed { seal: own, .. } if own == seal);
+    let is_target =
+        |store: &dyn Records| store.labels().iter().any(|label| *to == address_in(sealed, label));
+    if !has_same_seal || !is_target(replica) || is_target(original) {
+        return Ok(());
+    }
+
+    let last_step = if arrival.is_none() {
+        let [from, to] = [original, replica].map(|store| quoted(&store.advised_address()));
+        format!("run `idgen store move {from} {to}`")
+    } else {
+        let recorded = fleet::terms(original)?.window;
+        let longer = recorded.filter(|&window| window > Margins::default().longest_window);
+        let terms =
+            FleetTerms { window: longer.max(original.named_terms().window), ..sealed.into() };
+        let recover = if sealed.id.is_some() { Remedy::MovedHere } else { Remedy::Recover };
+        let command = recover.text(&flag_for(&replica.address_with(terms)));
+        format!("run {command} with the issued numbers of all sequences")
+    };
+    let why = format!(
+        "has received the seal of {} by replication, so both are sealed; stop replicating idgen's \
+         tables for good, empty them in {to} only, and {last_step}",
+        original.place()
+    );
+    Err(Remedy::Redeploy.error(&replica.place(), why))
 }
 
 /// Returns the seal of an interrupted move, or a new one. Returns `None` if the move is complete.

@@ -26,6 +26,7 @@ use crate::rules::reserve::Reserve;
 use crate::rules::stored_scheme::is_same_space;
 use crate::rules::terms::{FleetTerms, Term};
 use crate::stores::notes::{self, check_format_has_reason};
+use crate::text::shell::with_options;
 use crate::{Block, PerProcess, Realm, Remedy, StoreError};
 
 /// The settings of a [`Client`].
@@ -56,6 +57,19 @@ pub struct Terms {
 }
 
 impl Terms {
+    /// The address of `server` with the fleet's terms `named`, all options of the connection, and no
+    /// password. Every address in an advised command comes from here.
+    #[doc(hidden)]
+    pub fn address(&self, server: &dyn Server, named: FleetTerms) -> String {
+        let password_file = server.password_file().map(|file| format!("password-file={file}"));
+        let options = [
+            self.is_durable.then_some("durable=true"),
+            self.takes_over.then_some("take-over=true"),
+            password_file.as_deref(),
+        ];
+        with_options(&named.address(server.place()), options.into_iter().flatten())
+    }
+
     /// See [`Hold::keep_period`](crate::Hold::keep_period).
     pub(crate) fn keep_period(&self) -> Duration {
         self.time_to_live / 60
@@ -260,7 +274,7 @@ impl Client {
     /// The node ids that this client may take: the usual ones, or those of its reserve.
     pub(crate) fn granted(&self, realm: &Realm, fleet: &Fleet) -> Result<GrantedNodes, StoreError> {
         let place = self.server().place();
-        let all = GrantedNodes::new(fleet.nodes, &realm.scheme().layout, place)?;
+        let all = GrantedNodes::of_store(fleet.nodes, &realm.scheme().layout, self)?;
         let (usual, reserved) = all.split(realm, fleet.reserve());
         let origin = self.origin(realm);
         let Some((leased, _)) = self.leases else { return usual.within(origin.as_ref()) };

@@ -19,7 +19,6 @@ use crate::rules::records::{Contents, Records};
 use crate::rules::stored_scheme::is_short_counter;
 use crate::rules::terms::FleetTerms;
 use crate::stores::notes;
-use crate::text::shell::with_options;
 use crate::{Block, Hold, Realm, StoreError};
 
 /// The result of [`Client::init`].
@@ -79,9 +78,8 @@ impl Records for Client {
         FleetTerms { id, nodes, reserve, window, place }
     }
 
-    fn advised_address(&self) -> String {
-        let address = self.named_terms().address(&self.place());
-        with_options(&address, self.terms.is_durable.then_some("durable=true"))
+    fn address_with(&self, terms: FleetTerms) -> String {
+        self.terms.address(self.server(), terms)
     }
 
     fn resume(&self, realm: &Realm, block: Block) -> Result<Option<Box<dyn Hold>>, StoreError> {

@@ -19,6 +19,12 @@ pub trait Server: Send + Sync + fmt::Debug {
     /// The server's address, without a password.
     fn place(&self) -> &str;
 
+    /// The value of the address's option `password-file`.
+    #[doc(hidden)]
+    fn password_file(&self) -> Option<&str> {
+        None
+    }
+
     /// The server's address without login and options, except for those that select the records.
     fn label(&self) -> String {
         self.place().into()

@@ -13,10 +13,10 @@ use super::occupancy::Taker;
 use super::remote_hold::RemoteHold;
 use super::{Acquisition, Holding, Margins, Node, Record, Update};
 use crate::rules::configuration::Changes;
+use crate::rules::records::flag;
 use crate::stores::fences::acquire_fenced;
 use crate::stores::host::Holder;
 use crate::stores::notes::learn_origin;
-use crate::text::shell::flag_for;
 use crate::{
     Block, Event, Hold, NodeState, Realm, Remedy, ReserveStore, Store, StoreError, Wanted,
 };
@@ -55,7 +55,7 @@ impl Client {
                         "{} holds the node ids {first}..={last} as one block; name exactly that \
                          block: `idgen node release {} --yes`",
                         other.holder,
-                        realm.release_arguments(other.block(), &flag_for(self.server().place()))
+                        realm.release_arguments(other.block(), &flag(self))
                     );
                     Err(self.namespaces.failed("release a node id", why))
                 });

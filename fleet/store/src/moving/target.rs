@@ -1,0 +1,137 @@
+//! Examines the target of a move, before the source is sealed.
+//!
+//! **Invariant:** nothing here writes to the target. If the target is a replica, such a write could
+//! collide with one from the source, and halt the replication of the app's own tables.
+
+use core::time::Duration;
+
+use idgen_core::clock::{Clock, SystemClock};
+use idgen_lease::fleet::Records;
+use idgen_lease::{Remedy, StoreError};
+use idgen_range::moving::survey;
+
+use super::Source;
+use crate::RemoteStore;
+use crate::check::{Finding, Level, report};
+use crate::client::{Client, Replication};
+
+/// How long to wait for a write of the source to show in the target, and how often to look.
+const PROBE_FOR: Duration = Duration::from_secs(3);
+const LOOK_EVERY: Duration = Duration::from_millis(200);
+
+const DETACH: &str = "stop replicating idgen's tables for good";
+
+/// Fails if a move to `target` would do harm, and passes lesser findings to `warn`.
+pub(super) fn check(
+    from: &Source,
+    target: &RemoteStore,
+    warn: &mut dyn FnMut(&str),
+) -> Result<(), StoreError> {
+    target.refuse_damage()?;
+    check_server(target, warn)?;
+    check_replication(from, target, warn)
+}
+
+fn check_server(target: &RemoteStore, warn: &mut dyn FnMut(&str)) -> Result<(), StoreError> {
+    let mut findings = target.check_server().findings;
+    // A copy shows as a loss, but the move replaces its records, so it needs no recovery.
+    findings.retain(|finding| finding.topic != "losses" || finding.command.is_none());
+
+    for Finding { topic, level, fact, remedy, .. } in report(findings, &target.flag()) {
+        let is_refused = match (level, topic) {
+            // The server accepts writes despite these faults.
+            (Level::Fault, "clock" | "eviction" | "tables") => false,
+            (Level::Fault, "durability") => target.client.terms.is_durable,
+            (Level::Fault, _) => true,
+            (Level::Warning, _) | (Level::Unknown, "tables" | "compaction" | "losses") => false,
+            (Level::Ok | Level::Unknown, _) => continue,
+        };
+
+        let text = format!("{fact}; {}", remedy.unwrap_or_default());
+        if is_refused {
+            return Err(refusal(target, &text));
+        }
+        warn(&text);
+    }
+    Ok(())
+}
+
+/// A replica would receive the source's seal, and then neither store would grant anything.
+fn check_replication(
+    from: &Source,
+    target: &RemoteStore,
+    warn: &mut dyn FnMut(&str),
+) -> Result<(), StoreError> {
+    let Replication { is_replica, receives, .. } = replication(target)?;
+    let mut is_copy = false;
+
+    if let Source::Server(source) = from {
+        let place = from.place();
+        let is_fed_by_source = !receives.is_empty()
+            && replication(source)?.sends.iter().any(|stream| receives.contains(stream));
+        if is_fed_by_source {
+            let why = format!("it replicates {place}, and would receive its seal; first {DETACH}");
+            return Err(refusal(target, &why));
+        }
+
+        is_copy = may_hold_copy(source, target)?;
+        if is_copy && probe_arrives(source, target)? {
+            let why = format!(
+                "it is the same store as {place}, or replicates it; name another target, or \
+                 {DETACH}"
+            );
+            return Err(refusal(target, &why));
+        }
+    }
+
+    let doubt = match is_replica {
+        Some(true) => "is set up as a replica",
+        None if is_copy => "does not show whether it is a replica",
+        _ => return Ok(()),
+    };
+    warn(&format!(
+        "{} {doubt}; replicated rows could seal it or overwrite its records, so unless you have \
+         done so, {DETACH}",
+        target.client.place()
+    ));
+    Ok(())
+}
+
+fn replication(store: &RemoteStore) -> Result<Replication, StoreError> {
+    store.connection.query("ask about replication", Client::replication)
+}
+
+/// If the fleet has no identity, any records in the target may be its own.
+fn may_hold_copy(source: &RemoteStore, target: &RemoteStore) -> Result<bool, StoreError> {
+    let id = target.client.fleet()?.id;
+    if id != source.client.fleet()?.id {
+        return Ok(false);
+    }
+    if id.is_some() || !target.client.likely_namespaces()?.is_empty() {
+        return Ok(true);
+    }
+
+    let sequences = survey(&*target.stored_sequences());
+    Ok(!sequences.map_err(|error| target.failed("read sequences", error.into()))?.is_blank)
+}
+
+/// Writes a note to the source, and returns whether it shows in the target.
+fn probe_arrives(source: &RemoteStore, target: &RemoteStore) -> Result<bool, StoreError> {
+    // The key is random, because the target may have been the source of an earlier move.
+    let key = format!("probe-{:016x}", crate::random()?);
+    idgen_lease::fleet::put_note(&source.client, &key, "1")?;
+
+    let end = SystemClock.monotonic() + PROBE_FOR;
+    while target.client.note(&key)?.is_none() {
+        if SystemClock.monotonic() + LOOK_EVERY > end {
+            return Ok(false);
+        }
+        SystemClock.wait(LOOK_EVERY);
+    }
+    Ok(true)
+}
+
+fn refusal(target: &RemoteStore, why: &str) -> StoreError {
+    let why = format!("cannot be the target of this move, so nothing was sealed: {why}");
+    Remedy::Redeploy.error(&target.client.place(), why)
+}

@@ -1,0 +1,108 @@
+//! Finds tables that lack their keys.
+//!
+//! A PostgreSQL dump creates the tables first, then loads their rows, and adds the keys last. If a
+//! client took the empty tables for a lost store and filled them, each of its rows would get a
+//! duplicate from the dump, and the keys could never be added.
+
+use super::facts::{hides_token, is_unavailable};
+use super::{Engine, Row, SqlClient};
+use crate::check::Finding;
+use crate::client::{Fault, Refusal};
+
+/// Each table, with the columns of its key in alphabetical order.
+const KEYS: [(&str, &str); 4] = [
+    ("namespaces", "namespace"),
+    ("nodes", "bits,first_node,namespace"),
+    ("sequences", "name"),
+    ("server", "one"),
+];
+
+/// Neither of two duplicate rows is known to be the later one, so no remedy keeps one of them.
+const REMEDY: &str = "if a restore is running, wait for it; otherwise keep all processes away, \
+    note the issued numbers and jumps of all sequences, and restore only idgen's tables, or drop \
+    them if you have no dump; then recover twice with";
+
+/// A table without a unique index on its key.
+struct Keyless {
+    table: String,
+    key: &'static str,
+}
+
+/// Fails while a restore is filling the tables. Callers retry, as in any other outage.
+pub(super) async fn require<DB: Engine>(
+    connection: &mut DB::Connection,
+    prefix: &str,
+) -> Result<(), Fault> {
+    let keyless = keyless::<DB>(connection, prefix).await?;
+    if keyless.is_empty() {
+        return Ok(());
+    }
+
+    let why = format!(
+        "{}, so idgen writes nothing; if a restore is running, wait for it; otherwise see \
+         `idgen store check`",
+        describe(&keyless)
+    );
+    Err(Refusal(why).into())
+}
+
+impl<DB: Engine> SqlClient<DB> {
+    /// See `Client::damage`.
+    pub(super) async fn missing_keys(&self) -> Result<Option<Finding>, Fault> {
+        let prefix = &self.locate().await?.prefix;
+        let mut connection = self.lend().await?;
+        let keyless = keyless::<DB>(&mut connection, prefix).await?;
+
+        let mut with_duplicates = Vec::new();
+        for Keyless { table, key } in &keyless {
+            let sql = format!("SELECT '' FROM {table} GROUP BY {key} HAVING count(*) > 1 LIMIT 1");
+            match DB::rows(&mut connection, &sql, &[]).await {
+                Ok(rows) if rows.is_empty() => {}
+                Ok(_) => with_duplicates.push(table.as_str()),
+                // A running restore may have dropped the table, or not granted access to it yet.
+                Err(sqlx::Error::Database(_)) => {}
+                Err(error) => return Err(error.into()),
+            }
+        }
+        connection.give_back();
+
+        if keyless.is_empty() {
+            return Ok(None);
+        }
+        let mut fact = describe(&keyless);
+        if !with_duplicates.is_empty() {
+            fact += &format!(", and there are duplicate rows in {}", with_duplicates.join(", "));
+        }
+        Ok(Some(Finding::fault("tables", fact, REMEDY).running("store recover")))
+    }
+}
+
+fn describe(keyless: &[Keyless]) -> String {
+    let tables: Vec<_> = keyless.iter().map(|keyless| keyless.table.as_str()).collect();
+    format!("the primary key is missing from {}", tables.join(", "))
+}
+
+/// The existing tables that lack their keys. If the catalog is unreadable, there are none.
+async fn keyless<DB: Engine>(
+    connection: &mut DB::Connection,
+    prefix: &str,
+) -> sqlx::Result<Vec<Keyless>> {
+    let tables = KEYS.map(|(name, key)| Keyless { table: format!("{prefix}_{name}"), key });
+    let queries: Vec<_> = tables.iter().filter_map(|each| DB::unique_keys(&each.table)).collect();
+    // Listing the indexes opens the token's table.
+    if queries.is_empty() || hides_token::<DB>(connection, prefix).await? {
+        return Ok(Vec::new());
+    }
+
+    let batch: Vec<_> = queries.iter().map(|sql| (sql.as_str(), &[][..])).collect();
+    let results = match DB::batch(connection, &batch).await {
+        Err(error) if is_unavailable(&error) => return Ok(Vec::new()),
+        results => results?,
+    };
+
+    let lacks_key = |(table, rows): &(Keyless, Vec<Row>)| {
+        let exists = !rows.is_empty();
+        exists && !rows.iter().any(|row| row.text(0) == Some(table.key))
+    };
+    Ok(tables.into_iter().zip(results).filter(lacks_key).map(|(table, _)| table).collect())
+}

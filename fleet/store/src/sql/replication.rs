@@ -1,0 +1,87 @@
+//! Asks a writable SQL server whether it replicates idgen's tables from another one.
+
+use super::{Engine, Row, SqlClient};
+use crate::client::{Fault, Replication};
+
+/// The position that a MariaDB replica has applied, unless a filter may leave our tables out.
+const UNFILTERED_POSITION: &str = "SELECT @@gtid_slave_pos FROM DUAL WHERE CONCAT_WS('', \
+    @@replicate_do_db, @@replicate_do_table, @@replicate_wild_do_table, @@replicate_ignore_db, \
+    @@replicate_ignore_table, @@replicate_wild_ignore_table) = ''";
+
+impl<DB: Engine> SqlClient<DB> {
+    /// See `Client::replication`.
+    pub(super) async fn read_replication(&self) -> Result<Replication, Fault> {
+        let prefix = &self.locate().await?.prefix;
+        match DB::NAME {
+            "PostgreSQL" => self.subscriptions(prefix).await,
+            "MySQL" => self.binary_logs(prefix).await,
+            _ => Ok(Replication::NONE),
+        }
+    }
+
+    /// A stream is named by its replication slot. Only a superuser may read a subscription's host.
+    async fn subscriptions(&self, prefix: &str) -> Result<Replication, Fault> {
+        let subscriptions = format!(
+            "SELECT CASE WHEN subenabled THEN CAST(subslotname AS text) END \
+             FROM pg_subscription JOIN pg_subscription_rel ON srsubid = pg_subscription.oid \
+             WHERE srrelid IN (to_regclass('{prefix}_namespaces'), to_regclass('{prefix}_nodes'), \
+             to_regclass('{prefix}_sequences'))"
+        );
+        let slots = "SELECT CAST(slot_name AS text) FROM pg_replication_slots \
+            WHERE database = current_database()";
+
+        let subscriptions = self.rows_if_allowed(&subscriptions).await?;
+        Ok(Replication {
+            is_replica: subscriptions.as_ref().map(|rows| !rows.is_empty()),
+            receives: column(subscriptions, 0),
+            sends: column(self.rows_if_allowed(slots).await?, 0),
+        })
+    }
+
+    /// A stream is named by its origin's `server_id`, the database and the prefix. Only MariaDB shows
+    /// its streams to a user without privileges.
+    async fn binary_logs(&self, prefix: &str) -> Result<Replication, Fault> {
+        let channels = match self.rows_if_allowed("SHOW ALL SLAVES STATUS").await? {
+            None => self.rows_if_allowed("SHOW REPLICA STATUS").await?,
+            channels => channels,
+        };
+        let mut replication =
+            Replication { is_replica: channels.map(|rows| !rows.is_empty()), ..Replication::NONE };
+
+        let own = self.rows_if_allowed("SELECT CONCAT(@@server_id), DATABASE()").await?;
+        let database = column(own.clone(), 1).concat();
+        let stream = |server_id: &str| format!("{server_id}/{database}/{prefix}");
+
+        if self.is_status_positive("Slaves_connected").await? {
+            replication.sends = vec![stream(&column(own, 0).concat())];
+        }
+        if self.is_status_positive("Slaves_running").await? {
+            // The position is a list of DOMAIN-SERVER-NUMBER.
+            let position = column(self.rows_if_allowed(UNFILTERED_POSITION).await?, 0).concat();
+            let origins = position.split(',').filter_map(|gtid| gtid.split('-').nth(1));
+            replication.receives = origins.map(stream).collect();
+            replication.is_replica = Some(true);
+        }
+        Ok(replication)
+    }
+
+    async fn is_status_positive(&self, name: &str) -> Result<bool, Fault> {
+        let rows = self.rows_if_allowed(&format!("SHOW GLOBAL STATUS LIKE '{name}'")).await?;
+        Ok(column(rows, 1).iter().any(|count| count != "0"))
+    }
+
+    /// Returns `None` if the server refuses the query.
+    async fn rows_if_allowed(&self, sql: &str) -> Result<Option<Vec<Row>>, Fault> {
+        let mut connection = self.lend().await?;
+        let rows = match DB::rows(&mut connection, sql, &[]).await {
+            Err(sqlx::Error::Database(_)) => None,
+            rows => Some(rows?),
+        };
+        connection.give_back();
+        Ok(rows)
+    }
+}
+
+fn column(rows: Option<Vec<Row>>, index: usize) -> Vec<String> {
+    rows.iter().flatten().filter_map(|row| row.text(index)).map(Into::into).collect()
+}

@@ -1,5 +1,5 @@
 # The step `stores`: tests leases of node ids on shared stores such as Redis and etcd. Also the
-# steps `checks` and `released`. Sourced by scripts/test.
+# steps `checks`, `restores` and `released`. Sourced by scripts/test.
 
 step_stores() {
     start_redis
@@ -63,6 +63,24 @@ step_checks() {
     fi
     lending_test logs.py open_files
     lending_test logs.py outage
+}
+
+# step_restores: restores dumps and moves stores with each SQL server's own tools.
+step_restores() {
+    local scenario
+    need_debian postgresql '/usr/lib/postgresql/*/bin/initdb'
+    need_debian mariadb-server-core mariadb-install-db
+    need_debian mariadb-client-core my_print_defaults
+    need_debian mariadb-client mariadb-dump
+    need_debian sqlite3 sqlite3
+    build_with_tests
+    PATH=$(printf '%s\n' /usr/lib/postgresql/*/bin | sort -V | tail -n 1):$target_dir/debug:$PATH
+    for scenario in postgres postgres_connected mariadb sqlite wrecked staging; do
+        lending_test restores.py "$scenario"
+    done
+    for scenario in subscriber both_sealed replica unfit folder; do
+        lending_test moves.py "$scenario"
+    done
 }
 
 # step_released: runs the command of each release beside the present one, on every kind of store and

@@ -72,8 +72,8 @@ class Postgres:
     def conninfo(self) -> str:
         return f"host=127.0.0.1 port={self.port} user=replicator password={PASSWORD}"
 
-    def ask(self, statement: str) -> str:
-        login = ["-h", str(self.folder), "-p", str(self.port), "-U", "admin", "postgres"]
+    def ask(self, statement: str, database: str = "postgres") -> str:
+        login = ["-h", str(self.folder), "-p", str(self.port), "-U", "admin", database]
         return output_of("psql", "-XAt", *login, "-c", statement).strip()
 
     def set(self, name: str, value: str) -> None:

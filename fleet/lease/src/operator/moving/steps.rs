@@ -124,8 +124,9 @@ fn check_seal_was_not_replicated(
     };
     let why = format!(
         "has received the seal of {} by replication, so both are sealed; stop replicating idgen's \
-         tables for good, empty them in {to} only, and {last_step}",
-        original.place()
+         tables for good, empty them in {} only, and {last_step}",
+        original.place(),
+        replica.place()
     );
     Err(Remedy::Redeploy.error(&replica.place(), why))
 }

@@ -134,7 +134,7 @@ def replica() -> None:
     new.ask(f"CHANGE MASTER TO {primary}, MASTER_USE_GTID = slave_pos; START SLAVE")
     database = MariaDatabase(old, "shop")
     target = database.address.replace(f":{old.port}/", f":{new.port}/")
-    source = User(set_up(deploy(database).place, "--durable", has_reserve=True))
+    source = User(f"{deploy(database).place}&durable=true")
 
     def catch_up() -> None:
         assert new.ask(f"SELECT MASTER_GTID_WAIT('{old.ask('SELECT @@gtid_binlog_pos')}', 100)") == "0"
@@ -187,9 +187,11 @@ def unfit() -> None:
 
 def folder() -> None:
     source = User(str(Path("state").absolute()))
-    source.ok("generate")
+    Process("left", ["idgen", "serve", "--listen", "0", "--state", source.place])
+    wait_until("the server has a node id", lambda: list(Path(source.place).glob("snowflake/node-*.json")))
     succeeded(move(source, "sqlite:ids.db?mode=rwc"))
-    opened = User(set_up("sqlite:ids.db")).run("store", "reserve", "1h")
+
+    opened = User(set_up("sqlite:ids.db")).run("store", "reserve", "1h", "--yes")
     usable = part_of(opened.stderr, r"reserve from (\S+) on")
     assert datetime.fromisoformat(usable).timestamp() > time.time() + 3000, usable
 

@@ -187,9 +187,11 @@ def unfit() -> None:
 
 def folder() -> None:
     source = User(str(Path("state").absolute()))
-    Process("left", ["idgen", "serve", "--listen", "0", "--state", source.place])
+    left = Process("left", ["idgen", "serve", "--listen", "0", "--state", source.place])
     wait_until("the server has a node id", lambda: list(Path(source.place).glob("snowflake/node-*.json")))
     succeeded(move(source, "sqlite:ids.db?mode=rwc"))
+    wait_until("the log names the move", lambda: "has moved to" in left.log.read_text())
+    assert "removed or replaced" not in left.log.read_text()
 
     opened = User(set_up("sqlite:ids.db")).run("store", "reserve", "1h", "--yes")
     usable = part_of(opened.stderr, r"reserve from (\S+) on")

@@ -193,7 +193,10 @@ impl FileHold {
             return Ok(());
         }
         let folder = self.folders.all()[index].path().display();
-        let why = format!("its lock file in {folder} was removed or replaced");
+        let why = match self.folders.moved_to() {
+            Some(to) => format!("{folder} is sealed, because its fleet has moved to {to}"),
+            None => format!("its lock file in {folder} was removed or replaced"),
+        };
         Err(StoreError::Lost { what: self.block.to_string(), why })
     }
 

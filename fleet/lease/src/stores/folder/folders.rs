@@ -8,7 +8,9 @@ use serde::Serialize;
 
 use super::disk::{Disk, Folder, Lock};
 use super::owner::Holder;
-use super::record::{Record, Stored, decode, encode};
+use super::record::{NOTES, Note, Record, Stored, decode, encode};
+use crate::rules::fleet_record::{Door, Fleet};
+use crate::rules::records::FLEET;
 use crate::rules::stored_scheme::StoredScheme;
 use crate::{Block, Event, Realm, StoreError};
 
@@ -75,6 +77,18 @@ impl Folders {
     pub(super) fn at_present(&self) -> Result<Self, StoreError> {
         let paths: Vec<_> = self.all.iter().map(|folder| folder.path.clone()).collect();
         Self::open_existing(self.disk.clone(), &self.realm, &paths)
+    }
+
+    /// The address to which the state folder has moved, if it has a readable seal.
+    pub(super) fn moved_to(&self) -> Option<String> {
+        let path = self.all.first()?.path.with_file_name(NOTES);
+        let notes = OpenFolder::open(&*self.disk, path).ok()?;
+        let note: Note = notes.read(&format!("{FLEET}.json")).ok()??;
+
+        match serde_json::from_str(&note.text) {
+            Ok(Fleet { door: Door::Sealed { to, .. }, .. }) => Some(to),
+            _ => None,
+        }
     }
 
     /// Reopens the folder with this index after it was removed. Creates the folder if it is still

@@ -9,14 +9,13 @@ use std::io;
 use std::path::Path;
 
 use idgen_core::{Name, UnixTime};
-use serde::{Deserialize, Serialize};
 
 use super::disk::Disk;
 use super::file_store::FileStore;
 use super::folders::{Folders, OpenFolder, is_missing, is_unreadable, lock_name, record_name};
 use super::namespace::{LOCK, RECORD};
 use super::owner::Holder;
-use super::record::{NamespaceRecord, Record, Stored};
+use super::record::{NOTES, NamespaceRecord, Note, Record};
 use crate::rules::configuration::{Ballot, Changes, Known};
 use crate::rules::fleet_record::{Door, FENCED, Fleet};
 use crate::rules::records::{Contents, FLEET, Records};
@@ -26,21 +25,6 @@ use crate::stores::remote::{self, Node};
 use crate::text::shell::quoted;
 use crate::text::warning::warn;
 use crate::{Block, Realm, Remedy, Store, StoreError};
-
-/// The subfolder for notes. No namespace has this name, because their names contain no dot.
-const NOTES: &str = "fleet.d";
-
-/// The contents of a note's file.
-#[derive(Deserialize, Serialize)]
-struct Note {
-    format: u32,
-    text: String,
-    /// Grows with each write, so that of two copies the later one is known.
-    #[serde(default)]
-    version: u64,
-}
-
-impl Stored for Note {}
 
 impl<D: Disk> FileStore<D> {
     /// Opens the subfolder `name` in each of the store's folders that has it.

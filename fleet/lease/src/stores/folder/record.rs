@@ -21,6 +21,21 @@ pub(super) trait Stored: for<'a> Deserialize<'a> {
     const NEWEST: u32 = FORMAT;
 }
 
+/// The subfolder for notes. No namespace has this name, because their names contain no dot.
+pub(super) const NOTES: &str = "fleet.d";
+
+/// The contents of a note's file.
+#[derive(Deserialize, Serialize)]
+pub(super) struct Note {
+    pub(super) format: u32,
+    pub(super) text: String,
+    /// Grows with each write, so that of two copies the later one is known.
+    #[serde(default)]
+    pub(super) version: u64,
+}
+
+impl Stored for Note {}
+
 impl Stored for Record {}
 
 impl Stored for NamespaceRecord {

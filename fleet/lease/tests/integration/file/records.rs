@@ -130,9 +130,9 @@ fn the_remedy_for_a_mark_ahead_names_both_folders() {
     let ahead = Ask { from: now(&clock) + 60_000, length: 10 };
     take_node(&store, 7).unwrap().grant(ahead).unwrap();
     let error = store.reset(&realm(), realm().block(7, 0).unwrap()).unwrap_err().to_string();
-    let folder = folder.path().display();
+    let folder = format!("{}{}", folder.path().display(), std::path::MAIN_SEPARATOR);
     let command = format!(
-        r"`idgen node release 7 snowflake --state '{folder}/first disk' --replica '{folder}/it'\''s' --yes --forget`"
+        r"`idgen node release 7 snowflake --state '{folder}first disk' --replica '{folder}it'\''s' --yes --forget`"
     );
     assert!(error.contains(&command), "{error}");
 }

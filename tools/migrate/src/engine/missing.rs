@@ -27,9 +27,9 @@ pub(super) fn guard(plan: &Plan, expected: &[Expected]) -> String {
     Vec::from_iter(each).join(" UNION ALL ")
 }
 
+#[cfg(feature = "mysql")]
 impl Step {
     /// Makes the step fail before its first statement if a trigger is missing or disabled.
-    #[cfg(feature = "mysql")]
     pub(super) fn relying_on(self, plan: &Plan, expected: &[Expected]) -> Self {
         Self { guard: Some(guard(plan, expected)), ..self }
     }

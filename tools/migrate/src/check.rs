@@ -88,6 +88,12 @@ pub(crate) const SEQUENCE: &str = "sequence";
 /// The tables of a widening still had their triggers when their copies replaced them.
 pub(crate) const TRIGGERS: &str = "triggers";
 
+/// The swap takes the rowid away from SQLite's old key.
+pub(crate) const ROWID: &str = "rowid";
+
+/// Checks that only warn.
+const WARNINGS: [&str; 1] = [ROWID];
+
 /// Findings and checks that cannot be accepted.
 pub(crate) const FIRM: [&str; 6] = [DEPENDENTS, DEFAULTS, OPERATORS, DOMAINS, ROOM, RIGHTS];
 
@@ -135,7 +141,7 @@ impl Check {
     pub const OF_SEGMENTS: [&str; 2] = [ABOVE, OLD_WRITERS];
 
     pub(crate) fn new(name: &'static str, open: bool, found: impl Into<String>) -> Self {
-        let names = [Self::ACCEPTABLE, &Self::OF_SEGMENTS, &FIRM];
+        let names = [Self::ACCEPTABLE, &Self::OF_SEGMENTS, &FIRM, &WARNINGS];
         debug_assert!(names.concat().contains(&name), "{name} is missing in the names of checks");
         Self { name, found: found.into(), open }
     }

@@ -31,44 +31,44 @@ pub(super) struct Request {
     /// old id
     #[arg(long, value_name = "SCHEME", value_parser = SchemeNames(|| names_that(is_source)))]
     from: Option<String>,
-    /// The column of the old ids; the primary key by default
+    /// The column that holds the old ids; the primary key by default
     #[arg(long, value_name = "COLUMN")]
     key: Option<String>,
     /// The column that holds each row's creation time. By default, common names such as created_at
     /// are tried
     #[arg(long, value_name = "COLUMN")]
     created: Option<String>,
-    /// Use no creation time. The new ids of existing rows follow the order of the old keys, and
-    /// contain the present time
+    /// Ignore creation times. The new ids of existing rows follow the order of the old keys, and
+    /// contain the current time
     #[arg(long, conflicts_with_all = ["created", "from"])]
     key_order: bool,
     /// Name of the migration; the table's name by default
     #[arg(long)]
     name: Option<String>,
-    /// Suffix of the names of new columns
+    /// Suffix for new column names
     #[arg(long, default_value = "_new")]
     suffix: String,
     /// Keep the old id as the primary key, and add the new id as a unique column. The migration
-    /// then ends at the phase reading-new. On SQLite, this avoids copying the tables
+    /// then ends at the reading-new phase. On SQLite, this avoids copying the tables
     #[arg(long)]
     keep_key: bool,
     /// Also migrate this column, which refers to the table without a foreign key: TABLE.COLUMN, or
-    /// TABLE.COLUMN:TYPE_COLUMN=VALUE if it is polymorphic; can be given several times
+    /// TABLE.COLUMN:TYPE_COLUMN=VALUE if it is polymorphic; can be repeated
     #[arg(long, value_name = "COLUMN")]
     reference: Vec<String>,
-    /// This TABLE.COLUMN, or TABLE.COLUMN:TYPE_COLUMN=VALUE, holds no ids of the table, although it
-    /// seems to; can be given several times
+    /// Ignore a column that only appears to hold this table's ids: TABLE.COLUMN or
+    /// TABLE.COLUMN:TYPE_COLUMN=VALUE; can be repeated
     #[arg(long, value_name = "COLUMN")]
     dismiss: Vec<String>,
     /// Server from which processes lease node ids. The migration prefers node ids outside its range,
     /// and changes nothing there [default: $IDGEN_STORE]
     #[arg(long, value_name = "URL")]
     store: Option<String>,
-    /// The same for a state folder
+    /// Like --store, for a state folder
     #[arg(long, value_name = "DIR", conflicts_with = "store")]
     state: Option<PathBuf>,
-    /// The node ids of the backfill and of the triggers [default: the two greatest that the store
-    /// does not grant, or else the two greatest]
+    /// Node ids for the backfill and the triggers [default: the highest two outside the store's
+    /// range, or else the highest two]
     #[arg(long, value_name = "BACKFILL,TRIGGERS", value_parser = node_ids::pair)]
     node_ids: Option<(u64, u64)>,
 }
@@ -77,6 +77,10 @@ pub(super) struct Request {
 pub(super) struct Arguments {
     #[command(flatten)]
     request: Request,
+    /// On SQLite, move an INTEGER PRIMARY KEY to the new ids in the swapped phase instead of the
+    /// last one. The last inserted rowid can then identify the wrong row
+    #[arg(long, conflicts_with = "keep_key")]
+    early_primary_key: bool,
     /// Print the whole plan: every finding, and each step with its locks, risk and rollback
     #[arg(long)]
     steps: bool,
@@ -87,7 +91,7 @@ pub(super) struct Arguments {
     /// node ids, and the SQL of every step
     #[arg(long)]
     json: bool,
-    /// Draw the timeline into this file, as SVG
+    /// Write the timeline to this SVG file
     #[arg(long, value_name = "FILE")]
     svg: Option<PathBuf>,
 }
@@ -96,7 +100,7 @@ pub(super) struct Arguments {
 pub(super) struct Start {
     #[command(flatten)]
     plan: Arguments,
-    /// Start even if the plan reports problems for this check; can be given several times
+    /// Start even if the plan reports problems for this check; can be repeated
     #[arg(long, value_name = "CHECK", value_parser = PossibleValuesParser::new(Finding::ACCEPTABLE))]
     accept: Vec<String>,
 }
@@ -183,9 +187,12 @@ async fn plan(address: &str, arguments: &Arguments) -> Result<(Plan, Option<Repo
     let leases = leases(&arguments.request)?;
     let wish = wish_beside(&arguments.request, &leases)?;
     let mut session = Session::connect(address).await.map_err(failure)?;
-    let plan = survey_with(&mut session, &wish, &links(&arguments.request), &SystemClock)
+    let mut plan = survey_with(&mut session, &wish, &links(&arguments.request), &SystemClock)
         .await
         .map_err(failure)?;
+    if arguments.early_primary_key {
+        plan.move_primary_key_early();
+    }
     Report::of(&plan, &leases).map(|node_ids| (plan, node_ids))
 }
 

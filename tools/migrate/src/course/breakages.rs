@@ -22,9 +22,10 @@ impl Plan {
         }
         let mut all = self.method().breakages(self);
         let key = self.key();
+        let moves_no_key = self.keeps_rowid() && self.primaries().all(|index| index.table == 0);
         all.push(Breakage {
             name: "catalog-key",
-            from: Phase::Swapped,
+            from: if moves_no_key { Phase::Contracted } else { Phase::Swapped },
             what: format!(
                 "an ORM that reads the key from the catalog, as Rails does, takes {} for it, and can \
                  lose updates without an error: before you advance, pin the key {} in the old \

@@ -49,7 +49,7 @@ impl Timeline {
             bytes: leg(phase).map_or(0, |leg| leg.bytes),
             what: what_widens(phase, plan.table_copies().is_some())
                 .filter(|_| plan.widens())
-                .unwrap_or(what(phase, facts.constraints)),
+                .unwrap_or(what(phase, plan)),
             locks: match phase {
                 Phase::Contracted if plan.widens() => locks(Phase::Swapped, facts.writes_alone),
                 _ => locks(phase, facts.writes_alone),
@@ -113,16 +113,17 @@ fn rounded(number: f64) -> usize {
     number.round() as usize
 }
 
-fn what(phase: Phase, constraints: &'static str) -> &'static str {
+fn what(phase: Phase, plan: &Plan) -> &'static str {
     match phase {
         Phase::Planned => "the plan is stored in the database",
         Phase::Expanded => "new columns; triggers give new rows ids",
         Phase::DualWrite => "apps write both ids",
         Phase::Backfilling => "the new id of each old row is decided",
         Phase::Backfilled => "old rows and references get their new ids",
-        Phase::Constrained => constraints,
+        Phase::Constrained => dialect(plan.engine).facts().constraints,
         Phase::Verified => "counts, order and references are compared",
         Phase::ReadingNew => "apps find rows by new ids",
+        Phase::Swapped if plan.keeps_rowid() => "foreign keys move to the new ids",
         Phase::Swapped => "the new id becomes the primary key",
         Phase::OldWritesStopped => "apps write only new ids",
         Phase::Contracted => "the old ids are dropped; no way back",

@@ -20,7 +20,7 @@ use idgen_core::UnixTime;
 use crate::backfill::{self, copies, missing, missing_ids_check};
 use crate::check::{
     Check, DEPENDENTS, DUPLICATES, KEY_DEFAULT, MISSING, OLD_WRITERS, ON_UPDATE, REFERENCES,
-    SCHEMA, SHADOW, UNLINKED,
+    ROWID, SCHEMA, SHADOW, UNLINKED,
 };
 use crate::engine::{Mismatch, Side, dialect, made_by_trigger};
 use crate::options::Options;
@@ -116,6 +116,7 @@ async fn others_before(
     let altered = locks::altered_tables(state, to);
     checks.extend(locks::checks(session, &mut state.plan.clone(), &altered, to, options).await?);
     checks.extend(views::checks(session, state).await?);
+    checks.extend(state.plan.rowid_warning().map(|warning| Check::new(ROWID, true, warning)));
     Ok(checks)
 }
 

@@ -17,6 +17,7 @@ mod name;
 mod plan;
 mod property;
 mod revision;
+mod rowid;
 mod setting;
 mod source;
 mod subjects;

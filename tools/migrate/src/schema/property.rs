@@ -60,6 +60,12 @@ pub(crate) enum Property<'a> {
     TimeInputs,
     /// The database stores texts in UTF-16.
     Utf16,
+    /// In `swapped`, SQLite's tables keep the keys on old ids that no trigger can imitate: a rowid
+    /// that SQLite generates, and foreign keys whose parent row may come later.
+    KeepsOldKeys,
+    /// The new id is SQLite's primary key although the old one still exists. A release that does not
+    /// know `KeepsOldKeys` swaps in that way.
+    RowidMoved,
     /// The operator has declared this column a reference. The stored text is the JSON of a
     /// `Declared`.
     Declared(usize, &'a str),
@@ -154,6 +160,8 @@ impl Property<'_> {
             Self::Subscribed(table) => format!("subscribed {table}"),
             Self::TimeInputs => "time-inputs".into(),
             Self::Utf16 => "utf-16".into(),
+            Self::KeepsOldKeys => "keeps-old-keys".into(),
+            Self::RowidMoved => "rowid-moved".into(),
             Self::Declared(table, column) => format!("declared {table} {column}"),
             Self::Dismissed(column) => format!("dismissed {column}"),
             Self::Checks(table) => format!("checks {table}"),

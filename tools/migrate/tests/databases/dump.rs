@@ -46,7 +46,8 @@ pub(crate) async fn schema(database: &Database) -> String {
             text + &rows(&mut session, triggers).await.join("\n")
         }
         Engine::Sqlite => {
-            let made = "SELECT type, name, sql FROM sqlite_schema WHERE sql IS NOT NULL AND name NOT LIKE 'idgen\\_migrate\\_%' ESCAPE '\\'";
+            // A swap may create `sqlite_sequence`, which cannot be dropped.
+            let made = "SELECT type, name, sql FROM sqlite_schema WHERE sql IS NOT NULL AND name <> 'sqlite_sequence' AND name NOT LIKE 'idgen\\_migrate\\_%' ESCAPE '\\'";
             // When SQLite renames a table, it puts quotes around the name in the stored SQL. Remove
             // all quotes, so that a renamed table still compares equal.
             let made = rows(&mut session, made).await.join("\n").replace(['"', '\n'], " ");

@@ -14,7 +14,7 @@ use super::parser::parse;
 use super::tokens::tokens;
 use crate::Error;
 use crate::engine::tokens::Token;
-use crate::schema::{self, Catalog, Column, FoundIndex, Index, Kind, Made, Plan, Reference, Table};
+use crate::schema::{self, Catalog, Column, FoundIndex, Index, Kind, Made, Plan, Property, Reference, Table};
 use crate::session::{Row, Session};
 
 /// An SQL condition that selects the app's tables. Virtual tables are left out, because their
@@ -329,6 +329,12 @@ async fn others(session: &mut Session, catalog: &mut Catalog, known: &Known) -> 
 /// current.
 pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<(), Error> {
     let found = read(session).await?;
+    let key = plan.key();
+    let is_new_key = |found: &FoundIndex| found.index.primary && found.index.columns == [&*key.new];
+    let has_moved = found.column(plan.root(), &key.column.name).is_some()
+        && found.indexes_of(plan.root()).any(is_new_key);
+    plan.set(Property::RowidMoved, has_moved && key.column.is_identity());
+
     super::following::follow_tables(plan, &found);
     let twins = plan.indexes.iter();
     let mut ours: Vec<_> =

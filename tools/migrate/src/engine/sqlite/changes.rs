@@ -9,15 +9,19 @@ use crate::schema::{Catalog, Index, Made, Plan, Property};
 
 /// Lists each changed object, with its change.
 pub(super) fn find(plan: &Plan, catalog: &Catalog) -> Vec<(String, String)> {
+    // An earlier release may have run the swap.
+    let mut released = plan.clone();
+    released.set(Property::KeepsOldKeys, false);
+
     let mut changes = Vec::new();
     for (number, table) in plan.tables.iter().enumerate().filter(|_| plan.is_rebuilt()) {
         let found = sql_of(catalog, Made::Table, &table.name).and_then(|sql| parse(sql).ok());
         let found = found.map(|it| items(plan, number, &it)).unwrap_or_default();
         // An interrupted command leaves either form, so the one that fits better counts.
-        let forms = [Form::Original, Form::Both];
+        let forms = [(plan, Form::Original), (plan, Form::Both), (&released, Form::Both)];
         let each = forms
             .into_iter()
-            .filter_map(|form| Some(compare(&expected(plan, number, form)?, &found)));
+            .filter_map(|(plan, form)| Some(compare(&expected(plan, number, form)?, &found)));
         let fewest = each.min_by_key(Vec::len).unwrap_or_default();
         changes.extend(
             fewest

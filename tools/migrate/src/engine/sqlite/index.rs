@@ -1,7 +1,7 @@
 //! Lists the indexes that a table has in each phase of a migration. Each index on old ids gets a
 //! copy, called its *twin*, which has a new name and uses the new columns.
 
-use super::table::{Form, carrier, mentions_old};
+use super::table::{Form, carrier, keeps_rowid, mentions_old};
 use super::tokens::tokens;
 use super::{Dialect, Sqlite};
 use crate::engine::tokens::{Token, replaced};
@@ -28,6 +28,9 @@ pub(super) fn indexes(plan: &Plan, table: usize, form: Form) -> Vec<(String, Str
         return all;
     }
     for index in plan.indexes.iter().filter(|index| index.table == table) {
+        if index.primary && keeps_rowid(plan, table, form) {
+            continue;
+        }
         if form == Form::Both && index.primary {
             all.push(plain(plan, &plan.kept_index(index)));
         } else {

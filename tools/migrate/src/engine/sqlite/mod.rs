@@ -1,5 +1,6 @@
 //! The SQL and the migration steps for SQLite.
 
+mod breakages;
 mod catalog;
 mod changes;
 mod contents;

@@ -1,6 +1,6 @@
 //! Reads SQLite's schema, and gives a table new ids, in new columns.
 
-use super::{Sqlite, catalog, changes, contents, fired, losses, search_indexes, steps, triggers};
+use super::{Sqlite, breakages, catalog, changes, contents, fired, losses, search_indexes, steps, triggers};
 use crate::engine::conditions::Stage;
 use crate::engine::expected::Expected;
 use crate::engine::fired::Firing;
@@ -8,7 +8,7 @@ use crate::engine::method::{COMPLETING_KEYS, Method};
 use crate::engine::missing;
 use crate::engine::reader::{Answer, Dependents, Reader};
 use crate::engine::{Lock, Step, Work, cascade_order, programs};
-use crate::schema::{Breakage, Catalog, Finding, Index, Plan};
+use crate::schema::{Breakage, Catalog, Finding, Index, Plan, Property};
 use crate::session::Session;
 use crate::target::Lanes;
 use crate::{Error, Phase};
@@ -36,24 +36,7 @@ pub(super) struct NewIds;
 
 impl Method for NewIds {
     fn breakages(&self, plan: &Plan) -> Vec<Breakage> {
-        let (table, key) = (&plan.root().name, &plan.key().column.name);
-        vec![
-            Breakage {
-                name: "unnamed-columns",
-                from: Phase::Expanded,
-                what: "an INSERT into these tables without column names fails: name the columns"
-                    .into(),
-            },
-            Breakage {
-                name: "returning-key",
-                from: Phase::Swapped,
-                what: format!(
-                    "`INSERT INTO {table} … RETURNING {key}` returns NULL if the database generates \
-                     the id, so after Django's save(), create() and bulk_create() the object has no \
-                     key: use last_insert_rowid(), or choose --keep-key"
-                ),
-            },
-        ]
+        breakages::all(plan)
     }
 
     fn complete<'a>(&self, session: &'a mut Session, plan: &'a mut Plan) -> Answer<'a, ()> {
@@ -67,6 +50,9 @@ impl Method for NewIds {
             }
             contents::inspect(session, plan).await?;
             if plan.is_rebuilt() {
+                plan.set(Property::KeepsOldKeys, true);
+                plan.findings.extend(plan.rowid_warning().map(Finding::care));
+
                 // The foreign keys act in the order of their tables' creation, which copying changes.
                 let catalog = catalog::read(session).await?;
                 let found = cascade_order::findings(plan, &catalog, |it| {

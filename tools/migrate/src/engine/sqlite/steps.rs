@@ -10,6 +10,7 @@ use std::collections::BTreeSet;
 use super::table::{self, Form};
 use super::{Dialect, Sqlite, index, triggers};
 use crate::engine::conditions::{Stage, and_refers};
+use crate::engine::step::none_of;
 use crate::engine::{Lock, Step, Work, lookup, mapping, missing};
 use crate::schema::{Catalog, Index, Made, Plan};
 use crate::target::Lanes;
@@ -154,16 +155,49 @@ pub(super) fn swap(plan: &Plan, lanes: &Lanes) -> Result<Step, Error> {
     sql.extend(rebuilt(plan, Form::Both)?);
     sql.extend(all_triggers(plan, lanes, Stage::Swapped)?);
     sql.extend(compile_checks(plan, true));
-    let title = "recreate all tables with the new id as primary key";
-    Ok(rebuild_step(plan, title, sql)?.unless(has_key(plan, true)))
+    let mut title = "recreate all tables with the new id as primary key";
+    if plan.keeps_rowid() {
+        title = "recreate all tables with foreign keys on the new ids";
+        sql.extend([drop_rollback_guard(plan), rollback_guard(plan)]);
+    }
+    Ok(rebuild_step(plan, title, sql)?.unless(is_swapped(plan, true)))
+}
+
+/// Returns a trigger that keeps a rollback from ending while the tables are still swapped.
+///
+/// An earlier release takes a rowid key for a sign that there is nothing to undo. Its check `schema`
+/// does not stop it after an interrupted step, or if the operator accepts that check.
+fn rollback_guard(plan: &Plan) -> String {
+    format!(
+        "CREATE TRIGGER {} BEFORE UPDATE ON {} \
+         WHEN NEW.name = {} AND NEW.phase = '{}' AND NEW.under_way IS NULL AND EXISTS ({}) \
+         BEGIN SELECT RAISE(ABORT, 'this rollback needs idgen 0.1.5 or later'); END",
+        rollback_guard_name(plan),
+        Sqlite.own_name("state"),
+        Sqlite.literal(&plan.name),
+        Phase::ReadingNew,
+        is_swapped(plan, true)
+    )
+}
+
+fn drop_rollback_guard(plan: &Plan) -> String {
+    format!("DROP TRIGGER IF EXISTS {}", rollback_guard_name(plan))
+}
+
+fn rollback_guard_name(plan: &Plan) -> String {
+    Sqlite.own_name(&format!("{}_rollback", plan.name))
 }
 
 pub(super) fn swap_back(plan: &Plan, lanes: &Lanes) -> Result<Step, Error> {
-    let mut sql = rebuilt(plan, Form::Original)?;
+    let mut sql = Vec::new();
+    if plan.keeps_rowid() {
+        sql.extend([drop_rollback_guard(plan), triggers::save_last_old_id(plan)]);
+    }
+    sql.extend(rebuilt(plan, Form::Original)?);
     sql.extend(all_triggers(plan, lanes, Stage::Enforced)?);
     sql.extend(compile_checks(plan, true));
     let title = "recreate all tables with the old id as primary key";
-    Ok(rebuild_step(plan, title, sql)?.unless(has_key(plan, false)))
+    Ok(rebuild_step(plan, title, sql)?.unless(is_swapped(plan, false)))
 }
 
 pub(super) fn contract(plan: &Plan) -> Result<Step, Error> {
@@ -173,6 +207,7 @@ pub(super) fn contract(plan: &Plan) -> Result<Step, Error> {
         format!("INSERT INTO {kept} {}", mapping::select(plan)),
     ];
     sql.extend(lookup::of_mapping(plan));
+    sql.extend(plan.keeps_rowid().then(|| drop_rollback_guard(plan)));
     sql.extend(rebuilt(plan, Form::New)?);
     sql.extend(triggers::drop_counters(plan));
     sql.extend(compile_checks(plan, false));
@@ -222,9 +257,17 @@ pub(super) fn rename(plan: &Plan) -> Vec<Step> {
     vec![step.on(all_tables(plan)).unless(column_is(plan, 0, &plan.key().column.name, ""))]
 }
 
-/// A query that yields 1 if the migrated table's key is the new column. If `new` is false, it tests
-/// for the old column instead.
-fn has_key(plan: &Plan, new: bool) -> String {
+/// A query that yields 1 if the tables are swapped. If `new` is false, it tests the opposite.
+fn is_swapped(plan: &Plan, new: bool) -> String {
+    if plan.keeps_rowid() {
+        let swapped = format!(
+            "SELECT 1 FROM sqlite_master WHERE type = 'table' AND name = {} AND instr(sql, '{}')",
+            Sqlite.literal(&plan.root().name),
+            table::NEW_KEY
+        );
+        return if new { swapped } else { none_of(&swapped) };
+    }
+
     let unique = plan.indexes.iter().any(|index| index.primary && index.table == 0);
     let key = plan.key();
     let (column, condition) = match (unique, new) {
@@ -277,7 +320,8 @@ fn rebuilt(plan: &Plan, form: Form) -> Result<Vec<String>, Error> {
         ));
         let keeps_counting = form == Form::Original
             || !plan.carriers_of(table).any(|carrier| carrier.column.is_identity());
-        if keeps_counting && table::definition(plan, table)?.autoincrements() {
+        let keeps_counter = keeps_counting && table::definition(plan, table)?.autoincrements();
+        if keeps_counter || table::keeps_rowid(plan, table, form) {
             sql.extend(copy_autoincrement(plan, table, &made));
         }
         sql.push(format!("DROP TABLE {old}"));

@@ -7,7 +7,13 @@ use super::{Dialect, Sqlite, same_names};
 use crate::Error;
 use crate::engine::shape::twin_of_check;
 use crate::engine::tokens::Token;
-use crate::schema::{Carrier, Made, Plan, Reference};
+use crate::schema::{Carrier, Made, Plan, Property, Reference};
+
+/// The name of the constraint that keeps the new ids unique while the old key stays the rowid.
+///
+/// It must be part of the table's definition. Earlier releases then find a difference from their
+/// plan, and stop with a message that quotes this name. They would overlook a separate index.
+pub(super) const NEW_KEY: &str = "idgen_migrate_needs_0_1_5";
 
 /// Which version of a table's definition to create.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -16,7 +22,7 @@ pub(super) enum Form {
     Original,
     /// The table after the swap. It has both ids, but the primary key and the foreign keys use the
     /// new ids. The old id columns allow NULL, because a row can be inserted without them, and a
-    /// trigger fills them in afterwards.
+    /// trigger fills them in afterwards. [`Property::KeepsOldKeys`] names the exceptions.
     Both,
     /// The final table, with only the new ids.
     New,
@@ -68,10 +74,37 @@ pub(super) fn create(
     }
     if form == Form::Both {
         columns.extend(plan.carriers_of(table).map(|carrier| new_column(plan, carrier)));
+        constraints.extend(old_foreign_keys(plan, table));
     }
     columns.extend(constraints);
     let options = if found.options.is_empty() { "" } else { &format!(" {}", found.options) };
     Ok(vec![format!("CREATE TABLE {quoted} (\n    {}\n){options}", columns.join(",\n    "))])
+}
+
+/// Whether this is the migrated table after a swap that has left the old key as its rowid.
+pub(super) fn keeps_rowid(plan: &Plan, table: usize, form: Form) -> bool {
+    table == 0 && form == Form::Both && plan.keeps_rowid()
+}
+
+/// The foreign keys that stay on the old ids after the swap. Their actions are left to their twins.
+///
+/// If the parent row may come later, a trigger cannot refuse an old id that no row has. The twin does
+/// not refuse it either, because the new id is then NULL.
+fn old_foreign_keys(plan: &Plan, table: usize) -> Vec<String> {
+    if !plan.has(Property::KeepsOldKeys) {
+        return Vec::new();
+    }
+
+    let mut kept = Vec::new();
+    for reference in plan.references.iter().filter(|reference| reference.table == table) {
+        let key = Sqlite.foreign_key(plan, reference);
+        if reference.is_deferred() {
+            kept.push(format!("{key} DEFERRABLE INITIALLY DEFERRED"));
+        } else if table == 0 {
+            kept.push(key);
+        }
+    }
+    kept
 }
 
 /// The statements that add the new columns to a table.
@@ -192,6 +225,11 @@ fn constraint(
     let (twins, tail) =
         (Sqlite.quote_all(&plan.twin_columns(table, columns)), conflict_clause(clause));
     match &clause.rule {
+        // Without AUTOINCREMENT, the old id of a deleted row could come to mean another row.
+        Rule::PrimaryKey { .. } if keeps_rowid(plan, table, form) => Some(format!(
+            "{name}PRIMARY KEY ({} AUTOINCREMENT){tail},\n    CONSTRAINT {NEW_KEY} UNIQUE ({twins})",
+            Sqlite.quote_all(columns)
+        )),
         Rule::PrimaryKey { .. } if carried => Some(format!("{name}PRIMARY KEY ({twins}){tail}")),
         Rule::Unique if carried && form == Form::New => {
             Some(format!("{name}UNIQUE ({twins}){tail}"))
@@ -263,7 +301,7 @@ pub(super) fn copied_columns(plan: &Plan, table: usize, form: Form) -> Result<Ve
     let key = plan.tables[table].key.as_slice();
     let is_rowid = matches!(key, [key] if key.is_identity()
         && (form == Form::Original || carrier(plan, table, &key.name).is_none()));
-    if !is_rowid {
+    if !is_rowid && !keeps_rowid(plan, table, form) {
         columns.push("rowid".into());
     }
     Ok(columns)

@@ -12,6 +12,13 @@ impl Comparison<'_> {
         self.plan.primaries().filter_map(|planned| self.primary_key(planned)).collect()
     }
 
+    /// Whether this index of `plan.tables[table]` keeps the new ids unique while the old key stays
+    /// SQLite's rowid.
+    pub(super) fn is_beside_rowid(&self, table: usize, index: &Index) -> bool {
+        let is_on_new_key = table == 0 && index.columns == [self.plan.key().new.as_str()];
+        self.plan.keeps_rowid() && index.constraint && is_on_new_key
+    }
+
     /// Finds out whether the app has renamed one of the two unique indexes that help to move a
     /// primary key: the twin, which becomes the key, and the index that keeps the old ids unique
     /// afterwards. The steps know both only by their names, so they would miss them.

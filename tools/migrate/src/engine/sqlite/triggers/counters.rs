@@ -69,6 +69,16 @@ pub(in crate::engine::sqlite) fn last_old_id(plan: &Plan) -> String {
     format!("SELECT last FROM {}", old_counter(plan))
 }
 
+/// Returns SQL that saves the key's AUTOINCREMENT counter before a rollback. The original key may have
+/// none, and the next swap must continue after it.
+pub(in crate::engine::sqlite) fn save_last_old_id(plan: &Plan) -> String {
+    format!(
+        "UPDATE {} SET last = max(last, (SELECT coalesce(max(seq), 0) FROM sqlite_sequence WHERE name = {}))",
+        old_counter(plan),
+        Sqlite.literal(&plan.root().name)
+    )
+}
+
 /// Returns SQL that advances the counter for new ids if `condition` is true.
 ///
 /// Triggers advance the counter to generate a new id. They also advance it when a client writes an

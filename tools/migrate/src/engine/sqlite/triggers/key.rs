@@ -3,7 +3,7 @@
 //! they generate the old id too.
 
 use super::super::{Dialect, Sqlite, changed};
-use super::Bodies;
+use super::{Bodies, refuse_null};
 use super::counters::{counts_upwards, old_counter, position, take_position};
 use crate::Error;
 use crate::engine::conditions::{self, Stage};
@@ -76,6 +76,10 @@ pub(super) fn complete(
             "OLD.{old} IS NOT NULL AND NEW.{old} IS NOT OLD.{old} AND NEW.{new} IS OLD.{new}"
         );
         update.push(take_position(plan, lanes, &changed));
+        if !key.column.nullable && !plan.keeps_rowid() {
+            let is_cleared = format!("OLD.{old} IS NOT NULL AND NEW.{old} IS NULL");
+            update.push(format!("{} WHERE {is_cleared}", refuse_null(plan, key)));
+        }
     }
     Ok(())
 }
@@ -88,7 +92,7 @@ pub(super) fn give_missing_ids(
 ) -> Result<Vec<String>, Error> {
     let [old, new] = [&plan.key().column.name, &plan.key().new].map(|name| Sqlite.quote(name));
     let mut sql = Vec::from(give_id(plan, lanes, &format!("NEW.{new} IS NULL"))?);
-    if stage == Stage::Swapped {
+    if stage == Stage::Swapped && !plan.keeps_rowid() {
         sql.extend(generate_old_id(plan, &old));
     }
     Ok(sql)

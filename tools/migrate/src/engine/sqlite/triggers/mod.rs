@@ -13,7 +13,7 @@ mod counters;
 mod key;
 mod references;
 
-pub(super) use counters::{counter, drop_counters, last_old_id, last_tick, old_ids};
+pub(super) use counters::{counter, drop_counters, last_old_id, last_tick, old_ids, save_last_old_id};
 
 use super::definition::Rule;
 use super::table::definition;
@@ -126,6 +126,14 @@ pub(super) fn triggers(
     Ok(sql)
 }
 
+/// Returns a SELECT that fails as NOT NULL would. After the swap, no column of ids has that
+/// constraint, because the triggers fill in an id only after the row is written.
+fn refuse_null(plan: &Plan, carrier: &Carrier) -> String {
+    let table = &plan.tables[carrier.table].name;
+    let message = format!("NOT NULL constraint failed: {table}.{}", carrier.column.name);
+    format!("SELECT RAISE(ABORT, {})", Sqlite.literal(&message))
+}
+
 fn time_is_computed(plan: &Plan) -> Result<bool, Error> {
     let Order::Time { column, .. } = &plan.order else { return Ok(false) };
     let found = definition(plan, 0)?;
@@ -147,6 +155,10 @@ fn fires_on(plan: &Plan, table: usize, stage: Stage) -> (Vec<String>, String) {
             columns.push(column.name.clone());
         }
         columns.push(plan.key().column.name.clone());
+        // UPDATE OF compares names, and a rowid has three more.
+        if plan.keeps_rowid() {
+            columns.extend(["rowid", "_rowid_", "oid"].map(String::from));
+        }
     }
     for carrier in references_of(plan, table) {
         columns.extend([carrier.column.name.clone(), carrier.new.clone()]);

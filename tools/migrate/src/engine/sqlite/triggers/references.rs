@@ -3,7 +3,7 @@
 //! from the other, and refuse references to missing rows.
 
 use super::super::{Dialect, Sqlite, changed};
-use super::Bodies;
+use super::{Bodies, refuse_null};
 use super::counters::take_position;
 use crate::engine::Side;
 use crate::engine::conditions::{self, Lookup, Stage};
@@ -45,7 +45,15 @@ pub(super) fn complete(
         update.push(take_position(plan, lanes, &by_old));
         insert.push(old_from_new(&format!("NEW.{new} IS NOT NULL OR NEW.{old} IS NULL")));
         insert.push(new_from_old(&format!("NEW.{new} IS NULL AND NEW.{old} IS NOT NULL")));
-        update.push(old_from_new(&new_changed));
+        // If a client writes an old id that no row has, the trigger clears the new id. With recursive
+        // triggers, that must not clear the old id too, or nothing would refuse the write. ON DELETE
+        // SET NULL looks the same, except that the earlier parent is gone.
+        let is_unmatched = format!(
+            "NEW.{new} IS NULL AND {correct_id} IS NULL AND EXISTS (SELECT 1 FROM {} r WHERE r.{} = OLD.{new})",
+            Sqlite.table(plan, 0),
+            Sqlite.quote(&plan.key().new)
+        );
+        update.push(old_from_new(&format!("{new_changed} AND NOT ({is_unmatched})")));
         update.push(new_from_old(&format!("NOT ({new_changed}) AND {old_changed}")));
     } else {
         let given = match carrier.column.is_identity() {
@@ -80,13 +88,24 @@ fn other_id(plan: &Plan, carrier: &Carrier, given: Side) -> String {
     }
 }
 
-/// Adds the statements that refuse a reference for which there is no row.
+/// Adds the statements that refuse a reference for which there is no row, or a forbidden NULL.
 pub(super) fn refuse(
     plan: &Plan,
     carrier: &Carrier,
     stage: Stage,
     Bodies { insert, update }: &mut Bodies,
 ) {
+    if stage == Stage::Swapped && !carrier.column.nullable {
+        let [old, new] = [&carrier.column.name, &carrier.new].map(|name| Sqlite.quote(name));
+        let refused = format!(
+            "{} FROM {} WHERE rowid = NEW.rowid AND {old} IS NULL AND {new} IS NULL",
+            refuse_null(plan, carrier),
+            Sqlite.table(plan, carrier.table)
+        );
+        insert.push(refused.clone());
+        update.push(refused);
+    }
+
     let Some(refused) = refusal(plan, carrier, stage) else { return };
     // Check this reference only if the update changed it. If a row has several references, the
     // triggers fill them in with one UPDATE each. The first of those updates must not fail because

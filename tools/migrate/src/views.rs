@@ -209,6 +209,9 @@ impl Views {
     /// If the database refuses.
     pub async fn apply(mut self) -> Result<Vec<Done>, Error> {
         let done = runner::carry_out(&mut self.session, &self.steps, &self.options).await?;
+        for migration in self.scope.iter().flat_map(|scope| &scope.migrations) {
+            gate::owners::let_owner_dump(&mut self.session, &migration.plan).await;
+        }
         let entry = Note::new(&self.options, self.event, store::json(&done)?);
         for name in &self.migrations {
             store::note(&mut self.session, name, &entry).await?;

@@ -15,11 +15,11 @@ use crate::exit::{self, Failure};
 pub(super) struct Arguments {
     /// Name of the migration
     name: String,
-    /// Also take in this column, which refers to the table without a foreign key: TABLE.COLUMN, or
-    /// TABLE.COLUMN:TYPE_COLUMN=VALUE if it is polymorphic; can be given several times
+    /// Also adopt this column, which refers to the table without a foreign key: TABLE.COLUMN, or
+    /// TABLE.COLUMN:TYPE_COLUMN=VALUE if it is polymorphic; can be repeated
     #[arg(long, value_name = "COLUMN")]
     reference: Vec<String>,
-    /// Continue although there are findings of this name; can be given several times
+    /// Continue despite findings with this name; can be repeated
     #[arg(long, value_name = "CHECK", value_parser = PossibleValuesParser::new(Finding::ACCEPTABLE))]
     accept: Vec<String>,
 }

@@ -14,10 +14,10 @@ pub(super) struct Rename {
     /// Print the SQL without running it
     #[arg(long)]
     dry_run: bool,
-    /// Do not ask first
+    /// Skip the confirmation
     #[arg(short, long)]
     yes: bool,
-    /// Continue although this check fails; may be given several times
+    /// Continue even if this check fails; can be repeated
     #[arg(long, value_name = "CHECK", value_parser = PossibleValuesParser::new(["instances", "readers", "locked"]))]
     accept: Vec<String>,
 }
@@ -34,10 +34,18 @@ pub(super) async fn rename(address: &str, arguments: &Rename) -> Result<(), Fail
     let key = migration.plan().key();
     let (old, new) = (key.column.name.clone(), key.new.clone());
     let what = format!("once {new} is called {old}, every query that uses the new names fails");
+    note_subscribers(&migration);
     ask::confirm(&arguments.name, &what, arguments.yes)?;
     migration.rename().await.map_err(failure)?;
     exit::note(&format!("{new} is called {old} again, and its references have their old names"));
     Ok(())
+}
+
+/// Prints what logical subscribers must do first. It only warns, because a consumer may need nothing.
+pub(super) fn note_subscribers(migration: &Migration) {
+    if let Some(steps) = migration.subscriber_steps() {
+        exit::note(&steps);
+    }
 }
 
 /// Names the lookup and the table of the mapping, if they exist and the operator may read them.

@@ -14,7 +14,7 @@ use crate::exit::Failure;
 
 #[derive(Args, Debug)]
 pub(super) struct Arguments {
-    /// Measure the rate of each key over this period; 0s measures none
+    /// Measure each key's growth rate over this period; 0s skips the measurement
     #[arg(long, value_name = "DURATION", default_value = "10s", value_parser = idgen::config::parse_duration)]
     over: Duration,
     /// Print a list of JSON objects, the fullest column first

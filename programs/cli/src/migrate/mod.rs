@@ -51,7 +51,7 @@ Exit codes:
 
 #[derive(Args, Debug)]
 pub(crate) struct Arguments {
-    /// Address of the database: postgres://user@host/name, mysql://user@host/name or sqlite:PATH
+    /// Database URL: postgres://user@host/name, mysql://user@host/name or sqlite:PATH
     /// [default: $IDGEN_DATABASE]
     #[arg(long, global = true, value_name = "ADDRESS")]
     database: Option<String>,
@@ -74,8 +74,8 @@ enum Action {
     Advance(Advance),
     /// Go back to the previous phase, or to an earlier one
     Rollback(Move),
-    /// Take in what the app has changed in the foreign keys, indexes and NOT NULL of ids, without
-    /// changing the phase. Also restore the migration's triggers, and repair rows that missed them
+    /// Adopt the app's changes to foreign keys, indexes and NOT NULL on id columns, without changing
+    /// the phase. Also restore missing migration triggers, and repair the affected rows
     Adopt(adopt::Arguments),
     /// Show a migration's phase, progress, history and the checks for its next phase, or list all
     /// migrations
@@ -116,7 +116,7 @@ enum Action {
         name: String,
     },
     /// Print the old and the new id of every row as CSV. After the last phase, they come from
-    /// the table in which it has kept the mapping
+    /// the mapping table
     Export(export::Arguments),
     /// Keep a table's auto-increment keys, but let apps reserve them in ranges (segments)
     #[command(subcommand)]
@@ -143,22 +143,22 @@ struct Move {
     /// Stop in this phase
     #[arg(long, value_name = "PHASE", value_parser = phase)]
     to: Option<Phase>,
-    /// Print the SQL of the next phase without running it. For the backfill, print the SQL of only
+    /// Print the next phase's SQL without running it. For the backfill, print the SQL of only
     /// one chunk
     #[arg(long)]
     dry_run: bool,
-    /// Do not ask before ids are destroyed
+    /// Skip the confirmation before ids are destroyed
     #[arg(short, long)]
     yes: bool,
-    /// Print what was checked and done: a JSON object for each phase, on a line of its own
+    /// Print what was checked and done: one line of JSON per phase
     #[arg(long)]
     json: bool,
     /// How long to wait until older transactions have ended, and until the checks of the next phase
-    /// pass. A check may be waiting for instances of the app to catch up, for the --quiet period to
+    /// pass. A check may be waiting for app instances to catch up, for the --quiet period to
     /// end, or for the time from which apps may write new ids
     #[arg(long, value_name = "DURATION", default_value = "60s", value_parser = idgen::config::parse_duration)]
     patience: Duration,
-    /// Continue although this check fails; may be given several times
+    /// Continue even if this check fails; can be repeated
     #[arg(long, value_name = "CHECK", value_parser = PossibleValuesParser::new(Check::ACCEPTABLE))]
     accept: Vec<String>,
 }
@@ -171,7 +171,7 @@ struct Advance {
     #[arg(long, value_name = "N", default_value = "2", allow_negative_numbers = true,
           value_parser = RangedU64ValueParser::<usize>::new().range(1..=1_000))]
     workers: usize,
-    /// Rows in a chunk of the backfill
+    /// Rows per backfill chunk (the batch size)
     #[arg(long, value_name = "N", default_value = "2000", allow_negative_numbers = true,
           value_parser = clap::value_parser!(i64).range(1..=1_000_000))]
     chunk_rows: i64,
@@ -188,8 +188,8 @@ struct Advance {
     /// client has written an old id alone for this period
     #[arg(long, value_name = "DURATION", default_value = "60s", value_parser = idgen::config::parse_duration)]
     quiet: Duration,
-    /// This TABLE.COLUMN, or TABLE.COLUMN:TYPE_COLUMN=VALUE, holds no ids of the table, although it
-    /// seems to; can be given several times
+    /// Ignore a column that only appears to hold this table's ids: TABLE.COLUMN or
+    /// TABLE.COLUMN:TYPE_COLUMN=VALUE; can be repeated
     #[arg(long, value_name = "COLUMN", conflicts_with = "dry_run")]
     dismiss: Vec<String>,
 }
@@ -322,8 +322,16 @@ async fn advance(address: &str, arguments: &Advance) -> Result<(), Failure> {
         steps.extend(migration.work_on().map_err(failure)?);
         return show::steps(migration.phase().name(), to.name(), &steps);
     }
+    // An interrupted command may have finished its work, so repeating it is no mistake.
+    let is_there = arguments.to == Some(migration.phase()) && migration.under_way().is_none();
+    if is_there && dismissed.is_empty() {
+        exit::note(&format!("{} is already at {}", arguments.name, migration.phase()));
+        return Ok(());
+    }
+
     let last = target_phase(&migration, arguments)?;
     if last.is_destructive() {
+        ending::note_subscribers(&migration);
         let dropped = if migration.plan().widens() { "narrow columns" } else { "old ids" };
         let what =
             format!("advancing to {last} permanently drops the {dropped} of {}", arguments.name);

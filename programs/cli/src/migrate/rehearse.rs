@@ -20,7 +20,7 @@ pub(super) struct Arguments {
     /// Address of a throwaway copy of the database. The rehearsal changes it permanently
     #[arg(long, value_name = "COPY")]
     on: String,
-    /// Also compare the answers of the SQL statements in this file, which are rolled back
+    /// Also compare the results of the SQL statements in this file, which are rolled back
     #[arg(long, value_name = "FILE")]
     probe: Option<PathBuf>,
     /// Print the report as a JSON object

@@ -18,11 +18,11 @@ use crate::exit::{self, Failure};
 pub(super) enum Action {
     /// Show the sequence or counter that numbers the rows of a table
     Find(Table),
-    /// Begin changing a table over to segments. This only records the table's sequence or counter
+    /// Begin switching a table to segments. This only records the table's sequence or counter
     Start {
         #[command(flatten)]
         table: Table,
-        /// Numbers in a segment; a process that ends loses the rest of its segment
+        /// Segment size; a process that exits loses the rest of its segment
         #[arg(long, value_name = "N", default_value = "1000", allow_negative_numbers = true,
               value_parser = clap::value_parser!(i64).range(1..=1_000_000))]
         size: i64,
@@ -61,7 +61,7 @@ pub(super) enum Action {
 pub(super) struct Table {
     /// The table, such as customers or app.customers
     table: String,
-    /// The column of the numbers; the primary key by default
+    /// The auto-increment column; the primary key by default
     #[arg(long, value_name = "COLUMN")]
     key: Option<String>,
 }
@@ -70,13 +70,13 @@ pub(super) struct Table {
 pub(super) struct Move {
     /// Name of the change
     name: String,
-    /// Print the SQL and do nothing
+    /// Print the SQL without running it
     #[arg(long)]
     dry_run: bool,
     /// Print a JSON object
     #[arg(long)]
     json: bool,
-    /// Continue although this check fails; may be given several times
+    /// Continue even if this check fails; can be repeated
     #[arg(long, value_name = "CHECK", value_parser = PossibleValuesParser::new(Check::OF_SEGMENTS))]
     accept: Vec<String>,
 }

@@ -16,17 +16,17 @@ pub(super) struct Arguments {
     /// Names of the migrations whose new ids the views show; a refresh needs none
     #[arg(value_name = "NAME")]
     names: Vec<String>,
-    /// The schema of the views
+    /// The schema that holds the views
     #[arg(long, value_name = "SCHEMA", default_value = "next")]
     schema: String,
-    /// Also give this TABLE or SCHEMA.TABLE a view, for an ORM that checks its tables at its start;
-    /// can be given several times
+    /// Also give this TABLE or SCHEMA.TABLE a view, for an ORM that validates tables at startup;
+    /// can be repeated
     #[arg(long, value_name = "TABLE", conflicts_with = "drop")]
     table: Vec<String>,
     /// Give a view to every table in the schemas of the migrated tables
     #[arg(long, conflicts_with = "drop")]
     all_tables: bool,
-    /// The role of the app. The command prints the SQL that creates a role like it for the next
+    /// The app's role. The command prints the SQL that creates a role like it for the next
     /// version [default: the owner of the migrated table]
     #[arg(long, value_name = "ROLE", conflicts_with_all = ["drop", "dry_run"])]
     role: Option<String>,

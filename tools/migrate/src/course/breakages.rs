@@ -3,6 +3,7 @@
 use crate::Phase;
 use crate::engine::dialect;
 use crate::schema::{Breakage, Carrier, Plan};
+use crate::session::Engine;
 
 impl Plan {
     /// Lists the kinds of queries that will fail unless the app is changed. The list is sorted by
@@ -33,6 +34,13 @@ impl Plan {
                 key.new, key.column.name
             ),
         });
+        // Where NULL asks for the next number, the database has always generated a key.
+        let null_counts = key.column.is_identity() && self.engine != Engine::Postgres;
+        if !null_counts {
+            let what =
+                format!("an INSERT with NULL as {} gets a key instead of an error", name(key));
+            all.push(Breakage { name: "null-key", from: Phase::Swapped, what });
+        }
         let or_views =
             dialect(self.engine).viewing().map_or("", |_| " or to `idgen migrate views`");
         all.push(Breakage {

@@ -29,6 +29,17 @@ pub(crate) trait Dialect: Reader + Numbers + Sync {
         None
     }
 
+    /// Returns a query for the GRANTs that the migrated table's owner lacks to dump its database. A
+    /// second field is 1 if the statement exposes no other migration.
+    fn grants_for_dump(&self, _plan: &Plan) -> Option<String> {
+        None
+    }
+
+    /// Returns a query for the roles that own a trigger function which this session may not replace.
+    fn other_owners(&self, _plan: &Plan) -> Option<String> {
+        None
+    }
+
     /// Quotes an identifier, such as the name of a table or a column.
     fn quote(&self, name: &str) -> String;
 

@@ -12,6 +12,8 @@ pub(super) struct Fired {
     pub(super) columns: Vec<String>,
     /// Whether the trigger fires for each row. Otherwise it fires for each statement.
     pub(super) each_row: bool,
+    /// Whether the trigger has a WHEN clause. Only the operator can tell what it lets through.
+    pub(super) has_condition: bool,
 }
 
 /// A trigger that the backfill would fire.
@@ -45,6 +47,15 @@ pub(super) fn findings(plan: &Plan, found: &[Fired], how: &str, also: &str) -> V
         let table = &plan.tables[*table].name;
         let each = if *each_row { "every row" } else { "every chunk" };
         let trigger = format!("{what} of {table}");
+        if fired.has_condition {
+            let what = format!(
+                "{trigger} has a WHEN clause, which decides whether it fires for {each} that the \
+                 backfill fills{also}: if the clause is false when only new columns change, pass \
+                 --accept on-update; otherwise limit the trigger with UPDATE OF"
+            );
+            return Firing { trigger, what };
+        }
+
         let what = format!(
             "{trigger} fires for {each} that the backfill fills{also}, as if the app had made \
              the update: limit it to the app's columns ({how}), or drop it until the backfill is \

@@ -150,6 +150,12 @@ pub(crate) trait Method: Sync {
         Ok(None)
     }
 
+    /// If a table is published, says what its subscribers must do for the last phase. If `phase` is
+    /// the last one, says what they must do for the rename.
+    fn subscriber_steps(&self, _plan: &Plan, _phase: Phase) -> Option<String> {
+        None
+    }
+
     /// Returns the steps that take in what the app has added, if the engine has them.
     fn adopting(&self) -> Option<&'static dyn Adopting> {
         None

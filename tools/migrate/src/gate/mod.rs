@@ -6,6 +6,7 @@ mod leftovers;
 pub(crate) mod locks;
 mod needed;
 mod objects;
+pub(crate) mod owners;
 pub(crate) mod schema;
 pub(crate) mod triggers;
 mod verdict;
@@ -19,8 +20,8 @@ use idgen_core::UnixTime;
 
 use crate::backfill::{self, copies, missing, missing_ids_check};
 use crate::check::{
-    Check, DEPENDENTS, DUPLICATES, KEY_DEFAULT, MISSING, OLD_WRITERS, ON_UPDATE, REFERENCES,
-    ROWID, SCHEMA, SHADOW, UNLINKED,
+    Check, DEPENDENTS, DUPLICATES, KEY_DEFAULT, MISSING, OLD_WRITERS, ON_UPDATE, REFERENCES, ROWID,
+    SCHEMA, SHADOW, UNLINKED,
 };
 use crate::engine::{Mismatch, Side, dialect, made_by_trigger};
 use crate::options::Options;
@@ -37,7 +38,7 @@ pub(crate) async fn before(
     to: Phase,
     options: &Options,
 ) -> Result<Vec<Check>, Error> {
-    if let Some(check) = adopting(&state.plan) {
+    if let Some(check) = adopting(session, &state.plan).await? {
         return Ok(vec![check]);
     }
     let schema = match state.phase {
@@ -109,7 +110,9 @@ async fn others_before(
             checks.extend(triggers::before_the_end(session, state, options).await?);
             checks.extend(triggers::after_exchange(session, &state.plan).await?);
             checks.extend(keys::unfilled_sharers(session, &state.plan).await?);
-            checks.extend(objects::dependents(session, &state.plan).await?);
+            if !has_replaced_columns(session, state).await? {
+                checks.extend(objects::dependents(session, &state.plan).await?);
+            }
         }
         _ => {}
     }
@@ -118,6 +121,17 @@ async fn others_before(
     checks.extend(views::checks(session, state).await?);
     checks.extend(state.plan.rowid_warning().map(|warning| Check::new(ROWID, true, warning)));
     Ok(checks)
+}
+
+/// Whether the interrupted last phase of a widening has already given the old names to the wide
+/// columns. Whatever depends on these names then stays, including our own unfinished foreign keys.
+async fn has_replaced_columns(session: &mut Session, state: &State) -> Result<bool, Error> {
+    match state.plan.method().has_dropped_nothing(&state.plan) {
+        Some(query) if state.plan.widens() && state.is_contracting() => {
+            Ok(session.number(&query, &[]).await? == 0)
+        }
+        _ => Ok(false),
+    }
 }
 
 /// Returns the names of the checks that must read every table for this phase change. These checks
@@ -237,7 +251,7 @@ pub(crate) async fn back(
     state: &State,
     options: &Options,
 ) -> Result<Vec<Check>, Error> {
-    if let Some(check) = adopting(&state.plan) {
+    if let Some(check) = adopting(session, &state.plan).await? {
         return Ok(vec![check]);
     }
     let schema = schema::back(session, state).await?;
@@ -272,9 +286,13 @@ async fn others_back(
 }
 
 /// Returns a failed check if an adoption is unfinished. The steps of a phase would miss its columns.
-fn adopting(plan: &Plan) -> Option<Check> {
-    let found = "an adoption was interrupted: run `idgen migrate adopt` again";
-    plan.adopting().map(|_| Check::new(DEPENDENTS, false, found))
+async fn adopting(session: &mut Session, plan: &Plan) -> Result<Option<Check>, Error> {
+    if plan.adopting().is_none() {
+        return Ok(None);
+    }
+    let how = owners::advice_on_role(session, plan).await?.unwrap_or("again".into());
+    let found = format!("an adoption was interrupted: run `idgen migrate adopt` {how}");
+    Ok(Some(Check::new(DEPENDENTS, false, found)))
 }
 
 async fn rows_have_new_ids(

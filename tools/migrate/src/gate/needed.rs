@@ -27,8 +27,10 @@ pub(super) fn gone(
             return Some((key, state.advice_on_lost_key()));
         }
     }
-    // Only an adoption can take a foreign key out of the plan.
-    if gone.is_empty() && (plan.method().adopting().is_none() || state.is_contracting()) {
+    // Only an adoption can take a foreign key out of the plan. The rollback of a widening needs none.
+    let cannot_adopt = plan.method().adopting().is_none() || state.is_contracting();
+    let undoes_widening = plan.widens() && to.is_some_and(|to| to <= state.phase);
+    if gone.is_empty() && cannot_adopt && !undoes_widening {
         gone = schema::gone_foreign_keys(plan, catalog);
     }
     if gone.is_empty() {

@@ -17,6 +17,9 @@ const SHARING: &str = "migrations share an index";
 /// compare a restored column, or follow an index that the server has renamed with its foreign key.
 const ROUNDS: usize = 4;
 
+/// PostgreSQL's code for a missing privilege.
+const INSUFFICIENT_PRIVILEGE: &str = "42501";
+
 impl Migration {
     /// Takes in what the app has changed since the plan was made: added, changed, renamed and dropped
     /// foreign keys and indexes on ids, and changes of NOT NULL. If the app has changed only an
@@ -41,6 +44,18 @@ impl Migration {
     /// - Another operator is at work, or the database refuses.
     pub async fn adopt(&mut self, links: &Links) -> Result<(Vec<String>, Vec<Finding>), Error> {
         self.hold().await?;
+        let adopted = self.adopt_all(links).await;
+        if let Err(error) = &adopted
+            && error.has_code(&[INSUFFICIENT_PRIVILEGE])
+            && let Ok(Some(how)) =
+                gate::owners::advice_on_role(&mut self.session, &self.state.plan).await
+        {
+            return Err(Error::Schema(format!("{error}; run `idgen migrate adopt` {how}")));
+        }
+        adopted
+    }
+
+    async fn adopt_all(&mut self, links: &Links) -> Result<(Vec<String>, Vec<Finding>), Error> {
         let Some(adopting) = self.adopting()? else {
             return Ok((self.restore(links).await?, Vec::new()));
         };

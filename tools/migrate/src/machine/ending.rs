@@ -90,6 +90,13 @@ impl Migration {
         Err(Error::Schema(format!("{} is {}: {what}", plan.name, self.state.phase)))
     }
 
+    /// If PostgreSQL publishes one of the tables, says what each logical subscriber must do before
+    /// the last phase. After that phase, says what it must do before [`rename`](Self::rename).
+    #[must_use]
+    pub fn subscriber_steps(&self) -> Option<String> {
+        self.state.plan.method().subscriber_steps(&self.state.plan, self.state.phase)
+    }
+
     /// Returns the steps of [`rename`](Self::rename).
     ///
     /// # Errors
@@ -173,6 +180,7 @@ impl Migration {
                 self.session.run(&format!("DROP TABLE IF EXISTS {table}")).await?;
             }
         }
+        gate::owners::let_owner_dump(&mut self.session, &self.state.plan).await;
         self.note("forgotten", "").await?;
         store::remove(&mut self.session, &self.state.plan.name).await
     }

@@ -63,6 +63,7 @@ impl Migration {
         gate::require(Phase::Planned.name(), &[check], &options)?;
         store::prepare(&mut session).await?;
         create(&mut session, address, plan).await?;
+        gate::owners::let_owner_dump(&mut session, plan).await;
         let mut state = store::load(&mut session, &plan.name).await?;
         sharing::refresh(&mut session, &mut state.plan).await?;
         let mut migration = Self { address: address.into(), session, state, options };
@@ -153,6 +154,9 @@ impl Migration {
             self.verify_ids(&mut evidence).await?;
         }
         self.carry_out(&entering, &mut evidence).await?;
+        evidence
+            .checks
+            .extend(gate::owners::let_owner_dump(&mut self.session, &self.state.plan).await);
         self.backfill(to, &mut evidence).await?;
         self.store_phase(&evidence).await?;
         Ok(evidence)

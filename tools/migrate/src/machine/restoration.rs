@@ -47,7 +47,10 @@ impl Migration {
         }
         if repairs.restored.is_empty() && repairs.unwatched.is_empty() {
             let repaired = if check.open { self.repair_bypassed_rows().await? } else { None };
-            return repaired.map(|it| vec![it]).ok_or_else(|| nothing_to_take_in(&plan, advice));
+            if repaired.is_none() && advice.is_some() {
+                return Err(nothing_to_take_in(&plan, advice));
+            }
+            return Ok(Vec::from_iter(repaired));
         }
         gate::require("adopted", &[check], &self.options)?;
         if plan.widens() {

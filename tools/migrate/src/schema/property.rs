@@ -53,6 +53,8 @@ pub(crate) enum Property<'a> {
     Comment(usize, &'a str),
     /// The foreign key with this name is NOT VALID, so its twin is not validated either.
     NotValid(usize, &'a str),
+    /// A publication includes this table.
+    Published(usize),
     /// A subscription writes this table.
     Subscribed(usize),
     /// The rows' creation time is in a generated column. The stored text is a JSON list of the
@@ -157,6 +159,7 @@ impl Property<'_> {
             Self::Partitioned(table) => format!("partitioned {table}"),
             Self::Comment(table, name) => format!("comment {table} {name}"),
             Self::NotValid(table, name) => format!("not-valid {table} {name}"),
+            Self::Published(table) => format!("published {table}"),
             Self::Subscribed(table) => format!("subscribed {table}"),
             Self::TimeInputs => "time-inputs".into(),
             Self::Utf16 => "utf-16".into(),

@@ -27,7 +27,13 @@ impl Reader for MariaDb {
                     PREFIX.len()
                 );
                 for what in session.texts(&query).await? {
-                    found.push(Fired { table, what, columns: Vec::new(), each_row: true });
+                    found.push(Fired {
+                        table,
+                        what,
+                        columns: Vec::new(),
+                        each_row: true,
+                        has_condition: false,
+                    });
                 }
             }
             Ok(fired::findings(plan, &found, "a condition in its body", ""))

@@ -21,7 +21,10 @@ pub(super) struct NewIds;
 
 impl Method for NewIds {
     fn breakages(&self, plan: &Plan) -> Vec<Breakage> {
-        vec![prepared(plan)]
+        let what =
+            format!("REPLACE gives a row of {} another new id: use an upsert", plan.root().name);
+        let replace = Breakage { name: "replace", from: Phase::Expanded, what };
+        [prepared(plan), replace, replace_count()].into_iter().chain(locked_tables(plan)).collect()
     }
 
     fn complete<'a>(&self, session: &'a mut Session, plan: &'a mut Plan) -> Answer<'a, ()> {
@@ -215,4 +218,21 @@ mod tests {
             assert!(changes > 10, "{changes}");
         }
     }
+}
+
+/// A further unique index or a DELETE trigger keeps the server from replacing a row in place.
+pub(super) fn replace_count() -> Breakage {
+    let what = "REPLACE of an identical row can report two affected rows instead of one";
+    Breakage { name: "replace-count", from: Phase::Expanded, what: what.into() }
+}
+
+/// The breakage of LOCK TABLES on MariaDB.
+///
+/// Once a statement has read a table that several triggers write, the server takes its cached handle
+/// for one in use. Flushing our tables would not last, because any backup reads them again.
+pub(super) fn locked_tables(plan: &Plan) -> Option<Breakage> {
+    let what = "a write under LOCK TABLES can fail (error 1442): use a transaction instead, or run \
+        FLUSH TABLES first";
+    let breakage = Breakage { name: "lock-tables", from: Phase::Expanded, what: what.into() };
+    (!plan.has(Property::MySql)).then_some(breakage)
 }

@@ -27,10 +27,11 @@ fn query(plan: &Plan) -> String {
         format!(
             "SELECT {table}::bigint, 'trigger ' || g.tgname, \
              (SELECT json_agg(a.attname) FROM unnest(g.tgattr::smallint[]) AS k (attnum) \
-             JOIN pg_attribute a ON a.attrelid = g.tgrelid AND a.attnum = k.attnum)::text, (g.tgtype & 1)::bigint \
+             JOIN pg_attribute a ON a.attrelid = g.tgrelid AND a.attnum = k.attnum)::text, (g.tgtype & 1)::bigint, \
+             g.tgqual IS NOT NULL \
              FROM pg_trigger g WHERE g.tgrelid IN {tree} AND g.tgparentid = 0 AND g.tgtype & 16 <> 0 AND NOT g.tgisinternal \
              AND g.tgenabled IN ('O', 'A') AND NOT {ours} \
-             UNION ALL SELECT {table}::bigint, 'rule ' || r.rulename, NULL, 0 FROM pg_rewrite r \
+             UNION ALL SELECT {table}::bigint, 'rule ' || r.rulename, NULL, 0, false FROM pg_rewrite r \
              WHERE r.ev_class = {name}::regclass AND r.ev_type = '2' AND r.ev_enabled IN ('O', 'A')"
         )
     });
@@ -45,6 +46,7 @@ pub(super) async fn findings(session: &mut Session, plan: &Plan) -> Result<Vec<F
             what: row.text(1)?,
             columns: row.texts(2)?,
             each_row: row.integer(3)? == 1,
+            has_condition: row.integer(4)? == 1,
         });
     }
     let findings = fired::findings(plan, &found, "UPDATE OF, or WHEN", "").into_iter();

@@ -15,14 +15,11 @@ use crate::target::Lanes;
 ///
 /// If the operator has given the new key a default, it stays.
 pub(super) fn statements(plan: &Plan, lanes: &Lanes) -> Result<Vec<String>, Error> {
-    let (root, key) = (plan.root(), plan.key());
+    let key = plan.key();
     if key.column.default.is_none() {
         return Ok(Vec::new());
     }
-    let stem =
-        format!("{}_{}_{}", root.name, key.column.name, plan.target.scheme).replace('-', "_");
-    let [function, sequence] = ["_next", "_position"]
-        .map(|suffix| Postgres.full_name(root.schema.as_deref(), &suffixed(&stem, suffix)));
+    let [function, sequence] = names(plan);
     let (table, [on, _, column]) = (Postgres.table(plan, 0), literals(plan, key));
     let last = |name: &str| format!("pg_sequence_last_value({})", Postgres.literal(name));
     Ok(vec![block(&format!(
@@ -42,6 +39,15 @@ END",
         next::create_next(plan, lanes, &function, &sequence)?,
         Postgres.quote(&key.new)
     ))])
+}
+
+/// The qualified names of the default's function and of its sequence.
+pub(super) fn names(plan: &Plan) -> [String; 2] {
+    let root = plan.root();
+    let stem = format!("{}_{}_{}", root.name, plan.key().column.name, plan.target.scheme);
+    let stem = stem.replace('-', "_");
+    ["_next", "_position"]
+        .map(|suffix| Postgres.full_name(root.schema.as_deref(), &suffixed(&stem, suffix)))
 }
 
 /// Returns the statements that keep each default of 0 that stands for no row.

@@ -8,10 +8,11 @@
 use super::names::for_each;
 use super::partition_indexes::full_name;
 use super::partitions::{tree, tree_of};
-use crate::Error;
+use super::{Dialect, Postgres};
 use crate::check::RIGHTS;
 use crate::schema::{Finding, Index, Plan, Property};
 use crate::session::Session;
+use crate::{Error, Phase};
 
 /// Returns a query that yields more than 0 if the server refuses to update a table. That happens if
 /// the table's updates are published, but the table or a partition has no replica identity.
@@ -59,6 +60,7 @@ pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<()
         let Some(part) = part(session, plan, table).await? else { continue };
         let is_subscribed = part.subscriptions.is_some();
         plan.set(Property::Subscribed(table), is_subscribed);
+        plan.set(Property::Published(table), part.publications.is_some());
         let takes_part = is_subscribed || part.publications.is_some() || part.has_identity_index;
         plan.set(Property::Replicated(table), takes_part);
     }
@@ -93,6 +95,41 @@ pub(super) async fn inspect(session: &mut Session, plan: &mut Plan) -> Result<()
         }
     }
     Ok(())
+}
+
+/// Says how a subscriber follows the last phase, or the rename if `phase` is the last one.
+///
+/// A subscriber matches columns by name. If it kept its old columns, it would take the renamed new ids
+/// for old ones, find no row, and skip updates and deletes.
+pub(super) fn subscriber_steps(plan: &Plan, phase: Phase) -> Option<String> {
+    let is_published = |table: usize| plan.has(Property::Published(table));
+    if plan.keep_key || !(0..plan.tables.len()).any(is_published) {
+        return None;
+    }
+
+    // References come first, because their foreign keys depend on the key.
+    let carriers = plan.carriers.iter().rev().filter(|carrier| is_published(carrier.table));
+    let alter = |table| format!("ALTER TABLE {}", Postgres.table(plan, table));
+    let mut sql = Vec::new();
+    let (step, rest) = if phase == Phase::Contracted {
+        sql.extend(carriers.map(|carrier| Postgres.rename_statement(plan, carrier)));
+        ("the rename", "rename here")
+    } else {
+        for carrier in carriers {
+            let old = Postgres.quote(&carrier.column.name);
+            sql.push(format!("{} DROP COLUMN {old}", alter(carrier.table)));
+        }
+        for primary in plan.primaries().filter(|primary| is_published(primary.table)) {
+            let columns = Postgres.quote_all(&plan.twin_index(primary).columns);
+            sql.push(format!("{} ADD PRIMARY KEY ({columns})", alter(primary.table)));
+        }
+        ("the last phase", "recreate its other indexes and constraints on ids, advance here")
+    };
+    Some(format!(
+        "a logical subscriber stops or silently diverges unless it follows {step}: just before it, \
+         pause writes, let the subscriber catch up, and there run: {}; then {rest}, and resume writes",
+        sql.join("; ")
+    ))
 }
 
 /// Returns SQL that sets a table's replica identity to `index`, or to DEFAULT if `index` is `None`.

@@ -31,6 +31,7 @@ mod next;
 mod nodes;
 mod numbers;
 mod old_ids;
+mod owners;
 mod partition_indexes;
 mod partitions;
 mod policies;
@@ -266,6 +267,14 @@ impl Dialect for Postgres {
 
     fn generates_keys(&self, _plan: &Plan) -> bool {
         true
+    }
+
+    fn grants_for_dump(&self, plan: &Plan) -> Option<String> {
+        Some(owners::grants_for_dump(plan))
+    }
+
+    fn other_owners(&self, plan: &Plan) -> Option<String> {
+        Some(owners::of_functions(plan))
     }
 
     fn rename(&self, plan: &Plan) -> Vec<Step> {

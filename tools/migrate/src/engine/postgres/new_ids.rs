@@ -11,7 +11,7 @@ use crate::engine::expected::Expected;
 use crate::engine::method::{COMPLETING_KEYS, Method};
 use crate::engine::reader::{Answer, Dependents};
 use crate::engine::{Step, Work, programs};
-use crate::schema::{Breakage, Index, Plan, Repair};
+use crate::schema::{Breakage, Finding, Index, Plan, Reference, Repair};
 use crate::session::Session;
 use crate::target::Lanes;
 use crate::{Error, Phase, plural};
@@ -23,6 +23,7 @@ impl Method for NewIds {
         let (table, key) = (&plan.root().name, &plan.key().column.name);
         let mut all = vec![prepared_star()];
         all.extend(racing_upserts(plan));
+        all.extend(disabled_triggers(plan));
         all.push(
             Breakage {
                 name: "group-by-key",
@@ -59,6 +60,9 @@ impl Method for NewIds {
             domains::inspect(session, plan).await?;
             Self.refresh(session, plan).await?;
             partitions::inspect(plan);
+            for phase in [Phase::Planned, Phase::Contracted] {
+                plan.findings.extend(logical::subscriber_steps(plan, phase).map(Finding::care));
+            }
             Ok(())
         })
     }
@@ -131,6 +135,10 @@ impl Method for NewIds {
         Ok(vec![Step::online(COMPLETING_KEYS, sql).on([0]).doing(Work::Read)])
     }
 
+    fn subscriber_steps(&self, plan: &Plan, phase: Phase) -> Option<String> {
+        logical::subscriber_steps(plan, phase)
+    }
+
     fn adopting(&self) -> Option<&'static dyn Adopting> {
         Some(&Self)
     }
@@ -142,6 +150,24 @@ impl Method for NewIds {
     fn restore_triggers(&self, plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
         Ok(vec![contract::restore_triggers(plan, lanes)?])
     }
+}
+
+/// The breakage of writes that bypass the triggers, if a foreign key acts on a delete.
+///
+/// A twin must have the action of its original, or it would refuse ordinary deletes.
+fn disabled_triggers(plan: &Plan) -> Option<Breakage> {
+    let acts = |reference: &&Reference| {
+        ["ON DELETE CASCADE", "ON DELETE SET"]
+            .iter()
+            .any(|action| reference.clauses.contains(action))
+    };
+    let what = format!(
+        "an update with DISABLE TRIGGER or session_replication_role = replica leaves a stale new id, \
+         so an ON DELETE action, such as that of {}, deletes or changes the wrong rows without an \
+         error: write both columns while triggers are off",
+        plan.references.iter().find(acts)?.name
+    );
+    Some(Breakage { name: "disabled-triggers", from: Phase::Constrained, what })
 }
 
 /// The breakage of upserts whose unique index includes a reference.

@@ -207,7 +207,7 @@ fn complete_key(plan: &Plan, lanes: &Lanes, stage: Stage) -> Result<String, Erro
     IF TG_OP = 'UPDATE' AND OLD.{new} IS NOT NULL THEN
         PERFORM {next}();{}
     END IF;
-    IF NEW.{old} IS NULL THEN
+    IF TG_OP = 'INSERT' AND NEW.{old} IS NULL THEN
         NEW.{old} := {};
     END IF;
 ",

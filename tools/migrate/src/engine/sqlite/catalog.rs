@@ -14,7 +14,9 @@ use super::parser::parse;
 use super::tokens::tokens;
 use crate::Error;
 use crate::engine::tokens::Token;
-use crate::schema::{self, Catalog, Column, FoundIndex, Index, Kind, Made, Plan, Property, Reference, Table};
+use crate::schema::{
+    self, Catalog, Column, FoundIndex, Index, Kind, Made, Plan, Property, Reference, Table,
+};
 use crate::session::{Row, Session};
 
 /// An SQL condition that selects the app's tables. Virtual tables are left out, because their

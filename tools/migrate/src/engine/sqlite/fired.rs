@@ -28,6 +28,11 @@ fn updated(sql: &str) -> Option<Vec<String>> {
     Some(columns.filter_map(Token::name).collect())
 }
 
+fn has_condition(sql: &str) -> bool {
+    let words = tokens(sql);
+    words.iter().take_while(|word| !word.is_word("BEGIN")).any(|word| word.is_word("WHEN"))
+}
+
 /// Extra text for the warning that the backfill fires one of the app's triggers. On SQLite, inserts
 /// can fire that trigger too, because the migration's triggers run an UPDATE to fill in the ids of
 /// each new row.
@@ -39,7 +44,13 @@ pub(super) async fn findings(session: &mut Session, plan: &Plan) -> Result<Vec<F
         let (on, name, sql) = (row.text(0)?, row.text(1)?, row.text(2)?);
         let table = plan.tables.iter().position(|table| table.name.eq_ignore_ascii_case(&on));
         if let (Some(table), Some(columns)) = (table, updated(&sql)) {
-            found.push(Fired { table, what: format!("trigger {name}"), columns, each_row: true });
+            found.push(Fired {
+                table,
+                what: format!("trigger {name}"),
+                columns,
+                each_row: true,
+                has_condition: has_condition(&sql),
+            });
         }
     }
     Ok(fired::findings(plan, &found, "UPDATE OF, or WHEN", ALSO))

@@ -1,6 +1,8 @@
 //! Reads SQLite's schema, and gives a table new ids, in new columns.
 
-use super::{Sqlite, breakages, catalog, changes, contents, fired, losses, search_indexes, steps, triggers};
+use super::{
+    Sqlite, breakages, catalog, changes, contents, fired, losses, search_indexes, steps, triggers,
+};
 use crate::engine::conditions::Stage;
 use crate::engine::expected::Expected;
 use crate::engine::fired::Firing;

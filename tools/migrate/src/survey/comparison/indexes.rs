@@ -88,7 +88,10 @@ impl Comparison<'_> {
         let mut twins = Vec::new();
         for found in self.catalog.indexes_of(&plan.tables[table]) {
             let Index { name, columns, primary, .. } = &found.index;
-            if ours.contains(name) || *primary && has_primary || self.is_beside_rowid(table, &found.index) {
+            if ours.contains(name)
+                || *primary && has_primary
+                || self.is_beside_rowid(table, &found.index)
+            {
                 continue;
             }
             if plan.holds_old_ids(&plan.tables[table], columns) {

@@ -223,7 +223,8 @@ impl Comparison<'_> {
         let on_column = Vec::from_iter(indexes.filter(|it| it.columns.contains(&carrier.new)));
         let has_index = |original: &Index| {
             let name = self.plan.twin_name(&original.name);
-            let is_key = |index: &Index| index.primary || self.is_beside_rowid(carrier.table, index);
+            let is_key =
+                |index: &Index| index.primary || self.is_beside_rowid(carrier.table, index);
             on_column.iter().any(|index| index.name == name || original.primary && is_key(index))
         };
         let has_foreign_key = |it: &Reference| {

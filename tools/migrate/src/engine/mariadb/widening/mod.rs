@@ -25,7 +25,7 @@ use steps::Widening;
 
 use super::catalog::OWN_PREFIX;
 use super::lookup::has_table;
-use super::new_ids::prepared;
+use super::new_ids::{locked_tables, prepared, replace_count};
 use super::{MariaDb, cascades, dependents, flavor, server};
 use crate::engine::expected::Expected;
 use crate::engine::method::Method;
@@ -50,7 +50,10 @@ impl Method for WiderKey {
         let what = "an app that treats ids as 32-bit numbers fails once they pass 2^31: declare \
             the ids as 64-bit numbers";
         let types = Breakage { name: "column-type", from: Phase::Contracted, what: what.into() };
-        vec![prepared(plan), types]
+        let mut all = vec![prepared(plan), replace_count()];
+        all.extend(locked_tables(plan));
+        all.push(types);
+        all
     }
 
     fn complete<'a>(&self, session: &'a mut Session, plan: &'a mut Plan) -> Answer<'a, ()> {

@@ -3,8 +3,8 @@
 //! they generate the old id too.
 
 use super::super::{Dialect, Sqlite, changed};
-use super::{Bodies, refuse_null};
 use super::counters::{counts_upwards, old_counter, position, take_position};
+use super::{Bodies, refuse_null};
 use crate::Error;
 use crate::engine::conditions::{self, Stage};
 use crate::engine::ids::{self, Pieces};

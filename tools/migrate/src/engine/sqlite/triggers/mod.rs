@@ -13,7 +13,9 @@ mod counters;
 mod key;
 mod references;
 
-pub(super) use counters::{counter, drop_counters, last_old_id, last_tick, old_ids, save_last_old_id};
+pub(super) use counters::{
+    counter, drop_counters, last_old_id, last_tick, old_ids, save_last_old_id,
+};
 
 use super::definition::Rule;
 use super::table::definition;

@@ -3,8 +3,8 @@
 //! from the other, and refuse references to missing rows.
 
 use super::super::{Dialect, Sqlite, changed};
-use super::{Bodies, refuse_null};
 use super::counters::take_position;
+use super::{Bodies, refuse_null};
 use crate::engine::Side;
 use crate::engine::conditions::{self, Lookup, Stage};
 use crate::schema::{Carrier, Plan};

@@ -1,0 +1,42 @@
+//! The queries for a migration whose operator is not always the owner of the table.
+
+use super::names::{is_ours, old_ids, positions, table_literal, view_positions};
+use super::{Dialect, Postgres, SCHEMA, key_default};
+use crate::engine::mapping;
+use crate::schema::Plan;
+
+/// See [`Dialect::grants_for_dump`].
+///
+/// All migrations share the schema and the tables of the state. The audit trail also names the
+/// forgotten ones, whose mappings may remain.
+pub(super) fn grants_for_dump(plan: &Plan) -> String {
+    let [_, default] = key_default::names(plan);
+    let own = [default, mapping::table(plan), positions(plan), view_positions(plan), old_ids(plan)];
+    let own = own.map(|name| format!("to_regclass({})", Postgres.literal(&name))).join(", ");
+    format!(
+        "WITH o AS (SELECT relowner AS who, NOT EXISTS (SELECT FROM {} WHERE name <> {}) AS is_alone \
+            FROM pg_class WHERE oid = to_regclass({})) \
+         SELECT format('GRANT USAGE ON SCHEMA {SCHEMA} TO %s', who::regrole), is_alone FROM o \
+            WHERE NOT has_schema_privilege(who, '{SCHEMA}', 'USAGE') \
+         UNION ALL SELECT format('GRANT SELECT ON %s.%I TO %s', relnamespace::regnamespace, relname, who::regrole), \
+            is_alone OR (c.oid IN ({own})) IS TRUE FROM o, pg_class c \
+            WHERE relkind IN ('r', 'S') AND (relnamespace = '{SCHEMA}'::regnamespace OR c.oid IN ({own})) \
+            AND NOT has_table_privilege(who, c.oid, 'SELECT')",
+        Postgres.own_name("audit"),
+        Postgres.literal(&plan.name),
+        table_literal(plan, 0)
+    )
+}
+
+/// See [`Dialect::other_owners`].
+pub(super) fn of_functions(plan: &Plan) -> String {
+    format!(
+        "SELECT DISTINCT proowner::regrole::text FROM pg_proc p \
+         WHERE pronamespace = '{SCHEMA}'::regnamespace AND NOT pg_has_role(proowner, 'USAGE') \
+         AND (starts_with(proname, {}) \
+         OR p.oid IN (SELECT tgfoid FROM pg_trigger g WHERE tgrelid = to_regclass({}) AND {}))",
+        Postgres.literal(&format!("{}_", plan.name)),
+        table_literal(plan, 0),
+        is_ours()
+    )
+}

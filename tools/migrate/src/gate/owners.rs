@@ -1,0 +1,42 @@
+//! What follows if an administrator runs a phase in place of the table's owner.
+
+use crate::Error;
+use crate::check::{Check, RIGHTS};
+use crate::schema::Plan;
+use crate::session::Session;
+
+/// Lets the owner of the migrated table read the migration's objects, which its dumps include.
+/// Returns a warning with the statements that have failed, or that would expose another migration.
+///
+/// This never fails, because the migration itself needs none of these privileges.
+pub(crate) async fn let_owner_dump(session: &mut Session, plan: &Plan) -> Option<Check> {
+    let query = session.sql().grants_for_dump(plan)?;
+    let lacking = session.rows(&query, &[]).await.ok()?;
+    if lacking.is_empty() {
+        return None;
+    }
+
+    for grant in lacking.iter().filter(|grant| matches!(grant.integer(1), Ok(1))) {
+        // A GRANT can also fail with a mere warning, so only the next query tells the result.
+        let _ = session.run(&grant.optional(0)?).await;
+    }
+
+    let left = session.texts(&query).await.ok()?;
+    let warning = format!(
+        "the owner of {} cannot dump the whole database; if it may read all migrations there, run: {}",
+        plan.root().name,
+        left.join("; ")
+    );
+    (!left.is_empty()).then(|| Check::new(RIGHTS, true, warning))
+}
+
+/// Says which role must run an adoption, if this one may not replace the trigger functions.
+pub(crate) async fn advice_on_role(
+    session: &mut Session,
+    plan: &Plan,
+) -> Result<Option<String>, Error> {
+    let Some(query) = session.sql().other_owners(plan) else { return Ok(None) };
+    let owners = session.texts(&query).await?.join(" and ");
+    let advice = format!("as the role {owners}, which owns trigger functions of this migration");
+    Ok((!owners.is_empty()).then_some(advice))
+}

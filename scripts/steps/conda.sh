@@ -67,8 +67,8 @@ migrations_on_mysql() {
     # No release has left a migration on MySQL, and MySQL has neither a unique index on long texts
     # nor MariaDB's fault of broken triggers.
     local skipped=(--skip released:: --skip a_long_unique_index --skip a_broken_body)
-    # This test restores a dump with the clients of MariaDB.
-    skipped+=(--skip altered::unchanged::)
+    # These tests restore a dump with the clients of MariaDB.
+    skipped+=(--skip altered::unchanged:: --skip generated::statements::)
     # MySQL 9.6 itself cannot cascade an update through two tables, if it changes several rows.
     [[ $1 != 9 ]] || skipped+=(--skip references_follow_an_old_id)
     IDGEN_TEST_MIGRATE_ROWS=${IDGEN_TEST_MIGRATE_ROWS:-500} tests tools/migrate --ignored \

@@ -63,7 +63,7 @@ step_migrate() {
     # shellcheck disable=SC2046 # words
     IDGEN_TEST_MIGRATE_RELEASES=${IDGEN_TEST_MIGRATE_RELEASES:-$(size "d2ba41d ${releases[-1]}" '' '')} \
         migration_tests "${migration_promises[@]}" $(skipped $(size "${beyond_the_sample[*]}" '' ''))
-    tests programs/cli --ignored --test-threads 8 migrate:: migrate_killed:: --skip last_release::
+    tests programs/cli --ignored --test-threads 8 migrate:: migrate_killed:: --skip last_release:: --skip rowid::released
     run psql -qd "$IDGEN_TEST_POSTGRES" -c "CREATE DATABASE idgen_shop"
     run "$shop" "${IDGEN_TEST_POSTGRES%/*}/idgen_shop"
     run "$shop" "sqlite:$scratch/shop.db"

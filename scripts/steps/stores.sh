@@ -89,6 +89,7 @@ step_released() {
     # The other tests are about formats that the oldest of them cannot read.
     IDGEN_TEST_RELEASED=$programs/${releases[0]}/idgen
     tests programs/cli --ignored last_release::
+    IDGEN_TEST_RELEASED=$programs/dbfbc0b4/idgen tests programs/cli --ignored migrate::rowid::released
     tests programs/cli --ignored --test-threads 1 fleet_changes::released:: --skip an_upgrade
     released_lending "$programs"
     released_python

@@ -10,6 +10,7 @@
 mod acting;
 mod actor;
 mod adopted;
+mod advice;
 mod afterwards;
 mod altered;
 mod between;
@@ -71,6 +72,7 @@ mod released;
 mod renamed;
 mod rights;
 mod rollback;
+mod rowid;
 mod saved;
 mod segments;
 mod server;

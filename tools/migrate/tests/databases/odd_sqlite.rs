@@ -106,7 +106,8 @@ async fn names_are_the_same_in_any_case_and_in_any_quotes() {
     let key = "SELECT name FROM pragma_table_info('customers') WHERE pk > 0";
     assert_eq!(dump::rows(&mut session, key).await, ["Id_new"]);
     let references = "SELECT \"from\", \"to\" FROM pragma_foreign_key_list('orders')";
-    let both = ["Customer_Id_new|Id_new", "gift for_new|Id_new"];
+    // The deferred foreign key also stays on the old ids.
+    let both = ["Customer_Id_new|Id_new", "gift for_new|Id_new", "gift for|Id"];
     assert_eq!(dump::rows(&mut session, references).await, both);
     assert_eq!(session.number(refers, &[]).await.unwrap(), 1);
     run(&mut session, "INSERT INTO orders (customer_id, \"gift for\") VALUES ('c', 'a')").await;

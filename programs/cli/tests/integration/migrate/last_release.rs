@@ -13,7 +13,7 @@ const SHOP: &str = "CREATE TABLE p (id INT PRIMARY KEY, n INT); \
     CREATE TABLE o (id INT PRIMARY KEY, p_id INT NOT NULL, n INT, FOREIGN KEY (p_id) REFERENCES p (id)); \
     INSERT INTO p VALUES (1, 71); INSERT INTO o VALUES (1, 1, 71)";
 
-const START: &str = "start p --to snowflake";
+pub(super) const START: &str = "start p --to snowflake";
 
 fn postgres() -> Database {
     on_server("IDGEN_TEST_POSTGRES")
@@ -30,7 +30,7 @@ fn on_every_engine(check: impl Fn(&Database) + Sync) {
 }
 
 /// Like `Database::output`, with the released command.
-fn released(database: &Database, command: &str, code: i32) -> String {
+pub(super) fn released(database: &Database, command: &str, code: i32) -> String {
     let program = env::var_os("IDGEN_TEST_RELEASED");
     let mut idgen = idgen_rig::isolated(
         program.unwrap_or_else(|| panic!("IDGEN_TEST_RELEASED: scripts/test released")),
@@ -39,17 +39,17 @@ fn released(database: &Database, command: &str, code: i32) -> String {
     words(&idgen.run().exits(code).text())
 }
 
-fn advance(to: Phase) -> String {
+pub(super) fn advance(to: Phase) -> String {
     format!("advance p --to {to} --yes --quiet 0s --accept shadow --accept old-writers")
 }
 
 /// Writes as an app that knows no new ids.
-fn write(database: &Database, id: u32) {
+pub(super) fn write(database: &Database, id: u32) {
     database.run(&format!("INSERT INTO p (id, n) VALUES ({id}, 7{id})"));
     database.run(&format!("INSERT INTO o (id, p_id, n) VALUES ({id}, {id}, 7{id})"));
 }
 
-fn linked(database: &Database) -> i64 {
+pub(super) fn linked(database: &Database) -> i64 {
     let query = "SELECT count(*) FROM o JOIN p ON p.id_new = o.p_id_new AND p.n = o.n";
     let count = async { Session::connect(&database.address).await?.number(query, &[]).await };
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();

@@ -12,6 +12,7 @@ mod model;
 mod neighbour;
 mod oddities;
 mod operator;
+mod statements;
 mod unwatched;
 
 use std::ops::Range;

@@ -99,11 +99,6 @@ fn run_with_kills(database: &str, seed: u64) -> u64 {
             Some(true) => return kills,
             Some(false) => {
                 let errors_text = Ended::wait_for(child).stderr;
-                // This error means that the migration is complete: the previous process finished
-                // the last step, but was killed before it could exit.
-                if errors_text.contains("is at contracted, the last phase") {
-                    return kills;
-                }
                 errors += 1;
                 assert!(errors < MAX_ERRORS, "{errors_text}");
                 SystemClock.wait(Duration::from_millis(100));

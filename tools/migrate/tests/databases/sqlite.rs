@@ -218,7 +218,9 @@ async fn numbers_that_the_database_counts_go_on_after_a_rollback() {
     let database = Database::file(sql).await;
     let mut session = database.session().await;
     let before = dump::schema(&database).await;
-    let plan = plan(&mut session, false).await;
+    // Triggers count only in this form. The module `rowid` tests the other one.
+    let mut plan = plan(&mut session, false).await;
+    plan.move_primary_key_early();
     let mut migration = Migration::begin(&database.address, &plan, quick_options()).await.unwrap();
     advance_to(&mut migration, Phase::Swapped).await;
     // A deleted row's number never goes to another row.

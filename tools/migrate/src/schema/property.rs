@@ -53,6 +53,8 @@ pub(crate) enum Property<'a> {
     Comment(usize, &'a str),
     /// The foreign key with this name is NOT VALID, so its twin is not validated either.
     NotValid(usize, &'a str),
+    /// A publication includes this table.
+    Published(usize),
     /// A subscription writes this table.
     Subscribed(usize),
     /// The rows' creation time is in a generated column. The stored text is a JSON list of the
@@ -60,6 +62,12 @@ pub(crate) enum Property<'a> {
     TimeInputs,
     /// The database stores texts in UTF-16.
     Utf16,
+    /// In `swapped`, SQLite's tables keep the keys on old ids that no trigger can imitate: a rowid
+    /// that SQLite generates, and foreign keys whose parent row may come later.
+    KeepsOldKeys,
+    /// The new id is SQLite's primary key although the old one still exists. A release that does not
+    /// know `KeepsOldKeys` swaps in that way.
+    RowidMoved,
     /// The operator has declared this column a reference. The stored text is the JSON of a
     /// `Declared`.
     Declared(usize, &'a str),
@@ -151,9 +159,12 @@ impl Property<'_> {
             Self::Partitioned(table) => format!("partitioned {table}"),
             Self::Comment(table, name) => format!("comment {table} {name}"),
             Self::NotValid(table, name) => format!("not-valid {table} {name}"),
+            Self::Published(table) => format!("published {table}"),
             Self::Subscribed(table) => format!("subscribed {table}"),
             Self::TimeInputs => "time-inputs".into(),
             Self::Utf16 => "utf-16".into(),
+            Self::KeepsOldKeys => "keeps-old-keys".into(),
+            Self::RowidMoved => "rowid-moved".into(),
             Self::Declared(table, column) => format!("declared {table} {column}"),
             Self::Dismissed(column) => format!("dismissed {column}"),
             Self::Checks(table) => format!("checks {table}"),

@@ -58,12 +58,13 @@ async fn is_same_on_servers(real: &mut Session, copy: &mut Session) -> Result<bo
 
 /// Returns a value that is equal for all links to a file.
 fn identity(path: &Path) -> Result<impl Eq, Error> {
+    // On Unix, closing another descriptor of the file would release SQLite's locks.
     #[cfg(unix)]
     let found = std::fs::metadata(path).map(|file| {
         use std::os::unix::fs::MetadataExt as _;
         (file.dev(), file.ino())
     });
     #[cfg(not(unix))]
-    let found = std::fs::canonicalize(path);
+    let found = same_file::Handle::from_path(path);
     found.map_err(|error| Error::database(format!("cannot read {}", path.display()))(error.into()))
 }

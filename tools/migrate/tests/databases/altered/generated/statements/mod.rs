@@ -146,25 +146,34 @@ impl Experiment {
     }
 }
 
-async fn the_app_cannot_tell(engine: Engine) {
+async fn assert_no_unlisted_difference(engine: Engine, method: Target) {
     let forms = Form::all(engine);
     let mut faults = Vec::new();
-    for method in methods(engine).await {
-        for seed in seeds() {
-            let takes_uuids = method != Target::bigint() && seed % 3 == 2;
-            let target = if takes_uuids { Target::uuid() } else { method.clone() };
-            let mut experiment = Experiment::new(engine, &target, seed).await;
-            let phases = Vec::from_iter(experiment.migration.plan().phases());
-            for phase in phases.into_iter().filter(|phase| !phase.is_destructive()) {
-                experiment.run(phase, &forms).await;
-            }
-
-            let found = experiment.finish().await.into_iter();
-            println!("{engine:?}, {}, seed {seed}: {} faults", target.scheme, found.len());
-            faults.extend(found.map(|fault| format!("{}, seed {seed}, {fault}", target.scheme)));
+    for seed in seeds() {
+        let takes_uuids = method != Target::bigint() && seed % 3 == 2;
+        let target = if takes_uuids { Target::uuid() } else { method.clone() };
+        let mut experiment = Experiment::new(engine, &target, seed).await;
+        let phases = Vec::from_iter(experiment.migration.plan().phases());
+        for phase in phases.into_iter().filter(|phase| !phase.is_destructive()) {
+            experiment.run(phase, &forms).await;
         }
+
+        let found = experiment.finish().await.into_iter();
+        println!("{engine:?}, {}, seed {seed}: {} faults", target.scheme, found.len());
+        faults.extend(found.map(|fault| format!("{}, seed {seed}, {fault}", target.scheme)));
     }
     assert!(faults.is_empty(), "{}", faults.join("\n"));
+}
+
+async fn the_app_cannot_tell(engine: Engine) {
+    assert_no_unlisted_difference(engine, flakes()).await;
+}
+
+async fn the_app_cannot_tell_a_widening(engine: Engine) {
+    match methods(engine).await.contains(&Target::bigint()) {
+        true => assert_no_unlisted_difference(engine, Target::bigint()).await,
+        false => assert_eq!(engine, Engine::Sqlite, "only its integers all have 64 bits"),
+    }
 }
 
 /// Each of these phases has other triggers.
@@ -181,4 +190,7 @@ async fn sqlite_the_app_cannot_tell_in_three_phases() {
     assert!(faults.is_empty(), "{}", faults.join("\n"));
 }
 
-crate::every_engine!(schemas: #[ignore = "needs sqlite3: scripts/test schemas"] the_app_cannot_tell);
+crate::every_engine!(
+    schemas: #[ignore = "needs sqlite3: scripts/test schemas"] the_app_cannot_tell,
+    the_app_cannot_tell_a_widening
+);

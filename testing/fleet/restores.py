@@ -232,8 +232,10 @@ def staging() -> None:
     refresh = f"{RECREATE} && pg_dump -Fc production | pg_restore --no-owner --role app -d shop"
 
     copy = production.changed("production", "staging")
-    for _ in range(3):
+    for refreshes in range(3):
         succeeded(database.run(refresh))
+        if refreshes > 0:
+            assert "a refresh of staging, run" in copy.run("store", "recover", "--new-fleet").stderr
         for command in (["store", "setup"], ["store", "recover"], ["generate"]):
             refused = copy.run(*command)
             assert refused.returncode == 1 and "store recover --new-fleet" in refused.stderr, refused

@@ -114,7 +114,7 @@ impl RemoteStore {
             && self.connection.address.url().contains("mode=rwc")
     }
 
-    fn damage(&self) -> Result<Option<Finding>, StoreError> {
+    pub(crate) fn damage(&self) -> Result<Option<Finding>, StoreError> {
         self.connection.query("inspect the tables", Client::damage)
     }
 
@@ -122,7 +122,10 @@ impl RemoteStore {
     pub(crate) fn refuse_damage(&self) -> Result<(), StoreError> {
         let damage = report(Vec::from_iter(self.damage()?), &self.flag()).pop();
         let Some(Finding { fact, remedy, .. }) = damage else { return Ok(()) };
-        Err(self.failed("use the tables", format!("{fact}; {}", remedy.unwrap_or_default()).into()))
+
+        // `failed` would mask any part of the advised command that happens to equal the password.
+        let why = format!("has unusable tables: {fact}; {}", remedy.unwrap_or_default());
+        Err(StoreError::Fleet { place: self.records().place(), why })
     }
 
     /// The flag that selects this store in an advised command.

@@ -160,6 +160,10 @@ impl Recovery {
 /// Checks the server's role, and compares its terms with those of the address.
 fn lost_terms(server: &mut RemoteStore, role: Role) -> Result<Vec<Difference>, StoreError> {
     let is_home = server.client.is_at_printed_place() == Some(true);
+    if role == Role::NewFleet && is_home {
+        // After a refresh of staging this fails, and its advice depends on `place`.
+        server.client.inspect()?;
+    }
     server.client.terms.place.take_if(|_| role != Role::Same);
     let (fleet, place) = (server.client.inspect()?, server.client.place());
     if role == Role::NewFleet && (is_home || fleet.id.is_none()) {

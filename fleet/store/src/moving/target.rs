@@ -6,7 +6,7 @@
 use core::time::Duration;
 
 use idgen_core::clock::{Clock, SystemClock};
-use idgen_lease::fleet::Records;
+use idgen_lease::fleet::{Door, Records};
 use idgen_lease::{Remedy, StoreError};
 use idgen_range::moving::survey;
 
@@ -28,6 +28,12 @@ pub(super) fn check(
     warn: &mut dyn FnMut(&str),
 ) -> Result<(), StoreError> {
     target.refuse_damage()?;
+    if let Source::Server(source) = from
+        && let Some(Finding { fact, .. }) = source.damage()?
+    {
+        warn(&format!("in the source, {fact}; check whether its sequences have repeated numbers"));
+    }
+
     check_server(target, warn)?;
     check_replication(from, target, warn)
 }
@@ -43,7 +49,9 @@ fn check_server(target: &RemoteStore, warn: &mut dyn FnMut(&str)) -> Result<(), 
             (Level::Fault, "clock" | "eviction" | "tables") => false,
             (Level::Fault, "durability") => target.client.terms.is_durable,
             (Level::Fault, _) => true,
-            (Level::Warning, _) | (Level::Unknown, "tables" | "compaction" | "losses") => false,
+            (Level::Warning, _) | (Level::Unknown, "compaction" | "losses") => false,
+            // This includes the advice to drop new tables for a better schema. After a move, that
+            // would destroy the records.
             (Level::Ok | Level::Unknown, _) => continue,
         };
 
@@ -86,7 +94,7 @@ fn check_replication(
 
     let doubt = match is_replica {
         Some(true) => "is set up as a replica",
-        None if is_copy => "does not show whether it is a replica",
+        None if is_copy && !is_former_store(target)? => "does not show whether it is a replica",
         _ => return Ok(()),
     };
     warn(&format!(
@@ -95,6 +103,11 @@ fn check_replication(
         target.client.place()
     ));
     Ok(())
+}
+
+/// Whether a move has sealed this store, which explains why it has the fleet's records.
+fn is_former_store(store: &RemoteStore) -> Result<bool, StoreError> {
+    Ok(matches!(store.client.fleet()?.door, Door::Sealed { .. }))
 }
 
 fn replication(store: &RemoteStore) -> Result<Replication, StoreError> {

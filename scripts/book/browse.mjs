@@ -25,9 +25,9 @@ const TASKS = [
   [["Converting ids"], "idgen convert uuid ulid"],
   [["Finding duplicates and gaps"], "idgen verify"],
   [["Assigning worker IDs across machines and pods"], "kind: Deployment"],
-  [["Recover after a crash, a failover or a restore"], "idgen store recover"],
+  [["Disaster recovery: crash, failover or restore"], "idgen store recover"],
   [["Deploying with systemd, Docker or Kubernetes"], "Behind a proxy"],
-  [["Change the ids of a live database", "Rehearse a migration on a copy"], "idgen migrate rehearse"],
+  [["Migrating ids with zero downtime", "Rehearsing a migration on a copy"], "idgen migrate rehearse"],
   [["Python"], "import idgen"],
   [["Subcommands and flags", "idgen generate"], "--max-drift"],
 ];

@@ -34,8 +34,9 @@ impl Plan {
                 "roll back to reading-new, and advance again, which keeps the rowid"
             }
             true => {
-                "stay in or roll back to reading-new until the app relies on neither, or start again \
-                 without --early-primary-key, which destroys any new ids"
+                "stay in or roll back to reading-new until the app relies on neither, or roll back to \
+                 planned, which destroys any new ids, forget the migration, and start again with this \
+                 release and without --early-primary-key"
             }
             false => "make the app write the key itself, and not rely on the rowid",
         };

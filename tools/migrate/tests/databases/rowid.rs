@@ -83,3 +83,22 @@ async fn sqlite_a_trigger_of_the_app_may_refer_to_the_inserted_row() {
     trial.run("INSERT INTO p (n) VALUES (3)").await;
     assert_eq!(trial.count("a JOIN p ON (p.id, p.id_new, p.n) = (a.p, a.p_new, a.n)").await, 2);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn sqlite_recursive_triggers_clear_no_reference_to_a_missing_row() {
+    let deferred = "REFERENCES p DEFERRABLE INITIALLY DEFERRED";
+    let schema = SCHEMA.replace("NOT NULL REFERENCES p", deferred);
+    let mut trial = Trial::new(Engine::Sqlite, &schema).await;
+    let mut migration = trial.begin(&[]).await;
+    assert!(migration.plan().breakages().iter().any(|breakage| breakage.name == "deferred-key"));
+    advance_to(&mut migration, Phase::Swapped).await;
+    trial.run("PRAGMA recursive_triggers = ON").await;
+
+    for column in ["p", "p_new"] {
+        trial.run("UPDATE a SET p = 1").await;
+        assert!(trial.session.run(&format!("UPDATE a SET {column} = 777")).await.is_err());
+
+        trial.run(&format!("UPDATE a SET {column} = NULL")).await;
+        assert_eq!(trial.count("a WHERE p IS NULL AND p_new IS NULL").await, 1, "{column}");
+    }
+}

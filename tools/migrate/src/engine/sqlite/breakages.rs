@@ -19,10 +19,20 @@ pub(super) fn all(plan: &Plan) -> Vec<Breakage> {
     if let Some(reference) = plan.references.iter().find(may_come_first) {
         let what = format!(
             "a row that is written before its parent, as {} allows, lacks the parent's new id: run \
-             `idgen migrate adopt` afterwards",
+             `idgen migrate adopt` afterwards, and keep the ids that the app wrote",
             reference.name
         );
         add("child-first", Phase::Backfilled, what);
+    }
+
+    if let Some(reference) = plan.references.iter().find(|reference| reference.is_deferred()) {
+        let what = format!(
+            "a deferred foreign key, such as {}, cascades a change of {table}.{key} at once, and with \
+             recursive triggers, a reference that moves from a deleted row to a future one becomes \
+             NULL, both without an error: renumber no rows, and insert the new parent first",
+            reference.name
+        );
+        add("deferred-key", Phase::Swapped, what);
     }
 
     if plan.keeps_rowid() {

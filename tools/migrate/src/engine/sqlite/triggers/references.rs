@@ -54,7 +54,15 @@ pub(super) fn complete(
             Sqlite.quote(&plan.key().new)
         );
         update.push(old_from_new(&format!("{new_changed} AND NOT ({is_unmatched})")));
-        update.push(new_from_old(&format!("NOT ({new_changed}) AND {old_changed}")));
+
+        // The same holds for a new id that no row has.
+        let is_unmatched = format!(
+            "NEW.{old} IS NULL AND {correct_old_id} IS NULL AND EXISTS (SELECT 1 FROM {} r WHERE r.{} = OLD.{old})",
+            Sqlite.table(plan, 0),
+            Sqlite.quote(&plan.key().column.name)
+        );
+        let only_old_changed = format!("NOT ({new_changed}) AND {old_changed}");
+        update.push(new_from_old(&format!("{only_old_changed} AND NOT ({is_unmatched})")));
     } else {
         let given = match carrier.column.is_identity() {
             // The old column is the rowid. If the client writes only the new id, SQLite invents an

@@ -148,6 +148,9 @@ fn act_as_replica() {
     let ids = Ids::<Sharded>::open(&env::var("STORE").unwrap()).unwrap();
     // A busy process may start the ticker thread. The keeper opens some files while it renews.
     let counts = || {
+        if !cfg!(target_os = "linux") {
+            return [0, 0];
+        }
         ["task", "fd"].map(|it| fs::read_dir(format!("/proc/self/{it}")).map_or(0, Iterator::count))
     };
     let [threads, descriptors] = counts();

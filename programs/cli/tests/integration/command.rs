@@ -122,7 +122,8 @@ fn concurrent_processes_have_different_node_ids() {
     assert_ne!(first_node, second_node);
     let Ended { code, stderr: message, .. } = run(&format!("generate leaf --node {first_node}"));
     assert_eq!(code, 1, "{message}");
-    assert!(message.contains("of leaf is held by another process, "), "{message}");
+    assert!(message.contains("of leaf is held by another process"), "{message}");
+    assert!(cfg!(windows) || message.contains(&format!("process, {} ", first.id())), "{message}");
     drop((first_out, second_out));
     first.wait().unwrap();
     second.wait().unwrap();

@@ -297,6 +297,7 @@ fn a_process_stops_if_the_store_has_lost_its_numbers() {
 }
 
 #[test]
+#[cfg_attr(windows, ignore = "Windows cannot remove a held lock file")]
 fn a_sequence_that_the_server_has_stopped_is_stopped() {
     let fleet = Fleet::new(1, "");
     let shop = fleet.process(OPERATOR).create("shop", 1).unwrap();

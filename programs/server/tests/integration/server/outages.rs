@@ -56,7 +56,8 @@ fn a_stopped_sequence_is_logged_once_with_its_way_out() {
     }
     let log = server.log();
     let lines: Vec<_> = log.lines().filter(|line| line.contains("'a' is stopped")).collect();
-    assert!(matches!(lines[..], [line] if line.contains(" ERROR ") && line.contains("--state /")));
+    let flag = idgen::lease::shell::flag_for(server.folder.path().join("state").to_str().unwrap());
+    assert!(matches!(lines[..], [line] if line.contains(" ERROR ") && line.contains(&flag)));
 }
 
 #[test]

@@ -56,7 +56,9 @@ fn a_sequence_of_the_folder_does_not_begin_again_in_a_new_store() {
     let store = "sqlite:ids.db?mode=rwc&idgen=shop";
     let flags = ["--store", store, "--generator", "ulid"];
     let server = Server::start_in(machine(Options::new()), TOKENS, &flags);
-    let advice = format!("/state '{store}'`");
+    // The advice quotes a path with backslashes.
+    let folder = if cfg!(windows) { r"\state'" } else { "/state" };
+    let advice = format!("{folder} '{store}'`");
     eventually(|| server.request("GET /health", OPERATOR, "").text().contains(&advice));
     assert_eq!(server.get("/health").json()["status"], "degraded");
     let refused = server.get("/v1/sequences/orders/numbers");

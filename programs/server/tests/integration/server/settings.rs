@@ -62,6 +62,7 @@ fn a_wrong_variable_opens_nothing() {
     // The address is in use, so a server that accepts the variable ends too.
     let occupant = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let public = format!("0.0.0.0:{}", occupant.local_addr().unwrap().port());
+    let not_found = format!("--token-file: {}", fs::read(folder.path().join("none")).unwrap_err());
     for (name, value, words) in [
         ("IDGEN_ALLOW_ANONYMOUS", "false", "without a token"),
         ("IDGEN_ALLOW_ANONYMOUS", "perhaps", "--allow-anonymous"),
@@ -70,7 +71,7 @@ fn a_wrong_variable_opens_nothing() {
         ("IDGEN_TOKEN", "", "IDGEN_TOKEN is empty"),
         ("IDGEN_TOKEN_FILE", "", "--token-file"),
         ("IDGEN_TOKEN_FILE", "empty", "8 or more"),
-        ("IDGEN_TOKEN_FILE", "hunter2hunter2", "--token-file: No such file"),
+        ("IDGEN_TOKEN_FILE", "hunter2hunter2", &not_found),
     ] {
         let output = command(folder.path()).env(name, value).args(["--listen", &public]).output();
         let error = String::from_utf8(output.unwrap().stderr).unwrap();

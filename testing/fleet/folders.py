@@ -73,6 +73,9 @@ def strict_umask() -> None:
     os.umask(0o077)
     for command in (RANGE, PROPOSE):
         refusal(root, command)
+
+    service.ok(*PROPOSE, "--in", "1h")
+    refusal(root, ["fleet", "abort"])
     service.works("root's files would have been unreadable")
 
 
@@ -89,6 +92,7 @@ def move() -> None:
 
     moved = subprocess.run(command, capture_output=True, text=True, check=False)
     assert moved.returncode == 0 and moved.stderr.count("the new address") == 1, moved
+    assert "has moved this folder" in service.failure()
     for request in (["generate"], ["sequence", "next", "orders-0"]):
         assert service.run(*request).returncode == 1, "the old folder must grant nothing"
         target.ok(*request)

@@ -215,6 +215,16 @@ fn failure_or(error: &StoreError, alternative: &str) -> Failure {
         StoreError::Io { doing: StoreError::MAKING_FOLDER, .. } => {
             format!("{error}; give --state DIR with a writable folder{alternative}")
         }
+        // The unreadable notes may hold a seal or a range, which another folder would ignore.
+        StoreError::Io { path, source, .. }
+            if source.kind() == std::io::ErrorKind::PermissionDenied
+                && path.iter().any(|part| part == "fleet.d") =>
+        {
+            format!(
+                "{error}; if another user has moved this folder to a server, use that server's \
+                 address; otherwise make it writable for this user"
+            )
+        }
         StoreError::Io { .. } => format!(
             "{error}; {}; if you cannot, give another --state DIR, with a --node that no process \
              in the old folder uses{alternative}",

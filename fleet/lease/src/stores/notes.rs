@@ -331,6 +331,10 @@ pub(crate) fn usual_nodes(
     Ok(all.split(realm, fleet.reserve()).0.nodes)
 }
 
+pub(crate) fn is_ballot(key: &str) -> bool {
+    key.starts_with("vote-")
+}
+
 fn ballot_key(namespace: Name, node: u64) -> String {
     format!("{}-{node}", key("vote", namespace))
 }

@@ -61,8 +61,8 @@ impl<D: Disk> FileStore<D> {
         for root in self.roots() {
             let notes = OpenFolder::open(&*self.disk, root.join(NOTES));
             let creates_folder = notes.is_err_and(|error| is_missing(&error));
-            // The other notes belong to a vote, which `check_successor` has allowed.
-            if !creates_folder && key != FLEET {
+            // Each holder writes a ballot, and `check_successor` has allowed that vote.
+            if !creates_folder && notes::is_ballot(key) {
                 continue;
             }
 
@@ -83,7 +83,7 @@ impl<D: Disk> FileStore<D> {
         let why = format!(
             "has other users in {namespace}, and this user's new files would stop their ids; run \
              the command as the owner of their files (sudo -u OWNER); if several users make ids, \
-             use umask 002, and first give their group the folder: \
+             use umask 002, and first give the folder to a group that has all of them: \
              `chgrp GROUP {roots} && chmod g+rwxs {roots}`"
         );
         StoreError::fleet(&self.place(), why)

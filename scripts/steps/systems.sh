@@ -38,6 +38,7 @@ step_wine() (
     local skips
     cross_tools_for win32-x64
     start_wine
+    # shellcheck disable=SC2031 # `compile` sets its own copy
     export CARGO_TARGET_X86_64_PC_WINDOWS_GNU_LINKER=$PWD/scripts/platforms/link-windows
     export CARGO_TARGET_X86_64_PC_WINDOWS_GNU_RUNNER=$PWD/scripts/platforms/run-windows
 

@@ -138,10 +138,12 @@ mod tests {
 
     use super::*;
 
+    const FOLDER: &str = if cfg!(windows) { r"C:\idgen" } else { "/home/alice/.local/state/idgen" };
+
     /// Returns the notes about these events, in a folder that has no other namespace.
     fn notes(scheme: &str, is_chosen: bool, events: &[Event]) -> Vec<String> {
         let realm = Realm::of(idgen::find(scheme).unwrap().scheme);
-        let folder = Place::in_folder("/home/alice/.local/state/idgen");
+        let folder = Place::in_folder(FOLDER);
         let printer = Notes::new(realm, &folder, is_chosen, !is_chosen);
         events.iter().flat_map(|event| printer.lines(event)).collect()
     }
@@ -163,7 +165,7 @@ mod tests {
             notes("snowflake", false, &events),
             [format!(
                 "new folder: waiting 2 s, so no id can repeat one from a deleted folder; node id 731 is \
-                 unique within /home/alice/.local/state/idgen only; several machines or containers \
+                 unique within {FOLDER} only; several machines or containers \
                  need a --node each, or a shared {shared}"
             )]
         );

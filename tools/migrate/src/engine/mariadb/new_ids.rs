@@ -184,6 +184,23 @@ pub(super) fn prepared(plan: &Plan) -> Breakage {
     Breakage { name, from: Phase::Expanded, what: what(&plan.root().name) }
 }
 
+/// A further unique index or a DELETE trigger keeps the server from replacing a row in place.
+pub(super) fn replace_count() -> Breakage {
+    let what = "REPLACE of an identical row can report two affected rows instead of one";
+    Breakage { name: "replace-count", from: Phase::Expanded, what: what.into() }
+}
+
+/// The breakage of LOCK TABLES on MariaDB.
+///
+/// Once a statement has read a table that several triggers write, the server takes its cached handle
+/// for one in use. Flushing our tables would not last, because any backup reads them again.
+pub(super) fn locked_tables(plan: &Plan) -> Option<Breakage> {
+    let what = "a write under LOCK TABLES can fail (error 1442): use a transaction instead, or run \
+        FLUSH TABLES first";
+    let breakage = Breakage { name: "lock-tables", from: Phase::Expanded, what: what.into() };
+    (!plan.has(Property::MySql)).then_some(breakage)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -218,21 +235,4 @@ mod tests {
             assert!(changes > 10, "{changes}");
         }
     }
-}
-
-/// A further unique index or a DELETE trigger keeps the server from replacing a row in place.
-pub(super) fn replace_count() -> Breakage {
-    let what = "REPLACE of an identical row can report two affected rows instead of one";
-    Breakage { name: "replace-count", from: Phase::Expanded, what: what.into() }
-}
-
-/// The breakage of LOCK TABLES on MariaDB.
-///
-/// Once a statement has read a table that several triggers write, the server takes its cached handle
-/// for one in use. Flushing our tables would not last, because any backup reads them again.
-pub(super) fn locked_tables(plan: &Plan) -> Option<Breakage> {
-    let what = "a write under LOCK TABLES can fail (error 1442): use a transaction instead, or run \
-        FLUSH TABLES first";
-    let breakage = Breakage { name: "lock-tables", from: Phase::Expanded, what: what.into() };
-    (!plan.has(Property::MySql)).then_some(breakage)
 }

@@ -94,6 +94,7 @@ impl Blueprint {
         }
     }
 
+    #[allow(clippy::extra_unused_type_parameters, reason = "only the `random` feature reads `S`")]
     fn with_random_bits<S: IdScheme>(&self, ids: impl ErasedGenerator + 'static) -> AnyGenerator {
         #[cfg(feature = "random")]
         if const { S::LAYOUT.first_of(RANDOM).is_some() } {

@@ -61,8 +61,11 @@ impl<D: Disk> FileStore<D> {
         for root in self.roots() {
             let notes = OpenFolder::open(&*self.disk, root.join(NOTES));
             let creates_folder = notes.is_err_and(|error| is_missing(&error));
-            // Each holder writes a ballot, and `check_successor` has allowed that vote.
-            if !creates_folder && notes::is_ballot(key) {
+            // The other notes belong to a vote, which `check_successor` has allowed. But it may be
+            // aborted by another user than the one who opened it.
+            let hides_vote =
+                !notes::is_ballot(key) && self.disk.would_hide_files(&root.join(NOTES));
+            if !creates_folder && key != FLEET && !hides_vote {
                 continue;
             }
 

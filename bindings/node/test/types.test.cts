@@ -38,7 +38,10 @@ test("the kind of a rejection indexes a record after a check or a cast", async (
   const opening = Ids.open("no-such-scheme");
 
   assert.equal(await opening.catch((error) => status[errorKind(error as IdgenError)]), 400);
-  assert.equal(await opening.catch((error) => isIdgenError(error) && status[errorKind(error)]), 400);
+  assert.equal(
+    await opening.catch((error) => isIdgenError(error) && status[errorKind(error)]),
+    400,
+  );
   assert.equal(await opening.catch((error) => errorKind(error) === "enoent"), false);
 });
 

@@ -117,6 +117,12 @@ pub trait Lock: Send + fmt::Debug {
     /// What the operating system reports.
     fn is_in_place(&self) -> io::Result<bool>;
 
+    /// The file's name, if `is_in_place` only checks that a file with this name exists.
+    #[doc(hidden)]
+    fn identifying_name(&self) -> Option<&str> {
+        None
+    }
+
     /// Writes a human-readable note into the locked file.
     ///
     /// # Errors

@@ -102,8 +102,8 @@ impl Locks {
     /// Checks that the files that we locked in the folder `index` have not been removed or
     /// replaced. If they have, our locks do not keep other processes out.
     pub(super) fn are_in_place(&self, index: usize, folders: &Folders) -> Result<bool, StoreError> {
-        let path = folders.all()[index].path();
-        self.0[index].are_in_place().map_err(StoreError::io("inspect", path))
+        let folder = &folders.all()[index];
+        self.0[index].are_in_place(folder).map_err(StoreError::io("inspect", folder.path()))
     }
 
     /// Repairs the second folder, which holds the copies of the records. If the folder or one of
@@ -176,9 +176,17 @@ impl FolderLocks {
         }
     }
 
-    fn are_in_place(&self) -> std::io::Result<bool> {
+    fn are_in_place(&self, folder: &OpenFolder) -> std::io::Result<bool> {
+        // On Windows, checking a file means opening it, so one listing replaces a dozen opens. If the
+        // listing fails, each lock checks itself and reports the error.
+        let listed = match self.own.identifying_name() {
+            Some(_) => folder.names().unwrap_or_default(),
+            None => Vec::new(),
+        };
+
         for lock in std::iter::once(&self.own).chain(&self.around) {
-            if !lock.is_in_place()? {
+            let is_listed = listed.iter().any(|name| lock.identifying_name() == Some(name));
+            if !is_listed && !lock.is_in_place()? {
                 return Ok(false);
             }
         }

@@ -231,6 +231,11 @@ impl Lock for FileLock {
         self.path.try_exists()
     }
 
+    #[cfg(not(unix))]
+    fn identifying_name(&self) -> Option<&str> {
+        self.path.file_name()?.to_str()
+    }
+
     #[cfg(unix)]
     fn share_with_group(&self) {
         // The lock works for this user anyway. Another user gets an error that names the file.

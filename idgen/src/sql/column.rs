@@ -15,6 +15,8 @@ pub(super) struct ColumnDefault<'a> {
     pub(super) cast_back: &'a str,
     /// A query for ids to try, with the columns `id` and `is_future`. Today's ids come first.
     pub(super) samples: &'a str,
+    /// Whether the scheme was planned to continue the ids of another layout.
+    pub(super) is_successor: bool,
 }
 
 impl ColumnDefault<'_> {
@@ -25,6 +27,8 @@ impl ColumnDefault<'_> {
             ("mark", delimiter("idgen", &[self.function, self.samples, &table, column])),
             ("scheme", self.scheme.into()),
             ("function", self.function.into()),
+            ("signature_literal", literal(&format!("{}()", self.function))),
+            ("is_successor", self.is_successor.to_string()),
             ("id_type", self.id_type.into()),
             ("cast_back", self.cast_back.into()),
             ("samples", self.samples.trim_end().into()),

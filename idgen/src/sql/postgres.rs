@@ -84,6 +84,7 @@ pub struct Postgres {
     max_wait: Duration,
     clock: String,
     spread: bool,
+    is_successor: bool,
 }
 
 impl Postgres {
@@ -100,6 +101,7 @@ impl Postgres {
             max_wait: DEFAULT_MAX_WAIT,
             clock: "pg_catalog.clock_timestamp()".into(),
             spread: false,
+            is_successor: false,
         }
     }
 
@@ -140,6 +142,13 @@ impl Postgres {
         self
     }
 
+    /// Says that the scheme is a planned successor. The script then does not warn that the column's
+    /// old default has another layout.
+    pub fn successor(mut self, is_successor: bool) -> Self {
+        self.is_successor = is_successor;
+        self
+    }
+
     /// Sets the SQL expression that reads the clock. It must have the type TIMESTAMPTZ, and is
     /// copied into the script as it is. Tests use this to control the time.
     pub fn clock(mut self, expression: impl Into<String>) -> Self {
@@ -172,6 +181,7 @@ impl Postgres {
             id_type: "bigint",
             cast_back: "bigint",
             samples: &fill(SAMPLES_TEMPLATE, &values),
+            is_successor: self.is_successor,
         };
         Ok(format!("{script}\n{}", default.statement(table, column)?))
     }
@@ -217,6 +227,7 @@ impl Postgres {
             ("comment_literal", literal(&comment)),
             ("clock_tick", format!("({micros} {tick_arithmetic}")),
             ("tick_arithmetic", tick_arithmetic),
+            ("epoch_micros", plan.epoch_micros.to_string()),
             ("lock_class", LOCK_CLASS.to_string()),
             ("per_tick", per_tick.to_string()),
             ("sequence_mask", (per_tick - 1).to_string()),

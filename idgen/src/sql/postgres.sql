@@ -63,6 +63,11 @@ BEGIN
 
 {{replacement_check}}
 
+IF pg_catalog.date_part('epoch', pg_catalog.clock_timestamp()) * 1000000 < {{epoch_micros}} THEN
+    RAISE WARNING 'idgen: the epoch of {{scheme}} is in the future, so every call fails until %', pg_catalog.to_timestamp({{epoch_micros}} / 1e6)
+        USING HINT = 'Run the script again with an epoch in the past, or check the clock of the database server.';
+END IF;
+
 CREATE OR REPLACE FUNCTION {{function}}() RETURNS bigint
 LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
 AS {{mark}}

@@ -173,7 +173,7 @@ fn unsuitable(error: &SqlError) -> Failure {
 
 fn postgres(
     arguments: &Arguments,
-    &Recipe { scheme, settings, .. }: &Recipe,
+    &Recipe { scheme, settings, succession, .. }: &Recipe,
 ) -> Result<String, Failure> {
     let settings = settings.overridden_by(Overrides {
         node: arguments.node,
@@ -223,7 +223,7 @@ fn postgres(
     if let Some(wait) = settings.max_wait {
         function = function.max_wait(wait);
     }
-    let function = function.spread(settings.spread);
+    let function = function.spread(settings.spread).successor(succession.is_some());
     let script = function.script().map_err(|error| unsuitable(&error))?;
     match ended_at(&scheme) {
         None => {

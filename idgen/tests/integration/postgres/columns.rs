@@ -138,18 +138,47 @@ fn a_default_from_other_flags_gets_a_warning() {
     let mut sandbox = Sandbox::new("other flags");
     let path = format!(r#"SET search_path = "{}""#, sandbox.schema);
     sandbox.run(&format!("{path}; CREATE TABLE t (id bigint)"));
-    for (name, node, warns) in [
-        ("js53-0000aaaa", 5, false),
-        ("js53-0000aaaa", 6, false),
-        ("js53-0000bbbb", 6, true),
-        ("js53", 6, true),
-        ("js53-next", 6, false),
+    let js53 = Scheme::of::<Js53>();
+    let named = |name, scheme| Scheme { name: Name::new(name), ..scheme };
+    let warns = |function: idgen::sql::Postgres| {
+        let script = function.column("t", "id").script().unwrap();
+        warnings_of(&format!("{path}; {script}")).unwrap().contains("the new ids can repeat them")
+    };
+
+    // Neither a name nor a node id changes the layout.
+    assert!(!warns(sandbox.function(js53, 5)));
+    assert!(!warns(sandbox.function(named("js53-0000aaaa", js53), 6)));
+
+    let base = js53.timebase.unwrap();
+    let timed = |epoch, tick| Scheme { timebase: Some(idgen::Timebase::new(epoch, tick)), ..js53 };
+    for other in [
+        timed(base.time_of(1), base.tick()),
+        timed(base.epoch(), base.tick() * 2),
+        Scheme { layout: "41:10:12".parse().unwrap(), ..js53 },
     ] {
-        let scheme = Scheme { name: Name::new(name), ..Scheme::of::<Js53>() };
-        let script = sandbox.function(scheme, node).column("t", "id").script().unwrap();
-        let warnings = warnings_of(&format!("{path}; {script}")).unwrap();
-        assert_eq!(warnings.contains("the new ids can repeat them"), warns, "{name}: {warnings}");
+        assert!(warns(sandbox.function(named("custom-0000bbbb", other), 6)));
+        assert!(warns(sandbox.function(js53, 6)));
     }
+    assert!(!warns(sandbox.function(Scheme::of::<Instagram>(), 6).successor(true)));
+
+    // Only the name of this function says anything, and a call would fail.
+    sandbox.run(
+        "CREATE FUNCTION idgen_js53_0000cccc_6() RETURNS bigint LANGUAGE plpgsql AS 'BEGIN END';
+        ALTER TABLE t ALTER id SET DEFAULT idgen_js53_0000cccc_6()",
+    );
+    assert!(warns(sandbox.function(js53, 6)));
+}
+
+#[test]
+#[ignore = "needs a server: scripts/test postgres"]
+fn an_epoch_in_the_future_gets_a_warning() {
+    let mut sandbox = Sandbox::new("future epoch");
+    let base = Scheme::of::<Instagram>().timebase.unwrap();
+    let timebase = Some(idgen::Timebase::new(base.time_of(1 << 42), base.tick()));
+    let scheme = Scheme { timebase, ..Scheme::of::<Instagram>() };
+
+    let warnings = install(&mut sandbox, scheme, "CREATE TABLE t (id bigint)").unwrap();
+    assert!(warnings.contains("every call fails until 21"), "{warnings}");
 }
 
 #[test]

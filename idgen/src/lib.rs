@@ -332,7 +332,7 @@ pub struct MonitoringPage;
 pub struct GossipPage;
 
 /// Runs the examples in the page on dual write as doctests.
-#[cfg(all(doctest, feature = "dual", feature = "snowflake", feature = "uuid", feature = "lease"))]
+#[cfg(all(doctest, feature = "default"))]
 #[doc = include_str!("../../docs/guides/dual-write.md")]
 pub struct DualWritePage;
 

@@ -6,6 +6,8 @@ use std::fmt;
 use idgen_core::generator::BuildError;
 use idgen_lease::{ErrorKind, LeaseError, StoreError};
 
+use crate::state::{STATE_VARIABLE, is_in_state_folder};
+
 /// Why [`Ids`](crate::Ids) or [`AnyIds`](crate::AnyIds) could not be opened.
 #[non_exhaustive]
 pub enum OpenError {
@@ -30,9 +32,25 @@ impl fmt::Display for OpenError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Setting(message) => f.write_str(message),
+            Self::Lease(error) if cannot_create_state_folder(error) => {
+                write!(
+                    f,
+                    "{error}; set {STATE_VARIABLE} to a writable folder that survives restarts"
+                )
+            }
             Self::Lease(error) => fmt::Display::fmt(error, f),
         }
     }
+}
+
+/// A folder that could not be created has no records, so it is safe to advise another one.
+fn cannot_create_state_folder(error: &LeaseError) -> bool {
+    let LeaseError::Store(error) = error else { return false };
+    let StoreError::Io { doing: StoreError::MAKING_FOLDER, path, .. } = &**error else {
+        return false;
+    };
+
+    error.kind() == ErrorKind::Refused && is_in_state_folder(path)
 }
 
 /// Writes the message, because a `main` that returns an error prints it with `Debug`.

@@ -1,7 +1,7 @@
 //! Finds the default folder for the records of node ids.
 
 use std::ffi::OsString;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use idgen_core::environment::variable;
@@ -37,6 +37,11 @@ pub fn state_folder() -> Option<PathBuf> {
         ));
     }
     Some(folder)
+}
+
+/// Whether the path is inside the default folder.
+pub(crate) fn is_in_state_folder(path: &Path) -> bool {
+    choose_folder(cfg!(windows), variable).is_some_and(|folder| path.starts_with(folder))
 }
 
 fn choose_folder(windows: bool, variable: impl Fn(&str) -> Option<OsString>) -> Option<PathBuf> {

@@ -1,6 +1,7 @@
 //! What runs in each process that holds a node id. It knows stores only by their traits.
 
 mod counter_limit;
+mod exit;
 mod first_window;
 mod generators;
 pub(crate) mod interval;

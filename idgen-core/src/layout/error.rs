@@ -129,7 +129,7 @@ impl fmt::Display for LayoutError {
             Self::PositionBits { bits } => write!(
                 f,
                 "tick, sequence and block have {bits} bits together; the limit is 64, so shorten \
-                 one of them"
+                 one of them, or in Rust use Ids or the builder's ticked()"
             ),
             Self::SequenceBits { bits } => write!(
                 f,

@@ -75,6 +75,9 @@ impl AnyIds {
 
     /// Returns the next id, without waiting.
     ///
+    /// A handle with a state folder stops renewing its window after 5 s without ids. The next call then
+    /// fails and starts the renewal, so retry it, or call [`never_rest`](Self::never_rest) after opening.
+    ///
     /// # Errors
     /// If there is no id at the moment. The error says why.
     #[inline]
@@ -188,7 +191,9 @@ impl AnyIds {
         self.backend.health()
     }
 
-    /// Whether a call would get an id now. That can be so while [`health`](Self::health) is bad.
+    /// Whether [`generate`](Self::generate) would get an id. That can be so while
+    /// [`health`](Self::health) is bad. After an idle period, [`try_generate`](Self::try_generate) can
+    /// still fail.
     #[must_use]
     pub fn can_generate(&self) -> bool {
         self.backend.can_generate()
@@ -312,8 +317,10 @@ impl Issuer for AnyIds {
 }
 
 impl installed::Handle for AnyIds {
-    fn close(&self) {
-        self.close();
+    fn close_at_exit(&self) {
+        if let Some(leased) = self.backend.lease() {
+            leased.close_at_exit();
+        }
     }
 }
 

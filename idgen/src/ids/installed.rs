@@ -7,7 +7,7 @@ use once_cell::race::OnceBox;
 /// A handle that can be installed.
 pub(super) trait Handle: Any + Send + Sync {
     /// Gives back the node id.
-    fn close(&self);
+    fn close_at_exit(&self);
 }
 
 /// A list that only grows. It has no lock, so a forked child can use it at once.
@@ -49,5 +49,5 @@ fn append<H: Handle + Clone>(slot: &'static OnceBox<Link>, handle: &H) -> &'stat
 }
 
 extern "C" fn close_all() {
-    handles().for_each(Handle::close);
+    handles().for_each(Handle::close_at_exit);
 }

@@ -78,6 +78,9 @@ impl<S: IdScheme> Ids<S> {
 
     /// Returns the next id, without waiting.
     ///
+    /// A handle with a state folder stops renewing its window after 5 s without ids. The next call then
+    /// fails and starts the renewal, so retry it, or call [`never_rest`](Self::never_rest) after opening.
+    ///
     /// # Errors
     /// If there is no id at the moment. The error says why.
     #[inline(always)]
@@ -214,7 +217,9 @@ impl<S: IdScheme> Ids<S> {
         self.backend.health()
     }
 
-    /// Whether a call would get an id now. That can be so while [`health`](Self::health) is bad.
+    /// Whether [`generate`](Self::generate) would get an id. That can be so while
+    /// [`health`](Self::health) is bad. After an idle period, [`try_generate`](Self::try_generate) can
+    /// still fail.
     #[must_use]
     pub fn can_generate(&self) -> bool {
         self.backend.can_generate()
@@ -249,7 +254,8 @@ impl<S: IdScheme> Ids<S> {
     /// first, drops this one and returns the other.
     ///
     /// An installed handle gives back its node id when `main` returns, and on Unix also in
-    /// [`std::process::exit`].
+    /// [`std::process::exit`]. Blocking calls on other threads then wait up to 1 s before they fail, so the
+    /// process normally ends first.
     ///
     /// # Example
     /// ```
@@ -368,8 +374,10 @@ impl<S: IdScheme> Generator for Ids<S> {
 }
 
 impl<S: IdScheme> installed::Handle for Ids<S> {
-    fn close(&self) {
-        self.close();
+    fn close_at_exit(&self) {
+        if let Some(leased) = self.backend.lease() {
+            leased.close_at_exit();
+        }
     }
 }
 

@@ -78,6 +78,7 @@ pub(crate) fn wait_for_start<'a>(
     {
         lease.report(&Event::ClockBehind { seconds: time(behind).as_secs_f64().ceil() });
         line.go_on_from(shown);
+        lease.warn_if_ahead(line.now());
     }
     let mut wait = left();
     if wait > bound {

@@ -3,8 +3,10 @@
 use core::time::Duration;
 use std::fmt;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use idgen_core::catalog::Settings;
+use idgen_core::clock::{Clock, SystemClock};
 use idgen_core::generator::wait::{DEFAULT_MAX_WAIT, default_max_wait};
 use idgen_core::succession::Succession;
 use idgen_core::{IdScheme, Scheme, UnixTime};
@@ -30,7 +32,7 @@ const REST_AFTER: Duration = Duration::from_secs(5);
 /// | [`max_start_wait`](Self::max_start_wait) | 10 s |
 /// | [`when_idle`](Self::when_idle) | [`Idle::Auto`]: an idle lease normally stops renewing |
 /// | [`rest_after`](Self::rest_after) | 5 s |
-/// | [`watch`](Self::watch) | events go only to `tracing`, if that feature is on; a wait of over 15 s also to standard error |
+/// | [`watch`](Self::watch) | events go only to `tracing`, if that feature is on; a wait of over 15 s and a clock that the store moves ahead also to standard error |
 /// | [`without_keeper`](Self::without_keeper) | not set: a background thread renews the windows |
 ///
 /// # Example
@@ -342,8 +344,34 @@ impl Lease {
              store can repeat; a start can wait for {cause}",
             wait.as_secs()
         );
+        self.warn(&message);
+    }
+
+    /// Tells the operator, once in a process, that the store has moved the clock past wall time.
+    /// `now` is the tick that the generator's clock shows after the move.
+    pub(crate) fn warn_if_ahead(&self, now: u64) {
+        // It guards no other memory.
+        static HAS_WARNED: AtomicBool = AtomicBool::new(false);
+
+        let Some(base) = self.realm.scheme().timebase else { return };
+        let lead_millis = base.time_of(now).as_millis() - SystemClock.wall().as_millis();
+        if lead_millis <= 1_000 || self.is_quiet || HAS_WARNED.swap(true, Ordering::Relaxed) {
+            return;
+        }
+
+        let seconds = lead_millis / 1_000 + 1;
+        self.warn(&format!(
+            "the store has a later time than the system clock, so this process's ids are \
+             {seconds} s in the future, including its UUIDs and ULIDs; correct the clock if it is \
+             wrong (date -u), or else stop all processes that use the store for {seconds} s; a \
+             restart alone keeps the gap"
+        ));
+    }
+
+    /// Sends a warning to `tracing`, or else to standard error unless the program shows events itself.
+    fn warn(&self, message: &str) {
         #[cfg(feature = "tracing")]
-        if super::trace::warning(&self.realm, &message) {
+        if super::trace::warning(&self.realm, message) {
             return;
         }
         if !self.watch.as_ref().is_some_and(|watch| watch.shows_waits()) {

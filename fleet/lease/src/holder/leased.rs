@@ -14,6 +14,7 @@ use idgen_core::succession::Succession;
 use idgen_core::{FillError, GenerateError, Id, Scheme, Stall};
 use idgen_fork::Cursor;
 
+use super::exit::ExitFlag;
 use super::rest::Phase;
 use super::state::LeaseState;
 use crate::{Block, Health, ReserveHealth};
@@ -59,11 +60,14 @@ pub struct Leased<G: ErasedGenerator + 'static> {
 }
 
 /// Ends the lease when it is dropped.
-struct CloseOnDrop<G: ErasedGenerator + 'static>(Arc<LeaseState<G>>);
+struct CloseOnDrop<G: ErasedGenerator + 'static> {
+    state: Arc<LeaseState<G>>,
+    at_exit: ExitFlag,
+}
 
 impl<G: ErasedGenerator + 'static> Leased<G> {
     pub(crate) fn new(state: Arc<LeaseState<G>>) -> Self {
-        let end = Arc::new(CloseOnDrop(Arc::clone(&state)));
+        let end = Arc::new(CloseOnDrop { state: Arc::clone(&state), at_exit: ExitFlag::default() });
         Self { cursor: Cursor::new(state, LeaseState::generator), end }
     }
 
@@ -197,6 +201,15 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
         self.state().close();
     }
 
+    /// Like [`close`](Self::close), for an exit hook. Blocking calls on other threads wait for the end
+    /// of the process before they fail.
+    #[doc(hidden)]
+    pub fn close_at_exit(&self) {
+        if !self.is_closed() {
+            self.end.at_exit.set_and(|| self.close());
+        }
+    }
+
     /// Whether the lease was [closed](Self::close) or [abandoned](Self::abandon).
     #[must_use]
     pub fn is_closed(&self) -> bool {
@@ -309,7 +322,7 @@ impl<G: ErasedGenerator + 'static> Clone for Leased<G> {
 
 impl<G: ErasedGenerator + 'static> Drop for CloseOnDrop<G> {
     fn drop(&mut self) {
-        self.0.close();
+        self.state.close();
     }
 }
 

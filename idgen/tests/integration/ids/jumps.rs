@@ -1,5 +1,6 @@
-//! An `Hlc` handle while wall time really jumps.
+//! Handles while wall time really jumps.
 
+use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
 use std::{env, fs};
@@ -19,12 +20,19 @@ fn with_faketime(test: impl FnOnce()) {
     if is_program() {
         return test();
     }
-    let folder = tempfile::tempdir().unwrap();
-    let offset = folder.path().join("offset");
-    fs::write(&offset, "+0").unwrap();
+    output_with_offset(tempfile::tempdir().unwrap().path(), 0);
+}
+
+/// Runs the calling test in a process whose wall time begins so many seconds ahead.
+fn output_with_offset(folder: &Path, seconds: u32) -> String {
+    let offset = folder.join("offset");
+    fs::write(&offset, format!("+{seconds}")).unwrap();
+
     let library = output_of(Command::new("faketime").args(["-m", "now", "printenv", "LD_PRELOAD"]));
     let settings = [("FAKETIME_NO_CACHE", "1"), ("FAKETIME_DONT_FAKE_MONOTONIC", "1")];
-    output_of(program().env("LD_PRELOAD", library.trim()).env(OFFSET, offset).envs(settings));
+    let mut program = program();
+    program.env("LD_PRELOAD", library.trim()).env(OFFSET, offset).envs(settings);
+    output_of(program.env("IDGEN_STATE", folder.join("state")))
 }
 
 fn set_offset(seconds: u32) {
@@ -69,4 +77,24 @@ fn a_program_that_holds_its_clock_follows_no_jump() {
         let error = ids.observe(ahead(Duration::ZERO)).unwrap_err().to_string();
         assert!(error.contains("the limit is 500 ticks (a tick of hlc is 1 ms)"), "{error}");
     });
+}
+
+#[test]
+#[ignore = "needs libfaketime: scripts/test lease"]
+fn a_record_from_a_fast_clock_causes_a_warning_whose_advice_works() {
+    if is_program() {
+        let ids = Ids::<Snowflake>::from_env().unwrap();
+        let _second = Ids::<Snowflake>::from_env().unwrap();
+        ids.generate().unwrap();
+        let lead = UuidV7::generate().time().unwrap().as_millis() - SystemClock.wall().as_millis();
+        return println!("UUIDs are ahead: {}", lead > 60_000);
+    }
+
+    // A fast clock, two restarts with the right one, and a start after the advised pause.
+    let folder = tempfile::tempdir().unwrap();
+    for (offset, is_ahead) in [(3_600, false), (0, true), (0, true), (3_600, false)] {
+        let output = output_with_offset(folder.path(), offset);
+        assert!(output.contains(&format!("UUIDs are ahead: {is_ahead}")), "{output}");
+        assert_eq!(output.matches("s in the future").count(), usize::from(is_ahead), "{output}");
+    }
 }

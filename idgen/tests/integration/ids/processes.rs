@@ -103,3 +103,54 @@ fn a_lease_that_ignores_the_assigned_node_id_warns_once() {
             .contains("ignores IDGEN_NEXT_STORE")
     );
 }
+
+#[test]
+#[cfg(unix)] // only there does `process::exit` run the hooks
+fn calls_on_other_threads_wait_for_the_exit_before_they_fail() {
+    use std::time::Duration;
+
+    use idgen::clock::{Clock, SystemClock};
+
+    /// Runs after idgen's hook, and joins a thread that wants an id.
+    extern "C" fn later_hook() {
+        let ids = Ids::<Snowflake>::installed().unwrap();
+        assert!(ids.generate().is_err() && ids.try_generate().is_err());
+
+        let other = std::thread::spawn(|| {
+            assert!(ids.generate().is_err());
+            let uptime = SystemClock.monotonic().as_millis();
+            eprintln!("failed at {uptime}");
+        });
+        other.join().unwrap();
+    }
+
+    if is_program() {
+        idgen_fork::at_exit(later_hook);
+        Ids::<Snowflake>::builder()
+            .max_wait(Duration::from_secs(600))
+            .from_env()
+            .unwrap()
+            .install();
+        eprintln!("exiting at {}", SystemClock.monotonic().as_millis());
+        std::process::exit(0);
+    }
+
+    let output = run(Some(&tempdir().unwrap()), &[]);
+    let millis_after = |label| -> u64 {
+        output.split_once(label).unwrap().1.lines().next().unwrap().parse().unwrap()
+    };
+    let waited = millis_after("failed at ") - millis_after("exiting at ");
+    assert!((1_000..600_000).contains(&waited), "{output}");
+}
+
+#[test]
+fn a_home_without_room_for_the_folder_names_the_variable() {
+    if is_program() {
+        return println!("{}", Ids::<Snowflake>::from_env().unwrap_err());
+    }
+
+    // Unlike a mode, a file in the way also stops root.
+    let home = tempfile::NamedTempFile::new().unwrap();
+    let output = run(None, &[("HOME", home.path().to_str().unwrap())]);
+    assert!(output.contains("set IDGEN_STATE to a writable folder"), "{output}");
+}

@@ -4,6 +4,7 @@
 use core::time::Duration;
 use std::sync::Arc;
 
+use idgen_core::clock::{Clock, SystemClock};
 use idgen_core::generator::queue::{Served, Wants};
 use idgen_core::generator::wait::{Call, fill_in_parts};
 use idgen_core::generator::{ErasedGenerator, Generator};
@@ -141,9 +142,14 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
         stall: Stall,
         attempt: impl FnMut() -> Result<R, Stall>,
     ) -> Result<Served<R>, GenerateError> {
+        let deadline = SystemClock.monotonic().saturating_add(self.state().lease().max_wait());
         let wait_for = |tick, at_most| self.state().line().wait_for(tick, at_most);
         let served = self.call(wants, stall, self.max_wait()).block(wait_for, POLL, attempt);
-        served.map_err(|error| self.give_up(error))
+
+        served.map_err(|error| {
+            self.end.at_exit.delay_failure(deadline);
+            self.give_up(error)
+        })
     }
 
     /// A stalled call in the lease's queue. It waits no longer once the lease is closed.

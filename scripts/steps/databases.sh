@@ -11,6 +11,15 @@ step_postgres() {
     tests programs/cli --ignored --test-threads 1 sql:: sql_times:: --skip sql::released::
 }
 
+step_exports() {
+    need_debian postgresql-client psql
+    need_debian mariadb-client mariadb-dump
+    need_debian sqlite3 sqlite3
+    lint_python testing/apps/exports.py
+    light_command
+    run python testing/apps/exports.py "$target_dir/light/idgen"
+}
+
 step_databases() {
     builds=libraries
     tests testing/databases --include-ignored

@@ -36,8 +36,8 @@ Examples:
   idgen generate uuid-v7 -n 5
   idgen generate twitter -n 3 --node 378 --form base32
   idgen generate -n 100000 --node 7 --json
-  idgen generate --layout 41:5:5:12 --epoch 2024-01-01 --tick 1ms -n 3
-  idgen generate sharded --shard 42
+  idgen generate --layout 41:5:5:12 --epoch 2024-01-01 --tick 1ms --namespace demo
+  idgen generate sharded --shard 42 --namespace photos
   idgen generate --node 32 --block 5 -n 3
   idgen generate uuid-v7 --prefix order
   idgen generate ulid --at 2024-01-01 -n 3

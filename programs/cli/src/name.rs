@@ -113,6 +113,14 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
             excerpt(file)
         ));
     }
+    if arguments.namespace.is_none()
+        && let [first, _, ..] = &*arguments.names
+        && matches!(&*first.to_lowercase(), "dns" | "url" | "oid" | "x500")
+    {
+        note(&format!(
+            "'{first}' is hashed as a name; for the namespace, put --namespace before it"
+        ));
+    }
     let text: String = arguments.names.iter().map(|name| answer(name)).collect();
     stdout::print(text)
 }

@@ -75,6 +75,11 @@ pub(crate) fn run(Arguments { action }: &Arguments) -> Result<(), Failure> {
     }
     let output = given.new_column.output(given.json, !given.ids.is_empty())?;
     let usage = |error: &dyn std::error::Error| Failure::Usage(error.to_string());
+    if given.prefix.starts_with(|first: char| first.is_ascii_digit()) {
+        return Err(Failure::Usage(
+            "a prefix has 1 to 63 of a-z, and comes before the ids, as in `idgen public encode order 42`".into(),
+        ));
+    }
     let public = PublicIds::<Numbers>::from_env(&given.prefix).map_err(|error| usage(&error))?;
     let name = given.scheme.as_deref().unwrap_or("number");
     let scheme = match idgen_guess::find(name).and_then(|format| format.scheme) {

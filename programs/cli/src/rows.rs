@@ -122,10 +122,17 @@ impl Rows<'_> {
         handle: Handle<'_>,
     ) -> Result<(), Failure> {
         let options = source.applied_to(options);
+        let mut first_header = None;
         let mut done = Ok(());
         for input in source.open() {
             let (file, bytes) = input?;
-            match self.each_row_of(file.as_deref(), bytes, options.clone(), handle) {
+            match self.each_row_of(
+                file.as_deref(),
+                bytes,
+                options.clone(),
+                &mut first_header,
+                handle,
+            ) {
                 Err(Failure::Reported) => done = Err(Failure::Reported),
                 Err(Failure::BrokenPipe) if done.is_err() => break,
                 other => other?,
@@ -139,6 +146,7 @@ impl Rows<'_> {
         file: Option<&str>,
         bytes: Box<dyn Read>,
         mut options: Options,
+        first_header: &mut Option<Vec<u8>>,
         handle: Handle<'_>,
     ) -> Result<(), Failure> {
         let is_table = matches!(self.output, Output::Column(_));
@@ -153,7 +161,8 @@ impl Rows<'_> {
         let mut reader = Reader::new(bytes, &options).map_err(failed)?;
         let mut printer = Printer::new(self, file, Some(reader.unit()));
         printer.errors.shows_all = is_typed;
-        if is_table && reader.has_mark() {
+        printer.first_header = first_header.take();
+        if is_table && reader.has_mark() && printer.first_header.is_none() {
             printer.print("\u{feff}".as_bytes())?; // Excel needs it to recognise UTF-8
         }
         let mut batch = Batch::of_rows(self.quick);
@@ -181,8 +190,10 @@ impl Rows<'_> {
             batch.text.clear();
             batch.rows.clear();
         }
+        *first_header = printer.first_header.take();
         let done = printer.result();
         reader.note().into_iter().chain(printer.account(batch.seen)).for_each(|it| note(&it));
+        reader.notes_about_names().iter().for_each(|doubt| note(doubt));
         done
     }
 }
@@ -199,6 +210,8 @@ struct Printer<'a> {
     errors: RowErrors,
     /// The number of empty rows that are printed only if another row follows.
     held_back: usize,
+    /// The header of the output table. It may come from an earlier file.
+    first_header: Option<Vec<u8>>,
     out: stdout::Lines,
 }
 
@@ -213,6 +226,7 @@ impl<'a> Printer<'a> {
             skipped,
             errors: RowErrors::default(),
             held_back: 0,
+            first_header: None,
             out: stdout::Lines::new(),
         }
     }
@@ -252,11 +266,30 @@ impl<'a> Printer<'a> {
         self.print(&text)
     }
 
-    fn append(&self, row: &Row, answer: Option<&str>, text: &mut Vec<u8>) {
+    /// Whether to print this header. Several files make one table, which needs its header only once.
+    fn accept_header(&mut self, header: &Row) -> bool {
+        if self.first_header.is_none() {
+            self.first_header.clone_from(&header.start);
+            return true;
+        }
+        if self.first_header == header.start {
+            return false;
+        }
+
+        let file = escaped(self.file.unwrap_or("standard input"));
+        note(&format!("the header of {file} differs from the first, so it appears among the rows"));
+        true
+    }
+
+    fn append(&mut self, row: &Row, answer: Option<&str>, text: &mut Vec<u8>) {
         let is_row = matches!(row.content, Ok(_) | Err(Skip::Empty));
         match (self.output, answer) {
             (Output::Column(name), _) if is_row || row.start.is_some() => {
                 let is_header = row.content == Err(Skip::Header);
+                if is_header && !self.accept_header(row) {
+                    return;
+                }
+
                 let cell = if is_header { name } else { answer.unwrap_or_default().trim_end() };
                 if is_header && has_column(row, name) {
                     let name = escaped(name);

@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::time::Duration;
 
 use clap::Args;
-use idgen::lease::fleet::overlaps;
+use idgen::lease::fleet::overlap_summary;
 use idgen::lease::{ErrorKind, Event, FileStore, Idle, LeaseError, Realm, StoreError};
 use idgen::{AnyIds, NODE_VARIABLE, Name, Place, Recipe, STORE_VARIABLE, Scheme};
 
@@ -179,8 +179,11 @@ impl State {
         place.warnings().iter().for_each(|warning| note(warning));
         if self.namespace.is_none() && !place.is_lender() {
             // The lease has started, so a store that cannot list its namespaces is no reason to fail.
-            let found = overlaps(place.records(), Some(realm.namespace()), &is_built_in);
-            found.unwrap_or_default().iter().for_each(|warning| note(warning));
+            if let Ok(Some(warning)) =
+                overlap_summary(place.records(), realm.namespace(), &is_built_in)
+            {
+                note(&warning);
+            }
         }
         Ok(ids)
     }
@@ -213,7 +216,9 @@ fn failure_or(error: &StoreError, alternative: &str) -> Failure {
         _ if error.is_limit_on_files() => error.to_string(),
         // The folder could not be created, so it has no records, and it is safe to use another one.
         StoreError::Io { doing: StoreError::MAKING_FOLDER, .. } => {
-            format!("{error}; give --state DIR with a writable folder{alternative}")
+            format!(
+                "{error}; give --state DIR with a writable folder or set IDGEN_STATE{alternative}"
+            )
         }
         // The unreadable notes may hold a seal or a range, which another folder would ignore.
         StoreError::Io { path, source, .. }

@@ -14,7 +14,7 @@ use crate::known::{find, formats};
 use crate::member::Member;
 use crate::reading::Reading;
 use crate::set;
-use crate::spelling::Text;
+use crate::spelling::{Spelling, Text};
 use crate::verdict::{Certainty, LIKELY, Verdict};
 
 /// The threshold for dropping unlikely guesses, as a fraction of the best guess's probability. It
@@ -57,7 +57,8 @@ impl Guesser {
     /// has an unknown format.
     #[must_use]
     pub fn rank(&self, text: Text<'_>) -> Vec<Reading<'static>> {
-        ranked(Member::new(text, &self.formats, self.now).into_readings(), self.now)
+        let readings = ranked(Member::new(text, &self.formats, self.now).into_readings(), self.now);
+        allow_for_product_codes(&[text], vec![readings]).pop().unwrap_or_default()
     }
 
     /// Like [`rank`](Self::rank) for each id, but uses the other ids as evidence too. The order of
@@ -67,7 +68,8 @@ impl Guesser {
     pub fn rank_each(&self, texts: &[Text<'_>]) -> Vec<Vec<Reading<'static>>> {
         let ids = self.members(texts);
         let origins = set::origins(&ids);
-        ids.into_iter().map(|id| self.rank_in_set(id, &origins)).collect()
+        let rankings = ids.into_iter().map(|id| self.rank_in_set(id, &origins));
+        allow_for_product_codes(texts, rankings.collect())
     }
 
     /// Like [`rank_each`](Self::rank_each), for a caller that wants only each id's time. It is
@@ -91,7 +93,7 @@ impl Guesser {
             let quick = self.rank_among(&id, &formats, &leading);
             quick.unwrap_or_else(|| self.rank_in_set(id, &origins))
         };
-        ids.into_iter().map(rank).collect()
+        allow_for_product_codes(texts, ids.into_iter().map(rank).collect())
     }
 
     /// The most probable format of a set; `None` if no format fits any of its ids.
@@ -174,6 +176,25 @@ fn ranked(mut readings: Vec<Reading<'static>>, now: UnixTime) -> Vec<Reading<'st
         best.note_far_future(now);
     }
     ranked
+}
+
+/// Makes Instagram's shortcodes uncertain if all texts have only capitals and digits, as product codes
+/// such as B056FBS9Q7 do. About one real shortcode in 300 looks like that, so the reading stays.
+fn allow_for_product_codes<'f>(
+    texts: &[Text<'_>],
+    mut rankings: Vec<Vec<Reading<'f>>>,
+) -> Vec<Vec<Reading<'f>>> {
+    let mut bytes = texts.iter().flat_map(|text| text.id.bytes());
+    if !bytes.all(|byte| byte.is_ascii_uppercase() || byte.is_ascii_digit()) {
+        return rankings;
+    }
+
+    for readings in &mut rankings {
+        if readings.first().is_some_and(|best| best.spelling == Spelling::Base64) {
+            readings.iter_mut().for_each(|reading| reading.probability /= 2.0);
+        }
+    }
+    rankings
 }
 
 /// Keeps only the most probable reading of each format, and adds to it the probabilities of that

@@ -125,6 +125,9 @@ fn detected(text: &mut Text<'_>, options: &Options) -> Result<Structure, Error> 
     }
     // `psql -x` and MySQL's `\G` print a line for each column.
     let is_expanded = first.starts_with("-[ RECORD ") || first.contains("* 1. row *");
+    if is_expanded && selection.is_some() && content == Content::Names {
+        return Err(Error::NamesInListing);
+    }
     let expanded = is_expanded.then(|| selection.unwrap_or(content.usual_name()));
     let selection = selection.or(expanded);
     let log =

@@ -65,6 +65,9 @@ pub enum Error {
     /// [`Options::with_rows`](crate::Options::with_rows) is set, but the input is no table.
     #[error("it is JSON, a log or an SQL dump, and only a table can get a new column")]
     NoTable,
+    /// The input has a line for each column, as from `psql -x`, and its values are names.
+    #[error("it has a line for each column, so the end of a name is unclear; save it as CSV")]
+    NamesInListing,
 }
 
 /// Why a record has no usable value.

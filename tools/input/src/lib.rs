@@ -40,6 +40,7 @@ mod column;
 #[cfg(feature = "compressed")]
 mod compressed;
 mod detect;
+mod doubt;
 mod encoding;
 mod error;
 mod escape;

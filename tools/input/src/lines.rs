@@ -5,6 +5,7 @@ use std::collections::VecDeque;
 use idgen_core::text::Form;
 
 use crate::cells::Separator;
+use crate::doubt::{Doubt, Doubts};
 use crate::encoding::lenient;
 use crate::error::{Fault, MAX_LINE_BYTES};
 use crate::header::is_single;
@@ -41,6 +42,7 @@ pub(crate) struct Lines {
     pub(crate) is_searching: bool,
     /// See [`Options::with_rows`](crate::Options::with_rows).
     pub(crate) has_rows: bool,
+    pub(crate) doubts: Doubts,
 }
 
 /// The text that surrounded the id in an earlier line, such as `{"id":` and `}`. Later lines
@@ -83,6 +85,7 @@ impl Lines {
             label: None,
             is_searching: false,
             has_rows: false,
+            doubts: Doubts::default(),
         }
     }
 
@@ -92,7 +95,8 @@ impl Lines {
         match &self.frame {
             None if matches!(self.kind, Kind::Names) => {
                 let is_name = line.as_bytes().first().is_some_and(u8::is_ascii_graphic);
-                (is_name && line.len() <= MAX_LINE_BYTES).then_some((line, None))
+                let is_certain = Doubt::about(line.as_bytes(), true).is_none();
+                (is_name && is_certain && line.len() <= MAX_LINE_BYTES).then_some((line, None))
             }
             None => matches!(self.kind, Kind::Ids).then_some((line, None)),
             Some(Frame { before, after, form }) => {
@@ -121,7 +125,12 @@ impl Lines {
             return sink.skipped(number, skip);
         }
         match &mut self.kind {
-            Kind::Names => return deliver(number, line, self.content, sink),
+            Kind::Names => {
+                if let Some(doubt) = Doubt::about(line, true) {
+                    self.doubts.add(number, doubt);
+                }
+                return deliver(number, line, self.content, sink);
+            }
             Kind::Log { key, is_found } => {
                 match log::read(number, &text, key, self.content, &mut self.json, sink) {
                     true => *is_found = true,

@@ -94,6 +94,18 @@ impl<'a> Reader<'a> {
         }
     }
 
+    /// Notes about names whose exported text may differ from their value. Ask once the input has ended.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn notes_about_names(&self) -> Vec<String> {
+        match &self.structure {
+            Structure::Lines(lines) => lines.doubts.notes(),
+            Structure::Table(table) => table.doubts.notes(),
+            Structure::Dump(dump) => dump.doubts().notes(),
+            Structure::Document(_) => Vec::new(),
+        }
+    }
+
     /// Whether the start of a further line has arrived.
     #[must_use]
     pub fn is_inside_line(&self) -> bool {

@@ -3,9 +3,12 @@
 use std::borrow::Cow;
 use std::mem;
 
+use memchr::memmem;
+
 use crate::bars::{Borders, INNER_BAR, is_continued};
 use crate::cells::{Quotes, Separator, closing_quote};
 use crate::column::Column;
+use crate::doubt::{Doubt, Doubts};
 use crate::encoding::lenient;
 use crate::error::{Fault, MAX_LINE_BYTES};
 use crate::header::is_single;
@@ -39,6 +42,7 @@ pub(crate) struct Table {
     may_continue: bool,
     /// Whether a rule stands between any two rows. SQLite prints those if a cell has a line break.
     has_row_rules: bool,
+    pub(crate) doubts: Doubts,
 }
 
 /// A row with a cell that continues in the next line.
@@ -69,6 +73,7 @@ impl Table {
             borders,
             may_continue: false,
             has_row_rules,
+            doubts: Doubts::default(),
         }
     }
 
@@ -247,6 +252,34 @@ impl Table {
         found.map(|(number, _)| *number)
     }
 
+    /// Why the name in a row of so many cells may differ from the value that was exported.
+    fn doubt_about(&self, name: &[u8], row: &[u8], cells: usize) -> Option<Doubt> {
+        let Column { separator, count, .. } = &self.column;
+        let is_padded = matches!(separator, Separator::Bars { .. });
+
+        // SQL clients quote no line break, so it leaves a short row, or one with nothing but the rest.
+        let is_short = cells < *count && (is_padded || *separator == Separator::Byte(b'|'));
+        let is_alone = || {
+            let mut filled = 0;
+            separator.split(row, &mut |cell| filled += usize::from(!cell.is_empty()));
+            *count > 1 && filled == 1
+        };
+        if is_short || self.may_continue || (is_padded && is_alone()) {
+            return Some(Doubt::Fragment);
+        }
+
+        // Clients align text to the left and numbers to the right, and expand tabs to spaces.
+        if is_padded && name.iter().any(u8::is_ascii_alphabetic) {
+            let is_indented = memmem::find_iter(row, name).any(|at| row[..at].ends_with(b"  "));
+            if is_indented || memmem::find(name, b"  ").is_some() {
+                return Doubt::about(name, true).or(Some(Doubt::Padding));
+            }
+        }
+
+        let is_csv = matches!(separator, Separator::Byte(b',' | b';'));
+        Doubt::about(name, !is_csv)
+    }
+
     /// Reads one row, which spans the lines `first..=last`. If a quoted cell is not closed yet,
     /// reports nothing and returns `Quotes::Open`. If a stray quote has joined the lines, reports
     /// nothing and returns `Quotes::Stray`.
@@ -306,6 +339,11 @@ impl Table {
             None => {
                 if expected >= MIN_ROW_COLUMNS {
                     sink.row(row);
+                }
+                if self.content == Content::Names
+                    && let Some(doubt) = self.doubt_about(&cell, row, found)
+                {
+                    self.doubts.add(first, doubt);
                 }
                 deliver(first, &cell, self.content, sink);
             }

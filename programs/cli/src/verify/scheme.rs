@@ -3,7 +3,7 @@
 
 use idgen::Scheme;
 use idgen::clock::{Clock, SystemClock};
-use idgen::input::{Value, excerpt};
+use idgen::input::{Fault, Value, excerpt};
 use idgen::text::Form;
 use idgen::uuid::AnyUuid;
 use idgen_guess::{Format, Guesser, Spelling};
@@ -83,9 +83,13 @@ impl Guess {
         let texts: Vec<_> = ids.iter().map(|(text, _)| &**text).collect();
         let notation = guess.scheme.is_none().then(|| Written::choose(guess.name, &texts, now));
         let guess = Self::from_set(guess, notation.flatten())?;
-        // A few codes such as A0001 are valid Sqids by chance. Drop a format that rejects most ids.
-        let is_chance = matches!(guess.notation, Some(Written::Hashed(_)))
-            && most(ids, |id| !guess.reads(id) || damage(&id.0).is_some());
+
+        // Some codes fit a format by chance: A0001 is a Sqid, and 8 hex digits can all be decimal.
+        let is_chance = match guess.notation {
+            Some(Written::Hashed(_)) => most(ids, |id| !guess.reads(id) || damage(&id.0).is_some()),
+            None if form.is_none() => most(ids, |id| !guess.reads(id) && is_code(&id.0)),
+            _ => false,
+        };
         (!is_chance).then_some(guess)
     }
 
@@ -138,7 +142,13 @@ pub(super) fn first_guess(inputs: &[Input], form: Option<Form>) -> Result<Guess,
         _ => (value.text.clone(), value.form),
     };
     let ids: Vec<_> = values(inputs).map(text).collect();
-    let first = inputs.iter().find_map(|input| Some((&input.name, input.first.first()?)));
+
+    // An empty cell explains a failure only if there is no other record.
+    let records =
+        inputs.iter().flat_map(|input| input.first.iter().map(|record| (&input.name, record)));
+    let first = records
+        .min_by_key(|(_, record)| matches!(record, Err(invalid) if invalid.fault == Fault::Empty));
+
     let as_texts = || most(&ids, |(text, _)| is_code(text)).then(Guess::of_texts);
     Guess::of_ids(&ids, form).or_else(as_texts).ok_or_else(|| {
         Failure::Data(match first {

@@ -333,6 +333,9 @@ fn every_example_of_the_help_texts_runs() {
         }
     }
     assert!(examples >= 39, "{examples}");
+
+    let notes = idgen("generate").env("IDGEN_STATE", folder.path()).run().stderr;
+    assert!(!notes.contains("namespaces"), "{notes}");
 }
 
 #[test]

@@ -1,8 +1,7 @@
 //! Inputs that are modelled on public reports and exports.
 
 use crate::input::expect;
-#[cfg(target_os = "linux")]
-use crate::program::Run;
+use crate::program::{Run, command};
 
 const A: u64 = 1_724_551_110_456_397_824;
 const B: u64 = 1_724_584_325_149_773_825;
@@ -211,4 +210,57 @@ fn a_window_above_the_memory_limit_is_refused() {
         let refusal = shell.write_stdin(file).run().exits(1);
         assert!(refusal.stderr.contains("memory limit"));
     }
+}
+
+#[test]
+fn nulls_keep_their_uuid_and_get_one_note() {
+    let name = "name v5 --namespace dns";
+    for null in ["NULL", "\\N"] {
+        let uuid = expect(&format!("{name} {null}"), "", 0, "");
+        let table = format!("id\tn\n{}", lines((0..300).map(|id| format!("{id}\t{null}"))));
+
+        let output =
+            expect(&format!("{name} --column n"), table, 0, "300 names (from line 2) may be null");
+        assert_eq!([&*uuid, "note:"].map(|part| output.matches(part).count()), [300, 1]);
+        expect(name, lines([null; 300]), 0, "300 names (from line 1) may be null");
+    }
+    assert!(!expect(&format!("{name} --key n"), r#"{"n":"NULL"}"#, 0, "").contains("note:"));
+}
+
+#[test]
+fn a_guess_that_rejects_most_rows_gives_way_to_text() {
+    let hex = lines((1..=1_000_u32).map(|n| format!("{:08x}", n.wrapping_mul(0x9e37_79b9))));
+    let times = lines((0..1_000).map(|n| format!("{}.828403", 1_700_000_000 + n)));
+    for ids in [hex, times] {
+        expect("verify", &ids, 0, "only duplicates were checked");
+        expect("verify", ids.repeat(2), 1, "duplicates  1,000 ids");
+        expect("verify --scheme number", &ids, 1, "invalid");
+    }
+}
+
+#[test]
+fn a_sparse_column_of_rounded_ids_names_the_cause() {
+    expect("verify --column id", "n,id\n1,\n2,\n3,1.76349E+18\n", 1, "1.76349E+18");
+}
+
+#[test]
+fn several_files_make_one_table_with_one_header() {
+    let folder = tempfile::tempdir().unwrap();
+    std::fs::write(folder.path().join("first.csv"), format!("\u{feff}n,id\n1,{A}\n")).unwrap();
+
+    for (header, count) in [("n,id", 1), ("m,id", 2)] {
+        std::fs::write(folder.path().join("second.csv"), format!("\u{feff}{header}\n2,{B}\n"))
+            .unwrap();
+        let arguments = "inspect twitter --column id --add-column made first.csv second.csv";
+        let ended = command().current_dir(&folder).args(arguments.split(' ')).run().exits(0);
+
+        assert_eq!(ended.stdout.matches("made").count(), count, "{ended:?}");
+        assert_eq!(ended.stdout.matches('\u{feff}').count(), 1);
+        assert_eq!(ended.stderr.contains("second.csv differs"), count == 2, "{ended:?}");
+    }
+}
+
+#[test]
+fn a_product_code_is_not_certainly_a_shortcode() {
+    assert!(!expect("inspect B056FBS9Q7", "", 0, "").contains("almost certain"));
 }

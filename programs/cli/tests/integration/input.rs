@@ -251,3 +251,15 @@ fn late_values_get_the_same_answers_as_early_ones() {
     }
     expect(NAME, "a\n".repeat(500) + "b \n", 0, "'b ' is hashed with the blanks");
 }
+
+#[test]
+fn a_misplaced_argument_gets_a_tip() {
+    expect("name v3 dns example.com", "", 0, "put --namespace before it");
+    expect("public encode 42", "", 2, "idgen public encode order 42");
+
+    if cfg!(feature = "stores") {
+        let ours = "sequence create orders --first 1000 --stride 1/10 --limit 9999";
+        expect("sequence create orders --start 1000 --step 10 --max 9999", "", 2, ours);
+        expect(ours, "", 0, "");
+    }
+}

@@ -101,3 +101,17 @@ fn only_namespaces_that_may_overlap_by_mistake_get_a_warning() {
         }
     });
 }
+
+#[test]
+fn the_notes_about_several_namespaces_make_one_line() {
+    let folder = tempfile::tempdir().unwrap();
+    let others = ["41:9:13", "41:8:14"].map(|layout| {
+        Realm::by_layout(Scheme { layout: layout.parse().unwrap(), ..Scheme::of::<Snowflake>() })
+    });
+    let _held = others.map(|realm| hold(folder.path(), realm));
+
+    let notes = run(folder.path(), "generate").exits(0).stderr;
+    let line = notes.lines().find(|line| line.contains("can be equal")).unwrap();
+    assert_eq!(notes.matches("can be equal").count(), 1, "{notes}");
+    assert!(others.iter().all(|realm| line.contains(realm.namespace().as_str())), "{notes}");
+}

@@ -3,6 +3,7 @@
 use std::hash::{DefaultHasher, Hasher};
 
 use super::lexer::{Token, unescaped};
+use crate::doubt::{Doubt, Doubts};
 use crate::error::{Fault, MAX_LINE_BYTES};
 use crate::options::Content;
 use crate::record::{MIN_ROW_COLUMNS, Record, Sink, deliver};
@@ -31,6 +32,8 @@ pub(super) struct Row {
     /// In a row of `COPY`: its first bytes, and whether the last byte began an escape.
     start: Vec<u8>,
     is_escaped: bool,
+    /// The doubts about all rows so far.
+    pub(super) doubts: Doubts,
 }
 
 impl Row {
@@ -114,6 +117,9 @@ impl Row {
         if content != Content::Names && self.cell.len() == 16 && str::from_utf8(&self.cell).is_err()
         {
             self.cell = hexadecimal(&self.cell);
+        }
+        if content == Content::Names && !self.is_string && self.cell.contains(&b'(') {
+            self.doubts.add(self.number, Doubt::Expression);
         }
         deliver(self.number, &self.cell, content, sink);
     }

@@ -6,6 +6,7 @@ use super::definition::Definition;
 use super::lexer::{Dialect, Lexer, Token};
 use super::row::Row;
 use super::selection::Selection;
+use crate::doubt::Doubts;
 use crate::encoding::{MARK, lenient};
 use crate::error::{Error, Fault, MAX_ID_BYTES};
 use crate::options::Content;
@@ -147,6 +148,10 @@ impl Dump {
 
     pub(crate) fn note(&self) -> Option<String> {
         self.selection.note()
+    }
+
+    pub(crate) fn doubts(&self) -> &Doubts {
+        &self.row.doubts
     }
 
     fn lex(&mut self, byte: u8, sink: &mut dyn Sink) -> Result<(), Error> {

@@ -44,6 +44,37 @@ pub fn overlaps_with_advice(
     of: Option<Name>,
     is_built_in: &dyn Fn(&str) -> bool,
 ) -> Result<Vec<[String; 2]>, StoreError> {
+    Ok(overlapping_pairs(store, of, is_built_in)?.iter().map(Pair::warning).collect())
+}
+
+/// Like [`overlaps`] for the namespace `of`, but merges all its warnings into one line.
+#[doc(hidden)]
+pub fn overlap_summary(
+    store: &dyn Records,
+    of: Name,
+    is_built_in: &dyn Fn(&str) -> bool,
+) -> Result<Option<String>, StoreError> {
+    let pairs = overlapping_pairs(store, Some(of), is_built_in)?;
+
+    // Shared node ids can repeat an id at any moment, so their advice matters most.
+    let Some(worst) = pairs.iter().min_by_key(|pair| !pair.shares_node_ids) else {
+        return Ok(None);
+    };
+    let [mut fact, advice] = worst.warning();
+
+    let others = pairs.iter().filter(|pair| pair.first != worst.first);
+    let others: Vec<_> = others.map(|pair| pair.first.as_str()).collect();
+    if !others.is_empty() {
+        fact += &format!(", and {of} ids can also equal those of {}", others.join(", "));
+    }
+    Ok(Some(format!("{fact}; {advice}")))
+}
+
+fn overlapping_pairs(
+    store: &dyn Records,
+    of: Option<Name>,
+    is_built_in: &dyn Fn(&str) -> bool,
+) -> Result<Vec<Pair>, StoreError> {
     let all = if of.is_some() { store.used_namespaces()? } else { store.namespaces()? };
     // Read only the namespaces that can be in a pair. Each pair has a built-in scheme, or a name
     // that ends in a fingerprint.
@@ -73,18 +104,19 @@ pub fn overlaps_with_advice(
         spaces.extend(read(of)?);
     }
     spaces.sort_by(|a, b| a.name.as_str().cmp(b.name.as_str()));
-    let mut warnings = Vec::new();
+    let mut pairs = Vec::new();
     for (index, later) in spaces.iter().enumerate() {
         for earlier in &spaces[..index] {
             // A warning advises using its first namespace, so the caller's own comes second.
             let (first, second) =
                 if of == Some(earlier.name) { (later, earlier) } else { (earlier, later) };
             if of.is_none_or(|of| of == second.name) && first.overlaps(second) {
-                warnings.push(warning(first, second));
+                let shares_node_ids = is_same_space(&first.contents.realm, &second.contents.realm);
+                pairs.push(Pair { first: first.name, second: second.name, shares_node_ids });
             }
         }
     }
-    Ok(warnings)
+    Ok(pairs)
 }
 
 /// A namespace whose name the user did not choose with `--namespace`.
@@ -160,19 +192,30 @@ fn constant_bits(layout: &Layout) -> u128 {
     !(layout.stamp(0) ^ layout.stamp(u128::MAX))
 }
 
-fn warning(first: &Space, second: &Space) -> [String; 2] {
-    let a = first.name;
-    let b = second.name;
-    let (cause, remedy) = match is_same_space(&first.contents.realm, &second.contents.realm) {
-        true => ("lease the same node ids", format!("use only one (--namespace {a})")),
-        false => {
-            ("differ in layout or epoch", "keep to the layout and epoch of the first ids".into())
-        }
-    };
-    [
-        format!("the namespaces {a} and {b} {cause}, so their ids can be equal"),
-        format!(
-            "if the ids meet, as in one table, {remedy}; if they never meet, you can ignore this"
-        ),
-    ]
+/// Two namespaces whose ids can be equal.
+struct Pair {
+    first: Name,
+    second: Name,
+    /// Whether both have the same layout, epoch and tick.
+    shares_node_ids: bool,
+}
+
+impl Pair {
+    /// The fact and the advice.
+    fn warning(&self) -> [String; 2] {
+        let Self { first, second, shares_node_ids } = self;
+        let (cause, remedy) = match shares_node_ids {
+            true => ("lease the same node ids", format!("use only one (--namespace {first})")),
+            false => (
+                "differ in layout or epoch",
+                "keep to the layout and epoch of the first ids".into(),
+            ),
+        };
+        [
+            format!("the namespaces {first} and {second} {cause}, so their ids can be equal"),
+            format!(
+                "if the ids meet, as in one table, {remedy}; if they never meet, you can ignore this"
+            ),
+        ]
+    }
 }

@@ -12,6 +12,7 @@
 
 use std::hint::black_box;
 use std::process::{Child, Command, Stdio};
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use ferroid::generator::{AtomicSnowflakeGenerator, thread_local::cached::Ulid as FerroidUlid};
@@ -30,10 +31,15 @@ use idgen_benches::snowflake::{FerroidWide, Wide};
 const RATES: [(u64, u64); 4] = [(10, 6_000), (1_000, 3_000), (100_000, 3_000), (10_000_000, 400)];
 
 /// Our goals: a rate, our subject, its peer, and the greatest acceptable ratio of their costs.
-const GOALS: [(u64, &str, &str, f64); 4] = [
+const GOALS: [(u64, &str, &str, f64); 9] = [
+    (100_000, "uuid-v7/idgen-ids", "limit/time-and-atomic", 1.3),
+    (100_000, "ulid/idgen-ids", "limit/time-and-atomic", 1.3),
+    (100_000, "snowflake/idgen-ids", "limit/time-and-atomic", 1.3),
     (100_000, "uuid-v7/idgen-ids", "uuid-v7/fast-uuid-v7", 1.3),
     (100_000, "uuid-v7/idgen", "uuid-v7/fast-uuid-v7", 1.3),
     (100_000, "ulid/idgen-monotonic", "uuid-v7/fast-uuid-v7", 1.3),
+    (1_000, "uuid-v7/idgen-ids", "uuid-v7/fast-uuid-v7", 1.2),
+    (1_000, "ulid/idgen-ids", "ulid/ulid", 1.2),
     (1_000, "snowflake/idgen", "snowflake/snowflaked", 1.1),
 ];
 
@@ -59,6 +65,13 @@ const SUBJECTS: &[Subject] = &[
         pace.measure(Made::Random, || {
             count += 1;
             count
+        })
+    }),
+    // What any generator needs whose ids are fresh, and ordered across threads.
+    ("limit/time-and-atomic", u64::MAX, |pace| {
+        static NEXT: AtomicU64 = AtomicU64::new(0);
+        pace.measure(Made::Random, || {
+            u128::from(cheapest_time()) << 64 | u128::from(NEXT.fetch_add(1, Ordering::Relaxed))
         })
     }),
     ("uuid-v4/idgen-ids", u64::MAX, |pace| pace.measure_handle::<UuidV4>(Made::Random)),
@@ -242,6 +255,16 @@ impl Pace {
         }
         (own + others).as_secs_f64() * 1e9 / (f64::from(bursts) * burst as f64)
     }
+}
+
+/// The processor's counter on x86-64, and otherwise the clock.
+#[inline(always)]
+fn cheapest_time() -> u64 {
+    #[cfg(target_arch = "x86_64")]
+    // SAFETY: every x86-64 processor has the instruction, and it touches no memory.
+    return unsafe { core::arch::x86_64::_rdtsc() };
+    #[cfg(not(target_arch = "x86_64"))]
+    SystemClock.monotonic().subsec_nanos().into()
 }
 
 /// The processor time of all threads but the calling one, including threads that have ended.

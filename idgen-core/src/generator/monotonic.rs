@@ -246,7 +246,7 @@ impl<'a, S: IdScheme, T: Ticks, R: RandomSource> Stepper<'a, S, T, R> {
 
     /// Takes up to `want` consecutive ids after `last`. Returns the first of them, how many there
     /// are, and the new value for `last`. `owns_last` is 0 if another process may have `last` too.
-    #[inline]
+    #[inline(always)]
     pub(super) fn step(
         &self,
         last: Option<Last>,
@@ -309,7 +309,7 @@ impl<'a, S: IdScheme, T: Ticks, R: RandomSource> Stepper<'a, S, T, R> {
     /// The new tick is the clock's current tick, but at least the last id's tick plus 1. This
     /// matters in a forked child, which needs new random bits even if the clock has not advanced.
     /// Within the old tick, new bits could make the id smaller than the last id.
-    #[cold]
+    #[inline(always)]
     fn begin(&self, now: u64, last: Option<Last>) -> Result<Last, Stall> {
         let after = last.map_or(0, |last| last.tick.saturating_add(1));
         let tick = now.max(after);
@@ -318,10 +318,9 @@ impl<'a, S: IdScheme, T: Ticks, R: RandomSource> Stepper<'a, S, T, R> {
             return Err(Stall::LayoutEnded { now, last: end });
         }
         let payload = word_after(self.ticks, self.random) & Self::MAX_PARTS.payload;
-        match S::LAYOUT.pack(Parts { tick, payload, ..Parts::default() }) {
-            Ok(word) => Ok(Last { tick, word }),
-            Err(error) => unreachable!("both numbers are within the layout: {error}"),
-        }
+        // `Layout::pack` would walk over the fields, which is slow with cold caches.
+        let word = u128::from(tick).unbounded_shl(const { S::LAYOUT.payload_bits() }) | payload;
+        Ok(Last { tick, word })
     }
 }
 

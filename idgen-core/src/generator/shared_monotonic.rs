@@ -112,10 +112,14 @@ impl<S: IdScheme, T: Ticks, R: RandomSource> SharedMonotonic<S, T, R> {
 
     /// The fast path: returns the last id plus 1, or `None` if the slow path is needed.
     #[inline(always)]
-    fn increment(&self, _locked: &SpinGuard<'_>, now: u64) -> Option<Id<S>> {
+    fn increment(&self, _locked: &SpinGuard<'_>) -> Option<Id<S>> {
+        let after = self.after.load(Ordering::Relaxed);
+        let is_same_tick = likely(self.ticks.peek() < after)
+            || self.ticks.unchanged_tick().is_some_and(|now| now < after);
+
         let [high, low] = &self.word;
         let last = low.load(Ordering::Relaxed);
-        let is_plain = likely(now < self.after.load(Ordering::Relaxed))
+        let is_plain = likely(is_same_tick)
             && likely(self.owns_last.load(Ordering::Relaxed) == 1)
             && likely(Stepper::<S, T, R>::has_plain_successor(last.into()));
         if !is_plain {
@@ -126,17 +130,15 @@ impl<S: IdScheme, T: Ticks, R: RandomSource> SharedMonotonic<S, T, R> {
         Some(id_of(u128::from(high.load(Ordering::Relaxed)) << 64 | u128::from(last + 1)))
     }
 
-    /// While no ticker thread runs, every id gets here. Usually the tick has not changed.
+    /// Reads the clock, and usually begins a new tick.
     #[cold]
     #[inline(never)]
     fn next_slowly(&self, locked: SpinGuard<'_>) -> Result<Id<S>, Stall> {
-        match self.ticks.unchanged_tick().and_then(|now| self.increment(&locked, now)) {
-            Some(id) => Ok(id),
-            None => self.reserve(locked, 1).map(|(first, _)| id_of(first)),
-        }
+        self.reserve(locked, 1).map(|(first, _)| id_of(first))
     }
 
     /// Reserves up to `want` neighbouring ids. Returns the first id and the number of ids.
+    #[inline(always)]
     fn reserve(&self, _locked: SpinGuard<'_>, want: usize) -> Result<(u128, usize), Stall> {
         let stepper = Stepper::<S, _, _>::new(&self.ticks, &self.random);
         let (first, len, last) = stepper.step(self.last(), &self.owns_last, want)?;
@@ -260,7 +262,7 @@ impl<S: IdScheme, T: Ticks, R: RandomSource> Generator for SharedMonotonic<S, T,
         otherwise: impl FnOnce(Stall) -> Result<Id<S>, E>,
     ) -> Result<Id<S>, E> {
         let locked = SpinGuard::lock(&self.lock);
-        match self.increment(&locked, self.ticks.peek()) {
+        match self.increment(&locked) {
             Some(id) => Ok(id),
             None => self.next_slowly(locked).or_else(otherwise),
         }

@@ -123,13 +123,7 @@ impl RandomSource for SystemRandom {
 
     #[inline(always)]
     fn half_after_look(&self) -> u128 {
-        let spare = with_buffer(Buffer::take_spare);
-        if spare != 0 {
-            return spare.into();
-        }
-        let [high, low] = halves(self.word_after_look());
-        with_buffer(|buffer| buffer.spare.set(high));
-        low.into()
+        with_buffer(Buffer::half).into()
     }
 }
 
@@ -200,10 +194,27 @@ impl Buffer {
         self.check_and_take()
     }
 
-    /// Takes the spare half, or returns 0. The caller has just looked for a restored snapshot.
+    /// 64 random bits. The caller has just looked for a restored snapshot.
     #[inline(always)]
-    fn take_spare(&self) -> u64 {
-        if likely(self.era.get() == idgen_fork::era()) { self.spare.take() } else { 0 }
+    fn half(&self) -> u64 {
+        if likely(self.era.get() == idgen_fork::era()) {
+            let spare = self.spare.take();
+            if spare != 0 {
+                return spare;
+            }
+            if let Some(word) = self.take_buffered() {
+                return self.split(word);
+            }
+        }
+        self.split(self.check_and_take())
+    }
+
+    /// Returns one half of the word, and keeps the other as the spare.
+    #[inline(always)]
+    fn split(&self, word: u128) -> u64 {
+        let [high, low] = halves(word);
+        self.spare.set(high);
+        low
     }
 
     /// The next 128 random bits, if the buffer is not empty.

@@ -9,6 +9,7 @@ import test from "node:test";
 import { promisify } from "node:util";
 import { buildSync } from "esbuild";
 import { Sequence } from "idgen";
+import { exports as resolveExports } from "resolve.exports";
 import { newFolder } from "./support.js";
 
 const require = createRequire(import.meta.url);
@@ -53,6 +54,15 @@ test("Jest's imitations of a browser get the native library", () =>
     "jest.config.json": '{ "testEnvironmentOptions": { "customExportConditions": ["browser"] } }',
     "one.test.js": 'test("opens", () => require("idgen").Ids.open("ulid"));',
   }));
+
+// Unlike Node, this resolver does not try the next condition if nothing inside `browser` matches.
+test("the resolver of Jest 29 finds the native entries under jsdom", () => {
+  const manifest = require("idgen/package.json");
+  for (const kind of ["import", "require"]) {
+    const found = resolveExports(manifest, ".", { conditions: [kind, "browser"], unsafe: true });
+    assert.deepEqual(found, [manifest.exports["."].node[kind]]);
+  }
+});
 
 test("Jest's heap does not grow with each file", async () => {
   const file = `Object.ballast = ((held) => () => held)(Array(1e6).fill(0.5));

@@ -1,4 +1,4 @@
-"""The real RQ, uvicorn with FastAPI, and gevent."""
+"""The real RQ, uvicorn with FastAPI, gevent and pyfakefs."""
 
 import http.client
 import os
@@ -71,3 +71,19 @@ def test_greenlets_run_while_the_first_id_waits(imports, python, tmp_path):
         assert len(set(asker.get() for asker in askers)) == 5 and turns > 10, turns
     """
     python(program, tmp_path / "new")
+
+
+def test_a_first_handle_under_pyfakefs_wraps_the_real_exit(python):
+    program = """
+        import idgen, os, pickle
+        from pyfakefs.fake_filesystem_unittest import Patcher
+        real_exit = os._exit
+        for _ in range(2):
+            with Patcher():
+                assert idgen.Ids("ulid").generate()
+        ids = idgen.Ids("ulid")
+        assert os._exit.__wrapped__ is real_exit and pickle.loads(pickle.dumps(os._exit)) is os._exit
+        os.kill(os.getpid(), 0)
+        assert ids.generate()
+    """
+    python(program)

@@ -7,6 +7,7 @@ import signal
 import sys
 from collections.abc import Callable
 from functools import wraps
+from types import ModuleType
 from typing import Any
 
 from idgen import _native
@@ -52,9 +53,9 @@ def is_taken(number: int) -> bool:
     return any(mask >> (number - 1) & 1 for mask in masks)
 
 
-def close_before(module: object, name: str, ends_process: Callable[..., bool]) -> None:
+def close_before(namespace: dict[str, Any], name: str, ends_process: Callable[..., bool]) -> None:
     """Wraps a function that can end the process without any exit handler."""
-    original = getattr(module, name)
+    original = namespace[name]
 
     @wraps(original)
     def closing(*arguments: Any, **keywords: Any) -> Any:
@@ -66,15 +67,19 @@ def close_before(module: object, name: str, ends_process: Callable[..., bool]) -
         return result
 
     # pickle finds a function by its module and its name.
-    closing.__module__ = vars(module)["__name__"]
-    setattr(module, name, closing)
+    closing.__module__ = namespace["__name__"]
+    namespace[name] = closing
 
+
+# Under pyfakefs, `os` is a proxy that lasts for one test. The hooks belong in the real module, whose
+# namespace the forwarded functions still have.
+os_namespace = vars(os) if isinstance(os, ModuleType) else os.execl.__globals__
 
 # The children of multiprocessing, RQ and Celery leave by the first. uvicorn and others raise their
 # signal again, after they have handled it.
-close_before(os, "_exit", lambda status: True)
-close_before(signal, "raise_signal", is_fatal)
-close_before(os, "kill", lambda pid, number: pid == os.getpid() and is_fatal(number))
+close_before(os_namespace, "_exit", lambda status: True)
+close_before(vars(signal), "raise_signal", is_fatal)
+close_before(os_namespace, "kill", lambda pid, number: pid == os.getpid() and is_fatal(number))
 # On Unix, the C library closes the handles later, so other exit handlers can still make ids.
 atexit.register(end_log)
 if sys.platform == "win32":

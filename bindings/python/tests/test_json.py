@@ -64,7 +64,7 @@ PROJECT = {
         import idgen
         from unittest import TestCase
         from django.db import connection
-        from rest_framework import test
+        from rest_framework import serializers, test
         from shop.models import Parcel, Scan, User
         from shop.views import Scans
 
@@ -85,6 +85,24 @@ PROJECT = {
         assert [post(wrong)[0].code for wrong in (7.5, [7], 2**70)] == ["invalid", "invalid", "max_value"]
         with TestCase().assertLogs("idgen", "WARNING"):
             assert post(4611686018427388000)[0].code == "does_not_exist"  # 2^62 + 5 from JavaScript
+
+        class Related(serializers.PrimaryKeyRelatedField):
+            pass
+
+        class WithSubclass(serializers.ModelSerializer):
+            serializer_related_field = Related
+            class Meta:
+                model, fields = Scan, ["parcel", "user"]
+
+        def post_user(key):
+            request = test.APIRequestFactory().post("/", {"parcel": 7, "user": key}, format="json")
+            return Scans.as_view({"post": "create"}, serializer_class=WithSubclass)(request).data["user"]
+
+        key = User.objects.create(id=2**62 + 5).id
+        with TestCase().assertNoLogs("idgen"):
+            assert post_user(key) == post_user(str(key)) == str(key)
+        with TestCase().assertLogs("idgen", "WARNING"):
+            assert post_user(4611686018427388000)[0].code == "does_not_exist"
     """,
     "schema.py": """
         from django.test import override_settings
@@ -162,6 +180,17 @@ PROJECT = {
         assert serializer(id=serializers.IntegerField())(order).data["id"] == 5
         assert serializer(user=serializers.PrimaryKeyRelatedField(read_only=True))(order).data["user"] == 6
         assert serializer(extra={"id": {"write_only": True, "read_only": False}})(order).data == {"user": "6"}
+
+        class Scoped(serializers.PrimaryKeyRelatedField):
+            def get_queryset(self):
+                return super().get_queryset().filter(is_active=True)
+
+        class Shifted(serializers.PrimaryKeyRelatedField):
+            def to_representation(self, value):
+                return super().to_representation(value) + 1
+
+        assert serializer(serializer_related_field=Scoped)(order).data["user"] == "6"
+        assert serializer(serializer_related_field=Shifted)(order).data["user"] == 7
     """,
     "first.py": """
         import json

@@ -40,6 +40,14 @@ class IdField(serializers.CharField):
         return self.number.run_validation(data)
 
 
+class LenientKeyField(serializers.CharField):
+    """The `pk_field` of an application's relation class. It writes a string, and leaves input to that class."""
+
+    def to_internal_value(self, data: Any) -> Any:
+        warn_if_rounded(self.field_name, data)
+        return data
+
+
 class IdSlugField(serializers.SlugRelatedField):  # type: ignore[type-arg]
     """A foreign key whose `to_field` is an id. Unlike `IdField`, it also reads a large JSON integer."""
 
@@ -51,9 +59,7 @@ class IdSlugField(serializers.SlugRelatedField):  # type: ignore[type-arg]
         if isinstance(data, float) and abs(data) > SAFE_INTEGER:
             raise serializers.ValidationError(ROUNDED)
         number: Any = serializers.IntegerField(min_value=-LARGEST - 1, max_value=LARGEST).run_validation(data)
-        # JavaScript writes the shortest digits of the nearest float. A few exact ids look the same.
-        if id(data) in sent.get({}) and Decimal(repr(float(number))) == number:
-            logging.getLogger("idgen").warning("the field %s has got %d: %s", self.field_name, number, ROUNDED)
+        warn_if_rounded(self.field_name, data)
         return super().to_internal_value(number)
 
     def to_representation(self, value: Any) -> Any:
@@ -73,6 +79,22 @@ class IdChoiceField(serializers.ChoiceField):
 
 # The other classes that the framework can choose for an id, and ours in their place.
 OURS: dict[type, Any] = {serializers.SlugRelatedField: IdSlugField, serializers.ChoiceField: IdChoiceField}
+
+
+def warn_if_rounded(field_name: str | None, data: Any) -> None:
+    # JavaScript writes the shortest digits of the nearest float. A few exact ids look the same.
+    if id(data) in sent.get({}) and data <= LARGEST and Decimal(repr(float(data))) == data:
+        logging.getLogger("idgen").warning("the field %s has got %d: %s", field_name, data, ROUNDED)
+
+
+def is_plain_relation(field: Any) -> bool:
+    """Whether a relation leaves the conversion of its key to the framework. An override may rely on an int."""
+    base = serializers.PrimaryKeyRelatedField
+    if not isinstance(field, base) or field.pk_field is not None:
+        return False
+
+    conversions = ("to_representation", "to_internal_value")
+    return all(getattr(type(field), name) is getattr(base, name) for name in conversions)
 
 
 def describe(field: Any, like: Any) -> None:
@@ -100,7 +122,7 @@ def holds_ids(model: Any, source: str) -> bool:
 
 
 def get_fields(self: Any) -> Any:
-    """Changes only the fields that the framework has built, and whose class it has chosen."""
+    """Changes only the fields that the framework has built, and whose values it converts itself."""
     fields = usual_fields(self)
     if allows_json_numbers():
         return fields
@@ -109,9 +131,10 @@ def get_fields(self: Any) -> Any:
         is_declared = name in self._declared_fields or "coerce_to_string" in extra.get(name, ())
         if is_declared or not holds_ids(self.Meta.model, field.source or name):
             continue
-        single = getattr(field, "child_relation", field)
-        if type(single) is serializers.PrimaryKeyRelatedField and single.pk_field is None:
-            single.pk_field = IdField()
+        single: Any = getattr(field, "child_relation", field)
+        if is_plain_relation(single):
+            is_subclass = type(single) is not serializers.PrimaryKeyRelatedField
+            single.pk_field = LenientKeyField() if is_subclass else IdField()
             single.pk_field.bind(name, self)
         elif type(field) in USUAL:
             fields[name] = as_text(field)

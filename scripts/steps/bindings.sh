@@ -47,6 +47,7 @@ python_page() {
 
 step_python() {
     need_debian redis-tools redis-check-rdb
+    start_postgres
     enter_python
     python_page python
     build_with_tests
@@ -73,6 +74,7 @@ step_python() {
 released_python() {
     local release skipped
     need_debian redis-tools redis-check-rdb
+    start_postgres
     enter_python
     build_with_tests
     export IDGEN_TEST_COMMAND=$target_dir/debug/idgen

@@ -19,9 +19,13 @@ import org.springframework.util.ClassUtils;
 /**
  * Decides which properties are strings in JSON, for both versions of Jackson.
  *
- * <p>Jackson chooses the serializer for the references of {@code @JsonIdentityInfo} by the key's type alone, and
- * has no hook for that choice. So a key reports a {@link Marker} to the two classes of Jackson that make the choice.
+ * <p>Jackson chooses the serializer for the references of {@code @JsonIdentityInfo} by the key's type alone.
+ * So a key looks up its caller on the stack, and reports a {@link Marker} to the two classes of Jackson that choose.
  * Every other caller gets the real type, because modules and filters of applications select properties by it.
+ *
+ * <p>Jackson 2 does have a hook for references: {@code modifySerializer} can return a {@code BeanSerializer} that
+ * overrides {@code withObjectIdWriter}. It does not give the same output, though. Some XML differs, and an
+ * application's global serializer for {@code Long} would no longer reach the keys that {@code @MapsId} copies.
  */
 final class JsonKeys {
     static final StackWalker STACK = StackWalker.getInstance(StackWalker.Option.RETAIN_CLASS_REFERENCE);

@@ -78,6 +78,7 @@ step_spring() {
     start_postgres
     # These programs run too briefly to gain from the optimising compiler.
     local -x JAVA_TOOL_OPTIONS='-XX:TieredStopAtLevel=1 -XX:+UseSerialGC -XX:-UsePerfData'
+    local -x IDGEN_TEST_GUIDE=$PWD/docs/guides/spring.md
     rm -rf bindings/java/*/target "$target_dir/maven/idgen"
     maven -f bindings/java install
     for boot in 4.2.1 $(form '' 3.5.16); do
@@ -100,11 +101,12 @@ step_spring() {
 shop_on_boot3() {
     sed -i -E -e "s/>4\.2\.1</>$boot</; s/boot4(-starter.*<version>)[0-9.]+/boot3\13.5.18/" \
         -e 's/starter-data-jpa-test/starter-test/; s/boot-starter-data-jdbc-test/boot-test-autoconfigure/' \
+        -e 's/tools.jackson/com.fasterxml.jackson/; s/hibernate7(<.artifactId>).*/hibernate6\1/' \
         -e 's/(idgen-spring-boot-starter.*<version>)[0-9.]+/\10.1.1/' "$shop/pom.xml"
     sed -i -e 's/boot.data.jpa.test.autoconfigure/boot.test.autoconfigure.orm.jpa/' \
         -e 's/tools.jackson/com.fasterxml.jackson/; s/Jackson3/Jackson2/; s/ser.std.Simple/ser.impl.Simple/' \
         -e 's/ValueSerializerModifier/BeanSerializerModifier/; s/SerializationContext/SerializerProvider/' \
-        -e 's/ValueSerializer/JsonSerializer/g' \
+        -e 's/ValueSerializer/JsonSerializer/g; s/\([Hh]ibernate\)7/\16/g' \
         -e 's/BeanDescription.Supplier/BeanDescription/; s/\(serializeAs\|writeString\)Property/\1Field/' \
         -e 's/boot.data.jdbc.test.autoconfigure/boot.test.autoconfigure.data.jdbc/' "$shop"/test/slices/*/*.java
 }

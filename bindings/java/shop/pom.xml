@@ -40,6 +40,11 @@
     <dependency>
       <groupId>org.springframework.boot</groupId><artifactId>spring-boot-starter-data-jdbc-test</artifactId><scope>test</scope>
     </dependency>
+    <!-- This module is not published in every version that Boot manages. -->
+    <dependency>
+      <groupId>tools.jackson.datatype</groupId><artifactId>jackson-datatype-hibernate7</artifactId><version>3.1.5</version>
+      <scope>test</scope>
+    </dependency>
   </dependencies>
   <build>
     <sourceDirectory>src</sourceDirectory>

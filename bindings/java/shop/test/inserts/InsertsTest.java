@@ -33,7 +33,7 @@ class InsertsTest {
         return comparisons(System.getenv("SPRING_DATASOURCE_URL"), System.getenv("SPRING_DATASOURCE_USERNAME"));
     }
 
-    private static Stream<DynamicTest> comparisons(String url, String user) {
+    static Configuration settings(String url, String user, Ids ids) {
         var settings = new Configuration()
             .setProperty("hibernate.connection.url", url)
             .setProperty("hibernate.connection.username", user)
@@ -41,9 +41,13 @@ class InsertsTest {
         Stream.of(Rows.class.getDeclaredClasses())
             .filter(type -> type.isAnnotationPresent(Entity.class))
             .forEach(settings::addAnnotatedClass);
-        Ids ids = Ids.forTest("snowflake", 7);
         settings.getProperties().put("idgen.ids", ids);
-        SessionFactory factory = settings.buildSessionFactory();
+        return settings;
+    }
+
+    private static Stream<DynamicTest> comparisons(String url, String user) {
+        Ids ids = Ids.forTest("snowflake", 7);
+        SessionFactory factory = settings(url, user, ids).buildSessionFactory();
         Stream<DynamicTest> ways = Ways.all().entrySet().stream()
             .map(way -> dynamicTest(way.getKey(), () -> compare(factory, way.getKey(), way.getValue())));
         return Stream.concat(ways, Stream.of(dynamicTest("select", () -> onlyTheDatabaseNumbersASelect(factory))))

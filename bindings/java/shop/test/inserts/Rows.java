@@ -4,6 +4,7 @@ import idgen.hibernate.GeneratedId;
 import jakarta.persistence.CascadeType;
 import jakarta.persistence.Entity;
 import jakarta.persistence.GeneratedValue;
+import jakarta.persistence.GenerationType;
 import jakarta.persistence.Id;
 import jakarta.persistence.IdClass;
 import jakarta.persistence.Inheritance;
@@ -31,6 +32,12 @@ final class Rows {
         new Pair(OurJoined.class, TheirJoined.class),
         new Pair(OurPart.class, TheirPart.class));
 
+    /** Our key beside an auto-increment key: without a version, with a primitive one, and with a boxed one. */
+    static final List<Pair> IDENTITY_PAIRS = List.of(
+        new Pair(OurLong.class, Identity.class),
+        new Pair(OurPrimitiveVersion.class, IdentityPrimitiveVersion.class),
+        new Pair(OurBoxedVersion.class, IdentityBoxedVersion.class));
+
     private Rows() {
     }
 
@@ -38,6 +45,7 @@ final class Rows {
     abstract static class Row<T> {
         String name;
         @ManyToOne(cascade = CascadeType.ALL) T parent;
+        @ManyToOne T uncascaded;
     }
 
     static class Key implements Serializable {
@@ -105,6 +113,35 @@ final class Rows {
     static class TheirVersioned extends Row<TheirVersioned> {
         @Id @GeneratedValue Long id;
         @Version Integer version;
+    }
+
+    @Entity(name = "Identity")
+    static class Identity extends Row<Identity> {
+        @Id @GeneratedValue(strategy = GenerationType.IDENTITY) Long id;
+    }
+
+    @Entity(name = "OurPrimitiveVersion")
+    static class OurPrimitiveVersion extends Row<OurPrimitiveVersion> {
+        @Id @GeneratedId Long id;
+        @Version long version;
+    }
+
+    @Entity(name = "IdentityPrimitiveVersion")
+    static class IdentityPrimitiveVersion extends Row<IdentityPrimitiveVersion> {
+        @Id @GeneratedValue(strategy = GenerationType.IDENTITY) Long id;
+        @Version long version;
+    }
+
+    @Entity(name = "OurBoxedVersion")
+    static class OurBoxedVersion extends Row<OurBoxedVersion> {
+        @Id @GeneratedId Long id;
+        @Version Long version;
+    }
+
+    @Entity(name = "IdentityBoxedVersion")
+    static class IdentityBoxedVersion extends Row<IdentityBoxedVersion> {
+        @Id @GeneratedValue(strategy = GenerationType.IDENTITY) Long id;
+        @Version Long version;
     }
 
     @Entity(name = "OurBase")

@@ -10,16 +10,20 @@ import java.util.Map;
 import java.util.UUID;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import org.hibernate.ReplicationMode;
 import org.hibernate.Session;
 import org.hibernate.SessionFactory;
 import org.hibernate.StatelessSession;
 import org.hibernate.Version;
 import org.springframework.beans.BeanUtils;
+import org.springframework.data.jpa.repository.support.SimpleJpaRepository;
 import org.springframework.util.ReflectionUtils;
 
 /** The ways to insert rows of one entity: through a session, a stateless session, HQL or criteria. */
 record Ways(SessionFactory factory, Class<? extends Row<?>> type) {
+    static final long PRESET_ID = 9999;
+
     static Map<String, Consumer<Ways>> all() {
         Map<String, Consumer<Ways>> all = new LinkedHashMap<>();
         Map<String, BiConsumer<Session, Object>> calls = new LinkedHashMap<>();
@@ -56,6 +60,36 @@ record Ways(SessionFactory factory, Class<? extends Row<?>> type) {
             it.hql("insert into %s (id, name) select " + it.literal() + ", 'a'"));
         all.put("criteria", Ways::criteria);
         return all;
+    }
+
+    /** Further writes, for entities with a Long key. Some of them are meant to fail. The guide uses these names. */
+    static Map<String, Consumer<Ways>> others() {
+        Map<String, Function<Ways, Row<?>>> states = new LinkedHashMap<>();
+        states.put("a new entity", ways -> ways.row("a"));
+        states.put("a new entity with a preset id", Ways::preset);
+        states.put("a detached entity", Ways::detached);
+        states.put("a deleted entity", Ways::deleted);
+        states.put("a copy with a null id", Ways::copy);
+        states.put("a child of a detached parent", Ways::childOfDetached);
+
+        Map<String, BiConsumer<Ways, Row<?>>> calls = new LinkedHashMap<>();
+        calls.put("`persist`", (ways, row) -> ways.stateful(session -> session.persist(row)));
+        calls.put("`merge`", (ways, row) -> ways.stateful(session -> session.merge(row)));
+        calls.put("`save`", (ways, row) -> ways.saveInRepository(ways.type, row));
+        calls.put("`insert`", (ways, row) -> ways.stateless(session -> session.insert(row)));
+        calls.put("`update`", (ways, row) -> ways.stateless(session -> session.update(row)));
+        calls.put("`upsert`", (ways, row) -> ways.stateless(session -> session.upsert(row)));
+
+        Map<String, Consumer<Ways>> others = new LinkedHashMap<>();
+        states.forEach((state, prepare) -> calls.forEach((name, call) ->
+            others.put(name + " of " + state, ways -> call.accept(ways, prepare.apply(ways)))));
+        // These entities have no id, so they would repeat the upsert of a new entity.
+        others.remove("`upsert` of a copy with a null id");
+        others.remove("`upsert` of a child of a detached parent");
+
+        others.put("HQL `insert … select` without an id", ways -> ways.hql("insert into %s (name) select 'a'"));
+        others.put("native `INSERT` without an id", Ways::nativeInsert);
+        return others;
     }
 
     void hql(String statement) {
@@ -99,6 +133,17 @@ record Ways(SessionFactory factory, Class<? extends Row<?>> type) {
         stateful(session -> session.createMutationQuery(insert).executeUpdate());
     }
 
+    private <T> void saveInRepository(Class<T> entity, Object row) {
+        stateful(session -> new SimpleJpaRepository<T, Long>(entity, session).save(entity.cast(row)));
+    }
+
+    private void nativeInsert() {
+        boolean hasVersion = ReflectionUtils.findField(type, "version") != null;
+        String values = hasVersion ? " (name, version) values ('a', 0)" : " (name) values ('a')";
+        String statement = "insert into " + type.getSimpleName() + values;
+        stateful(session -> session.createNativeMutationQuery(statement).executeUpdate());
+    }
+
     /** Returns an id of the entity's type, in HQL. */
     private String literal() {
         Class<?> key = ReflectionUtils.findField(type, "id").getType();
@@ -129,6 +174,31 @@ record Ways(SessionFactory factory, Class<? extends Row<?>> type) {
     private Row<?> child() {
         Row<?> child = row("child");
         setField(child, "parent", row("parent"));
+        return child;
+    }
+
+    private Row<?> preset() {
+        Row<?> row = row("a");
+        setField(row, "id", PRESET_ID);
+        return row;
+    }
+
+    private Row<?> detached() {
+        Row<?> row = row("old");
+        stateful(session -> session.persist(row));
+        row.name = "changed";
+        return row;
+    }
+
+    private Row<?> copy() {
+        Row<?> row = detached();
+        setField(row, "id", null);
+        return row;
+    }
+
+    private Row<?> childOfDetached() {
+        Row<?> child = row("child");
+        setField(child, "uncascaded", detached());
         return child;
     }
 

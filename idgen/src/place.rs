@@ -88,6 +88,7 @@ impl Place {
                 "a server takes its window from its address; add window= there".into(),
             )
         })?;
+
         let initial = InitialStore::Folder(folder.clone().longest_window(window));
         let mut place = self;
         place.initial = initial;
@@ -103,6 +104,7 @@ impl Place {
     pub fn labels(&self) -> Vec<String> {
         #[cfg(feature = "store-idgen")]
         if let Some(lender) = self.lender() {
+            // This cannot fail, because the place was made from the same address.
             return RemoteStore::labels_of_lender(&lender.to_string()).unwrap_or_default();
         }
         self.records().labels()

@@ -84,39 +84,40 @@ impl<S> PublicIds<S> {
     /// If the cipher's code for this processor fails the test vectors of RFC 5649.
     pub fn new(prefix: &str, keys: &str) -> Result<Self, Error> {
         assert!(passes_rfc_5649(), "AES gives wrong results on this processor");
-        Prefix::try_new(prefix).ok().filter(|_| !prefix.is_empty()).ok_or(Error::Prefix)?;
-        let derive = |text: &str| {
-            let master = hex(text.trim()).filter(|key| key.len() >= LEAST_KEY_BYTES)?;
-            let info = format!("idgen public id 1 {prefix}");
-            let mut key = [0; 16];
-            Hkdf::<Sha256>::new(None, &master).expand(info.as_bytes(), &mut key).ok()?;
-            Some(KwpAes128::new(&key.into()))
-        };
-        let keys = keys.split(',').zip(1..).map(|(key, at)| derive(key).ok_or(Error::Key(at)));
-        Ok(Self {
-            prefix: prefix.into(),
-            keys: keys.collect::<Result<_, _>>()?,
-            scheme: PhantomData,
-        })
+        if prefix.is_empty() || Prefix::try_new(prefix).is_err() {
+            return Err(Error::Prefix);
+        }
+
+        let mut derived = Vec::new();
+        for (master, number) in keys.split(',').zip(1..) {
+            derived.push(derive_key(master, prefix).ok_or(Error::Key(number))?);
+        }
+        Ok(Self { prefix: prefix.into(), keys: derived, scheme: PhantomData })
     }
 
     fn encrypt<W: Word>(&self, word: W) -> String {
         let mut buffer = [0; 24];
-        let mut text = String::with_capacity(self.prefix.len() + 34);
-        // This fails only if the buffer is too short.
-        let wrapped = self.keys[0].wrap_key(word.to_big_endian().as_ref(), &mut buffer);
-        let (head, tail) =
-            wrapped.ok().and_then(<[u8]>::split_last_chunk).unwrap_or((&[], &[0; 16]));
+        let wrapped = self.keys[0]
+            .wrap_key(word.to_big_endian().as_ref(), &mut buffer)
+            .unwrap_or_else(|error| unreachable!("the buffer holds any wrapped id: {error}"));
+        let Some((head, tail)) = wrapped.split_last_chunk() else {
+            unreachable!("a wrapped id has at least 16 bytes")
+        };
+
+        let mut text = String::with_capacity(self.prefix.len() + 1 + HEAD_DIGITS + TAIL_DIGITS);
         text.extend([&self.prefix, "_"]);
-        if let Ok(head) = head.try_into() {
-            text += &Form::Base62.encode(u64::from_be_bytes(head));
+        // Only a 128-bit id has a head.
+        if let Some(head) = head.first_chunk() {
+            text += &Form::Base62.encode(u64::from_be_bytes(*head));
         }
         text + &Form::Base62.encode(u128::from_be_bytes(*tail))
     }
 
+    /// Discards the cause of a failure, which could help someone who is guessing texts.
     fn decrypt<W: Word>(&self, text: &str) -> Option<W> {
         let digits = text.strip_prefix(&self.prefix)?.strip_prefix('_')?;
         let (head, tail) = digits.split_at_checked(digits.len().checked_sub(TAIL_DIGITS)?)?;
+
         let mut all = [0; 24];
         let mut plain = W::Bytes::default();
         all[8..].copy_from_slice(&Form::Base62.decode::<u128>(tail).ok()?.to_be_bytes());
@@ -128,6 +129,7 @@ impl<S> PublicIds<S> {
             }
             _ => return None,
         };
+
         // A shorter id with padding would be a second text for the same number.
         let opens = |key: &KwpAes128| {
             key.unwrap_key(wrapped, plain.as_mut()).is_ok_and(|id| id.len() == size_of::<W>())
@@ -173,8 +175,10 @@ impl PublicIds<Numbers> {
     #[must_use]
     #[inline]
     pub fn encode_as(&self, scheme: &Scheme, id: u128) -> String {
-        let narrow = u64::try_from(id).ok().filter(|_| scheme.layout.width() == 64);
-        narrow.map_or_else(|| self.encrypt(id), |id| self.encrypt(id))
+        match u64::try_from(id) {
+            Ok(narrow) if scheme.layout.width() == 64 => self.encrypt(narrow),
+            _ => self.encrypt(id),
+        }
     }
 
     /// The id in a text, for a scheme that is chosen at run time.
@@ -229,11 +233,25 @@ impl fmt::Display for Error {
 
 impl std::error::Error for Error {}
 
+/// Derives an entity's key. Returns `None` if the master key is short or not hexadecimal.
+fn derive_key(master: &str, prefix: &str) -> Option<KwpAes128> {
+    let master = hex(master.trim())?;
+    if master.len() < LEAST_KEY_BYTES {
+        return None;
+    }
+
+    let info = format!("idgen public id 1 {prefix}");
+    let mut key = [0; 16];
+    // HKDF fails only for outputs of many kilobytes.
+    Hkdf::<Sha256>::new(None, &master).expand(info.as_bytes(), &mut key).ok()?;
+    Some(KwpAes128::new(&key.into()))
+}
+
 fn hex(text: &str) -> Option<Vec<u8>> {
     let digit = |pair: &[u8], at: usize| char::from(*pair.get(at)?).to_digit(16);
     text.as_bytes()
         .chunks(2)
-        .map(|it| u8::try_from(digit(it, 0)? * 16 + digit(it, 1)?).ok())
+        .map(|pair| u8::try_from(digit(pair, 0)? * 16 + digit(pair, 1)?).ok())
         .collect()
 }
 
@@ -247,19 +265,14 @@ fn passes_rfc_5649() -> bool {
             "138bdeaa9b8fa7fc61f97742e72248ee5ae6ae5360d1ae6a5f54f373fa543b6a",
         ),
     ];
-    let wrap = |plain| {
+
+    // Any error counts as a failed example.
+    let agrees = |plain, expected| {
         let key = hex("5840df6e29b02af1ab493b705bf16ea1ae8338f4dcc176a8")?;
-        Some(
-            KwpAes192::new_from_slice(&key)
-                .ok()?
-                .wrap_key(&hex(plain)?, &mut [0; 32])
-                .ok()?
-                .to_vec(),
-        )
+        let cipher = KwpAes192::new_from_slice(&key).ok()?;
+        Some(cipher.wrap_key(&hex(plain)?, &mut [0; 32]).ok()? == hex(expected)?)
     };
-    examples
-        .into_iter()
-        .all(|(plain, wrapped)| wrap(plain).is_some_and(|it| Some(it) == hex(wrapped)))
+    examples.into_iter().all(|(plain, expected)| agrees(plain, expected) == Some(true))
 }
 
 #[cfg(feature = "serde")]

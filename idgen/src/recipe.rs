@@ -42,7 +42,9 @@ impl Recipe {
     /// The built-in scheme with this name, if it has a generator.
     #[must_use]
     pub fn named(name: &str) -> Option<Self> {
-        crate::schemes::find(name).filter(|it| it.generates()).map(|it| Self::of(it.scheme))
+        crate::schemes::find(name)
+            .filter(|entry| entry.generates())
+            .map(|entry| Self::of(entry.scheme))
     }
 
     /// The schemes of the catalog and the presets that have a generator.
@@ -54,8 +56,15 @@ impl Recipe {
     /// rely on random bits, and need no store.
     #[must_use]
     pub fn needs_node(&self) -> bool {
-        self.settings.node.is_some()
-            || GeneratorFactory::new(&self.scheme).ok().is_none_or(|it| it.needs_lease())
+        if self.settings.node.is_some() {
+            return true;
+        }
+
+        match GeneratorFactory::new(&self.scheme) {
+            Ok(factory) => factory.needs_lease(),
+            // The caller gets this error when it builds the generator.
+            Err(_) => true,
+        }
     }
 
     /// Checks the settings by building a generator and dropping it unused. The check waits for

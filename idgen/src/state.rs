@@ -26,6 +26,7 @@ pub const STATE_VARIABLE: &str = "IDGEN_STATE";
 pub fn state_folder() -> Option<PathBuf> {
     // It guards no other memory.
     static HAS_WARNED: AtomicBool = AtomicBool::new(false);
+
     let folder = choose_folder(cfg!(windows), variable)?;
     if folder.is_relative()
         && variable(STATE_VARIABLE).is_some_and(|path| !path.is_empty())
@@ -47,20 +48,27 @@ pub(crate) fn is_in_state_folder(path: &Path) -> bool {
 fn choose_folder(windows: bool, variable: impl Fn(&str) -> Option<OsString>) -> Option<PathBuf> {
     let folder = |name| variable(name).filter(|value| !value.is_empty()).map(PathBuf::from);
     let in_home = |name| folder(name).map(|home| home.join(".local/state/idgen"));
+
     // Earlier releases used `HOME` on Windows too, if a shell such as Git Bash set it. Processes
     // from every shell must keep using those records, or two of them could take the same node id.
     let on_windows = || {
         let used = ["HOME", "USERPROFILE"].into_iter().filter_map(in_home).find(|old| old.is_dir());
         used.or_else(|| folder("LOCALAPPDATA").map(|local| local.join("idgen")))
     };
-    folder(STATE_VARIABLE)
-        // The XDG specification says to ignore relative paths.
-        .or_else(|| {
-            let state = folder("XDG_STATE_HOME").filter(|state| state.is_absolute());
-            state.map(|state| state.join("idgen"))
-        })
-        .or_else(|| windows.then(on_windows).flatten())
-        .or_else(|| in_home("HOME"))
+
+    if let Some(own) = folder(STATE_VARIABLE) {
+        return Some(own);
+    }
+    // The XDG specification says to ignore relative paths.
+    if let Some(state) = folder("XDG_STATE_HOME")
+        && state.is_absolute()
+    {
+        return Some(state.join("idgen"));
+    }
+    if windows && let Some(local) = on_windows() {
+        return Some(local);
+    }
+    in_home("HOME")
 }
 
 #[cfg(test)]

@@ -86,7 +86,7 @@ pub use crate::Recipe as Validated;
 /// # Ok::<(), Box<dyn std::error::Error>>(())
 /// ```
 pub fn validate_config(text: &str) -> Result<Validated, ConfigError> {
-    checked(text, true)
+    read_and_check(text, Lifetime::MustIncludeNow)
 }
 
 /// Reads a configuration as [`validate_config`] does, but also accepts a layout that has ended or
@@ -102,37 +102,48 @@ pub fn validate_config(text: &str) -> Result<Validated, ConfigError> {
 /// assert!(idgen::config::read_config(ended).is_ok());
 /// ```
 pub fn read_config(text: &str) -> Result<Validated, ConfigError> {
-    checked(text, false)
+    read_and_check(text, Lifetime::Any)
 }
 
-fn checked(text: &str, checks_time: bool) -> Result<Validated, ConfigError> {
+/// Whether the time from a layout's epoch to its last tick must include the present.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Lifetime {
+    MustIncludeNow,
+    Any,
+}
+
+fn read_and_check(text: &str, lifetime: Lifetime) -> Result<Validated, ConfigError> {
     let mut faults = Vec::new();
     let Some(document) = read::document(text, &mut faults) else {
         return Err(ConfigError::new(faults));
     };
+
+    // The file either selects a catalog entry with a special generator, or describes a layout.
     let entry = read::unchanged_scheme(&document).and_then(|scheme| Validated::of(scheme).entry());
     let draft = if entry.is_none() { read::scheme(&document, "scheme", &mut faults) } else { None };
     let mut settings = read::settings(&document, &mut faults);
     read::unknown_keys(&document, &predecessor::KEYS, &mut faults);
-    if let Some(draft) = &draft {
+
+    let scheme = if let Some(entry) = entry {
+        // Only the catalog's entry knows which settings it accepts.
+        let recipe = Validated { settings, ..Validated::of(entry.scheme) };
+        if let Err(error) = recipe.check() {
+            faults.push(Fault::new("generator", error, "[generator]"));
+        }
+        Some(entry.scheme)
+    } else if let Some(draft) = draft {
         // A successor's file is deployed before its time begins, and decodes ids after it ends.
-        let checks_time = checks_time && !document.contains_key("predecessor");
-        check_together(draft, &settings, checks_time, &mut faults);
-    }
-    // Only the catalog's entry knows which settings it accepts.
-    if let Some(Err(error)) =
-        entry.map(|entry| Validated { settings, ..Validated::of(entry.scheme) }.check())
-    {
-        faults.push(Fault::new("generator", error, "[generator]"));
-    }
-    let scheme = draft.and_then(|draft| draft.finished()).or(entry.map(|entry| entry.scheme));
-    if let Some(Err(error)) =
-        scheme.filter(|_| settings.spread && entry.is_none()).map(|it| it.spread_offsets())
-    {
-        faults.push(Fault::new("generator.spread", error, "spread = false"));
-    }
+        let lifetime = if document.contains_key("predecessor") { Lifetime::Any } else { lifetime };
+        check_together(&draft, &settings, lifetime, &mut faults);
+        check_spread(&draft, &settings, &mut faults);
+        draft.finished()
+    } else {
+        None
+    };
+
     let succession = predecessor::succession(&document, scheme, &mut faults);
     settings.not_before = succession.map(|succession| succession.change());
+
     match scheme {
         Some(scheme) if faults.is_empty() => Ok(Validated { scheme, settings, succession }),
         _ => Err(ConfigError::new(faults)),
@@ -141,28 +152,40 @@ fn checked(text: &str, checks_time: bool) -> Result<Validated, ConfigError> {
 
 /// Checks that the layout, the epoch and the settings fit together. Parts that could not be read
 /// are skipped.
-fn check_together(draft: &Draft, settings: &Settings, checks_time: bool, faults: &mut Vec<Fault>) {
+fn check_together(draft: &Draft, settings: &Settings, lifetime: Lifetime, faults: &mut Vec<Fault>) {
     let Draft { name, layout: Some(layout), timebase, .. } = draft else { return };
+
     let blueprint = match draft.finished().map(Blueprint::new).transpose() {
         Ok(blueprint) => blueprint,
         Err(error) => {
             return faults.push(Fault::new("scheme.layout", error, "layout = \"41:10:12\""));
         }
     };
-    if let Some(Err(error)) = blueprint.map(|it| it.refuse_unused(settings)) {
+    if let Some(blueprint) = blueprint
+        && let Err(error) = blueprint.refuse_unused(settings)
+    {
         return faults.push(Fault::new("generator", error, "[generator]"));
     }
+
+    // Building the packer shows whether the node id and its block fit the layout.
     let node = settings.node.unwrap_or(0); // every block size can start at 0
-    let counted = blueprint.map_or_else(|| layout.counted(), |it| it.counted());
+    let counted = match blueprint {
+        Some(blueprint) => blueprint.counted(),
+        None => layout.counted(),
+    };
     let axis = if layout.width() == 64 {
         Dressing::<u64>::new(&counted, node, settings.block_bits).map(|packer| packer.axis())
     } else {
         Dressing::<u128>::new(&counted, node, settings.block_bits).map(|packer| packer.axis())
     };
+
     match axis {
         Ok(axis) => {
-            if let Some(base) = timebase.filter(|_| checks_time && layout.tick_bits() > 0) {
-                check_time(layout, &base, axis.end_tick(), faults);
+            if lifetime == Lifetime::MustIncludeNow
+                && layout.tick_bits() > 0
+                && let Some(base) = timebase
+            {
+                check_time(layout, base, axis.end_tick(), faults);
             }
         }
         Err(DressingError::Range(error)) => {
@@ -174,6 +197,15 @@ fn check_together(draft: &Draft, settings: &Settings, checks_time: bool, faults:
         Err(error) => {
             faults.push(Fault::new("generator.block-bits", error, "node = 32\nblock-bits = 5"));
         }
+    }
+}
+
+fn check_spread(draft: &Draft, settings: &Settings, faults: &mut Vec<Fault>) {
+    if settings.spread
+        && let Some(scheme) = draft.finished()
+        && let Err(error) = scheme.spread_offsets()
+    {
+        faults.push(Fault::new("generator.spread", error, "spread = false"));
     }
 }
 

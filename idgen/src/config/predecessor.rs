@@ -26,6 +26,7 @@ pub(super) fn succession(
     document.get("predecessor")?;
     let scheme = read::scheme(document, "predecessor", faults)?.finished();
     let section = Section::open(document, "predecessor", faults);
+
     // Ids are strings, because a TOML integer has only 63 bits.
     let [first_id, last_id] = [FIRST_ID, LAST_ID].map(|(key, example)| {
         let id = section.text(key, example, faults, |text| {
@@ -34,16 +35,28 @@ pub(super) fn succession(
         section.require(id.is_some(), key, example, faults);
         id
     });
-    let change = section.text(CHANGE.0, CHANGE.1, faults, parse_instant);
-    section.require(change.is_some(), CHANGE.0, CHANGE.1, faults);
-    let since = section.text(SINCE.0, SINCE.1, faults, parse_instant);
-    let signed = section.get(SIGNED.0).map_or(Some(false), Value::as_bool);
-    if signed.is_none() {
-        faults.push(Fault::new("predecessor.signed", "true or false is needed", SIGNED.1));
-    }
+
+    let (key, change_example) = CHANGE;
+    let change = section.text(key, change_example, faults, parse_instant);
+    section.require(change.is_some(), key, change_example, faults);
+
+    let (key, example) = SINCE;
+    let since = section.text(key, example, faults, parse_instant);
+
+    let (key, example) = SIGNED;
+    let is_signed = match section.get(key) {
+        None => false,
+        Some(Value::Boolean(is_signed)) => *is_signed,
+        Some(_) => {
+            faults.push(Fault::new("predecessor.signed", "true or false is needed", example));
+            return None;
+        }
+    };
+
+    // Each missing value has been reported by now.
     let mut old = Predecessor::new(scheme?, first_id?, last_id?);
-    old.is_signed = signed?;
+    old.is_signed = is_signed;
     old.since = since;
-    let succession = Succession::new(old, successor?, change?);
-    succession.map_err(|error| faults.push(Fault::new("predecessor", error, CHANGE.1))).ok()
+
+    section.report(Succession::new(old, successor?, change?), "", change_example, faults)
 }

@@ -59,12 +59,13 @@ pub(super) fn document(text: &str, faults: &mut Faults) -> Option<Table> {
             // long it is.
             let before = error.span().and_then(|span| text.get(..span.start)).unwrap_or_default();
             let start = before.rfind('\n').map_or(0, |end| end + 1);
+            let line = before.matches('\n').count() + 1;
+            let column = before[start..].chars().count() + 1;
+            let quoted = excerpt(text[start..].lines().next().unwrap_or_default());
+
+            let cause = error.message();
             let message = format!(
-                "this is not valid TOML: line {}, column {}: '{}': {}",
-                before.matches('\n').count() + 1,
-                before[start..].chars().count() + 1,
-                excerpt(text[start..].lines().next().unwrap_or_default()),
-                error.message(),
+                "this is not valid TOML: line {line}, column {column}: '{quoted}': {cause}"
             );
             faults.push(Fault::new("", message, SCHEME_EXAMPLE));
             None
@@ -104,29 +105,39 @@ pub(super) fn scheme(document: &Table, table: &str, faults: &mut Faults) -> Opti
         section.require(document.contains_key(table), "", "like = \"snowflake\"", faults);
         return None;
     }
+
     let like = section.text("like", "like = \"snowflake\"", faults, known_scheme);
     let name = section.text("name", "name = \"orders\"", faults, Name::from_str);
-    let layout = layout(&section, faults);
-    let epoch = section.text("epoch", EPOCH_EXAMPLE, faults, parse_epoch);
-    let tick = section.text("tick", "tick = \"1ms\"", faults, parse_duration);
+    let mut layout = layout(&section, faults);
+    let mut epoch = section.text("epoch", EPOCH_EXAMPLE, faults, parse_epoch);
+    let mut tick = section.text("tick", "tick = \"1ms\"", faults, parse_duration);
     let text = section.text("text", "text = \"decimal\"", faults, Form::from_str);
 
-    let base = like.and_then(|scheme| scheme.timebase);
     // The scheme in `like` supplies defaults only for keys that are absent. A key with a wrong
     // value gets no default: it has already been reported as an error.
     let absent = |keys: &[&str]| keys.iter().all(|key| section.get(key).is_none());
-    let layout = layout.or(like.filter(|_| absent(&["layout", "fields"])).map(|like| like.layout));
-    let epoch = epoch.or(base.filter(|_| absent(&["epoch"])).map(|base| base.epoch()));
-    let tick = tick.or(base.filter(|_| absent(&["tick"])).map(|base| base.tick()));
+    let base = like.and_then(|scheme| scheme.timebase);
+    if absent(&["layout", "fields"]) {
+        layout = like.map(|scheme| scheme.layout);
+    }
+    if absent(&["epoch"]) {
+        epoch = base.map(|base| base.epoch());
+    }
+    if absent(&["tick"]) {
+        tick = base.map(|base| base.tick());
+    }
     section.require(layout.is_some(), "layout", LAYOUT_EXAMPLE, faults);
+
     // Ticks stand for time, unless they count events as in the scheme of `like`.
-    let counts_events = like.is_some_and(|it| it.timebase.is_none() && it.layout.tick_bits() > 0);
+    let counts_events =
+        like.is_some_and(|like| like.timebase.is_none() && like.layout.tick_bits() > 0);
     let has_ticks = layout.is_none_or(|layout| layout.tick_bits() > 0);
     let has_time = (has_ticks && !counts_events) || !absent(&["epoch", "tick"]);
     if has_time {
         section.require(epoch.is_some(), "epoch", EPOCH_EXAMPLE, faults);
         section.require(tick.is_some(), "tick", "tick = \"1ms\"", faults);
     }
+
     Some(Draft {
         name: name.or_else(|| like.map(|scheme| scheme.name)).unwrap_or(Name::new("custom")),
         layout,
@@ -142,8 +153,7 @@ fn timebase(
     tick: Duration,
     faults: &mut Faults,
 ) -> Option<Timebase> {
-    let timebase = Timebase::try_new(epoch, tick);
-    timebase.map_err(|e| faults.push(Fault::new(&section.key("tick"), e, "tick = \"1ms\""))).ok()
+    section.report(Timebase::try_new(epoch, tick), "tick", "tick = \"1ms\"", faults)
 }
 
 fn known_scheme(name: &str) -> Result<Scheme, String> {
@@ -158,6 +168,7 @@ fn known_scheme(name: &str) -> Result<Scheme, String> {
 fn layout(section: &Section<'_>, faults: &mut Faults) -> Option<Layout> {
     let text = section.text("layout", LAYOUT_EXAMPLE, faults, Layout::from_str);
     let Some(value) = section.get("fields") else { return text };
+
     if section.get("layout").is_some() {
         let message = "both layout and fields are given; remove one of them";
         faults.push(Fault::new(&section.key("fields"), message, LAYOUT_EXAMPLE));
@@ -168,6 +179,7 @@ fn layout(section: &Section<'_>, faults: &mut Faults) -> Option<Layout> {
         faults.push(Fault::new(&section.key("fields"), message, FIELDS_EXAMPLE));
         return None;
     };
+
     let before = faults.len();
     let fields: Vec<Field> = items
         .iter()
@@ -177,9 +189,10 @@ fn layout(section: &Section<'_>, faults: &mut Faults) -> Option<Layout> {
     if faults.len() > before {
         return None;
     }
+
     let text: Vec<String> = fields.iter().map(ToString::to_string).collect();
     let layout = text.join(":").parse::<Layout>();
-    layout.map_err(|e| faults.push(Fault::new(&section.key("fields"), e, FIELDS_EXAMPLE))).ok()
+    section.report(layout, "fields", FIELDS_EXAMPLE, faults)
 }
 
 /// Reads one field: `{ name = "worker", kind = "node", bits = 5 }`, or with `value = 7` for a
@@ -191,6 +204,7 @@ fn field(item: &Value, path: &str, faults: &mut Faults) -> Option<Field> {
         faults.push(Fault::new(path, message, EXAMPLE));
         return None;
     };
+
     let before = faults.len();
     let section = Section { table: Some(table), path };
     section.unknown(FIELD_KEYS, &[], faults);
@@ -200,14 +214,19 @@ fn field(item: &Value, path: &str, faults: &mut Faults) -> Option<Field> {
     let kind = section.text("kind", EXAMPLE, faults, Kind::from_str);
     section.require(name.is_some(), "name", EXAMPLE, faults);
     section.require(bits.is_some(), "bits", EXAMPLE, faults);
+
     let name = name?;
-    let bits = u8::try_from(bits?).ok()?;
+    let bits = u8::try_from(bits?).ok()?; // at most 64
     let kind = match value {
         Some(value) => Some(Kind::Version(value)),
+        // A name such as `tick` implies its kind. Any other name needs the key.
         None => kind.or_else(|| name.as_str().parse().ok()),
     };
     section.require(kind.is_some(), "kind", EXAMPLE, faults);
-    (faults.len() == before).then_some(())?;
+
+    if faults.len() > before {
+        return None;
+    }
     Some(Field::new(kind?, bits).with_name(name))
 }
 
@@ -219,6 +238,7 @@ pub(super) fn settings(document: &Table, faults: &mut Faults) -> Settings {
     settings.block_bits = block.and_then(|bits| u32::try_from(bits).ok()).unwrap_or(0);
     settings.max_drift = section.text("max-drift", "max-drift = \"10ms\"", faults, parse_duration);
     settings.max_wait = section.text("max-wait", "max-wait = \"1s\"", faults, parse_duration);
+
     match section.get("spread") {
         Some(Value::Boolean(spread)) => settings.spread = *spread,
         Some(other) => {
@@ -236,6 +256,7 @@ pub(super) fn unknown_keys(document: &Table, predecessor_keys: &[Key], faults: &
     let tables = [("scheme", SCHEME_KEYS), ("generator", GENERATOR_KEYS), ("predecessor", &old)];
     Section { table: Some(document), path: "" }.unknown(SECTIONS, &tables, faults);
     for (path, known) in tables {
+        // A value that is no table was reported when it was read.
         Section::open(document, path, &mut Vec::new()).unknown(known, &tables, faults);
     }
 }
@@ -261,6 +282,7 @@ fn nearest<'a>(word: &str, known: &[&'a str]) -> Option<&'a str> {
         let is_part = word.len() > 2 && (known.contains(&word) || word.contains(known));
         strsim::jaro_winkler(&word, known).max(if is_part { SIMILAR } else { 0.0 })
     };
+
     let words = known.iter().map(|known| (similarity(known), *known));
     let nearest = words.max_by(|one, other| one.0.total_cmp(&other.0));
     nearest.filter(|(similarity, _)| *similarity >= SIMILAR).map(|(_, known)| known)
@@ -309,7 +331,7 @@ impl<'a> Section<'a> {
             Value::Datetime(time) => parse(&time.to_string()).map_err(|error| error.to_string()),
             other => Err(format!("a string is needed, not {}", other.type_str())),
         };
-        parsed.map_err(|message| faults.push(Fault::new(&self.key(key), message, example))).ok()
+        self.report(parsed, key, example, faults)
     }
 
     fn integer(
@@ -326,7 +348,24 @@ impl<'a> Section<'a> {
                 .ok_or_else(|| format!("{number} is not in {}..={}", range.start(), range.end())),
             other => Err(format!("a whole number is needed, not {}", other.type_str())),
         };
-        parsed.map_err(|message| faults.push(Fault::new(&self.key(key), message, example))).ok()
+        self.report(parsed, key, example, faults)
+    }
+
+    /// Returns the value, or else reports its error under this key. An empty key means the whole table.
+    pub(super) fn report<T>(
+        &self,
+        result: Result<T, impl Display>,
+        key: &str,
+        example: &'static str,
+        faults: &mut Faults,
+    ) -> Option<T> {
+        match result {
+            Ok(value) => Some(value),
+            Err(error) => {
+                faults.push(Fault::new(&self.key(key), error, example));
+                None
+            }
+        }
     }
 
     /// Reports a missing key, unless there is already an error for it.
@@ -351,10 +390,12 @@ impl<'a> Section<'a> {
         let example = |wanted: &str, keys: &[Key]| {
             keys.iter().find(|(key, _)| *key == wanted).or(keys.first()).map_or("", |key| key.1)
         };
+
         for key in self.table.into_iter().flat_map(Table::keys) {
             if known.iter().any(|(known, _)| known == key) {
                 continue;
             }
+
             let right_table =
                 tables.iter().find(|(_, keys)| keys.iter().any(|(known, _)| known == key));
             let (message, example) = if let Some((table, keys)) = right_table {

@@ -27,14 +27,18 @@ use jiff::tz::{AmbiguousOffset, Offset};
 /// ```
 pub fn parse_epoch(text: &str) -> Result<UnixTime, String> {
     let epoch = parse_instant(text)?;
-    let date = Pieces::parse(text).ok().filter(|pieces| pieces.time().is_none());
-    match date.map(|pieces| pieces.date()) {
-        Some(date) if instant(&date.into()) != Ok(epoch) => Err(format!(
+
+    // A text that jiff cannot parse is no plain date, so it is not ambiguous.
+    let Ok(pieces) = Pieces::parse(text) else { return Ok(epoch) };
+    let date = pieces.date();
+    let is_local_midnight = pieces.time().is_none() && instant(&date.into()) != Ok(epoch);
+    if is_local_midnight {
+        return Err(format!(
             "'{text}' is ambiguous as an epoch; write {date} if idgen 0.1.0 made ids with it, or \
              {epoch} for midnight in that zone"
-        )),
-        _ => Ok(epoch),
+        ));
     }
+    Ok(epoch)
 }
 
 /// Parses an instant, up to the end of the year 9999.
@@ -102,14 +106,20 @@ fn standardise(text: &str) -> String {
 /// refused, because they are more likely a year or a date without hyphens.
 fn unix_time(text: &str) -> Option<UnixTime> {
     const SECOND: i128 = 1_000_000_000;
+    /// The years 1980 to 2286.
     const SECONDS: std::ops::Range<i128> = 315_532_800..10_000_000_000;
+
     let number = text.strip_prefix('@').unwrap_or(text);
     let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
-    if fraction.len() > 9 || !whole.bytes().chain(fraction.bytes()).all(|it| it.is_ascii_digit()) {
+    if fraction.len() > 9
+        || !whole.bytes().chain(fraction.bytes()).all(|byte| byte.is_ascii_digit())
+    {
         return None;
     }
     let whole = i128::from(whole.parse::<u64>().ok()?);
     let fraction: i128 = format!("{fraction:0<9}").parse().ok()?;
+
+    // Each unit is a number of nanoseconds.
     let is_seconds = whole == 0 || (text.starts_with('@') && whole < SECONDS.end);
     let fits = |unit: &i128| is_seconds || SECONDS.contains(&(whole * unit / SECOND));
     let unit = [SECOND, 1_000_000, 1_000, 1].into_iter().find(fits)?;
@@ -122,15 +132,22 @@ fn unix_time(text: &str) -> Option<UnixTime> {
 /// day early to leave room for offsets.
 fn instant(pieces: &Pieces<'_>) -> Result<UnixTime, String> {
     let local = pieces.date().to_datetime(pieces.time().unwrap_or(Time::midnight()));
-    let offset = pieces.to_numeric_offset().map_or_else(|| zone_offset(pieces, local), Ok)?;
+    let offset = match pieces.to_numeric_offset() {
+        Some(offset) => offset,
+        None => zone_offset(pieces, local)?,
+    };
+
     // If the text has both an offset and a zone, they must agree. The offset `Z` is exempt:
     // `12:00Z[Europe/Berlin]` means 12:00 in UTC, and the zone only says how to display it.
+    // If the zone is unknown or ambiguous at that time, the offset decides.
     if let Some(PiecesOffset::Numeric(_)) = pieces.offset()
         && pieces.time_zone_annotation().is_some()
-        && let Some(other) = zone_offset(pieces, local).ok().filter(|other| *other != offset)
+        && let Ok(other) = zone_offset(pieces, local)
+        && other != offset
     {
         return Err(format!("has the offset {offset}, but its zone has {other}; leave one out"));
     }
+
     let since_1970 = local.duration_since(date(1970, 1, 1).at(0, 0, 0, 0));
     let ahead = i128::from(offset.seconds()) * 1_000_000_000;
     Ok(UnixTime::from_nanos(since_1970.as_nanos() - ahead))
@@ -143,6 +160,7 @@ fn zone_offset(pieces: &Pieces<'_>, local: DateTime) -> Result<Offset, String> {
     let zone = pieces.to_time_zone().map_err(|_| {
         format!("names a time zone unknown to this system; use an offset, as in {local}+01:00")
     })?;
+
     let is_date = pieces.time().is_none();
     match zone.map(|zone| zone.to_ambiguous_timestamp(local).offset()) {
         None if is_date => Ok(Offset::UTC),

@@ -133,13 +133,16 @@ impl AnyIds {
     /// # Errors
     /// If the text is not an id of the scheme.
     pub fn parse(&self, text: &str) -> Result<AnyId, ParseIdError> {
-        let earlier = self.succession().and_then(|succession| {
-            let old = &succession.predecessor();
-            let word = old.scheme.parse(text).ok().filter(|&word| word <= old.last_id.into())?;
-            Some(AnyId::new(word, interned(&old.scheme)))
-        });
-        let later = || self.scheme().parse(text).map(|word| AnyId::new(word, self.scheme()));
-        earlier.map_or_else(later, Ok)
+        // If the text is no id of the old scheme, the present scheme reports the error.
+        if let Some(old) = self.succession().map(Succession::predecessor)
+            && let Ok(word) = old.scheme.parse(text)
+            && word <= old.last_id.into()
+        {
+            return Ok(AnyId::new(word, interned(&old.scheme)));
+        }
+
+        let scheme = self.scheme();
+        Ok(AnyId::new(scheme.parse(text)?, scheme))
     }
 
     /// Reads an id from its [number](AnyId::word), as a database returns it.
@@ -160,8 +163,10 @@ impl AnyIds {
     #[must_use]
     #[inline]
     pub fn scheme(&self) -> &'static Scheme {
-        let latest = self.succession().map(|succession| *succession.successor_ids().start());
-        latest.map_or(self.scheme, |word| self.id(word).scheme())
+        match self.succession() {
+            Some(succession) => self.scheme_of(*succession.successor_ids().start()),
+            None => self.scheme,
+        }
     }
 
     /// The scheme of an id that this handle has made, given as a number.

@@ -81,7 +81,7 @@ impl<G: ErasedGenerator + 'static> Backend<G> {
         match self {
             Self::Leased(leased) => leased.can_generate(),
             Self::Unleased { generator, .. } => {
-                generator.windowed().is_none_or(|it| it.has_window())
+                generator.windowed().is_none_or(|line| line.has_window())
             }
         }
     }

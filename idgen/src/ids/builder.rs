@@ -109,6 +109,7 @@ impl Choices {
         if self.settings.max_drift.is_some() && recipe.scheme.timebase.is_none() {
             settings.refuse(recipe.scheme.name, &[Setting::MaxDrift])?;
         }
+
         let namespace = self.namespace.as_deref().map(namespace).transpose()?;
         if !opening.factory.needs_lease() && settings.node.is_none() {
             return match namespace {
@@ -119,6 +120,7 @@ impl Choices {
                 ))),
             };
         }
+
         let lease = match origin {
             Origin::Environment => {
                 if self.settings.node.is_none() {
@@ -129,7 +131,11 @@ impl Choices {
             Origin::Text(store) => setup::lease(*recipe, Place::at(store)?)?,
             Origin::Place(place) => setup::lease(*recipe, *place)?,
         };
-        let realm = namespace.map_or(*lease.realm(), |name| lease.realm().named(name));
+
+        let realm = match namespace {
+            Some(name) => lease.realm().named(name),
+            None => *lease.realm(),
+        };
         Ok(opening.with_lease(lease.in_realm(realm)))
     }
 }

@@ -18,11 +18,13 @@ pub(super) fn gap(ids: &dyn ErasedGenerator) -> Gap {
     let Some((base, tick)) = ids.scheme().timebase.zip(tick) else {
         return Gap::Behind(Duration::ZERO);
     };
+
     let between = |from: UnixTime, to: UnixTime| {
         Duration::from_nanos(
             (to.as_nanos() - from.as_nanos()).max(0).try_into().unwrap_or(u64::MAX),
         )
     };
+
     match between(base.time_of(tick.saturating_add(1)), before) {
         Duration::ZERO => Gap::Behind(between(after, base.time_of(tick))),
         lag => Gap::Ahead(lag),

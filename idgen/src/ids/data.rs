@@ -1,7 +1,7 @@
 //! Ids with data from the caller, such as a shard.
 //!
-//! **Invariant:** the generator's words are unique without their data. So a handle has one line and one
-//! lease for all values.
+//! **Invariant:** the generator's integers (*words*) are unique without their data. So a handle has one
+//! generator and one lease for all values.
 
 use idgen_core::layout::{Field, Kind, Layout};
 use idgen_core::{FieldError, FillError, GenerateError, NoShardError, Scheme, Stall, Word};
@@ -69,18 +69,31 @@ impl Values {
     }
 }
 
+impl Shards {
+    /// `None` if the layout has no shard, or if another data field still lacks its value.
+    fn of(layout: &Layout, values: Values) -> Option<Self> {
+        let field = data_field(layout, SHARD)?;
+        let others = values.with(field, 0);
+        if others.first_missing(layout).is_some() {
+            return None;
+        }
+
+        Some(Self { others: others.bits, offset: field.offset(), last: field.max() })
+    }
+}
+
 impl Fields {
     fn of(layout: &'static Layout) -> Option<Self> {
+        if layout.data_fields().count() == 0 {
+            return None;
+        }
+
         let blank = Self { values: Values::default(), missing: None, is_blank: true, shards: None };
-        layout.data_fields().next().map(|_| blank.with(layout, Values::default()))
+        Some(blank.with(layout, Values::default()))
     }
 
     fn with(self, layout: &'static Layout, values: Values) -> Self {
-        let shards = data_field(layout, SHARD).filter(|_| self.is_blank).and_then(|field| {
-            let others = values.with(field, 0);
-            let shards = Shards { others: others.bits, offset: field.offset(), last: field.max() };
-            others.first_missing(layout).is_none().then_some(shards)
-        });
+        let shards = if self.is_blank { Shards::of(layout, values) } else { None };
         Self { values, missing: values.first_missing(layout), shards, ..self }
     }
 
@@ -103,7 +116,12 @@ impl Data {
     /// The same for `for_test`. Released tests get random data from it, except for a lone shard.
     pub(super) fn for_test(layout: &'static Layout) -> Self {
         let missing = layout.shard_field();
-        Self(Fields::of(layout).map(|it| Fields { missing, is_blank: false, shards: None, ..it }))
+        Self(Fields::of(layout).map(|fields| Fields {
+            missing,
+            is_blank: false,
+            shards: None,
+            ..fields
+        }))
     }
 
     /// Whether each id needs data from the caller.
@@ -154,7 +172,10 @@ impl Data {
     #[inline(always)]
     pub(super) fn values(&self) -> Result<Values, Stall> {
         let Some(fields) = &self.0 else { return Ok(Values::default()) };
-        fields.missing.map_or(Ok(fields.values), |field| Err(stall_without(field)))
+        match fields.missing {
+            None => Ok(fields.values),
+            Some(field) => Err(stall_without(field)),
+        }
     }
 
     /// Like `values`, with an error that names the field.

@@ -41,10 +41,17 @@ impl<C: Clock> HybridClock<C> {
     /// The present tick, or `None` before the first jump.
     #[inline]
     fn tick(&self) -> Option<u64> {
-        let confirmed = Some(self.confirmed.load(Relaxed)).filter(|&nanos| nanos > 0)?;
+        let confirmed = self.confirmed.load(Relaxed);
+        if confirmed == 0 {
+            return None;
+        }
+
         let wall = self.wall();
         let monotonic = self.monotonic();
-        let wanted = wall.min(confirmed.saturating_add(monotonic)).saturating_sub(monotonic / 2);
+        let confirmed_wall = wall.min(confirmed.saturating_add(monotonic));
+
+        // `shown` never falls, so the result advances at least at half the speed of monotonic time.
+        let wanted = confirmed_wall.saturating_sub(monotonic / 2);
         let shown = self.shown.fetch_max(wanted, Relaxed).max(wanted);
         Some(shown.saturating_add(monotonic / 2) / TICK_NANOS)
     }

@@ -70,6 +70,7 @@ impl AnyIds {
             let remote = remote.scheme().name;
             return Err(ObserveError::OtherScheme { remote, scheme: scheme.name });
         }
+
         observe(&self.backend, Observed::in_scheme(scheme, remote.word()), Some(scheme))
     }
 
@@ -141,5 +142,6 @@ fn observe_newer<G: ErasedGenerator>(
             return Err(ObserveError::NotGranted { remote, limit });
         }
     }
+
     Ok(leased.observe_position_in(position, read_in)?)
 }

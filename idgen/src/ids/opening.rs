@@ -41,13 +41,14 @@ impl Opening {
     pub(super) fn of<S: IdScheme>() -> Result<Self, OpenError> {
         let recipe = Recipe::of(Scheme::of::<S>());
         built_in()
-            .filter(|it| it.scheme == recipe.scheme)
+            .filter(|entry| entry.scheme == recipe.scheme)
             .try_for_each(setup::require_generator)?;
         Ok(Self { factory: GeneratorFactory::of::<S>()?, recipe, lease: None, is_typed: true })
     }
 
     pub(super) fn with_lease(self, lease: Lease) -> Self {
         let lease = if self.is_typed { lease } else { lease.succeeding(self.recipe.succession) };
+
         // A peer whose clock is behind would refuse ids that begin a whole drift ahead.
         #[cfg(feature = "lamport")]
         let lease =
@@ -78,11 +79,12 @@ impl Opening {
 
     fn unleased_generator(&self) -> Result<(AnyGenerator, Observer), BuildError> {
         #[cfg(feature = "lamport")]
-        if let Some(ids) = super::random_node::RandomNode::of(&self.recipe).transpose()? {
+        if let Some(ids) = super::random_node::RandomNode::of(&self.recipe)? {
             let observer = Observer::Hybrid(ids.clock.clone());
             let generator: Box<dyn ErasedGenerator> = Box::new(ids);
             return Ok((generator.into(), observer));
         }
+
         self.warn_of_long_tick()?;
         let generator = self.build(&self.recipe.settings)?;
         self.warn_of_layout();
@@ -91,7 +93,11 @@ impl Opening {
 
     fn warn_of_layout(&self) {
         if let GeneratorFactory::Layout(blueprint) = &self.factory {
-            blueprint.warnings().iter().filter(|it| is_new(it)).for_each(|warning| warn(warning));
+            blueprint
+                .warnings()
+                .iter()
+                .filter(|warning| is_new(warning))
+                .for_each(|warning| warn(warning));
         }
     }
 
@@ -123,6 +129,7 @@ impl Opening {
         if (scheme.layout, scheme.timebase) == (own.layout, own.timebase) {
             return self.build(settings);
         }
+
         // A handle keeps the data fields of its start, and a borrower fills no random bits.
         let has_payload = |scheme| Method::of(scheme) == Ok(Method::WithPayload);
         if self.recipe.entry().is_some() || has_payload(own) || has_payload(scheme) {
@@ -132,6 +139,7 @@ impl Opening {
             }
             return Err(BuildError::NoSetting { scheme: own.name, setting: "another layout" });
         }
+
         GeneratorFactory::new(scheme)?.generator(&self.recipe.completed(settings))
     }
 }

@@ -57,18 +57,21 @@ impl HybridLine {
 
 impl RandomNode {
     /// Returns `None` unless the recipe is for `Hlc`, and has neither a node id nor a window.
-    pub(super) fn of(Recipe { scheme, settings, .. }: &Recipe) -> Option<Result<Self, BuildError>> {
+    pub(super) fn of(Recipe { scheme, settings, .. }: &Recipe) -> Result<Option<Self>, BuildError> {
+        let Some(base) = scheme.timebase else { return Ok(None) };
         let is_free = settings.node.is_none() && settings.start == Start::Static;
-        let base = scheme.timebase?;
-        (is_free && *scheme == Scheme::of::<Hlc>()).then(|| {
-            let ticks = Ticker::global().ticks(base);
-            let ticks = ticks.map_err(|_| BuildError::Ticker { scheme: scheme.name })?;
-            let builder = Hlc::builder().ticks(HybridTicks::new(ticks)).settings(settings).node(0);
-            let node = ForkCell::new(0);
-            node.reset_on(Restore::Reported);
-            let clock = builder.window(Window::from_start(0)).shared()?;
-            Ok(Self { clock: HybridLine(clock.into()), node })
-        })
+        if !is_free || *scheme != Scheme::of::<Hlc>() {
+            return Ok(None);
+        }
+
+        let ticks =
+            Ticker::global().ticks(base).map_err(|_| BuildError::Ticker { scheme: scheme.name })?;
+        let builder = Hlc::builder().ticks(HybridTicks::new(ticks)).settings(settings).node(0);
+        let clock = builder.window(Window::from_start(0)).shared()?;
+
+        let node = ForkCell::new(0);
+        node.reset_on(Restore::Reported);
+        Ok(Some(Self { clock: HybridLine(clock.into()), node }))
     }
 
     /// The clock, with its window.
@@ -138,6 +141,7 @@ impl ErasedGenerator for RandomNode {
     fn try_generate_word(&self) -> Result<u128, Stall> {
         match self.clock.0.try_generate_word() {
             Ok(word) => Ok(word | self.node()),
+            // A fork may have revoked the window. The second attempt returns any other stall.
             Err(_) => self.try_with_window(),
         }
     }

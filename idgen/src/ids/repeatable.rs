@@ -29,8 +29,12 @@ pub(super) struct Repeatable {
 impl Repeatable {
     pub(super) fn new(scheme: Scheme, seed: u64) -> Self {
         let last = scheme.layout.unpack(u128::MAX);
-        let begin = scheme.timebase.and_then(|base| base.tick_at(BEGIN).ok());
-        let first_tick = begin.filter(|&tick| tick < last.tick).unwrap_or(last.tick.min(1));
+        let first_tick = match scheme.timebase.map(|base| base.tick_at(BEGIN)) {
+            Some(Ok(tick)) if tick < last.tick => tick,
+            // The scheme has no time, or its lifetime does not include `BEGIN`.
+            _ => last.tick.min(1),
+        };
+
         let random_mask = scheme.layout.without_shard().payload_mask();
         Self { scheme, seed, last, first_tick, random_mask, count: Arc::default() }
     }
@@ -47,14 +51,17 @@ impl Repeatable {
     fn next(&self) -> Result<u128, Stall> {
         let layout = &self.scheme.layout;
         let number = self.count.fetch_add(1, Ordering::Relaxed);
+
         let ticks = number.checked_shr(layout.sequence_bits()).unwrap_or(0);
         let is_all_random = layout.tick_bits() == 0 && layout.payload_bits() > 0;
         let tick = if is_all_random { 0 } else { self.first_tick.saturating_add(ticks) };
         let node = self.seed & self.last.node;
         let sequence = number & self.last.sequence;
+
         // Each id has a source of its own, so that its bits do not depend on other threads.
         let [key, _] = idgen_core::Word::halves(ScriptedRandom::new(self.seed).word());
         let random = ScriptedRandom::new(key ^ number).word() & self.random_mask;
+
         match layout.pack(Parts { tick, node, sequence, payload: 0 }) {
             Ok(word) => Ok(word | random),
             Err(_) => Err(Stall::LayoutEnded { now: tick, last: self.last.tick }),

@@ -41,6 +41,7 @@ pub(super) fn recipe(scheme: &str) -> Result<Recipe, OpenError> {
     if let Some(entry) = crate::schemes::find(scheme) {
         return require_generator(entry).map(|()| Recipe::of(entry.scheme));
     }
+
     #[cfg(feature = "config")]
     if Path::new(scheme).exists() {
         let failed = |why: &dyn std::fmt::Display| OpenError::Setting(format!("{scheme}: {why}"));
@@ -49,6 +50,7 @@ pub(super) fn recipe(scheme: &str) -> Result<Recipe, OpenError> {
         let text = text.map_err(|error| failed(&error))?;
         return crate::config::validate_config(&text).map_err(|error| failed(&error));
     }
+
     let entries = crate::schemes::built_in().filter(|entry| require_generator(entry).is_ok());
     let names: Vec<_> = entries.map(|entry| entry.scheme.name.to_string()).collect();
     let or_file = if cfg!(feature = "config") { ", nor a file" } else { "" };
@@ -90,6 +92,7 @@ pub(super) fn lease(recipe: Recipe, place: Place) -> Result<Lease, OpenError> {
     if place.folder().is_some() {
         return Ok(lease);
     }
+
     // Asking the server can take seconds. If no thread starts, the lease reports that.
     let warnings = move || place.warnings().iter().for_each(|warning| warn(warning));
     let _ = idgen_fork::spawn("idgen-check", warnings);

@@ -52,6 +52,7 @@ impl AsyncWaits {
             Ok(made) => return Ok(made),
             Err(stall) => stall,
         };
+
         let call = Call {
             queue: ids.waiting_callers().unwrap_or(&self.queue),
             scheme: ids.scheme().name,
@@ -62,6 +63,7 @@ impl AsyncWaits {
         };
         let timebase = ids.scheme().timebase;
         let timer = Timer { clock: SystemClock, pause: idgen_lease::pause, timebase };
+
         // The box keeps the future small for calls that need not wait.
         let served = Box::pin(call.wait(timer, || ids.try_fill_words(out))).await;
         Ok(served.map_err(explained)?.fill(out, identity))

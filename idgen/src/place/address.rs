@@ -24,7 +24,7 @@ impl Place {
     /// # Errors
     /// If `IDGEN_STORE` is empty or no address, or if there is no default folder.
     pub fn from_env() -> Result<Self, OpenError> {
-        match variable(STORE_VARIABLE).map(|it| it.to_string_lossy().into_owned()) {
+        match variable(STORE_VARIABLE).map(|value| value.to_string_lossy().into_owned()) {
             // A deployment template leaves an empty value if one is missing. Each replica would
             // then use its own folder.
             Some(address) if address.trim().is_empty() => Err(OpenError::Setting(format!(

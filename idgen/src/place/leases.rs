@@ -27,6 +27,7 @@ impl Place {
     pub fn lease(&self, recipe: Recipe) -> Lease {
         /// The flag guards no other memory.
         static HAS_WARNED: AtomicBool = AtomicBool::new(false);
+
         let ignored = self.ignored_variables(&recipe);
         if !ignored.is_empty() && !HAS_WARNED.swap(true, Ordering::Relaxed) {
             warn(&format!(
@@ -37,6 +38,7 @@ impl Place {
                 ignored.join(" and ")
             ));
         }
+
         self.lease_without_warning(recipe)
     }
 
@@ -46,7 +48,11 @@ impl Place {
     pub fn lease_without_warning(&self, recipe: Recipe) -> Lease {
         let store = self.node_store();
         #[cfg(feature = "gossip")]
-        let store = self.gossip.iter().fold(store, |store, gossip| gossip.store(store));
+        let store = match &self.gossip {
+            Some(gossip) => gossip.store(store),
+            None => store,
+        };
+
         // With either setting, `try_generate` never waits. A folder grants a window in milliseconds, so
         // an idle process can leave its disk alone. A server may be away when the next id is needed.
         let idle = if self.folder().is_some() { Idle::RestIfCallsWait } else { Idle::Renew };
@@ -55,21 +61,30 @@ impl Place {
 
     /// The variables that are set, and that a lease of this place for `recipe` would not follow.
     fn ignored_variables(&self, recipe: &Recipe) -> Vec<&'static str> {
+        let mut ignored = Vec::new();
+        if !recipe.needs_node() {
+            return ignored;
+        }
+
         let ignores_node = match assigned_node(recipe.scheme) {
             Ok(node) => node.is_some() && node != recipe.settings.node,
+            // The lease cannot be following an invalid value.
             Err(_) => true,
         };
-        let ignored = [
-            (NODE_VARIABLE, ignores_node),
-            #[cfg(feature = "store")]
-            (NEXT_STORE_VARIABLE, self.ignores_next_store()),
-        ];
-        ignored.into_iter().filter(|it| it.1 && recipe.needs_node()).map(|it| it.0).collect()
+        if ignores_node {
+            ignored.push(NODE_VARIABLE);
+        }
+
+        #[cfg(feature = "store")]
+        if self.ignores_next_store() {
+            ignored.push(NEXT_STORE_VARIABLE);
+        }
+        ignored
     }
 
     #[cfg(feature = "store")]
     fn ignores_next_store(&self) -> bool {
-        let is_set = variable(NEXT_STORE_VARIABLE).is_some_and(|it| !it.is_empty());
+        let is_set = variable(NEXT_STORE_VARIABLE).is_some_and(|address| !address.is_empty());
         is_set && self.following.is_none() && !self.is_lender()
     }
 }

@@ -32,6 +32,6 @@ impl Place {
 
     /// The next store, if this process has changed to it.
     pub(super) fn moved_to(&self) -> Option<&RemoteStore> {
-        self.next().filter(|it| it.has_moved()).map(Following::next_store)
+        self.next().filter(|following| following.has_moved()).map(Following::next_store)
     }
 }

@@ -38,10 +38,12 @@ pub fn split_name(name: &str) -> Option<Vec<NamePart>> {
                 text.push(next);
             },
         }
+
         if text.is_empty() {
             return None;
         }
         parts.push(NamePart { text, quote });
+
         match rest.next() {
             None => return Some(parts),
             Some('.') => {}

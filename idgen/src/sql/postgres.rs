@@ -174,6 +174,7 @@ impl Postgres {
         let check = fill(REPLACEMENT_TEMPLATE, &values);
         values.push(("replacement_check", check.trim_end().into()));
         let script = fill(TEMPLATE, &values);
+
         let Some((table, column)) = &self.column else { return Ok(script) };
         let default = ColumnDefault {
             scheme: self.scheme.name.as_str(),
@@ -194,22 +195,21 @@ impl Postgres {
         let function = self.name()?;
         let position = self.object("_position")?;
         let era = self.object("_era")?;
-        let node = (layout.node_bits() > 0).then_some(self.node);
-        let of_node = node.map_or(String::new(), |node| format!(" of node {node}"));
-        let holder = node.map_or("this scheme".into(), |node| format!("node {node}"));
+
+        // Words for the script's comments.
+        let has_node = layout.node_bits() > 0;
+        let holder = if has_node { format!("node {}", self.node) } else { "this scheme".into() };
+        let of_node = if has_node { format!(" of {holder}") } else { String::new() };
         let comment = format!("{name} ids{of_node}, distinct and increasing over all sessions");
-        let offsets = self.spread.then(|| self.scheme.spread_offsets()).transpose();
-        let offset = offsets.map_err(SqlError::Spread)?.map(|count| {
-            let random = format!("pg_catalog.floor(pg_catalog.random() * {count})::bigint");
-            format!(" + CASE WHEN last >= tick * {per_tick} - {count} THEN 0 ELSE {random} END")
-        });
+
         // `date_part` computes in floating point, and so is faster than `extract`. Rounding gives
         // the exact microsecond until the year 2106, and is at most a few microseconds off later.
         let micros = format!("(pg_catalog.date_part('epoch', {}) * 1000000)::bigint", self.clock);
         let tick_arithmetic = format!("- ({})) / {}", plan.epoch_micros, plan.tick_micros);
+
         let texts = [self.schema.as_str(), self.clock.as_str()];
         Ok(vec![
-            ("offset", offset.unwrap_or_default()),
+            ("offset", self.spread_offset(per_tick)?),
             ("scheme", name.to_string()),
             ("mark", delimiter("idgen", &texts)),
             ("outer_mark", delimiter("idgen_install", &texts)),
@@ -238,6 +238,17 @@ impl Postgres {
             ("max_wait_millis", plan.max_wait_millis.to_string()),
             ("id_expression", plan.id_expression),
         ])
+    }
+
+    /// The SQL term that starts a tick at a random sequence number, unless the previous tick was nearly full.
+    fn spread_offset(&self, per_tick: u64) -> Result<String, SqlError> {
+        if !self.spread {
+            return Ok(String::new());
+        }
+
+        let count = self.scheme.spread_offsets().map_err(SqlError::Spread)?;
+        let random = format!("pg_catalog.floor(pg_catalog.random() * {count})::bigint");
+        Ok(format!(" + CASE WHEN last >= tick * {per_tick} - {count} THEN 0 ELSE {random} END"))
     }
 
     /// The quoted name of the function or of one of its sequences.
@@ -271,29 +282,36 @@ impl Arithmetic {
         if layout.width() != 64 || !layout.is_positional() {
             return Err(SqlError::NotPositional { scheme: name });
         }
+
         let scattered = SqlError::Scattered { scheme: name };
         only_field(layout.fields(), Kind::Tick).flatten().ok_or(scattered.clone())?;
         let sequence = only_field(layout.fields(), Kind::Sequence).ok_or(scattered)?;
+
         let negative = SqlError::Negative { scheme: name };
         let signed = |tick, sequence| {
             let parts = Parts { tick, node: function.node, sequence, ..Parts::default() };
             i64::try_from(function.scheme.pack(parts)?).map_err(|_| negative.clone())
         };
+
         // The script computes an id by multiplying the tick and the sequence number by constants.
         // Find these constants by packing sample ids, so that this code need not repeat the
         // layout's bit shifts.
         let node = signed(0, 0)?;
         let tick_weight = signed(1, 0)? - node;
-        let per_tick = sequence.map_or(Some(1), |field| field.max().checked_add(1));
-        let last_tick = function.scheme.capacity().last_signed;
-        let last_tick = last_tick.and_then(|last| base.tick_at(last).ok());
+
         // The script stores each position (`tick * per_tick + sequence`) in the database as a
         // BIGINT, so every position must fit that type.
-        let (Some(per_tick), Some(last_tick)) = (per_tick, last_tick) else { return Err(negative) };
+        let per_tick = match sequence {
+            Some(field) => field.max().checked_add(1).ok_or(negative.clone())?,
+            None => 1,
+        };
+        let last_time = function.scheme.capacity().last_signed.ok_or(negative.clone())?;
+        let last_tick = base.tick_at(last_time).map_err(|_| negative.clone())?;
         let positions = (u128::from(last_tick) + 1) * u128::from(per_tick);
         if positions - 1 > i64::MAX.unsigned_abs().into() || i64::try_from(per_tick).is_err() {
             return Err(negative);
         }
+
         let mut id_expression = format!("{node} + (claimed / {per_tick}) * {tick_weight}");
         if sequence.is_some() {
             id_expression += &match signed(0, 1)? - node {
@@ -301,6 +319,7 @@ impl Arithmetic {
                 weight => format!(" + (claimed % {per_tick}) * {weight}"),
             };
         }
+
         let (epoch_micros, tick_micros) = micros(name, &base)?;
         let max_wait = function.max_wait.max(base.tick() * 2);
         let drift = base.ticks_in(function.max_drift).min(last_tick);
@@ -332,6 +351,7 @@ pub(super) fn micros(scheme: Name, base: &Timebase) -> Result<(i64, u64), SqlErr
     if epoch % 1_000 != 0 || !tick.is_multiple_of(1_000) {
         return Err(SqlError::TooFine { scheme });
     }
+
     let epoch = i64::try_from(epoch / 1_000).map_err(|_| SqlError::TooFine { scheme })?;
     Ok((epoch, tick / 1_000))
 }

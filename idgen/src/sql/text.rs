@@ -64,9 +64,11 @@ pub(super) fn fill(template: &str, values: &[(&str, String)]) -> String {
     while let Some((before, after)) = rest.split_once("{{") {
         filled.push_str(before);
         let (name, after) = after.split_once("}}").unwrap_or((after, ""));
+
         let value = values.iter().find(|(known, _)| *known == name);
         debug_assert!(value.is_some(), "the template has {name}, but there is no such value");
         let value = value.map_or("", |(_, value)| value);
+
         let line = template[..template.len() - after.len()].lines().next_back();
         match line.is_some_and(|line| line.contains("--")) {
             true => filled.push_str(&value.replace(char::is_control, "?")),
@@ -74,6 +76,7 @@ pub(super) fn fill(template: &str, values: &[(&str, String)]) -> String {
         }
         rest = after;
     }
+
     filled.push_str(rest);
     filled.truncate(filled.trim_end().len());
     filled.push('\n');

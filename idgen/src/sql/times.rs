@@ -45,17 +45,22 @@ impl Times {
         let unsuitable = || SqlError::Unsorted { scheme: name };
         let tick = only_field(layout.fields(), Kind::Tick).flatten().ok_or_else(unsuitable)?;
         let least = *scheme.words_at(base.epoch()).map_err(|_| unsuitable())?.start();
+
+        // The first ids of two ticks show at which bit the tick begins.
         let word = |tick| scheme.pack(Parts { tick, ..Parts::default() });
         let shift = (word(1)? - word(0)?).trailing_zeros();
         if layout.width() > 64 && (shift != WIDE_SHIFT || tick.max().count_ones() != 48) {
             return Err(unsuitable());
         }
+
         let (epoch_micros, tick_micros) = micros(name, &base)?;
-        // Other versions of UUIDs have no such time. A ULID can have any digit there.
+        // The range that the hex digit of a UUID's version may have. Other versions have no such time,
+        // and a ULID can have any digit there.
         let versions = match least >> 76 & 0xf {
             0 => "0 AND 15".into(),
             version => format!("{version} AND {version}"),
         };
+
         let values = vec![
             ("scheme", name.to_string()),
             ("epoch_micros", epoch_micros.to_string()),

@@ -30,6 +30,7 @@ pub fn postgres_uuid_v7(
     let function = format!("{}.\"idgen_uuid_v7\"", identifier(&unquoted(schema.into()))?);
     let values = [("function", function.clone()), ("expression", EXPRESSION.into())];
     let script = fill(include_str!("uuid_v7.sql"), &values);
+
     let Some((table, column)) = default_of else { return Ok(script) };
     let default = ColumnDefault {
         scheme: "uuid-v7",

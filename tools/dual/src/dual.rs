@@ -62,15 +62,18 @@ impl<O, N> Dual<O, N> {
     /// assert!(ids.try_set_phase(Phase::DualWrite).is_ok());
     /// ```
     pub fn try_set_phase(&self, phase: Phase) -> Result<(), PhaseError> {
-        self.change_phase(phase, |from| from.check_step(phase).is_ok()).check_step(phase)
+        let before = self.change_phase(phase, |from| from.check_step(phase).is_ok());
+        before.check_step(phase)
     }
 
     /// Enters `to` if `may_leave` accepts the present phase. Returns the phase that it saw.
     #[allow(deprecated, reason = "`try_update` needs Rust 1.95")]
     fn change_phase(&self, to: Phase, may_leave: impl Fn(Phase) -> bool) -> Phase {
         let change = |word| {
-            may_leave(VersionedPhase(word).phase()).then(|| VersionedPhase(word).followed_by(to).0)
+            let present = VersionedPhase(word);
+            if may_leave(present.phase()) { Some(present.followed_by(to).0) } else { None }
         };
+
         let (Ok(seen) | Err(seen)) =
             self.versioned_phase.fetch_update(Ordering::Relaxed, Ordering::Relaxed, change);
         VersionedPhase(seen).phase()

@@ -48,8 +48,9 @@ impl Moment {
     /// The known ids that may be used for a lookup, the preferred one first.
     pub(crate) fn usable<O, N>(self, known: Known<O, N>) -> impl Iterator<Item = Either<O, N>> {
         let phase = self.phase;
-        let old = known.old.filter(|_| phase.knows_old()).map(Either::Old);
-        let new = known.new.filter(|_| phase.knows_new()).map(Either::New);
+        let old = if phase.knows_old() { known.old.map(Either::Old) } else { None };
+        let new = if phase.knows_new() { known.new.map(Either::New) } else { None };
+
         match phase.reads() {
             Reads::Old => old.into_iter().chain(new),
             Reads::New => new.into_iter().chain(old),
@@ -83,11 +84,13 @@ impl Moment {
     pub fn set_reference<O, N>(self, target: Known<O, N>) -> Result<Update<O, N>, Untimely> {
         let phase = self.phase;
         let Known { old, new } = self.write(target)?;
+
         let lacks_old = old.is_none() && phase < Phase::Swapped;
         let lacks_new = new.is_none() && phase.knows_new();
         if lacks_old || lacks_new {
             return Err(Untimely::Incomplete { phase });
         }
+
         let cleared = self.clear_reference();
         Ok(Update {
             old: old.map_or(cleared.old, |Old(id)| Change::Set(id)),
@@ -130,6 +133,7 @@ impl Moment {
             Writes::Both => known,
             Writes::New => Known { old: None, new: known.new },
         };
+
         match (&written.old, &written.new) {
             (None, Some(_)) if !phase.knows_new() => Err(Untimely::Early { phase }),
             (None, None) => Err(self.refusal()),

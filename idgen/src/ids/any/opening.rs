@@ -94,6 +94,7 @@ impl AnyIds {
         if !recipe.needs_node() {
             return Self::without_lease(recipe);
         }
+
         if !lease.realm().has_same_ids(&Realm::of(recipe.scheme)) {
             warn(&format!(
                 "the recipe is for {}, but the lease is for {}, and the ids follow the lease; use \
@@ -102,6 +103,7 @@ impl AnyIds {
                 lease.realm().scheme().name
             ));
         }
+
         Self::opened(Opening::new(recipe)?.with_lease(lease))
     }
 

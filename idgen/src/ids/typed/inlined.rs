@@ -60,6 +60,7 @@ impl Guess {
     const fn of<S: IdScheme>() -> Self {
         let is_wide = S::LAYOUT.tick_bits() + S::LAYOUT.sequence_bits() > u64::BITS;
         let has_random_bits = S::LAYOUT.first_of(&[Kind::Random]).is_some();
+
         // The standards of a few built-in schemes ask for another generator than their layouts get.
         match (S::NAME.as_bytes(), Method::of(&Scheme::of::<S>())) {
             (b"uuid-v1" | b"uuid-v6", _) => Self::Gregorian,
@@ -136,6 +137,7 @@ impl<S: IdScheme> From<AnyGenerator> for Inlined<S> {
                 }
             };
         }
+
         try_as!(Shared if Guess::Shared | Guess::Hybrid | Guess::Gregorian);
         try_as!(Ticked if Guess::Ticked);
         try_as!(SharedEvents if Guess::SharedEvents);
@@ -147,6 +149,7 @@ impl<S: IdScheme> From<AnyGenerator> for Inlined<S> {
         try_as!(Drawn if Guess::Drawn);
         #[cfg(feature = "lamport")]
         try_as!(RandomNode if Guess::Hybrid);
+
         Self::Erased(ids.into_box())
     }
 }

@@ -165,6 +165,7 @@ fn check_scheme(scheme: Scheme, realm: &Realm) -> Result<(), OpenError> {
     if realm.has_same_ids(&Realm::of(scheme)) {
         return Ok(());
     }
+
     let message = format!(
         "the handle is for {}, but its lease is for {}; use Ids::builder(), which takes the scheme \
          only once",
@@ -182,10 +183,11 @@ fn check_scheme(scheme: Scheme, realm: &Realm) -> Result<(), OpenError> {
 pub(super) fn maker<S: IdScheme>(
     opening: Opening,
 ) -> impl Fn(&Settings) -> Result<Inlined<S>, BuildError> + Send + Sync {
-    // For a plain counter, the factory's generator has a layout that is known only at run time. The
-    // second condition leaves out `Hlc`, which has a drift of its own.
+    // The factory would give a plain counter a layout that is known only at run time, which is slower.
+    // So build that generator here, except for `Hlc`, which needs no lease and has a drift of its own.
     let is_plain = const { is_shared::<S>() } && opening.factory.needs_lease();
-    let by_factory = (!is_plain).then(|| opening.typed_maker());
+    let by_factory = if is_plain { None } else { Some(opening.typed_maker()) };
+
     move |settings| match &by_factory {
         Some(make) => make(settings).map(Inlined::from),
         None if const { is_shared::<S>() } => {

@@ -7,7 +7,7 @@ use std::task::{Context, Poll, Waker};
 
 use super::error::BackfillError;
 use super::progress::{Progress, Tally};
-use super::repair::Repair;
+use super::repair::{Repair, Waiting};
 use super::store::{AsyncBackfillStore, BackfillStore, Blocking};
 use crate::dual::VersionedPhase;
 use crate::{Dual, Phase, PhaseError};
@@ -142,7 +142,7 @@ impl<'d, O: Clone + PartialEq, N: Clone + PartialEq> Backfill<'d, O, N> {
         store: &mut S,
     ) -> Result<bool, BackfillError<S::Error>> {
         let mut store = Blocking(store);
-        let page = pin!(self.repair_page(&mut store, true));
+        let page = pin!(self.repair_page(&mut store, Waiting::Blocks));
         match page.poll(&mut Context::from_waker(Waker::noop())) {
             Poll::Ready(has_more) => has_more,
             Poll::Pending => unreachable!("a blocking store and blocking generators never yield"),
@@ -158,7 +158,7 @@ impl<'d, O: Clone + PartialEq, N: Clone + PartialEq> Backfill<'d, O, N> {
         &mut self,
         store: &mut S,
     ) -> Result<bool, BackfillError<S::Error>> {
-        self.repair_page(store, false).await
+        self.repair_page(store, Waiting::Yields).await
     }
 
     /// The cursor to save for [`resume`](Self::resume). It is `None` before the first page and
@@ -182,6 +182,7 @@ impl<'d, O: Clone + PartialEq, N: Clone + PartialEq> Backfill<'d, O, N> {
     pub fn check(&self, to: Phase) -> Result<(), PhaseError> {
         let phase = self.phase()?;
         phase.check_step(to)?;
+
         if !phase.needs_clean_pass(to) {
             Ok(())
         } else if self.progress().found > 0 {
@@ -205,12 +206,15 @@ impl<'d, O: Clone + PartialEq, N: Clone + PartialEq> Backfill<'d, O, N> {
     /// next.
     fn prepare_page<E>(&mut self, flow: ControlFlow<()>) -> Result<bool, BackfillError<E>> {
         self.phase()?;
-        if self.is_finished && !self.is_resumed && self.progress().found == 0 {
+
+        let is_clean = self.is_finished && !self.is_resumed && self.progress().found == 0;
+        if is_clean {
             return Ok(false);
         }
         if flow.is_break() {
             return Err(BackfillError::Stopped);
         }
+
         if self.is_finished {
             // Taking the entry lets a call after the error begin another pass.
             if let Some(entry) = self.tally.last_found.take() {
@@ -220,6 +224,7 @@ impl<'d, O: Clone + PartialEq, N: Clone + PartialEq> Backfill<'d, O, N> {
                     return Err(BackfillError::NoCleanPass { passes, entry });
                 }
             }
+
             self.tally = Tally::default();
             self.is_resumed = false;
             self.is_finished = false;
@@ -230,7 +235,7 @@ impl<'d, O: Clone + PartialEq, N: Clone + PartialEq> Backfill<'d, O, N> {
     async fn repair_page<S: AsyncBackfillStore<O, N>>(
         &mut self,
         store: &mut S,
-        is_blocking: bool,
+        waiting: Waiting,
     ) -> Result<bool, BackfillError<S::Error>> {
         let phase = self.phase()?;
         if !(Phase::Backfilling..=Phase::Swapped).contains(&phase) {
@@ -239,17 +244,13 @@ impl<'d, O: Clone + PartialEq, N: Clone + PartialEq> Backfill<'d, O, N> {
         if self.is_finished {
             return Ok(false);
         }
+
         let page = store.page(self.cursor.as_deref()).await.map_err(BackfillError::Store)?;
         let tally = &mut self.tally;
-        Repair {
-            dual: self.dual,
-            versioned_phase: self.versioned_phase,
-            store,
-            tally,
-            is_blocking,
-        }
-        .page(&page)
-        .await?;
+        Repair { dual: self.dual, versioned_phase: self.versioned_phase, store, tally, waiting }
+            .page(&page)
+            .await?;
+
         self.is_finished = page.next.is_none();
         self.cursor = page.next;
         Ok(!self.is_finished)

@@ -24,8 +24,13 @@ pub(super) struct Repair<'a, O, N, S> {
     pub(super) versioned_phase: VersionedPhase,
     pub(super) store: &'a mut S,
     pub(super) tally: &'a mut Tally,
-    /// Whether a generator must wait by blocking the thread.
-    pub(super) is_blocking: bool,
+    pub(super) waiting: Waiting,
+}
+
+/// How a generator waits for an id.
+pub(super) enum Waiting {
+    Blocks,
+    Yields,
 }
 
 type Entry<O, N, S> = Stored<<S as AsyncBackfillStore<O, N>>::Location, O, N>;
@@ -33,6 +38,13 @@ type Outcome<T, E> = Result<T, BackfillError<E>>;
 
 /// An entry as it was read, and the ids to store in its place.
 type Write<'p, L, O, N> = (&'p Stored<L, O, N>, Known<O, N>);
+
+/// A reference whose target must still be read.
+struct Unresolved<'p, L, O, N> {
+    reference: &'p Stored<L, O, N>,
+    /// Whether an earlier round has tried to give the target its missing id.
+    has_tried: bool,
+}
 
 /// Takes the old or the new id.
 type Choice<O, N> = fn(Known<O, N>) -> Option<Either<O, N>>;
@@ -86,12 +98,17 @@ where
             phase,
             record: format!("{:?}", record.location),
         };
+
         if let Some(record) = page.records.iter().find(|record| has_only_new(record)) {
             return Err(refusal(record));
         }
+
         let lone = Vec::from_iter(page.references.iter().filter(|entry| has_only_new(entry)));
         let later = self.targets(&lone).await?.into_iter().flatten().find(has_only_new);
-        later.map_or(Ok(()), |target| Err(refusal(&target)))
+        match later {
+            Some(target) => Err(refusal(&target)),
+            None => Ok(()),
+        }
     }
 
     /// Gives each record the id that it lacks.
@@ -110,10 +127,10 @@ where
         if ids.new.is_none() {
             ids.new = self.store.new_id_for(record).await.map_err(BackfillError::Store)?.map(New);
         }
-        let ids = if self.is_blocking {
-            self.dual.complete(ids)
-        } else {
-            self.dual.complete_async(ids).await
+
+        let ids = match self.waiting {
+            Waiting::Blocks => self.dual.complete(ids),
+            Waiting::Yields => self.dual.complete_async(ids).await,
         };
         ids.map_err(BackfillError::Mint)
     }
@@ -122,20 +139,22 @@ where
     async fn references(&mut self, references: &[Entry<O, N, S>]) -> Outcome<(), S::Error> {
         let mut writes = Vec::new();
         let mut erasures = Vec::new();
-        // Each reference whose target must be read, and whether it has tried to complete that target.
         let mut open = Vec::new();
         for reference in references {
             match reference.ids {
                 Known { old: None, new: None } => {}
                 Known { old: None, .. } if self.old_decides() => erasures.push(erasure(reference)),
-                _ => open.push((reference, false)),
+                _ => open.push(Unresolved { reference, has_tried: false }),
             }
         }
+
+        // Each round reads the targets, and completes those that lack an id for the next round.
         while !open.is_empty() {
-            let asked = Vec::from_iter(open.iter().map(|(reference, _)| *reference));
+            let asked = Vec::from_iter(open.iter().map(|entry| entry.reference));
             let targets = self.targets(&asked).await?;
+
             let mut incomplete: Vec<Entry<O, N, S>> = Vec::new();
-            for ((reference, has_tried), target) in
+            for (Unresolved { reference, has_tried }, target) in
                 std::mem::take(&mut open).into_iter().zip(targets)
             {
                 match self.need(reference, target)? {
@@ -148,13 +167,16 @@ where
                         // Equal ids mostly mean one record. If they belong to a customer and a
                         // product, the next round completes the second.
                         let is_first = incomplete.iter().all(|other| other.ids != target.ids);
-                        incomplete.extend(is_first.then_some(target));
-                        open.push((reference, is_first));
+                        if is_first {
+                            incomplete.push(target);
+                        }
+                        open.push(Unresolved { reference, has_tried: is_first });
                     }
                 }
             }
             self.complete(&incomplete).await?;
         }
+
         self.replace(&writes).await?;
         self.tally.progress.erased += self.replace(&erasures).await?;
         Ok(())
@@ -170,12 +192,14 @@ where
             self.tally.count_dangling(&reference.location);
             return Ok(Need::Nothing);
         };
+
         let Known { old, new } = &reference.ids;
         let has_other_old = old.is_some() && *old != target.ids.old;
         let has_other_new = new.is_some() && *new != target.ids.new;
         if !self.old_decides() && (has_other_old || has_other_new) {
             return Err(BackfillError::Conflict { reference: format!("{:?}", reference.location) });
         }
+
         Ok(if has_other_old {
             // The target is deleted, and a read would fall back to the former target.
             Need::Erasure
@@ -219,6 +243,7 @@ where
         if lookups.is_empty() {
             return Ok(());
         }
+
         let answers = self.store.find_many(lookups).await.map_err(BackfillError::Store)?;
         if answers.len() != missing.len() {
             return Err(BackfillError::WrongCount {
@@ -226,6 +251,7 @@ where
                 answers: answers.len(),
             });
         }
+
         for ((target, id), answer) in missing.into_iter().zip(answers) {
             if let Some(record) = &answer
                 && choose(record.ids.clone()) != Some(id)
@@ -242,10 +268,12 @@ where
     /// Sends one batch, and returns how many of its writes happened.
     async fn replace(&mut self, writes: &[Write<'_, S::Location, O, N>]) -> Outcome<u64, S::Error> {
         let Some((last, _)) = writes.last() else { return Ok(0) };
+
         // The rules of another phase could ask for other writes.
         if self.dual.versioned_phase() != self.versioned_phase {
             return Err(PhaseError::Changed.into());
         }
+
         // Count first: a write that fails or is cancelled may still have happened.
         self.tally.progress.found += writes.len() as u64;
         self.tally.last_found = Some(format!("{:?}", last.location));

@@ -203,6 +203,23 @@ impl Layout {
         fields
     }
 
+    /// The fields whose values the caller gives, with `with_field` of `Ids` or `AnyIds`.
+    ///
+    /// These are the fields of [`Kind::Data`], if the layout also has a tick and a node id.
+    ///
+    /// # Example
+    /// ```
+    /// use idgen_core::layout::Layout;
+    ///
+    /// let layout: Layout = "tick=41:node=6:sequence=6:kind(data)=2:shard(data)=8".parse()?;
+    /// assert!(layout.data_fields().map(|field| field.max()).eq([3, 255]));
+    /// # Ok::<(), idgen_core::layout::LayoutError>(())
+    /// ```
+    pub fn data_fields(&self) -> impl Iterator<Item = &Field> {
+        let is_leased = self.tick_bits() > 0 && self.node_bits() > 0;
+        self.fields().iter().filter(move |field| is_leased && field.kind == Kind::Data)
+    }
+
     /// The field of this name.
     #[must_use]
     pub fn field(&self, name: &str) -> Option<&Field> {

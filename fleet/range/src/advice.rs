@@ -13,9 +13,10 @@ impl Error {
             Self::BadName { .. } | Self::BadValue { .. } | Self::Unknown { .. } => {
                 ErrorKind::Invalid
             }
-            Self::Unavailable(cause) => {
-                cause.downcast_ref().map_or(ErrorKind::Unavailable, StoreError::kind)
-            }
+            Self::Unavailable(cause) => match cause.downcast_ref::<StoreError>() {
+                Some(error) => error.kind(),
+                None => ErrorKind::Unavailable,
+            },
             Self::NoneFree { .. } => ErrorKind::Unavailable,
             _ => ErrorKind::Refused,
         }
@@ -31,9 +32,10 @@ impl Error {
             | Self::WiderStride { name, .. }
             | Self::InFolder { name, .. } => vec![Remedy::Set(name)],
             Self::Moved => vec![Remedy::Redeploy, Remedy::FinishMove],
-            Self::Unavailable(cause) => {
-                Vec::from_iter(cause.downcast_ref().map_or(Some(Remedy::Wait), StoreError::way_out))
-            }
+            Self::Unavailable(cause) => match cause.downcast_ref::<StoreError>() {
+                Some(error) => Vec::from_iter(error.way_out()),
+                None => vec![Remedy::Wait],
+            },
             Self::NoneFree { .. } => vec![Remedy::Wait],
             _ => Vec::new(),
         }

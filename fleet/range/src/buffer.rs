@@ -42,6 +42,7 @@ impl Buffer {
     pub fn push(&mut self, range: Run) {
         let too_low = self.end().saturating_sub(range.first).div_ceil(range.step);
         let Some(range) = range.skip(too_low) else { return };
+
         self.len += range.count;
         match self.ranges.back_mut() {
             Some(tail) if (tail.end(), tail.step) == (range.first, range.step) => {
@@ -60,18 +61,22 @@ impl Buffer {
         for _ in 0..too_short {
             self.len -= self.ranges.pop_front()?.count;
         }
+
         let range = self.ranges.front_mut()?;
         let run = Run { count, ..*range };
         match range.skip(count) {
             Some(rest) => *range = rest,
             None => _ = self.ranges.pop_front(),
         }
+
         self.len -= count;
-        (self.last_taken, self.lent) = (Some(run.last()), None);
+        self.last_taken = Some(run.last());
+        self.lent = None;
         Some(run)
     }
 
-    /// Takes up to `count` numbers from the first range.
+    /// Takes up to `count` numbers from the first range, for a caller that may return some of them
+    /// with [`take_back`](Self::take_back).
     #[inline]
     pub(crate) fn lend(&mut self, count: u64) -> Option<Run> {
         self.lent = self.take(count.min(self.ranges.front()?.count));
@@ -82,14 +87,18 @@ impl Buffer {
     #[inline]
     pub(crate) fn take_back(&mut self, unused: u64) -> Option<Run> {
         let lent = self.lent.take()?;
-        let rest = lent.skip(lent.count.saturating_sub(unused).max(1))?;
+        let used = lent.count.saturating_sub(unused).max(1);
+        let rest = lent.skip(used)?;
+
         match self.ranges.front_mut() {
             Some(next) if (next.first, next.step) == (rest.end(), rest.step) => {
                 *next = Run { count: rest.count + next.count, ..rest };
             }
             _ => self.ranges.push_front(rest),
         }
-        (self.len, self.last_taken) = (self.len + rest.count, Some(rest.first - rest.step));
+
+        self.len += rest.count;
+        self.last_taken = Some(rest.first - rest.step);
         Some(rest)
     }
 
@@ -113,12 +122,14 @@ impl Buffer {
 
     /// The smallest number above all buffered and taken numbers.
     pub(crate) fn end(&self) -> u64 {
-        self.ranges.back().map(Run::last).or(self.last_taken).map_or(0, |last| last + 1)
+        let greatest = self.ranges.back().map(Run::last).or(self.last_taken);
+        greatest.map_or(0, |greatest| greatest + 1)
     }
 
     pub(crate) fn clear(&mut self) {
         self.ranges.clear();
-        (self.len, self.lent) = (0, None);
+        self.len = 0;
+        self.lent = None;
     }
 }
 

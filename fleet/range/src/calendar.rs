@@ -32,7 +32,10 @@ pub enum Period {
 impl Period {
     /// The year, month and day of a date with their leading zeros, as far as the period has them.
     pub(crate) fn parts(self, date: u64) -> Vec<String> {
-        let (year, month, day) = (date / 10_000, date / 100 % 100, date % 100);
+        let year = date / 10_000;
+        let month = date / 100 % 100;
+        let day = date % 100;
+
         let mut parts = vec![format!("{year:04}"), format!("{month:02}"), format!("{day:02}")];
         parts.truncate(match self {
             Self::Year => 1,
@@ -57,12 +60,19 @@ impl FromStr for Period {
     type Err = Error;
 
     fn from_str(text: &str) -> Result<Self, Error> {
-        let found =
-            [Self::Day, Self::Month, Self::Year].into_iter().find(|it| it.to_string() == text);
+        let periods = [Self::Day, Self::Month, Self::Year];
+        let found = periods.into_iter().find(|period| period.to_string() == text);
         found.ok_or_else(|| Error::BadValue {
             why: format!("the period '{}' is not day, month or year", text.escape_debug()),
         })
     }
+}
+
+/// One particular day, month or year.
+pub(crate) struct CurrentPeriod {
+    pub(crate) date: u64,
+    /// When the next period begins, in seconds since 1970.
+    pub(crate) end: u64,
 }
 
 /// The machine's time zones.
@@ -75,8 +85,8 @@ pub(crate) struct Zones {
 }
 
 impl Zones {
-    /// The latest period that has begun by `now`, and no earlier one than the date `least`. Returns
-    /// its date and its end. Times are in seconds since 1970.
+    /// The latest period that has begun by `now`, in seconds since 1970. If the date `least` is later,
+    /// because the clock has stepped back, the result is the period of that date.
     #[cfg(feature = "zones")]
     pub(crate) fn period_at(
         &self,
@@ -84,12 +94,20 @@ impl Zones {
         period: Period,
         now: u64,
         least: u64,
-    ) -> Result<(u64, u64), Error> {
+    ) -> Result<CurrentPeriod, Error> {
+        /// A record has no room for a longer name.
+        const MAX_ZONE_BYTES: usize = 64;
+
         let load = || Ok::<_, Error>(jiff::tz::TimeZoneDatabase::from_env());
         let database = self.database.try_here(load)?;
+
         let found = match zone {
             "UTC" => Some(jiff::tz::TimeZone::UTC),
-            _ => database.get(zone).ok().filter(|it| !it.is_unknown() && zone.len() <= 64),
+            _ => match database.get(zone) {
+                Ok(found) if !found.is_unknown() && zone.len() <= MAX_ZONE_BYTES => Some(found),
+                // The message below replaces jiff's, and names the way out.
+                _ => None,
+            },
         };
         let zone = found.ok_or_else(|| Error::BadValue {
             why: format!(
@@ -98,6 +116,7 @@ impl Zones {
                 zone.escape_debug()
             ),
         })?;
+
         period_in(&zone, period, now, least).map_err(|error| {
             Error::unavailable(format!("the store's time has no date: {error}; correct its clock"))
         })
@@ -111,7 +130,7 @@ impl Zones {
         _: Period,
         _: u64,
         _: u64,
-    ) -> Result<(u64, u64), Error> {
+    ) -> Result<CurrentPeriod, Error> {
         let why = format!(
             "this program cannot look up the time zone '{}'; build it with the feature zones of \
              idgen-range, or sequence-zones of idgen",
@@ -121,33 +140,43 @@ impl Zones {
     }
 }
 
+/// Does the work of [`Zones::period_at`], once the zone is found.
 #[cfg(feature = "zones")]
 fn period_in(
     zone: &jiff::tz::TimeZone,
     period: Period,
     now: u64,
     least: u64,
-) -> Result<(u64, u64), Box<dyn std::error::Error>> {
+) -> Result<CurrentPeriod, Box<dyn std::error::Error>> {
     use jiff::civil::Date;
     use jiff::{SignedDuration, Timestamp};
 
-    let (now, second) = (Timestamp::from_second(now.try_into()?)?, SignedDuration::from_secs(1));
+    const SECOND: SignedDuration = SignedDuration::from_secs(1);
+
+    let now = Timestamp::from_second(now.try_into()?)?;
     let mut day = zone.to_datetime(now).date();
-    // Where clocks step back over midnight, the next day has already begun once.
-    if let Some(change) = zone.preceding(now.checked_add(second)?).next() {
-        day = day.max(zone.to_datetime(change.timestamp().checked_sub(second)?).date());
+
+    // If the zone's clocks were just set back across midnight, the next day has already begun once.
+    // Stay in that day.
+    if let Some(change) = zone.preceding(now.checked_add(SECOND)?).next() {
+        let before_change = change.timestamp().checked_sub(SECOND)?;
+        day = day.max(zone.to_datetime(before_change).date());
     }
+
     if least > 0 {
-        let (month, of_month) = ((least / 100 % 100).max(1), (least % 100).max(1));
+        // A month or a day of 00 stands for the first.
         let year = (least / 10_000).try_into()?;
-        day = day.max(Date::new(year, month.try_into()?, of_month.try_into()?)?);
+        let month = (least / 100 % 100).max(1).try_into()?;
+        let day_of_month = (least % 100).max(1).try_into()?;
+        day = day.max(Date::new(year, month, day_of_month)?);
     }
-    let (last, month, of_month) = match period {
+
+    let (last_day, month, day_of_month) = match period {
         Period::Day => (day, day.month(), day.day()),
         Period::Month => (day.last_of_month(), day.month(), 0),
         Period::Year => (day.last_of_year(), 0, 0),
     };
-    let date = i64::from(day.year()) * 10_000 + i64::from(month) * 100 + i64::from(of_month);
-    let end = last.tomorrow()?.to_zoned(zone.clone())?.timestamp().as_second();
-    Ok((date.try_into()?, end.try_into()?))
+    let date = i64::from(day.year()) * 10_000 + i64::from(month) * 100 + i64::from(day_of_month);
+    let end = last_day.tomorrow()?.to_zoned(zone.clone())?.timestamp().as_second();
+    Ok(CurrentPeriod { date: date.try_into()?, end: end.try_into()? })
 }

@@ -1,5 +1,8 @@
 //! Decides which numbers of a cycle are free.
 //!
+//! A *cycle* is a sequence that begins again after its greatest number. One pass through its numbers
+//! is a *lap*. A *grant* reserves numbers for a process, and they must then wait before their reuse.
+//!
 //! A record counts *positions*, which only grow: `lap * size + (number - low)`. The numbers are
 //! divided into [`SLICES`] slices, and the record has the store's time of each slice's last grant.
 //!
@@ -30,6 +33,7 @@ const MAX_SIZE: u64 = 1_000_000_000;
 
 const MAX_WAIT_DAYS: u64 = 3_650;
 
+/// The validated settings of a cycle: `size` numbers, from `low` upwards.
 #[derive(Clone, Copy)]
 pub(crate) struct Cycle {
     pub(crate) low: u64,
@@ -38,22 +42,33 @@ pub(crate) struct Cycle {
     wait_seconds: u64,
 }
 
+/// One slice of one lap.
+struct Slice {
+    /// The index into the record's grant times.
+    index: usize,
+    positions: Range<u64>,
+}
+
 impl Cycle {
     pub(crate) fn new(low: u64, high: u64, reuse_after: Duration) -> Result<Self, Error> {
+        if high > MAX_NUMBER || high < low || high - low >= MAX_SIZE {
+            let why = format!(
+                "the cycle {low}..{high} must have 1 to {MAX_SIZE} numbers in 0..={MAX_NUMBER}"
+            );
+            return Err(Error::BadValue { why });
+        }
+
         let seconds = reuse_after.as_secs();
-        let why = if high > MAX_NUMBER || high.checked_sub(low).is_none_or(|it| it >= MAX_SIZE) {
-            format!("the cycle {low}..{high} must have 1 to {MAX_SIZE} numbers in 0..={MAX_NUMBER}")
-        } else if !(1..=MAX_WAIT_DAYS * 86_400).contains(&seconds) || reuse_after.subsec_nanos() > 0
-        {
-            format!(
+        if !(1..=MAX_WAIT_DAYS * 86_400).contains(&seconds) || reuse_after.subsec_nanos() > 0 {
+            let why = format!(
                 "the time until a number is reused, {reuse_after:?}, must be whole seconds from 1 s \
                  to {MAX_WAIT_DAYS} days"
-            )
-        } else {
-            let margin = GRANT_LASTS.as_secs() + DRIFT_SECONDS + CLOCK_ERROR_SECONDS;
-            return Ok(Self { low, size: high - low + 1, wait_seconds: seconds + margin });
-        };
-        Err(Error::BadValue { why })
+            );
+            return Err(Error::BadValue { why });
+        }
+
+        let margin = GRANT_LASTS.as_secs() + DRIFT_SECONDS + CLOCK_ERROR_SECONDS;
+        Ok(Self { low, size: high - low + 1, wait_seconds: seconds + margin })
     }
 
     pub(crate) const fn number(self, position: u64) -> u64 {
@@ -62,24 +77,35 @@ impl Cycle {
 
     /// The position of `number` in a lap after that of `after`.
     ///
-    /// A lap takes more than a second. So the lap `now` is also later than any lap that the store
-    /// has lost, and processes that remember such a lap accept the position.
+    /// The lap's number is at least `now`, the time in seconds since 1970. A lap takes more than a
+    /// second, so that is also later than any lap that the store has lost. Processes that remember
+    /// such a lap therefore accept the position.
     pub(crate) fn position(self, number: u64, after: u64, now: u64) -> u64 {
-        now.max(after / self.size + 1).saturating_mul(self.size).saturating_add(number - self.low)
+        let lap = now.max(after / self.size + 1);
+        lap.saturating_mul(self.size).saturating_add(number - self.low)
     }
 
     /// The first position from `next` on that begins `count` neighbouring numbers.
     pub(crate) const fn start(self, next: u64, count: u64) -> u64 {
-        if next % self.size + count > self.size { next.next_multiple_of(self.size) } else { next }
+        let fits_in_lap = next % self.size + count <= self.size;
+        if fits_in_lap { next } else { next.next_multiple_of(self.size) }
     }
 
     /// The time from which all `positions` are free, or 0 if they need no wait. They must be in one
     /// lap. `first` is the position at which the sequence was last set, perhaps within a slice.
     pub(crate) fn free_at(self, positions: Range<u64>, first: u64, granted: &[u64]) -> u64 {
-        let is_entered = |begins: u64| begins >= positions.start || positions.start == first;
-        let entered = self.slices(positions.clone()).filter(|&(_, begins)| is_entered(begins));
-        let latest = entered.map(|(slice, _)| granted[slice]).max().filter(|&time| time > 0);
-        latest.map_or(0, |time| time.saturating_add(self.wait_seconds))
+        let was_just_set = positions.start == first;
+
+        let mut last_grant = 0;
+        for slice in self.slices(positions.clone()) {
+            // If an earlier grant of this lap has entered the slice, its wait is known to be over.
+            let enters_slice = slice.positions.start >= positions.start || was_just_set;
+            if enters_slice {
+                last_grant = last_grant.max(granted[slice.index]);
+            }
+        }
+
+        if last_grant == 0 { 0 } else { last_grant.saturating_add(self.wait_seconds) }
     }
 
     /// How many positions from `start` on are in the same lap.
@@ -90,15 +116,21 @@ impl Cycle {
     /// Records a grant. If the store's clock has stepped back, the latest recorded time counts.
     pub(crate) fn note_grant(self, positions: Range<u64>, now: u64, granted: &mut [u64]) {
         let now = granted.iter().copied().fold(now, u64::max);
-        self.slices(positions).for_each(|(slice, _)| granted[slice] = now);
+        for slice in self.slices(positions) {
+            granted[slice.index] = now;
+        }
     }
 
-    /// Each slice that has some of the `positions`, with its first position in their lap.
-    fn slices(self, positions: Range<u64>) -> impl Iterator<Item = (usize, u64)> {
-        let lap = positions.start - positions.start % self.size;
-        let begins = move |slice: usize| lap + slice as u64 * self.size / SLICES as u64;
+    /// The slices that contain some of the `wanted` positions, which must be in one lap.
+    fn slices(self, wanted: Range<u64>) -> impl Iterator<Item = Slice> {
+        let lap_start = wanted.start - wanted.start % self.size;
+        let start_of = move |index: usize| lap_start + index as u64 * self.size / SLICES as u64;
+        let overlaps = move |slice: &Slice| {
+            slice.positions.start.max(wanted.start) < slice.positions.end.min(wanted.end)
+        };
+
         (0..SLICES)
-            .filter(move |&it| begins(it).max(positions.start) < begins(it + 1).min(positions.end))
-            .map(move |slice| (slice, begins(slice)))
+            .map(move |index| Slice { index, positions: start_of(index)..start_of(index + 1) })
+            .filter(overlaps)
     }
 }

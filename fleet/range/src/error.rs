@@ -138,7 +138,9 @@ pub enum Error {
 /// How the commands in a message name the store.
 #[derive(Clone, Copy)]
 pub(crate) struct Site<'a> {
+    /// The option with its value, such as `--store URL`.
     pub(crate) flag: &'a str,
+    /// The value alone.
     pub(crate) place: &'a str,
 }
 
@@ -158,6 +160,7 @@ impl Error {
         let create =
             |name: &str, more: &str| Remedy::Create(name.into()).text(&format!("{more}{flag}"));
         let recover = Remedy::Recover.text(flag);
+
         match self {
             Self::Unknown { name } => {
                 format!("there is no sequence '{name}'; create it with {}", create(name, ""))
@@ -183,19 +186,22 @@ impl Error {
                  and its new stride with {} (over HTTP: change_stride=true)",
                 set(name, &format!("--stride {wanted} --change-stride "))
             ),
-            Self::InFolder { name, folder, next } => format!(
-                "the sequence '{name}' is in the folder {}, so a new one in this store would repeat \
-                 its numbers; move the folder's records with `idgen store move {} {place}`; or stop \
-                 the folder's programs, and continue {} with {}; or, if the two sequences are \
-                 unrelated, run {}",
-                folder.display(),
-                idgen_lease::shell::quoted(&folder.to_string_lossy()),
-                next.map_or("above all numbers that they issued".into(), |next| format!(
-                    "at their next number, {next},"
-                )),
-                set(name, ""),
-                create(name, "--unrelated "),
-            ),
+            Self::InFolder { name, folder, next } => {
+                let start = match next {
+                    Some(next) => format!("at their next number, {next},"),
+                    None => "above all numbers that they issued".into(),
+                };
+                format!(
+                    "the sequence '{name}' is in the folder {folder}, so a new one in this store \
+                     would repeat its numbers; move the folder's records with `idgen store move \
+                     {quoted_folder} {place}`; or stop the folder's programs, and continue {start} \
+                     with {set}; or, if the two sequences are unrelated, run {create}",
+                    folder = folder.display(),
+                    quoted_folder = idgen_lease::shell::quoted(&folder.to_string_lossy()),
+                    set = set(name, ""),
+                    create = create(name, "--unrelated "),
+                )
+            }
             _ => self.to_string(),
         }
     }
@@ -252,7 +258,7 @@ impl Loss {
         self.is_suspected() || matches!(self, Self::Restored | Self::UnsafeSettings)
     }
 
-    /// Whether nothing but a change of the server speaks for the loss.
+    /// Whether the only evidence of the loss is a restart or a failover of the server.
     pub(crate) const fn is_suspected(self) -> bool {
         matches!(self, Self::NewIncarnation)
     }

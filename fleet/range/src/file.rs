@@ -62,13 +62,16 @@ impl FileSequences {
 
     fn replace_locked(&self, read: &Entry, text: &str) -> io::Result<bool> {
         SystemDisk.create_folder(&self.path)?;
-        let (folder, key) = (SystemDisk.open_folder(&self.path)?, &read.key);
+        let folder = SystemDisk.open_folder(&self.path)?;
+        let key = &read.key;
+
         let Some(mut lock) = folder.try_lock(&format!("{key}{LOCK}"), false)? else {
             return Ok(false);
         };
         if record(&*folder, key)? != read.text {
             return Ok(false);
         }
+
         let draft = format!("{key}.new");
         folder.write(&draft, format!("{text}\n").as_bytes())?;
         // If the lock file was deleted, our lock protects nothing: another process can create a new
@@ -76,8 +79,10 @@ impl FileSequences {
         if !lock.is_in_place()? {
             return Ok(false);
         }
+
         folder.rename(&draft, &format!("{key}{RECORD}"))?;
         folder.sync()?;
+
         if read.text.is_none() {
             lock.note("This note shows that the record beside this file must exist.\n")?;
         }
@@ -112,10 +117,12 @@ impl SequenceStore for FileSequences {
     fn entries(&self) -> Result<Vec<Entry>, Error> {
         let Some(folder) = self.existing_folder()? else { return Ok(Vec::new()) };
         let files = folder.list().map_err(self.failed("list"))?;
+
         // A lock file without a record can show that the record was removed.
         let keys = files
             .iter()
             .filter_map(|file| file.strip_suffix(RECORD).or_else(|| file.strip_suffix(LOCK)));
+
         let mut entries = Vec::new();
         for key in keys.collect::<BTreeSet<_>>() {
             entries.push(entry(&*folder, &self.path, key).map_err(self.failed("read"))?);

@@ -1,5 +1,8 @@
 //! The numbers that the store has granted, and the buffer for grants that expire.
 //!
+//! Cycles and dated sequences depend on the time, so a process may issue their reserved numbers only
+//! for a few seconds.
+//!
 //! **Invariant:** a grant's time counts from before its request, on the monotonic clock. So a slow
 //! answer or a paused process only shortens it.
 
@@ -17,6 +20,7 @@ use crate::texts::{Format, Texts};
 /// expire are lost for a whole lap, so a process with little traffic reserves none.
 const ISSUED_PER_EXTRA: u64 = 8;
 
+/// The numbers that one request has reserved.
 #[derive(Clone, Copy)]
 pub(crate) struct Grant {
     pub(crate) run: Run,
@@ -24,7 +28,8 @@ pub(crate) struct Grant {
     pub(crate) date: u64,
     /// The monotonic time from which no buffer may issue the numbers. Plain sequences ignore it.
     pub(crate) expires: Duration,
-    /// The [era](restore::era) before the request.
+    /// The [era](restore::era) before the request. It changes if the process may have been restored
+    /// from a snapshot.
     pub(crate) era: u64,
 }
 
@@ -66,7 +71,10 @@ pub(crate) struct Expiring {
 impl Expiring {
     /// Takes `count` numbers, if the buffer has them and they are still valid.
     pub(crate) fn take(&mut self, count: u64, now: Duration) -> Option<Grant> {
-        let rest = self.rest.filter(|_| self.len(now) >= count)?;
+        let rest = self.rest?;
+        if self.len(now) < count {
+            return None;
+        }
         Some(self.split(rest, count))
     }
 
@@ -80,8 +88,10 @@ impl Expiring {
     /// How many numbers to reserve beyond those that a caller needs.
     pub(crate) fn extra(&mut self, now: Duration) -> u64 {
         let interval = now.as_secs() / GRANT_LASTS.as_secs();
-        self.recent >>= interval.saturating_sub(self.interval).min(63);
+        let halvings = interval.saturating_sub(self.interval).min(63);
+        self.recent >>= halvings;
         self.interval = interval;
+
         // Reserve less after numbers were left over.
         let unused = self.rest.map_or(0, |rest| rest.run.count);
         (self.recent / ISSUED_PER_EXTRA).saturating_sub(unused)
@@ -89,8 +99,10 @@ impl Expiring {
 
     /// How many valid numbers are left.
     pub(crate) fn len(&self, now: Duration) -> u64 {
-        let valid = self.rest.filter(|rest| now < rest.expires && rest.era == restore::era());
-        valid.map_or(0, |rest| rest.run.count)
+        match self.rest {
+            Some(rest) if now < rest.expires && rest.era == restore::era() => rest.run.count,
+            _ => 0,
+        }
     }
 
     pub(crate) const fn clear(&mut self) {

@@ -77,7 +77,9 @@ impl Kind {
                 format!("the cycle '{numbers}' is not of the form LOW..HIGH, such as 1..9999");
             return Err(Error::BadValue { why });
         };
-        Cycle::new(low, high, reuse_after).map(|_| Self::Cycle { low, high, reuse_after })
+
+        Cycle::new(low, high, reuse_after)?;
+        Ok(Self::Cycle { low, high, reuse_after })
     }
 
     /// The kind's name, in lower case.
@@ -107,8 +109,11 @@ impl Kind {
     #[must_use]
     pub fn is_widened_by(&self, count: u64) -> bool {
         let Self::Dated { format, period, .. } = self else { return false };
-        let digits = count.to_string().len();
-        Format::new(format, *period).is_ok_and(|format| (2..digits).contains(&format.width()))
+        // An invalid format pads nothing. Its error is reported when the sequence is created.
+        let Ok(format) = Format::new(format, *period) else { return false };
+
+        let is_padded = format.width() > 1;
+        is_padded && count.to_string().len() > format.width()
     }
 
     pub(crate) const fn is_plain(&self) -> bool {
@@ -126,6 +131,7 @@ impl Kind {
         }
     }
 
+    /// The cycle, if this is a valid one. [`check`](Self::check) reports invalid settings.
     pub(crate) fn as_cycle(&self) -> Option<Cycle> {
         let Self::Cycle { low, high, reuse_after } = *self else { return None };
         Cycle::new(low, high, reuse_after).ok()
@@ -150,9 +156,14 @@ impl fmt::Display for Kind {
             Self::Plain | Self::Ordered => Ok(()),
             Self::Cycle { low, high, reuse_after } => {
                 let seconds = reuse_after.as_secs();
-                let mut units = [(3_600, 'h'), (60, 'm')].into_iter();
-                let (length, unit) = units.find(|it| seconds % it.0 == 0).unwrap_or((1, 's'));
-                write!(f, " {low}..{high}, reuse after {}{unit}", seconds / length)
+                write!(f, " {low}..{high}, reuse after ")?;
+                if seconds.is_multiple_of(3_600) {
+                    write!(f, "{}h", seconds / 3_600)
+                } else if seconds.is_multiple_of(60) {
+                    write!(f, "{}m", seconds / 60)
+                } else {
+                    write!(f, "{seconds}s")
+                }
             }
             Self::Dated { format, period, zone, is_ordered } => {
                 let order = if *is_ordered { ", ordered" } else { "" };
@@ -174,25 +185,33 @@ impl FromStr for Kind {
             ("dated", settings) => read_dated(settings),
             _ => None,
         };
-        kind.filter(|kind| kind.check().is_ok()).ok_or_else(|| Error::BadValue {
-            why: format!(
-                "'{}' is no kind of sequence that this program knows",
-                text.escape_debug()
-            ),
-        })
+
+        // The text normally comes from `Display`, perhaps in a later version. So every failure, also
+        // in `read_cycle` and `read_dated`, is reported as an unknown kind.
+        match kind {
+            Some(kind) if kind.check().is_ok() => Ok(kind),
+            _ => {
+                let text = text.escape_debug();
+                let why = format!("'{text}' is no kind of sequence that this program knows");
+                Err(Error::BadValue { why })
+            }
+        }
     }
 }
 
+/// Parses settings such as `1..9999, reuse after 12h`.
 fn read_cycle(settings: &str) -> Option<Kind> {
     let (numbers, wait) = settings.split_once(", reuse after ")?;
-    let in_seconds = |(length, unit): (u64, char)| {
-        wait.strip_suffix(unit)?.parse::<u64>().ok()?.checked_mul(length)
+    let in_seconds = |(unit_seconds, unit): (u64, char)| {
+        let count: u64 = wait.strip_suffix(unit)?.parse().ok()?;
+        count.checked_mul(unit_seconds)
     };
     let seconds = [(3_600, 'h'), (60, 'm'), (1, 's')].into_iter().find_map(in_seconds)?;
     Kind::cycle(numbers, Duration::from_secs(seconds)).ok()
 }
 
-/// A format can contain any words, so this reads from the end.
+/// Parses settings such as `{date}-{n}, per day in UTC, ordered`. A format can contain any words, so
+/// this reads from the end.
 fn read_dated(settings: &str) -> Option<Kind> {
     let (format, rest) = settings.rsplit_once(", per ")?;
     let (period, rest) = rest.split_once(" in ")?;

@@ -1,4 +1,8 @@
 //! Keeps one process's state for a sequence. Nothing here waits for the store.
+//!
+//! A *refill* is a request to the store for more numbers. A *review* is a background read of the
+//! record, which keeps the reported status current. The *era* changes when the process may have been
+//! restored from a snapshot. A record's *term* changes when an operator sets the sequence.
 
 use core::mem::discriminant;
 use core::time::Duration;
@@ -10,12 +14,20 @@ use crate::buffer::Buffer;
 use crate::error::Error;
 use crate::grant::Expiring;
 use crate::pace::Pace;
-use crate::record::Record;
+use crate::record::{Examined, Record};
 use crate::run::Run;
 use crate::status::{State, Status, lasts};
 
 /// After a failed refill, no refill starts in the background for this long.
 const RETRY_AFTER: Duration = Duration::from_millis(250);
+
+/// A request to the store that is due in the background.
+pub(crate) enum Due {
+    /// Refill the buffer, which is low.
+    Refill,
+    /// Only check whether the last error persists.
+    Check,
+}
 
 /// The state of a sequence in one process.
 pub(crate) struct Local {
@@ -25,6 +37,7 @@ pub(crate) struct Local {
     pub(crate) pace: Pace,
     /// The record as this process last saw it.
     pub(crate) record: Record,
+    /// The value of [`Sequence::last`](crate::Sequence::last).
     pub(crate) last: Option<u64>,
     /// Why the last refill failed. `Error::Exhausted` is not kept here.
     pub(crate) error: Option<Error>,
@@ -33,6 +46,7 @@ pub(crate) struct Local {
     foreseen_stop: Option<Error>,
     /// The monotonic time before which no refill starts in the background.
     pub(crate) retry_at: Option<Duration>,
+    /// Whether a thread is making a request for this sequence. Only one may do so at a time.
     pub(crate) is_turn_taken: bool,
     /// Whether the workers' queue has a job for this sequence.
     pub(crate) is_queued: bool,
@@ -80,6 +94,7 @@ impl Local {
         self.issue(|buffer| buffer.take(count))
     }
 
+    /// Takes back the last `unused` numbers of the previous call, and lends up to `count` numbers.
     #[inline]
     pub(crate) fn exchange(&mut self, unused: u64, count: u64) -> Option<Run> {
         // After a restore, `issue` drops these numbers with all others.
@@ -100,19 +115,21 @@ impl Local {
         Some(run)
     }
 
-    /// Decides whether a background request to the store is due. Returns the value for
-    /// `Request::needed`:
-    ///
-    /// - `Some(1)`: refill the buffer, which is low.
-    /// - `Some(0)`: only check whether the last error persists.
-    /// - `None`: no request is due.
+    /// Decides whether a background request to the store is due.
     #[inline]
-    pub(crate) fn due_request(&self) -> Option<u64> {
+    pub(crate) fn due_request(&self) -> Option<Due> {
         let is_low = self.is_active && self.buffer.len() <= self.pace.size / 2;
-        let is_due = (is_low || self.error.is_some())
-            && !self.is_turn_taken
-            && self.retry_at.is_none_or(|retry_at| now() >= retry_at);
-        is_due.then_some(is_low.into())
+        let due = if is_low {
+            Due::Refill
+        } else if self.error.is_some() {
+            Due::Check
+        } else {
+            return None;
+        };
+
+        let may_start =
+            !self.is_turn_taken && self.retry_at.is_none_or(|retry_at| now() >= retry_at);
+        if may_start { Some(due) } else { None }
     }
 
     /// Whether this process can continue as before after reading `record`. It can if the last
@@ -125,20 +142,27 @@ impl Local {
 
     /// Takes note of a record that a review has read, with the reason not to reserve from it. Returns
     /// `false` if only a request to the store can bring this state up to date.
-    pub(crate) fn accept_review(&mut self, read: Result<(Record, Option<Error>), Error>) -> bool {
-        let refusal = match read {
-            Ok((record, refusal)) if self.agrees_with(&record) => {
-                let is_settled = matches!(refusal, None | Some(Error::Stopped { .. }));
-                self.foreseen_stop = refusal.filter(|_| is_settled);
-                return is_settled;
-            }
-            Ok((record, _)) if record.has_forgotten(&self.record, self.buffer.end()) => None,
-            Ok((_, refusal)) => refusal,
-            Err(error) => Some(error),
+    pub(crate) fn accept_review(&mut self, read: Result<Examined, Error>) -> bool {
+        let Examined { record, refusal } = match read {
+            Ok(examined) => examined,
+            Err(error) => return self.has_error_like(&error),
         };
-        refusal
-            .zip(self.error.as_ref())
-            .is_some_and(|(new, old)| discriminant(&new) == discriminant(old))
+
+        if self.agrees_with(&record) {
+            let is_settled = matches!(refusal, None | Some(Error::Stopped { .. }));
+            self.foreseen_stop = if is_settled { refusal } else { None };
+            return is_settled;
+        }
+        if record.has_forgotten(&self.record, self.buffer.end()) {
+            // A request must record this loss in the store.
+            return false;
+        }
+        refusal.is_some_and(|refusal| self.has_error_like(&refusal))
+    }
+
+    /// Whether the last refill failed with the same variant of error, so that `new` is no news.
+    fn has_error_like(&self, new: &Error) -> bool {
+        self.error.as_ref().is_some_and(|old| discriminant(old) == discriminant(new))
     }
 
     pub(crate) fn note_success(&mut self) {
@@ -147,22 +171,30 @@ impl Local {
         self.retry_at = None;
     }
 
+    /// Fails if setting the sequence to `next` would repeat numbers that this process has issued.
     pub(crate) fn check_forwards(&self, next: u64) -> Result<(), Error> {
+        // If numbers are reused, only the store knows the lap or period in which `next` would fall.
+        let least = self.issued_floor();
+        if self.record.kind.reuses_numbers() || next >= least {
+            return Ok(());
+        }
+
         let name = self.record.name.clone();
-        match (self.issued_floor(), &self.error) {
-            // Only the store knows the position that the number would get.
-            _ if self.record.kind.reuses_numbers() => Ok(()),
-            (least, _) if next >= least => Ok(()),
-            (_, Some(Error::Stopped { loss, .. })) => Err(Error::TooLow { name, loss: *loss }),
-            (least, _) => Err(Error::Backwards { name, least }),
+        match self.error {
+            Some(Error::Stopped { loss, .. }) => Err(Error::TooLow { name, loss }),
+            _ => Err(Error::Backwards { name, least }),
         }
     }
 
     /// The smallest number above all that this process has issued; 0 if it has issued none.
     pub(crate) fn issued_floor(&self) -> u64 {
-        let above =
-            |last| if self.record.kind.reuses_numbers() { self.record.next } else { last + 1 };
-        self.last.filter(|_| self.pace.issued > 0).map_or(0, above)
+        let Some(last) = self.last else { return 0 };
+        if self.pace.issued == 0 {
+            return 0;
+        }
+
+        // Reused numbers have no order, but the record's position only grows.
+        if self.record.kind.reuses_numbers() { self.record.next } else { last + 1 }
     }
 
     pub(crate) fn note_record(&mut self, record: Record) {
@@ -183,7 +215,11 @@ impl Local {
             self.buffer.clear();
             self.expiring.clear();
         }
-        self.error = (!matches!(error, Error::Exhausted { .. })).then(|| error.clone());
+
+        self.error = match error {
+            Error::Exhausted { .. } => None,
+            _ => Some(error.clone()),
+        };
         self.retry_at = Some(now() + RETRY_AFTER);
     }
 
@@ -192,7 +228,10 @@ impl Local {
         match error {
             Error::NoneFree { wait, .. } => {
                 self.note_success();
-                self.none_free_until = (count == 1).then(|| now() + *wait).or(self.none_free_until);
+                // After a larger request, single numbers may still be free.
+                if count == 1 {
+                    self.none_free_until = Some(now() + *wait);
+                }
             }
             // The caller may only have asked for too many numbers. That stops no other caller.
             Error::BadValue { .. } if count > 1 => {}
@@ -200,19 +239,23 @@ impl Local {
         }
     }
 
+    /// Builds the status. `newer` is a usable record that the caller has just read, if it has one.
     /// `grant_time` is the monotonic time of the clock by which grants expire.
     pub(crate) fn status(&mut self, newer: Option<&Record>, grant_time: Duration) -> Status {
         let buffered = self.buffer.len() + self.expiring.len(grant_time);
         if newer.is_some() {
             self.foreseen_stop = None;
         }
+
         let error = self.error.clone().or_else(|| self.foreseen_stop.clone());
         let mut status = Status::new(newer.unwrap_or(&self.record), buffered, error);
         if status.state == State::Ready && self.none_free_until.is_some_and(|until| now() < until) {
             status.state = State::Exhausted;
         }
+
         let rate = self.pace.rate(now());
-        let runway = lasts(status.remaining, rate).filter(|_| !status.kind.reuses_numbers());
+        let runway =
+            if status.kind.reuses_numbers() { None } else { lasts(status.remaining, rate) };
         Status { issued: self.pace.issued, range_size: self.pace.size, rate, runway, ..status }
     }
 }

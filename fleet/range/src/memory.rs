@@ -9,25 +9,34 @@ use crate::record::Record;
 /// The memory has at least this many of the latest sequences, and at most twice as many.
 const GENERATION: usize = 25_000;
 
-/// For each name: the record as last seen, and the smallest number above all issued numbers.
+/// What the process knows of one sequence.
+pub(crate) struct Remembered {
+    /// The record as last seen.
+    pub(crate) record: Record,
+    /// The smallest number above all issued numbers, or 0 if none was issued.
+    pub(crate) floor: u64,
+}
+
+/// The remembered sequences by name. When `newer` is full, it replaces `older`.
 #[derive(Default)]
 pub(crate) struct Memory {
-    newer: HashMap<String, (Record, u64)>,
-    older: HashMap<String, (Record, u64)>,
+    newer: HashMap<String, Remembered>,
+    older: HashMap<String, Remembered>,
     /// How many numbers the sequences that are no longer open have issued.
     pub(crate) issued: u64,
 }
 
 impl Memory {
-    pub(crate) fn note(&mut self, record: Record, floor: u64) {
+    pub(crate) fn note(&mut self, Remembered { record, floor }: Remembered) {
         if floor == 0 || self.get(&record.name).is_some_and(|known| known.floor > floor) {
             return;
         }
+
         if self.newer.len() >= GENERATION {
             self.older = core::mem::take(&mut self.newer);
         }
         self.older.remove(&record.name);
-        self.newer.insert(record.name.clone(), (record, floor));
+        self.newer.insert(record.name.clone(), Remembered { record, floor });
     }
 
     /// The request that compares the store with what is remembered of this sequence.
@@ -40,6 +49,6 @@ impl Memory {
     }
 }
 
-fn check((record, floor): &(Record, u64)) -> Request {
+fn check(Remembered { record, floor }: &Remembered) -> Request {
     Request::check(record.clone(), *floor)
 }

@@ -25,6 +25,13 @@
 //!
 //! **Invariant:** a sealed record grants no range, and only sealed records are copied. So the
 //! target continues above every range of the source, and buffered numbers stay valid.
+//!
+//! Besides one record per sequence, a store has its *own record*, which says whether whole sequences
+//! may be missing. A record is *stopped* if its store may have lost writes. Each write gives it a
+//! random *stamp*, and a copy names the stamp of the sealed record as its *origin*. A record's
+//! *term* changes when the sequence is created or set.
+
+use std::collections::HashMap;
 
 use crate::error::{Error, Loss};
 use crate::record::{Decoded, History, Record, STORE_KEY, Seal, decode, encode};
@@ -34,7 +41,7 @@ pub use crate::stopping::{
     is_outdated, is_stopped, stop_all, stop_outdated, stop_unsafe, stop_with_leases,
 };
 use crate::store::{Entry, SequenceStore};
-use crate::update::update;
+use crate::update::{Decision, update};
 
 /// The result of [`copy`].
 #[derive(Clone, Debug)]
@@ -71,14 +78,21 @@ pub struct Survey {
 /// If a name has different strides or kinds in the two stores, a record has a newer format, or a
 /// store is unavailable.
 pub fn check(from: &dyn SequenceStore, to: &dyn SequenceStore) -> Result<(), Error> {
-    let mut targets = std::collections::HashMap::new();
+    let mut targets = HashMap::new();
     for entry in to.entries()? {
-        targets.extend(intact(&entry)?.map(|record| (entry.key, record)));
+        if let Some(record) = intact(&entry)? {
+            targets.insert(entry.key, record);
+        }
     }
-    from.entries()?.iter().try_for_each(|entry| match (intact(entry)?, targets.get(&entry.key)) {
-        (Some(source), Some(target)) => check_alike(&source, target),
-        _ => Ok(()),
-    })
+
+    for entry in from.entries()? {
+        if let Some(source) = intact(&entry)?
+            && let Some(target) = targets.get(&entry.key)
+        {
+            check_alike(&source, target)?;
+        }
+    }
+    Ok(())
 }
 
 /// Makes `to` refuse to create sequences until [`copy`] has finished. Otherwise a process could
@@ -87,23 +101,29 @@ pub fn check(from: &dyn SequenceStore, to: &dyn SequenceStore) -> Result<(), Err
 /// # Errors
 /// If a store is unavailable, or `to` has received this move before and has moved on since.
 pub fn prepare(from: &dyn SequenceStore, to: &dyn SequenceStore) -> Result<(), Error> {
-    let unsealed = History::of(&from.read(STORE_KEY)?)?;
-    let source = unsealed.clone().filter(History::is_sealed);
+    let source_own = History::of(&from.read(STORE_KEY)?)?;
+
     update(to, STORE_KEY, TIMEOUT, |entry| {
-        let old = History::of(entry)?;
-        let stopped = match &old {
-            Some(old) if source.as_ref().is_some_and(|source| is_copy(old, source)) => {
-                return if old.is_sealed() { Err(Error::Moved) } else { Ok((None, ())) };
+        let stopped = match (History::of(entry)?, &source_own) {
+            // An earlier run has finished this move.
+            (Some(old), Some(source)) if source.is_sealed() && is_copy(&old, source) => {
+                return if old.is_sealed() { Err(Error::Moved) } else { Ok(Decision::Keep(())) };
             }
             // The sequences return from an earlier move, and the source knows what became of them.
-            Some(old) if old.is_sealed() => false,
-            Some(old) if unsealed.as_ref().is_some_and(|it| is_backup(old, it, to, entry)) => false,
-            Some(old) => old.loss(to, entry).is_some(),
-            None => has_existed(entry),
+            (Some(old), _) if old.is_sealed() => false,
+            (Some(old), Some(source)) if is_backup(&old, source, to, entry) => false,
+            (Some(old), _) => old.loss(to, entry).is_some(),
+            // A damaged or removed record is a loss. A store that never had one is new.
+            (None, _) => has_existed(entry),
         };
-        let (seal, origin) = (Some(Seal::Receiving), None);
-        let own = History { stopped, seal, origin, ..History::begun_by_operator(entry)? };
-        Ok((Some(encode(&own)?), ()))
+
+        let own = History {
+            stopped,
+            seal: Some(Seal::Receiving),
+            origin: None,
+            ..History::begun_by_operator(entry)?
+        };
+        Ok(Decision::Write(encode(&own)?, ()))
     })
 }
 
@@ -115,6 +135,8 @@ pub fn prepare(from: &dyn SequenceStore, to: &dyn SequenceStore) -> Result<(), E
 pub fn seal(from: &dyn SequenceStore) -> Result<(), Error> {
     // The store's own record comes first, because its seal ends the creation of sequences.
     seal_record(from, STORE_KEY)?;
+
+    // List again after each pass, because a creation may have been under way.
     loop {
         let mut entries = from.entries()?;
         entries.retain(|entry| !is_sealed(entry));
@@ -125,7 +147,7 @@ pub fn seal(from: &dyn SequenceStore) -> Result<(), Error> {
     }
 }
 
-/// Whether `entry` is a record that [`seal`] has sealed.
+/// Whether `entry` is a record that [`seal`] has sealed. An unreadable record does not count.
 #[must_use]
 pub fn is_sealed(entry: &Entry) -> bool {
     matches!(History::of(entry), Ok(Some(history)) if history.is_sealed())
@@ -143,39 +165,29 @@ pub fn copy(from: &dyn SequenceStore, to: &dyn SequenceStore) -> Result<Copied, 
     let Some(own) = History::of(&from.read(STORE_KEY)?)?.filter(History::is_sealed) else {
         return Err(Error::BadValue { why: "seal the sequences before you copy them".into() });
     };
+
     prepare(from, to)?;
     // A program that knows no seals can have finished a creation after the seal's last listing.
     seal(from)?;
-    let (mut sequences, mut merged) = (Vec::new(), Vec::new());
-    for source in from.entries()?.iter().filter(|entry| entry.key != STORE_KEY && is_sealed(entry))
-    {
-        let (status, is_merged) = copy_record(source, to)?;
-        merged.extend(is_merged.then(|| status.name.clone()));
+
+    let mut sequences = Vec::new();
+    let mut merged = Vec::new();
+    for source in sealed_sequences(from)? {
+        let CopiedRecord { status, is_merged } = copy_record(&source, to)?;
+        if is_merged {
+            merged.push(status.name.clone());
+        }
         sequences.push(status);
     }
     sequences.sort_unstable_by(|one, other| one.name.cmp(&other.name));
     merged.sort_unstable();
-    // These sequences left `to` in an earlier move, and have not come back. Their numbers since
-    // then are unknown.
-    for left in to.entries()?.iter().filter(|entry| entry.key != STORE_KEY && is_sealed(entry)) {
-        change_history(to, &left.key, |old, entry| old.map(|old| old.stopping(entry)).transpose())?;
-    }
-    change_history(to, STORE_KEY, |old, entry| {
-        if old.is_some_and(|old| is_copy(old, &own)) {
-            return Ok(None);
-        }
-        let stopped = own.stopped || old.is_none_or(|old| old.loss(to, entry).is_some());
-        Ok(Some(History { stopped, origin: Some(own.stamp), ..History::begun_by_operator(entry)? }))
-    })?;
-    change_history(from, STORE_KEY, |old, _| {
-        let old = old.filter(|&old| *old == own && old.seal == Some(Seal::Sealed));
-        Ok(old.map(|old| History { seal: Some(Seal::Copied), ..old.clone() }))
-    })?;
-    Ok(Copied {
-        sequences,
-        merged,
-        needs_confirmation: own_loss(to, &to.read(STORE_KEY)?)?.is_some(),
-    })
+
+    stop_unreturned(to)?;
+    finish_target(to, &own)?;
+    finish_source(from, &own)?;
+
+    let needs_confirmation = own_loss(to, &to.read(STORE_KEY)?)?.is_some();
+    Ok(Copied { sequences, merged, needs_confirmation })
 }
 
 /// Reads the state of the store as a whole. Writes nothing.
@@ -193,73 +205,144 @@ pub fn survey(store: &dyn SequenceStore) -> Result<Survey, Error> {
     })
 }
 
+fn sealed_sequences(store: &dyn SequenceStore) -> Result<Vec<Entry>, Error> {
+    let mut entries = store.entries()?;
+    entries.retain(|entry| entry.key != STORE_KEY && is_sealed(entry));
+    Ok(entries)
+}
+
+/// Stops the sequences that left `to` in an earlier move, and have not come back. Their numbers
+/// since then are unknown.
+fn stop_unreturned(to: &dyn SequenceStore) -> Result<(), Error> {
+    for left in sealed_sequences(to)? {
+        change_history(to, &left.key, |old, entry| match old {
+            Some(old) => Ok(Some(old.stopping(entry)?)),
+            None => Ok(None),
+        })?;
+    }
+    Ok(())
+}
+
+/// Undoes [`prepare`]: makes the target's own record a copy of the source's.
+fn finish_target(to: &dyn SequenceStore, source: &History) -> Result<(), Error> {
+    change_history(to, STORE_KEY, |old, entry| {
+        if old.is_some_and(|old| is_copy(old, source)) {
+            return Ok(None);
+        }
+
+        let stopped = source.stopped || old.is_none_or(|old| old.loss(to, entry).is_some());
+        let origin = Some(source.stamp);
+        Ok(Some(History { stopped, origin, ..History::begun_by_operator(entry)? }))
+    })
+}
+
+/// Notes in the source's own record, if that still equals `own`, that all sequences have arrived.
+fn finish_source(from: &dyn SequenceStore, own: &History) -> Result<(), Error> {
+    change_history(from, STORE_KEY, |old, _| match old {
+        Some(old) if old == own && old.seal == Some(Seal::Sealed) => {
+            Ok(Some(History { seal: Some(Seal::Copied), ..old.clone() }))
+        }
+        _ => Ok(None),
+    })
+}
+
+/// The sign of a loss in `entry`, which is the store's own record.
 fn own_loss(store: &dyn SequenceStore, entry: &Entry) -> Result<Option<Loss>, Error> {
     Ok(match decode::<History>(entry)? {
         Decoded::Intact(own) => own.loss(store, entry),
         Decoded::Missing if entry.was_removed => Some(Loss::Forgotten),
-        Decoded::Missing => entry.restore.map(|_| Loss::Restored),
+        Decoded::Missing if entry.restore.is_some() => Some(Loss::Restored),
+        Decoded::Missing => None,
         Decoded::Damaged => Some(Loss::Damaged),
     })
 }
 
 fn seal_record(store: &dyn SequenceStore, key: &str) -> Result<(), Error> {
     change_history(store, key, |old, entry| {
-        let (stopped, history) = match old {
-            Some(History { seal: Some(Seal::Receiving), .. }) => Err(Seal::Receiving.refusal())?,
+        let history = match old {
+            Some(History { seal: Some(Seal::Receiving), .. }) => {
+                return Err(Seal::Receiving.refusal());
+            }
             Some(old) if old.is_sealed() => return Ok(None),
-            Some(old) => (old.loss(store, entry).is_some(), old.continued(entry)?),
+            Some(old) => {
+                History { stopped: old.loss(store, entry).is_some(), ..old.continued(entry)? }
+            }
             None => {
-                let is_new = key == STORE_KEY && !has_existed(entry) && entry.restore.is_none();
-                (!is_new || store.may_come_back_empty(), History::begun_by_first_use(entry)?)
+                // A missing or damaged record is a loss, unless the store was certainly never used.
+                let looks_unused =
+                    key == STORE_KEY && !has_existed(entry) && entry.restore.is_none();
+                let stopped = !looks_unused || store.may_come_back_empty();
+                History { stopped, ..History::begun_by_first_use(entry)? }
             }
         };
-        Ok(Some(History { stopped, seal: Some(Seal::Sealed), ..history }))
+        Ok(Some(History { seal: Some(Seal::Sealed), ..history }))
     })
 }
 
-/// Copies one sealed record. Returns the result, and whether `to` was using the name already.
-fn copy_record(sealed: &Entry, to: &dyn SequenceStore) -> Result<(Status, bool), Error> {
-    let Some(source) = intact(sealed)? else {
-        let origin = History::of(sealed)?.map(|history| history.stamp);
-        change_history(to, &sealed.key, |old, entry| match old {
-            Some(old) if old.origin == origin => Ok(None),
-            Some(old) => Ok(Some(History { origin, ..old.stopping(entry)? })),
-            None => {
-                Ok(Some(History { origin, ..History::begun_by_operator(entry)?.stopping(entry)? }))
-            }
-        })?;
-        let entry = to.read(&sealed.key)?;
-        return Ok((status(intact(&entry)?.as_ref(), to, &entry), false));
-    };
+/// One sequence as it has arrived in the target.
+struct CopiedRecord {
+    status: Status,
+    /// Whether the target was using the name already.
+    is_merged: bool,
+}
+
+/// Copies one sealed record.
+fn copy_record(sealed: &Entry, to: &dyn SequenceStore) -> Result<CopiedRecord, Error> {
+    let Some(source) = intact(sealed)? else { return copy_damaged(sealed, to) };
+
     update(to, &sealed.key, TIMEOUT, |entry| {
         let history =
             History { origin: Some(source.history.stamp), ..source.history.continued(entry)? };
         let mut new = Record { history, ..source.clone() };
         let mut is_merged = false;
+
         match intact(entry)? {
+            // An earlier run has copied this record.
             Some(old) if is_copy(&old.history, &source.history) => {
-                return Ok((None, (status(Some(&old), to, entry), false)));
+                let status = status(Some(&old), to, entry);
+                return Ok(Decision::Keep(CopiedRecord { status, is_merged: false }));
             }
-            Some(old) if old.history.is_sealed() && old.kind != source.kind => {}
+            // The sequence returns to a store that it has left. The counters of different kinds
+            // cannot be compared.
             Some(old) if old.history.is_sealed() => {
-                new.next = source.stride().round_up(source.next.max(old.next));
-                new.merge_waits(&old);
+                if old.kind == source.kind {
+                    new.next = source.stride().round_up(source.next.max(old.next));
+                    new.merge_waits(&old);
+                }
             }
             // The source knows all that became of the sequence since the backup.
             Some(old) if is_backup(&old.history, &source.history, to, entry) => {}
-            Some(old)
-                if old.history.loss(to, entry) == Some(Loss::Restored)
-                    && source.history.by_operator
-                    && old.next <= source.first => {}
+            Some(old) if is_superseded(&old, &source, to, entry) => {}
             Some(old) => {
                 check_alike(&source, &old)?;
                 is_merged = old.history.term != source.history.term;
                 merge(&mut new, &old, to, entry)?;
             }
+            // If the target's record is damaged or was removed, its numbers are unknown.
             None => new.history.stopped |= has_existed(entry) && !is_sealed(entry),
         }
-        Ok((Some(encode(&new)?), (status(Some(&new), to, entry), is_merged)))
+
+        let status = status(Some(&new), to, entry);
+        Ok(Decision::Write(encode(&new)?, CopiedRecord { status, is_merged }))
     })
+}
+
+/// Stops the sequence in the target, because the source no longer knows its numbers.
+fn copy_damaged(sealed: &Entry, to: &dyn SequenceStore) -> Result<CopiedRecord, Error> {
+    let origin = History::of(sealed)?.map(|history| history.stamp);
+    change_history(to, &sealed.key, |old, entry| {
+        let stopped = match old {
+            // An earlier run has copied this record.
+            Some(old) if old.origin == origin => return Ok(None),
+            Some(old) => old.stopping(entry)?,
+            None => History::begun_by_operator(entry)?.stopping(entry)?,
+        };
+        Ok(Some(History { origin, ..stopped }))
+    })?;
+
+    let entry = to.read(&sealed.key)?;
+    let status = status(intact(&entry)?.as_ref(), to, &entry);
+    Ok(CopiedRecord { status, is_merged: false })
 }
 
 /// Adds to `new` what the target's record `old` knows.
@@ -275,6 +358,7 @@ fn merge(
     new.has_limit |= old.has_limit;
     new.has_stride |= old.has_stride;
     new.history.stopped |= old.history.loss(to, entry).is_some();
+
     if old.history.term != new.history.term {
         // The processes of both stores accept a term that an operator began. They drop their
         // buffers, whose numbers the other store may have issued too.
@@ -285,25 +369,32 @@ fn merge(
     Ok(())
 }
 
+/// Fails if the two records would have to be merged, but differ in their kind or stride.
 fn check_alike(source: &Record, target: &Record) -> Result<(), Error> {
-    let (name, from, to) = (&source.name, source.stride(), target.stride());
-    let why = if target.history.is_sealed() || is_copy(&target.history, &source.history) {
+    if target.history.is_sealed() || is_copy(&target.history, &source.history) {
         return Ok(());
-    } else if source.kind != target.kind {
-        format!(
-            "the sequence '{name}' is {} in the source and {} in the target; move to a store \
+    }
+
+    let name = &source.name;
+    if source.kind != target.kind {
+        let why = format!(
+            "the sequence '{name}' is {from} in the source and {to} in the target; move to a store \
              that does not have this name",
-            source.kind, target.kind
-        )
-    } else if from != to {
-        format!(
+            from = source.kind,
+            to = target.kind
+        );
+        return Err(Error::BadValue { why });
+    }
+    if source.stride() != target.stride() {
+        let why = format!(
             "the sequence '{name}' has the stride {from} in the source and {to} in the target; \
-             set both to one stride before the move"
-        )
-    } else {
-        return Ok(());
-    };
-    Err(Error::BadValue { why })
+             set both to one stride before the move",
+            from = source.stride(),
+            to = target.stride()
+        );
+        return Err(Error::BadValue { why });
+    }
+    Ok(())
 }
 
 fn status(record: Option<&Record>, store: &dyn SequenceStore, entry: &Entry) -> Status {
@@ -320,6 +411,15 @@ fn is_backup(target: &History, source: &History, to: &dyn SequenceStore, entry: 
         && target.loss(to, entry).is_some_and(Loss::is_unproven)
 }
 
+/// Whether the target's record was restored from a backup, and an operator has set the source above
+/// all its numbers.
+fn is_superseded(target: &Record, source: &Record, to: &dyn SequenceStore, entry: &Entry) -> bool {
+    target.history.loss(to, entry) == Some(Loss::Restored)
+        && source.history.by_operator
+        && target.next <= source.first
+}
+
+/// Whether a move has copied `source` into the target's record.
 fn is_copy(target: &History, source: &History) -> bool {
     target.origin == Some(source.stamp)
 }

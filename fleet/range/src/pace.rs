@@ -57,7 +57,8 @@ impl Pace {
     }
 
     pub(crate) fn note_refill(&mut self, now: Duration, size: u64) {
-        (self.size, self.refilled) = (size, Sample { at: now, issued: self.issued });
+        self.size = size;
+        self.refilled = Sample { at: now, issued: self.issued };
         self.sample(now);
     }
 
@@ -74,7 +75,8 @@ impl Pace {
 
     fn sample(&mut self, now: Duration) {
         if now.saturating_sub(self.newer.at) >= BETWEEN_SAMPLES {
-            (self.older, self.newer) = (self.newer, Sample { at: now, issued: self.issued });
+            self.older = self.newer;
+            self.newer = Sample { at: now, issued: self.issued };
         }
     }
 }

@@ -1,4 +1,8 @@
-//! Lets all sequences of a store go on after a loss, from what the operator knows.
+//! Restarts the sequences of a store that may have lost writes.
+//!
+//! After such a *loss*, sequences stop, because their stored numbers may be too low. The operator
+//! looks up the greatest issued numbers in the application's data. Each sequence then continues
+//! above that number, and above the numbers that running processes may still have in their buffers.
 //!
 //! ```
 //! use idgen_range::recovery::{Answers, Issued, Recovery};
@@ -25,7 +29,7 @@ use idgen_core::UnixTime;
 
 use crate::error::{Error, Loss};
 use crate::kind::Kind;
-use crate::ledger::Ledger;
+use crate::ledger::{Ledger, Setting};
 use crate::moving::survey;
 use crate::name::{check_name, key};
 use crate::options::Options;
@@ -41,7 +45,8 @@ use crate::stride::Stride;
 /// How many ranges may lie above the greatest issued number: two for each of 1,000 processes.
 const RANGES: u64 = 2_000;
 
-/// A process that notices the loss only now can stop a sequence that was just set.
+/// How often a recovery is attempted. A process that notices the loss only now can stop a sequence
+/// that was just set.
 const ROUNDS: usize = 3;
 
 /// What a store shows of a loss.
@@ -112,18 +117,27 @@ impl Recovery {
     /// # Errors
     /// If the store is unavailable, or its sequences have moved.
     pub fn examine(store: Arc<dyn SequenceStore>, is_emptied: bool) -> Result<Self, Error> {
-        let view = view(&store, is_emptied)?;
-        let (own, sequences) = (survey(&*view)?, list(&view)?);
+        let view = scratch_copy(&store, is_emptied)?;
+        let own = survey(&*view)?;
+        let sequences = list(&view)?;
         if own.is_sealed {
             return Err(Error::Moved);
         }
-        let blank = (own.is_blank && store.may_come_back_empty()).then_some(Loss::Forgotten);
-        let losses = sequences.iter().filter_map(|it| it.error.as_ref()?.loss());
-        let losses = losses.chain(own.loss).chain(blank);
-        let loss = losses.min_by_key(|loss| (loss.is_unproven(), loss.is_suspected()));
+
+        let mut losses: Vec<_> =
+            sequences.iter().filter_map(|status| status.error.as_ref()?.loss()).collect();
+        losses.extend(own.loss);
+        if own.is_blank && store.may_come_back_empty() {
+            losses.push(Loss::Forgotten);
+        }
+        // A proven loss sorts first, and a mere suspicion last.
+        let loss = losses.into_iter().min_by_key(|loss| (loss.is_unproven(), loss.is_suspected()));
         let was_replica = loss.is_some() && view.read(STORE_KEY)?.was_replica;
+
         // If a sequence is in use again, this recovery may be about another loss.
-        let noticed = noticed(&*view)?.filter(|_| sequences.iter().all(Status::is_stale));
+        let recorded_time = noticed(&*view)?;
+        let noticed = if sequences.iter().all(Status::is_stale) { recorded_time } else { None };
+
         Ok(Self { sequences, loss, was_replica, noticed, store, is_emptied })
     }
 
@@ -144,14 +158,16 @@ impl Recovery {
     /// # Errors
     /// If an answer is missing or cannot be true, or the store is unavailable.
     pub fn rehearse(&self, answers: &Answers) -> Result<Vec<Status>, Error> {
-        let why = if answers.nothing_was_lost && !self.may_be_intact() {
-            "the store shows that it has lost writes; give the greatest issued numbers".into()
-        } else if let Some(Status { name, .. }) = self.unanswered(answers).first() {
-            format!("the sequence '{name}' needs its greatest issued number")
-        } else {
-            return self.apply(&view(&self.store, self.is_emptied)?, answers);
-        };
-        Err(Error::BadValue { why })
+        if answers.nothing_was_lost && !self.may_be_intact() {
+            let why = "the store shows that it has lost writes; give the greatest issued numbers";
+            return Err(Error::BadValue { why: why.into() });
+        }
+        if let Some(Status { name, .. }) = self.unanswered(answers).first() {
+            let why = format!("the sequence '{name}' needs its greatest issued number");
+            return Err(Error::BadValue { why });
+        }
+
+        self.apply(&scratch_copy(&self.store, self.is_emptied)?, answers)
     }
 
     /// Lets the sequences go on, and returns them. After a failure, examine the store again.
@@ -163,11 +179,21 @@ impl Recovery {
         self.apply(&self.store, answers)
     }
 
+    /// The sequences that may have lost writes, and that `answers` says nothing about.
     fn in_doubt(&self, answers: &Answers) -> impl Iterator<Item = &Status> {
-        let answered = answers.issued.iter().flat_map(|it| [it.name.clone(), key(&it.name)]);
-        let (answered, is_intact) = (HashSet::<_>::from_iter(answered), answers.nothing_was_lost);
-        let doubted = self.sequences.iter().filter(|it| self.loss.is_none() || it.is_stale());
-        doubted.filter(move |it| !is_intact && !answered.contains(&it.name))
+        // A damaged record shows its key as its name, so an answer counts for both.
+        let answered: HashSet<_> = answers
+            .issued
+            .iter()
+            .flat_map(|issued| [issued.name.clone(), key(&issued.name)])
+            .collect();
+        let is_declared_intact = answers.nothing_was_lost;
+
+        self.sequences.iter().filter(move |status| {
+            // If the loss has left no sign, it can have hit any sequence.
+            let may_be_affected = self.loss.is_none() || status.is_stale();
+            may_be_affected && !is_declared_intact && !answered.contains(&status.name)
+        })
     }
 
     fn apply(
@@ -176,13 +202,23 @@ impl Recovery {
         answers: &Answers,
     ) -> Result<Vec<Status>, Error> {
         let ledger = Ledger::new(Arc::clone(store), Options::new(), None);
-        let cycles =
-            self.in_doubt(answers).map(|it| Issued::new(&it.name, it.next.saturating_sub(1)));
-        let issued: Vec<_> = answers.issued.iter().cloned().chain(cycles).collect();
-        let skip = answers.skip.or(answers.all_stopped.then_some(0));
-        let mut rounds = 1..ROUNDS;
+        let skip = match answers.skip {
+            None if answers.all_stopped => Some(0),
+            chosen => chosen,
+        };
+
+        // Only cycles may lack an answer. They wait until all numbers are free, so any will do.
+        let mut all_issued = answers.issued.clone();
+        for cycle in self.in_doubt(answers) {
+            all_issued.push(Issued::new(&cycle.name, cycle.next.saturating_sub(1)));
+        }
+
+        let mut round = 1;
         loop {
-            issued.iter().try_for_each(|issued| continue_above(store, issued, skip))?;
+            for issued in &all_issued {
+                continue_above(store, issued, skip)?;
+            }
+
             if answers.nothing_was_lost {
                 Sequences::new(Arc::clone(store), Options::new()).declare_nothing_lost()?;
             } else if answers.none_missing {
@@ -191,9 +227,13 @@ impl Recovery {
                 ledger.record_incomplete()?;
                 set_noticed(&**store, None)?;
             }
-            let all = list(store)?;
-            let Some(error) = all.iter().find_map(|it| it.error.clone()) else { return Ok(all) };
-            rounds.next().ok_or(error)?;
+
+            let statuses = list(store)?;
+            match statuses.iter().find_map(|status| status.error.clone()) {
+                None => return Ok(statuses),
+                Some(error) if round == ROUNDS => return Err(error),
+                Some(_) => round += 1,
+            }
         }
     }
 }
@@ -206,39 +246,71 @@ fn continue_above(
 ) -> Result<(), Error> {
     let &Issued { ref name, greatest, stride, limit, .. } = issued;
     check_name(name)?;
+
     let ledger = Ledger::new(Arc::clone(store), Options { stride, limit, ..Options::new() }, None);
-    let old = match ledger.read(name) {
+    let stored = match ledger.read(name) {
+        Ok(examined) => Some(Status::of(examined)),
+        // The record is missing or damaged. Setting it is the repair.
         Err(Error::Unknown { .. } | Error::Stopped { .. }) => None,
-        read => Some(read.map(|(record, refusal)| Status::new(&record, 0, refusal))?),
+        Err(error) => return Err(error),
     };
-    let Some(kind) = issued.kind.as_ref().or(old.as_ref().map(|old| &old.kind)) else {
+    let old = stored.as_ref();
+
+    // The operator's settings take precedence over the stored ones.
+    let stride = stride.or(old.map(|old| old.stride)).unwrap_or(Stride::ALL);
+    let limit = limit.or(old.map(|old| old.limit));
+    let Some(kind) = issued.kind.as_ref().or(old.map(|old| &old.kind)) else {
         let why = format!("the store has no record of the sequence '{name}', so it needs its kind");
         return Err(Error::BadValue { why });
     };
-    let step = stride.or(old.as_ref().map(|old| old.stride)).map_or(1, Stride::step);
-    let set = |last: u64| {
-        let held = held(kind, last / step).map_or(0, |usual| skip.unwrap_or(usual));
-        let next = last.saturating_add(held.saturating_mul(step)).saturating_add(1);
-        let next = kind.as_cycle().map_or(next, |it| it.number(next.saturating_sub(it.low)));
-        let limit = limit.or(old.as_ref().map(|old| old.limit));
-        if let Some(limit) = limit.filter(|&limit| next > limit) {
+
+    let continue_after = |last_used: u64| {
+        let next = first_safe_number(kind, stride, last_used, skip);
+        if let Some(limit) = limit
+            && next > limit
+        {
             return Err(Error::Exhausted { name: name.clone(), limit });
         }
-        ledger.set(name, next, None, Some(kind), false).map(drop)
+        let setting = Setting { next, kind: Some(kind), may_widen: false };
+        ledger.set(name, setting, None).map(drop)
     };
+
     // A stopped record may know of more reserved numbers than the operator has found.
-    let stored = old.as_ref().filter(|old| old.is_stale()).map_or(0, |old| old.next);
-    match set(if kind.reuses_numbers() { greatest } else { greatest.max(stored.saturating_sub(1)) })
-    {
+    let last_reserved = match old {
+        Some(old) if old.is_stale() => old.next.saturating_sub(1),
+        _ => 0,
+    };
+    let last_used = if kind.reuses_numbers() { greatest } else { greatest.max(last_reserved) };
+
+    match continue_after(last_used) {
+        // The sequence is running, and is already above that number.
         Err(Error::Backwards { .. }) => Ok(()),
-        Err(Error::TooLow { .. }) => set(ledger.read(name)?.0.next_number()),
+        // The sequence is stopped, and only accepts a number above its stored one.
+        Err(Error::TooLow { .. }) => continue_after(ledger.read(name)?.record.next_number()),
         done => done,
+    }
+}
+
+/// The first number after `last_used` that no process can have in its buffer. `skip` is the
+/// operator's replacement for the estimate of [`most_buffered`].
+fn first_safe_number(kind: &Kind, stride: Stride, last_used: u64, skip: Option<u64>) -> u64 {
+    let step = stride.step();
+    let buffered = match most_buffered(kind, last_used / step) {
+        Some(estimate) => skip.unwrap_or(estimate),
+        None => 0,
+    };
+    let next = last_used.saturating_add(buffered.saturating_mul(step)).saturating_add(1);
+
+    match kind.as_cycle() {
+        // Wrap around at the end of the cycle.
+        Some(cycle) => cycle.number(next.saturating_sub(cycle.low)),
+        None => next,
     }
 }
 
 /// How many numbers the buffers can reach beyond the `count` issued ones. It is `None` if there is
 /// no buffer, or if a wait covers it.
-fn held(kind: &Kind, count: u64) -> Option<u64> {
+fn most_buffered(kind: &Kind, count: u64) -> Option<u64> {
     let Options { smallest, largest, .. } = Options::new();
     match kind {
         // Each range has the smallest size, or `GROWTH` times what its process has just issued.
@@ -249,7 +321,11 @@ fn held(kind: &Kind, count: u64) -> Option<u64> {
     }
 }
 
-fn view(store: &Arc<dyn SequenceStore>, is_emptied: bool) -> Result<Arc<dyn SequenceStore>, Error> {
+/// A view of `store` whose writes stay in memory. With `is_emptied`, its sequences are stopped.
+fn scratch_copy(
+    store: &Arc<dyn SequenceStore>,
+    is_emptied: bool,
+) -> Result<Arc<dyn SequenceStore>, Error> {
     let view = Rehearsal::of(store)?;
     if is_emptied {
         stop_all(&view)?;

@@ -28,7 +28,10 @@ impl Rehearsal {
 
 impl SequenceStore for Rehearsal {
     fn read(&self, key: &str) -> Result<Entry, Error> {
-        self.lock().get(key).cloned().map_or_else(|| self.real.read(key), Ok)
+        match self.lock().get(key) {
+            Some(entry) => Ok(entry.clone()),
+            None => self.real.read(key),
+        }
     }
 
     fn replace(&self, read: &Entry, text: &str) -> Result<bool, Error> {

@@ -8,7 +8,7 @@ use idgen_core::UnixTime;
 use crate::calendar::SPAN;
 use crate::error::Error;
 use crate::kind::Kind;
-use crate::record::Record;
+use crate::record::{Examined, Record};
 use crate::stride::Stride;
 
 /// A sequence's record as it was last read, and this process's use of the sequence.
@@ -53,6 +53,11 @@ pub struct Status {
 }
 
 impl Status {
+    /// The status of a sequence for which this process has no buffer.
+    pub(crate) fn of(examined: Examined) -> Self {
+        Self::new(&examined.record, 0, examined.refusal)
+    }
+
     pub(crate) fn new(record: &Record, buffered: u64, error: Option<Error>) -> Self {
         let remaining = record.remaining().saturating_add(buffered);
         let state = match error {
@@ -61,18 +66,26 @@ impl Status {
             None if remaining == 0 && !record.kind.reuses_numbers() => State::Exhausted,
             None => State::Ready,
         };
-        let (next, limit, stride) = (record.next_number(), record.limit, record.stride());
-        let blank = Self::without_record(&record.name, error);
+
         let period = match record.kind {
             Kind::Dated { period, .. } => Some(period.parts(record.next / SPAN).join("-")),
             _ => None,
         };
-        let (kind, one) = (record.kind.clone(), record.next..record.next.saturating_add(1));
-        let free_at = kind.as_cycle().map(|it| it.free_at(one, record.first, &record.granted));
-        let free_at = free_at.filter(|&time| time > 0 && state != State::Stopped);
-        let free_at = free_at.map(|time| UnixTime::from_nanos(i128::from(time) * 1_000_000_000));
-        let free_at = free_at.or(record.told.free_at);
-        Self { state, next, limit, stride, remaining, buffered, kind, period, free_at, ..blank }
+        let recorded_free_at = if state == State::Stopped { None } else { next_free_at(record) };
+
+        Self {
+            state,
+            next: record.next_number(),
+            limit: record.limit,
+            stride: record.stride(),
+            remaining,
+            buffered,
+            kind: record.kind.clone(),
+            period,
+            // An idgen server reports the time itself.
+            free_at: recorded_free_at.or(record.told.free_at),
+            ..Self::without_record(&record.name, error)
+        }
     }
 
     pub(crate) fn without_record(name: &str, error: Option<Error>) -> Self {
@@ -145,6 +158,20 @@ impl fmt::Display for State {
 
 /// Returns how long this many numbers last at `rate` numbers per second.
 pub(crate) fn lasts(numbers: u64, rate: f64) -> Option<Duration> {
-    (rate > 0.0)
-        .then(|| Duration::try_from_secs_f64(numbers as f64 / rate).unwrap_or(Duration::MAX))
+    if rate > 0.0 {
+        // The conversion fails only if the time is too long for a `Duration`.
+        Some(Duration::try_from_secs_f64(numbers as f64 / rate).unwrap_or(Duration::MAX))
+    } else {
+        None
+    }
+}
+
+/// When the next number of a cycle is free. Returns `None` if it needs no wait.
+fn next_free_at(record: &Record) -> Option<UnixTime> {
+    let cycle = record.kind.as_cycle()?;
+    let next_only = record.next..record.next.saturating_add(1);
+    match cycle.free_at(next_only, record.first, &record.granted) {
+        0 => None,
+        seconds => Some(UnixTime::from_nanos(i128::from(seconds) * 1_000_000_000)),
+    }
 }

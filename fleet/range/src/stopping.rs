@@ -1,4 +1,11 @@
-//! Records a verdict in all sequences of a store, so that it outlasts its evidence.
+//! Marks the sequences of a store as stopped after it has lost writes.
+//!
+//! The evidence of a loss can disappear, for example when the process that noticed it ends. So the
+//! stop is written into each record, and into the store's *own record*, which says whether whole
+//! sequences may be missing.
+//!
+//! A store's *incarnation* changes whenever it may have lost writes. A record is *outdated* if it was
+//! written in an earlier one, and *sealed* if its sequence has moved to another store.
 
 use core::time::Duration;
 
@@ -8,10 +15,14 @@ use crate::error::{Error, Loss};
 use crate::name::key;
 use crate::record::{Decoded, History, Record, STORE_KEY, decode, encode, random};
 use crate::store::{Entry, SequenceStore};
-use crate::update::update;
+use crate::update::{Decision, update};
 
 /// How long the write of one record is retried while other processes keep changing the record.
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(60);
+
+/// The value of [`History::noticed`] for a new incarnation. Each namespace of ids notices that by
+/// itself, so a loss that it has recorded counts at whatever time.
+const ANY_TIME: u64 = 0;
 
 /// Records that `store` has lost writes. Every sequence stops until it is set, and no sequence is
 /// created on first use until the store is confirmed. Sealed records stay as they are.
@@ -26,6 +37,7 @@ pub fn stop_all(store: &dyn SequenceStore) -> Result<(), Error> {
         None if has_existed(entry) => Ok(None),
         None => History::begun_by_first_use(entry)?.stopping(entry).map(Some),
     };
+
     change_history(store, STORE_KEY, stop)?;
     set_noticed(store, None)?;
     store.entries()?.iter().try_for_each(|entry| change_history(store, &entry.key, stop))
@@ -38,7 +50,10 @@ pub fn stop_all(store: &dyn SequenceStore) -> Result<(), Error> {
 /// As for [`stop_all`].
 pub fn stop_with_leases(store: &dyn SequenceStore) -> Result<(), Error> {
     stop_all(store)?;
-    set_noticed(store, u64::try_from(store.now()?.as_millis() / 1_000).ok())
+
+    // A clock before 1970 gives no time. A recovery then makes the namespaces wait, which is safe.
+    let seconds = u64::try_from(store.now()?.as_millis() / 1_000).ok();
+    set_noticed(store, seconds)
 }
 
 /// Records that `store` did lose writes before its present incarnation began. The sequences that
@@ -47,20 +62,27 @@ pub fn stop_with_leases(store: &dyn SequenceStore) -> Result<(), Error> {
 /// # Errors
 /// As for [`stop_all`].
 pub fn stop_outdated(store: &dyn SequenceStore) -> Result<(), Error> {
-    // The store's own record is written last, so it tells later witnesses that the work is done.
-    let own = store.read(STORE_KEY)?;
-    if History::of(&own)?.is_some_and(|it| it.stopped && it.incarnation == own.incarnation) {
+    // The store's own record is written last, so it tells later callers that the work is done.
+    let own_entry = store.read(STORE_KEY)?;
+    let is_done = History::of(&own_entry)?
+        .is_some_and(|own| own.stopped && own.incarnation == own_entry.incarnation);
+    if is_done {
         return Ok(());
     }
-    let stop = |old: Option<&History>, entry: &Entry| {
-        let old = old.filter(|old| old.is_outdated(entry) && old.loss(store, entry).is_some());
-        old.map(|old| Ok(History { seal: old.seal, ..old.stopping(entry)? })).transpose()
+
+    let stop = |old: Option<&History>, entry: &Entry| match old {
+        Some(old) if old.is_outdated(entry) && old.loss(store, entry).is_some() => {
+            Ok(Some(History { seal: old.seal, ..old.stopping(entry)? }))
+        }
+        _ => Ok(None),
     };
     change_sequences(store, stop)?;
-    change_history(store, STORE_KEY, |old, entry| match has_existed(entry) {
-        // Each namespace notices a new incarnation by itself, at whatever time.
-        true => Ok(stop(old, entry)?.map(|own| History { noticed: Some(0), ..own })),
-        false => History::begun_by_first_use(entry)?.stopping(entry).map(Some),
+
+    change_history(store, STORE_KEY, |old, entry| {
+        if !has_existed(entry) {
+            return History::begun_by_first_use(entry)?.stopping(entry).map(Some);
+        }
+        Ok(stop(old, entry)?.map(|own| History { noticed: Some(ANY_TIME), ..own }))
     })
 }
 
@@ -70,21 +92,24 @@ pub fn stop_outdated(store: &dyn SequenceStore) -> Result<(), Error> {
 /// # Errors
 /// As for [`stop_all`].
 pub fn stop_unsafe(store: &dyn SequenceStore) -> Result<(), Error> {
-    let stop = |old: Option<&History>, entry: &Entry| {
-        let is_unsafe = |old: &&History| old.loss(store, entry) == Some(Loss::UnsafeSettings);
-        old.filter(|old| !old.stopped).filter(is_unsafe).map(History::distrusted).transpose()
+    let stop = |old: Option<&History>, entry: &Entry| match old {
+        Some(old) if !old.stopped && old.loss(store, entry) == Some(Loss::UnsafeSettings) => {
+            Ok(Some(old.distrusted()?))
+        }
+        _ => Ok(None),
     };
+
     change_sequences(store, stop)?;
     change_history(store, STORE_KEY, stop)
 }
 
-/// Whether `entry` has a record that was last written in an earlier incarnation.
+/// Whether `entry` has a readable record that was last written in an earlier incarnation.
 #[must_use]
 pub fn is_outdated(entry: &Entry) -> bool {
     matches!(History::of(entry), Ok(Some(history)) if history.is_outdated(entry))
 }
 
-/// Whether `entry` has a record that is stopped after a possible loss of `store`.
+/// Whether `entry` has a readable record that is stopped after a possible loss of `store`.
 #[doc(hidden)]
 #[must_use]
 pub fn is_stopped(store: &dyn SequenceStore, entry: &Entry) -> bool {
@@ -94,16 +119,22 @@ pub fn is_stopped(store: &dyn SequenceStore, entry: &Entry) -> bool {
 /// See [`Recovery::noticed`](crate::recovery::Recovery::noticed).
 pub(crate) fn noticed(store: &dyn SequenceStore) -> Result<Option<UnixTime>, Error> {
     let entry = store.read(STORE_KEY)?;
-    let own = History::of(&entry)?.filter(|own| own.loss(store, &entry).is_some());
-    let seconds = own.and_then(|own| if own.is_outdated(&entry) { Some(0) } else { own.noticed });
+    let Some(own) = History::of(&entry)? else { return Ok(None) };
+    if own.loss(store, &entry).is_none() {
+        return Ok(None);
+    }
+
+    let seconds = if own.is_outdated(&entry) { Some(ANY_TIME) } else { own.noticed };
     Ok(seconds.map(|seconds| UnixTime::from_seconds(seconds.cast_signed())))
 }
 
 /// Changes [`History::noticed`] in the store's own record.
 pub(crate) fn set_noticed(store: &dyn SequenceStore, noticed: Option<u64>) -> Result<(), Error> {
-    change_history(store, STORE_KEY, |old, _| {
-        let old = old.filter(|old| old.stopped && !old.is_sealed() && old.noticed != noticed);
-        old.map(|old| Ok(History { noticed, stamp: random()?, ..old.clone() })).transpose()
+    change_history(store, STORE_KEY, |old, _| match old {
+        Some(old) if old.stopped && !old.is_sealed() && old.noticed != noticed => {
+            Ok(Some(History { noticed, stamp: random()?, ..old.clone() }))
+        }
+        _ => Ok(None),
     })
 }
 
@@ -130,12 +161,15 @@ pub(crate) fn change_history(
     change: impl Fn(Option<&History>, &Entry) -> Result<Option<History>, Error>,
 ) -> Result<(), Error> {
     update(store, key, TIMEOUT, |entry| {
-        let text = match (change(History::of(entry)?.as_ref(), entry)?, intact(entry)?) {
-            (Some(history), Some(record)) => Some(encode(&Record { history, ..record })?),
-            (Some(history), None) => Some(encode(&history)?),
-            (None, _) => None,
+        let Some(history) = change(History::of(entry)?.as_ref(), entry)? else {
+            return Ok(Decision::Keep(()));
         };
-        Ok((text, ()))
+
+        let text = match intact(entry)? {
+            Some(record) => encode(&Record { history, ..record })?,
+            None => encode(&history)?,
+        };
+        Ok(Decision::Write(text, ()))
     })
 }
 

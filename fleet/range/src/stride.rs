@@ -49,7 +49,10 @@ impl Stride {
 
     /// Whether the two strides have a number in common.
     pub(crate) const fn overlaps(self, other: Self) -> bool {
-        let (mut divisor, mut rest) = (self.step, other.step);
+        // They do if their offsets are equal modulo the greatest common divisor of their steps, which
+        // Euclid's algorithm finds.
+        let mut divisor = self.step;
+        let mut rest = other.step;
         while rest > 0 {
             (divisor, rest) = (rest, divisor % rest);
         }

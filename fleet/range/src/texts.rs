@@ -56,7 +56,7 @@ impl Texts {
     /// The numbers, if the texts consist of nothing else.
     #[must_use]
     pub fn as_numbers(&self) -> Option<Run> {
-        (self.before.is_empty() && self.after.is_empty()).then_some(self.run)
+        if self.before.is_empty() && self.after.is_empty() { Some(self.run) } else { None }
     }
 }
 
@@ -86,31 +86,41 @@ impl<'a> Format<'a> {
                 format!("may have {MAX_FORMAT_BYTES} bytes at most, and no control character");
             return Err(refusal(&rule));
         }
-        let (before, width, after) = split_at_count(text).ok_or_else(|| {
+
+        let format = Self::split_at_count(text, period).ok_or_else(|| {
             refusal("needs a count: {n}, or {n:05} for at least five digits, up to {n:019}")
         })?;
+
+        // The fields that identify a period, such as `{year}` and `{month}` for a month.
         let needed = &PARTS[..period.parts(0).len()];
-        let is_known = |rest: &str| {
-            let mut pieces = rest.split_inclusive('}');
-            pieces.all(|piece| match piece.find(['{', '}']).map(|at| &piece[at..]) {
-                Some(field) => field == "{date}" || needed.contains(&field),
-                None => true,
-            })
-        };
         let fields = needed.concat();
-        if !is_known(before) || !is_known(after) {
+        if !has_only_fields(format.before, needed) || !has_only_fields(format.after, needed) {
             let rule = format!(
                 "has braces that a count per {period} cannot fill; use one count, and {{date}} or \
                  {fields}"
             );
             return Err(refusal(&rule));
         }
-        if !text.contains("{date}") && !needed.iter().all(|part| text.contains(part)) {
+
+        let has_whole_date =
+            text.contains("{date}") || needed.iter().all(|part| text.contains(part));
+        if !has_whole_date {
             let rule =
                 format!("would repeat its texts in a later {period}; add {{date}} or {fields}");
             return Err(refusal(&rule));
         }
-        Ok(Self { before, width, after, period })
+        Ok(format)
+    }
+
+    /// Splits `text` at its first count. Returns `None` if that is missing or malformed.
+    fn split_at_count(text: &'a str, period: Period) -> Option<Self> {
+        let (before, rest) = text.split_once("{n")?;
+        let (padding, after) = rest.split_once('}')?;
+        let width = match padding {
+            "" => 1,
+            _ => padding.strip_prefix(":0")?.parse().ok()?,
+        };
+        if (1..=19).contains(&width) { Some(Self { before, width, after, period }) } else { None }
     }
 
     /// The least number of digits of the count.
@@ -119,48 +129,61 @@ impl<'a> Format<'a> {
     }
 
     pub(crate) fn texts(&self, date: u64, run: Run) -> Texts {
-        let parts = self.period.parts(date);
-        let filled = |text: &str| {
-            let text = text.replace("{date}", &parts.concat());
-            PARTS.iter().zip(&parts).fold(text, |text, (field, part)| text.replace(field, part))
-        };
-        Texts { before: filled(self.before), run, width: self.width, after: filled(self.after) }
+        Texts {
+            before: self.fill(self.before, date),
+            run,
+            width: self.width,
+            after: self.fill(self.after, date),
+        }
     }
 
-    /// The date and the count at their places in a text. It does not check the rest of the text.
+    /// Replaces the date's fields in a piece of the format.
+    fn fill(&self, piece: &str, date: u64) -> String {
+        let parts = self.period.parts(date);
+        let mut filled = piece.replace("{date}", &parts.concat());
+        for (field, part) in PARTS.iter().zip(&parts) {
+            filled = filled.replace(field, part);
+        }
+        filled
+    }
+
+    /// The date and the count at their places in a text, or `None` if those places have no digits.
+    /// It does not check the rest of the text.
     pub(crate) fn read(&self, text: &str) -> Option<(u64, u64)> {
-        // Each date has the same width, so two texts differ only in the digits of their dates.
-        let run = Run { first: 0, count: 1, step: 1 };
-        let around = |date| {
-            let Texts { before, after, .. } = self.texts(date, run);
-            (before.len(), before + &after)
-        };
-        let (start, blank) = around(0);
-        let end = text.len().checked_sub(blank.len() - start)?;
+        // Every date has the same width, so the count has a fixed distance from both ends.
+        let start = self.fill(self.before, 0).len();
+        let end = text.len().checked_sub(self.fill(self.after, 0).len())?;
         let count = text.get(start..end)?.parse().ok()?;
-        let rest = [&text[..start], &text[end..]].concat();
+
+        let without_count = [&text[..start], &text[end..]].concat();
         let mut date = 0;
-        for place in (0..8).map(|power| 10_u64.pow(power)) {
-            let marked = around(place).1;
-            // A month has no digits of a day.
-            if let Some(at) = marked.bytes().zip(blank.bytes()).position(|(one, zero)| one != zero)
-            {
-                date += place * rest.get(at..=at)?.parse::<u64>().ok()?;
+        for place_value in (0..8).map(|power| 10_u64.pow(power)) {
+            if let Some(offset) = self.offset_of_digit(place_value) {
+                let digit: u64 = without_count.get(offset..=offset)?.parse().ok()?;
+                date += place_value * digit;
             }
         }
         Some((date, count))
     }
+
+    /// Where the date's digit with this place value is, in a text without its count. Returns `None`
+    /// if the period has no such digit; a month, for example, has none for the day.
+    fn offset_of_digit(&self, place_value: u64) -> Option<usize> {
+        // Format two dates that differ only in that digit, and see where the results differ.
+        let without_count = |date| self.fill(self.before, date) + &self.fill(self.after, date);
+        let with_zero = without_count(0);
+        let with_one = without_count(place_value);
+        with_one.bytes().zip(with_zero.bytes()).position(|(one, zero)| one != zero)
+    }
 }
 
-/// The text before the first count, the count's least width, and the text after it.
-fn split_at_count(text: &str) -> Option<(&str, usize, &str)> {
-    let (before, rest) = text.split_once("{n")?;
-    let (padding, after) = rest.split_once('}')?;
-    let width = match padding {
-        "" => 1,
-        _ => padding.strip_prefix(":0")?.parse().ok().filter(|width| (1..=19).contains(width))?,
-    };
-    Some((before, width, after))
+/// Whether every brace in `text` belongs to `{date}` or to one of the `allowed` fields.
+fn has_only_fields(text: &str, allowed: &[&str]) -> bool {
+    text.split_inclusive('}').all(|piece| {
+        let Some(first_brace) = piece.find(['{', '}']) else { return true };
+        let field = &piece[first_brace..];
+        field == "{date}" || allowed.contains(&field)
+    })
 }
 
 #[cfg(test)]

@@ -11,24 +11,43 @@ use crate::store::{Entry, SequenceStore};
 /// The longest random pause after a conflict with another writer.
 const MAX_PAUSE_MICROS: u64 = 20_000;
 
-/// The text to write, if any, and the result to return after the write has succeeded.
-pub(crate) type Decision<T> = Result<(Option<String>, T), Error>;
+/// What to do with a record that was just read. `T` is the result for the caller of [`update`].
+pub(crate) enum Decision<T> {
+    /// Leave the record as it is.
+    Keep(T),
+    /// Replace the record with this text. The result counts only if the write succeeds.
+    Write(String, T),
+}
+
+impl<T> Decision<T> {
+    pub(crate) fn write_if_some(text: Option<String>, result: T) -> Self {
+        match text {
+            Some(text) => Self::Write(text, result),
+            None => Self::Keep(result),
+        }
+    }
+}
 
 /// Reads an entry, decides and writes. Starts again if another writer came first.
 pub(crate) fn update<T>(
     store: &dyn SequenceStore,
     key: &str,
     timeout: Duration,
-    decide: impl Fn(&Entry) -> Decision<T>,
+    decide: impl Fn(&Entry) -> Result<Decision<T>, Error>,
 ) -> Result<T, Error> {
-    let (begun, mut pause_micros) = (SystemClock.monotonic(), 500);
+    let begun = SystemClock.monotonic();
+    let mut pause_micros = 500;
     loop {
         let entry = store.read(key)?;
-        let (text, result) = decide(&entry)?;
-        let Some(text) = text else { return Ok(result) };
-        if store.replace(&entry, &text)? {
-            return Ok(result);
+        match decide(&entry)? {
+            Decision::Keep(result) => return Ok(result),
+            Decision::Write(text, result) => {
+                if store.replace(&entry, &text)? {
+                    return Ok(result);
+                }
+            }
         }
+
         if SystemClock.monotonic().saturating_sub(begun) >= timeout {
             let why = format!("other processes kept the record {key} busy for {timeout:?}");
             return Err(Error::unavailable(why));

@@ -34,14 +34,18 @@ impl Workers {
                     let _ = catch_unwind(AssertUnwindSafe(job));
                 }
             });
-            queue.threads += usize::from(started.is_ok());
+            if started.is_ok() {
+                queue.threads += 1;
+            }
         }
     }
 
     fn next_job_or_leave(&self) -> Option<Box<dyn FnOnce() + Send>> {
         let mut queue = self.queue();
         let job = queue.jobs.pop_front();
-        queue.threads -= usize::from(job.is_none());
+        if job.is_none() {
+            queue.threads -= 1;
+        }
         job
     }
 

@@ -21,37 +21,45 @@ impl Ledger {
         // If the read fails for any reason, assume that this program has never used the folder.
         let Ok(entry) = folder.read(&key(name)) else { return Ok(()) };
         let in_folder = |next| Error::InFolder { name: name.into(), folder: path.clone(), next };
+
         let decoded = decode::<Record>(&entry);
         let was_never_used = matches!(decoded, Ok(Decoded::Missing)) && !entry.was_removed;
         if was_never_used || has_moved(&folder) {
             return Ok(());
         }
+
         let old = match decoded {
             Ok(Decoded::Intact(old)) if !old.kind.reuses_numbers() => old,
             // The record is removed or unreadable, or its numbers come round again. It does not
             // show which numbers are unused, so the operator must choose one.
             _ => return if first.is_some() { Ok(()) } else { Err(in_folder(None)) },
         };
+
         let stride = self.options.stride.unwrap_or(Stride::ALL);
         if !stride.overlaps(old.stride()) {
             // For example, the folder issues odd numbers and this store even ones.
             return Ok(());
         }
+
         // A sequence is stopped if its store may have lost writes. It may then have issued `next`
         // and an unknown count of further numbers. So `first` must be greater than `next`, and the
         // error suggests no number.
-        let least = old.next.saturating_add(old.history.stopped.into());
+        let is_stopped = old.history.stopped;
+        let least = if is_stopped { old.next.saturating_add(1) } else { old.next };
         let begins_above_folder = first.is_some_and(|first| first >= least);
         if !begins_above_folder {
-            return Err(in_folder((!old.history.stopped).then_some(old.next)));
+            let suggestion = if is_stopped { None } else { Some(old.next) };
+            return Err(in_folder(suggestion));
         }
+
         // If the folder issued only odd numbers, another store may have issued even ones above
         // `first`. So the new stride must have no numbers that the old one left to other stores.
         old.check_stride(stride)
     }
 }
 
-/// Whether `idgen store move` has copied all sequences of the folder to another store.
+/// Whether `idgen store move` has copied all sequences of the folder to another store. A failed read
+/// counts as no move, so that the folder's numbers stay protected.
 fn has_moved(folder: &FileSequences) -> bool {
     let own = folder.read(STORE_KEY).and_then(|entry| History::of(&entry));
     matches!(own, Ok(Some(History { seal: Some(Seal::Copied), .. })))

@@ -4,14 +4,15 @@
 //! rules for losses and moves are those of plain sequences.
 //!
 //! A cycle's position is `lap * size + (number - low)`, and a dated sequence's is `date * SPAN +
-//! count`.
+//! count`. A *lap* is one pass through a cycle's numbers, which become free again in *slices*. A
+//! record's *term* changes whenever an operator sets the sequence.
 
 use core::time::Duration;
 
 use idgen_core::UnixTime;
 
 use super::{Ledger, Request};
-use crate::calendar::{MAX_COUNT, SPAN};
+use crate::calendar::{CurrentPeriod, MAX_COUNT, SPAN};
 use crate::cycle::{CLOCK_ERROR_SECONDS, Cycle, GRANT_LASTS, SLICES};
 use crate::error::Error;
 use crate::grant::Grant;
@@ -41,6 +42,7 @@ impl Ledger {
         earlier_use: EarlierUse,
     ) -> Result<Record, Error> {
         self.check_kind(&record, kind)?;
+
         let may_be_in_use = earlier_use == EarlierUse::Possible;
         let after = old.map_or(0, |old| old.next);
         if let Some(cycle) = kind.as_cycle() {
@@ -55,10 +57,11 @@ impl Ledger {
             // ahead. The operator's number must then count in that period, which would otherwise
             // begin at 1 again.
             let now = self.now()? + if may_be_in_use { CLOCK_ERROR_SECONDS } else { 0 };
-            let (date, _) = self.zones.period_at(zone, *period, now, after / SPAN)?;
-            record.next += date * SPAN;
+            let current = self.zones.period_at(zone, *period, now, after / SPAN)?;
+            record.next += current.date * SPAN;
             record.limit = record.limit.min(MAX_COUNT);
         }
+
         Ok(Record { first: record.next, kind: kind.clone(), ..record })
     }
 
@@ -66,7 +69,9 @@ impl Ledger {
     pub(super) fn restart_waits(&self, record: &mut Record) -> Result<(), Error> {
         if record.kind.as_cycle().is_some() {
             let now = self.now()?;
-            record.granted.iter_mut().for_each(|time| *time = now.max(*time));
+            for time in &mut record.granted {
+                *time = now.max(*time);
+            }
             record.first = record.next;
         }
         Ok(())
@@ -88,42 +93,34 @@ impl Ledger {
         if only_checks || is_prefetch_after_set {
             return Ok(blank);
         }
+
         if let Some(cycle) = record.kind.as_cycle() {
             let run = grant_of_cycle(record, cycle, request, self.now()?)?;
             return Ok(Grant { run, expires: blank.expires + GRANT_LASTS, ..blank });
         }
-        let Kind::Dated { period, zone, is_ordered, .. } = &record.kind else {
-            // An ordered sequence has no buffer, so it gets only the numbers that are needed.
-            let wanted = if record.kind.is_plain() { size } else { 0 };
-            let run = next_range(record, request, wanted)?;
-            record.next = run.end();
-            return Ok(Grant { run, ..blank });
-        };
-        check_fits(record, needed, record.limit)?;
-        let now = self.now()?;
-        let (date, end) = self.zones.period_at(zone, *period, now, record.next / SPAN)?;
-        // In a new period, the count begins at 1.
-        let first = record.next.max(date * SPAN + 1) - date * SPAN;
-        let left = (record.limit + 1).saturating_sub(first);
-        if left < needed {
-            return Err(none_free(record, end, now));
+
+        if let Kind::Dated { period, zone, .. } = &record.kind {
+            check_fits(record, needed, record.limit)?;
+            let now = self.now()?;
+            let current = self.zones.period_at(zone, *period, now, record.next / SPAN)?;
+            return grant_of_period(record, &current, request, now, blank);
         }
-        // How long the process may buffer numbers. The buffer expires before any reading of the
-        // store's clock can show the next period, so that no text is issued with an outdated date.
-        let buffer_seconds =
-            if *is_ordered { 0 } else { end.saturating_sub(now + CLOCK_ERROR_SECONDS) };
-        let count = if buffer_seconds == 0 { needed } else { size.clamp(needed, left) };
-        record.next = date * SPAN + first + count;
-        let expires = blank.expires + GRANT_LASTS.min(Duration::from_secs(buffer_seconds));
-        Ok(Grant { run: Run { first, count, step: 1 }, date, expires, ..blank })
+
+        // An ordered sequence has no buffer, so it gets only the numbers that are needed.
+        let wanted = if record.kind.is_plain() { size } else { needed };
+        let run = next_range(record, request, wanted)?;
+        record.next = run.end();
+        Ok(Grant { run, ..blank })
     }
 
     /// Checks that a record, which still has a number as `next`, can become one of this kind.
     fn check_kind(&self, record: &Record, kind: &Kind) -> Result<(), Error> {
         kind.check()?;
+
         let Record { name, next, .. } = record;
         let limit = self.options.limit;
         let stride = self.options.stride.filter(|&stride| stride != Stride::ALL);
+
         let why = match (kind, stride, limit) {
             (Kind::Plain, ..) => return Ok(()),
             // JSON doubles these characters, and the record needs the room for its kind.
@@ -160,14 +157,48 @@ impl Ledger {
     /// The store's time, in whole seconds since 1970.
     fn now(&self) -> Result<u64, Error> {
         let now = self.store.now()?;
+
         // A time of 0 in a record means "never", and later times would overflow a cycle's position.
-        let seconds = u64::try_from(now.as_millis() / 1_000).ok();
-        seconds.filter(|seconds| (1..MAX_NUMBER / 1_000_000_000).contains(seconds)).ok_or_else(
-            || Error::unavailable(format!("the store's time is {now}; correct its clock")),
-        )
+        let usable = 1..MAX_NUMBER / 1_000_000_000;
+        match u64::try_from(now.as_millis() / 1_000) {
+            Ok(seconds) if usable.contains(&seconds) => Ok(seconds),
+            _ => Err(Error::unavailable(format!("the store's time is {now}; correct its clock"))),
+        }
     }
 }
 
+/// Does the work of [`Ledger::grant`] for a dated sequence.
+fn grant_of_period(
+    record: &mut Record,
+    period: &CurrentPeriod,
+    request: &Request,
+    now: u64,
+    blank: Grant,
+) -> Result<Grant, Error> {
+    let Request { needed, size, .. } = *request;
+    let period_start = period.date * SPAN;
+
+    // In a new period, the count begins at 1.
+    let first = record.next.saturating_sub(period_start).max(1);
+    let left = (record.limit + 1).saturating_sub(first);
+    if left < needed {
+        return Err(none_free(record, period.end, now));
+    }
+
+    // How long the process may buffer numbers. The buffer expires before any reading of the
+    // store's clock can show the next period, so that no text is issued with an outdated date.
+    let buffer_seconds = match record.kind {
+        Kind::Dated { is_ordered: true, .. } => 0,
+        _ => period.end.saturating_sub(now + CLOCK_ERROR_SECONDS),
+    };
+    let count = if buffer_seconds == 0 { needed } else { size.clamp(needed, left) };
+    let expires = blank.expires + GRANT_LASTS.min(Duration::from_secs(buffer_seconds));
+
+    record.next = period_start + first + count;
+    Ok(Grant { run: Run { first, count, step: 1 }, date: period.date, expires, ..blank })
+}
+
+/// Does the work of [`Ledger::grant`] for a cycle.
 fn grant_of_cycle(
     record: &mut Record,
     cycle: Cycle,
@@ -175,16 +206,19 @@ fn grant_of_cycle(
     now: u64,
 ) -> Result<Run, Error> {
     check_fits(record, request.needed, cycle.size)?;
+
     let start = cycle.start(record.next, request.needed);
     let free_at = |count| cycle.free_at(start..start + count, record.first, &record.granted);
     if free_at(request.needed) > now {
         return Err(none_free(record, free_at(request.needed), now));
     }
+
     // One process may not keep much of a small cycle from the others.
     let fair_share = request.size.clamp(request.needed, request.needed + cycle.size / 64);
     let wanted = fair_share.min(cycle.rest_of_lap(start));
     // The extra numbers for the buffer may reach into a slice that is not free yet.
     let count = if free_at(wanted) > now { request.needed } else { wanted };
+
     cycle.note_grant(start..start + count, now, &mut record.granted);
     record.next = start + count;
     Ok(Run { first: cycle.number(start), count, step: 1 })
@@ -195,9 +229,13 @@ fn next_range(record: &Record, request: &Request, size: u64) -> Result<Run, Erro
     // Near the limit, the new range may be too short by itself. It is still enough if it continues
     // the process's last buffered range, and no operator has set the sequence between them.
     let is_same_term = record.history.term == request.known.history.term;
-    let adjacent = request.tail.filter(|tail| is_same_term && tail.end() == record.next);
+    let adjacent_count = match request.tail {
+        Some(tail) if is_same_term && tail.end() == record.next => tail.count,
+        _ => 0,
+    };
+
     let count = size.max(request.needed).min(record.remaining());
-    if count == 0 || count + adjacent.map_or(0, |tail| tail.count) < request.needed {
+    if count == 0 || count + adjacent_count < request.needed {
         return Err(Error::Exhausted { name: record.name.clone(), limit: record.limit });
     }
     Ok(Run { first: record.next, count, step: record.step.get() })
@@ -208,6 +246,7 @@ fn check_fits(record: &Record, needed: u64, most: u64) -> Result<(), Error> {
     if needed <= most {
         return Ok(());
     }
+
     let name = &record.name;
     let why = format!("cannot take {needed} numbers of '{name}' at once; take {most} at most");
     Err(Error::BadValue { why })

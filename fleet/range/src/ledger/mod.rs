@@ -9,7 +9,8 @@
 //! A *loss* means that the store has forgotten writes, as after a failover or a restored backup. A
 //! sequence then *stops* until an operator sets or resumes it. A record's *term* is a random number
 //! that changes when the sequence is created or set. A *sealed* record belongs to a store whose
-//! sequences have moved to another.
+//! sequences have moved to another. A *stride* is the subset of numbers that one store issues, such
+//! as the odd ones.
 
 mod folder;
 mod kinds;
@@ -28,18 +29,22 @@ use idgen_core::clock::{Clock, SystemClock};
 use self::kinds::EarlierUse;
 use crate::calendar::Zones;
 use crate::error::{Error, Loss};
+use crate::grant::Grant;
 use crate::kind::Kind;
 use crate::name::key;
 use crate::options::Options;
-use crate::record::{Decoded, History, Record, STORE_KEY, Seal, Told, decode, encode};
+use crate::record::{Decoded, Examined, History, Record, STORE_KEY, Told, decode, encode};
 use crate::run::{MAX_NUMBER, Run};
 use crate::store::{Entry, SequenceStore};
 use crate::stride::Stride;
 use crate::update::{Decision, update};
 
-/// A record, and the reason why this process must not reserve from it, if there is one.
-pub(crate) type Read = Result<(Record, Option<Error>), Error>;
+/// The result of reading a sequence's record.
+pub(crate) type Read = Result<Examined, Error>;
 
+/// A store, with the settings by which this process changes its records.
+///
+/// If the store is an idgen server, [`served`](Self::served) returns the rules that apply instead.
 pub(crate) struct Ledger {
     pub(crate) store: Arc<dyn SequenceStore>,
     pub(crate) options: Options,
@@ -78,6 +83,25 @@ impl Request {
     pub(crate) const fn check(known: Record, floor: u64) -> Self {
         Self { known, floor, tail: None, needed: 0, size: 0, is_ahead: false }
     }
+}
+
+/// The answer to a [`Request`].
+pub(crate) struct Reservation {
+    /// The latest record. The process learns from it even if it got no numbers.
+    pub(crate) record: Record,
+    /// The numbers, or the reason for refusing them.
+    pub(crate) grant: Result<Grant, Error>,
+}
+
+/// How an operator wants a sequence to continue.
+#[derive(Clone, Copy)]
+pub(crate) struct Setting<'a> {
+    /// The next number to issue.
+    pub(crate) next: u64,
+    /// The kind, if the operator has named one.
+    pub(crate) kind: Option<&'a Kind>,
+    /// Whether the new stride may have numbers that the old one left to other stores.
+    pub(crate) may_widen: bool,
 }
 
 /// What causes a sequence to be created.
@@ -126,11 +150,7 @@ impl Ledger {
 
     /// Decodes an entry into a record. The record comes with an error if this process must not
     /// reserve from it: the sequence is stopped, or its stride differs from the options.
-    pub(crate) fn examine(
-        &self,
-        name: &str,
-        entry: &Entry,
-    ) -> Result<(Record, Option<Error>), Error> {
+    pub(crate) fn examine(&self, name: &str, entry: &Entry) -> Read {
         let record = match decode::<Record>(entry)? {
             Decoded::Intact(record) if key(&record.name) == entry.key => record,
             Decoded::Missing if entry.was_removed => {
@@ -143,11 +163,16 @@ impl Ledger {
             }
             _ => return Err(Error::stopped(name, Loss::Damaged)),
         };
+
         let loss = record.history.loss(&*self.store, entry);
-        let refusal = (record.history.seal.map(Seal::refusal))
-            .or_else(|| loss.map(|loss| Error::stopped(&record.name, loss)))
-            .or_else(|| self.other_stride(&record));
-        Ok((record, refusal))
+        let refusal = if let Some(seal) = record.history.seal {
+            Some(seal.refusal())
+        } else if let Some(loss) = loss {
+            Some(Error::stopped(&record.name, loss))
+        } else {
+            self.other_stride(&record)
+        };
+        Ok(Examined { record, refusal })
     }
 
     /// Creates a sequence. With `Creator::FirstUse`, fails if the store may have forgotten a
@@ -162,12 +187,16 @@ impl Ledger {
         let record = self.update(&key(name), |entry| {
             match self.examine(name, entry) {
                 Err(Error::Unknown { .. }) => {}
-                Err(error) | Ok((_, Some(error @ Error::Moved))) => return Err(error),
+                Err(error) => return Err(error),
+                Ok(Examined { refusal: Some(Error::Moved), .. }) => return Err(Error::Moved),
                 Ok(_) => return Err(Error::Exists { name: name.into() }),
             }
+
             // On first use, 1 is only the default, and says nothing about the folder's numbers.
-            let is_chosen = matches!(creator, Creator::Operator) || first > Some(1);
+            let is_chosen =
+                matches!(creator, Creator::Operator) || first.is_some_and(|first| first > 1);
             self.check_folder(name, if is_chosen { first } else { None })?;
+
             let is_complete = self.is_complete()?;
             let history = match creator {
                 Creator::Operator => History::begun_by_operator(entry)?,
@@ -175,14 +204,20 @@ impl Ledger {
                 // The store may have lost a sequence of this name, whose numbers would repeat.
                 Creator::FirstUse => return Err(Error::stopped(name, Loss::PossiblyForgotten)),
             };
+
+            // Without a first number, `check_folder` fails if the folder has used this name.
             let may_be_in_use =
                 kind.reuses_numbers() && (!is_complete || self.check_folder(name, None).is_err());
             let earlier_use = if may_be_in_use { EarlierUse::Possible } else { EarlierUse::None };
-            let next = first.unwrap_or(kind.as_cycle().map_or(1, |cycle| cycle.low));
+
+            let default_first = kind.as_cycle().map_or(1, |cycle| cycle.low);
+            let next = first.unwrap_or(default_first);
             let plain = self.begin(name, next, None, history)?;
             write(self.begin_kind(plain, kind, None, earlier_use)?)
         })?;
-        self.check_unsealed().map(|()| record)
+
+        self.check_unsealed()?;
+        Ok(record)
     }
 
     /// Gives an unused range back, if it is the last reserved range and the store's record still
@@ -194,14 +229,19 @@ impl Ledger {
     /// now give back numbers that the other process is using.
     pub(crate) fn give_back(&self, known: &Record, unused: Run) -> Result<Record, Error> {
         if self.served().is_some() {
+            // A server takes no numbers back.
             return Ok(known.clone());
         }
+
         self.update(&key(&known.name), |entry| match self.examine(&known.name, entry) {
-            Ok((record, None)) if record == *known && record.next == unused.end() => {
+            Ok(Examined { record, refusal: None })
+                if record == *known && record.next == unused.end() =>
+            {
                 let history = record.history.continued(entry)?;
                 write(Record { next: unused.first, history, ..record })
             }
-            _ => Ok((None, known.clone())),
+            // The record has changed or is unreadable. The numbers become a gap, which is safe.
+            _ => Ok(Decision::Keep(known.clone())),
         })
     }
 
@@ -217,39 +257,41 @@ impl Ledger {
         let stride = self.options.stride.or(old.map(Record::stride)).unwrap_or(Stride::ALL);
         let limit = self.options.limit.or(old.map(|old| old.limit)).unwrap_or(MAX_NUMBER);
         let next = stride.round_up(next);
-        let why = if limit > MAX_NUMBER {
-            format!("the limit {limit} is not in 0..={MAX_NUMBER}")
-        } else if next > limit {
-            format!("the number {next} is not in 0..={limit} for the sequence '{name}'")
-        } else {
-            let step = NonZeroU64::new(stride.step()).unwrap_or(NonZeroU64::MIN);
-            let has_stride = self.options.stride.is_some() || old.is_some_and(|old| old.has_stride);
-            return Ok(Record {
-                name: name.into(),
-                next,
-                first: next,
-                step,
-                has_stride,
-                limit,
-                has_limit: self.options.limit.is_some() || old.is_some_and(|old| old.has_limit),
-                kind: Kind::Plain,
-                granted: Vec::new(),
-                undo: None,
-                history,
-                told: Told::default(),
-            });
-        };
-        Err(Error::BadValue { why })
+
+        if limit > MAX_NUMBER {
+            let why = format!("the limit {limit} is not in 0..={MAX_NUMBER}");
+            return Err(Error::BadValue { why });
+        }
+        if next > limit {
+            let why = format!("the number {next} is not in 0..={limit} for the sequence '{name}'");
+            return Err(Error::BadValue { why });
+        }
+
+        Ok(Record {
+            name: name.into(),
+            next,
+            first: next,
+            step: NonZeroU64::new(stride.step()).unwrap_or(NonZeroU64::MIN),
+            has_stride: self.options.stride.is_some() || old.is_some_and(|old| old.has_stride),
+            limit,
+            has_limit: self.options.limit.is_some() || old.is_some_and(|old| old.has_limit),
+            kind: Kind::Plain,
+            granted: Vec::new(),
+            undo: None,
+            history,
+            told: Told::default(),
+        })
     }
 
     /// The error for a record whose stride differs from this process's options.
     fn other_stride(&self, record: &Record) -> Option<Error> {
         let name = &record.name;
         let stored = record.stride();
-        let wanted = self.options.stride.filter(|&wanted| wanted != stored)?;
-        if record.kind.reuses_numbers() {
+        let wanted = self.options.stride?;
+        if wanted == stored || record.kind.reuses_numbers() {
             return None;
         }
+
         let why = format!(
             "the sequence '{name}' has the stride {stored} in this store, not {wanted}; use a \
              separate store for each stride, or change the stride by setting the sequence"
@@ -257,12 +299,16 @@ impl Ledger {
         Some(Error::BadValue { why })
     }
 
-    fn update<T>(&self, key: &str, decide: impl Fn(&Entry) -> Decision<T>) -> Result<T, Error> {
+    fn update<T>(
+        &self,
+        key: &str,
+        decide: impl Fn(&Entry) -> Result<Decision<T>, Error>,
+    ) -> Result<T, Error> {
         update(&*self.store, key, self.options.timeout, decide)
     }
 }
 
 /// The decision to store this record, and to return it.
-fn write(record: Record) -> Decision<Record> {
-    Ok((Some(encode(&record)?), record))
+fn write(record: Record) -> Result<Decision<Record>, Error> {
+    Ok(Decision::Write(encode(&record)?, record))
 }

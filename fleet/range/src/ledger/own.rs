@@ -4,12 +4,23 @@
 //!
 //! A sequence's record can show that it has lost writes, but not that it is gone. Without this
 //! extra record under `STORE_KEY`, a lost sequence would look new, and begin at 1 again.
+//!
+//! The record's *term* is a random number that changes when the record is created or confirmed. A
+//! *seal* marks a store that takes part in a move. The store's *incarnation* changes whenever it may
+//! have lost writes.
 
 use std::sync::atomic::Ordering;
 
 use super::Ledger;
 use crate::error::{Error, Loss};
 use crate::record::{Decoded, History, STORE_KEY, decode, encode, random};
+use crate::update::Decision;
+
+/// What [`Ledger::is_complete`] finds in the store's own record.
+struct OwnState {
+    term: u64,
+    is_complete: bool,
+}
 
 /// What to record about the store's set of sequences.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -34,13 +45,16 @@ impl Ledger {
     /// missing, and notes any detected loss there for the other processes to see.
     pub(super) fn is_complete(&self) -> Result<bool, Error> {
         let known_term = self.store_term.load(Ordering::Relaxed);
-        let (term, is_complete) = self.update(STORE_KEY, |entry| {
+        let state = self.update(STORE_KEY, |entry| {
             let mut history = match decode(entry)? {
                 Decoded::Intact(History { seal: Some(seal), .. }) => return Err(seal.refusal()),
                 Decoded::Intact(history) => history,
                 Decoded::Missing => History::of_blank_store(entry)?,
-                Decoded::Damaged => return Ok((None, (known_term, false))),
+                Decoded::Damaged => {
+                    return Ok(Decision::Keep(OwnState { term: known_term, is_complete: false }));
+                }
             };
+
             // On a store that can restart empty, a missing record may mean that all data is gone.
             let may_be_emptied = entry.text.is_none() && self.store.may_come_back_empty();
             // This process has read an earlier record, which is gone or was created again.
@@ -49,12 +63,18 @@ impl Ledger {
             if was_lost {
                 history = history.stopping(entry)?;
             }
-            let must_write = was_lost || entry.text.is_none();
-            let text = if must_write { Some(encode(&history)?) } else { None };
-            Ok((text, (history.term, history.loss(&*self.store, entry).is_none())))
+
+            let is_complete = history.loss(&*self.store, entry).is_none();
+            let state = OwnState { term: history.term, is_complete };
+            if was_lost || entry.text.is_none() {
+                Ok(Decision::Write(encode(&history)?, state))
+            } else {
+                Ok(Decision::Keep(state))
+            }
         })?;
-        self.store_term.store(term, Ordering::Relaxed);
-        Ok(is_complete)
+
+        self.store_term.store(state.term, Ordering::Relaxed);
+        Ok(state.is_complete)
     }
 
     /// Fails if the store takes part in a move.
@@ -63,8 +83,10 @@ impl Ledger {
     /// created after that listing stays unsealed, and must issue nothing. If this check passes
     /// after a record was written or read, any later listing includes the record.
     pub(super) fn check_unsealed(&self) -> Result<(), Error> {
-        let seal = History::of(&self.store.read(STORE_KEY)?)?.and_then(|own| own.seal);
-        seal.map_or(Ok(()), |seal| Err(seal.refusal()))
+        match History::of(&self.store.read(STORE_KEY)?)? {
+            Some(History { seal: Some(seal), .. }) => Err(seal.refusal()),
+            _ => Ok(()),
+        }
     }
 
     /// Tests that the store accepts writes. It rewrites the record under `STORE_KEY` with a new
@@ -73,8 +95,9 @@ impl Ledger {
         self.is_complete()?;
         self.update(STORE_KEY, |entry| match decode(entry)? {
             Decoded::Intact(History { seal: Some(seal), .. }) => Err(seal.refusal()),
-            Decoded::Intact(old) => Ok((Some(encode(&History { stamp: random()?, ..old })?), ())),
-            _ => Ok((entry.text.clone(), ())),
+            Decoded::Intact(old) => write_own(&History { stamp: random()?, ..old }),
+            // A damaged record is evidence of a loss, so write it back as it is.
+            _ => Ok(Decision::write_if_some(entry.text.clone(), ())),
         })
     }
 
@@ -84,7 +107,7 @@ impl Ledger {
             if History::of(entry)?.is_some_and(|own| own.is_sealed()) {
                 return Err(Error::Moved);
             }
-            Ok((Some(encode(&History::begun_by_operator(entry)?)?), ()))
+            write_own(&History::begun_by_operator(entry)?)
         })
     }
 
@@ -94,6 +117,7 @@ impl Ledger {
         if self.served().is_some() {
             return Ok(());
         }
+
         let entry = self.store.read(STORE_KEY)?;
         // `is_complete` would create the store's record. A store that was never used needs no such
         // write, because it has lost nothing.
@@ -102,9 +126,10 @@ impl Ledger {
             && entry.restore.is_none()
             && !self.store.may_come_back_empty()
             && self.store_term.load(Ordering::Relaxed) == 0;
-        match is_new_store || self.is_complete()? {
-            true => Ok(()),
-            false => Err(Error::stopped(name, Loss::PossiblyForgotten)),
+        if is_new_store || self.is_complete()? {
+            Ok(())
+        } else {
+            Err(Error::stopped(name, Loss::PossiblyForgotten))
         }
     }
 
@@ -131,9 +156,13 @@ impl Ledger {
         self.update(STORE_KEY, |entry| match History::of(entry)? {
             Some(History { seal: Some(seal), .. }) => Err(seal.refusal()),
             Some(own) if own.loss(&*self.store, entry).is_none_or(accepts) => {
-                Ok((Some(encode(&History { stopped, ..own.continued(entry)? })?), ()))
+                write_own(&History { stopped, ..own.continued(entry)? })
             }
-            _ => Ok((None, ())),
+            _ => Ok(Decision::Keep(())),
         })
     }
+}
+
+fn write_own(own: &History) -> Result<Decision<()>, Error> {
+    Ok(Decision::Write(encode(own)?, ()))
 }

@@ -1,16 +1,22 @@
 //! Reserves a range. [`Step::of`] decides without the store, and [`Ledger::reserve`] does the writes.
+//!
+//! Each request also looks for a *loss*: writes that the store has forgotten. The loss is *proven* if
+//! the record lacks something that this process remembers. It is only *suspected* if the store has a
+//! new *incarnation*, as after a restart. Either way the sequence *stops* until an operator acts. A
+//! record's *term* changes when an operator sets it, and it is *sealed* by a move to another store.
 
 use idgen_core::restore;
 use idgen_lease::verdict::Verdict;
 
-use super::{Ledger, Request};
+use super::{Ledger, Request, Reservation};
 use crate::error::{Error, Loss};
 use crate::grant::Grant;
 use crate::name::key;
-use crate::record::{Record, Undo, encode};
+use crate::record::{Examined, Record, Undo, encode};
 use crate::run::Run;
 use crate::stopping::{stop_all, stop_outdated, stop_unsafe};
 use crate::store::{Entry, SequenceStore};
+use crate::update::Decision;
 
 /// What a request for a range has to do.
 #[derive(Debug)]
@@ -55,14 +61,21 @@ impl Step {
             // before the move, the target can grant those numbers again, so the caller must stop
             // instead.
             let has_lost_writes = is_loss_proven || record.history.stopped;
-            return Self::Sealed(match has_lost_writes {
-                true => Error::stopped(&known.name, Loss::Forgotten),
-                false => Error::Moved,
-            });
+            let error = if has_lost_writes {
+                Error::stopped(&known.name, Loss::Forgotten)
+            } else {
+                Error::Moved
+            };
+            return Self::Sealed(error);
         }
+
         if !is_loss_proven {
-            return refusal.map_or(Self::Grant, Self::Refuse);
+            return match refusal {
+                Some(error) => Self::Refuse(error),
+                None => Self::Grant,
+            };
         }
+
         // After a known loss, an operator may have set this sequence too low. That mistake says
         // nothing about the sequences that were set correctly, so they must not stop again.
         let was_set = record.history.term != known.history.term && record.first >= known.first;
@@ -83,88 +96,98 @@ impl Step {
 /// A function that stops the store's other sequences, after this one's record is written.
 type StopOthers = fn(&dyn SequenceStore) -> Result<(), Error>;
 
+/// What [`Ledger::reserve`] has decided about one record.
+struct Outcome {
+    reservation: Reservation,
+    stop_others: Option<StopOthers>,
+}
+
 impl Ledger {
     /// Reserves a range. Returns the latest record, together with the range or the reason for
     /// refusing it.
     ///
     /// If the record lacks writes that this process remembers, the store has lost data. The
     /// function then marks the sequence as stopped, so that all other processes stop too.
-    pub(crate) fn reserve(
-        &self,
-        request: &Request,
-    ) -> Result<(Record, Result<Grant, Error>), Error> {
+    pub(crate) fn reserve(&self, request: &Request) -> Result<Reservation, Error> {
         if let Some(served) = self.served() {
             return served.reserve(request);
         }
-        let Request { known, floor, .. } = request;
+
+        // An empty grant that notes the time before the request, from which its numbers expire.
+        let known = &request.known;
         let run = Run { first: known.next, count: 0, step: known.step.get() };
         let blank = Grant { run, date: 0, era: restore::era(), expires: self.clock.monotonic() };
-        let (record, range, stop_others) = self.update(&key(&known.name), |entry| {
-            let (mut record, refusal) = match entry.text {
+
+        let outcome = self.update(&key(&known.name), |entry| {
+            let Examined { record, refusal } = match entry.text {
                 Some(_) => self.examine(&known.name, entry)?,
                 // The record is gone. Write it back from memory, as a stopped sequence.
-                None => (known.clone(), None),
+                None => Examined { record: known.clone(), refusal: None },
             };
-            let mut stop_others: Option<StopOthers> = None;
-            let step = Step::of(request, entry, &record, refusal, self.store.is_durable());
-            let (text, range) = match step {
-                Step::Sealed(error) => return Err(error),
-                Step::Stop(scope) => {
-                    self.record_proof(scope)?;
-                    stop_others = (scope == LossScope::Store).then_some(stop_all);
-                    record.restore(known, *floor);
-                    record.history = record.history.stopping(entry)?;
-                    (Some(encode(&record)?), Err(Error::stopped(&known.name, Loss::Forgotten)))
-                }
-                Step::Refuse(error) => {
-                    // The server has changed, and its settings can lose writes. Record that in all
-                    // sequences. Otherwise they would go on once an operator corrects the settings.
-                    let is_unsafe = error.loss() == Some(Loss::UnsafeSettings);
-                    stop_others = (is_unsafe && !record.history.stopped).then_some(stop_unsafe);
-                    // The store has noticed a possible loss, and has no valid incarnation. Only a
-                    // write makes it begin a new one, which also stops programs that cannot notice
-                    // that loss themselves. So write the same text again.
-                    let is_unproven = error.loss().is_some_and(Loss::is_unproven);
-                    let needs_incarnation = is_unproven && entry.incarnation.is_empty();
-                    let text = match needs_incarnation {
-                        true => entry.text.clone(),
-                        false => without_disproven_undo(&mut record, known)?,
-                    };
-                    (text, Err(error))
-                }
-                Step::Grant => self.grant_range(&mut record, entry, request, blank)?,
-            };
-            Ok((text, (record, range, stop_others)))
+            match Step::of(request, entry, &record, refusal, self.store.is_durable()) {
+                Step::Sealed(error) => Err(error),
+                Step::Stop(scope) => self.stop(record, entry, request, scope),
+                Step::Refuse(error) => refuse(record, entry, known, error),
+                Step::Grant => self.grant_range(record, entry, request, blank),
+            }
         })?;
+
         // Ignore a failure, because the caller must learn that its own sequence is stopped.
-        if let Some(stop_others) = stop_others {
+        if let Some(stop_others) = outcome.stop_others {
             _ = stop_others(&*self.store);
         }
-        Ok((record, range))
+        Ok(outcome.reservation)
     }
 
-    /// Returns the text to write, and the range or the reason for refusing it.
+    /// Carries out [`Step::Grant`].
     fn grant_range(
         &self,
-        record: &mut Record,
+        mut record: Record,
         entry: &Entry,
         request: &Request,
         blank: Grant,
-    ) -> Result<(Option<String>, Result<Grant, Error>), Error> {
-        let is_first = record.next == record.first;
-        let range = self.grant(record, request, blank);
-        let has_numbers = range.as_ref().is_ok_and(|range| range.run.count > 0);
-        if !has_numbers {
-            return Ok((without_disproven_undo(record, &request.known)?, range));
-        }
-        if is_first {
-            // The record may have been created during a move, too late to be sealed and copied. The
-            // target would then issue the same numbers.
-            self.check_unsealed()?;
-        }
-        record.history = record.history.continued(entry)?;
-        record.undo = None;
-        Ok((Some(encode(record)?), range))
+    ) -> Result<Decision<Outcome>, Error> {
+        let is_first_grant = record.next == record.first;
+        let grant = self.grant(&mut record, request, blank);
+        let has_numbers = grant.as_ref().is_ok_and(|grant| grant.run.count > 0);
+
+        let text = if has_numbers {
+            if is_first_grant {
+                // The record may have been created during a move, too late to be sealed and copied.
+                // The target would then issue the same numbers.
+                self.check_unsealed()?;
+            }
+            record.history = record.history.continued(entry)?;
+            record.undo = None;
+            Some(encode(&record)?)
+        } else {
+            without_disproven_undo(&mut record, &request.known)?
+        };
+
+        let reservation = Reservation { record, grant };
+        Ok(Decision::write_if_some(text, Outcome { reservation, stop_others: None }))
+    }
+
+    /// Carries out [`Step::Stop`].
+    fn stop(
+        &self,
+        mut record: Record,
+        entry: &Entry,
+        request: &Request,
+        scope: LossScope,
+    ) -> Result<Decision<Outcome>, Error> {
+        self.record_proof(scope)?;
+
+        record.restore(&request.known, request.floor);
+        record.history = record.history.stopping(entry)?;
+        let text = encode(&record)?;
+
+        let error = Error::stopped(&request.known.name, Loss::Forgotten);
+        let outcome = Outcome {
+            reservation: Reservation { record, grant: Err(error) },
+            stop_others: if scope == LossScope::Store { Some(stop_all) } else { None },
+        };
+        Ok(Decision::Write(text, outcome))
     }
 
     /// The writes to other records that must come before a sequence is stopped for a proven loss.
@@ -172,11 +195,40 @@ impl Ledger {
         // `is_complete` detects an emptied store, and records that loss. Otherwise the other
         // sequences would look new and begin at 1 again.
         self.is_complete()?;
+
         if scope != LossScope::Record {
             stop_outdated(&*self.store)?;
         }
         if scope == LossScope::Missing { self.record_incomplete() } else { Ok(()) }
     }
+}
+
+/// Carries out [`Step::Refuse`].
+fn refuse(
+    mut record: Record,
+    entry: &Entry,
+    known: &Record,
+    error: Error,
+) -> Result<Decision<Outcome>, Error> {
+    // The store has noticed a possible loss, and has no valid incarnation. Only a write makes it
+    // begin a new one, which also stops programs that cannot notice that loss themselves. So write
+    // the same text again.
+    let is_unproven = error.loss().is_some_and(Loss::is_unproven);
+    let needs_incarnation = is_unproven && entry.incarnation.is_empty();
+    let text = if needs_incarnation {
+        entry.text.clone()
+    } else {
+        without_disproven_undo(&mut record, known)?
+    };
+
+    // The server has changed, and its settings can lose writes. Record that in all sequences.
+    // Otherwise they would continue once an operator corrects the settings.
+    let is_newly_unsafe = error.loss() == Some(Loss::UnsafeSettings) && !record.history.stopped;
+    let outcome = Outcome {
+        reservation: Reservation { record, grant: Err(error) },
+        stop_others: if is_newly_unsafe { Some(stop_unsafe) } else { None },
+    };
+    Ok(Decision::write_if_some(text, outcome))
 }
 
 /// Makes a cycle's wait final if this process can prove the loss. Returns the text to write then.
@@ -190,6 +242,7 @@ fn without_disproven_undo(record: &mut Record, known: &Record) -> Result<Option<
     if !has_seen_lost_grant {
         return Ok(None);
     }
+
     record.undo = None;
     encode(record).map(Some)
 }

@@ -3,20 +3,23 @@
 //! The server never hands out a number twice, and takes none back. It records losses itself. A
 //! process only compares the answers with what it has issued, and stops on its own.
 //!
+//! A *stride* is the subset of numbers that a sequence issues, such as the odd ones. A dated
+//! sequence's record counts `date * SPAN + number`; the date of any other kind is 0.
+//!
 //! **Invariant:** a request for numbers that could create the sequence follows a read of it. So a
 //! sequence that the store has lost does not begin at 1 again.
 
 use idgen_core::clock::{Clock, SystemClock};
 use idgen_core::restore;
 
-use super::{Creator, Ledger, Read, Request};
+use super::{Creator, Ledger, Read, Request, Reservation, Setting};
 use crate::calendar::SPAN;
 use crate::cycle::GRANT_LASTS;
 use crate::error::{Error, Loss};
 use crate::grant::Grant;
 use crate::kind::Kind;
 use crate::name::key;
-use crate::record::{Record, unreadable};
+use crate::record::{Examined, Record, unreadable};
 use crate::run::Run;
 use crate::served::{Change, Description, Server};
 use crate::stride::Stride;
@@ -31,6 +34,12 @@ const MAX_ORDERED_TEXTS: u64 = 100;
 pub(crate) struct Served<'a> {
     ledger: &'a Ledger,
     server: &'a dyn Server,
+}
+
+/// The numbers of one answer from the server.
+struct Taken {
+    date: u64,
+    run: Run,
 }
 
 impl Ledger {
@@ -48,7 +57,9 @@ impl Served<'_> {
         let keyed = |description: Description| {
             let name = description.name.clone();
             let read = self.examine(description);
-            (if read.is_ok() { key(&name) } else { name }, read)
+            // For an unreadable record, the server sends the key in place of the name.
+            let key = if read.is_ok() { key(&name) } else { name };
+            (key, read)
         };
         Ok(self.server.list()?.into_iter().map(keyed).collect())
     }
@@ -67,6 +78,7 @@ impl Served<'_> {
             Err(error) => return Err(error),
             Ok(_) => return Err(Error::Exists { name: name.into() }),
         }
+
         let is_first_use = matches!((creator, first), (Creator::FirstUse, Some(1)));
         // On first use, 1 is only the default, and says nothing about the folder's numbers.
         let chosen = if is_first_use { None } else { first };
@@ -74,7 +86,8 @@ impl Served<'_> {
         if is_first_use && self.ledger.options.limit.is_none() {
             return self.create_on_first_use(name);
         }
-        self.check_shape(None)?;
+
+        self.check_stride_and_limit(None)?;
         let change = match (kind, first) {
             (Kind::Plain, _) => Change::CreatePlain(first.unwrap_or(1)),
             (_, None) => Change::Create(kind),
@@ -84,8 +97,10 @@ impl Served<'_> {
             (_, Some(first)) => Change::Set(first, Some(kind)),
         };
         let record = usable(self.examine(self.server.put(name, change)?))?;
+
         // Another process may have created the sequence since the read.
-        let begins_too_low = !kind.reuses_numbers() && Some(record.next) < first;
+        let begins_too_low =
+            !kind.reuses_numbers() && first.is_some_and(|first| record.next < first);
         if record.kind != *kind || begins_too_low {
             return Err(Error::Exists { name: name.into() });
         }
@@ -93,70 +108,78 @@ impl Served<'_> {
     }
 
     /// As [`Ledger::set`].
-    pub(super) fn set(
-        self,
-        name: &str,
-        next: u64,
-        kind: Option<&Kind>,
-        may_widen: bool,
-    ) -> Result<Record, Error> {
+    pub(super) fn set(self, name: &str, setting: Setting<'_>) -> Result<Record, Error> {
+        let Setting { next, kind, may_widen } = setting;
         if may_widen {
             return Err(needs_store("change a stride"));
         }
+
         let old = match self.read(name) {
             Ok(old) => Some(old),
             Err(Error::Unknown { .. }) => {
-                self.ledger.check_folder(name, Some(next)).map(|()| None)?
+                self.ledger.check_folder(name, Some(next))?;
+                None
             }
             // The record is damaged or lost. Setting it is the repair.
             Err(Error::Stopped { .. }) => None,
             Err(error) => return Err(error),
         };
-        self.check_shape(old.as_ref().map(|(record, _)| record))?;
+        self.check_stride_and_limit(old.as_ref().map(|old| &old.record))?;
+
         // Numbers that come round again have no order, so only the server can judge those.
-        match old.filter(|(old, _)| !old.kind.reuses_numbers()) {
-            Some((old, Some(Error::Stopped { loss, .. }))) if next < old.next => {
-                Err(Error::TooLow { name: name.into(), loss })
+        if let Some(Examined { record: old, refusal }) = old
+            && !old.kind.reuses_numbers()
+        {
+            if let Some(Error::Stopped { loss, .. }) = refusal
+                && next < old.next
+            {
+                return Err(Error::TooLow { name: name.into(), loss });
             }
             // The numbers in the server's own buffer are reserved, but unused. The server gives
             // them back first, so it may accept a number below `old.next`.
-            Some((old, _)) if old.stride().round_up(next) < lowest_unused(&old) => {
-                Err(Error::Backwards { name: name.into(), least: old.next })
+            if old.stride().round_up(next) < lowest_unused(&old) {
+                return Err(Error::Backwards { name: name.into(), least: old.next });
             }
-            _ => usable(self.examine(self.server.put(name, Change::Set(next, kind))?)),
         }
+
+        let description = self.server.put(name, Change::Set(next, kind))?;
+        usable(self.examine(description))
     }
 
     /// As [`Ledger::reserve`].
-    pub(super) fn reserve(
-        self,
-        request: &Request,
-    ) -> Result<(Record, Result<Grant, Error>), Error> {
+    pub(super) fn reserve(self, request: &Request) -> Result<Reservation, Error> {
         let Request { known, needed, .. } = request;
         let run = Run { first: known.next, count: 0, step: known.step.get() };
         let expires = self.ledger.clock.monotonic() + GRANT_LASTS;
         let blank = Grant { run, date: 0, era: restore::era(), expires };
+
         // The server has two requests: one for finished texts, and one for a range.
-        let takes_texts = *needed > 0
-            && (known.kind.reuses_numbers()
-                || known.kind == Kind::Ordered && *needed <= MAX_ORDERED_TEXTS);
-        let mut record = known.clone();
+        let is_short_ordered = known.kind == Kind::Ordered && *needed <= MAX_ORDERED_TEXTS;
+        let takes_texts = *needed > 0 && (known.kind.reuses_numbers() || is_short_ordered);
+
         // A request for a range would create a sequence that the store has lost, so read it first.
         // Also read it if its stride was wrong, which an operator may have corrected since.
         let must_read = !takes_texts || self.ledger.other_stride(known).is_some();
-        if must_read {
-            let refusal;
-            (record, refusal) = self.read_again(request)?;
-            if refusal.is_some() || *needed == 0 {
-                return Ok((record, refusal.map_or(Ok(blank), Err)));
-            }
-        }
-        let taken = match takes_texts {
-            true => self.take_texts(&mut record, *needed),
-            false => self.take_range(&record, request).map(|run| (0, run)),
+        let Examined { mut record, refusal } = if must_read {
+            self.read_again(request)?
+        } else {
+            Examined { record: known.clone(), refusal: None }
         };
+        if let Some(refusal) = refusal {
+            return Ok(Reservation { record, grant: Err(refusal) });
+        }
+        if *needed == 0 {
+            return Ok(Reservation { record, grant: Ok(blank) });
+        }
+
+        let taken = if takes_texts {
+            self.take_texts(&mut record, *needed)
+        } else {
+            self.take_range(&record, request).map(|run| Taken { date: 0, run })
+        };
+
         let grant = match taken {
-            Ok((date, run)) => self.advance(&mut record, Grant { run, date, ..blank }),
+            Ok(Taken { date, run }) => self.advance(&mut record, Grant { run, date, ..blank }),
             // This process has used the sequence, so the server's store has lost it.
             Err(Error::Unknown { name }) => Err(Error::stopped(&name, Loss::Forgotten)),
             Err(Error::Exhausted { name, .. }) => {
@@ -164,13 +187,13 @@ impl Served<'_> {
             }
             Err(error) => Err(error),
         };
-        Ok((record, grant))
+        Ok(Reservation { record, grant })
     }
 
     fn examine(self, description: Description) -> Read {
-        let (record, refusal) = description.into_record()?;
+        let Examined { record, refusal } = description.into_record()?;
         let refusal = refusal.or_else(|| self.ledger.other_stride(&record));
-        Ok((record, refusal))
+        Ok(Examined { record, refusal })
     }
 
     /// Only an operator can create a sequence without taking a number. For any other caller, the
@@ -180,24 +203,35 @@ impl Served<'_> {
         let era = restore::era();
         let expires = self.ledger.clock.monotonic();
         match self.server.put(name, Change::CreatePlain(1)) {
+            // The caller is not an operator.
             Err(Error::Refused { .. }) => {}
-            created => return Ok((usable(self.examine(created?))?, None)),
+            Err(error) => return Err(error),
+            Ok(description) => {
+                let record = usable(self.examine(description))?;
+                return Ok((record, None));
+            }
         }
+
         let run = self.server.numbers(name, 1, 1)?;
         let record = usable(self.read(name))?;
         // Another process may have created the sequence first, with another kind or stride. The
         // number is then dropped.
         let is_usable = record.kind.is_plain() && stride_of(run) == record.stride();
-        Ok((record, is_usable.then_some(Grant { run, date: 0, era, expires })))
+        let grant = if is_usable { Some(Grant { run, date: 0, era, expires }) } else { None };
+        Ok((record, grant))
     }
 
     /// Fails if the options would give a sequence another stride or limit, which no request can do.
-    fn check_shape(self, old: Option<&Record>) -> Result<(), Error> {
+    fn check_stride_and_limit(self, old: Option<&Record>) -> Result<(), Error> {
         let options = &self.ledger.options;
-        if options.stride.is_some_and(|stride| stride != old.map_or(Stride::ALL, Record::stride)) {
+
+        let old_stride = old.map_or(Stride::ALL, Record::stride);
+        if options.stride.is_some_and(|stride| stride != old_stride) {
             return Err(needs_store("give a sequence a stride"));
         }
-        if options.limit.is_some_and(|limit| old.is_none_or(|old| old.limit != limit)) {
+
+        let old_limit = old.map(|old| old.limit);
+        if options.limit.is_some() && options.limit != old_limit {
             return Err(needs_store("give a sequence a limit"));
         }
         Ok(())
@@ -206,17 +240,18 @@ impl Served<'_> {
     /// Reads a sequence that this process knows. Fails if the store has lost its numbers.
     fn read_again(self, Request { known, floor, .. }: &Request) -> Read {
         let forgotten = || Error::stopped(&known.name, Loss::Forgotten);
-        let (record, refusal) = match self.read(&known.name) {
+        let Examined { record, refusal } = match self.read(&known.name) {
             Err(Error::Unknown { .. }) => return Err(forgotten()),
             read => read?,
         };
+
         // The server reports a cycle's number without its lap. A lower number is then normal, and
         // proves no loss.
         let is_same_cycle = record.kind == known.kind && known.kind.as_cycle().is_some();
         if !is_same_cycle && record.has_forgotten(known, *floor) {
             return Err(forgotten());
         }
-        Ok((record, refusal))
+        Ok(Examined { record, refusal })
     }
 
     /// Takes a range above all numbers of this process.
@@ -230,10 +265,15 @@ impl Served<'_> {
         if record.stride().round_up(floor) > record.limit {
             return Err(Error::Exhausted { name: name.clone(), limit: record.limit });
         }
+
         // The last numbers of a sequence may be enough together with the end of the buffer.
-        let buffered = if left < needed { tail.map_or(0, |tail| tail.count) } else { 0 };
+        let buffered = match tail {
+            Some(tail) if left < needed => tail.count,
+            _ => 0,
+        };
         let least = needed.saturating_sub(buffered).max(1);
         let size = if record.kind.is_plain() { request.size.max(needed) } else { needed };
+
         let begun = SystemClock.monotonic();
         let timeout = self.ledger.options.timeout;
         let mut most = size;
@@ -253,15 +293,19 @@ impl Served<'_> {
 
     /// Takes exactly `count` numbers, and returns them with their date. Nothing is buffered: the
     /// numbers may have spent most of their time in the server's buffer already.
-    fn take_texts(self, record: &mut Record, count: u64) -> Result<(u64, Run), Error> {
+    fn take_texts(self, record: &mut Record, count: u64) -> Result<Taken, Error> {
         let texts = self.server.texts(&record.name, count)?;
-        let (date, mut run) = read_texts(record, &texts).ok_or_else(|| unreadable(&record.name))?;
+        let Some(Taken { date, mut run }) = read_texts(record, &texts) else {
+            return Err(unreadable(&record.name));
+        };
+
         let is_ordered =
             matches!(record.kind, Kind::Ordered | Kind::Dated { is_ordered: true, .. });
         // An ordered sequence never goes back, unless the server's store has lost writes.
         if is_ordered && date * SPAN + run.first < record.next {
             return Err(Error::stopped(&record.name, Loss::Forgotten));
         }
+
         if stride_of(run) != record.stride() {
             // An operator has changed the stride, and a single number does not show its step.
             *record = usable(self.read(&record.name))?;
@@ -269,7 +313,7 @@ impl Served<'_> {
                 run.step = record.step.get();
             }
         }
-        Ok((date, run))
+        Ok(Taken { date, run })
     }
 
     /// Moves the record past a grant, unless the grant has numbers that the options leave out.
@@ -283,32 +327,52 @@ impl Served<'_> {
         } else {
             record.next = record.next.max(date * SPAN + run.end());
         }
+
         record.told.buffered = record.told.buffered.saturating_sub(run.count);
         Ok(grant)
     }
 }
 
-/// The date and the numbers of the texts of one answer, if the sequence can have issued them.
-fn read_texts(record: &Record, texts: &[String]) -> Option<(u64, Run)> {
-    let count = texts.len() as u64;
-    let (date, run) = if let Kind::Dated { format, period, .. } = &record.kind {
-        let (date, first) = Format::new(format, *period).ok()?.read(texts.first()?)?;
-        (date, Run { first, count, step: 1 })
-    } else {
-        let number = |text: &String| u64::try_from(text.parse::<i64>().ok()?).ok();
-        let first = number(texts.first()?)?;
-        let step =
-            texts.get(1).map_or(Some(record.step.get()), |it| number(it)?.checked_sub(first))?;
-        (0, Run { first, count, step: Stride::new(1, step).ok()?.step() })
+/// Parses the texts of one answer. Returns `None` if the sequence cannot have issued them, for
+/// whatever reason; the caller reports that.
+fn read_texts(record: &Record, texts: &[String]) -> Option<Taken> {
+    let Taken { date, run } = match &record.kind {
+        Kind::Dated { format, period, .. } => {
+            let format = Format::new(format, *period).ok()?;
+            let (date, first) = format.read(texts.first()?)?;
+            Taken { date, run: Run { first, count: texts.len() as u64, step: 1 } }
+        }
+        _ => Taken { date: 0, run: read_decimal_run(record, texts)? },
     };
+
     let is_in_range = match record.kind {
         Kind::Cycle { low, high, .. } => run.first >= low && run.last() <= high,
         Kind::Dated { .. } => run.first < SPAN,
         _ => true,
     };
+    if !is_in_range {
+        return None;
+    }
+
+    // Only the first texts were parsed. To check them all, format the run again and compare.
     let grant = Grant { run, date, era: 0, expires: GRANT_LASTS };
-    let are_equal = is_in_range && grant.texts(&record.kind).ok()?.iter().eq(texts.iter().cloned());
-    are_equal.then_some((date, run))
+    let expected = grant.texts(&record.kind).ok()?;
+    if expected.iter().eq(texts.iter().cloned()) { Some(Taken { date, run }) } else { None }
+}
+
+/// Infers a run from the first two of its decimal texts. Returns `None` if they begin no valid run.
+fn read_decimal_run(record: &Record, texts: &[String]) -> Option<Run> {
+    // Every number of a sequence fits both `i64` and `u64`.
+    let number = |text: &String| u64::try_from(text.parse::<i64>().ok()?).ok();
+
+    let first = number(texts.first()?)?;
+    let step = match texts.get(1) {
+        Some(second) => number(second)?.checked_sub(first)?,
+        None => record.step.get(),
+    };
+
+    let is_valid_step = Stride::new(1, step).is_ok();
+    if is_valid_step { Some(Run { first, count: texts.len() as u64, step }) } else { None }
 }
 
 const fn stride_of(run: Run) -> Stride {
@@ -322,7 +386,7 @@ const fn lowest_unused(record: &Record) -> u64 {
 
 /// The record, or the reason why this process must not use it.
 fn usable(read: Read) -> Result<Record, Error> {
-    read.and_then(|(record, refusal)| refusal.map_or(Ok(record), Err))
+    read?.into_usable()
 }
 
 fn needs_store(task: &str) -> Error {

@@ -6,12 +6,13 @@
 //! issued.
 
 use super::kinds::EarlierUse;
-use super::{Ledger, write};
+use super::{Ledger, Setting, write};
 use crate::error::{Error, Loss};
 use crate::kind::Kind;
 use crate::name::key;
-use crate::record::{History, Record, SavedCycle, Undo, encode};
+use crate::record::{Examined, History, Record, SavedCycle, Undo, encode};
 use crate::store::Entry;
+use crate::update::Decision;
 
 /// A record has room for 1,000 bytes, and a move adds up to 75.
 const MAX_RECORD_BYTES: usize = 925;
@@ -69,23 +70,23 @@ impl Found {
 
 impl Ledger {
     /// Sets the next number. `known` is the record as this process last saw it. If the store has
-    /// lost the record, the stride, the limit and the kind come from `known`. Only with
-    /// `may_widen` can the new stride have numbers that the old one left to other stores.
+    /// lost the record, the stride, the limit and the kind come from `known`.
     pub(crate) fn set(
         &self,
         name: &str,
-        next: u64,
+        setting: Setting<'_>,
         known: Option<&Record>,
-        kind: Option<&Kind>,
-        may_widen: bool,
     ) -> Result<Record, Error> {
         if let Some(served) = self.served() {
-            return served.set(name, next, kind, may_widen);
+            return served.set(name, setting);
         }
+
+        let Setting { next, kind, may_widen } = setting;
         let record = self.update(&key(name), |entry| {
-            let found = self.find(name, entry, next, kind, may_widen)?;
+            let found = self.find(name, entry, setting)?;
             // If the store was emptied, record that now. Other sequences may be missing too.
             self.is_complete()?;
+
             let previous = match &found {
                 Found::Missing => known,
                 found => found.record(),
@@ -119,26 +120,24 @@ impl Ledger {
             found.check_forwards(name, &new)?;
             write(new)
         })?;
-        self.check_unsealed().map(|()| record)
+
+        self.check_unsealed()?;
+        Ok(record)
     }
 
-    /// Classifies `entry` for [`set`](Self::set), whose arguments the others are.
-    fn find(
-        &self,
-        name: &str,
-        entry: &Entry,
-        next: u64,
-        kind: Option<&Kind>,
-        may_widen: bool,
-    ) -> Result<Found, Error> {
+    /// Classifies `entry` for [`set`](Self::set).
+    fn find(&self, name: &str, entry: &Entry, setting: Setting<'_>) -> Result<Found, Error> {
+        let Setting { next, kind, may_widen } = setting;
         match self.examine(name, entry) {
-            Ok((record, None)) if record.undo != Some(Undo::Kind) => Ok(Found::Healthy(record)),
-            Ok((_, None)) if kind.is_some_and(Kind::reuses_numbers) => Ok(Found::WrongGuess),
-            Ok((record, None)) => Ok(Found::KindGuessed(record)),
-            Ok((record, Some(Error::Stopped { loss, .. }))) => Ok(Found::Stopped(record, loss)),
-            // The target of the move issues the numbers now. A write here would revive the source.
-            Ok((_, Some(Error::Moved))) => Err(Error::Moved),
-            Ok((record, Some(_))) => Ok(Found::Refused(record)),
+            Ok(Examined { record, refusal }) => match refusal {
+                None if record.undo != Some(Undo::Kind) => Ok(Found::Healthy(record)),
+                None if kind.is_some_and(Kind::reuses_numbers) => Ok(Found::WrongGuess),
+                None => Ok(Found::KindGuessed(record)),
+                Some(Error::Stopped { loss, .. }) => Ok(Found::Stopped(record, loss)),
+                // The target of the move issues the numbers now. A write would revive the source.
+                Some(Error::Moved) => Err(Error::Moved),
+                Some(_) => Ok(Found::Refused(record)),
+            },
             // The name is new to this store, but the machine's state folder may have used it.
             Err(Error::Unknown { .. }) => match self.check_folder(name, Some(next)) {
                 Ok(()) => Ok(Found::Missing),
@@ -157,19 +156,23 @@ impl Ledger {
     /// A cycle waits as after a loss, unless the operator has declared that even a restore lost
     /// nothing.
     pub(crate) fn resume(&self, name: &str, accepts: fn(Loss) -> bool) -> Result<Record, Error> {
-        self.update(&key(name), |entry| match self.examine(name, entry)? {
-            (mut record, Some(Error::Stopped { loss, .. })) if accepts(loss) => {
-                record.undo = None;
-                let is_declared_intact = accepts(Loss::Restored);
-                if !is_declared_intact {
-                    let old = record.clone();
-                    self.restart_waits(&mut record)?;
-                    record.undo = undo_for_wait(&old, &record);
-                }
-                write(Record { history: record.history.continued(entry)?, ..record })
+        self.update(&key(name), |entry| {
+            let Examined { mut record, refusal } = self.examine(name, entry)?;
+            match refusal {
+                Some(Error::Stopped { loss, .. }) if accepts(loss) => {}
+                Some(error @ (Error::Stopped { .. } | Error::Moved)) => return Err(error),
+                // The sequence is not stopped.
+                _ => return Ok(Decision::Keep(record)),
             }
-            (_, Some(error @ (Error::Stopped { .. } | Error::Moved))) => Err(error),
-            (record, _) => Ok((None, record)),
+
+            record.undo = None;
+            let is_declared_intact = accepts(Loss::Restored);
+            if !is_declared_intact {
+                let old = record.clone();
+                self.restart_waits(&mut record)?;
+                record.undo = undo_for_wait(&old, &record);
+            }
+            write(Record { history: record.history.continued(entry)?, ..record })
         })
     }
 
@@ -177,12 +180,12 @@ impl Ledger {
     /// was none. Returns the record if it has changed.
     pub(crate) fn undo_wait(&self, name: &str) -> Result<Option<Record>, Error> {
         self.update(&key(name), |entry| {
-            let (old, refusal) = self.examine(name, entry)?;
-            let (Some(Undo::Wait(saved)), Some(cycle), None) =
-                (old.undo.clone(), old.kind.as_cycle(), refusal)
-            else {
-                return Ok((None, None));
+            let Examined { record: old, refusal: None } = self.examine(name, entry)? else {
+                return Ok(Decision::Keep(None));
             };
+            let Some(Undo::Wait(saved)) = old.undo.clone() else { return Ok(Decision::Keep(None)) };
+            let Some(cycle) = old.kind.as_cycle() else { return Ok(Decision::Keep(None)) };
+
             // Go back to the saved number, but in a later lap. A lower position would look like a
             // loss to every process that has read the waiting record.
             let next = cycle.position(cycle.number(saved.next), old.next, 0);
@@ -191,9 +194,10 @@ impl Ledger {
             // slice would wait for its own last grant.
             let had_entered_slice = saved.first != saved.next;
             let first = if had_entered_slice { next - 1 } else { next };
+
             let history = History::begun_by_operator(entry)?;
             let new = Record { next, first, granted: saved.granted, undo: None, history, ..old };
-            Ok((Some(encode(&new)?), Some(new)))
+            Ok(Decision::Write(encode(&new)?, Some(new)))
         })
     }
 }
@@ -204,6 +208,8 @@ fn undo_for_wait(old: &Record, new: &Record) -> Option<Undo> {
     old.kind.as_cycle()?;
     let saved = SavedCycle { next: old.next, first: old.first, granted: old.granted.clone() };
     let with_undo = Record { undo: Some(Undo::Wait(saved)), ..new.clone() };
+
+    // If encoding fails, the caller's own write of the record reports that.
     let fits = encode(&with_undo).is_ok_and(|text| text.len() <= MAX_RECORD_BYTES);
     if fits { with_undo.undo } else { None }
 }

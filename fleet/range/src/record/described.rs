@@ -4,7 +4,7 @@ use core::num::NonZeroU64;
 
 use idgen_core::UnixTime;
 
-use super::{History, Record};
+use super::{Examined, History, Record};
 use crate::calendar::SPAN;
 use crate::cycle::SLICES;
 use crate::error::Error;
@@ -24,16 +24,20 @@ impl Description {
     ///
     /// The server tells neither the history nor a cycle's lap. So all such records have one term,
     /// and all positions of a cycle are in its first lap.
-    pub(crate) fn into_record(self) -> Result<(Record, Option<Error>), Error> {
+    pub(crate) fn into_record(self) -> Result<Examined, Error> {
         let Self { name, error, next, limit, stride, buffered, kind, period, free_at } = self;
-        if let Some(error) = error.clone().filter(|_| limit == 0) {
+        let is_record_unreadable = limit == 0;
+        if is_record_unreadable && let Some(error) = error {
             return Err(error);
         }
-        let (position, slices) = match &kind {
-            Kind::Cycle { low, .. } => (next.checked_sub(*low), SLICES),
-            Kind::Dated { .. } => (period.and_then(|period| dated_position(&period, next)), 0),
-            _ => (Some(stride.round_up(next)), 0),
+
+        let position = match &kind {
+            Kind::Cycle { low, .. } => next.checked_sub(*low),
+            Kind::Dated { .. } => period.and_then(|period| dated_position(&period, next)),
+            _ => Some(stride.round_up(next)),
         };
+        let slices = if matches!(kind, Kind::Cycle { .. }) { SLICES } else { 0 };
+
         let record = Record {
             next: position.ok_or_else(|| unreadable(&name))?,
             name,
@@ -48,7 +52,7 @@ impl Description {
             history: History::unknown(),
             told: Told { buffered, free_at },
         };
-        Ok((record, error))
+        Ok(Examined { record, refusal: error })
     }
 }
 
@@ -56,6 +60,8 @@ pub(crate) fn unreadable(name: &str) -> Error {
     Error::unavailable(format!("the server's answer does not fit the sequence '{name}'"))
 }
 
+/// The position of `count` in a period such as `2026-12`, whose date is 20261200. Returns `None` for
+/// a malformed period, which the caller reports.
 fn dated_position(period: &str, count: u64) -> Option<u64> {
     let date: u64 = format!("{:0<8}", period.replace('-', "")).parse().ok()?;
     date.checked_mul(SPAN)?.checked_add(count)

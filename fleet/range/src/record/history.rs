@@ -1,4 +1,8 @@
 //! The part of a record that reveals lost writes.
+//!
+//! A store's *incarnation* is a string that changes whenever the store may have lost writes, as in a
+//! restart or a failover. Each record notes the incarnation of its last write, so a difference shows
+//! a possible loss. A loss is *proven* once a process has found that a write it remembers is gone.
 
 use idgen_lease::verdict::{Sign, Verdict};
 use serde::{Deserialize, Serialize};
@@ -69,19 +73,18 @@ impl Seal {
 }
 
 impl History {
+    /// The fields of a record that a program creates, because it found none.
     pub(crate) fn begun_by_first_use(entry: &Entry) -> Result<Self, Error> {
-        let (term, incarnation) = (random()?, entry.incarnation.clone());
-        let (by_operator, stopped, restore) = (false, false, entry.restore);
-        let (stamp, seal, origin) = (term, None, None);
+        let term = random()?;
         Ok(Self {
             term,
-            by_operator,
-            stopped,
-            incarnation,
-            restore,
-            stamp,
-            seal,
-            origin,
+            by_operator: false,
+            stopped: false,
+            incarnation: entry.incarnation.clone(),
+            restore: entry.restore,
+            stamp: term,
+            seal: None,
+            origin: None,
             noticed: None,
         })
     }
@@ -111,6 +114,7 @@ impl History {
         })
     }
 
+    /// The fields of a new term that an operator begins. Only `origin` is kept from the old record.
     pub(crate) fn begun_by_operator(entry: &Entry) -> Result<Self, Error> {
         let origin = Self::of(entry)?.and_then(|old| old.origin);
         Ok(Self { by_operator: true, origin, ..Self::begun_by_first_use(entry)? })
@@ -161,9 +165,14 @@ impl History {
 
     /// The fields for the next write in the same term.
     pub(crate) fn continued(&self, entry: &Entry) -> Result<Self, Error> {
-        let (incarnation, restore) = (entry.incarnation.clone(), entry.restore);
-        let stopped = self.is_proven();
-        Ok(Self { stopped, incarnation, restore, stamp: random()?, seal: None, ..*self })
+        Ok(Self {
+            stopped: self.is_proven(),
+            incarnation: entry.incarnation.clone(),
+            restore: entry.restore,
+            stamp: random()?,
+            seal: None,
+            ..*self
+        })
     }
 
     /// The fields for a write that keeps the record stopped after the settings are corrected.

@@ -1,4 +1,8 @@
 //! The stored records. Each is one line: a JSON object, a space, and the object's CRC-32.
+//!
+//! A *stride* is the subset of numbers that one store issues, such as the odd ones. A record's *term*
+//! changes when the sequence is created, or set by an operator. A *seal* marks a record in a move to
+//! another store. A cycle's numbers become free for reuse in *slices*, each after a *wait*.
 
 mod described;
 mod history;
@@ -68,6 +72,23 @@ pub(crate) struct Record {
     pub(crate) told: Told,
 }
 
+/// A record that was just read.
+pub(crate) struct Examined {
+    pub(crate) record: Record,
+    /// Why this process must not reserve from the record, for example because it is stopped.
+    pub(crate) refusal: Option<Error>,
+}
+
+impl Examined {
+    /// The record, or the reason why this process must not reserve from it.
+    pub(crate) fn into_usable(self) -> Result<Record, Error> {
+        match self.refusal {
+            Some(refusal) => Err(refusal),
+            None => Ok(self.record),
+        }
+    }
+}
+
 /// What an operator can still take back of the last step, because nothing was issued since.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
@@ -106,9 +127,12 @@ impl Record {
 
     /// The number at the position `next`.
     pub(crate) fn next_number(&self) -> u64 {
+        if let Some(cycle) = self.kind.as_cycle() {
+            return cycle.number(self.next);
+        }
         match self.kind {
             Kind::Dated { .. } => self.next % SPAN,
-            _ => self.kind.as_cycle().map_or(self.next, |cycle| cycle.number(self.next)),
+            _ => self.next,
         }
     }
 
@@ -118,8 +142,9 @@ impl Record {
         self.kind.check().is_ok() && self.granted.len() == slices
     }
 
-    /// Raises `floor` to `next` if the kind gives no numbers back, so that `next` never falls.
-    fn raised(&self, floor: u64) -> u64 {
+    /// The lowest `next` that a later record may have, if the process has used numbers below `floor`.
+    /// Only a plain sequence takes unused numbers back; in the other kinds, `next` never falls.
+    fn lowest_later_next(&self, floor: u64) -> u64 {
         if self.kind.is_plain() { floor } else { floor.max(self.next) }
     }
 
@@ -128,17 +153,24 @@ impl Record {
     /// `known` is the record as the process saw it earlier. `floor` is the smallest number that is
     /// greater than every number the process has issued or buffered.
     pub(crate) fn has_forgotten(&self, known: &Self, floor: u64) -> bool {
-        if known.undo == Some(Undo::Kind) && self.kind != known.kind && self.history.by_operator {
-            return false;
+        if self.kind != known.kind {
+            // A kind is final, unless it was guessed for a lost record and an operator corrects it.
+            let was_corrected = known.undo == Some(Undo::Kind) && self.history.by_operator;
+            return !was_corrected;
         }
-        let floor = known.raised(floor);
-        self.next < floor.max(known.first)
-            || self.kind != known.kind
-            || self.history.is_recreated(known.history.term)
-            // A later term begins above all earlier ranges, unless the store has forgotten them.
-            || (self.history.term != known.history.term && self.first < floor)
-            || (!self.has_stride && self.step != known.step)
-            || (!self.has_limit && self.limit > known.limit)
+
+        let floor = known.lowest_later_next(floor);
+        let went_back = self.next < floor.max(known.first);
+        let was_recreated = self.history.is_recreated(known.history.term);
+
+        // A later term begins above all earlier ranges, unless the store has forgotten them.
+        let was_set_too_low = self.history.term != known.history.term && self.first < floor;
+
+        // A stride or a limit that was chosen never returns to the unchosen default.
+        let lost_stride = !self.has_stride && self.step != known.step;
+        let lost_limit = !self.has_limit && self.limit > known.limit;
+
+        went_back || was_recreated || was_set_too_low || lost_stride || lost_limit
     }
 
     /// Repairs the loss that [`has_forgotten`](Self::has_forgotten) detects: restores the stride
@@ -154,14 +186,18 @@ impl Record {
             let next = if known.kind.reuses_numbers() { 0 } else { self.next };
             *self = Self { next, history: self.history.clone(), ..known.clone() };
         }
-        let floor = known.raised(floor);
+
         let stride = if self.has_stride { self.stride() } else { known.stride() };
         if !self.has_stride {
-            (self.step, self.has_stride) = (known.step, known.has_stride);
+            self.step = known.step;
+            self.has_stride = known.has_stride;
         }
+
         // We cannot tell whether the store's record or `known` is newer, so keep the lower limit.
         self.limit = self.limit.min(known.limit);
         self.has_limit |= known.has_limit;
+
+        let floor = known.lowest_later_next(floor);
         self.next = stride.round_up(self.next.max(floor).max(known.first));
         self.first = self.next;
     }
@@ -172,7 +208,9 @@ impl Record {
         for (time, &other) in self.granted.iter_mut().zip(&other.granted) {
             *time = other.max(*time);
         }
-        if !self.granted.is_empty() && !other.history.is_sealed() {
+
+        let is_cycle = !self.granted.is_empty();
+        if is_cycle && !other.history.is_sealed() {
             // The other store may have issued the rest of the present slice, so check it again.
             self.first = self.next;
         }
@@ -180,27 +218,29 @@ impl Record {
 
     /// Fails if `wanted` has numbers that this record's stride leaves to other stores.
     pub(crate) fn check_stride(&self, wanted: Stride) -> Result<(), Error> {
-        match self.stride().contains(wanted) {
-            true => Ok(()),
-            false => {
-                Err(Error::WiderStride { name: self.name.clone(), old: self.stride(), wanted })
-            }
+        if self.stride().contains(wanted) {
+            return Ok(());
         }
+        Err(Error::WiderStride { name: self.name.clone(), old: self.stride(), wanted })
     }
 
     /// How many numbers are not yet reserved, in this lap or period if the kind has any.
     pub(crate) fn remaining(&self) -> u64 {
-        let left =
-            self.limit.checked_sub(self.next_number()).map_or(0, |room| room / self.step + 1);
+        let left = match self.limit.checked_sub(self.next_number()) {
+            Some(room) => room / self.step + 1,
+            None => 0,
+        };
         left.saturating_add(self.told.buffered)
     }
 
     /// The number just before `next`, which is the greatest that may have been issued. Returns
     /// `None` if that number would be below 1, or the kind reuses numbers.
     pub(crate) fn last(&self) -> Option<u64> {
-        self.next
-            .checked_sub(self.step.get())
-            .filter(|&last| last > 0 && !self.kind.reuses_numbers())
+        let step = self.step.get();
+        if self.kind.reuses_numbers() || self.next <= step {
+            return None;
+        }
+        Some(self.next - step)
     }
 }
 
@@ -237,36 +277,48 @@ struct Versioned<T> {
 }
 
 pub(crate) fn encode(fields: &impl Stored) -> Result<String, Error> {
-    let json = serde_json::to_string(&Versioned { format: fields.format(), fields });
-    json.map(|json| format!("{json} {}", checksum(&json))).map_err(Error::unavailable)
+    let versioned = Versioned { format: fields.format(), fields };
+    let json = serde_json::to_string(&versioned).map_err(Error::unavailable)?;
+    Ok(format!("{json} {}", checksum(&json)))
 }
 
+/// Parses an entry. Only a newer format is an error. Anything else that cannot be parsed is
+/// [`Decoded::Damaged`], which stops the sequence.
 pub(crate) fn decode<T: DeserializeOwned>(entry: &Entry) -> Result<Decoded<T>, Error> {
     let Some(text) = &entry.text else { return Ok(Decoded::Missing) };
-    let Some((json, _)) = text.rsplit_once(' ').filter(|&(json, sum)| checksum(json) == sum) else {
+    let json = match text.rsplit_once(' ') {
+        Some((json, sum)) if checksum(json) == sum => json,
+        _ => return Ok(Decoded::Damaged),
+    };
+
+    // With the `Option`, the format can be read even if the other fields do not fit `T`.
+    let Ok(Versioned { format, fields }) = serde_json::from_str::<Versioned<Option<T>>>(json)
+    else {
         return Ok(Decoded::Damaged);
     };
-    match serde_json::from_str::<Versioned<Option<T>>>(json) {
-        Ok(Versioned { format: FORMAT, fields: Some(fields) }) => Ok(Decoded::Intact(fields)),
-        Ok(Versioned { format: SEALED_FORMAT, fields }) if has_seal(json) => {
-            Ok(fields.map_or(Decoded::Damaged, Decoded::Intact))
-        }
-        Ok(Versioned { format: KIND_FORMAT, fields }) if has_kind(json) => {
-            Ok(fields.map_or(Decoded::Damaged, Decoded::Intact))
-        }
-        Ok(Versioned { format, .. }) if format > FORMAT => {
-            Err(Error::NewerFormat { key: entry.key.clone(), format })
-        }
-        _ => Ok(Decoded::Damaged),
+    let is_understood = match format {
+        ..FORMAT => return Ok(Decoded::Damaged),
+        FORMAT => true,
+        SEALED_FORMAT => has_seal(json),
+        KIND_FORMAT => has_kind(json),
+        _ => false,
+    };
+    if !is_understood {
+        return Err(Error::NewerFormat { key: entry.key.clone(), format });
     }
+
+    Ok(fields.map_or(Decoded::Damaged, Decoded::Intact))
 }
 
+/// Whether the record has a seal that this program can parse.
 fn has_seal(json: &str) -> bool {
     serde_json::from_str::<History>(json).is_ok_and(|history| history.seal.is_some())
 }
 
+/// Whether the record has a kind other than plain that this program can parse.
 fn has_kind(json: &str) -> bool {
-    serde_json::from_str::<Record>(json).is_ok_and(|it| !it.kind.is_plain() && it.is_valid())
+    serde_json::from_str::<Record>(json)
+        .is_ok_and(|record| !record.kind.is_plain() && record.is_valid())
 }
 
 fn checksum(json: &str) -> String {

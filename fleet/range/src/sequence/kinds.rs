@@ -32,6 +32,7 @@ impl Sequence {
             drop(local);
             return self.take(count).map(Texts::from);
         }
+
         let (grant, local) = self.take_grant(local, count)?;
         grant.texts(&local.record.kind)
     }
@@ -43,36 +44,46 @@ impl Sequence {
         mut local: MutexGuard<'a, Local>,
         count: u64,
     ) -> Result<(Grant, MutexGuard<'a, Local>), Error> {
-        let (ledger, mut waiting_since) = (&self.0.ledger, None);
+        let ledger = &self.0.ledger;
+        let mut waiting_since = None;
         let grant = loop {
             if let Some(grant) = local.expiring.take(count, ledger.clock.monotonic()) {
                 break grant;
             }
+
             // As in `take`, threads that waited for a failed request share its error.
-            if let (Some(_), Some(error @ Error::Unavailable(_))) = (waiting_since, &local.error) {
+            if waiting_since.is_some()
+                && let Some(error @ Error::Unavailable(_)) = &local.error
+            {
                 return Err(error.clone());
             }
             if local.is_turn_taken {
                 local = self.wait(local, *waiting_since.get_or_insert_with(now))?;
                 continue;
             }
+
             let extra = local.expiring.extra(ledger.clock.monotonic());
             let size = count.saturating_add(extra).min(ledger.options.largest);
             let request =
                 Request { needed: count, size, ..Request::check(local.record.clone(), 0) };
+
+            // The turn keeps other threads from the store, while the lock is released.
             let turn = Turn::begin(self, local);
             let answer = ledger.reserve(&request);
             local = turn.end();
-            let grant = answer.and_then(|(record, grant)| {
-                local.note_record(record);
-                grant?.check_fresh(&local.record.kind, ledger.clock.monotonic())
+
+            let grant = answer.and_then(|reservation| {
+                local.note_record(reservation.record);
+                reservation.grant?.check_fresh(&local.record.kind, ledger.clock.monotonic())
             });
             let grant = grant.inspect_err(|error| local.note_refusal(error, count))?;
+
             local.note_success();
             local.none_free_until = None;
             local.pace.note_refill(now(), grant.run.count);
             break local.expiring.split(grant, count);
         };
+
         local.pace.issued += count;
         local.last = Some(grant.run.last());
         Ok((grant, local))

@@ -3,6 +3,10 @@
 //!
 //! **Invariant:** only the thread that has the [`Turn`] writes the sequence's record. No thread
 //! holds the buffer's lock while it waits for the store.
+//!
+//! The [`Ledger`] makes the requests to the store. A store is *served* if it is an idgen server. The
+//! *era* changes when the process may have been restored from a snapshot; other copies of the
+//! process would then have the same numbers.
 
 mod kinds;
 
@@ -15,9 +19,9 @@ use idgen_lease::PerProcess;
 
 use crate::error::Error;
 use crate::grant::Grant;
-use crate::kind::Kind;
-use crate::ledger::{Ledger, Request};
-use crate::local::{Local, now};
+use crate::ledger::{Ledger, Read, Request, Setting};
+use crate::local::{Due, Local, now};
+use crate::memory::Remembered;
 use crate::record::Record;
 use crate::run::Run;
 use crate::status::Status;
@@ -32,8 +36,25 @@ struct Shared {
     opened: Record,
     ledger: Arc<Ledger>,
     workers: Workers,
-    /// This process's state, and a condition variable that is notified when a `Turn` ends.
-    local: PerProcess<(Mutex<Local>, Condvar)>,
+    process: PerProcess<ProcessState>,
+}
+
+/// The part of a sequence that a forked child does not inherit.
+struct ProcessState {
+    local: Mutex<Local>,
+    /// Notified when a [`Turn`] ends.
+    turn_ended: Condvar,
+}
+
+/// What a request to the store is for.
+#[derive(Clone, Copy)]
+enum Need {
+    /// No numbers. The request only checks the record, and stops the sequence if writes were lost.
+    Check,
+    /// A caller waits for this many consecutive numbers.
+    Numbers(u64),
+    /// The buffer is low, but no caller waits.
+    Prefetch,
 }
 
 impl Sequence {
@@ -43,7 +64,8 @@ impl Sequence {
         ledger: Arc<Ledger>,
         workers: Workers,
     ) -> Self {
-        let sequence = Self(Arc::new(Shared { opened, ledger, workers, local: PerProcess::new() }));
+        let sequence =
+            Self(Arc::new(Shared { opened, ledger, workers, process: PerProcess::new() }));
         sequence.lock().error = error;
         sequence
     }
@@ -65,7 +87,8 @@ impl Sequence {
     /// Takes `count` consecutive numbers from the buffer in memory, and never waits for the store.
     ///
     /// Returns `None` if the buffer does not have that many consecutive numbers, or if `count`
-    /// is 0, or if the sequence's [`Kind`] is not plain. In that case, call [`take`](Self::take).
+    /// is 0, or if the sequence's [`Kind`](crate::Kind) is not plain. In that case, call
+    /// [`take`](Self::take).
     #[must_use]
     #[inline]
     pub fn try_take(&self, count: u64) -> Option<Run> {
@@ -76,7 +99,7 @@ impl Sequence {
     }
 
     /// Returns the last `unused` numbers of this method's previous result, and takes up to `count`
-    /// from memory. The package for Java issues them without calling us.
+    /// from memory. The Java package then issues them without a native call for each.
     #[doc(hidden)]
     #[must_use]
     #[inline]
@@ -94,7 +117,9 @@ impl Sequence {
     /// a cycle has too few free numbers, or the sequence is [dated](Self::take_texts).
     pub fn take(&self, count: u64) -> Result<Run, Error> {
         check_count(count)?;
-        let (mut local, mut waiting_since) = (self.lock(), None);
+
+        let mut local = self.lock();
+        let mut waiting_since = None;
         loop {
             if let Some(run) = local.take(count) {
                 self.start_due_request(local);
@@ -104,15 +129,20 @@ impl Sequence {
                 local.record.kind.check_has_numbers(self.name())?;
                 return self.take_grant(local, count).map(|(grant, _)| grant.run);
             }
+
             // If this thread waited for another thread's refill and that refill failed, return the
             // same error. Otherwise each waiting thread would try in turn, and each attempt could
             // take as long as the store's timeout.
-            if let (Some(_), Some(error @ Error::Unavailable(_))) = (waiting_since, &local.error) {
+            if waiting_since.is_some()
+                && let Some(error @ Error::Unavailable(_)) = &local.error
+            {
                 return Err(error.clone());
             }
-            local = match local.is_turn_taken {
-                true => self.wait(local, *waiting_since.get_or_insert_with(now))?,
-                false => self.refill(local, count, false)?,
+
+            local = if local.is_turn_taken {
+                self.wait(local, *waiting_since.get_or_insert_with(now))?
+            } else {
+                self.refill(local, Need::Numbers(count))?
             };
         }
     }
@@ -146,21 +176,21 @@ impl Sequence {
 
     /// Takes note of a read of the record, and returns whether the sequence's state has changed.
     /// Contacts the store only if the read disagrees with what this process knows.
-    pub(crate) fn review(
-        &self,
-        read: Result<(Record, Option<Error>), Error>,
-    ) -> Result<bool, Error> {
+    pub(crate) fn review(&self, read: Read) -> Result<bool, Error> {
         if let Err(error @ Error::Unavailable(_)) = read {
             return Err(error);
         }
+
         let before = self.known_status().state;
         let mut local = self.lock();
         // The thread that has the turn learns the same, and may have written since the read.
         if local.is_turn_taken || local.accept_review(read) {
             drop(local);
-        } else if let Ok(local) = self.refill(local, 0, false) {
+        } else if let Ok(local) = self.refill(local, Need::Check) {
             self.start_due_request(local);
         }
+
+        // If `refill` has failed, it has saved its error in the status.
         Ok(self.known_status().state != before)
     }
 
@@ -190,24 +220,32 @@ impl Sequence {
     /// `None` if that record is missing or must not be used.
     ///
     /// If the record is unusable or disagrees with this process's state, the store may have lost
-    /// writes. To find out, this call asks `refill` for zero numbers. That runs the usual checks,
-    /// which stop the sequence if writes were lost.
+    /// writes. To find out, this call runs [`check_record`](Self::check_record).
     pub(crate) fn checked_status(&self, usable: Option<&Record>) -> Result<Status, Error> {
         let mut local = self.lock();
         if usable.is_some_and(|record| local.agrees_with(record)) {
             return Ok(local.status(usable, self.0.ledger.clock.monotonic()));
         }
         drop(local);
-        match self.refill(self.wait_for_turn()?, 0, false).map(drop) {
+
+        self.check_record()?;
+        Ok(self.known_status())
+    }
+
+    /// Compares the store's record with this process's state, and stops the sequence if writes were
+    /// lost. Fails only if the store is unavailable; `refill` saves other errors in the status.
+    fn check_record(&self) -> Result<(), Error> {
+        match self.refill(self.wait_for_turn()?, Need::Check) {
             Err(error @ Error::Unavailable(_)) => Err(error),
-            _ => Ok(self.lock().status(None, self.0.ledger.clock.monotonic())),
+            _ => Ok(()),
         }
     }
 
     /// Returns a sort key that puts the least used sequences first. Sequences to which no caller
     /// has a handle come first, and ties are ordered by the time of the last refill.
     pub(crate) fn usage(&self) -> (bool, Duration) {
-        (Arc::strong_count(&self.0) > 1, self.lock().pace.refilled_at())
+        let has_handles = Arc::strong_count(&self.0) > 1;
+        (has_handles, self.lock().pace.refilled_at())
     }
 
     /// Empties the buffer, and gives its last range back if no process has reserved a later range.
@@ -217,37 +255,33 @@ impl Sequence {
     }
 
     /// The record as last seen, and the smallest number above all that this process has issued.
-    pub(crate) fn memory(&self) -> (Record, u64) {
+    pub(crate) fn memory(&self) -> Remembered {
         let local = self.lock();
-        (local.record.clone(), local.issued_floor())
+        Remembered { record: local.record.clone(), floor: local.issued_floor() }
     }
 
-    pub(crate) fn set_next(
-        &self,
-        next: u64,
-        kind: Option<&Kind>,
-        may_widen: bool,
-    ) -> Result<(), Error> {
+    /// Empties the buffer, and sets the sequence's next number in the store.
+    pub(crate) fn set_next(&self, setting: Setting<'_>) -> Result<(), Error> {
         // Check that the store answers before emptying the buffer. During an outage, the buffered
         // numbers are the only numbers that this process can issue. The check also records a loss,
         // while the buffer still shows what the store had granted.
-        if let Err(error @ Error::Unavailable(_)) =
-            self.refill(self.wait_for_turn()?, 0, false).map(drop)
-        {
-            return Err(error);
-        }
+        self.check_record()?;
+
         let local = self.wait_for_turn()?;
-        local.check_forwards(next)?;
+        local.check_forwards(setting.next)?;
         let known = local.record.clone();
+
         let turn = Turn::begin(self, local);
         turn.give_back()?;
         // Check again: other threads may have taken numbers before `give_back` emptied the buffer.
-        self.lock().check_forwards(next)?;
-        let record = self.0.ledger.set(self.name(), next, Some(&known), kind, may_widen)?;
+        self.lock().check_forwards(setting.next)?;
+        let record = self.0.ledger.set(self.name(), setting, Some(&known))?;
+
         let mut local = turn.end();
         local.last = record.last();
         local.note_success();
-        (local.record, local.none_free_until) = (record, None);
+        local.record = record;
+        local.none_free_until = None;
         Ok(())
     }
 
@@ -267,56 +301,79 @@ impl Sequence {
         }
         local.is_queued = true;
         drop(local);
+
         let shared = Arc::downgrade(&self.0);
         self.0.workers.run(move || {
             let Some(sequence) = shared.upgrade().map(Self) else { return };
             let mut local = sequence.lock();
             local.is_queued = false;
-            if let Some(needed) = local.due_request() {
-                // Ignore the result. `refill` saves any error for `status`, and a later call
-                // retries.
-                drop(sequence.refill(local, if is_plain { needed } else { 0 }, true));
-            }
+
+            let need = match local.due_request() {
+                Some(Due::Refill) if is_plain => Need::Prefetch,
+                Some(_) => Need::Check,
+                None => return,
+            };
+            // Ignore the result. `refill` saves any error for `status`, and a later call retries.
+            drop(sequence.refill(local, need));
         });
     }
 
-    /// Refills the buffer so that it has `needed` consecutive numbers. Returns with the lock held,
-    /// so that the caller is served before other threads. If `needed` is 0, only checks the record.
+    /// Makes one request to the store, and buffers the numbers that it grants. Returns with the lock
+    /// held, so that the caller is served before other threads.
     fn refill(
         &self,
         mut local: MutexGuard<'_, Local>,
-        needed: u64,
-        is_ahead: bool,
+        need: Need,
     ) -> Result<MutexGuard<'_, Local>, Error> {
         let era = local.update_era();
         let size = local.pace.next_size(now(), &self.0.ledger.options);
-        let (floor, tail) = (local.buffer.end(), local.buffer.tail());
-        let request = Request { known: local.record.clone(), floor, tail, needed, size, is_ahead };
+        let needed = match need {
+            Need::Check => 0,
+            Need::Numbers(count) => count,
+            Need::Prefetch => 1,
+        };
+        let request = Request {
+            known: local.record.clone(),
+            floor: local.buffer.end(),
+            tail: local.buffer.tail(),
+            needed,
+            size,
+            is_ahead: matches!(need, Need::Prefetch),
+        };
+
         let turn = Turn::begin(self, local);
         let answer = self.0.ledger.reserve(&request);
         let mut local = turn.end();
-        let range = answer.and_then(|(record, range)| {
-            local.note_record(record);
-            range
+
+        let grant = answer.and_then(|reservation| {
+            local.note_record(reservation.record);
+            reservation.grant
         });
         let is_served = self.0.ledger.served().is_some();
-        let range = range.inspect_err(|error| match error {
+        let run = match grant {
+            Ok(grant) => grant.run,
             // A server refuses a request above its limit. That stops no other caller.
-            Error::BadValue { .. } if is_served && needed > 1 => {}
-            _ => local.note_failure(error),
-        })?;
-        // A snapshot that was taken during the request may contain the answer.
-        if range.run.count > 0 && local.update_era() == era {
-            local.buffer.push(range.run);
+            Err(error @ Error::BadValue { .. }) if is_served && needed > 1 => return Err(error),
+            Err(error) => {
+                local.note_failure(&error);
+                return Err(error);
+            }
+        };
+
+        // If the era has changed, a snapshot may contain the answer, so the numbers are dropped.
+        if run.count > 0 && local.update_era() == era {
+            local.buffer.push(run);
             // If a server limits its ranges, the next refill is due at half of what it has sent.
-            local.pace.note_refill(now(), if is_served { size.min(range.run.count) } else { size });
+            let range_size = if is_served { size.min(run.count) } else { size };
+            local.pace.note_refill(now(), range_size);
         }
         local.note_success();
         Ok(local)
     }
 
     fn wait_for_turn(&self) -> Result<MutexGuard<'_, Local>, Error> {
-        let (mut local, since) = (self.lock(), now());
+        let mut local = self.lock();
+        let since = now();
         while local.is_turn_taken {
             local = self.wait(local, since)?;
         }
@@ -329,23 +386,31 @@ impl Sequence {
         local: MutexGuard<'a, Local>,
         since: Duration,
     ) -> Result<MutexGuard<'a, Local>, Error> {
-        let (name, timeout) = (self.name(), self.0.ledger.options.timeout);
+        let name = self.name();
+        let timeout = self.0.ledger.options.timeout;
         let left = timeout.checked_sub(now().saturating_sub(since)).ok_or_else(|| {
             Error::unavailable(format!("the store sent no range for '{name}' within {timeout:?}"))
         })?;
-        Ok(self.here().1.wait_timeout(local, left).unwrap_or_else(PoisonError::into_inner).0)
+
+        let woken = self.here().turn_ended.wait_timeout(local, left);
+        let (local, _) = woken.unwrap_or_else(PoisonError::into_inner);
+        Ok(local)
     }
 
+    /// The state of the current process, which is created on first use.
     #[inline]
-    fn here(&self) -> &(Mutex<Local>, Condvar) {
-        let new = || (Mutex::new(Local::new(self.0.opened.clone())), Condvar::new());
-        let Ok(here) = self.0.local.try_here(|| Ok::<_, Infallible>(new()));
+    fn here(&self) -> &ProcessState {
+        let new = || ProcessState {
+            local: Mutex::new(Local::new(self.0.opened.clone())),
+            turn_ended: Condvar::new(),
+        };
+        let Ok(here) = self.0.process.try_here(|| Ok::<_, Infallible>(new()));
         here
     }
 
     #[inline]
     fn lock(&self) -> MutexGuard<'_, Local> {
-        self.here().0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.here().local.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -375,7 +440,7 @@ impl<'a> Turn<'a> {
     fn release(&self) -> MutexGuard<'a, Local> {
         let mut local = self.0.lock();
         local.is_turn_taken = false;
-        self.0.here().1.notify_all();
+        self.0.here().turn_ended.notify_all();
         local
     }
 
@@ -386,11 +451,13 @@ impl<'a> Turn<'a> {
         local.expiring.clear();
         local.update_era();
         let Some(unused) = local.buffer.tail() else { return Ok(()) };
+
         // Empty the buffer first, and leave it empty even if the write reports an error. The store
         // may have applied the write anyway, and another process could then reserve these numbers.
         local.buffer.clear();
         let known = local.record.clone();
         drop(local);
+
         let record = sequence.0.ledger.give_back(&known, unused)?;
         sequence.lock().record = record;
         Ok(())

@@ -8,7 +8,8 @@ use super::Sequences;
 use crate::error::Error;
 use crate::grant::Grant;
 use crate::kind::Kind;
-use crate::ledger::{Creator, Ledger, Request};
+use crate::ledger::{Creator, Ledger, Request, Reservation, Setting};
+use crate::memory::Remembered;
 use crate::name::check_name;
 use crate::options::Options;
 use crate::run::Run;
@@ -54,7 +55,7 @@ impl Sequences {
     /// # Errors
     /// As for `set_next`, and if the sequence has another kind.
     pub fn set_next_with(&self, name: &str, kind: &Kind, next: u64) -> Result<(), Error> {
-        self.set(name, next, Some(kind), false)
+        self.set(name, Setting { next, kind: Some(kind), may_widen: false })
     }
 
     /// Takes exactly `count` numbers from the store, bypassing the buffer. Each call writes to the
@@ -80,19 +81,31 @@ impl Sequences {
     fn exact_request(&self, name: &str, count: u64) -> Result<Request, Error> {
         check_name(name)?;
         check_count(count)?;
+
         let remembered = self.memory().get(name);
-        let read = || self.ledger.read(name).map(|(known, _)| Request::check(known, 0));
-        match remembered.map_or_else(read, Ok) {
-            Err(unknown @ Error::Unknown { .. }) => self.check_new(name).and(Err(unknown)),
-            check => Ok(Request { needed: count, size: count, ..check? }),
-        }
+        let check = match remembered {
+            Some(check) => check,
+            None => match self.ledger.read(name) {
+                Ok(examined) => Request::check(examined.record, 0),
+                Err(unknown @ Error::Unknown { .. }) => {
+                    // That error advises creating the sequence, which is wrong if it was lost.
+                    self.check_new(name)?;
+                    return Err(unknown);
+                }
+                Err(error) => return Err(error),
+            },
+        };
+        Ok(Request { needed: count, size: count, ..check })
     }
 
     fn reserve_exactly(&self, request: &Request) -> Result<Grant, Error> {
-        let (record, grant) = self.ledger.reserve(request)?;
+        let Reservation { record, grant } = self.ledger.reserve(request)?;
         let grant = grant?;
+
+        // Remember the numbers, so that a later request notices if the store forgets them.
         let floor = if record.kind.is_plain() { grant.run.last() + 1 } else { record.next };
-        self.memory().note(record, floor);
+        self.memory().note(Remembered { record, floor });
+
         grant.check_fresh(&request.known.kind, self.ledger.clock.monotonic())
     }
 }

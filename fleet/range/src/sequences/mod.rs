@@ -1,4 +1,8 @@
 //! The sequences of one store, by name.
+//!
+//! An *open* sequence has a buffer in this process. For other sequences that the process has used,
+//! the [`Memory`] keeps enough to notice if the store loses their writes. The [`Ledger`] makes all
+//! requests to the store, which is *served* if it is an idgen server.
 
 mod kinds;
 mod review;
@@ -13,11 +17,11 @@ use idgen_lease::PerProcess;
 
 use crate::error::{Error, Loss};
 use crate::kind::Kind;
-use crate::ledger::{Creator, Ledger, Request};
+use crate::ledger::{Creator, Ledger, Read, Request, Setting};
 use crate::memory::Memory;
 use crate::name::{check_name, key};
 use crate::options::Options;
-use crate::record::Record;
+use crate::record::{Examined, Record};
 use crate::sequence::Sequence;
 use crate::status::Status;
 use crate::store::SequenceStore;
@@ -88,9 +92,10 @@ impl Sequences {
         if let Some(sequence) = self.cached(name) {
             return Ok(sequence);
         }
+
         check_name(name)?;
-        self.recall(name)?;
-        let (record, refusal) = self.ledger.read(name)?;
+        self.check_remembered(name)?;
+        let Examined { record, refusal } = self.ledger.read(name)?;
         self.ledger.remember_store()?;
         Ok(self.keep(record, refusal))
     }
@@ -155,7 +160,7 @@ impl Sequences {
     /// [`Options::stride`] has numbers that the sequence's stride lacks. A stopped sequence accepts its
     /// stored number only where [`resume`](Self::resume) would, and with the same risk.
     pub fn set_next(&self, name: &str, next: u64) -> Result<(), Error> {
-        self.set(name, next, None, false)
+        self.set(name, Setting { next, kind: None, may_widen: false })
     }
 
     /// Like [`set_next`](Self::set_next), but accepts any [`Options::stride`].
@@ -166,7 +171,7 @@ impl Sequences {
     /// # Errors
     /// As for `set_next`.
     pub fn change_stride(&self, name: &str, next: u64) -> Result<(), Error> {
-        self.set(name, next, None, true)
+        self.set(name, Setting { next, kind: None, may_widen: true })
     }
 
     /// Declares that the store lost nothing in a restart or a failover. Returns the sequences that
@@ -190,9 +195,14 @@ impl Sequences {
     /// If a record is damaged, or a process has seen that the store did lose writes.
     pub fn declare_nothing_lost(&self) -> Result<Vec<Status>, Error> {
         let mut resumed = self.resume_after(Loss::is_unproven)?;
-        for waiting in self.list()?.iter().filter(|status| status.kind.as_cycle().is_some()) {
-            resumed
-                .extend(self.ledger.undo_wait(&waiting.name)?.map(|it| Status::new(&it, 0, None)));
+
+        // An earlier `resume` or `set_next` may have made cycles wait. That is now needless.
+        for status in self.list()? {
+            if status.kind.as_cycle().is_some()
+                && let Some(record) = self.ledger.undo_wait(&status.name)?
+            {
+                resumed.push(Status::of(Examined { record, refusal: None }));
+            }
         }
         Ok(resumed)
     }
@@ -249,7 +259,7 @@ impl Sequences {
         match (self.cached(name), self.ledger.read(name)) {
             (_, Err(error @ Error::Unavailable(_))) => Err(error),
             (Some(open), read) => open.checked_status(usable(read).as_ref()),
-            (None, read) => read.map(|(record, refusal)| Status::new(&record, 0, refusal)),
+            (None, read) => read.map(Status::of),
         }
     }
 
@@ -260,17 +270,21 @@ impl Sequences {
     pub fn list(&self) -> Result<Vec<Status>, Error> {
         let mut open_by_key: HashMap<_, _> =
             self.in_use().into_iter().map(|open| (key(open.name()), open)).collect();
+
         let mut all = Vec::new();
         for (key, read) in self.ledger.read_all()? {
             all.push(match (open_by_key.remove(&key), read) {
                 (Some(open), read) => open.checked_status(usable(read).as_ref())?,
-                (None, Ok((record, refusal))) => Status::new(&record, 0, refusal),
+                (None, Ok(examined)) => Status::of(examined),
                 (None, Err(error)) => Status::without_record(&key, Some(error)),
             });
         }
+
+        // The remaining sequences are open, but the store no longer has them.
         for forgotten in open_by_key.values() {
             all.push(forgotten.checked_status(None)?);
         }
+
         all.sort_unstable_by(|one, other| one.name.cmp(&other.name));
         Ok(all)
     }
@@ -294,32 +308,58 @@ impl Sequences {
         if self.ledger.served().is_some() {
             return self.in_use().iter().try_for_each(Sequence::give_back);
         }
-        let (begun, timeout) = (SystemClock.monotonic(), self.ledger.options.timeout);
-        let in_time = || match SystemClock.monotonic().saturating_sub(begun) > timeout {
-            true => Err(Error::unavailable(format!(
-                "not all unused numbers were given back within {timeout:?}"
-            ))),
-            false => Ok(()),
+
+        let begun = SystemClock.monotonic();
+        let timeout = self.ledger.options.timeout;
+        let check_deadline = || {
+            if SystemClock.monotonic().saturating_sub(begun) > timeout {
+                let why = format!("not all unused numbers were given back within {timeout:?}");
+                return Err(Error::unavailable(why));
+            }
+            Ok(())
         };
-        let (open, remembered) = (self.in_use(), self.memory().all());
+
+        let open = self.in_use();
+        self.record_losses(&open, check_deadline)?;
+        for sequence in &open {
+            check_deadline()?;
+            sequence.give_back()?;
+        }
+        Ok(())
+    }
+
+    /// Compares the store with the `open` sequences and the remembered ones, and records any loss.
+    fn record_losses(
+        &self,
+        open: &[Sequence],
+        check_deadline: impl Fn() -> Result<(), Error>,
+    ) -> Result<(), Error> {
+        let remembered = self.memory().all();
         let mut listed = HashMap::new();
         if open.len() + remembered.len() > MAX_SINGLE_READS {
             listed.extend(self.ledger.entries()?.map(|entry| (entry.key.clone(), entry)));
         }
-        // `None` makes the caller read the record itself.
-        let listed = |name: &str| usable(self.ledger.examine(name, listed.get(&key(name))?));
-        for sequence in &open {
-            in_time()?;
-            sequence.checked_status(listed(sequence.name()).as_ref())?;
+        // Where this returns `None`, the loops below read the single record.
+        let listed_record = |name: &str| {
+            let entry = listed.get(&key(name))?;
+            usable(self.ledger.examine(name, entry))
+        };
+
+        for sequence in open {
+            check_deadline()?;
+            sequence.checked_status(listed_record(sequence.name()).as_ref())?;
         }
+
         for check in &remembered {
-            in_time()?;
+            check_deadline()?;
             let Request { known, floor, .. } = check;
-            if listed(&known.name).is_none_or(|record| record.has_forgotten(known, *floor)) {
-                self.witness(check)?;
+            let is_intact = listed_record(&known.name)
+                .is_some_and(|record| !record.has_forgotten(known, *floor));
+            if !is_intact {
+                self.run_check(check)?;
             }
         }
-        open.iter().try_for_each(|sequence| in_time().and_then(|()| sequence.give_back()))
+        Ok(())
     }
 
     fn with_ledger(ledger: Ledger) -> Self {
@@ -332,6 +372,8 @@ impl Sequences {
         }
     }
 
+    /// Resumes all stopped sequences, or none if one has an error other than a loss that `accepts`
+    /// allows.
     fn resume_after(&self, accepts: fn(Loss) -> bool) -> Result<Vec<Status>, Error> {
         let mut stopped = Vec::new();
         for status in self.list()? {
@@ -341,33 +383,34 @@ impl Sequences {
                 None => {}
             }
         }
-        let resume = |name: &String| Ok(Status::new(&self.ledger.resume(name, accepts)?, 0, None));
-        let resumed = stopped.iter().map(resume).collect::<Result<_, Error>>()?;
-        self.ledger.resume_store(accepts).map(|()| resumed)
+
+        let mut resumed = Vec::new();
+        for name in stopped {
+            let record = self.ledger.resume(&name, accepts)?;
+            resumed.push(Status::of(Examined { record, refusal: None }));
+        }
+        self.ledger.resume_store(accepts)?;
+        Ok(resumed)
     }
 
-    fn set(
-        &self,
-        name: &str,
-        next: u64,
-        kind: Option<&Kind>,
-        may_widen: bool,
-    ) -> Result<(), Error> {
+    fn set(&self, name: &str, setting: Setting<'_>) -> Result<(), Error> {
         check_name(name)?;
-        self.recall(name)?;
+        self.check_remembered(name)?;
         match self.cached(name) {
-            Some(sequence) => sequence.set_next(next, kind, may_widen),
-            None => self.ledger.set(name, next, None, kind, may_widen).map(drop),
+            Some(sequence) => sequence.set_next(setting),
+            None => self.ledger.set(name, setting, None).map(drop),
         }
     }
 
     /// Records a loss if the store lacks numbers that this process issued without keeping a buffer.
-    fn recall(&self, name: &str) -> Result<(), Error> {
-        let check = self.memory().get(name);
-        check.map_or(Ok(()), |check| self.witness(&check))
+    fn check_remembered(&self, name: &str) -> Result<(), Error> {
+        let Some(check) = self.memory().get(name) else { return Ok(()) };
+        self.run_check(&check)
     }
 
-    fn witness(&self, check: &Request) -> Result<(), Error> {
+    /// Sends a request for no numbers, which records a loss if it finds one. Only an outage is an
+    /// error here: any other failure is a state of the record, which its next reader gets.
+    fn run_check(&self, check: &Request) -> Result<(), Error> {
         match self.ledger.reserve(check) {
             Err(error @ Error::Unavailable(_)) => Err(error),
             _ => Ok(()),
@@ -385,13 +428,16 @@ impl Sequences {
         if self.cached(name).is_some() {
             return Err(Error::Exists { name: name.into() });
         }
-        self.recall(name)?;
+        self.check_remembered(name)?;
+
         let Some(served) = self.ledger.served() else {
             return Ok(self.keep(self.ledger.create(name, kind, first, creator)?, None));
         };
         let (record, taken) = served.create(name, kind, first, creator)?;
         let sequence = self.keep(record, None);
-        taken.into_iter().for_each(|grant| sequence.begin_with(grant));
+        if let Some(grant) = taken {
+            sequence.begin_with(grant);
+        }
         Ok(sequence)
     }
 
@@ -401,6 +447,7 @@ impl Sequences {
         if let Some(sequence) = open.get(record.name.as_str()) {
             return sequence.clone();
         }
+
         if open.len() >= self.ledger.options.max_open {
             drop_least_used(&mut open, &mut self.memory());
         }
@@ -427,9 +474,10 @@ impl fmt::Debug for Sequences {
 }
 
 /// Returns the record from the result of a read. Returns `None` if the read failed, or if this
-/// process must not reserve numbers from the record.
-fn usable(read: Result<(Record, Option<Error>), Error>) -> Option<Record> {
-    read.ok().and_then(|(record, refusal)| refusal.is_none().then_some(record))
+/// process must not reserve numbers from the record. The callers then check the record with a
+/// request of their own, which meets the same error.
+fn usable(read: Read) -> Option<Record> {
+    read.and_then(Examined::into_usable).ok()
 }
 
 /// Drops the least used eighth of the open sequences. Dropping many at once means that the sort is
@@ -438,11 +486,12 @@ fn drop_least_used(open: &mut ByName, memory: &mut Memory) {
     let mut ranked: Vec<_> =
         open.iter().map(|(name, sequence)| (sequence.usage(), name.clone())).collect();
     ranked.sort_unstable();
+
     for (_, name) in &ranked[..ranked.len().div_ceil(8)] {
         if let Some(sequence) = open.remove(name) {
-            let (record, floor) = sequence.memory();
+            let remembered = sequence.memory();
             memory.issued = memory.issued.saturating_add(sequence.known_status().issued);
-            memory.note(record, floor);
+            memory.note(remembered);
         }
     }
 }

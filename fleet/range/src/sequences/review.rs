@@ -45,12 +45,14 @@ impl Sequences {
         let all: Vec<_> = open.iter().map(Sequence::known_status).collect();
         let has_error = all.iter().any(|status| status.error.is_some());
         let pause = if has_error { PAUSE_WITH_ERROR } else { PAUSE };
+
         let mut reviews = self.reviews();
         let is_due = reviews.ended.is_none_or(|ended| now() >= ended + pause);
         if is_due && !reviews.is_running && !open.is_empty() {
             reviews.is_running = true;
             reviews.count += 1;
-            let (review, round) = (Review(self.clone()), reviews.count);
+            let review = Review(self.clone());
+            let round = reviews.count;
             drop(reviews);
             // Ignore a failure of the store. The next review tries again.
             self.workers.run(move || drop(review.run(open, round)));
@@ -82,13 +84,16 @@ impl Review {
         let ledger = &self.0.ledger;
         let (failing, sound): (Vec<_>, Vec<_>) =
             open.into_iter().partition(|sequence| sequence.known_status().error.is_some());
+
         let mut has_changed = false;
         for sequence in sample(&failing, round).chain(sample(&sound, round)) {
             has_changed |= sequence.review(ledger.read(sequence.name()))?;
         }
-        if !has_changed || failing.len().max(sound.len()) <= SAMPLE {
+        let sample_was_complete = failing.len() <= SAMPLE && sound.len() <= SAMPLE;
+        if !has_changed || sample_was_complete {
             return Ok(());
         }
+
         let mut reads: HashMap<_, _> = ledger.read_all()?.into_iter().collect();
         for sequence in failing.iter().chain(&sound) {
             let name = sequence.name();
@@ -107,6 +112,7 @@ impl Drop for Review {
     }
 }
 
+/// Up to [`SAMPLE`] sequences. Each round continues where the previous one ended.
 fn sample(all: &[Sequence], round: usize) -> impl Iterator<Item = &Sequence> {
     let start = round.wrapping_mul(SAMPLE).checked_rem(all.len()).unwrap_or(0);
     all.iter().cycle().skip(start).take(SAMPLE.min(all.len()))

@@ -5,83 +5,128 @@
 
 use idgen_connect::{Address, Kind};
 
+use self::Advice::{MissingRights, Refused, RowSecurity, Text, Unreached};
 use crate::answer::Fault;
 
+/// What to tell the operator about a failure.
+#[derive(Clone, Copy, Debug)]
+enum Advice {
+    /// The server was not reached, or the cause is unknown.
+    Unreached,
+    /// The user lacks a privilege.
+    MissingRights,
+    /// PostgreSQL's row security denies access.
+    RowSecurity,
+    /// The server has refused the request for another reason.
+    Refused,
+    /// This text, in an error as well as in `idgen store check`.
+    Text(&'static str),
+}
+
 /// Phrases in lower case, and the advice for a failure that contains one. The first match counts.
-const ADVICE: &[(&[&str], &str)] = &[
+const ADVICE: &[(&[&str], Advice)] = &[
     // The text has the host's name, which may contain one of the other phrases.
-    (&["connection refused"], UNREACHED),
+    (&["connection refused"], Unreached),
     (
         &["unable to open database file"],
-        "correct the path; `idgen store setup` creates a new file, and so does ?mode=rwc",
+        Text("correct the path; `idgen store setup` creates a new file, and so does ?mode=rwc"),
     ),
     (
         &["unsupportedcertversion"],
-        "a certificate of X.509 version 1 cannot be verified; issue one with a subjectAltName",
+        Text(
+            "a certificate of X.509 version 1 cannot be verified; issue one with a subjectAltName",
+        ),
     ),
     (
         &["causedasendentity"],
-        "the server's certificate is an authority itself; issue one with basicConstraints=CA:FALSE, \
-         or on PostgreSQL name it in sslrootcert",
+        Text(
+            "the server's certificate is an authority itself; issue one with \
+             basicConstraints=CA:FALSE, or on PostgreSQL name it in sslrootcert",
+        ),
     ),
-    (&["which cannot be read"], "correct the path, or the rights on that file"),
+    (&["which cannot be read"], Text("correct the path, or the rights on that file")),
     (
         &["commonname of client sending a request against gateway"],
-        "if etcd has authentication enabled, its gateway takes only a client's certificate without a \
-         common name; issue one with a subject such as /O=shop, and put a user and a password into \
-         the address",
+        Text(
+            "if etcd has authentication enabled, its gateway takes only a client's certificate \
+             without a common name; issue one with a subject such as /O=shop, and put a user and a \
+             password into the address",
+        ),
     ),
     (
         &["mysql_cleartext_plugin"],
-        "this login sends the password itself, so the server must be verified; add \
-         ssl-mode=VERIFY_IDENTITY",
+        Text(
+            "this login sends the password itself, so the server must be verified; add \
+             ssl-mode=VERIFY_IDENTITY",
+        ),
     ),
     (
         &["not allowed from script"],
-        "idgen's scripts need TIME and INFO, which this service forbids there, so use another store",
+        Text(
+            "idgen's scripts need TIME and INFO, which this service forbids there, so use another \
+             store",
+        ),
     ),
     (
         &["'info'", "can't run this command or subcommand script"],
-        "allow the user +info and +time, and +hget +hset +hmget +hgetall on idgen's keys: INFO shows \
-         whether the server has restarted, and so may have lost writes",
+        Text(
+            "allow the user +info and +time, and +hget +hset +hmget +hgetall on idgen's keys: INFO \
+             shows whether the server has restarted, and so may have lost writes",
+        ),
     ),
-    (&["'select' command"], "allow the user +select, which every database but 0 needs"),
-    (&["db index is out of range"], "correct the number of the database in the address"),
-    (&["row-level security"], ROW_SECURITY),
+    (&["'select' command"], Text("allow the user +select, which every database but 0 needs")),
+    (&["db index is out of range"], Text("correct the number of the database in the address")),
+    (&["row-level security"], RowSecurity),
     (
         &["no available hosts"],
-        "check the server and the network; if ZooKeeper runs, raise its maxClientCnxns, which \
-         allows 60 connections from each machine by default",
+        Text(
+            "check the server and the network; if ZooKeeper runs, raise its maxClientCnxns, which \
+             allows 60 connections from each machine by default",
+        ),
     ),
     (
         &["max number of clients"],
-        "the server has reached its limit on connections; raise maxclients, or end other clients",
+        Text(
+            "the server has reached its limit on connections; raise maxclients, or end other \
+             clients",
+        ),
     ),
     (
         &["too many connections for"],
-        "raise the CONNECTION LIMIT of that role or database, or end other clients",
+        Text("raise the CONNECTION LIMIT of that role or database, or end other clients"),
     ),
-    (&["max_user_connections"], "raise the user's max_user_connections, or end other clients"),
+    (
+        &["max_user_connections"],
+        Text("raise the user's max_user_connections, or end other clients"),
+    ),
     (
         &["too many connections", "too many clients", "remaining connection slots"],
-        "the server has reached its limit on connections; raise max_connections, or end other \
-         clients",
+        Text(
+            "the server has reached its limit on connections; raise max_connections, or end other \
+             clients",
+        ),
     ),
-    (&["noreplicas"], NO_REPLICAS),
-    (&["database space exceeded"], NO_SPACE),
-    (&["exceeded quota"], "raise the limit on leases in the namespace's ResourceQuota"),
-    (&["429 too many requests"], "the server is overloaded, and limits requests; try again later"),
+    (&["noreplicas"], Text(NO_REPLICAS)),
+    (&["database space exceeded"], Text(NO_SPACE)),
+    (&["exceeded quota"], Text("raise the limit on leases in the namespace's ResourceQuota")),
+    (
+        &["429 too many requests"],
+        Text("the server is overloaded, and limits requests; try again later"),
+    ),
     (
         &["each host is read-only"],
-        "add the primary to the address; if it is there, turn its default_transaction_read_only off",
+        Text(
+            "add the primary to the address; if it is there, turn its \
+             default_transaction_read_only off",
+        ),
     ),
     (
         &["moved: ", "crossslot"],
-        "the server belongs to a cluster; begin the address with redis+cluster://",
+        Text("the server belongs to a cluster; begin the address with redis+cluster://"),
     ),
     (
         &["readonly", "read only", "read-only", "during recovery"],
-        "the server accepts no writes; use the address of the primary",
+        Text("the server accepts no writes; use the address of the primary"),
     ),
     (
         &[
@@ -96,7 +141,7 @@ const ADVICE: &[(&[&str], &str)] = &[
             "auth failed",
             "role \"",
         ],
-        "check the user and the password",
+        Text("check the user and the password"),
     ),
     (
         &[
@@ -107,20 +152,25 @@ const ADVICE: &[(&[&str], &str)] = &[
             "access denied",
             "not authorized",
         ],
-        RIGHTS,
+        MissingRights,
     ),
     (
         // sqlx 0.8 should accept this with verify-ca, but does not know the error of today's rustls.
         &["not valid for name"],
-        "use one of the certificate's names as the host, also with VERIFY_CA, or on a SQL server \
-         encrypt without any check: sslmode=require or ssl-mode=REQUIRED, and no authority",
+        Text(
+            "use one of the certificate's names as the host, also with VERIFY_CA, or on a SQL \
+             server encrypt without any check: sslmode=require or ssl-mode=REQUIRED, and no \
+             authority",
+        ),
     ),
     (
         &["unknownissuer", "certificate", "badsignature"],
-        "check the certificates: ssl-ca names a private authority, and ssl-cert and ssl-key are \
-         the client's own",
+        Text(
+            "check the certificates: ssl-ca names a private authority, and ssl-cert and ssl-key \
+             are the client's own",
+        ),
     ),
-    (&["does not exist", "unknown database"], "correct the name in the address"),
+    (&["does not exist", "unknown database"], Text("correct the name in the address")),
     (
         &[
             "returned from database",
@@ -129,21 +179,13 @@ const ADVICE: &[(&[&str], &str)] = &[
             "'maxmemory'",
             "misconf",
         ],
-        REFUSED,
+        Refused,
     ),
 ];
-
-const UNREACHED: &str = "check the server and the network";
 
 /// At its limit, Redis closes a connection before the client has read the reason.
 const CLOSED_BY_REDIS: &str = "check the server and the network; if Redis closes each new \
     connection at once, raise maxclients";
-
-/// These three send the operator to the check, which must say more: see [`Advised::remedy`].
-const RIGHTS: &str = "give the user the rights that `idgen store check` lists";
-const REFUSED: &str = "the server has refused the request; see `idgen store check`";
-const ROW_SECURITY: &str =
-    "row security keeps this role from idgen's tables; `idgen store check` names the remedy";
 
 pub(crate) const NO_REPLICAS: &str = "connect replicas to this server with REPLICAOF, or lower its \
     min-replicas-to-write";
@@ -151,16 +193,47 @@ pub(crate) const NO_REPLICAS: &str = "connect replicas to this server with REPLI
 pub(crate) const NO_SPACE: &str = "compact and defragment etcd, or raise its --quota-backend-bytes; \
     then run `etcdctl alarm disarm`";
 
-/// The advice for a failure with this text.
-fn for_failure(text: &str) -> &'static str {
-    let text = text.to_lowercase();
-    let matches = |(phrases, _): &&(&[&str], _)| phrases.iter().any(|phrase| text.contains(phrase));
-    ADVICE.iter().find(matches).map_or(UNREACHED, |(_, advice)| advice)
-}
+impl Advice {
+    /// The advice for a client library's error with this text.
+    fn for_failure(text: &str, address: &Address) -> Self {
+        let text = text.to_lowercase();
+        let mentions = |phrases: &[&str]| phrases.iter().any(|phrase| text.contains(phrase));
 
-fn is_closed(text: &str) -> bool {
-    let text = text.to_lowercase();
-    ["broken pipe", "connection reset", "end of file"].iter().any(|phrase| text.contains(phrase))
+        let advice = match ADVICE.iter().find(|(phrases, _)| mentions(phrases)) {
+            Some(&(_, advice)) => advice,
+            None => Unreached,
+        };
+
+        let was_closed = mentions(&["broken pipe", "connection reset", "end of file"]);
+        match advice {
+            Unreached if was_closed && address.kind() == Some(Kind::Redis) => Text(CLOSED_BY_REDIS),
+            _ => advice,
+        }
+    }
+
+    /// The wording for an error message, which may send the operator to `idgen store check`.
+    const fn in_error(self) -> &'static str {
+        match self {
+            Unreached => "check the server and the network",
+            MissingRights => "give the user the rights that `idgen store check` lists",
+            RowSecurity => {
+                "row security keeps this role from idgen's tables; `idgen store check` names the \
+                 remedy"
+            }
+            Refused => "the server has refused the request; see `idgen store check`",
+            Text(text) => text,
+        }
+    }
+
+    /// The wording for `idgen store check`, which must give the details itself.
+    fn in_check(self, address: &Address) -> String {
+        match self {
+            MissingRights => rights(address),
+            RowSecurity => "permit every row of idgen's tables, or disable row security".into(),
+            Refused => "remove the cause that the server names; its log may say more".into(),
+            Unreached | Text(_) => self.in_error().into(),
+        }
+    }
 }
 
 /// What the user of this address must be allowed to do.
@@ -171,13 +244,15 @@ pub(crate) fn rights(address: &Address) -> String {
             let commands = "+eval +evalsha +script|load +hget +hset +hmget +hgetall +info +time \
                 +scan +select +role +asking";
             let scheme = address.scheme();
-            let keys = match scheme.ends_with("cluster") {
-                true => format!("{{{prefix}}}:*"),
-                false => format!("{prefix}:*"),
+            let keys = if scheme.ends_with("cluster") {
+                format!("{{{prefix}}}:*")
+            } else {
+                format!("{prefix}:*")
             };
-            let on_sentinels = match scheme.ends_with("sentinel") {
-                true => ", and on each Sentinel +sentinel|get-master-addr-by-name +sentinel|master",
-                false => "",
+            let on_sentinels = if scheme.ends_with("sentinel") {
+                ", and on each Sentinel +sentinel|get-master-addr-by-name +sentinel|master"
+            } else {
+                ""
             };
             format!("give the user {commands} on the keys {keys}{on_sentinels}")
         }
@@ -210,17 +285,8 @@ pub(crate) struct Advised {
 impl Advised {
     /// `text` is the error as the library has reported it, and `fault` the same without a password.
     pub(crate) fn new(text: &str, fault: Fault, address: &Address) -> Self {
-        let advice = match for_failure(text) {
-            UNREACHED if address.kind() == Some(Kind::Redis) && is_closed(text) => CLOSED_BY_REDIS,
-            advice => advice,
-        };
-        let remedy = match advice {
-            RIGHTS => rights(address),
-            REFUSED => "remove the cause that the server names; its log may say more".into(),
-            ROW_SECURITY => "permit every row of idgen's tables, or disable row security".into(),
-            _ => advice.into(),
-        };
-        Self { fault, advice, remedy }
+        let advice = Advice::for_failure(text, address);
+        Self { fault, advice: advice.in_error(), remedy: advice.in_check(address) }
     }
 }
 

@@ -6,6 +6,9 @@
 //! Such a write guards only the record of one block of node ids. It would not notice that another
 //! client had just taken an overlapping block of a different size, because that block has a
 //! different record. For this reason, all holders in a namespace must take blocks of the same size.
+//!
+//! A namespace's *incarnation* is a period in which the server has lost no write. A *shelf* holds the
+//! records that belong to no namespace: sequences, or notes about the fleet.
 
 use core::future::Future;
 use core::time::Duration;
@@ -107,6 +110,7 @@ impl Key {
         format!("{}-{}", self.first, self.bits)
     }
 
+    /// The inverse of [`name`](Self::name). Returns `None` for a name of any other form.
     pub(crate) fn from_name(name: &str) -> Option<Self> {
         let (first, bits) = name.rsplit_once('-')?;
         Some(Self { first: first.parse().ok()?, bits: bits.parse().ok()? })
@@ -130,6 +134,24 @@ pub(crate) struct Write {
     pub(crate) holder: String,
 }
 
+impl Write {
+    /// A write of the namespace's own record.
+    fn of_namespace(
+        namespace: Name,
+        record: &NamespaceRecord,
+        replaces: Option<String>,
+    ) -> Result<Self, Fault> {
+        Ok(Self {
+            namespace,
+            block: None,
+            replaces,
+            namespace_version: None,
+            text: to_json(record)?,
+            holder: String::new(),
+        })
+    }
+}
+
 /// The record of a namespace. Times are in microseconds.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 struct NamespaceRecord {
@@ -150,13 +172,13 @@ impl NamespaceRecord {
         Namespace { format, realm, margins, incarnation }: Namespace,
         block_bits: Option<u32>,
     ) -> Self {
-        let time = |time: Duration| u64::try_from(time.as_micros()).unwrap_or(u64::MAX);
+        let in_micros = |time: Duration| u64::try_from(time.as_micros()).unwrap_or(u64::MAX);
         Self {
             format,
             realm,
-            longest_window: time(margins.longest_window),
-            max_skew: time(margins.max_skew),
-            server_skew: time(margins.server_skew),
+            longest_window: in_micros(margins.longest_window),
+            max_skew: in_micros(margins.max_skew),
+            server_skew: in_micros(margins.server_skew),
             block_bits,
             incarnation: incarnation.token,
             server: incarnation.server,
@@ -187,12 +209,17 @@ impl NamespaceRecord {
             max_skew: Duration::from_micros(self.max_skew),
             server_skew: Duration::from_micros(self.server_skew),
         };
-        let (realm, incarnation) = (self.realm.clone(), self.incarnation());
-        Namespace { format: self.format, realm, margins, incarnation }
+        Namespace {
+            format: self.format,
+            realm: self.realm.clone(),
+            margins,
+            incarnation: self.incarnation(),
+        }
     }
 }
 
-/// The record of a block.
+/// The stored form of a block's [`Record`], with the name of its holder. The stamp 0 means that the
+/// block has no holder.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 struct BlockRecord {
     stamp: u64,
@@ -223,20 +250,31 @@ struct Found {
     namespace_version: String,
     now: UnixTime,
     server: String,
-    own: Option<(BlockRecord, String)>,
+    /// The block's record and its version. Both are `None` if the block was never taken.
+    block: Option<BlockRecord>,
+    block_version: Option<String>,
 }
 
 impl<R: Records> ByVersion<R> {
     /// Reads the records for a block; `None` if the namespace itself has no record.
     async fn find(&self, namespace: Name, block: Block) -> Result<Option<Found>, Fault> {
-        let Read { server, now, namespace, blocks } = self.0.read(namespace, Some(block)).await?;
-        let (Some(server), Some(entry)) = (server, namespace) else { return Ok(None) };
-        let own = blocks.into_iter().find(|&(key, _)| key == block.into());
-        let own = own.map(|(_, entry)| Ok::<_, Fault>((parse(&entry.text)?, entry.version)));
-        let (namespace, own) = (parse(&entry.text)?, own.transpose()?);
-        Ok(Some(Found { namespace, namespace_version: entry.version, now, server, own }))
+        let read = self.0.read(namespace, Some(block)).await?;
+        let Some(server) = read.server else { return Ok(None) };
+        let Some(namespace_entry) = read.namespace else { return Ok(None) };
+        let block_entry =
+            read.blocks.into_iter().find(|&(key, _)| key == block.into()).map(|(_, entry)| entry);
+
+        Ok(Some(Found {
+            namespace: parse(&namespace_entry)?,
+            namespace_version: namespace_entry.version,
+            now: read.now,
+            server,
+            block: block_entry.as_ref().map(parse).transpose()?,
+            block_version: block_entry.map(|entry| entry.version),
+        }))
     }
 
+    /// See [`Client::acquire`].
     async fn take(
         &self,
         namespace: Name,
@@ -245,16 +283,13 @@ impl<R: Records> ByVersion<R> {
     ) -> Result<Option<UnixTime>, Fault> {
         let block = acquisition.block;
         let Some(found) = self.find(namespace, block).await? else { return Ok(None) };
+
         match found.namespace.block_bits {
             None => {
                 // This is the first block that is taken in the namespace. Record its size, which
                 // all later blocks must have too.
-                let block_bits = Some(block.bits());
-                let text = text(&NamespaceRecord { block_bits, ..found.namespace })?;
-                let replaces = Some(found.namespace_version);
-                let (namespace_version, holder) = (None, String::new());
-                let write =
-                    Write { namespace, block: None, replaces, namespace_version, text, holder };
+                let record = NamespaceRecord { block_bits: Some(block.bits()), ..found.namespace };
+                let write = Write::of_namespace(namespace, &record, Some(found.namespace_version))?;
                 self.0.write(write).await?;
                 // Report a conflict, so that the caller tries again with the updated record.
                 return Ok(None);
@@ -270,11 +305,15 @@ impl<R: Records> ByVersion<R> {
             }
             Some(_) => {}
         }
+
         let incarnation = found.namespace.incarnation();
         let present =
             Present { server: &found.server, now: found.now, incarnation: Some(&incarnation) };
-        let known = found.own.as_ref().map(|(own, _)| (block, own.record()));
+        let known = found.block.as_ref().map(|stored| (block, stored.record()));
+        // The error is a conflict with another writer, which `None` reports.
         let Ok(records) = acquisition.decide(&present, known.as_slice()) else { return Ok(None) };
+
+        // No other block can overlap this one, so there is only one record to write.
         let Some(&(_, record)) = records.last() else { return Ok(None) };
         self.write_block(namespace, block, found, BlockRecord::new(record, holder)).await
     }
@@ -289,9 +328,9 @@ impl<R: Records> ByVersion<R> {
         let write = Write {
             namespace,
             block: Some(block.into()),
-            replaces: found.own.map(|(_, version)| version),
+            replaces: found.block_version,
             namespace_version: Some(found.namespace_version),
-            text: text(&record)?,
+            text: to_json(&record)?,
             holder: if record.stamp == 0 { String::new() } else { record.holder },
         };
         self.0.write(write).await
@@ -326,26 +365,24 @@ impl<R: Records> Client for ByVersion<R> {
     fn rewrite(self: Arc<Self>, namespace: Name, rewrite: Rewrite) -> Answer<bool> {
         Box::pin(async move {
             let read = self.0.read(namespace, None).await?;
-            let known = read.namespace.as_ref().map(|entry| parse(&entry.text));
-            let known: Option<NamespaceRecord> = known.transpose()?;
-            let present = known.as_ref().map(NamespaceRecord::namespace);
+            let stored: Option<NamespaceRecord> = read.namespace.as_ref().map(parse).transpose()?;
+
+            let present = stored.as_ref().map(NamespaceRecord::namespace);
             let now = self.0.latest(&read).await?;
-            let Some(record) = rewrite.decide(now, present.as_ref()) else { return Ok(false) };
-            let write = Write {
-                namespace,
-                block: None,
-                replaces: read.namespace.map(|entry| entry.version),
-                namespace_version: None,
-                text: text(&NamespaceRecord::new(record, known.and_then(|it| it.block_bits)))?,
-                holder: String::new(),
-            };
+            let Some(new) = rewrite.decide(now, present.as_ref()) else { return Ok(false) };
+
+            let record = NamespaceRecord::new(new, stored.and_then(|stored| stored.block_bits));
+            let version = read.namespace.map(|entry| entry.version);
+            let write = Write::of_namespace(namespace, &record, version)?;
             Ok(self.0.write(write).await?.is_some())
         })
     }
 
     fn namespaces(self: Arc<Self>, _: Search) -> Answer<Vec<Name>> {
         Box::pin(async move {
-            Ok(self.0.names().await?.iter().filter_map(|name| Name::try_new(name).ok()).collect())
+            let names = self.0.names().await?;
+            // Invalid names belong to blocks, to shelves or to other programs.
+            Ok(names.iter().filter_map(|name| Name::try_new(name).ok()).collect())
         })
     }
 
@@ -363,43 +400,46 @@ impl<R: Records> Client for ByVersion<R> {
             request::set_patience(RENEWAL_PATIENCE);
             let found = self.find(namespace, update.block).await?;
             let Some(found) = found else { return Ok(None) };
-            let Some((own, _)) = &found.own else { return Ok(None) };
+            let Some(own) = &found.block else { return Ok(None) };
             if !found.namespace.has_blocks_of(update.block.bits()) {
                 return Ok(None);
             }
+
             let incarnation = found.namespace.incarnation();
             let present =
                 Present { server: &found.server, now: found.now, incarnation: Some(&incarnation) };
+            // The error is a conflict with another writer, which `None` reports.
             let Ok(record) = update.decide(&present, Some(&own.record())) else { return Ok(None) };
+
             let record = BlockRecord::new(record, own.holder.clone());
             self.write_block(namespace, update.block, found, record).await
         })
     }
 }
 
+/// Parses the records, and leaves out blocks of another size than the namespace's.
 fn reading(Read { server, now, namespace, blocks }: Read) -> Result<Reading, Fault> {
-    let known: Option<NamespaceRecord> = namespace.map(|entry| parse(&entry.text)).transpose()?;
-    let is_of_size = |key: &Key| known.as_ref().is_some_and(|known| known.has_blocks_of(key.bits));
-    let blocks = blocks.iter().filter(|(key, _)| is_of_size(key));
-    let nodes = blocks.map(|(key, entry)| {
-        let record: BlockRecord = parse(&entry.text)?;
-        Ok(Node {
-            first: key.first,
-            bits: key.bits,
-            record: record.record(),
-            holder: record.holder,
-        })
-    });
-    let nodes = nodes.collect::<Result<_, Fault>>()?;
-    Ok(Reading { server, now, namespace: known.as_ref().map(NamespaceRecord::namespace), nodes })
+    let Some(entry) = namespace else {
+        return Ok(Reading { server, now, namespace: None, nodes: Vec::new() });
+    };
+    let stored: NamespaceRecord = parse(&entry)?;
+
+    let mut nodes = Vec::new();
+    for (Key { first, bits }, entry) in blocks {
+        if stored.has_blocks_of(bits) {
+            let block: BlockRecord = parse(&entry)?;
+            nodes.push(Node { first, bits, record: block.record(), holder: block.holder });
+        }
+    }
+    Ok(Reading { server, now, namespace: Some(stored.namespace()), nodes })
 }
 
-fn parse<T: DeserializeOwned>(text: &str) -> Result<T, Fault> {
-    serde_json::from_str(text)
+fn parse<T: DeserializeOwned>(entry: &Entry) -> Result<T, Fault> {
+    serde_json::from_str(&entry.text)
         .map_err(|error| format!("a record is not in idgen's format: {error}").into())
 }
 
-fn text(record: &impl Serialize) -> Result<String, Fault> {
+fn to_json(record: &impl Serialize) -> Result<String, Fault> {
     Ok(serde_json::to_string(record)?)
 }
 

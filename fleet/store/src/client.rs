@@ -1,4 +1,8 @@
 //! The traits that the client for each kind of server implements.
+//!
+//! A server keeps node ids in namespaces, and other records on two *shelves*: the sequences, and the
+//! *notes* about the fleet. Its *incarnation* is a string that changes whenever it may have lost
+//! writes.
 
 use core::any::Any;
 use std::sync::Arc;
@@ -41,8 +45,9 @@ pub(crate) trait Client: Any + Send + Sync {
     /// Forgets what earlier examinations have found, so that a new handle starts as a process does.
     fn forget(&self) {}
 
-    /// Takes over the unfinished business of the client that this one replaces.
-    fn succeed(&self, _old: &dyn Any) {}
+    /// Takes over the abandoned connections and unconfirmed writes of the client that this one
+    /// replaces, as after a change of the password.
+    fn inherit(&self, _old: &dyn Any) {}
 
     /// The SQL that makes the tables, if the server needs any.
     fn schema(&self) -> Option<String> {
@@ -83,6 +88,7 @@ pub(crate) trait Client: Any + Send + Sync {
         Box::pin(async { Ok(()) })
     }
 
+    /// Whether all blocks of node ids in a namespace must have the same size.
     fn has_one_block_size(&self) -> bool {
         false
     }
@@ -109,12 +115,15 @@ pub(crate) trait Client: Any + Send + Sync {
         true
     }
 
+    /// Reads a namespace's record, with those of all blocks or of the blocks that overlap `block`.
     fn read(self: Arc<Self>, namespace: Name, block: Option<Block>) -> Answer<Reading>;
 
+    /// Creates what the server needs before its first record, such as tables.
     fn prepare(self: Arc<Self>) -> Answer<()> {
         Box::pin(async { Ok(()) })
     }
 
+    /// Creates or replaces a namespace's record. Returns `false` if it has changed since the read.
     fn rewrite(self: Arc<Self>, namespace: Name, rewrite: Rewrite) -> Answer<bool>;
 
     fn namespaces(self: Arc<Self>, search: Search) -> Answer<Vec<Name>>;

@@ -24,6 +24,7 @@ impl RemoteStore {
         if Self::is_lender(address) {
             return Err(StoreError::needs_real_store(&format!("{}:…", scheme.trim())));
         }
+
         let store = Address::read(address).map_err(Fault::from);
         store.and_then(Self::of_address).map_err(|source| {
             // Keep passwords out of the error. For a URL, show only the scheme. If the text is not
@@ -59,11 +60,13 @@ impl RemoteStore {
     }
 
     fn of_address(address: Address) -> Result<Self, Fault> {
-        let kind = address.kind().ok_or_else(|| {
+        let Some(kind) = address.kind() else {
             let mut prefixes: Vec<_> = Kind::ALL.iter().map(|kind| kind.prefix()).collect();
             let last = prefixes.pop().unwrap_or_default();
-            format!("the address must begin with {} or {last}", prefixes.join(", "))
-        })?;
+            let others = prefixes.join(", ");
+            return Err(format!("the address must begin with {others} or {last}").into());
+        };
+
         match kind {
             #[cfg(feature = "postgres")]
             Kind::Postgres => {
@@ -120,6 +123,7 @@ impl RemoteStore {
             if let Some(file) = &file_of_connections {
                 options = options.filename(file);
             }
+
             let options = options
                 // With a weaker setting, a power failure could lose the record of a granted window.
                 .synchronous(sqlx::sqlite::SqliteSynchronous::Full)
@@ -147,9 +151,12 @@ fn sqlite_file(address: &Address) -> Result<Option<std::sync::Arc<std::path::Pat
         return Ok(None);
     }
 
-    // sqlx opens only paths in UTF-8, which the working directory need not be.
-    let absolute = std::path::absolute(path).ok().filter(|path| path.to_str().is_some());
-    Ok(Some(absolute.as_deref().unwrap_or(path).into()))
+    // The working directory may be gone, or may not be in UTF-8 as sqlx requires. The relative path
+    // is then the only one to try.
+    match std::path::absolute(path) {
+        Ok(absolute) if absolute.to_str().is_some() => Ok(Some(absolute.into())),
+        _ => Ok(Some(path.into())),
+    }
 }
 
 /// Returns `https` if `scheme` equals `encrypted`, and `http` otherwise.
@@ -218,46 +225,53 @@ mod databases {
         {
             let address = Address::named(&format!("{} (a pool of the program)", DB::NAME));
             let options = pool.connect_options();
+            // A forked child must not use the parent's connections, and finds `None` here.
             let pool = PerProcess::of(Some(pool.clone()));
+
             Self::new(address, move |address| {
                 let connections = match pool.try_here(|| Ok::<_, crate::Fault>(None))? {
                     Some(pool) => Connections::of_pool(pool.clone()),
-                    None => Connections::new(direct::<DB>((*options).clone())), // a child of fork
+                    None => Connections::new(direct::<DB>((*options).clone())),
                 };
                 let prefix = match qualified_prefix(address) {
                     Some(_) if DB::NAME != "PostgreSQL" => {
                         return Err(crate::deployment::NO_SCHEMAS.into());
                     }
-                    prefix => prefix.unwrap_or_else(|| address.prefix().into()),
+                    Some(prefix) => prefix,
+                    None => address.prefix().into(),
                 };
+
                 // The program has configured its pool, so the session's schema is its own choice.
                 let is_chosen = true;
                 Ok(SqlClient::on(connections, Location::fixed(&prefix, is_chosen)))
             })
         }
 
+        /// A store with its own connection. `host` turns an address into a function that connects.
         pub(super) fn of_database<DB: Engine>(
             address: Address,
             host: impl Fn(&Address) -> Result<Host<DB>, crate::Fault> + Send + Sync + 'static,
         ) -> Result<Self, crate::Fault> {
+            // Report an invalid address now, instead of at the first request.
             host(&address)?;
+
             Ok(Self::new(address, move |address| {
-                // PgBouncer refuses a connection that sets the search path.
-                let (host, location) = match qualified_prefix(address) {
-                    Some(prefix) => {
-                        let plain = host(&address.without_schema())?;
-                        let released = match address.is_schema_cut_off() {
-                            true => plain.clone(),
-                            false => host(address)?,
-                        };
-                        (plain, Location::named(&prefix, released))
-                    }
-                    None => {
-                        let is_chosen = address.search_path().is_some();
-                        (host(address)?, Location::fixed(address.prefix(), is_chosen))
-                    }
+                let Some(prefix) = qualified_prefix(address) else {
+                    let is_chosen = address.search_path().is_some();
+                    let location = Location::fixed(address.prefix(), is_chosen);
+                    return Ok(SqlClient::<DB>::on(Connections::new(host(address)?), location));
                 };
-                Ok(SqlClient::<DB>::on(Connections::new(host), location))
+
+                // The address names a schema. PgBouncer refuses a login that sets the search path, so
+                // the schema goes into the tables' names instead.
+                let plain_login = host(&address.without_schema())?;
+
+                // An earlier release did send it at login, unless a `#` cut it off. `Location` repeats
+                // that login to find the tables that this release has used.
+                let earlier_login =
+                    if address.is_schema_cut_off() { plain_login.clone() } else { host(address)? };
+                let location = Location::named(&prefix, earlier_login);
+                Ok(SqlClient::<DB>::on(Connections::new(plain_login), location))
             }))
         }
     }

@@ -1,4 +1,8 @@
 //! One process's connection to a server: runs the asynchronous client of its kind, and waits.
+//!
+//! Besides node ids, a server has two *shelves* of records: the sequences, and the *notes* about the
+//! fleet. In this module, `doing` names a request in its error message, as in "cannot read
+//! sequences", and the *place* is the address without a password.
 
 pub(crate) mod copies;
 pub(crate) mod doubts;
@@ -65,17 +69,12 @@ impl Connection {
         // Creating a client sends nothing, so its errors need no advice about the server.
         let client = self.client().map_err(|fault| self.failed(doing, fault))?;
         let last_success = Arc::clone(&self.shared().last_success);
-        runtime::wait_for(limit, last_success.watch(request(client)))
-            .inspect_err(|_| self.shared().note_failure())
-            .map_err(|fault| match Refusal::is_cause_of(&*fault) {
-                true => self.failed(doing, fault),
-                false => {
-                    let text = fault.to_string();
-                    let source =
-                        Advised::new(&text, self.without_password(fault), &self.address).into();
-                    StoreError::Server { doing, place: self.place.clone(), source }
-                }
-            })
+
+        let answer = runtime::wait_for(limit, last_success.watch(request(client)));
+        answer.map_err(|fault| {
+            self.shared().note_failure();
+            self.failed_with_advice(doing, fault)
+        })
     }
 
     /// Sends a request that only reads, and repeats it if another attempt may fare better:
@@ -88,19 +87,33 @@ impl Connection {
         doing: &'static str,
         request: impl Fn(Arc<dyn Client>) -> Answer<T>,
     ) -> Result<T, StoreError> {
-        let (begun, mut hosts, mut is_first) =
-            (SystemClock.monotonic(), 1..self.address.hosts(), true);
+        let begun = SystemClock.monotonic();
+        let mut other_hosts = self.address.hosts().saturating_sub(1);
+        let mut has_retried_quickly = false;
+
         loop {
             let asked = SystemClock.monotonic();
             let answer = self.ask(doing, ANSWER_WITHIN, &request);
             let now = SystemClock.monotonic();
-            let is_worth_another = match now.saturating_sub(asked) < ANSWER_WITHIN {
-                true => core::mem::take(&mut is_first),
-                false => self.shared().last_success.get() > asked && now < begun + BUSY_WITHIN,
-            };
-            if answer.is_ok() || !(is_worth_another || hosts.next().is_some()) {
+            if answer.is_ok() {
                 return answer;
             }
+
+            let has_timed_out = now.saturating_sub(asked) >= ANSWER_WITHIN;
+            if has_timed_out {
+                let is_only_busy = self.shared().last_success.get() > asked;
+                if is_only_busy && now < begun + BUSY_WITHIN {
+                    continue;
+                }
+            } else if !has_retried_quickly {
+                has_retried_quickly = true;
+                continue;
+            }
+
+            if other_hosts == 0 {
+                return answer;
+            }
+            other_hosts -= 1;
         }
     }
 
@@ -109,8 +122,10 @@ impl Connection {
         if self.address.hosts() < 2 {
             return Ok(Hosts::default());
         }
+
         let ask = |client: Arc<dyn Client>| client.hosts(self.address.reread());
         let mut hosts = self.ask("ask the hosts", BUSY_WITHIN, ask)?;
+
         let failed = hosts.failed.into_iter();
         hosts.failed = failed.map(|(name, fault)| (name, self.without_password(fault))).collect();
         Ok(hosts)
@@ -118,8 +133,8 @@ impl Connection {
 
     /// Fails if two separate servers of the address accept writes.
     pub(crate) fn refuse_separate_hosts(&self) -> Result<(), StoreError> {
-        let Some((fact, remedy)) = self.hosts()?.separation() else { return Ok(()) };
-        Err(Remedy::Redeploy.error(&self.place, format!("is no single store: {fact}; {remedy}")))
+        let Some(separation) = self.hosts()?.separation() else { return Ok(()) };
+        Err(Remedy::Redeploy.error(&self.place, format!("is no single store: {separation}")))
     }
 
     /// Closes the connection if its server has become a replica, and returns whether it has. Asks
@@ -127,8 +142,12 @@ impl Connection {
     ///
     /// A blind reconnect could reach an old primary that still accepts writes.
     pub(crate) fn leave_replica(&self) -> bool {
-        self.shared().is_role_due()
-            && self.ask("ask for the role", ANSWER_WITHIN, Client::leave_replica).unwrap_or(false)
+        if !self.shared().is_role_due() {
+            return false;
+        }
+
+        // If the request fails, the role is unknown. The caller keeps what it has read.
+        self.ask("ask for the role", ANSWER_WITHIN, Client::leave_replica).unwrap_or(false)
     }
 
     /// The client of this process.
@@ -146,6 +165,18 @@ impl Connection {
         self.shared().without_password(&self.address, fault)
     }
 
+    /// Like [`failed`](Self::failed), and adds advice unless the fault has its own.
+    fn failed_with_advice(&self, doing: &'static str, fault: Fault) -> StoreError {
+        if Refusal::is_cause_of(&*fault) {
+            return self.failed(doing, fault);
+        }
+
+        let text = fault.to_string();
+        let advised = Advised::new(&text, self.without_password(fault), &self.address);
+        StoreError::Server { doing, place: self.place.clone(), source: advised.into() }
+    }
+
+    /// Turns a fault into an error that names the server, and contains no password.
     pub(crate) fn failed(&self, doing: &'static str, fault: Fault) -> StoreError {
         if let Some(StoreError::Unsupported { why }) = fault.downcast_ref() {
             return StoreError::Unsupported { why: why.clone() };
@@ -168,10 +199,23 @@ impl Connection {
         read: &Entry,
         text: &str,
     ) -> Result<bool, StoreError> {
-        let (read, text) = (read.clone(), text.to_owned());
+        let read = read.clone();
+        let text = text.to_owned();
         self.ask(doing, ANSWER_WITHIN, |client| {
             Box::pin(async move { client.shelves().replace(shelf, &read, &text).await })
         })
+    }
+
+    /// Reads the server's clock. Returns `None` if the server must be prepared first.
+    fn server_time(&self) -> Result<Option<UnixTime>, StoreError> {
+        // Every read of a namespace brings the server's time, even if the namespace has no records.
+        let reading =
+            self.query("read the server's time", |client| client.read(Name::new("check"), None))?;
+
+        // The exception is an unprepared ZooKeeper, whose reading has this machine's time. Of the
+        // servers with one block size, only that one lacks an identity.
+        let is_local_time = reading.server.is_none() && self.has_one_block_size();
+        Ok(if is_local_time { None } else { Some(reading.now) })
     }
 }
 
@@ -201,6 +245,7 @@ impl Server for Connection {
     }
 
     fn has_one_block_size(&self) -> bool {
+        // If no client can be created, the next request reports why.
         self.client().is_ok_and(|client| client.has_one_block_size())
     }
 
@@ -245,8 +290,11 @@ impl Server for Connection {
     fn note(&self, key: &str) -> Result<Option<String>, StoreError> {
         const DOING: &str = "read the fleet's record";
         let text = self.entry(DOING, Shelf::Notes, key)?.text;
-        // The caller would take the missing record for a loss, and advise a recovery.
-        if text.is_none() && key == FLEET && self.address.options.terms.id.is_some() {
+
+        // The address names a fleet, so the caller would take a missing record for a loss, and advise
+        // a recovery. First make sure that the record is not just hidden from this user.
+        let is_expected = key == FLEET && self.address.options.terms.id.is_some();
+        if is_expected && text.is_none() {
             self.query(DOING, |client| client.refuse_hidden_records(SecondSet::Allowed))?;
         }
         Ok(text)
@@ -254,8 +302,10 @@ impl Server for Connection {
 
     fn replace_note(&self, key: &str, old: Option<&str>, new: &str) -> Result<bool, StoreError> {
         let entry = self.entry("read the fleet's record", Shelf::Notes, key)?;
-        Ok(entry.text.as_deref() == old
-            && self.replace("write the fleet's record", Shelf::Notes, &entry, new)?)
+        if entry.text.as_deref() != old {
+            return Ok(false);
+        }
+        self.replace("write the fleet's record", Shelf::Notes, &entry, new)
     }
 
     fn is_copy(&self) -> Result<bool, StoreError> {
@@ -271,7 +321,8 @@ impl Server for Connection {
     }
 
     fn review_settings(&self, identity: &str) -> Result<(), StoreError> {
-        if !settings::review(self, identity)? {
+        let has_become_unsafe = settings::review(self, identity)?;
+        if !has_become_unsafe {
             return Ok(());
         }
         let stopped = moving::stop_unsafe(&StoredSequences { connection: self, is_durable: true });
@@ -297,7 +348,8 @@ impl fmt::Debug for Connection {
     }
 }
 
-/// The sequences on a server, whatever the fleet's record says.
+/// Direct access to the sequences on a server. Unlike `RemoteStore`, it does not check whether the
+/// fleet's record allows this process to use them. `C` is a reference to a [`Connection`], or an `Arc`.
 #[derive(Debug)]
 pub(crate) struct StoredSequences<C> {
     pub(crate) connection: C,
@@ -305,11 +357,12 @@ pub(crate) struct StoredSequences<C> {
 }
 
 impl<C: Deref<Target = Connection>> StoredSequences<C> {
-    fn judge(&self, entries: &mut [Entry]) -> Result<(), Error> {
-        match self.is_durable {
-            true => settings::judge(&self.connection, entries).map_err(Error::unavailable),
-            false => Ok(()),
+    /// Sets [`Entry::is_unsafe`], which matters only for a store that is declared durable.
+    fn mark_unsafe(&self, entries: &mut [Entry]) -> Result<(), Error> {
+        if !self.is_durable {
+            return Ok(());
         }
+        settings::mark_unsafe(&self.connection, entries).map_err(Error::unavailable)
     }
 }
 
@@ -319,7 +372,8 @@ impl<C: Deref<Target = Connection> + fmt::Debug + Send + Sync> SequenceStore
     fn read(&self, key: &str) -> Result<Entry, Error> {
         let entry = self.connection.entry("read sequences", Shelf::Sequences, key);
         let mut entry = entry.map_err(Error::unavailable)?;
-        self.judge(core::slice::from_mut(&mut entry)).map(|()| entry)
+        self.mark_unsafe(core::slice::from_mut(&mut entry))?;
+        Ok(entry)
     }
 
     fn replace(&self, read: &Entry, text: &str) -> Result<bool, Error> {
@@ -332,22 +386,16 @@ impl<C: Deref<Target = Connection> + fmt::Debug + Send + Sync> SequenceStore
             Box::pin(async move { client.shelves().sequences().await })
         });
         let mut entries = entries.map_err(Error::unavailable)?;
-        self.judge(&mut entries).map(|()| entries)
+        self.mark_unsafe(&mut entries)?;
+        Ok(entries)
     }
 
     fn now(&self) -> Result<UnixTime, Error> {
-        // Every read of a namespace brings the server's time, even if the namespace has no records.
-        let read = || {
-            let request = |client: Arc<dyn Client>| client.read(Name::new("check"), None);
-            let reading = self.connection.query("read the server's time", request);
-            // A ZooKeeper that is not prepared shows no time, and the reading has this machine's.
-            let is_real =
-                |it: &Reading| it.server.is_some() || !self.connection.has_one_block_size();
-            reading.map(|it| is_real(&it).then_some(it.now)).map_err(Error::unavailable)
-        };
+        let read = || self.connection.server_time().map_err(Error::unavailable);
         if let Some(now) = read()? {
             return Ok(now);
         }
+
         self.connection.prepare().map_err(Error::unavailable)?;
         read()?.ok_or_else(|| Error::unavailable("the server did not show its time; try again"))
     }
@@ -358,7 +406,7 @@ impl<C: Deref<Target = Connection> + fmt::Debug + Send + Sync> SequenceStore
 
     fn may_come_back_empty(&self) -> bool {
         let address = self.connection.address.shown();
-        !self.is_durable
-            && ["redis", "valkey", "unix"].iter().any(|scheme| address.starts_with(scheme))
+        let is_redis = ["redis", "valkey", "unix"].iter().any(|scheme| address.starts_with(scheme));
+        is_redis && !self.is_durable
     }
 }

@@ -1,4 +1,7 @@
 //! The address that a fleet deploys, and the setup that prints it first.
+//!
+//! The address repeats the fleet's *terms*: its id, its range of node ids, its reserve for outages,
+//! its longest window, and the server's location (`place`). A *realm* is a scheme with its namespace.
 
 use std::sync::Arc;
 
@@ -39,13 +42,21 @@ impl RemoteStore {
     /// # Errors
     /// If the server cannot be reached.
     pub fn address_to_deploy(&self) -> Result<String, StoreError> {
-        let (mut terms, named) = (fleet::terms(&self.client)?, self.client.named_terms());
-        let is_needed =
+        let mut terms = fleet::terms(&self.client)?;
+        let named = self.client.named_terms();
+
+        // Leave out a window and a range that only repeat the defaults.
+        let needs_window =
             named.window.is_some() || terms.window > Some(Margins::default().longest_window);
-        terms.window = terms.window.max(named.window).filter(|_| is_needed);
+        terms.window = if needs_window { terms.window.max(named.window) } else { None };
         terms.nodes = terms.nodes.or(named.nodes).filter(|&nodes| nodes != Nodes::All);
+
+        // A place has a meaning only together with a fleet id.
         terms.id = terms.id.or(named.id);
-        terms.place = terms.id.and(terms.place);
+        if terms.id.is_none() {
+            terms.place = None;
+        }
+
         Ok(self.clone().naming(terms).address_with_options())
     }
 
@@ -68,10 +79,11 @@ impl RemoteStore {
     pub fn in_schema(self, name: &str) -> Result<Self, StoreError> {
         let address = &self.connection.address;
         let refused = |why: String| Err(self.failed("choose a schema", why.into()));
+        if address.kind().is_some_and(|kind| kind != Kind::Postgres) {
+            return refused(NO_SCHEMAS.into());
+        }
+
         let address = match address.search_path() {
-            _ if address.kind().is_some_and(|kind| kind != Kind::Postgres) => {
-                return refused(NO_SCHEMAS.into());
-            }
             Some(_) if address.schema().as_deref() == Some(name) => address.clone(),
             Some(path) => {
                 return refused(format!("the address has the search_path {path} already"));
@@ -106,54 +118,104 @@ impl RemoteStore {
         self.connection.refuse_separate_hosts()?;
         if self.chosen_schema.is_some() {
             let doing = "set up the store";
-            self.connection.query(doing, |it| it.refuse_hidden_records(SecondSet::Refused))?;
+            self.connection
+                .query(doing, |client| client.refuse_hidden_records(SecondSet::Refused))?;
         }
+
         let found = self.client.inspect()?;
         if self.fleet_id().is_some() {
-            let is_restored = self.client.restore_identity()?;
-            realms.iter().try_for_each(|realm| self.client.prepare(realm))?;
-            self.client.review_settings()?;
-            return Ok(if is_restored { Setup::Restored } else { Setup::Confirmed });
+            return self.set_up_named_fleet(realms);
         }
-        let failed = |error: idgen_range::Error| self.failed("prepare sequences", error.into());
-        let sequences = survey(self).map_err(failed)?;
-        let names = self.client.namespaces().or_else(|_| self.client.likely_namespaces())?;
-        let is_unused = found == Fleet::default()
-            && names.is_empty()
-            && (sequences.is_blank && sequences.loss.is_none());
+
+        let is_unused = self.is_unused(&found)?;
         if is_unused {
-            let realms = self.fitting(realms, spares)?;
-            let mut client = self.client.clone();
-            client.terms.reserve = client.terms.reserve.or(reserve);
-            Sequences::new(Arc::new(self.clone()), Options::new()).confirm().map_err(failed)?;
-            realms.iter().try_for_each(|realm| client.declare_unused(realm).map(drop))?;
+            self.declare_all_unused(&self.realms_to_prepare(realms, spares)?, reserve)?;
         }
-        Ok(match self.client.identify()? {
-            (_, true) if is_unused => Setup::Founded,
-            (_, true) => Setup::Identified,
-            _ => Setup::Occupied,
+
+        let (_, has_new_identity) = self.client.identify()?;
+        Ok(if !has_new_identity {
+            Setup::Occupied
+        } else if is_unused {
+            Setup::Founded
+        } else {
+            Setup::Identified
         })
     }
 
-    /// All `realms`, and the `spares` that have a free name and node ids in the range.
-    fn fitting(&self, realms: &[Realm], spares: &[Realm]) -> Result<Vec<Realm>, StoreError> {
-        let (mut all, nodes) = (Vec::<Realm>::new(), self.range().unwrap_or(Nodes::All));
-        for (index, realm) in realms.iter().chain(spares).enumerate() {
-            let name = realm.namespace();
-            let fits = match all.iter().any(|it| it.namespace() == name && !it.has_same_ids(realm))
-            {
-                true => Err(format!("two schemes have the namespace {name}; rename one")),
-                false => nodes.of(&realm.scheme().layout),
-            };
-            match fits {
-                Ok(_) => all.push(*realm),
-                Err(why) if index < realms.len() || all.is_empty() && index + 1 == spares.len() => {
-                    return Err(self.failed("prepare namespaces", why.into()));
-                }
-                Err(_) => {}
+    /// The setup for an address that already names its fleet.
+    fn set_up_named_fleet(&self, realms: &[Realm]) -> Result<Setup, StoreError> {
+        let is_restored = self.client.restore_identity()?;
+        for realm in realms {
+            self.client.prepare(realm)?;
+        }
+        self.client.review_settings()?;
+        Ok(if is_restored { Setup::Restored } else { Setup::Confirmed })
+    }
+
+    /// Whether the server, whose fleet record is `found`, has no trace of node ids or sequences.
+    fn is_unused(&self, found: &Fleet) -> Result<bool, StoreError> {
+        let sequences =
+            survey(self).map_err(|error| self.failed("prepare sequences", error.into()))?;
+        // A complete search can be forbidden, as on Redis without `SCAN`. The quick one then serves.
+        let names = self.client.namespaces().or_else(|_| self.client.likely_namespaces())?;
+
+        let never_had_sequences = sequences.is_blank && sequences.loss.is_none();
+        Ok(*found == Fleet::default() && names.is_empty() && never_had_sequences)
+    }
+
+    /// Declares that the server has lost nothing, so that sequences and these realms work at once.
+    fn declare_all_unused(
+        &self,
+        realms: &[Realm],
+        reserve: Option<Reserve>,
+    ) -> Result<(), StoreError> {
+        let mut client = self.client.clone();
+        client.terms.reserve = client.terms.reserve.or(reserve);
+
+        let sequences = Sequences::new(Arc::new(self.clone()), Options::new());
+        sequences.confirm().map_err(|error| self.failed("prepare sequences", error.into()))?;
+
+        for realm in realms {
+            client.declare_unused(realm)?;
+        }
+        Ok(())
+    }
+
+    /// All `realms`, and those `spares` that [fit](Self::check_fits).
+    fn realms_to_prepare(
+        &self,
+        realms: &[Realm],
+        spares: &[Realm],
+    ) -> Result<Vec<Realm>, StoreError> {
+        let failed = |why: String| self.failed("prepare namespaces", why.into());
+
+        let mut chosen = Vec::new();
+        for realm in realms {
+            self.check_fits(realm, &chosen).map_err(failed)?;
+            chosen.push(*realm);
+        }
+
+        // A spare that does not fit is an error only if nothing is left to prepare.
+        let mut last_misfit = None;
+        for spare in spares {
+            match self.check_fits(spare, &chosen) {
+                Ok(()) => chosen.push(*spare),
+                Err(why) => last_misfit = Some(why),
             }
         }
-        Ok(all)
+        match last_misfit {
+            Some(why) if chosen.is_empty() => Err(failed(why)),
+            _ => Ok(chosen),
+        }
+    }
+
+    /// Fails if one of `others` uses the realm's name, or the realm has no node id in the range.
+    fn check_fits(&self, realm: &Realm, others: &[Realm]) -> Result<(), String> {
+        let name = realm.namespace();
+        if others.iter().any(|other| other.namespace() == name && !other.has_same_ids(realm)) {
+            return Err(format!("two schemes have the namespace {name}; rename one"));
+        }
+        self.range().unwrap_or(Nodes::All).of(&realm.scheme().layout).map(drop)
     }
 
     /// Creates the missing file of a new fleet on SQLite. Does nothing for other addresses.
@@ -161,10 +223,11 @@ impl RemoteStore {
     /// # Errors
     /// If the file cannot be created.
     pub fn create_file(&self) -> Result<(), StoreError> {
-        if let Some(file) = &self.file
-            && !(file.exists() || self.connection.address.url().contains("mode="))
-            && self.fleet_id().is_none()
-        {
+        let Some(file) = &self.file else { return Ok(()) };
+
+        // With `mode=`, SQLite decides. If the address names a fleet, its file should exist already.
+        let has_mode = self.connection.address.url().contains("mode=");
+        if !file.exists() && !has_mode && self.fleet_id().is_none() {
             let created = std::fs::File::options().append(true).create(true).open(file);
             created.map_err(|error| self.failed("create the file", error.into()))?;
         }

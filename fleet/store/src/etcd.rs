@@ -1,10 +1,13 @@
 //! The client for etcd 3.4 and later. It uses etcd's JSON gateway.
 //!
 //! A namespace is stored under the key `PREFIX/NAMESPACE`, and its blocks of node ids under
-//! `PREFIX/NAMESPACE/BLOCK`.
+//! `PREFIX/NAMESPACE/BLOCK`. Sequences and the fleet's notes are under `PREFIX/SHELF/KEY`, with one
+//! *shelf* for each of the two. The gateway encodes all keys and values in Base64.
 //!
 //! The gateway listens on etcd's normal client port. idgen's leases need the server's time, which
 //! the gateway's HTTP answers contain and gRPC answers do not.
+//!
+//! etcd uses one status code for many causes, so this client recognises errors by etcd's message.
 
 use core::time::Duration;
 use std::sync::Arc;
@@ -39,60 +42,98 @@ pub(crate) struct Etcd {
     token: Mutex<Option<String>>,
 }
 
+/// The token to send with one request.
+struct Authorization {
+    /// `None` if the address has no login, or authentication is off.
+    token: Option<String>,
+    /// Whether it comes from an earlier request's login, and so may be outdated.
+    is_cached: bool,
+}
+
+/// One host of the address, with an etcd lease that it has granted for a probe.
+struct ProbedHost {
+    client: Etcd,
+    lease: String,
+}
+
 impl Etcd {
     /// Creates the client. The address can name several servers: `a:2379,b:2379`.
     pub(crate) fn connect(scheme: &str, address: &Address) -> Result<Arc<dyn Client>, Fault> {
         let Parts { login, hosts, .. } = address.parts();
         let servers = hosts.split(',').map(|host| format!("{scheme}://{}", with_port(host, 2_379)));
         let http = Http::new(servers.collect(), &Certificates::of(address, scheme == "https")?)?;
-        let (prefix, token) = (address.prefix().into(), Mutex::new(None));
-        Ok(Arc::new(ByVersion(Self { http, prefix, login, token })))
+        let prefix = address.prefix().into();
+        Ok(Arc::new(ByVersion(Self { http, prefix, login, token: Mutex::new(None) })))
     }
 
+    /// Sends a request, and fails unless it succeeds. Logs in again if the token is outdated.
     async fn call(&self, path: &str, body: &Value) -> Result<Reply, Fault> {
-        let mut is_new = false;
         loop {
-            let token = match &self.login {
-                Some((name, password)) => {
-                    let mut token = self.token.lock().await;
-                    if token.is_none() {
-                        let login = json!({ "name": name, "password": password });
-                        let path = "/v3/auth/authenticate";
-                        let reply = self.http.send(Method::POST, path, None, Some(&login)).await?;
-                        let is_off =
-                            reply.body.to_string().contains("authentication is not enabled");
-                        let body = if is_off { Value::Null } else { success(reply)?.body };
-                        *token = Some(body["token"].as_str().unwrap_or("").into());
-                        is_new = true;
-                    }
-                    token.clone()
-                }
-                None => None,
-            };
-            let shown = token.as_deref().filter(|token| !token.is_empty());
-            let reply = self.http.send(Method::POST, path, shown, Some(body)).await?;
+            let Authorization { token, is_cached } = self.authorization().await?;
+            let reply = self.http.send(Method::POST, path, token.as_deref(), Some(body)).await?;
+
             // Tokens expire after some minutes, and a JWT also with each change of users or roles.
-            let is_outdated = reply.status == StatusCode::UNAUTHORIZED
-                || (reply.status.is_client_error() && shown.is_none())
+            let has_expired = reply.status == StatusCode::UNAUTHORIZED
                 || (!reply.status.is_success() && reply.body.to_string().contains(" is old"));
-            if is_outdated && token.is_some() && !is_new {
-                *self.token.lock().await = None;
-                continue;
+            // An operator may have turned authentication on since the last login.
+            let may_need_token = token.is_none() && reply.status.is_client_error();
+
+            let should_log_in = is_cached && (has_expired || may_need_token);
+            if !should_log_in {
+                return success(reply);
             }
-            return success(reply);
+            *self.token.lock().await = None;
         }
+    }
+
+    /// Returns the cached token, or else logs in.
+    async fn authorization(&self) -> Result<Authorization, Fault> {
+        let Some((name, password)) = &self.login else {
+            return Ok(Authorization { token: None, is_cached: false });
+        };
+
+        let mut cache = self.token.lock().await;
+        let is_cached = cache.is_some();
+        if !is_cached {
+            *cache = Some(self.log_in(name, password).await?);
+        }
+        Ok(Authorization { token: cache.clone().filter(|token| !token.is_empty()), is_cached })
+    }
+
+    /// Returns a new token, which is empty if authentication is off.
+    async fn log_in(&self, name: &str, password: &str) -> Result<String, Fault> {
+        let login = json!({ "name": name, "password": password });
+        let reply =
+            self.http.send(Method::POST, "/v3/auth/authenticate", None, Some(&login)).await?;
+        if reply.body.to_string().contains("authentication is not enabled") {
+            return Ok(String::new());
+        }
+        Ok(success(reply)?.body["token"].as_str().unwrap_or("").into())
+    }
+
+    /// Asks for information that the server may refuse to this user. It is then `null`.
+    async fn optional_info(&self, path: &str) -> Value {
+        self.call(path, &json!({})).await.map_or(Value::Null, |reply| reply.body)
     }
 
     /// etcd keeps every old value until it compacts, and refuses writes when its quota is full. It
     /// shows neither setting, but a read of an old revision shows whether that is gone.
+    ///
+    /// Returns `None` if a read fails for another reason, such as missing rights. Those have their own
+    /// finding.
     async fn compaction(&self, key: &str) -> Option<Finding> {
         let read =
             async |at: u64| self.call("/v3/kv/range", &json!({ "key": key, "revision": at })).await;
-        let now: u64 = read(0).await.ok()?.body["header"]["revision"].as_str()?.parse().ok()?;
+
+        // The revision 0 stands for the latest one.
+        let latest = read(0).await.ok()?;
+        let revision: u64 = latest.body["header"]["revision"].as_str()?.parse().ok()?;
+        let old_revision = revision.saturating_sub(MANY_REVISIONS).max(1);
+
         let remedy =
             "start etcd with --auto-compaction-retention=1h, or its quota fills and ids stop";
-        Some(match read(now.saturating_sub(MANY_REVISIONS).max(1)).await {
-            Ok(_) if now > MANY_REVISIONS => {
+        Some(match read(old_revision).await {
+            Ok(_) if revision > MANY_REVISIONS => {
                 let fact = format!("the server keeps over {MANY_REVISIONS} old revisions");
                 Finding::warning("compaction", fact, remedy)
             }
@@ -108,7 +149,8 @@ impl Etcd {
     /// same.
     async fn grant_lease(&self) -> Result<String, Fault> {
         let id = crate::random()?.to_string();
-        self.call("/v3/lease/grant", &json!({ "ID": id, "TTL": 60 })).await.map(|_| id)
+        self.call("/v3/lease/grant", &json!({ "ID": id, "TTL": 60 })).await?;
+        Ok(id)
     }
 
     /// Returns whether the server knew the lease. Unlike a read of it, this goes through the
@@ -120,23 +162,25 @@ impl Etcd {
         }
     }
 
-    fn namespace(&self, namespace: Name) -> String {
+    fn namespace_key(&self, namespace: Name) -> String {
         format!("{}/{namespace}", self.prefix)
     }
 
-    fn shelved(&self, shelf: Shelf, key: &str) -> String {
-        format!("{}/{}/{key}", self.prefix, shelf.name())
+    fn shelf_key(&self, shelf: Shelf, key: &str) -> String {
+        format!("{prefix}/{shelf}/{key}", prefix = self.prefix, shelf = shelf.name())
     }
 
-    fn block(&self, namespace: Name, key: Key) -> String {
-        format!("{}/{namespace}/{}", self.prefix, key.name())
+    fn block_key(&self, namespace: Name, key: Key) -> String {
+        format!("{prefix}/{namespace}/{block}", prefix = self.prefix, block = key.name())
     }
 }
 
+/// Turns an HTTP error into a fault with etcd's message.
 fn success(reply: Reply) -> Result<Reply, Fault> {
     if reply.status.is_success() {
         return Ok(reply);
     }
+
     let message = ["error", "message"].iter().find_map(|key| reply.body[*key].as_str());
     let message = message.map_or_else(|| reply.body.to_string(), Into::into);
     Err(format!("{}: {message}", reply.status).into())
@@ -144,49 +188,45 @@ fn success(reply: Reply) -> Result<Reply, Fault> {
 
 impl Records for Etcd {
     async fn read(&self, namespace: Name, block: Option<Block>) -> Result<Read, Fault> {
+        let namespace_key = self.namespace_key(namespace);
+        let own = json!({ "key": encode(&namespace_key) });
         let blocks = match block {
-            Some(block) => json!({ "key": encode(&self.block(namespace, block.into())) }),
-            None => {
-                let all = self.namespace(namespace);
-                // In ASCII, `0` follows `/`, so this range covers all keys below the namespace.
-                let (start, end) = (format!("{all}/"), format!("{all}0"));
-                json!({ "key": encode(&start), "range_end": encode(&end) })
-            }
+            Some(block) => json!({ "key": encode(&self.block_key(namespace, block.into())) }),
+            None => range_below(&namespace_key),
         };
-        let own = json!({ "key": encode(&self.namespace(namespace)) });
         let both = json!({ "success": [{ "request_range": own }, { "request_range": blocks }] });
+
         let Reply { body, now, .. } = self.call("/v3/kv/txn", &both).await?;
-        let entries = |index: usize| {
-            let found = &body["responses"][index]["response_range"]["kvs"];
-            let found = found.as_array().map_or(&[][..], Vec::as_slice).iter();
-            found.map(|pair| Ok::<_, Fault>((decode(&pair["key"])?, decode(&pair["value"])?)))
-        };
-        // Use the record's text as its version. etcd's revision numbers are not safe for this,
-        // because they can repeat after a cluster is restored from a backup.
-        let entry = |text: String| Entry { version: text.clone(), text };
-        let blocks = entries(1).map(|pair| {
-            let (key, text) = pair?;
-            let key = key.rsplit('/').next().and_then(Key::from_name);
-            Ok((key.ok_or("a key is not in idgen's format")?, entry(text)))
-        });
-        let blocks = blocks.collect::<Result<_, Fault>>()?;
-        let namespace = entries(0).next().transpose()?.map(|(_, text)| entry(text));
+        let namespace_pairs = pairs(&body["responses"][0]["response_range"]);
+        let block_pairs = pairs(&body["responses"][1]["response_range"]);
+
+        let mut blocks = Vec::new();
+        for pair in block_pairs {
+            let path = decode(&pair["key"])?;
+            let entry = entry(pair)?;
+            let key = path.rsplit('/').next().and_then(Key::from_name);
+            blocks.push((key.ok_or("a key is not in idgen's format")?, entry));
+        }
+
+        let namespace = namespace_pairs.first().map(entry).transpose()?;
         let server = Some(cluster_id(&body)?.into());
         Ok(Read { server, now, namespace, blocks })
     }
 
     async fn names(&self) -> Result<Vec<String>, Fault> {
-        let (start, end) = (format!("{}/", self.prefix), format!("{}0", self.prefix));
-        let range = json!({ "key": encode(&start), "range_end": encode(&end), "keys_only": true });
+        let mut range = range_below(&self.prefix);
+        range["keys_only"] = true.into();
         let Reply { body, .. } = self.call("/v3/kv/range", &range).await?;
-        let keys = body["kvs"].as_array().into_iter().flatten().map(|pair| decode(&pair["key"]));
-        keys.map(|key| Ok(key?.replacen(&start, "", 1))).collect()
+
+        let start = format!("{}/", self.prefix);
+        pairs(&body).iter().map(|pair| Ok(decode(&pair["key"])?.replacen(&start, "", 1))).collect()
     }
 
     async fn cluster(&self) -> Result<Cluster, Fault> {
-        let key = encode(&self.namespace(Name::new("check")));
+        let key = encode(&self.namespace_key(Name::new("check")));
         let mut denied = Vec::new();
         let mut alarm = None;
+
         // etcd checks the rights for both branches of a transaction. Without a condition, it takes
         // the empty one.
         for (right, request) in [("read", "request_range"), ("write", "request_put")] {
@@ -197,41 +237,51 @@ impl Records for Etcd {
                 Err(error) if error.to_string().contains("space exceeded") => {
                     alarm = Some("NOSPACE");
                 }
-                answer => _ = answer?,
+                Err(error) => return Err(error),
+                Ok(_) => {}
             }
         }
-        let ask =
-            async |path| self.call(path, &json!({})).await.map(|it| it.body).unwrap_or_default();
-        let (status, members) =
-            (ask("/v3/maintenance/status").await, ask("/v3/cluster/member/list").await);
-        let voters = |all: &Vec<Value>| all.iter().filter(|it| it["isLearner"] != true).count();
+
+        let status = self.optional_info("/v3/maintenance/status").await;
+        let members = self.optional_info("/v3/cluster/member/list").await;
+        let voters =
+            |all: &Vec<Value>| all.iter().filter(|member| member["isLearner"] != true).count();
+
         Ok(Cluster {
             product: format!("etcd {}", status["version"].as_str().unwrap_or_default()),
             voters: members["members"].as_array().map(voters),
             denied: Some(denied),
             barred: None,
             alarm: status["errors"][0].as_str().or(alarm).map(|alarm| alarm.trim().into()),
+            losses: Finding::ok(
+                "losses",
+                "a crash loses nothing; idgen notices a restored snapshot only if the restore \
+                 sets a new --initial-cluster-token, and never --force-new-cluster",
+            ),
             own: Vec::from_iter(self.compaction(&key).await),
         })
     }
 
     /// Each host grants a lease without keys. A host of the same cluster can revoke it.
     async fn hosts(&self) -> Hosts {
-        let grant = |(name, http)| {
+        let mut questions = Vec::new();
+        for (name, http) in self.http.each() {
             let prefix = self.prefix.clone();
-            let host = Self { http, prefix, login: self.login.clone(), token: Mutex::new(None) };
-            (name, async move { Ok((host.grant_lease().await?, host)) })
-        };
+            let client = Self { http, prefix, login: self.login.clone(), token: Mutex::new(None) };
+            let grant =
+                async move { Ok(ProbedHost { lease: client.grant_lease().await?, client }) };
+            questions.push((name, grant));
+        }
+
         let mut hosts = Hosts::default();
-        let granted = hosts.ask(self.http.each().into_iter().map(grant).collect()).await;
-        let Some(((first_name, (first_lease, first)), others)) = granted.split_first() else {
-            return hosts;
-        };
-        for (name, (lease, host)) in others {
+        let answers = hosts.ask(questions).await;
+        let [(first_name, first), others @ ..] = answers.as_slice() else { return hosts };
+
+        for (name, other) in others {
             let probe = async {
-                Ok(if first.revoke_lease(lease).await? {
+                Ok(if first.client.revoke_lease(&other.lease).await? {
                     Relation::Shared
-                } else if host.revoke_lease(lease).await? {
+                } else if other.client.revoke_lease(&other.lease).await? {
                     Relation::Separate("one does not know a lease that the other has granted")
                 } else {
                     Relation::Unknown("the lease of the probe has expired")
@@ -239,36 +289,46 @@ impl Records for Etcd {
             };
             hosts.probe([first_name, name], probe).await;
         }
+
         // If this fails, the lease expires.
-        _ = tokio::time::timeout(Duration::from_secs(1), first.revoke_lease(first_lease)).await;
+        let cleanup = first.client.revoke_lease(&first.lease);
+        _ = tokio::time::timeout(Duration::from_secs(1), cleanup).await;
         hosts
     }
 
     async fn latest(&self, read: &Read) -> Result<UnixTime, Fault> {
+        // The HTTP date is rounded down to a second.
         Ok(UnixTime::from_nanos(read.now.as_nanos() + 1_000_000_000))
     }
 
     async fn write(&self, write: Write) -> Result<Option<UnixTime>, Fault> {
-        let space = self.namespace(write.namespace);
-        let key = write.block.map_or(space.clone(), |block| self.block(write.namespace, block));
-        let own = has_value(&key, write.replaces.as_deref());
-        let namespace_check =
-            write.namespace_version.iter().map(|text| has_value(&space, Some(text)));
+        let namespace_key = self.namespace_key(write.namespace);
+        let key = match write.block {
+            Some(block) => self.block_key(write.namespace, block),
+            None => namespace_key.clone(),
+        };
+
+        let mut conditions = Vec::new();
+        if let Some(version) = &write.namespace_version {
+            conditions.push(has_value(&namespace_key, Some(version)));
+        }
+        conditions.push(has_value(&key, write.replaces.as_deref()));
+
         let transaction = json!({
-            "compare": namespace_check.chain([own]).collect::<Vec<_>>(),
+            "compare": conditions,
             "success": [{ "request_put": { "key": encode(&key), "value": encode(&write.text) } }],
         });
         let Reply { body, now, .. } = self.call("/v3/kv/txn", &transaction).await?;
-        Ok((body["succeeded"] == true).then_some(now))
+        Ok(if body["succeeded"] == true { Some(now) } else { None })
     }
 }
 
 impl Shelves for Etcd {
     fn entry<'a>(&'a self, shelf: Shelf, key: &'a str) -> Pending<'a, SequenceEntry> {
         Box::pin(async move {
-            let range = json!({ "key": encode(&self.shelved(shelf, key)) });
+            let range = json!({ "key": encode(&self.shelf_key(shelf, key)) });
             let Reply { body, .. } = self.call("/v3/kv/range", &range).await?;
-            let text = body["kvs"].get(0).map(|pair| decode(&pair["value"])).transpose()?;
+            let text = pairs(&body).first().map(|pair| decode(&pair["value"])).transpose()?;
             Ok(SequenceEntry::new(key, text, cluster_id(&body)?))
         })
     }
@@ -280,12 +340,13 @@ impl Shelves for Etcd {
         text: &'a str,
     ) -> Pending<'a, bool> {
         Box::pin(async move {
-            let key = self.shelved(shelf, &read.key);
+            let key = self.shelf_key(shelf, &read.key);
             let transaction = json!({
                 "compare": [has_value(&key, read.text.as_deref())],
                 "success": [{ "request_put": { "key": encode(&key), "value": encode(text) } }],
             });
             let Reply { body, .. } = self.call("/v3/kv/txn", &transaction).await?;
+
             // The cluster might have been restored from a backup since the record was read, and so
             // have lost writes. A restore with a new cluster token changes the cluster id. An etcd
             // transaction cannot test the cluster id, so compare it afterwards. If it has changed,
@@ -300,21 +361,38 @@ impl Shelves for Etcd {
         Box::pin(async move {
             // `~` sorts after every character that a key can contain, so this range covers all
             // sequences.
-            let (start, end) =
-                (self.shelved(Shelf::Sequences, ""), self.shelved(Shelf::Sequences, "~"));
+            let start = self.shelf_key(Shelf::Sequences, "");
+            let end = self.shelf_key(Shelf::Sequences, "~");
             let range = json!({ "key": encode(&start), "range_end": encode(&end) });
             let Reply { body, .. } = self.call("/v3/kv/range", &range).await?;
-            let entries = body["kvs"].as_array().into_iter().flatten().map(|pair| {
-                let (key, text) = (decode(&pair["key"])?, decode(&pair["value"])?);
-                Ok(SequenceEntry::new(
-                    key.trim_start_matches(&start),
-                    Some(text),
-                    cluster_id(&body)?,
-                ))
-            });
-            entries.collect()
+
+            let mut entries = Vec::new();
+            for pair in pairs(&body) {
+                let path = decode(&pair["key"])?;
+                let text = decode(&pair["value"])?;
+                let key = path.trim_start_matches(&start);
+                entries.push(SequenceEntry::new(key, Some(text), cluster_id(&body)?));
+            }
+            Ok(entries)
         })
     }
+}
+
+/// The request for all keys that begin with `parent/`. In ASCII, `0` follows `/`.
+fn range_below(parent: &str) -> Value {
+    json!({ "key": encode(&format!("{parent}/")), "range_end": encode(&format!("{parent}0")) })
+}
+
+/// The key-value pairs in the answer to a range request. The gateway omits an empty list.
+fn pairs(answer: &Value) -> &[Value] {
+    answer["kvs"].as_array().map_or(&[], Vec::as_slice)
+}
+
+/// The record of a pair, with its text as its version. etcd's revision numbers are not safe for this,
+/// because they can repeat after a cluster is restored from a backup.
+fn entry(pair: &Value) -> Result<Entry, Fault> {
+    let text = decode(&pair["value"])?;
+    Ok(Entry { version: text.clone(), text })
 }
 
 /// The condition that a key has this value, or does not exist.
@@ -335,6 +413,7 @@ fn encode(text: &str) -> String {
 }
 
 fn decode(text: &Value) -> Result<String, Fault> {
+    // The gateway omits an empty value.
     let bytes = STANDARD.decode(text.as_str().unwrap_or_default())?;
     Ok(String::from_utf8(bytes)?)
 }

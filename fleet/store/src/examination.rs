@@ -1,4 +1,7 @@
 //! Runs the checks of a server, and collects their findings.
+//!
+//! An address from `idgen store setup` records where the server was: its *printed place*. If the
+//! address now leads elsewhere, the server may be a copy of the store.
 
 use core::time::Duration;
 use std::sync::Arc;
@@ -9,6 +12,7 @@ use idgen_lease::StoreError;
 use idgen_lease::remote::Server;
 use idgen_lease::shell::flag_for;
 
+use crate::check::fleet::ServerAddress;
 use crate::check::{Finding, Level, fleet, report};
 use crate::client::Client;
 use crate::connection::copies;
@@ -30,19 +34,16 @@ impl RemoteStore {
         let ServerReport { mut findings, has_readable_records } = self.check_server();
 
         if has_readable_records {
-            findings.extend(fleet::findings(self.records(), Some((&self.client.terms, &flag))));
-            findings.extend(self.check_copy());
+            let address = ServerAddress { terms: &self.client.terms, flag: &flag };
+            findings.extend(fleet::findings(self.records(), Some(address)));
+            // The checks before and after this one read the same tables, and report a failed read.
+            if let Ok(Some(copy)) = self.check_copy() {
+                findings.push(copy);
+            }
             findings.extend(fleet::sequences(self.stored_sequences()));
         } else if self.would_create_file() {
             let named = self.records().named_terms();
-            findings.extend(fleet::terms(
-                &Default::default(),
-                &Default::default(),
-                &named,
-                true,
-                &flag,
-            ));
-            findings.push(fleet::door(&Default::default()));
+            findings.extend(fleet::findings_without_records(&named, &flag));
         }
         report(findings, &flag)
     }
@@ -60,13 +61,13 @@ impl RemoteStore {
         let check = |client: Arc<dyn Client>| client.check(is_durable, grant.clone());
         match connection.query("reach the server", check) {
             Ok(found) => findings.extend(found),
-            Err(error) => findings.push(fleet::failure("server", &error)),
-        }
-        let has_answered = findings.iter().any(|finding| finding.topic == "losses");
-        if !has_answered {
-            return ServerReport { findings, has_readable_records: false };
+            Err(error) => {
+                findings.push(fleet::failure("server", &error));
+                return ServerReport { findings, has_readable_records: false };
+            }
         }
 
+        // A host that fails has its own finding. If the whole probe fails, nothing is known to report.
         let hosts = connection.hosts().unwrap_or_default();
         // The records would be those of either server, and could call for a recovery.
         let is_split = hosts.separation().is_some();
@@ -83,8 +84,8 @@ impl RemoteStore {
 
         let has_readable_records = !is_split && !is_damaged && !is_barred;
         if has_readable_records {
-            findings
-                .push(self.check_clock().unwrap_or_else(|error| fleet::failure("clock", &error)));
+            let clock = self.check_clock().unwrap_or_else(|error| fleet::failure("clock", &error));
+            findings.push(clock);
         }
         ServerReport { findings, has_readable_records }
     }
@@ -114,12 +115,14 @@ impl RemoteStore {
             && self.connection.address.url().contains("mode=rwc")
     }
 
+    /// The finding for tables that lack their primary keys, if there are any.
     pub(crate) fn damage(&self) -> Result<Option<Finding>, StoreError> {
         self.connection.query("inspect the tables", Client::damage)
     }
 
     /// Fails if a table lacks its key.
     pub(crate) fn refuse_damage(&self) -> Result<(), StoreError> {
+        // `report` completes the command in the remedy.
         let damage = report(Vec::from_iter(self.damage()?), &self.flag()).pop();
         let Some(Finding { fact, remedy, .. }) = damage else { return Ok(()) };
 
@@ -137,51 +140,64 @@ impl RemoteStore {
     #[cfg(feature = "simulation")]
     #[must_use]
     pub fn check_records(&self) -> Vec<Finding> {
-        report(fleet::findings(self.records(), Some((&self.client.terms, ""))), "")
+        let address = ServerAddress { terms: &self.client.terms, flag: "" };
+        report(fleet::findings(self.records(), Some(address)), "")
     }
 
     /// Says that the server may be a copy of the store. A certain copy is refused instead.
-    pub(crate) fn copy_warning(&self) -> Option<String> {
-        let is_elsewhere = self.records().is_at_printed_place() == Some(false);
-        let is_in_doubt = is_elsewhere && copies::may_be_copy(&self.connection).ok()?;
-        (is_in_doubt && !self.connection.is_copy().ok()?).then(|| {
-            let (fact, remedy) = copies::warning(self.records());
-            format!("{fact}; {remedy}")
-        })
+    pub(crate) fn copy_warning(&self) -> Result<Option<String>, StoreError> {
+        let is_in_doubt = self.is_away_from_printed_place()
+            && copies::may_be_copy(&self.connection)?
+            && !self.connection.is_copy()?;
+        if !is_in_doubt {
+            return Ok(None);
+        }
+        Ok(Some(copies::warning(self.records()).to_string()))
     }
 
-    fn check_copy(&self) -> Option<Finding> {
-        if self.records().is_at_printed_place()? {
-            return None;
+    fn check_copy(&self) -> Result<Option<Finding>, StoreError> {
+        if !self.is_away_from_printed_place() {
+            return Ok(None);
         }
-        if self.connection.is_copy().ok()? {
+
+        if self.connection.is_copy()? {
             let fact = "a copy of the store that the address was printed for";
             let remedy = "correct the address, or add --new-fleet or --moved-here to";
-            return Some(Finding::fault("identity", fact, remedy).running("store recover"));
+            return Ok(Some(Finding::fault("identity", fact, remedy).running("store recover")));
         }
-        let (fact, remedy) = copies::warning(self.records());
-        let is_in_doubt = copies::may_be_copy(&self.connection).ok()?;
-        is_in_doubt.then(|| Finding::warning("identity", fact, remedy))
+
+        let warning = copies::warning(self.records()).into_warning("identity");
+        Ok(if copies::may_be_copy(&self.connection)? { Some(warning) } else { None })
+    }
+
+    fn is_away_from_printed_place(&self) -> bool {
+        self.records().is_at_printed_place() == Some(false)
     }
 
     /// Says how far the clocks of the server and this machine differ, if that is a fault.
-    pub(crate) fn clock_warning(&self) -> Option<String> {
-        let fault = self.check_clock().ok().filter(|it| it.level == Level::Fault)?;
-        Some(format!("{}; {}", fault.fact, fault.remedy?))
+    pub(crate) fn clock_warning(&self) -> Result<Option<String>, StoreError> {
+        match self.check_clock()? {
+            Finding { level: Level::Fault, fact, remedy: Some(remedy), .. } => {
+                Ok(Some(format!("{fact}; {remedy}")))
+            }
+            _ => Ok(None),
+        }
     }
 
     fn check_clock(&self) -> Result<Finding, StoreError> {
         let asked = SystemClock.wall();
         let reading = self.connection.read(Name::new("check"), None)?;
-        // The servers with one size of blocks have no request for their time. It comes in whole
-        // seconds with an answer, or with a write.
+
+        // etcd, ZooKeeper and Kubernetes, the servers with one block size, have no request for their
+        // time. It comes in whole seconds with an answer, or with a write.
         let is_coarse = self.connection.has_one_block_size();
         if is_coarse && reading.server.is_none() {
             let fact = "the server shows its time only to a write";
             let remedy = "the clocks can be compared after";
             return Ok(Finding::unknown("clock", fact, remedy).running("store setup"));
         }
-        let step = Duration::from_secs(is_coarse.into());
+
+        let step = if is_coarse { Duration::from_secs(1) } else { Duration::ZERO };
         Ok(fleet::clock(reading.now, asked, SystemClock.wall(), step))
     }
 }

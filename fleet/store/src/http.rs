@@ -4,7 +4,7 @@ use core::time::Duration;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use idgen_core::UnixTime;
-use reqwest::header::{AUTHORIZATION, CONTENT_TYPE, DATE, RETRY_AFTER};
+use reqwest::header::{AUTHORIZATION, CONTENT_TYPE, DATE, HeaderMap, RETRY_AFTER};
 use reqwest::redirect::Policy;
 use reqwest::{Client, Method, StatusCode, Url};
 use serde_json::Value;
@@ -46,16 +46,22 @@ impl Http {
     /// A client of these servers.
     #[cfg_attr(not(feature = "tls"), allow(unused_variables, reason = "there are none then"))]
     pub(crate) fn new(servers: Vec<String>, certificates: &Certificates) -> Result<Self, Fault> {
-        let client = Client::builder().redirect(Policy::custom(|attempt| {
-            match may_follow(attempt.status(), attempt.previous(), attempt.url()) {
-                true => attempt.follow(),
-                false => attempt.stop(),
+        let redirects = Policy::custom(|attempt| {
+            if may_follow(attempt.status(), attempt.previous(), attempt.url()) {
+                attempt.follow()
+            } else {
+                attempt.stop()
             }
-        }));
-        let client = client.connect_timeout(CONNECT_WITHIN).no_proxy().pool_max_idle_per_host(1);
+        });
+        let builder = Client::builder()
+            .redirect(redirects)
+            .connect_timeout(CONNECT_WITHIN)
+            .no_proxy()
+            .pool_max_idle_per_host(1);
         #[cfg(feature = "tls")]
-        let client = client.tls_backend_preconfigured(tls_config(&servers, certificates)?);
-        let client = client.build().map_err(with_causes)?;
+        let builder = builder.tls_backend_preconfigured(tls_config(&servers, certificates)?);
+
+        let client = builder.build().map_err(with_causes)?;
         Ok(Self { client, servers, current: AtomicUsize::new(0), turn: Mutex::new(()) })
     }
 
@@ -82,7 +88,8 @@ impl Http {
         loop {
             let reply = self.send_once(method.clone(), path, authorization, body).await?;
             let Some(time) = reply.retry_after else { return Ok(reply) };
-            if !request::pause(time.max(SHORTEST_PAUSE)).await {
+            let has_paused = request::pause(time.max(SHORTEST_PAUSE)).await;
+            if !has_paused {
                 return Ok(reply);
             }
         }
@@ -98,7 +105,9 @@ impl Http {
         body: Option<&Value>,
     ) -> Result<Reply, Fault> {
         let _turn = request::queue(self.turn.lock()).await;
-        let (current, count) = (self.current.load(Ordering::Relaxed), self.servers.len());
+        let current = self.current.load(Ordering::Relaxed);
+        let count = self.servers.len();
+
         let mut unreached = None;
         for index in (current..current + count).map(|index| index % count) {
             let address = format!("{}{path}", self.servers[index]);
@@ -111,6 +120,7 @@ impl Http {
                     .header(CONTENT_TYPE, "application/json")
                     .body(serde_json::to_vec(body)?);
             }
+
             // If this server hangs, the caller times out and drops this future. That drops the
             // guard, which directs the next request to the next server.
             let unanswered = FailoverGuard { current: &self.current, next: index + 1 };
@@ -136,12 +146,13 @@ impl Http {
 /// Only 307 and 308 repeat a request; other redirects turn a write into a GET, whose success says
 /// nothing. The request may carry a password, so it must keep its host and its encryption.
 fn may_follow(status: StatusCode, previous: &[Url], to: &Url) -> bool {
-    let is_kept = |from: &Url| {
-        from.host() == to.host() && (from.scheme() == "http" || to.scheme() == "https")
-    };
-    matches!(status, StatusCode::TEMPORARY_REDIRECT | StatusCode::PERMANENT_REDIRECT)
-        && previous.len() <= MOST_REDIRECTS
-        && previous.iter().all(is_kept)
+    let repeats_request =
+        matches!(status, StatusCode::TEMPORARY_REDIRECT | StatusCode::PERMANENT_REDIRECT);
+    let keeps_host = previous.iter().all(|from| from.host() == to.host());
+    let keeps_encryption =
+        to.scheme() == "https" || previous.iter().all(|from| from.scheme() == "http");
+
+    repeats_request && keeps_host && keeps_encryption && previous.len() <= MOST_REDIRECTS
 }
 
 /// reqwest's own configuration would need a provider of ciphers for the whole process.
@@ -159,6 +170,7 @@ fn tls_config(
             .with_root_certificates(rustls::RootCertStore::empty())
             .with_no_client_auth());
     }
+
     let verifier = certificates
         .verifier(|| Ok(std::sync::Arc::new(rustls_platform_verifier::Verifier::new(provider)?)))?;
     let mut config = certificates.config(verifier)?;
@@ -187,28 +199,39 @@ async fn read(response: reqwest::Response) -> Result<Reply, Fault> {
                    308 that keep the host and the encryption; correct the address";
         return Err(format!("{status}: {why}").into());
     }
-    let date = response.headers().get(DATE).and_then(|date| date.to_str().ok());
-    let date = date.and_then(|date| httpdate::parse_http_date(date).ok());
-    let since_1970 = date.and_then(|date| date.duration_since(std::time::UNIX_EPOCH).ok());
-    let seconds = since_1970.and_then(|time| i64::try_from(time.as_secs()).ok());
-    let now = seconds.map(UnixTime::from_seconds).ok_or("the answer has no date")?;
+
+    let now = server_time(response.headers()).ok_or("the answer has no date")?;
     let retry_after = match status {
-        StatusCode::TOO_MANY_REQUESTS => response.headers().get(RETRY_AFTER),
+        StatusCode::TOO_MANY_REQUESTS => requested_pause(response.headers()),
         _ => None,
     };
-    let retry_after = retry_after.and_then(|it| it.to_str().ok()?.parse().ok());
-    let retry_after = retry_after.map(Duration::from_secs);
+
+    // A body that is not JSON, such as a proxy's error page, is kept as a string for the message.
     let body = response.bytes().await.map_err(with_causes)?;
     let body = serde_json::from_slice(&body)
         .unwrap_or_else(|_| Value::String(String::from_utf8_lossy(&body).trim().to_owned()));
     Ok(Reply { status, body, now, retry_after })
 }
 
+/// The `Date` header. A malformed one counts as missing.
+fn server_time(headers: &HeaderMap) -> Option<UnixTime> {
+    let date = httpdate::parse_http_date(headers.get(DATE)?.to_str().ok()?).ok()?;
+    let since_1970 = date.duration_since(std::time::UNIX_EPOCH).ok()?;
+    Some(UnixTime::from_seconds(since_1970.as_secs().try_into().ok()?))
+}
+
+/// The `Retry-After` header, if it is a number of seconds. Otherwise the request is not repeated.
+fn requested_pause(headers: &HeaderMap) -> Option<Duration> {
+    let seconds = headers.get(RETRY_AFTER)?.to_str().ok()?.parse().ok()?;
+    Some(Duration::from_secs(seconds))
+}
+
 /// Joins an error and its causes into one message. The URL is left out, because the caller adds the
 /// store's address.
 fn with_causes(error: reqwest::Error) -> Fault {
     let error = error.without_url();
-    let (mut text, mut cause) = (error.to_string(), std::error::Error::source(&error));
+    let mut text = error.to_string();
+    let mut cause = std::error::Error::source(&error);
     while let Some(error) = cause {
         text = format!("{text}: {error}");
         cause = error.source();

@@ -4,6 +4,10 @@
 //! idgen's record is stored in an annotation of the object, and `kubectl get leases` shows the
 //! holders. Each write is a compare-and-swap: the client sends the version that it read, and the
 //! API server refuses the write if the object has changed since.
+//!
+//! Here, *space* means a Kubernetes namespace, and *namespace* one of idgen's. Sequences and the
+//! fleet's notes are `Lease` objects too, grouped into one *shelf* each. An object's label names its
+//! *parent*: the namespace or the shelf to which it belongs.
 
 mod names;
 
@@ -20,8 +24,8 @@ use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
 
 use crate::by_version::{ByVersion, Entry, Key, Read, Records, Write};
-use crate::check::Finding;
 use crate::check::consensus::Cluster;
+use crate::check::{Finding, without_sign_of_restore};
 use crate::client::{Client, Fault, Pending, Refusal, Shelf, Shelves};
 use crate::http::{Http, Reply};
 use crate::tls::Certificates;
@@ -59,6 +63,25 @@ enum Credentials {
     Pod,
 }
 
+/// The answer to a read of one `Lease` object.
+struct Fetched {
+    /// `None` if the object does not exist.
+    object: Option<Value>,
+    /// The server's time.
+    now: UnixTime,
+}
+
+/// A `Lease` object to create or to replace.
+struct Put<'a> {
+    name: &'a str,
+    parent: &'a str,
+    /// The version that was read, as `UID RESOURCE_VERSION`; `None` for a new object.
+    replaces: Option<&'a str>,
+    annotations: Value,
+    /// The process that `kubectl` shows as the holder; empty for none.
+    holder: &'a str,
+}
+
 impl Kubernetes {
     /// Creates the client.
     ///
@@ -75,33 +98,39 @@ impl Kubernetes {
             );
             return Err(Refusal(why).into());
         }
-        let (http, space, credentials) = if host.is_empty() {
-            let host = address.environment.text("KUBERNETES_SERVICE_HOST");
-            let host = host.ok_or("this process is not in a pod; give the API server's address")?;
-            let port =
-                address.environment.text("KUBERNETES_SERVICE_PORT").unwrap_or_else(|| "443".into());
-            let host = if host.contains(':') { format!("[{host}]") } else { host };
-            let authority = Some((format!("{ACCOUNT}/ca.crt"), account("ca.crt")?));
-            let certificates = Certificates { authority, own: None };
-            let http = Http::new(vec![format!("https://{host}:{port}")], &certificates)?;
-            let own = String::from_utf8(account("namespace")?)?;
-            let space = if space.is_empty() { own.trim().to_owned() } else { space.to_owned() };
-            (http, space, Credentials::Pod)
+
+        let http;
+        let default_space;
+        let credentials;
+        if host.is_empty() {
+            http = api_server_of_pod(address)?;
+            default_space = account_text("namespace")?;
+            credentials = Credentials::Pod;
         } else {
-            let http = Http::new(vec![format!("{scheme}://{host}")], &certificates)?;
-            let space = if space.is_empty() { "default" } else { space };
-            (http, space.to_owned(), login.map_or(Credentials::None, |it| Credentials::Token(it.1)))
-        };
-        let leases = format!("/apis/coordination.k8s.io/v1/namespaces/{space}/leases");
-        let (prefix, is_space_checked) = (address.prefix().into(), AtomicBool::new(false));
-        Ok(Arc::new(ByVersion(Self { http, space, is_space_checked, leases, prefix, credentials })))
+            http = Http::new(vec![format!("{scheme}://{host}")], &certificates)?;
+            default_space = "default".to_owned();
+            credentials = match login {
+                Some((_user, password)) => Credentials::Token(password),
+                None => Credentials::None,
+            };
+        }
+
+        let space = if space.is_empty() { default_space } else { space.to_owned() };
+        Ok(Arc::new(ByVersion(Self {
+            http,
+            leases: format!("/apis/coordination.k8s.io/v1/namespaces/{space}/leases"),
+            space,
+            is_space_checked: AtomicBool::new(false),
+            prefix: address.prefix().into(),
+            credentials,
+        })))
     }
 
     async fn send(&self, method: Method, path: &str, body: Option<&Value>) -> Result<Reply, Fault> {
         let token = match &self.credentials {
             Credentials::None => None,
             Credentials::Token(token) => Some(token.clone()),
-            Credentials::Pod => Some(String::from_utf8(account("token")?)?.trim().to_owned()),
+            Credentials::Pod => Some(account_text("token")?),
         };
         let bearer = token.map(|token| format!("Bearer {token}"));
         self.http.send(method, path, bearer.as_deref(), body).await
@@ -113,75 +142,89 @@ impl Kubernetes {
         if self.is_space_checked.load(Ordering::Relaxed) {
             return Ok(());
         }
+
         let reply =
             self.send(Method::GET, &format!("/api/v1/namespaces/{}", self.space), None).await?;
         if reply.status == StatusCode::NOT_FOUND && reply.body["details"]["kind"] == "namespaces" {
             let why = format!("the cluster has no namespace {}; correct the address", self.space);
             return Err(Refusal(why).into());
         }
+
         self.is_space_checked.store(true, Ordering::Relaxed);
         Ok(())
     }
 
     /// Reads a `Lease` object, if it exists, and the server's time.
-    async fn get(&self, name: &str) -> Result<(Option<Value>, UnixTime), Fault> {
+    async fn get(&self, name: &str) -> Result<Fetched, Fault> {
         let reply = self.send(Method::GET, &format!("{}/{name}", self.leases), None).await?;
-        match reply.status {
-            StatusCode::NOT_FOUND => self.check_space().await.map(|()| (None, reply.now)),
-            _ => success(reply).map(|reply| (Some(reply.body), reply.now)),
+        if reply.status == StatusCode::NOT_FOUND {
+            self.check_space().await?;
+            return Ok(Fetched { object: None, now: reply.now });
         }
+
+        let Reply { body, now, .. } = success(reply)?;
+        Ok(Fetched { object: Some(body), now })
     }
 
     async fn get_entry(&self, name: &str) -> Result<Option<Entry>, Fault> {
-        self.get(name).await?.0.as_ref().map(entry).transpose()
+        self.get(name).await?.object.as_ref().map(entry).transpose()
     }
 
-    /// Lists the objects with our label. `value` is empty, or `%3D` and the value of the label.
-    async fn list(&self, value: &str) -> Result<Vec<Value>, Fault> {
-        let path = format!("{}?labelSelector={}{value}", self.leases, LABEL.replace('/', "%2F"));
-        match success(self.send(Method::GET, &path, None).await?)?.body["items"].take() {
+    /// Lists the objects of one parent, or else all objects that have our label.
+    async fn list(&self, parent: Option<&str>) -> Result<Vec<Value>, Fault> {
+        // The selector is `LABEL` or `LABEL=PARENT`, percent-encoded.
+        let mut selector = LABEL.replace('/', "%2F");
+        if let Some(parent) = parent {
+            selector += &format!("%3D{parent}");
+        }
+
+        let path = format!("{}?labelSelector={selector}", self.leases);
+        let mut reply = success(self.send(Method::GET, &path, None).await?)?;
+        match reply.body["items"].take() {
             Value::Array(objects) if !objects.is_empty() => Ok(objects),
-            _ => self.check_space().await.map(|()| Vec::new()),
+            _ => {
+                self.check_space().await?;
+                Ok(Vec::new())
+            }
         }
     }
 
     /// Lists the objects that have the label `parent` and a name of the form `PARENT.CHILD`.
     /// Returns the `CHILD` part and the record of each.
     async fn children(&self, parent: &str) -> Result<Vec<(String, Entry)>, Fault> {
-        let (objects, start) = (self.list(&format!("%3D{parent}")).await?, format!("{parent}."));
-        let children = objects.iter().filter_map(|object| {
-            let name = object["metadata"]["name"].as_str()?.strip_prefix(&start)?;
-            Some(entry(object).map(|entry| (name.to_owned(), entry)))
-        });
-        children.collect()
+        let start = format!("{parent}.");
+        let mut children = Vec::new();
+        for object in self.list(Some(parent)).await? {
+            if let Some(name) = object["metadata"]["name"].as_str()
+                && let Some(child) = name.strip_prefix(&start)
+            {
+                children.push((child.to_owned(), entry(&object)?));
+            }
+        }
+        Ok(children)
     }
 
     /// Creates an object, or replaces it if it still has the version `replaces`. Returns the
     /// server's time, or `None` if the object was created, changed or deleted in the meantime.
-    async fn put(
-        &self,
-        name: &str,
-        parent: &str,
-        replaces: Option<&str>,
-        annotations: Value,
-        holder: &str,
-    ) -> Result<Option<UnixTime>, Fault> {
+    async fn put(&self, put: Put<'_>) -> Result<Option<UnixTime>, Fault> {
+        let Put { name, parent, replaces, annotations, holder } = put;
         let mut metadata = json!({
             "name": name,
             "labels": { LABEL: parent },
             "annotations": annotations,
         });
-        if let Some((uid, version)) = replaces.and_then(|it| it.split_once(' ')) {
+        if let Some((uid, version)) = replaces.and_then(|both| both.split_once(' ')) {
             metadata["uid"] = uid.into();
             metadata["resourceVersion"] = version.into();
         }
-        let holder = Some(holder).filter(|holder| !holder.is_empty());
+        let holder = if holder.is_empty() { None } else { Some(holder) };
         let object = json!({
             "apiVersion": "coordination.k8s.io/v1",
             "kind": "Lease",
             "metadata": metadata,
             "spec": { "holderIdentity": holder },
         });
+
         let (method, path) = match replaces {
             Some(_) => (Method::PUT, format!("{}/{name}", self.leases)),
             None => (Method::POST, self.leases.clone()),
@@ -196,17 +239,43 @@ impl Kubernetes {
         }
     }
 
+    /// The verbs that the user may not use on leases; `None` if the server does not tell for one.
+    async fn denied_verbs(&self) -> Result<Option<Vec<&'static str>>, Fault> {
+        let mut denied = Vec::new();
+        let mut is_complete = true;
+        for verb in ["get", "list", "create", "update"] {
+            // The server answers such a review, and does not store it.
+            let review = json!({ "spec": { "resourceAttributes": {
+                "namespace": self.space,
+                "verb": verb,
+                "group": "coordination.k8s.io",
+                "resource": "leases",
+            } } });
+            let path = "/apis/authorization.k8s.io/v1/selfsubjectaccessreviews";
+            let reply = self.send(Method::POST, path, Some(&review)).await?;
+
+            match reply.body["status"]["allowed"].as_bool() {
+                Some(true) => {}
+                Some(false) => denied.push(verb),
+                None => is_complete = false,
+            }
+        }
+        Ok(if is_complete { Some(denied) } else { None })
+    }
+
     /// Finds out whether a quota or a policy refuses new objects. A dry run stores nothing.
     async fn refusal_of_leases(&self) -> Result<Option<Finding>, Fault> {
         let name = names::of_object(&self.prefix, "check.d");
         let object = json!({ "metadata": { "name": name, "labels": { LABEL: name } } });
         let path = format!("{}?dryRun=All", self.leases);
         let Reply { status, body, .. } = self.send(Method::POST, &path, Some(&object)).await?;
-        Ok((status == StatusCode::FORBIDDEN).then(|| {
-            let why = body["message"].as_str().unwrap_or_default();
-            let fact = format!("the server refuses the record of a new node id or sequence: {why}");
-            Finding::fault("namespaces", fact, "allow more leases in that quota or policy")
-        }))
+        if status != StatusCode::FORBIDDEN {
+            return Ok(None);
+        }
+
+        let why = body["message"].as_str().unwrap_or_default();
+        let fact = format!("the server refuses the record of a new node id or sequence: {why}");
+        Ok(Some(Finding::fault("namespaces", fact, "allow more leases in that quota or policy")))
     }
 
     /// Returns the string that marks a `Lease` object as part of a shelf. It is both the value of
@@ -215,33 +284,58 @@ impl Kubernetes {
         names::of_object(&self.prefix, shelf.name())
     }
 
+    /// The name of a block's object, or else of the namespace's own.
     fn name(&self, namespace: Name, block: Option<Key>) -> String {
         // Namespaces of ids contain no dot, so the dot separates the parts of the name.
-        let space = names::of_object(&self.prefix, namespace.as_str());
-        block.map_or(space.clone(), |key| format!("{space}.{}", key.name()))
+        let parent = names::of_object(&self.prefix, namespace.as_str());
+        match block {
+            Some(key) => format!("{parent}.{}", key.name()),
+            None => parent,
+        }
     }
 
     /// Reads the object of a namespace, and the server's time. Fails if the object belongs to
-    /// another namespace that has the same name here.
-    async fn get_namespace(&self, namespace: Name) -> Result<(Option<Value>, UnixTime), Fault> {
-        let (object, now) = self.get(&self.name(namespace, None)).await?;
-        let owner = object.as_ref().and_then(written_name).and_then(|it| it.split_once('.'));
-        if let Some((_, owner)) = owner.filter(|&(_, owner)| owner != namespace.as_str()) {
+    /// another namespace: Kubernetes allows no `_`, so `a_b` and `a--b` get the same object name.
+    async fn get_namespace(&self, namespace: Name) -> Result<Fetched, Fault> {
+        let fetched = self.get(&self.name(namespace, None)).await?;
+        if let Some(written) = fetched.object.as_ref().and_then(written_name)
+            && let Some((_prefix, owner)) = written.split_once('.')
+            && owner != namespace.as_str()
+        {
             let why = format!(
                 "on Kubernetes the namespace {namespace} would have the records of {owner}; write \
                  {owner} to share them, or choose another name"
             );
             return Err(Refusal(why).into());
         }
-        Ok((object, now))
+        Ok(fetched)
     }
 }
 
+/// A client of the API server of the cluster in which this process runs.
+fn api_server_of_pod(address: &Address) -> Result<Http, Fault> {
+    let Some(host) = address.environment.text("KUBERNETES_SERVICE_HOST") else {
+        return Err("this process is not in a pod; give the API server's address".into());
+    };
+    let port = address.environment.text("KUBERNETES_SERVICE_PORT").unwrap_or_else(|| "443".into());
+    let is_ipv6 = host.contains(':');
+    let host = if is_ipv6 { format!("[{host}]") } else { host };
+
+    let authority = Some((format!("{ACCOUNT}/ca.crt"), account("ca.crt")?));
+    Http::new(vec![format!("https://{host}:{port}")], &Certificates { authority, own: None })
+}
+
+/// Reads a file of the pod's service account.
 fn account(file: &str) -> Result<Vec<u8>, Fault> {
     let path = Path::new(ACCOUNT).join(file);
     fs::read(&path).map_err(|error| format!("{}: {error}", path.display()).into())
 }
 
+fn account_text(file: &str) -> Result<String, Fault> {
+    Ok(String::from_utf8(account(file)?)?.trim().to_owned())
+}
+
+/// Turns an HTTP error into a fault with the server's message.
 fn success(reply: Reply) -> Result<Reply, Fault> {
     if reply.status.is_success() {
         return Ok(reply);
@@ -257,17 +351,19 @@ fn written_name(object: &Value) -> Option<&str> {
 fn entry(object: &Value) -> Result<Entry, Fault> {
     let metadata = &object["metadata"];
     let text = metadata["annotations"][RECORD].as_str().ok_or("a Lease has no idgen record")?;
+
     // Include the uid in the version, so that the version changes if the object is deleted and
     // created again.
     let part = |name: &str| metadata[name].as_str().unwrap_or_default().to_owned();
-    let version = format!("{} {}", part("uid"), part("resourceVersion"));
+    let version = [part("uid"), part("resourceVersion")].join(" ");
     Ok(Entry { text: text.into(), version })
 }
 
 impl Records for Kubernetes {
     async fn read(&self, namespace: Name, block: Option<Block>) -> Result<Read, Fault> {
-        let (found, now) = self.get_namespace(namespace).await?;
-        let found = found.as_ref().map(entry).transpose()?;
+        let Fetched { object, now } = self.get_namespace(namespace).await?;
+        let found = object.as_ref().map(entry).transpose()?;
+
         let blocks = match block {
             Some(block) => {
                 let key = Key::from(block);
@@ -283,39 +379,35 @@ impl Records for Kubernetes {
     }
 
     async fn names(&self) -> Result<Vec<String>, Fault> {
-        let name = |object: &Value| {
-            let derived = object["metadata"]["name"].as_str()?.replace("--", "_");
-            let (prefix, namespace) = written_name(object).unwrap_or(&derived).split_once('.')?;
-            (prefix == self.prefix).then(|| namespace.to_owned())
-        };
-        Ok(self.list("").await?.iter().filter_map(name).collect())
+        let mut namespaces = Vec::new();
+        for object in self.list(None).await? {
+            let Some(object_name) = object["metadata"]["name"].as_str() else { continue };
+
+            // Without the annotation, undo the escaping of `_` in the object's name.
+            let unescaped = object_name.replace("--", "_");
+            let full_name = written_name(&object).unwrap_or(&unescaped);
+            if let Some((prefix, namespace)) = full_name.split_once('.')
+                && prefix == self.prefix
+            {
+                namespaces.push(namespace.to_owned());
+            }
+        }
+        Ok(namespaces)
     }
 
     async fn cluster(&self) -> Result<Cluster, Fault> {
         let version = self.send(Method::GET, "/version", None).await?.body;
         self.check_space().await?;
-        let space = &self.space;
-        let mut denied = Some(Vec::new());
-        for verb in ["get", "list", "create", "update"] {
-            // The server answers such a review, and does not store it.
-            let review = json!({ "spec": { "resourceAttributes": {
-                "namespace": space, "verb": verb, "group": "coordination.k8s.io", "resource": "leases",
-            } } });
-            let path = "/apis/authorization.k8s.io/v1/selfsubjectaccessreviews";
-            let reply = self.send(Method::POST, path, Some(&review)).await?;
-            match (reply.body["status"]["allowed"].as_bool(), &mut denied) {
-                (None, _) => denied = None,
-                (Some(false), Some(denied)) => denied.push(verb),
-                _ => {}
-            }
-        }
+
+        let denied = self.denied_verbs().await?;
+        let has_all_rights = denied.as_ref().is_some_and(Vec::is_empty);
+        let refusal = if has_all_rights { self.refusal_of_leases().await? } else { None };
+
         Ok(Cluster {
             product: format!("Kubernetes {}", version["gitVersion"].as_str().unwrap_or_default()),
             voters: None,
-            own: match denied.as_ref().is_some_and(Vec::is_empty) {
-                true => Vec::from_iter(self.refusal_of_leases().await?),
-                false => Vec::new(),
-            },
+            losses: without_sign_of_restore("the cluster"),
+            own: Vec::from_iter(refusal),
             denied,
             barred: None,
             alarm: None,
@@ -323,6 +415,7 @@ impl Records for Kubernetes {
     }
 
     async fn latest(&self, read: &Read) -> Result<UnixTime, Fault> {
+        // The HTTP date is rounded down to a second.
         Ok(UnixTime::from_nanos(read.now.as_nanos() + 1_000_000_000))
     }
 
@@ -338,13 +431,18 @@ impl Records for Kubernetes {
         let parent = self.name(write.namespace, None);
         let mut annotations = json!({ RECORD: write.text });
         if write.block.is_none() {
-            // An object of a released program stays without the name. Both spellings may be in use.
-            let (old, _) = self.get_namespace(write.namespace).await?;
+            // If an earlier release created the object without this annotation, do not add it.
+            // Both `a_b` and `a--b` may be using the object, and one would then be refused.
+            let old = self.get_namespace(write.namespace).await?.object;
             if old.is_none_or(|old| written_name(&old).is_some()) {
                 annotations[NAME] = format!("{}.{}", self.prefix, write.namespace).into();
             }
         }
-        self.put(&name, &parent, write.replaces.as_deref(), annotations, &write.holder).await
+
+        let replaces = write.replaces.as_deref();
+        let put =
+            Put { name: &name, parent: &parent, replaces, annotations, holder: &write.holder };
+        self.put(put).await
     }
 }
 
@@ -365,8 +463,11 @@ impl Shelves for Kubernetes {
         Box::pin(async move {
             let parent = self.shelf(shelf);
             let name = format!("{parent}.{}", read.key);
-            let replaces = read.text.is_some().then_some(read.version.as_str());
-            Ok(self.put(&name, &parent, replaces, json!({ RECORD: text }), "").await?.is_some())
+            let replaces = if read.text.is_some() { Some(read.version.as_str()) } else { None };
+            let annotations = json!({ RECORD: text });
+
+            let put = Put { name: &name, parent: &parent, replaces, annotations, holder: "" };
+            Ok(self.put(put).await?.is_some())
         })
     }
 
@@ -379,6 +480,10 @@ impl Shelves for Kubernetes {
 }
 
 fn sequence_entry(key: &str, found: Option<Entry>) -> SequenceEntry {
-    let (text, version) = found.map(|found| (found.text, found.version)).unzip();
-    SequenceEntry::new(key, text, INCARNATION).with_version(version.unwrap_or_default())
+    match found {
+        Some(Entry { text, version }) => {
+            SequenceEntry::new(key, Some(text), INCARNATION).with_version(version)
+        }
+        None => SequenceEntry::new(key, None, INCARNATION),
+    }
 }

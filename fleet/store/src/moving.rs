@@ -1,4 +1,7 @@
 //! Moves node ids and sequences to another server, and lets a process follow.
+//!
+//! A move *seals* its source, which then grants nothing more, and copies the records to the target.
+//! A store's `Door` says whether it is open, sealed, or the target of an unfinished move.
 
 mod target;
 
@@ -88,14 +91,17 @@ impl RemoteStore {
             Source::Folder(store) => Arc::new(FileSequences::new(store.folder())),
             Source::Server(store) => store.stored_sequences(),
         };
-        let (source, target) = (&*source, &*self.stored_sequences());
+        let stored_target = self.stored_sequences();
+        let source = &*source;
+        let target = &*stored_target;
         let failed = |error: Error| self.failed("move sequences", error.into());
         let records = from.records();
+
         // A mistyped source would otherwise be reported as moved, while the real one goes on.
-        if records.namespaces()?.is_empty()
+        let is_source_empty = records.namespaces()?.is_empty()
             && records.fleet()? == Fleet::default()
-            && sequences::survey(source).map_err(failed)?.is_blank
-        {
+            && sequences::survey(source).map_err(failed)?.is_blank;
+        if is_source_empty {
             let why = "has no node ids and no sequences, so there is nothing to move".into();
             return Err(StoreError::Fleet { place: records.place(), why });
         }
@@ -111,9 +117,13 @@ impl RemoteStore {
         }
 
         // The source's windows outlive the move, so a loss of the target must wait for them too.
-        let (mut terms, usual) = (self.client.named_terms(), Margins::default().longest_window);
-        let window = fleet::terms(&*records)?.window.filter(|&window| window > usual);
-        terms.window = terms.window.max(window).max(records.named_terms().window);
+        let mut terms = self.client.named_terms();
+        let default_window = Margins::default().longest_window;
+        let recorded_window =
+            fleet::terms(&*records)?.window.filter(|&window| window > default_window);
+        terms.window = terms.window.max(recorded_window).max(records.named_terms().window);
+
+        // `run` moves the node ids, and calls the closure unless the move is already complete.
         let mut copied = None;
         let node_ids = moving::run(&*records, &self.client, || {
             sequences::prepare(source, target).map_err(failed)?;
@@ -121,6 +131,7 @@ impl RemoteStore {
             copied = Some(sequences::copy(source, target).map_err(failed)?);
             Ok::<_, StoreError>(())
         })?;
+
         let address = self.clone().naming(terms).address_to_deploy()?;
         Ok(Moved { node_ids, sequences: copied, address })
     }
@@ -153,14 +164,22 @@ pub struct Following {
     has_looked: Arc<AtomicBool>,
 }
 
-/// The start of the version of an entry that was read from the next store.
+/// Prefixed to the version of an entry that was read from the next store, so that its replacement
+/// goes to the same store.
 const OF_NEXT: char = '>';
+
+/// The store from which a [`Following`] has read a value.
+enum ReadFrom<T> {
+    First(T),
+    Next(T),
+}
 
 impl Following {
     /// Creates the store. Sends nothing yet.
     #[must_use]
     pub fn new(from: &Source, mut next: RemoteStore) -> Self {
-        // The record of the move shows that the place is the right one.
+        // Skip the check that the address leads to the server for which it was printed. The record of
+        // the move proves that this is the right one.
         next.client.terms.place = None;
         let node_ids = moving::Following::new(from.records(), next.client.clone());
         let from: Arc<dyn SequenceStore> = match from {
@@ -180,6 +199,7 @@ impl Following {
         if address.trim().is_empty() {
             return Ok(None);
         }
+
         let next = RemoteStore::connect(&address).map_err(|mut error| {
             if let StoreError::Server { doing, .. } = &mut error {
                 *doing = "use the store of IDGEN_NEXT_STORE";
@@ -210,31 +230,40 @@ impl Following {
         self.node_ids.follow_patiently()
     }
 
-    /// Reads from the store that has the sequences now. The `bool` says whether that is the next.
+    /// Reads from the store that has the sequences now.
     fn read_with<T>(
         &self,
         read: impl Fn(&dyn SequenceStore) -> Result<T, Error>,
         is_missing: impl Fn(&T) -> bool,
-    ) -> Result<(T, bool), Error> {
+    ) -> Result<ReadFrom<T>, Error> {
         if !self.has_moved() {
             let found = read(&*self.from);
-            // The seal is read last: without a seal now, the records were valid when they were read.
-            let is_valid = found.as_ref().is_ok_and(|found| !is_missing(found))
-                && self.node_ids.is_sealed().is_ok_and(|is_sealed| !is_sealed)
-                && self.has_looked.load(Ordering::Relaxed);
+
+            // After a failed or empty read, check for a move before the caller gets that result.
+            let has_records = found.as_ref().is_ok_and(|found| !is_missing(found));
+            let is_valid = has_records && self.is_first_store_current();
             if is_valid || !self.follow().map_err(Error::unavailable)? {
                 self.has_looked.store(true, Ordering::Relaxed);
-                return found.map(|found| (found, false));
+                return found.map(ReadFrom::First);
             }
         }
-        match read(&self.next) {
-            Err(error)
-                if error.kind() == ErrorKind::Refused && matches!(self.follow(), Ok(false)) =>
-            {
-                read(&*self.from).map(|found| (found, false))
-            }
-            found => found.map(|found| (found, true)),
+
+        // If the next store refuses, the fleet may have moved back. Unless `follow` confirms that,
+        // the caller gets the refusal.
+        let found = read(&self.next);
+        let is_refused = found.as_ref().is_err_and(|error| error.kind() == ErrorKind::Refused);
+        if is_refused && matches!(self.follow(), Ok(false)) {
+            return read(&*self.from).map(ReadFrom::First);
         }
+        found.map(ReadFrom::Next)
+    }
+
+    /// Whether records that were just read from the first store need no call of `follow`.
+    ///
+    /// If the store has no seal now, it had none during the read. But it may have lost its seal, so
+    /// each process asks the next store at least once. It also does if the seal cannot be read.
+    fn is_first_store_current(&self) -> bool {
+        matches!(self.node_ids.is_sealed(), Ok(false)) && self.has_looked.load(Ordering::Relaxed)
     }
 
     fn present(&self) -> &dyn SequenceStore {
@@ -280,23 +309,28 @@ impl Store for Following {
 
 impl SequenceStore for Following {
     fn read(&self, key: &str) -> Result<Entry, Error> {
-        let (mut entry, is_next) =
-            self.read_with(|store| store.read(key), |it| it.text.is_none())?;
-        if is_next {
-            entry.version.insert(0, OF_NEXT);
+        match self.read_with(|store| store.read(key), |entry| entry.text.is_none())? {
+            ReadFrom::First(entry) => Ok(entry),
+            ReadFrom::Next(mut entry) => {
+                entry.version.insert(0, OF_NEXT);
+                Ok(entry)
+            }
         }
-        Ok(entry)
     }
 
     fn replace(&self, read: &Entry, text: &str) -> Result<bool, Error> {
         match read.version.strip_prefix(OF_NEXT) {
             Some(version) => self.next.replace(&read.clone().with_version(version.into()), text),
-            None => Ok(!self.has_moved() && self.from.replace(read, text)?),
+            // The entry is from before the move, so the caller must read again.
+            None if self.has_moved() => Ok(false),
+            None => self.from.replace(read, text),
         }
     }
 
     fn entries(&self) -> Result<Vec<Entry>, Error> {
-        self.read_with(|store| store.entries(), Vec::is_empty).map(|(entries, _)| entries)
+        match self.read_with(|store| store.entries(), Vec::is_empty)? {
+            ReadFrom::First(entries) | ReadFrom::Next(entries) => Ok(entries),
+        }
     }
 
     fn now(&self) -> Result<UnixTime, Error> {

@@ -1,5 +1,9 @@
 //! Brings a fleet back after a loss or a restore, as `idgen store recover` does.
 //!
+//! A fleet's *terms* are its id, its range of node ids, its reserve and its longest window. The
+//! address repeats them, so that a store can get them back. The address also records the server's
+//! location, its *place*, which distinguishes the store from a copy.
+//!
 //! ```no_run
 //! use idgen_store::recovery::{Answers, Issued, Recovery, Role};
 //! use idgen_store::{RemoteStore, Source};
@@ -19,7 +23,7 @@ use std::sync::Arc;
 use idgen_lease::fleet::{Difference, Fleet, Nodes, Records, Term};
 use idgen_lease::{Remedy, StoreError};
 pub use idgen_range::recovery::{Answers, Issued};
-use idgen_range::{Error, FileSequences, Status, recovery};
+use idgen_range::{Error, FileSequences, SequenceStore, Status, recovery};
 
 use crate::connection::{copies, doubts};
 use crate::{RemoteStore, Source};
@@ -56,24 +60,28 @@ impl Recovery {
     /// address would widen its range or change its reserve, or lists two separate servers that both
     /// accept writes, or if a table lacks its key.
     pub fn examine(store: &Source, role: Role) -> Result<Self, Error> {
-        let (sequences, server, lost_terms) = match store {
-            Source::Folder(it) => {
-                (Arc::new(FileSequences::new(it.folder())) as _, None, Vec::new())
-            }
-            Source::Server(server) => {
-                server.connection.refuse_separate_hosts().map_err(Error::unavailable)?;
-                if server.simulated.is_none() {
-                    server.refuse_damage().map_err(Error::unavailable)?;
-                }
-                let mut server = server.clone();
-                let lost = lost_terms(&mut server, role).map_err(Error::unavailable)?;
-                (server.stored_sequences(), Some(server), lost)
+        let mut server = None;
+        let mut lost_terms = Vec::new();
+        let sequences: Arc<dyn SequenceStore> = match store {
+            Source::Folder(files) => Arc::new(FileSequences::new(files.folder())),
+            Source::Server(original) => {
+                refuse_unusable(original).map_err(Error::unavailable)?;
+
+                let own = server.insert(original.clone());
+                let fleet = assume_role(own, role).map_err(Error::unavailable)?;
+                lost_terms = find_lost_terms(own, &fleet).map_err(Error::unavailable)?;
+                own.stored_sequences()
             }
         };
-        let is_emptied = lost_terms.iter().any(|it| it.term == Term::Id);
+
+        // A store that lacks the fleet's id has lost all its data.
+        let is_emptied = lost_terms.iter().any(|lost| lost.term == Term::Id);
         let mut found = recovery::Recovery::examine(sequences, is_emptied)?;
-        // A new fleet does not care what the old one has issued since.
-        found.was_replica &= role != Role::NewFleet;
+        if role == Role::NewFleet {
+            // A replica may lack the old fleet's last writes, but those do not concern a new fleet.
+            found.was_replica = false;
+        }
+
         Ok(Self { lost_terms, found, server, store: store.clone(), role })
     }
 
@@ -91,7 +99,8 @@ impl Recovery {
         let longest = self.window().map_or(window, |named| named.max(window));
         if let Some(server) = &mut self.server {
             let terms = &mut server.client.terms;
-            (terms.margins.longest_window, terms.requires_window) = (longest, true);
+            terms.margins.longest_window = longest;
+            terms.requires_window = true;
         }
         self
     }
@@ -128,67 +137,113 @@ impl Recovery {
         if answers.all_stopped && !answers.issued.is_empty() {
             holders::check_stopped(&self.store)?;
         }
+
         let Some(server) = &self.server else { return self.found.run(answers) };
         self.restore_ids(server, answers).map_err(Error::unavailable)?;
         let sequences = self.found.run(answers)?;
-        if server.simulated.is_none() {
-            doubts::close_suspicion(&server.connection).map_err(Error::unavailable)?;
-        }
-        if self.role == Role::NewFleet {
-            server.client.found_new_fleet().map_err(Error::unavailable)?;
-        }
-        if self.role != Role::Same || server.client.is_at_printed_place() == Some(true) {
-            server.client.adopt_server().map_err(Error::unavailable)?;
-        }
+        self.finish(server).map_err(Error::unavailable)?;
         Ok(sequences)
     }
 
+    /// Writes the lost terms back, and makes each namespace wait until lost windows have ended.
     fn restore_ids(&self, server: &RemoteStore, answers: &Answers) -> Result<(), StoreError> {
-        if !server.client.restore_identity()? && !answers.nothing_was_lost {
-            match self.found.noticed {
-                Some(since) => server.client.complete_loss(since)?,
-                None => server.client.assume_loss()?,
-            }
-        }
+        // Restoring a lost identity also records the loss.
+        let is_loss_recorded = server.client.restore_identity()?;
+
         if !answers.nothing_was_lost {
+            if !is_loss_recorded {
+                match self.found.noticed {
+                    // Namespaces that have noticed the loss by themselves need not wait again.
+                    Some(since) => server.client.complete_loss(since)?,
+                    None => server.client.assume_loss()?,
+                }
+            }
             server.client.assume_named_window()?;
         }
+
         server.client.restore_terms()
+    }
+
+    /// Ends the warnings about the loss, and records the server's role.
+    fn finish(&self, server: &RemoteStore) -> Result<(), StoreError> {
+        if server.simulated.is_none() {
+            doubts::close_suspicion(&server.connection)?;
+        }
+        if self.role == Role::NewFleet {
+            server.client.found_new_fleet()?;
+        }
+
+        // Either the operator or the address vouches that this server is not a stray copy.
+        let is_fleets_own =
+            self.role != Role::Same || server.client.is_at_printed_place() == Some(true);
+        if is_fleets_own {
+            server.client.adopt_server()?;
+        }
+        Ok(())
     }
 }
 
-/// Checks the server's role, and compares its terms with those of the address.
-fn lost_terms(server: &mut RemoteStore, role: Role) -> Result<Vec<Difference>, StoreError> {
-    let is_home = server.client.is_at_printed_place() == Some(true);
-    if role == Role::NewFleet && is_home {
-        // After a refresh of staging this fails, and its advice depends on `place`.
+/// Fails if the address leads to two separate servers, or a table lacks its key.
+fn refuse_unusable(server: &RemoteStore) -> Result<(), StoreError> {
+    server.connection.refuse_separate_hosts()?;
+    if server.simulated.is_none() {
+        server.refuse_damage()?;
+    }
+    Ok(())
+}
+
+/// Checks that the server can have this role, and adapts `server` to it. Returns the fleet's record.
+fn assume_role(server: &mut RemoteStore, role: Role) -> Result<Fleet, StoreError> {
+    let is_at_printed_place = server.client.is_at_printed_place() == Some(true);
+    if role == Role::NewFleet && is_at_printed_place {
+        // If a staging store was refreshed from production, it now has another fleet id, and this
+        // fails. The error's advice needs the address's place, which is removed below.
         server.client.inspect()?;
     }
-    server.client.terms.place.take_if(|_| role != Role::Same);
-    let (fleet, place) = (server.client.inspect()?, server.client.place());
-    if role == Role::NewFleet && (is_home || fleet.id.is_none()) {
+
+    if role != Role::Same {
+        // The operator knows that this is another server, so do not refuse it as a copy.
+        server.client.terms.place = None;
+    }
+    let fleet = server.client.inspect()?;
+
+    let can_be_copy = !is_at_printed_place && fleet.id.is_some();
+    if role == Role::NewFleet && !can_be_copy {
         let why = "is no copy of another fleet's store; correct the address, or for a new fleet, \
                    run `idgen store setup` without fleet= and place=; if you have edited fleet= \
                    after a refresh of staging, remove place= from the address, and run this again";
-        return Err(Remedy::Redeploy.error(&place, why));
+        return Err(Remedy::Redeploy.error(&server.client.place(), why));
     }
-    let named = server.client.named_terms();
-    let mut lost = named.differences(&(&fleet).into(), &server.flag());
-    lost.retain(|it| it.is_conflict);
-    // The address may be the outdated one, so it can only take node ids away.
-    let is_safe = |it: &&Difference| match it.term {
-        Term::Id => true,
-        term => fleet.reserve().is_none() && (term != Term::Nodes || narrows(&fleet, named.nodes)),
-    };
-    match lost.iter().find(|it| !is_safe(it)).cloned() {
-        Some(it) => Err(it.remedy.error(&place, format!("{}; {}", it.fact, it.advice))),
-        None => Ok(lost),
-    }
+    Ok(fleet)
 }
 
+/// The terms that the address has and `fleet` lacks. Fails if one is not safe to write back.
+fn find_lost_terms(server: &RemoteStore, fleet: &Fleet) -> Result<Vec<Difference>, StoreError> {
+    let named = server.client.named_terms();
+    let mut lost = named.differences(&fleet.into(), &server.flag());
+    lost.retain(|difference| difference.is_conflict);
+
+    // The address may be outdated instead of the store. So it may only take node ids away, and may
+    // change nothing that a recorded reserve depends on.
+    let has_reserve = fleet.reserve().is_some();
+    for Difference { term, fact, advice, remedy, .. } in &lost {
+        let is_safe = match term {
+            Term::Id => true,
+            Term::Nodes => !has_reserve && narrows(fleet, named.nodes),
+            _ => !has_reserve,
+        };
+        if !is_safe {
+            return Err(remedy.clone().error(&server.client.place(), format!("{fact}; {advice}")));
+        }
+    }
+    Ok(lost)
+}
+
+/// Whether `nodes` lies within the fleet's recorded range.
 fn narrows(fleet: &Fleet, nodes: Option<Nodes>) -> bool {
     match (fleet.nodes.unwrap_or(Nodes::All), nodes) {
+        (Nodes::All, _) => true,
         (Nodes::Range(first, last), Some(Nodes::Range(from, to))) => first <= from && to <= last,
-        (old, _) => old == Nodes::All,
+        _ => false,
     }
 }

@@ -3,6 +3,10 @@
 //! All sequences share one more hash. Redis evicts whole keys when it is short of memory. If each
 //! sequence had its own key, one could vanish while the others remain, and the loss would go
 //! unnoticed.
+//!
+//! That hash is a *shelf*, and a second shelf has the *notes* about the fleet. Each script documents
+//! its arguments in its own file. A script that writes returns the server's time, or an empty list
+//! if its condition does not hold.
 
 #[cfg(feature = "tls")]
 mod aliases;
@@ -27,7 +31,7 @@ use redis::{Script, ScriptInvocation};
 use tokio::sync::Mutex;
 
 use self::endpoint::Endpoint;
-use self::hash::{field, fields, parse_reading, time};
+use self::hash::{field, overlapping_fields, parse_reading, time};
 use self::link::Link;
 use crate::check::Finding;
 use crate::check::hosts::Hosts;
@@ -38,6 +42,9 @@ use crate::visit::{VISIT, Visit, run_of};
 /// How many keys Redis looks at in one `SCAN`, and how many of these a quick search sends.
 const KEYS_PER_SCAN: u64 = 2_000;
 const QUICK_SCANS: u64 = 10;
+
+/// A field that the hash of every namespace has.
+const REALM: &str = "realm";
 
 /// A client with one connection, which it opens when it needs it.
 pub(crate) struct RedisClient {
@@ -69,6 +76,7 @@ impl RedisClient {
         let script = |text: &str| Script::new(&format!("{PRESENT}{text}"));
         let searching = |text: &str| script(&format!("{OVERLAPPING}{text}"));
         let endpoint = Endpoint::new(address)?;
+
         Ok(Arc::new(Self {
             prefix: endpoint.key_prefix(address.prefix()),
             endpoint,
@@ -105,13 +113,15 @@ impl RedisClient {
     ) -> Result<Vec<String>, Fault> {
         let link = self.connection().await?;
         let answer = self.run_on(link.clone(), script, namespace, arguments).await?;
+
         if self.endpoint.is_replaced(&link).await {
-            self.connection.lock().await.take_if(|present| present.is_same(&link));
+            self.disconnect(&link).await;
             return Err(Refusal("the Sentinels have replaced the primary; try again".into()).into());
         }
         Ok(answer)
     }
 
+    /// Runs a script on this connection, and follows a cluster's redirect.
     async fn run_on(
         &self,
         mut connection: Link,
@@ -121,6 +131,7 @@ impl RedisClient {
     ) -> Result<Vec<String>, Fault> {
         let mut call: ScriptInvocation<'_> = script.key(format!("{}:{hash}", self.prefix));
         call.arg(arguments);
+
         let answer = match call.invoke_async(&mut connection).await {
             // The slot is migrating, and this key has left. `ASKING` lasts for one command.
             Err(error) if error.code() == Some("ASK") => {
@@ -129,6 +140,7 @@ impl RedisClient {
                 redis::cmd("ASKING").exec_async(&mut importer).await?;
                 call.invoke_async(&mut importer).await
             }
+            // Another shard owns the slot now. A new connection leads there.
             Err(error) if error.code() == Some("MOVED") => {
                 *self.connection.lock().await = None;
                 call.invoke_async(&mut self.connection().await?).await
@@ -140,36 +152,49 @@ impl RedisClient {
 
     /// Finds the hashes of namespaces. Redis has no index of keys, so this goes through all keys.
     async fn search(&self, search: Search) -> Result<Vec<Name>, Fault> {
-        let (mut owner, mut names) = (self.connection().await?, Vec::new());
+        let mut owner = self.connection().await?;
+        let mut names = Vec::new();
         self.scan(owner.clone(), search, &mut names).await?;
+
+        // While a cluster migrates our slot, some keys are on the importing shard.
         if let Some(importer) = self.checked(self.endpoint.importer(&mut owner).await).await? {
             self.scan(importer, search, &mut names).await?;
         }
         Ok(names)
     }
 
+    /// Adds the namespaces on one server to `names`.
     async fn scan(
         &self,
         mut connection: Link,
         search: Search,
         names: &mut Vec<Name>,
     ) -> Result<(), Fault> {
-        let mut cursor = 0;
         let start = format!("{}:", self.prefix);
-        for _ in 0..if search == Search::Quick { QUICK_SCANS } else { u64::MAX } {
+        let most_scans = if search == Search::Quick { QUICK_SCANS } else { u64::MAX };
+
+        let mut cursor = 0;
+        for _ in 0..most_scans {
             let mut scan = redis::cmd("SCAN");
             scan.arg(cursor).arg("MATCH").arg(format!("{start}*")).arg("COUNT").arg(KEYS_PER_SCAN);
-            let keys: Vec<Vec<u8>>;
-            (cursor, keys) = match scan.query_async::<(u64, _)>(&mut connection).await {
+            let answer = scan.query_async::<(u64, Vec<Vec<u8>>)>(&mut connection).await;
+            let (next_cursor, keys) = match answer {
+                // The server refuses `SCAN`. A quick search may be incomplete.
                 Err(error) if search == Search::Quick && error.code().is_some() => break,
-                found => self.checked(found).await?,
+                answer => self.checked(answer).await?,
             };
-            for key in keys.iter().filter_map(|key| str::from_utf8(key).ok()) {
-                let name = key.strip_prefix(&start).and_then(|name| Name::try_new(name).ok());
-                let Some(name) = name.filter(|name| !names.contains(name)) else { continue };
-                let is_ours = self.endpoint.has_field(connection.clone(), key, "realm").await;
-                names.extend(self.checked(is_ours).await?.then_some(name));
+
+            for key in &keys {
+                // A key that is not a valid name belongs to a shelf, or to another program.
+                let Ok(key) = str::from_utf8(key) else { continue };
+                let Some(Ok(name)) = key.strip_prefix(&start).map(Name::try_new) else { continue };
+
+                if !names.contains(&name) && self.has_field(connection.clone(), key, REALM).await? {
+                    names.push(name);
+                }
             }
+
+            cursor = next_cursor;
             if cursor == 0 {
                 break;
             }
@@ -177,12 +202,24 @@ impl RedisClient {
         Ok(())
     }
 
+    async fn has_field(&self, connection: Link, key: &str, field: &str) -> Result<bool, Fault> {
+        self.checked(self.endpoint.has_field(connection, key, field).await).await
+    }
+
+    /// Passes on an answer. A success restarts the request's timeout, and an error disconnects.
     async fn checked<T>(&self, answer: redis::RedisResult<T>) -> Result<T, Fault> {
-        if answer.is_err() {
+        if answer.is_ok() {
+            request::note_answer();
+        } else {
             // The server may be gone, so the next call opens a new connection.
             *self.connection.lock().await = None;
         }
-        Ok(answer.inspect(|_| request::note_answer())?)
+        Ok(answer?)
+    }
+
+    /// Drops `link`, unless another request has already replaced it.
+    async fn disconnect(&self, link: &Link) {
+        self.connection.lock().await.take_if(|present| present.is_same(link));
     }
 
     async fn connection(&self) -> Result<Link, Fault> {
@@ -190,19 +227,22 @@ impl RedisClient {
         if let Some(connection) = &*connection {
             return Ok(connection.clone());
         }
+
         let new = self.endpoint.connect().await?;
         request::note_answer();
         Ok(connection.insert(new).clone())
     }
 
-    /// Fails if the server has this field under the other spelling of the keys. A cluster with one
-    /// shard works with and without braces, so the caller would begin a second set of records.
+    /// Fails if the server has this field under the other spelling of the keys. They begin with
+    /// `{PREFIX}` for a cluster address, and with `PREFIX` otherwise. A cluster with one shard accepts
+    /// both kinds of address, so the caller would begin a second set of records.
     async fn refuse_second_set(&self, hash: impl Display, field: &str) -> Result<(), Fault> {
         let other = endpoint::other_spelling(&self.prefix);
-        let (key, connection) = (format!("{other}:{hash}"), self.connection().await?);
-        if !self.checked(self.endpoint.has_field(connection, &key, field).await).await? {
+        let key = format!("{other}:{hash}");
+        if !self.has_field(self.connection().await?, &key, field).await? {
             return Ok(());
         }
+
         let scheme = if other.starts_with('{') { "redis+cluster://" } else { "redis://" };
         Err(Refusal(format!(
             "the server has keys {other}:* from an address with {scheme}; keep that address, or \
@@ -215,13 +255,17 @@ impl RedisClient {
     async fn entries(&self, shelf: Shelf, keys: &[&str]) -> Result<Vec<Entry>, Fault> {
         let keys = keys.iter().map(|&key| key.into()).collect();
         let answer = self.run(&self.scripts.read_sequences, shelf.name(), keys).await?;
-        let entry = |[key, text, server, past]: &[String; 4]| {
-            let mut entry =
-                Entry::new(key, Some(text.clone()).filter(|text| !text.is_empty()), server);
-            entry.was_replica = !past.is_empty();
-            entry
-        };
-        Ok(answer.as_chunks().0.iter().map(entry).collect())
+
+        // The answer is a flat list with four values for each entry. An empty one means "none".
+        let (rows, _) = answer.as_chunks();
+        let mut entries = Vec::new();
+        for [key, text, incarnation, former_role] in rows {
+            let text = if text.is_empty() { None } else { Some(text.clone()) };
+            let mut entry = Entry::new(key, text, incarnation);
+            entry.was_replica = !former_role.is_empty();
+            entries.push(entry);
+        }
+        Ok(entries)
     }
 }
 
@@ -244,7 +288,9 @@ impl Client for RedisClient {
         Box::pin(async move {
             let mut link = self.connection().await?;
             let is_replica = self.checked(link.is_replica().await).await?;
-            self.connection.lock().await.take_if(|present| is_replica && present.is_same(&link));
+            if is_replica {
+                self.disconnect(&link).await;
+            }
             Ok(is_replica)
         })
     }
@@ -266,9 +312,16 @@ impl Client for RedisClient {
 
     fn read(self: Arc<Self>, namespace: Name, block: Option<Block>) -> Answer<Reading> {
         Box::pin(async move {
-            let range = block.map(|it| [it.first().to_string(), it.last().to_string(), fields(it)]);
-            let range = range.into_iter().flatten().collect();
-            let answer = self.run_confirmed(&self.scripts.read, namespace, range).await?;
+            let arguments = match block {
+                Some(block) => vec![
+                    block.first().to_string(),
+                    block.last().to_string(),
+                    overlapping_fields(block),
+                ],
+                None => Vec::new(),
+            };
+
+            let answer = self.run_confirmed(&self.scripts.read, namespace, arguments).await?;
             let reading = parse_reading(&answer);
             reading.ok_or_else(|| format!("the hash is not in idgen's format: {answer:?}").into())
         })
@@ -277,8 +330,9 @@ impl Client for RedisClient {
     fn rewrite(self: Arc<Self>, namespace: Name, rewrite: Rewrite) -> Answer<bool> {
         Box::pin(async move {
             if rewrite.replaces.is_none() {
-                self.refuse_second_set(namespace, "realm").await?;
+                self.refuse_second_set(namespace, REALM).await?;
             }
+
             let Namespace { format, realm, margins, incarnation } = rewrite.record;
             let Margins { longest_window, max_skew, server_skew } = margins;
             let micros = [longest_window, max_skew, server_skew].map(|time| time.as_micros());
@@ -293,7 +347,9 @@ impl Client for RedisClient {
                 seen.unwrap_or_else(|| "never".into()),
                 if rewrite.is_loss { "loss".into() } else { String::new() },
             ];
-            Ok(!self.run(&self.scripts.rewrite, namespace, arguments).await?.is_empty())
+
+            let answer = self.run(&self.scripts.rewrite, namespace, arguments).await?;
+            Ok(!answer.is_empty())
         })
     }
 
@@ -316,12 +372,13 @@ impl Client for RedisClient {
                 field(block),
                 format!("{stamp} {mark} {term}"),
                 holder,
-                fields(block),
+                overlapping_fields(block),
             ];
             for (block, record) in overlapping {
                 arguments.push(field(block));
-                arguments.push(format!("{} {}", record.stamp, record.mark));
+                arguments.push(format!("{stamp} {mark}", stamp = record.stamp, mark = record.mark));
             }
+
             let answer = self.run(&self.scripts.acquire, namespace, arguments).await?;
             Ok(answer.first().and_then(|now| time(now)))
         })
@@ -329,13 +386,16 @@ impl Client for RedisClient {
 
     fn update(self: Arc<Self>, namespace: Name, update: Update) -> Answer<Option<UnixTime>> {
         Box::pin(async move {
+            let (old_stamp, old_mark) = update.read;
+            let (new_stamp, new_mark) = update.write;
             let arguments = vec![
                 update.incarnation.to_string(),
                 field(update.block),
-                format!("{} {}", update.read.0, update.read.1),
-                format!("{} {}", update.write.0, update.write.1),
+                format!("{old_stamp} {old_mark}"),
+                format!("{new_stamp} {new_mark}"),
                 (update.not_before.as_nanos() / 1_000).to_string(),
             ];
+
             let answer = self.run_confirmed(&self.scripts.update, namespace, arguments).await?;
             Ok(answer.first().and_then(|now| time(now)))
         })
@@ -345,12 +405,15 @@ impl Client for RedisClient {
 impl Shelves for RedisClient {
     fn entry<'a>(&'a self, shelf: Shelf, key: &'a str) -> Pending<'a, Entry> {
         Box::pin(async move {
+            // Each read of a note also fetches the last visit, which saves `is_visited` a request.
             let keys: &[&str] = if shelf == Shelf::Notes { &[VISIT, key] } else { &[key] };
             let mut entries = self.entries(shelf, keys).await?;
-            if let [Entry { text, incarnation, .. }, _] = &entries[..] {
-                let run = text.as_deref().and_then(Visit::parse).map(|visit| visit.run);
-                self.is_visited.store(run == Some(run_of(incarnation)), Ordering::Relaxed);
+            if let [note, _wanted] = entries.as_slice() {
+                let visit = note.text.as_deref().and_then(Visit::parse);
+                let is_visited = visit.is_some_and(|visit| visit.run == run_of(&note.incarnation));
+                self.is_visited.store(is_visited, Ordering::Relaxed);
             }
+
             Ok(entries.pop().ok_or("the answer is empty")?)
         })
     }
@@ -360,9 +423,11 @@ impl Shelves for RedisClient {
             if read.text.is_none() {
                 self.refuse_second_set(shelf.name(), &read.key).await?;
             }
+
             let mut arguments = vec![read.incarnation.clone(), read.key.clone(), text.into()];
             arguments.extend(read.text.clone());
-            Ok(!self.run(&self.scripts.replace_sequence, shelf.name(), arguments).await?.is_empty())
+            let answer = self.run(&self.scripts.replace_sequence, shelf.name(), arguments).await?;
+            Ok(!answer.is_empty())
         })
     }
 

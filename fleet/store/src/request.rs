@@ -32,9 +32,12 @@ impl LastSuccess {
         *self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Runs a request to this store.
+    /// Runs a request to this store, and notes the time if it succeeds.
     pub(crate) async fn watch<T>(self: Arc<Self>, answer: Answer<T>) -> Result<T, Fault> {
-        _ = REQUEST.try_with(|request| request.last_success.set(Arc::clone(&self)));
+        with_request(|request| {
+            request.last_success.get_or_init(|| Arc::clone(&self));
+        });
+
         let answer = answer.await?;
         *self.0.lock().unwrap_or_else(PoisonError::into_inner) = SystemClock.monotonic();
         Ok(answer)
@@ -44,14 +47,18 @@ impl LastSuccess {
 /// Why the last attempt to connect has failed. A request that times out during the retries reports it.
 pub(crate) type Obstacle = Arc<Mutex<Option<String>>>;
 
+/// All times are by the monotonic clock.
 struct Request {
     begun: Duration,
+    /// When the server last answered a part of this request.
     answered: Cell<Duration>,
+    /// Whether the request waits for a connection that another request is using.
     is_queued: Cell<bool>,
     /// How much longer the request may [`pause`].
     patience: Cell<Duration>,
     /// Set if the request shares its connection with others.
     last_success: OnceCell<Arc<LastSuccess>>,
+    /// The number that identifies the request's SQL connection on the server.
     tag: Cell<Option<u64>>,
     obstacle: Cell<Option<Obstacle>>,
 }
@@ -59,10 +66,27 @@ struct Request {
 impl Request {
     /// The time from which the limit counts.
     fn waits_since(&self) -> Duration {
-        let moved_up = self.last_success.get().map_or(self.begun, |it| it.get());
-        let moved_up = moved_up.min(self.begun + BUSY_WITHIN);
-        if self.is_queued.get() { self.answered.get().max(moved_up) } else { self.answered.get() }
+        let answered = self.answered.get();
+        if !self.is_queued.get() {
+            return answered;
+        }
+
+        // The queue moves with each success of another request. That counts as an answer, but only
+        // for `BUSY_WITHIN`.
+        let queue_moved = self.last_success.get().map_or(self.begun, |success| success.get());
+        answered.max(queue_moved.min(self.begun + BUSY_WITHIN))
     }
+
+    /// Why the request has no connection, if an attempt to connect has failed.
+    fn take_obstacle(&self) -> Option<String> {
+        let obstacle = self.obstacle.take()?;
+        obstacle.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+}
+
+/// Calls `action` with the running request. A background task has none, and gets `None`.
+fn with_request<T>(action: impl FnOnce(&Request) -> T) -> Option<T> {
+    REQUEST.try_with(action).ok()
 }
 
 /// Runs a request, and drops it if the server is silent for `limit`.
@@ -80,16 +104,21 @@ pub(crate) async fn limited<T>(
         tag: None.into(),
         obstacle: None.into(),
     };
-    let left = || (REQUEST.with(Request::waits_since) + limit).checked_sub(SystemClock.monotonic());
+    let time_left = || {
+        let deadline = REQUEST.with(Request::waits_since) + limit;
+        deadline.checked_sub(SystemClock.monotonic())
+    };
+
     let wait = async {
         let mut answer = pin!(answer);
-        while let Some(left) = left() {
+        // Each partial answer moves the deadline, so compute it again after a timeout.
+        while let Some(left) = time_left() {
             if let Ok(answer) = tokio::time::timeout(left, &mut answer).await {
                 return answer;
             }
         }
-        let obstacle = REQUEST.with(|request| request.obstacle.take());
-        Err(match obstacle.and_then(|it| it.lock().ok()?.clone()) {
+
+        Err(match REQUEST.with(Request::take_obstacle) {
             Some(why) => format!("no connection within {limit:?}: {why}").into(),
             None => format!("no answer within {limit:?}").into(),
         })
@@ -99,19 +128,21 @@ pub(crate) async fn limited<T>(
 
 /// Notes that the server has answered a part of the running request.
 pub(crate) fn note_answer() {
-    _ = REQUEST.try_with(|request| request.answered.set(SystemClock.monotonic()));
+    with_request(|request| request.answered.set(SystemClock.monotonic()));
 }
 
 /// Pauses as the server has asked, which does not count as its silence. Returns `false` at once if
 /// the request has too little patience left.
 #[cfg(feature = "http")]
 pub(crate) async fn pause(time: Duration) -> bool {
-    let begin = |request: &Request| {
-        request.patience.set(request.patience.get().checked_sub(time)?);
+    let begin_pause = |request: &Request| {
+        let Some(patience) = request.patience.get().checked_sub(time) else { return false };
+        request.patience.set(patience);
         request.answered.set(SystemClock.monotonic() + time);
-        Some(())
+        true
     };
-    let may_pause = REQUEST.try_with(begin).is_ok_and(|begun| begun.is_some());
+
+    let may_pause = with_request(begin_pause).unwrap_or(false);
     if may_pause {
         tokio::time::sleep(time).await;
     }
@@ -121,14 +152,14 @@ pub(crate) async fn pause(time: Duration) -> bool {
 /// Sets how long the running request may pause in all.
 #[cfg(feature = "by-version")]
 pub(crate) fn set_patience(time: Duration) {
-    _ = REQUEST.try_with(|request| request.patience.set(time));
+    with_request(|request| request.patience.set(time));
 }
 
 /// Waits for the connection. Each success of another request counts as an answer meanwhile.
 pub(crate) async fn queue<T>(turn: impl Future<Output = T>) -> T {
-    _ = REQUEST.try_with(|request| request.is_queued.set(true));
+    with_request(|request| request.is_queued.set(true));
     let turn = turn.await;
-    _ = REQUEST.try_with(|request| {
+    with_request(|request| {
         request.answered.set(request.waits_since());
         request.is_queued.set(false);
     });
@@ -138,16 +169,16 @@ pub(crate) async fn queue<T>(turn: impl Future<Output = T>) -> T {
 /// Notes where the running request can learn why it has no connection.
 #[cfg(any(feature = "postgres", feature = "mysql", feature = "sqlite"))]
 pub(crate) fn set_obstacle(obstacle: &Obstacle) {
-    _ = REQUEST.try_with(|request| request.obstacle.set(Some(Arc::clone(obstacle))));
+    with_request(|request| request.obstacle.set(Some(Arc::clone(obstacle))));
 }
 
 /// Notes the tag of the request's connection, so that each statement can carry it.
 pub(crate) fn set_tag(tag: u64) {
-    _ = REQUEST.try_with(|request| request.tag.set(Some(tag)));
+    with_request(|request| request.tag.set(Some(tag)));
 }
 
 /// The tag of the request's connection. A program's pool has none.
 #[cfg(feature = "postgres")]
 pub(crate) fn tag() -> Option<u64> {
-    REQUEST.try_with(|request| request.tag.get()).ok().flatten()
+    with_request(|request| request.tag.get()).flatten()
 }

@@ -31,7 +31,10 @@ struct Running {
 fn handle() -> io::Result<&'static Handle> {
     let running = RUNTIME.try_here(|| {
         let runtime = Builder::new_current_thread().enable_all().build()?;
-        let (handle, (end, ended)) = (runtime.handle().clone(), oneshot::channel());
+        let handle = runtime.handle().clone();
+        // Nothing is ever sent. `ended` completes with an error when `end` is dropped.
+        let (end, ended) = oneshot::channel();
+
         // The clients write with `writev`, which raises SIGPIPE. This kind of thread blocks it.
         idgen_fork::spawn("idgen-store", move || _ = runtime.block_on(ended))?;
         Ok::<_, io::Error>(Running { handle, _end: end })

@@ -39,7 +39,8 @@ impl RemoteStore {
 
     /// The sequences, if the fleet's record allows this process to use the server.
     fn admitted_sequences(&self) -> Result<Arc<dyn SequenceStore>, Error> {
-        self.client.admit().map(|_| self.stored_sequences()).map_err(Error::unavailable)
+        self.client.admit().map_err(Error::unavailable)?;
+        Ok(self.stored_sequences())
     }
 
     /// Closes the connection if a sequence looks stopped, and the server is a replica. Returns
@@ -74,6 +75,7 @@ impl SequenceStore for RemoteStore {
     fn replace(&self, read: &Entry, text: &str) -> Result<bool, Error> {
         let is_written = self.stored_sequences().replace(read, text)?;
         if is_written {
+            // Note that the fleet uses this run of the server, which distinguishes it from a copy.
             self.client.visit(&read.incarnation, moving::is_outdated(read));
         }
         Ok(is_written)

@@ -38,7 +38,11 @@ impl Key {
     /// different databases, as after a change of the working directory.
     fn of(address: &Address) -> Option<Self> {
         let url = address.url();
-        (!url.is_empty() && !url.starts_with("sqlite:")).then(|| Self {
+        if url.is_empty() || url.starts_with("sqlite:") {
+            return None;
+        }
+
+        Some(Self {
             place: address.place(),
             label: address.label(),
             login: address.options.password_file.clone().unwrap_or_else(|| url.into()),
@@ -71,16 +75,25 @@ impl SharedClient {
         let Some(key) = Key::of(address) else { return Arc::default() };
         let mut clients = CLIENTS.here().lock().unwrap_or_else(PoisonError::into_inner);
         clients.retain(|(_, client)| client.strong_count() > 0);
-        let known = clients.iter().filter(|it| it.0 == key).find_map(|it| it.1.upgrade());
-        if let Some(known) = known {
-            known.connected().iter().for_each(|it| it.client.forget());
-            return known;
+
+        for (known_key, known) in clients.iter() {
+            if *known_key == key
+                && let Some(known) = known.upgrade()
+            {
+                // A new handle examines the server again, as a new process would.
+                if let Some(connected) = &*known.connected() {
+                    connected.client.forget();
+                }
+                return known;
+            }
         }
+
         let new = Arc::default();
         clients.push((key, Arc::downgrade(&new)));
         new
     }
 
+    /// Returns the client. After a failed request, replaces it if a password or certificate has changed.
     pub(crate) fn get(
         &self,
         address: &Address,
@@ -90,13 +103,20 @@ impl SharedClient {
         if let Some(old) = connected.as_ref().filter(|old| !old.has_failed) {
             return Ok(Arc::clone(&old.client));
         }
+
         let address = connected.as_ref().map_or(address, |old| &old.address).reread();
-        let (secrets, _entered) = (address.secrets(), runtime::enter()?);
+        let secrets = address.secrets();
+        let _entered = runtime::enter()?;
         let client = match &*connected {
             Some(old) if old.secrets == secrets => Arc::clone(&old.client),
-            Some(old) => connect(&address).inspect(|new| new.succeed(&*old.client))?,
+            Some(old) => {
+                let new = connect(&address)?;
+                new.inherit(&*old.client);
+                new
+            }
             None => connect(&address)?,
         };
+
         let new = connected.insert(Connected { client, address, secrets, has_failed: false });
         Ok(Arc::clone(&new.client))
     }
@@ -113,12 +133,17 @@ impl SharedClient {
     }
 
     pub(crate) fn note_failure(&self) {
-        self.connected().iter_mut().for_each(|it| it.has_failed = true);
+        if let Some(connected) = &mut *self.connected() {
+            connected.has_failed = true;
+        }
     }
 
     /// Removes the present password from an error. `address` has the first one.
     pub(crate) fn without_password(&self, address: &Address, fault: Fault) -> Fault {
-        self.connected().as_ref().map_or(address, |it| &it.address).without_password(fault)
+        match &*self.connected() {
+            Some(connected) => connected.address.without_password(fault),
+            None => address.without_password(fault),
+        }
     }
 
     fn connected(&self) -> MutexGuard<'_, Option<Connected>> {

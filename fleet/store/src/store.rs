@@ -1,4 +1,7 @@
 //! `RemoteStore` and its settings.
+//!
+//! The fleet's *terms* are the settings on which all its processes and the server must agree, such as
+//! its id and its range of node ids. A *realm* is a scheme with its namespace.
 
 use core::fmt;
 use core::time::Duration;
@@ -55,12 +58,17 @@ impl RemoteStore {
         address: Address,
         connect: impl Fn(&Address) -> Result<Arc<dyn Client>, Fault> + Send + Sync + 'static,
     ) -> Self {
-        let (mut terms, options) = (Terms::default(), &address.options);
-        (terms.is_durable, terms.takes_over) = (options.is_durable, options.takes_over);
+        let options = &address.options;
+        let mut terms = Terms::default();
+        terms.is_durable = options.is_durable;
+        terms.takes_over = options.takes_over;
+
         // If the store uses the program's own connection pool, keep renewing even while idle.
         // Otherwise, the first call after an idle period would have to wait for a new window. That
         // call could block the async runtime that the pool needs to fetch the window.
-        terms.may_rest = !address.url().is_empty();
+        let uses_program_pool = address.url().is_empty();
+        terms.may_rest = !uses_program_pool;
+
         let named = options.terms;
         Self::on(Connection::new(address, Arc::new(connect)), terms).naming(named)
     }
@@ -83,8 +91,11 @@ impl RemoteStore {
     #[must_use]
     pub fn naming(mut self, named: FleetTerms) -> Self {
         let terms = &mut self.client.terms;
-        (terms.fleet, terms.nodes, terms.reserve) = (named.id, named.nodes, named.reserve);
-        (terms.place, terms.requires_window) = (named.place, named.window.is_some());
+        terms.fleet = named.id;
+        terms.nodes = named.nodes;
+        terms.reserve = named.reserve;
+        terms.place = named.place;
+        terms.requires_window = named.window.is_some();
         terms.margins.longest_window = named.window.unwrap_or(terms.margins.longest_window);
         self
     }
@@ -205,7 +216,10 @@ impl RemoteStore {
         let is_serial =
             matches!(self.connection.address.kind(), Some(Kind::Postgres | Kind::MySql));
         let count = if is_serial && self.simulated.is_none() { LENDING_CONNECTIONS } else { 1 };
-        Lending::new(&self.client, (1..count).map(|_| Arc::new(self.connection.spare()) as _))
+
+        // The store's own connection is the first.
+        let spares = (1..count).map(|_| Arc::new(self.connection.spare()) as _);
+        Lending::new(&self.client, spares)
     }
 
     /// Gives the server an identity, and prepares the namespace of `realm`, as `idgen store init`
@@ -223,10 +237,12 @@ impl RemoteStore {
         self.create_file()?;
         self.connection.refuse_separate_hosts()?;
         let done = self.client.init(realm)?;
-        if done.was_empty
+
+        // On a server that can restart empty, sequences count as lost until the store is confirmed.
+        let needs_confirmation = done.was_empty
             && self.may_come_back_empty()
-            && moving::survey(self).map_err(failed)?.is_blank
-        {
+            && moving::survey(self).map_err(failed)?.is_blank;
+        if needs_confirmation {
             Sequences::new(Arc::new(self.clone()), Options::new()).confirm().map_err(failed)?;
         }
         Ok(done)
@@ -279,11 +295,11 @@ impl RemoteStore {
     pub fn schema(&self) -> Result<Option<String>, StoreError> {
         let client =
             self.connection.client().map_err(|fault| self.failed("use the store", fault))?;
-        let create = |schema: &Arc<str>| {
-            format!("CREATE SCHEMA IF NOT EXISTS \"{}\";\n", schema.replace('"', "\"\""))
-        };
-        let start = self.chosen_schema.as_ref().map(create).unwrap_or_default();
-        Ok(client.schema().map(|tables| start + &tables))
+        let Some(tables) = client.schema() else { return Ok(None) };
+        let Some(schema) = &self.chosen_schema else { return Ok(Some(tables)) };
+
+        let escaped = schema.replace('"', "\"\"");
+        Ok(Some(format!("CREATE SCHEMA IF NOT EXISTS \"{escaped}\";\n{tables}")))
     }
 
     /// Frees a block of node ids, and returns whether a process held it. This is safe even if that
@@ -324,13 +340,20 @@ impl RemoteStore {
     /// warnings about the address are returned.
     #[must_use]
     pub fn warnings(&self) -> Vec<String> {
-        let ignored = self.connection.address.warnings().into_iter();
-        let found = self.connection.query("inspect the server", Client::warnings);
-        let clock = found.is_ok().then(|| self.clock_warning()).flatten();
-        let copy = found.is_ok().then(|| self.copy_warning()).flatten();
-        let is_durable = found.is_ok() && self.client.terms.is_durable;
-        let doubts = if is_durable { doubts::warnings(&self.connection) } else { Vec::new() };
-        ignored.chain(found.unwrap_or_default()).chain(clock).chain(copy).chain(doubts).collect()
+        let mut warnings = self.connection.address.warnings();
+
+        // Warnings must not fail a start, so each failed request only leaves its own out.
+        let Ok(found) = self.connection.query("inspect the server", Client::warnings) else {
+            return warnings;
+        };
+        warnings.extend(found);
+        warnings.extend(self.clock_warning().unwrap_or_default());
+        warnings.extend(self.copy_warning().unwrap_or_default());
+
+        if self.client.terms.is_durable {
+            warnings.extend(doubts::warnings(&self.connection));
+        }
+        warnings
     }
 
     pub(crate) fn failed(&self, doing: &'static str, fault: Fault) -> StoreError {

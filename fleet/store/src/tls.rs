@@ -33,29 +33,35 @@ impl Certificates {
                 Err(format!("{option} needs the feature store-tls"))
             }
             Some(path) => match saved::read(&path) {
-                Ok(pem) if pem.windows(10).any(|it| it == b"-----BEGIN") => Ok(Some(pem)),
+                Ok(pem) if contains(&pem, b"-----BEGIN") => Ok(Some(pem)),
                 Ok(_) => Err(format!("{option} is {path}, which is not a PEM file")),
                 Err(error) => Err(format!("{option} is {path}, which cannot be read: {error}")),
             },
         };
-        let (authority, certificate, key) = (read("ssl-ca")?, read("ssl-cert")?, read("ssl-key")?);
+        let authority = read("ssl-ca")?;
+        let certificate = read("ssl-cert")?;
+        let mut key = read("ssl-key")?;
+
         // One file may hold both, as redis-py allows.
-        let has_key = |pem: &Vec<u8>| pem.windows(11).any(|it| it == b"PRIVATE KEY");
-        let key = key.or_else(|| certificate.clone().filter(has_key));
+        if key.is_none() {
+            key = certificate.clone().filter(|pem| contains(pem, b"PRIVATE KEY"));
+        }
         if certificate.is_some() != key.is_some() {
             return Err("a client's certificate needs both ssl-cert and ssl-key".into());
         }
+
         Ok(Self { authority: address.option("ssl-ca").zip(authority), own: certificate.zip(key) })
     }
 
-    /// What judges the servers. Without an authority, it is the result of `otherwise`.
+    /// The verifier of server certificates. Without an authority, it is the result of `otherwise`.
     #[cfg(feature = "tls")]
     pub(crate) fn verifier(
         &self,
         otherwise: impl FnOnce() -> Result<Arc<dyn ServerCertVerifier>, Fault>,
     ) -> Result<Arc<dyn ServerCertVerifier>, Fault> {
         let Some((file, pem)) = &self.authority else { return otherwise() };
-        Ok(Arc::new(Verifier::new(Authorities::in_file(file, pem)?, Vec::new(), true)?))
+        let checks_name = true;
+        Ok(Arc::new(Verifier::new(Authorities::in_file(file, pem)?, Vec::new(), checks_name)?))
     }
 
     /// The configuration of a client.
@@ -66,4 +72,8 @@ impl Certificates {
     ) -> Result<ClientConfig, Fault> {
         tls::config(verifier, self.own.as_ref(), rustls::DEFAULT_VERSIONS)
     }
+}
+
+fn contains(pem: &[u8], marker: &[u8]) -> bool {
+    pem.windows(marker.len()).any(|window| window == marker)
 }

@@ -1,5 +1,8 @@
-//! The note of the last *visit*: the run of the server that a process last reached at the place for
-//! which its address was printed, or that an operator has adopted.
+//! The note of the last *visit*, which distinguishes a store from a copy of it.
+//!
+//! A *run* of the server lasts until it crashes or is replaced. A process notes the run if it has
+//! reached the server at the location for which its address was printed. So does an operator's
+//! command that adopts the server. A copy has the same note, but is another run.
 
 use core::fmt;
 
@@ -20,6 +23,7 @@ pub(crate) struct Visit<'a> {
 impl<'a> Visit<'a> {
     pub(crate) fn parse(text: &'a str) -> Option<Self> {
         let (run, restore) = text.strip_prefix("1.")?.split_once('.')?;
+        // Without a restore, the last part is `none`.
         Some(Self { run, restore: restore.parse().ok() })
     }
 }

@@ -1,9 +1,13 @@
 //! The client for ZooKeeper 3.5 and later.
 //!
 //! A namespace is the node `/PREFIX/NAMESPACE`, and its blocks are the children of that node.
+//! Sequences and the fleet's notes are the children of two further nodes, called *shelves*.
 //!
 //! ZooKeeper has no request that returns the server's time. So the client writes to the node
 //! `/PREFIX`, and takes the time from that node's modification time.
+//!
+//! The creation id (`czxid`) of `/PREFIX` serves as the server's identity, and that of a shelf as its
+//! *incarnation*. Each changes if its node is lost and created again.
 
 mod check;
 mod hosts;
@@ -12,6 +16,7 @@ use core::time::Duration;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, PoisonError};
 
+use futures_util::future::try_join_all;
 use idgen_core::clock::{Clock, SystemClock};
 use idgen_core::{Name, UnixTime};
 use idgen_lease::Block;
@@ -71,9 +76,12 @@ impl ZooKeeper {
 
     async fn session(&self) -> Result<Session, Fault> {
         let mut session = self.session.lock().await;
-        if let Some(session) = session.as_ref().filter(|session| !session.state().is_terminated()) {
+        if let Some(session) = &*session
+            && !session.state().is_terminated()
+        {
             return Ok(session.clone());
         }
+
         let mut connector = connector()?;
         if let Some((user, password)) = &self.login {
             connector = connector.with_auth("digest", format!("{user}:{password}").as_bytes());
@@ -96,13 +104,21 @@ impl ZooKeeper {
 
     /// Reads the root's state, if it exists. The same request brings its ACL for new nodes.
     async fn read_root(&self, session: &Session) -> Result<Option<Stat>, Fault> {
-        let (acl, stat) = match session.get_acl(&self.root).await {
-            Ok((acl, stat)) => (acl.iter().all(may_inherit).then_some(acl), Some(stat)),
-            Err(Error::NoNode) => (None, None),
-            Err(Error::NoAuth) => (None, session.check_stat(&self.root).await?),
+        let mut inherited = None;
+        let stat = match session.get_acl(&self.root).await {
+            Ok((acl, stat)) => {
+                if acl.iter().all(may_inherit) {
+                    inherited = Some(acl);
+                }
+                Some(stat)
+            }
+            Err(Error::NoNode) => None,
+            // The user may not read the ACL, but can still ask whether the node exists.
+            Err(Error::NoAuth) => session.check_stat(&self.root).await?,
             Err(error) => return Err(error.into()),
         };
-        *self.inherited.lock().unwrap_or_else(PoisonError::into_inner) = acl;
+
+        *self.inherited.lock().unwrap_or_else(PoisonError::into_inner) = inherited;
         Ok(stat)
     }
 
@@ -111,8 +127,11 @@ impl ZooKeeper {
     }
 
     fn path(&self, namespace: Name, block: Option<Key>) -> String {
-        let space = self.namespace(namespace);
-        block.map_or(space.clone(), |key| format!("{space}/{}", key.name()))
+        let parent = self.namespace(namespace);
+        match block {
+            Some(key) => format!("{parent}/{}", key.name()),
+            None => parent,
+        }
     }
 
     /// Returns the path of the node that contains all entries of a shelf. It lies beside
@@ -128,23 +147,27 @@ impl ZooKeeper {
     async fn incarnation(&self, session: &Session, shelf: Shelf) -> Result<String, Fault> {
         let parent = self.shelf(shelf);
         session.sync(&parent).await?;
-        Ok(session
-            .check_stat(&parent)
-            .await?
-            .map(|stat| stat.czxid.to_string())
-            .unwrap_or_default())
+        match session.check_stat(&parent).await? {
+            Some(stat) => Ok(stat.czxid.to_string()),
+            None => Ok(String::new()),
+        }
     }
 
-    async fn shelved(
+    /// Reads one entry of a shelf.
+    async fn shelf_entry(
         &self,
         session: &Session,
         shelf: Shelf,
         key: &str,
         incarnation: &str,
     ) -> Result<SequenceEntry, Fault> {
-        let found = entry(session, &format!("{}/{key}", self.shelf(shelf))).await?;
-        let (text, version) = found.map(|found| (found.text, found.version)).unzip();
-        Ok(SequenceEntry::new(key, text, incarnation).with_version(version.unwrap_or_default()))
+        let path = format!("{}/{key}", self.shelf(shelf));
+        Ok(match entry(session, &path).await? {
+            Some(Entry { text, version }) => {
+                SequenceEntry::new(key, Some(text), incarnation).with_version(version)
+            }
+            None => SequenceEntry::new(key, None, incarnation),
+        })
     }
 
     /// Updates the estimate of the server's clock from the time of a write, and returns that time.
@@ -161,14 +184,9 @@ impl ZooKeeper {
         let session = self.session().await?;
         loop {
             match session.set_data(&self.root, b"", None).await {
-                Err(Error::NoNode) => {
-                    match session.create(&self.root, b"", &options(&self.own_acl())).await {
-                        Ok(_) | Err(Error::NodeExists) => {}
-                        Err(error) => return Err(error.into()),
-                    }
-                }
-                stat => {
-                    let stat = stat?;
+                Err(Error::NoNode) => create_empty(&session, &self.root, &self.own_acl()).await?,
+                Err(error) => return Err(error.into()),
+                Ok(stat) => {
                     request::note_answer();
                     self.record_write_time(&stat);
                     return Ok(stat);
@@ -182,7 +200,8 @@ impl ZooKeeper {
 fn connector() -> Result<Connector, Fault> {
     let here = idgen_fork::generation() + 1;
     let first = FIRST_GENERATION.compare_exchange(0, here, Ordering::Relaxed, Ordering::Relaxed);
-    if first.is_err_and(|first| first != here) {
+    let is_forked_child = first.is_err_and(|first| first != here);
+    if is_forked_child {
         let why = "after a fork only the parent can use ZooKeeper; use exec to start the child";
         return Err(why.into());
     }
@@ -193,8 +212,18 @@ fn options(acl: &[Acl]) -> CreateOptions<'_> {
     CreateMode::Persistent.with_acls(Acls::new(acl))
 }
 
-/// An open root must not open the nodes of a login. And the server masks each digest for a user
-/// without the right `admin`, so a copy of it would match no login.
+/// Creates a node without data, unless another client has just done so.
+async fn create_empty(session: &Session, path: &str, acl: &[Acl]) -> Result<(), Fault> {
+    match session.create(path, b"", &options(acl)).await {
+        Ok(_) | Err(Error::NodeExists) => Ok(()),
+        Err(error) => Err(error.into()),
+    }
+}
+
+/// Whether new nodes may copy this entry of the root's ACL.
+///
+/// An entry for `world` would open the nodes of a login to everyone. And the server masks each digest
+/// for a user without the right `admin`, so a copy of it would match no login.
 fn may_inherit(entry: &Acl) -> bool {
     let is_masked = entry.scheme() == "digest" && entry.id().ends_with(":x");
     entry.scheme() != "world" && !is_masked
@@ -211,8 +240,9 @@ async fn children(session: &Session, path: &str) -> Result<Vec<String>, Fault> {
 
 /// Reads the data and version of a ZooKeeper node, if it exists.
 async fn entry(session: &Session, path: &str) -> Result<Option<Entry>, Fault> {
-    match session.get_data(path).await.inspect(|_| request::note_answer()) {
+    match session.get_data(path).await {
         Ok((data, stat)) => {
+            request::note_answer();
             Ok(Some(Entry { text: String::from_utf8(data)?, version: stat.version.to_string() }))
         }
         Err(Error::NoNode) => Ok(None),
@@ -224,17 +254,21 @@ impl Records for ZooKeeper {
     async fn read(&self, namespace: Name, block: Option<Block>) -> Result<Read, Fault> {
         let session = self.session().await?;
         let clock = *self.clock.lock().unwrap_or_else(PoisonError::into_inner);
-        let (now, created) = match (clock, self.read_root(&session).await?) {
-            (Some(clock), Some(stat)) if block.is_some() => (clock.now(&SystemClock), stat.czxid),
-            (_, None) => {
-                let (now, blocks) = (SystemClock.wall(), Vec::new());
-                return Ok(Read { server: None, now, namespace: None, blocks });
-            }
+        let Some(mut root) = self.read_root(&session).await? else {
+            // The server is not prepared, and shows neither an identity nor its time.
+            let now = SystemClock.wall();
+            return Ok(Read { server: None, now, namespace: None, blocks: Vec::new() });
+        };
+
+        // For a single block, as in a renewal, an estimate of the time saves a write.
+        let now = match clock {
+            Some(clock) if block.is_some() => clock.now(&SystemClock),
             _ => {
-                let stat = self.touch().await?;
-                (UnixTime::from_millis(stat.mtime), stat.czxid)
+                root = self.touch().await?;
+                UnixTime::from_millis(root.mtime)
             }
         };
+
         let space = self.namespace(namespace);
         let found = entry(&session, &space).await?;
         let names = match block {
@@ -242,14 +276,21 @@ impl Records for ZooKeeper {
             None if found.is_none() => Vec::new(),
             None => session.list_children(&space).await?,
         };
+
         // All requests are sent before the first answer is awaited.
-        let reads = names.iter().map(|name| {
-            let (path, session) = (format!("{space}/{name}"), &session);
-            async move { Ok::<_, Fault>((Key::from_name(name), entry(session, &path).await?)) }
-        });
-        let blocks = futures_util::future::try_join_all(reads).await?;
-        let blocks = blocks.into_iter().filter_map(|(key, entry)| Some((key?, entry?))).collect();
-        Ok(Read { server: Some(created.to_string()), now, namespace: found, blocks })
+        let paths: Vec<_> = names.iter().map(|name| format!("{space}/{name}")).collect();
+        let entries = try_join_all(paths.iter().map(|path| entry(&session, path))).await?;
+
+        let mut blocks = Vec::new();
+        for (name, entry) in names.iter().zip(entries) {
+            if let Some(key) = Key::from_name(name)
+                && let Some(entry) = entry
+            {
+                blocks.push((key, entry));
+            }
+        }
+
+        Ok(Read { server: Some(root.czxid.to_string()), now, namespace: found, blocks })
     }
 
     async fn prepare(&self) -> Result<(), Fault> {
@@ -257,11 +298,14 @@ impl Records for ZooKeeper {
     }
 
     async fn names(&self) -> Result<Vec<String>, Fault> {
-        let (session, mut names) = (self.session().await?, Vec::new());
+        let session = self.session().await?;
+        let mut names = Vec::new();
         for name in children(&session, &self.root).await? {
             // A child without a record is the root of another fleet, whose address has a path.
             let found = entry(&session, &format!("{}/{name}", self.root)).await?;
-            names.extend(found.filter(|entry| !entry.text.is_empty()).map(|_| name));
+            if found.is_some_and(|entry| !entry.text.is_empty()) {
+                names.push(name);
+            }
         }
         Ok(names)
     }
@@ -279,8 +323,10 @@ impl Records for ZooKeeper {
     }
 
     async fn write(&self, write: Write) -> Result<Option<UnixTime>, Fault> {
-        let (session, data) = (self.session().await?, write.text.as_bytes());
+        let session = self.session().await?;
+        let data = write.text.as_bytes();
         let path = self.path(write.namespace, write.block);
+
         let mut writer = session.new_multi_writer();
         if let Some(version) = &write.namespace_version {
             writer.add_check_version(&self.namespace(write.namespace), version.parse()?)?;
@@ -289,12 +335,14 @@ impl Records for ZooKeeper {
             Some(version) => writer.add_set_data(&path, data, Some(version.parse()?))?,
             None => writer.add_create(&path, data, &options(&self.new_acl()))?,
         }
+
         match writer.commit().await {
             Ok(done) => Ok(Some(match done.last() {
                 Some(MultiWriteResult::SetData { stat }) => self.record_write_time(stat),
                 // Some servers return no timestamp when they create a node.
                 _ => UnixTime::from_millis(self.touch().await?.mtime),
             })),
+            // A record has changed since the read.
             Err(MultiWriteError::OperationFailed {
                 source: Error::NoNode | Error::NodeExists | Error::BadVersion,
                 ..
@@ -308,7 +356,8 @@ impl Shelves for ZooKeeper {
     fn entry<'a>(&'a self, shelf: Shelf, key: &'a str) -> Pending<'a, SequenceEntry> {
         Box::pin(async move {
             let session = self.session().await?;
-            self.shelved(&session, shelf, key, &self.incarnation(&session, shelf).await?).await
+            let incarnation = self.incarnation(&session, shelf).await?;
+            self.shelf_entry(&session, shelf, key, &incarnation).await
         })
     }
 
@@ -319,19 +368,22 @@ impl Shelves for ZooKeeper {
         text: &'a str,
     ) -> Pending<'a, bool> {
         Box::pin(async move {
-            let (session, data) = (self.session().await?, text.as_bytes());
+            let session = self.session().await?;
             let parent = self.shelf(shelf);
-            if read.incarnation.is_empty() || read.text.is_none() {
+            let lacks_shelf = read.incarnation.is_empty();
+            if lacks_shelf || read.text.is_none() {
                 // The new node takes the root's present ACL. If the read fails, the last one serves.
                 _ = self.read_root(&session).await;
             }
-            if read.incarnation.is_empty() {
-                return match session.create(&parent, b"", &options(&self.new_acl())).await {
-                    Ok(_) | Err(Error::NodeExists) => Ok(false),
-                    Err(error) => Err(error.into()),
-                };
+
+            if lacks_shelf {
+                // The caller must read again, to learn the new shelf's incarnation.
+                create_empty(&session, &parent, &self.new_acl()).await?;
+                return Ok(false);
             }
+
             let path = format!("{parent}/{}", read.key);
+            let data = text.as_bytes();
             let written = match read.text {
                 Some(_) => {
                     let version = read.version.parse()?;
@@ -339,6 +391,7 @@ impl Shelves for ZooKeeper {
                 }
                 None => session.create(&path, data, &options(&self.new_acl())).await.map(drop),
             };
+
             match written {
                 // A successful write may still be stale. If the parent node was deleted and created
                 // again since our read, versions have started over, and ours may have matched by
@@ -359,9 +412,10 @@ impl Shelves for ZooKeeper {
             let session = self.session().await?;
             let incarnation = self.incarnation(&session, Shelf::Sequences).await?;
             let keys = children(&session, &self.shelf(Shelf::Sequences)).await?;
-            let reads =
-                keys.iter().map(|key| self.shelved(&session, Shelf::Sequences, key, &incarnation));
-            futures_util::future::try_join_all(reads).await
+            let reads = keys
+                .iter()
+                .map(|key| self.shelf_entry(&session, Shelf::Sequences, key, &incarnation));
+            try_join_all(reads).await
         })
     }
 }

@@ -13,6 +13,8 @@ pub(crate) struct Cluster {
     pub(crate) barred: Option<Barred>,
     /// An alarm that stops writes.
     pub(crate) alarm: Option<String>,
+    /// Which losses of data idgen can notice on this server.
+    pub(crate) losses: Finding,
     /// The findings that only this kind of server has.
     pub(crate) own: Vec<Finding>,
 }
@@ -27,26 +29,21 @@ pub(crate) struct Barred {
 impl Cluster {
     /// `grant` is the remedy for missing rights.
     pub(crate) fn findings(self, grant: &str) -> Vec<Finding> {
-        let Self { product, voters, denied, barred, alarm, own } = self;
+        let Self { product, voters, denied, barred, alarm, losses, own } = self;
         let product = product.trim_end();
-        let losses = match product.starts_with("etcd") {
-            true => Finding::ok(
-                "losses",
-                "a crash loses nothing; idgen notices a restored snapshot only if the restore \
-                 sets a new --initial-cluster-token, and never --force-new-cluster",
-            ),
-            false => super::without_sign_of_restore("the cluster"),
-        };
+
         let server = match alarm {
             Some(alarm) => {
-                let remedy = match alarm.contains("NOSPACE") {
-                    true => crate::advice::NO_SPACE,
-                    false => "remove its cause, and run `etcdctl alarm disarm`",
+                let remedy = if alarm.contains("NOSPACE") {
+                    crate::advice::NO_SPACE
+                } else {
+                    "remove its cause, and run `etcdctl alarm disarm`"
                 };
                 Finding::fault("server", format!("{product}, with the alarm {alarm}"), remedy)
             }
             None => Finding::ok("server", product),
         };
+
         let rights = match denied.map(|denied| denied.join(", ")) {
             None => Finding::unknown("rights", "the server does not tell", grant),
             Some(denied) if denied.is_empty() && barred.is_some() => {
@@ -57,6 +54,7 @@ impl Cluster {
             }
             Some(denied) => Finding::fault("rights", format!("the user may not {denied}"), grant),
         };
+
         let replicas = match voters {
             Some(1) => "one server; ids stall while it is down".into(),
             Some(voters) => format!("{voters} servers; a majority confirms each write"),
@@ -67,6 +65,7 @@ impl Cluster {
             "the server does not show whether it syncs each write to disk",
             "keep its default, which does",
         );
+
         let all = [server, rights, Finding::ok("replicas", replicas), durability, losses];
         let barred = barred.map(|Barred { topic, fact }| Finding::fault(topic, fact, grant));
         all.into_iter().chain(barred).chain(own).collect()

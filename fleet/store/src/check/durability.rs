@@ -1,8 +1,10 @@
 //! Compares a server's settings with the address's `durable=true`.
 
-use super::{Finding, Restarts};
+use super::{Concern, Finding, Restarts};
 
 const TOPIC: &str = "durability";
+
+const STOPS: &str = "sequences stop after a crash or a failover";
 
 /// Whether a server keeps every acknowledged write, as far as its settings tell.
 #[derive(Default)]
@@ -10,7 +12,7 @@ pub(crate) struct Durability {
     /// The settings that are as a durable server needs them.
     safe: Vec<String>,
     /// The settings that can lose writes, each with the change that it needs.
-    unsafe_settings: Vec<(String, String)>,
+    unsafe_settings: Vec<Concern>,
     /// The settings that the server does not show.
     hidden: Vec<String>,
     /// If a replica can lag, the change that makes a failover safe.
@@ -24,12 +26,18 @@ impl Durability {
         match value {
             Some(value) if wanted.contains(&value) => self.safe.push(format!("{name} is {value}")),
             Some(value) => self.loses(&format!("{name} is {value}"), &change),
-            None => self.hidden.push(name.into()),
+            None => self.hides(name),
         }
     }
 
+    /// Notes a setting that can lose writes, and the change that it needs.
     pub(crate) fn loses(&mut self, fact: &str, change: &str) {
-        self.unsafe_settings.push((fact.into(), change.into()));
+        self.unsafe_settings.push(Concern::new(fact, change));
+    }
+
+    /// Notes a setting that the server does not show.
+    pub(crate) fn hides(&mut self, name: &str) {
+        self.hidden.push(name.into());
     }
 
     /// Notes a replica that can lag. That loses writes only if the replica takes over.
@@ -39,15 +47,22 @@ impl Durability {
 
     /// Whether all settings are safe; `None` if only hidden ones could be unsafe.
     pub(crate) fn is_safe(&self) -> Option<bool> {
-        let is_safe = self.unsafe_settings.is_empty();
-        (!is_safe || self.hidden.is_empty()).then_some(is_safe)
+        if !self.unsafe_settings.is_empty() {
+            Some(false)
+        } else if self.hidden.is_empty() {
+            Some(true)
+        } else {
+            None
+        }
     }
 
     /// `is_declared` tells whether the address has `durable=true`.
     pub(crate) fn finding(self, is_declared: bool) -> Finding {
-        let changes = self.unsafe_settings.iter().map(|(_, change)| change.clone());
-        let hidden = self.hidden.iter().map(|name| format!("let the server show {name}"));
-        let changes = Vec::from_iter(changes.chain(self.lag.map(Into::into)).chain(hidden));
+        let mut changes: Vec<_> =
+            self.unsafe_settings.iter().map(|setting| setting.remedy.clone()).collect();
+        changes.extend(self.lag.map(String::from));
+        changes.extend(self.hidden.iter().map(|name| format!("let the server show {name}")));
+
         let restarts = if changes.is_empty() {
             Restarts::Durable
         } else {
@@ -57,36 +72,46 @@ impl Durability {
     }
 
     fn verdict(self, is_declared: bool) -> Finding {
-        let (facts, changes): (Vec<_>, Vec<_>) = self.unsafe_settings.into_iter().unzip();
-        let (facts, changes) = (facts.join(", "), changes.join(", "));
-        let (safe, hidden) = (self.safe.join(", "), self.hidden.join(", "));
-        let stops = "sequences stop after a crash or a failover";
-        if let Some(change) = self.lag.filter(|_| is_declared && facts.is_empty()) {
+        if !self.unsafe_settings.is_empty() {
+            return self.unsafe_verdict(is_declared);
+        }
+
+        if is_declared && let Some(change) = self.lag {
             let fact = "the address says durable=true, but a replica can lag; if it takes over, \
                 numbers can repeat";
             return Finding::warning(TOPIC, fact, format!("remove durable=true, or {change}"));
         }
-        match (facts.is_empty(), hidden.is_empty(), is_declared) {
-            (false, _, true) => Finding::fault(
-                TOPIC,
-                format!("the address says durable=true, but {facts}; numbers can repeat"),
-                format!(
-                    "remove durable=true, or {changes}; if the server restarts before that, run \
-                     `idgen store recover` before any process connects"
-                ),
-            ),
-            (false, _, false) => {
-                Finding::ok(TOPIC, format!("the server can lose writes ({facts}), so {stops}"))
-            }
-            (true, false, _) => Finding::unknown(
-                TOPIC,
-                format!("the server does not show {hidden}"),
-                "look that up before you rely on durable=true",
-            ),
-            (true, true, true) => Finding::ok(TOPIC, format!("durable=true fits: {safe}")),
-            (true, true, false) => Finding::ok(TOPIC, format!("{safe}; {stops}")).with_remedy(
-                "if you never fail over to a replica that lags, durable=true lets them continue",
-            ),
+
+        if !self.hidden.is_empty() {
+            let fact = format!("the server does not show {}", self.hidden.join(", "));
+            return Finding::unknown(TOPIC, fact, "look that up before you rely on durable=true");
         }
+
+        let safe = self.safe.join(", ");
+        if is_declared {
+            Finding::ok(TOPIC, format!("durable=true fits: {safe}"))
+        } else {
+            Finding::ok(TOPIC, format!("{safe}; {STOPS}")).with_remedy(
+                "if you never fail over to a replica that lags, durable=true lets them continue",
+            )
+        }
+    }
+
+    /// Unsafe settings are a fault only if the address denies them.
+    fn unsafe_verdict(self, is_declared: bool) -> Finding {
+        let (facts, changes): (Vec<_>, Vec<_>) =
+            self.unsafe_settings.into_iter().map(|Concern { fact, remedy }| (fact, remedy)).unzip();
+        let facts = facts.join(", ");
+        let changes = changes.join(", ");
+        if !is_declared {
+            return Finding::ok(TOPIC, format!("the server can lose writes ({facts}), so {STOPS}"));
+        }
+
+        let fact = format!("the address says durable=true, but {facts}; numbers can repeat");
+        let remedy = format!(
+            "remove durable=true, or {changes}; if the server restarts before that, run \
+             `idgen store recover` before any process connects"
+        );
+        Finding::fault(TOPIC, fact, remedy)
     }
 }

@@ -1,4 +1,7 @@
 //! Checks the permissions, disk space and locks that a state folder and a SQLite file need.
+//!
+//! A state folder has a subfolder for each namespace of ids, and one for each *shelf*: the sequences,
+//! and the notes about the fleet. A path is *barred* if this user may not use it.
 
 use std::fs;
 use std::hash::{BuildHasher, RandomState};
@@ -16,6 +19,7 @@ pub(super) fn of_folder(folder: &Path) -> Vec<Finding> {
     let mut findings = vec![rights_in(folder)];
     let barred = Vec::from_iter(children(folder).iter().filter_map(|child| of_subfolder(child)));
     if !barred.is_empty() {
+        // Do not also report that the user may write.
         findings.retain(|finding| finding.remedy.is_some());
     }
 
@@ -54,12 +58,13 @@ fn lack_of_locks(folder: &Path) -> Option<Finding> {
     // An empty file that stays behind does no harm.
     let _ = fs::remove_file(&path);
 
-    is_granted_twice.then(|| {
-        let folder = folder.display();
-        let fact = format!("file locks in {folder} exclude nobody, so ids and numbers can repeat");
-        let remedy = "stop all processes, and move the folder to a local disk or a named volume";
-        Finding::fault("server", fact, remedy)
-    })
+    if !is_granted_twice {
+        return None;
+    }
+    let folder = folder.display();
+    let fact = format!("file locks in {folder} exclude nobody, so ids and numbers can repeat");
+    let remedy = "stop all processes, and move the folder to a local disk or a named volume";
+    Some(Finding::fault("server", fact, remedy))
 }
 
 /// The findings for a file of SQLite.
@@ -67,8 +72,11 @@ fn lack_of_locks(folder: &Path) -> Option<Finding> {
 pub(crate) fn of_database(file: &Path) -> Vec<Finding> {
     let mut log = file.as_os_str().to_owned();
     log.push("-wal");
-    let folder = file.parent().filter(|it| it.is_dir()).unwrap_or(Path::new("."));
-    let rights = if may_use(file) && !may_use(folder) && !Path::new(&log).exists() {
+    let folder = file.parent().filter(|parent| parent.is_dir()).unwrap_or(Path::new("."));
+
+    // Unless a write-ahead log exists, SQLite must create a journal beside the file.
+    let lacks_journal = !may_use(folder) && !Path::new(&log).exists();
+    let rights = if may_use(file) && lacks_journal {
         let fact = format!("this user may not create SQLite's journal in {}", folder.display());
         Finding::fault(TOPIC, fact, "change the folder's owner or its mode, or name another place")
     } else {
@@ -81,14 +89,13 @@ pub(crate) fn of_database(file: &Path) -> Vec<Finding> {
 fn rights_in(path: &Path) -> Finding {
     let existing = nearest_existing(path);
     let shown = existing.display();
-    match (may_use(existing), existing == path) {
-        (true, true) => Finding::ok(TOPIC, "this user may write"),
-        (true, false) => Finding::ok(TOPIC, format!("missing; this user may write to {shown}")),
-        (false, _) => Finding::fault(
-            TOPIC,
-            format!("this user may not write to {shown}"),
-            "change its owner or its mode, or name another place",
-        ),
+    if !may_use(existing) {
+        let fact = format!("this user may not write to {shown}");
+        Finding::fault(TOPIC, fact, "change its owner or its mode, or name another place")
+    } else if existing == path {
+        Finding::ok(TOPIC, "this user may write")
+    } else {
+        Finding::ok(TOPIC, format!("missing; this user may write to {shown}"))
     }
 }
 
@@ -106,28 +113,36 @@ fn barred_in(subfolder: &Path) -> Option<PathBuf> {
     if !may_use(subfolder) {
         return Some(subfolder.into());
     }
-    let is_barred = |file: &PathBuf| match file.extension().and_then(|it| it.to_str()) {
-        _ if !is_shelf && file.file_stem().is_none_or(|stem| stem != "namespace") => false,
+
+    let is_needed_by_all =
+        |file: &Path| is_shelf || file.file_stem().is_some_and(|stem| stem == "namespace");
+    files.into_iter().find(|file| is_needed_by_all(file) && is_barred_file(file))
+}
+
+/// A lock file must be writable. A record only needs to be readable, because writers replace it.
+fn is_barred_file(file: &Path) -> bool {
+    match file.extension().and_then(|extension| extension.to_str()) {
         Some("lock") => !may_use(file),
         Some("json" | "record") => fs::File::open(file).is_err(),
         _ => false,
-    };
-    files.into_iter().find(is_barred)
+    }
 }
 
 fn is_shelf(subfolder: &Path) -> bool {
     [Shelf::Notes, Shelf::Sequences].iter().any(|shelf| subfolder.ends_with(shelf.name()))
 }
 
+/// The sorted contents of a folder, as far as they can be listed. The folder may be missing, and the
+/// callers check its permissions separately.
 fn children(folder: &Path) -> Vec<PathBuf> {
-    let entries = fs::read_dir(folder).into_iter().flatten().flatten();
-    let mut paths = Vec::from_iter(entries.map(|entry| entry.path()));
+    let Ok(entries) = fs::read_dir(folder) else { return Vec::new() };
+    let mut paths = Vec::from_iter(entries.flatten().map(|entry| entry.path()));
     paths.sort();
     paths
 }
 
 fn nearest_existing(path: &Path) -> &Path {
-    path.ancestors().find(|it| it.exists()).unwrap_or(Path::new("."))
+    path.ancestors().find(|ancestor| ancestor.exists()).unwrap_or(Path::new("."))
 }
 
 #[cfg(unix)]
@@ -140,18 +155,27 @@ fn may_use(path: &Path) -> bool {
 
 #[cfg(not(unix))]
 fn may_use(path: &Path) -> bool {
-    path.metadata().is_ok_and(|it| !it.permissions().readonly())
+    path.metadata().is_ok_and(|metadata| !metadata.permissions().readonly())
 }
 
-/// A file system that counts no blocks or no inodes shows 0 for all of them.
+/// Reports a full disk.
 #[cfg(unix)]
 fn lack_of_room(path: &Path) -> Option<Finding> {
     let existing = nearest_existing(path);
+    // Without statistics, nothing shows that the disk is full.
     let disk = rustix::fs::statvfs(existing).ok()?;
-    let blocks = if rustix::process::geteuid().is_root() { disk.f_bfree } else { disk.f_bavail };
-    let is_full = (disk.f_blocks > 0 && blocks == 0) || (disk.f_files > 0 && disk.f_ffree == 0);
+    let free_blocks =
+        if rustix::process::geteuid().is_root() { disk.f_bfree } else { disk.f_bavail };
+
+    // A file system that does not count its blocks or its inodes shows a total of 0.
+    let lacks_blocks = disk.f_blocks > 0 && free_blocks == 0;
+    let lacks_inodes = disk.f_files > 0 && disk.f_ffree == 0;
+    if !lacks_blocks && !lacks_inodes {
+        return None;
+    }
+
     let fact = format!("the disk of {} is full", existing.display());
-    is_full.then(|| Finding::fault("server", fact, "make room (df -h; df -i for inodes)"))
+    Some(Finding::fault("server", fact, "make room (df -h; df -i for inodes)"))
 }
 
 #[cfg(not(unix))]

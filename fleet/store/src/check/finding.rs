@@ -109,11 +109,41 @@ impl Finding {
         Self { level: Level::Fault, ..Self::ok(topic, fact).with_remedy(remedy) }
     }
 
+    /// Ends the remedy with this subcommand of `idgen`.
     pub(crate) fn running(self, command: impl Into<String>) -> Self {
         Self { command: Some(command.into()), ..self }
     }
 
     pub(crate) fn with_remedy(self, remedy: impl Into<String>) -> Self {
         Self { remedy: Some(remedy.into()), ..self }
+    }
+}
+
+/// Something that is wrong, and what to do about it. It becomes a [`Finding`], or the message of a
+/// warning or an error.
+#[derive(Clone, Debug)]
+pub(crate) struct Concern {
+    pub(crate) fact: String,
+    pub(crate) remedy: String,
+}
+
+impl Concern {
+    pub(crate) fn new(fact: impl Into<String>, remedy: impl Into<String>) -> Self {
+        Self { fact: fact.into(), remedy: remedy.into() }
+    }
+
+    pub(crate) fn into_warning(self, topic: &'static str) -> Finding {
+        Finding::warning(topic, self.fact, self.remedy)
+    }
+
+    pub(crate) fn into_fault(self, topic: &'static str) -> Finding {
+        Finding::fault(topic, self.fact, self.remedy)
+    }
+}
+
+impl fmt::Display for Concern {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { fact, remedy } = self;
+        write!(f, "{fact}; {remedy}")
     }
 }

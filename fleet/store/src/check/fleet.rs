@@ -1,4 +1,8 @@
 //! Checks what every kind of store has: the fleet's record, namespaces, sequences and a clock.
+//!
+//! A fleet's *terms* are its id, its range of node ids, its longest window and its *reserve*: node
+//! ids that are set aside for an outage of the store. The store records the terms, and the address
+//! should name the same ones. The *door* is the store's state in a move to another store.
 
 use core::time::Duration;
 use std::sync::Arc;
@@ -6,11 +10,11 @@ use std::sync::Arc;
 use idgen_core::{Name, UnixTime};
 use idgen_lease::StoreError;
 use idgen_lease::fleet::{
-    self, Difference, Door, Fleet, FleetTerms, Nodes, Records, Reserve, Shortfall, Term,
+    self, Contents, Difference, Door, Fleet, FleetTerms, Nodes, Records, Reserve, Shortfall, Term,
 };
 use idgen_lease::remote::{CLOCKS_AGREE_WITHIN, Margins, Terms};
-use idgen_range::moving::survey;
-use idgen_range::{Error, Options, SequenceStore, Sequences, State};
+use idgen_range::moving::{Survey, survey};
+use idgen_range::{Error, Options, SequenceStore, Sequences, State, Status};
 
 use super::{Finding, Level};
 use crate::advice::Advised;
@@ -18,46 +22,79 @@ use crate::advice::Advised;
 /// The most names of sequences, or of unused namespaces, in one finding.
 const MOST_NAMES: usize = 5;
 
-/// `address` has the settings of a server, and the flag that selects it. It is `None` for a folder.
-pub(crate) fn findings(store: &dyn Records, address: Option<(&Terms, &str)>) -> Vec<Finding> {
+const NAMESPACES: &str = "namespaces";
+const SEQUENCES: &str = "sequences";
+
+/// What the check needs to know about the address of a server.
+#[derive(Clone, Copy)]
+pub(crate) struct ServerAddress<'a> {
+    pub(crate) terms: &'a Terms,
+    /// The command-line option that selects the server, for advised commands.
+    pub(crate) flag: &'a str,
+}
+
+/// Checks the fleet's record and the namespaces. `address` is `None` for a folder.
+pub(crate) fn findings(store: &dyn Records, address: Option<ServerAddress<'_>>) -> Vec<Finding> {
     let fleet = match store.fleet() {
         Ok(fleet) => fleet,
         Err(error) => return vec![failure("identity", &error)],
     };
+    // A complete search can be forbidden, as on Redis without `SCAN`. The quick one then serves.
     let names = store.namespaces().or_else(|_| store.likely_namespaces());
-    let mut findings = vec![door(&fleet.door)];
-    if let Some((_, flag)) = address {
-        let recorded = fleet::terms(store).unwrap_or_else(|_| (&fleet).into());
-        let is_unused = names.as_ref().is_ok_and(Vec::is_empty);
-        findings.extend(terms(&fleet, &recorded, &store.named_terms(), is_unused, flag));
 
-        let is_other_fleet = fleet.id.zip(store.pinned()).is_some_and(|(id, named)| id != named);
-        for finding in &mut findings {
-            match (finding.topic, finding.level) {
-                ("identity", _) if is_other_fleet => {
-                    finding.remedy = Some(fleet::advice_for_other_fleet(store, &fleet));
-                }
-                ("reserve", Level::Ok) => {
-                    // The finding about namespaces reports a failed read.
-                    if let Ok(Some(waiting)) = waiting_reserve(store, &fleet) {
-                        *finding = waiting;
-                    }
-                }
-                _ => {}
-            }
+    let mut findings = vec![door(&fleet.door)];
+    match address {
+        Some(address) => {
+            let is_unused = names.as_ref().is_ok_and(Vec::is_empty);
+            findings.extend(terms_of_server(store, &fleet, is_unused, address.flag));
         }
-    } else {
-        findings.push(range(fleet.nodes));
+        None => findings.push(range(fleet.nodes)),
     }
-    match names.and_then(|names| namespaces(store, &names, &fleet, address.map(|it| it.0))) {
+
+    let own_margins = address.map(|address| address.terms.margins);
+    match names.and_then(|names| namespaces(store, &names, &fleet, own_margins)) {
         Ok(found) => findings.extend(found),
-        Err(error) => findings.push(failure("namespaces", &error)),
+        Err(error) => findings.push(failure(NAMESPACES, &error)),
     }
     findings
 }
 
-/// One finding for each term. `is_unused` tells whether the store has no namespace.
-pub(crate) fn terms(
+/// The findings for a store that does not exist yet. `named` are the terms of its address.
+pub(crate) fn findings_without_records(named: &FleetTerms, flag: &str) -> Vec<Finding> {
+    let is_unused = true;
+    let mut findings = terms(&Fleet::default(), &FleetTerms::default(), named, is_unused, flag);
+    findings.push(door(&Door::default()));
+    findings
+}
+
+/// Like [`terms`], with the details that need further reads. If one of those fails, the detail is left
+/// out; the finding about namespaces reports a store that cannot be read.
+fn terms_of_server(
+    store: &dyn Records,
+    fleet: &Fleet,
+    is_unused: bool,
+    flag: &str,
+) -> Vec<Finding> {
+    let recorded = fleet::terms(store).unwrap_or_else(|_| fleet.into());
+    let mut findings = terms(fleet, &recorded, &store.named_terms(), is_unused, flag);
+
+    let is_other_fleet = fleet.id.zip(store.pinned()).is_some_and(|(id, named)| id != named);
+    for finding in &mut findings {
+        if finding.topic == "identity" && is_other_fleet {
+            finding.remedy = Some(fleet::advice_for_other_fleet(store, fleet));
+        }
+
+        let is_sound_reserve = finding.topic == "reserve" && finding.level == Level::Ok;
+        if is_sound_reserve && let Ok(Some(waiting)) = waiting_reserve(store, fleet) {
+            *finding = waiting;
+        }
+    }
+    findings
+}
+
+/// Compares the `recorded` terms with those `named` in the address, and returns one finding for each
+/// term. `is_unused` tells whether the store has no namespace.
+fn terms(
     fleet: &Fleet,
     recorded: &FleetTerms,
     named: &FleetTerms,
@@ -65,14 +102,21 @@ pub(crate) fn terms(
     flag: &str,
 ) -> Vec<Finding> {
     let mut findings = vec![identity(fleet, is_unused), range(fleet.nodes), reserve(fleet)];
+
     for Difference { term, is_conflict, fact, advice, .. } in named.differences(recorded, flag) {
+        // The address need not name a reserve that is not open.
+        if term == Term::Reserve && !is_conflict && fleet.open_reserve().is_none() {
+            continue;
+        }
+
         let (topic, fact) = match term {
             Term::Id => ("identity", format!("the store {fact}")),
             Term::Nodes => ("range", format!("the store {fact}")),
-            Term::Reserve if !is_conflict && fleet.open_reserve().is_none() => continue,
             Term::Reserve => ("reserve", format!("the store {fact}")),
-            _ => ("namespaces", format!("the store {fact}, so a loss could repeat ids")),
+            _ => (NAMESPACES, format!("the store {fact}, so a loss could repeat ids")),
         };
+
+        // The difference replaces the plain finding about this term.
         findings.retain(|finding| finding.topic != topic);
         findings.push(match term {
             Term::Nodes | Term::Reserve if is_unused && fleet.nodes.is_none() => {
@@ -90,19 +134,23 @@ pub(crate) fn terms(
 
 /// The finding for a request that has failed.
 pub(crate) fn failure(topic: &'static str, error: &StoreError) -> Finding {
-    let StoreError::Server { source, .. } = error else {
-        return explained(topic, &error.to_string(), error.remedy());
-    };
-    match source.downcast_ref() {
-        Some(Advised { fault, remedy, .. }) => Finding::fault(topic, fault.to_string(), remedy),
-        None => explained(topic, &source.to_string(), None),
+    if let StoreError::Server { source, .. } = error {
+        return match source.downcast_ref() {
+            Some(Advised { fault, remedy, .. }) => Finding::fault(topic, fault.to_string(), remedy),
+            None => fault_from_message(topic, &source.to_string()),
+        };
+    }
+
+    match error.remedy() {
+        Some(remedy) => Finding::fault(topic, error.to_string(), remedy),
+        None => fault_from_message(topic, &error.to_string()),
     }
 }
 
-/// The finding for an error of our own. Without a `remedy`, the end of its text names the way out.
-fn explained(topic: &'static str, text: &str, remedy: Option<&str>) -> Finding {
-    let parts = remedy.map(|remedy| (text, remedy)).or_else(|| text.split_once("; "));
-    let (fact, remedy) = parts.unwrap_or((text, "remove that cause"));
+/// Lays out an error that has only a message, in our usual form `CAUSE; WAY OUT`. The text affects
+/// neither the topic nor the level of the finding.
+fn fault_from_message(topic: &'static str, message: &str) -> Finding {
+    let (fact, remedy) = message.split_once("; ").unwrap_or((message, "remove that cause"));
     Finding::fault(topic, fact, remedy)
 }
 
@@ -121,27 +169,29 @@ fn identity(fleet: &Fleet, is_unused: bool) -> Finding {
 }
 
 fn range(nodes: Option<Nodes>) -> Finding {
-    let nodes = nodes.filter(|&nodes| nodes != Nodes::All);
-    Finding::ok("range", nodes.map_or("all node ids".into(), Nodes::option))
+    match nodes {
+        None | Some(Nodes::All) => Finding::ok("range", "all node ids"),
+        Some(nodes) => Finding::ok("range", nodes.option()),
+    }
 }
 
 fn reserve(fleet: &Fleet) -> Finding {
     const TOPIC: &str = "reserve";
-    match (fleet.reserve(), fleet.end_of_reserve()) {
-        (None, _) => Finding::ok(TOPIC, "none, so ids stop within a window if the server is away"),
-        (_, Some(over)) => {
-            let remedy =
-                "only after that time, remove outage= and reserve= from every address, and run";
-            Finding::warning(TOPIC, format!("ended; its windows last until {over}"), remedy)
-                .running("store reserve off")
-        }
-        (Some(reserve), _) if fleet.open_reserve().is_none() => Finding::warning(
-            TOPIC,
-            format!("{reserve} is not open, and its node ids are still set aside"),
-            "run the interrupted command again, or end the reserve with",
-        )
-        .running("store reserve off"),
-        (Some(reserve), _) => Finding::ok(TOPIC, reserve.to_string()),
+    let Some(reserve) = fleet.reserve() else {
+        return Finding::ok(TOPIC, "none, so ids stop within a window if the server is away");
+    };
+
+    if let Some(over) = fleet.end_of_reserve() {
+        let fact = format!("ended; its windows last until {over}");
+        let remedy =
+            "only after that time, remove outage= and reserve= from every address, and run";
+        Finding::warning(TOPIC, fact, remedy).running("store reserve off")
+    } else if fleet.open_reserve().is_none() {
+        let fact = format!("{reserve} is not open, and its node ids are still set aside");
+        let remedy = "run the interrupted command again, or end the reserve with";
+        Finding::warning(TOPIC, fact, remedy).running("store reserve off")
+    } else {
+        Finding::ok(TOPIC, reserve.to_string())
     }
 }
 
@@ -167,7 +217,7 @@ fn waiting_reserve(store: &dyn Records, fleet: &Fleet) -> Result<Option<Finding>
     }))
 }
 
-pub(crate) fn door(door: &Door) -> Finding {
+fn door(door: &Door) -> Finding {
     let again = "wait for `idgen store move`, or run it again if it was interrupted";
     match door {
         Door::Open => Finding::ok("move", "not sealed, and no move under way"),
@@ -183,116 +233,183 @@ pub(crate) fn door(door: &Door) -> Finding {
     }
 }
 
+/// Returns a finding that lists the namespaces, followed by their problems.
 fn namespaces(
     store: &dyn Records,
     names: &[Name],
     fleet: &Fleet,
-    terms: Option<&Terms>,
+    own_margins: Option<Margins>,
 ) -> Result<Vec<Finding>, StoreError> {
-    const TOPIC: &str = "namespaces";
-    let (mut listed, mut findings, mut spares) = (Vec::new(), Vec::new(), 0);
+    let mut report = NamespaceReport::default();
+    let mut spares = 0;
     for &name in names.iter().filter(|&&name| !Reserve::is_namespace(name)) {
         let Some(contents) = store.contents(name)? else { continue };
-        // A setup prepares many namespaces that stay unused.
+
+        // A setup prepares many namespaces that stay unused. Only count those.
         let is_spare = contents.nodes.is_empty() && names.len() > MOST_NAMES;
-        spares += usize::from(is_spare);
-        let held = contents.nodes.iter().filter(|node| node.record.stamp != 0);
-        let held: u64 = held.map(|node| node.last() - node.first + 1).sum();
-        let layout = contents.layout();
-        match layout.map(|layout| fleet.nodes.unwrap_or(Nodes::All).of(&layout)) {
-            _ if is_spare => {}
-            Some(Ok(range)) => {
-                let reserve = fleet.reserve().filter(|_| contents.has_time());
-                let range =
-                    reserve.and_then(|it| it.split(&range)).map_or(range, |(usual, _)| usual);
-                let all = u128::from(range.end() - range.start()) + 1;
-                listed.push(format!("{name} ({held} of {all} node ids held)"));
-                if u128::from(held) >= all {
-                    let remedy = "stop a process, or widen the range; see";
-                    findings.push(
-                        Finding::warning(TOPIC, format!("{name} has no free node id"), remedy)
-                            .running("node list"),
-                    );
-                }
-            }
-            Some(Err(why)) => findings.push(
-                Finding::fault(
-                    TOPIC,
-                    format!("{name} has no node id in the store's range: {why}"),
-                    "change the range with",
-                )
-                .running("store range RANGE"),
-            ),
-            None => listed.push(name.to_string()),
+        if is_spare {
+            spares += 1;
+        } else {
+            report.add_usage(name, &contents, fleet);
         }
-        let skews = |margins: Margins| (margins.max_skew, margins.server_skew);
-        if contents.margins.zip(terms).is_some_and(|(it, terms)| skews(it) != skews(terms.margins))
+
+        if let Some(recorded) = contents.margins
+            && let Some(own) = own_margins
         {
-            findings.push(Finding::warning(
-                TOPIC,
-                format!("{name} has other margins than this client; after a loss, the wait could be too short"),
-                "give every program that uses this namespace the same margins",
-            ));
+            report.compare_margins(name, recorded, own);
         }
     }
-    for Shortfall { stops_ids, fact, .. } in fleet::shortfalls(store)? {
-        let remedy = "widen the voted range with";
-        let finding = match stops_ids {
-            true => Finding::fault(TOPIC, format!("{fact}, so its ids stop"), remedy),
-            false => Finding::warning(TOPIC, format!("{fact}, so an outage stops its ids"), remedy),
-        };
-        findings.push(finding.running("fleet propose --nodes all"));
+
+    let NamespaceReport { mut listed, problems } = report;
+    if spares > 0 {
+        listed.push(format!("{spares} prepared and unused"));
     }
-    listed.extend((spares > 0).then(|| format!("{spares} prepared and unused")));
-    let listed = if listed.is_empty() { "none yet".into() } else { listed.join(", ") };
-    findings.insert(0, Finding::ok(TOPIC, listed));
+    let summary = if listed.is_empty() { "none yet".into() } else { listed.join(", ") };
+
+    let mut findings = vec![Finding::ok(NAMESPACES, summary)];
+    findings.extend(problems);
+    findings.extend(fleet::shortfalls(store)?.into_iter().map(shortfall));
     Ok(findings)
 }
 
-pub(crate) fn sequences(store: Arc<dyn SequenceStore>) -> Vec<Finding> {
-    const TOPIC: &str = "sequences";
-    let read =
-        || Ok((survey(&*store)?, Sequences::new(Arc::clone(&store), Options::new()).list()?));
-    let (survey, all) = match read() {
-        Ok(read) => read,
-        Err(Error::Unavailable(cause)) => {
-            let other = || explained(TOPIC, &cause.to_string(), None);
-            return vec![cause.downcast_ref().map_or_else(other, |error| failure(TOPIC, error))];
+/// What the check has found in the namespaces so far.
+#[derive(Default)]
+struct NamespaceReport {
+    /// A short description of each usable namespace.
+    listed: Vec<String>,
+    problems: Vec<Finding>,
+}
+
+impl NamespaceReport {
+    /// Notes how many node ids of a namespace are held, and whether any is left.
+    fn add_usage(&mut self, name: Name, contents: &Contents, fleet: &Fleet) {
+        let Some(layout) = contents.layout() else {
+            self.listed.push(name.to_string());
+            return;
+        };
+
+        let mut range = match fleet.nodes.unwrap_or(Nodes::All).of(&layout) {
+            Ok(range) => range,
+            Err(why) => {
+                let fact = format!("{name} has no node id in the store's range: {why}");
+                let fault = Finding::fault(NAMESPACES, fact, "change the range with");
+                self.problems.push(fault.running("store range RANGE"));
+                return;
+            }
+        };
+        // If the ids contain a time, the reserve takes a share of the range.
+        if let Some(reserve) = fleet.reserve()
+            && contents.has_time()
+            && let Some((usual, _)) = reserve.split(&range)
+        {
+            range = usual;
         }
-        Err(error) => return vec![explained(TOPIC, &error.to_string(), None)],
+
+        // The stamp 0 marks a block without a holder.
+        let held_blocks = contents.nodes.iter().filter(|node| node.record.stamp != 0);
+        let held: u64 = held_blocks.map(|node| node.last() - node.first + 1).sum();
+        let all = u128::from(range.end() - range.start()) + 1;
+        self.listed.push(format!("{name} ({held} of {all} node ids held)"));
+
+        if u128::from(held) >= all {
+            let fact = format!("{name} has no free node id");
+            let remedy = "stop a process, or widen the range; see";
+            self.problems.push(Finding::warning(NAMESPACES, fact, remedy).running("node list"));
+        }
+    }
+
+    /// Warns if a namespace allows other clock skews than this client would.
+    fn compare_margins(&mut self, name: Name, recorded: Margins, own: Margins) {
+        if recorded.max_skew == own.max_skew && recorded.server_skew == own.server_skew {
+            return;
+        }
+
+        let fact = format!(
+            "{name} has other margins than this client; after a loss, the wait could be too short"
+        );
+        let remedy = "give every program that uses this namespace the same margins";
+        self.problems.push(Finding::warning(NAMESPACES, fact, remedy));
+    }
+}
+
+/// The finding for a namespace to which a vote has left too few node ids.
+fn shortfall(Shortfall { stops_ids, fact, .. }: Shortfall) -> Finding {
+    let remedy = "widen the voted range with";
+    let finding = if stops_ids {
+        Finding::fault(NAMESPACES, format!("{fact}, so its ids stop"), remedy)
+    } else {
+        Finding::warning(NAMESPACES, format!("{fact}, so an outage stops its ids"), remedy)
     };
-    let in_state = |state: State, remedy: &str, command: &str| {
-        let found: Vec<_> = all.iter().filter(|it| it.state == state).map(|it| &*it.name).collect();
-        let names = found.get(..MOST_NAMES).unwrap_or(&found).join(", ");
-        let more = if found.len() > MOST_NAMES { ", …" } else { "" };
-        let fact = format!("{} of {} {state}: {names}{more}", found.len(), all.len());
-        (!found.is_empty()).then(|| Finding::fault(TOPIC, fact, remedy).running(command))
+    finding.running("fleet propose --nodes all")
+}
+
+/// Checks whether all sequences can issue numbers.
+pub(crate) fn sequences(store: Arc<dyn SequenceStore>) -> Vec<Finding> {
+    let error = match examine_sequences(store) {
+        Ok(findings) => return findings,
+        Err(error) => error,
     };
-    let faults = [
-        in_state(State::Stopped, "run", "store recover"),
-        in_state(State::Exhausted, "raise the limit with", "sequence set NAME N --limit LIMIT"),
-    ];
-    let mut findings = match faults {
-        [None, None] if survey.loss.is_some() && !survey.is_sealed => vec![
-            Finding::warning(
-                TOPIC,
-                format!(
-                    "{} ready; new names are refused, because sequences may be missing",
-                    all.len()
-                ),
-                "run",
-            )
-            .running("store recover"),
-        ],
-        [None, None] if all.is_empty() => vec![Finding::ok(TOPIC, "none yet")],
-        [None, None] => vec![Finding::ok(TOPIC, format!("{} ready", all.len()))],
-        faults => faults.into_iter().flatten().collect(),
-    };
-    findings.extend(all.iter().find(|it| it.kind.has_local_zone()).map(|it| {
-        let fact = format!("{} has the zone localtime, which can differ between machines", it.name);
-        Finding::unknown(TOPIC, fact, "give all machines the same time zone")
-    }));
-    findings
+
+    if let Error::Unavailable(cause) = &error
+        && let Some(cause) = cause.downcast_ref::<StoreError>()
+    {
+        return vec![failure(SEQUENCES, cause)];
+    }
+    vec![fault_from_message(SEQUENCES, &error.to_string())]
+}
+
+fn examine_sequences(store: Arc<dyn SequenceStore>) -> Result<Vec<Finding>, Error> {
+    let survey = survey(&*store)?;
+    let all = Sequences::new(store, Options::new()).list()?;
+
+    let mut findings = Vec::new();
+    if let Some(fact) = list_in_state(&all, State::Stopped) {
+        findings.push(Finding::fault(SEQUENCES, fact, "run").running("store recover"));
+    }
+    if let Some(fact) = list_in_state(&all, State::Exhausted) {
+        let fault = Finding::fault(SEQUENCES, fact, "raise the limit with");
+        findings.push(fault.running("sequence set NAME N --limit LIMIT"));
+    }
+    if findings.is_empty() {
+        findings.push(all_ready(all.len(), survey));
+    }
+
+    if let Some(Status { name, .. }) = all.iter().find(|status| status.kind.has_local_zone()) {
+        let fact = format!("{name} has the zone localtime, which can differ between machines");
+        findings.push(Finding::unknown(SEQUENCES, fact, "give all machines the same time zone"));
+    }
+    Ok(findings)
+}
+
+/// Says which sequences have this state, if any has.
+fn list_in_state(all: &[Status], state: State) -> Option<String> {
+    let found: Vec<_> = all
+        .iter()
+        .filter(|status| status.state == state)
+        .map(|status| status.name.as_str())
+        .collect();
+    if found.is_empty() {
+        return None;
+    }
+
+    let count = found.len();
+    let total = all.len();
+    let names = found[..count.min(MOST_NAMES)].join(", ");
+    let more = if count > MOST_NAMES { ", …" } else { "" };
+    Some(format!("{count} of {total} {state}: {names}{more}"))
+}
+
+/// The finding for a store whose `count` sequences all work.
+fn all_ready(count: usize, survey: Survey) -> Finding {
+    if survey.loss.is_some() && !survey.is_sealed {
+        let fact =
+            format!("{count} ready; new names are refused, because sequences may be missing");
+        Finding::warning(SEQUENCES, fact, "run").running("store recover")
+    } else if count == 0 {
+        Finding::ok(SEQUENCES, "none yet")
+    } else {
+        Finding::ok(SEQUENCES, format!("{count} ready"))
+    }
 }
 
 /// Compares the server's time with this machine's time before and after the request.
@@ -302,11 +419,16 @@ pub(crate) fn clock(
     answered: UnixTime,
     step: Duration,
 ) -> Finding {
-    let seconds =
-        |later: UnixTime, time: UnixTime| (later.as_nanos() - time.as_nanos()) as f64 / 1e9;
-    // The server rounds its time down to a multiple of `step`.
-    let (ahead, behind) = (seconds(server, answered), seconds(asked, server) - step.as_secs_f64());
-    let (apart, way) = if ahead > behind { (ahead, "ahead of") } else { (behind, "behind") };
+    let seconds_between =
+        |start: UnixTime, end: UnixTime| (end.as_nanos() - start.as_nanos()) as f64 / 1e9;
+
+    // Only a time outside the request proves a difference. The server rounds its time down to a
+    // multiple of `step`.
+    let ahead = seconds_between(answered, server);
+    let behind = seconds_between(server, asked) - step.as_secs_f64();
+    let apart = ahead.max(behind);
+    let way = if ahead > behind { "ahead of" } else { "behind" };
+
     let fact = format!("the server's clock is {apart:.1} s {way} this machine's");
     let remedy = "synchronise the clock that is wrong; compare both with `date -u`";
     if apart > CLOCKS_AGREE_WITHIN.as_secs_f64() {

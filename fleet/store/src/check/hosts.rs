@@ -9,7 +9,7 @@ use core::time::Duration;
 
 use futures_util::future::join_all;
 
-use super::Finding;
+use super::{Concern, Finding};
 use crate::answer::Fault;
 
 const TOPIC: &str = "address";
@@ -50,6 +50,7 @@ impl Hosts {
     ) -> Vec<(String, T)> {
         let (names, questions): (Vec<_>, Vec<_>) = questions.into_iter().unzip();
         let answers = join_all(questions.into_iter().map(in_time)).await;
+
         let mut answered = Vec::new();
         for (name, answer) in names.into_iter().zip(answers) {
             match answer {
@@ -66,6 +67,7 @@ impl Hosts {
         names: [&str; 2],
         probe: impl Future<Output = Result<Relation, Fault>>,
     ) {
+        // A failed probe is no evidence, whatever its error.
         let failed = Relation::Unknown("one of them has stopped answering");
         self.note(names, in_time(probe).await.unwrap_or(failed));
     }
@@ -75,9 +77,9 @@ impl Hosts {
     }
 
     /// Says which two servers accept writes and do not share them, and what to do.
-    pub(crate) fn separation(&self) -> Option<(String, &'static str)> {
+    pub(crate) fn separation(&self) -> Option<Concern> {
         self.pairs.iter().find_map(|(names, relation)| match relation {
-            Relation::Separate(evidence) => Some((separate(names, evidence), SEPARATE_REMEDY)),
+            Relation::Separate(evidence) => Some(separate(names, evidence)),
             _ => None,
         })
     }
@@ -87,11 +89,10 @@ impl Hosts {
             let remedy = "bring that host back, or remove it from the address";
             Finding::warning(TOPIC, format!("{name} cannot be used: {fault}"), remedy)
         });
+
         let pairs = self.pairs.iter().map(|(names, relation)| match relation {
             Relation::Shared => Finding::ok(TOPIC, format!("{names} lead to one store")),
-            Relation::Separate(evidence) => {
-                Finding::fault(TOPIC, separate(names, evidence), SEPARATE_REMEDY)
-            }
+            Relation::Separate(evidence) => separate(names, evidence).into_fault(TOPIC),
             Relation::Disagreeing => Finding::warning(
                 TOPIC,
                 format!("the Sentinels {names} name different primaries"),
@@ -107,15 +108,17 @@ impl Hosts {
     }
 }
 
-fn separate(names: &str, evidence: &str) -> String {
-    format!(
+fn separate(names: &str, evidence: &str) -> Concern {
+    let fact = format!(
         "{names} are separate servers that both accept writes, so ids and numbers can repeat: \
          {evidence}"
-    )
+    );
+    Concern::new(fact, SEPARATE_REMEDY)
 }
 
 async fn in_time<T>(step: impl Future<Output = Result<T, Fault>>) -> Result<T, Fault> {
     let answer = tokio::time::timeout(STEP_WITHIN, step).await;
+    // Even a silent host must not use up the time limit of the whole request.
     crate::request::note_answer();
     answer.unwrap_or_else(|_| Err(format!("no answer within {STEP_WITHIN:?}").into()))
 }

@@ -24,6 +24,7 @@ use idgen_lease::FileStore;
 use idgen_lease::shell::quoted;
 use idgen_range::{FileSequences, SequenceStore};
 
+pub(crate) use finding::Concern;
 pub use finding::{Finding, Level, Restarts};
 
 /// The topics, in the order of a report.
@@ -82,6 +83,7 @@ pub(crate) fn connections(setting: &str, most: Option<&str>, open: Option<&str>)
         let remedy = "allow one connection for each process, beside those of other programs";
         return Finding::unknown(TOPIC, "the server does not show its limit", remedy);
     };
+
     let open = open.map(|open| format!(" (open now: {open})")).unwrap_or_default();
     let fact = format!(
         "{setting} allows {most} processes with one connection each, less the connections of other \
@@ -94,10 +96,13 @@ pub(crate) fn connections(setting: &str, most: Option<&str>, open: Option<&str>)
 /// act on the operator's own folder.
 pub(crate) fn report(mut findings: Vec<Finding>, flag: &str) -> Vec<Finding> {
     for Finding { remedy, command, .. } in &mut findings {
-        if let Some((remedy, command)) = remedy.as_mut().zip(command.take()) {
+        if let Some(command) = command.take()
+            && let Some(remedy) = remedy
+        {
             *remedy += &format!(" `idgen {command} {flag}`");
         }
     }
+
     findings.sort_by_key(|finding| TOPICS.iter().position(|&topic| topic == finding.topic));
     findings
 }

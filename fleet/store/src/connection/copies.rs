@@ -1,10 +1,12 @@
-//! Tells the fleet's own store from a copy, for an address that was printed for another place.
+//! Distinguishes the fleet's own store from a copy of it.
 //!
-//! Such an address leads to a proxy of the store, or to a copy. A restored dump shows in the server's
-//! evidence. A copy of the server's files shows only as a crash, and so does a promoted standby.
+//! `idgen store setup` prints an address that records the server's location, its *place*. If the
+//! address now leads elsewhere, that is either a proxy of the store or a copy. A restored dump can be
+//! recognised. But a copy of the server's files looks like a crash, and so does a promoted standby.
 //!
-//! So the store keeps a note of the last [visit](crate::visit). A proxy leads to the run of the server
-//! that it names. A copy has the note too, but is another run.
+//! So a process at the printed place notes its [visit](crate::visit) in the store, with the server's
+//! current *run*: an id that changes with a crash or a replacement. A proxy leads to that same run. A
+//! copy has the note too, but is another run.
 
 use idgen_lease::StoreError;
 use idgen_lease::fleet::Records;
@@ -12,6 +14,7 @@ use idgen_lease::remote::Server;
 use idgen_range::Entry;
 
 use super::Connection;
+use crate::check::Concern;
 use crate::client::Shelf;
 use crate::visit::{VISIT, Visit, run_of};
 
@@ -21,16 +24,23 @@ fn present(server: &Connection) -> Result<Entry, StoreError> {
 }
 
 fn is_visited(server: &Connection) -> bool {
+    // If no client can be created, the caller's next request reports why.
     server.client().is_ok_and(|client| client.is_visited())
 }
 
 /// See [`Server::is_copy`].
 pub(crate) fn is_copy(server: &Connection) -> Result<bool, StoreError> {
+    let Some(restore) = present(server)?.restore else { return Ok(false) };
     // A negative number stands for a recovery from an archive. A standby can be promoted that way.
-    let restore = present(server)?.restore.filter(|restore| restore.cast_signed() > 0);
-    let Some(restore) = restore else { return Ok(false) };
+    if restore.cast_signed() <= 0 {
+        return Ok(false);
+    }
+
+    // A visit after the restore shows that the backup was restored into the fleet's own store.
     let note = server.note(VISIT)?;
-    Ok(note.as_deref().and_then(Visit::parse).is_none_or(|visit| visit.restore != Some(restore)))
+    let visit = note.as_deref().and_then(Visit::parse);
+    let was_visited_since = visit.is_some_and(|visit| visit.restore == Some(restore));
+    Ok(!was_visited_since)
 }
 
 /// Whether the server has crashed or was replaced since the last visit. Writes nothing.
@@ -38,10 +48,13 @@ pub(crate) fn may_be_copy(server: &Connection) -> Result<bool, StoreError> {
     if is_visited(server) {
         return Ok(false);
     }
-    let (present, note) = (present(server)?, server.note(VISIT)?);
+
+    let present = present(server)?;
+    let note = server.note(VISIT)?;
     if let Some(visit) = note.as_deref().and_then(Visit::parse) {
         return Ok(visit.run != run_of(&present.incarnation));
     }
+
     // An earlier release has set the store up. Its namespaces show whether this run was ever used.
     let names = server.likely_namespaces()?;
     for &name in &names {
@@ -52,8 +65,8 @@ pub(crate) fn may_be_copy(server: &Connection) -> Result<bool, StoreError> {
     Ok(!names.is_empty())
 }
 
-/// The warning for [`may_be_copy`]: a fact, and the remedy.
-pub(crate) fn warning(store: &dyn Records) -> (&'static str, String) {
+/// The warning for [`may_be_copy`].
+pub(crate) fn warning(store: &dyn Records) -> Concern {
     let flag = idgen_lease::shell::flag_for(&store.advised_address());
     let fact = "the server may be a copy of the store, so ids and numbers could repeat: the address \
         was printed for another place, and no process has come from there since the server's last \
@@ -65,7 +78,7 @@ pub(crate) fn warning(store: &dyn Records) -> (&'static str, String) {
          replaces the store, run `idgen store recover --moved-here {flag}`; if it is for other ids, \
          as in staging, run that with --new-fleet instead"
     );
-    (fact, remedy)
+    Concern::new(fact, remedy)
 }
 
 /// See [`Server::record_visit`].
@@ -73,13 +86,19 @@ pub(crate) fn record_visit(server: &Connection, identity: &str) -> Result<bool, 
     if is_visited(server) {
         return Ok(false);
     }
-    let (old, present) = (server.note(VISIT)?, present(server)?);
+
+    let old = server.note(VISIT)?;
+    let present = present(server)?;
     let visit = Visit { run: run_of(identity), restore: present.restore };
-    let is_needed = old.as_deref().and_then(Visit::parse).as_ref() != Some(&visit);
+
+    let is_recorded = old.as_deref().and_then(Visit::parse).is_some_and(|old| old == visit);
+    let has_server_changed = visit.run != run_of(&present.incarnation);
+    if is_recorded || has_server_changed {
+        return Ok(false);
+    }
+
     // If the write is refused, another process has just recorded its visit.
-    Ok(is_needed
-        && visit.run == run_of(&present.incarnation)
-        && server.replace_note(VISIT, old.as_deref(), &visit.to_string())?)
+    server.replace_note(VISIT, old.as_deref(), &visit.to_string())
 }
 
 /// See [`Server::presume_visit`].

@@ -19,7 +19,9 @@ fn read(server: &Connection) -> Result<Doubts, StoreError> {
 
 /// The warnings for a starting process whose address has `durable=true`.
 pub(crate) fn warnings(server: &Connection) -> Vec<String> {
-    let doubts = read(server).unwrap_or_default();
+    // Warnings must not fail a start, so a server that does not answer gets none.
+    let Ok(doubts) = read(server) else { return Vec::new() };
+
     let mut warnings = Vec::new();
     if doubts.has_unsafe_settings && settings::deserve_warning(server) {
         warnings.push(UNSAFE_SETTINGS.into());
@@ -37,7 +39,11 @@ pub(crate) fn close_suspicion(server: &Connection) -> Result<(), StoreError> {
         server.prepare()?;
         // If the write is refused, another recovery has just closed the note.
         server.replace_note(KEY, server.note(KEY)?.as_deref(), CLOSED)?;
-        server.client().iter().for_each(|client| client.forget());
+
+        // The client has cached the open note. Without a client, nothing is cached.
+        if let Ok(client) = server.client() {
+            client.forget();
+        }
     }
     Ok(())
 }

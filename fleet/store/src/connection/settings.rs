@@ -26,21 +26,29 @@ fn are_safe(server: &Connection) -> Result<Option<bool>, StoreError> {
 
 /// Sets [`Entry::is_unsafe`] in entries that one request has read. Asks the server only if that
 /// can change a verdict.
-pub(crate) fn judge(server: &Connection, entries: &mut [Entry]) -> Result<(), StoreError> {
-    let Some(outdated) = entries.iter().find(|it| moving::is_outdated(it)) else { return Ok(()) };
-    let was_safe = server.note(SAFE_RUN)?.is_some_and(|note| note != text(&outdated.incarnation));
-    if was_safe && are_safe(server)? == Some(false) {
-        entries.iter_mut().for_each(|entry| entry.is_unsafe = true);
+pub(crate) fn mark_unsafe(server: &Connection, entries: &mut [Entry]) -> Result<(), StoreError> {
+    let Some(outdated) = entries.iter().find(|entry| moving::is_outdated(entry)) else {
+        return Ok(());
+    };
+
+    let this_run = text(&outdated.incarnation);
+    let was_earlier_run_safe = server.note(SAFE_RUN)?.is_some_and(|note| note != this_run);
+    if was_earlier_run_safe && are_safe(server)? == Some(false) {
+        for entry in entries {
+            entry.is_unsafe = true;
+        }
     }
     Ok(())
 }
 
 /// Notes this run if its settings are safe. Returns whether only an earlier run's were.
 pub(crate) fn review(server: &Connection, identity: &str) -> Result<bool, StoreError> {
-    let (old, new) = (server.note(SAFE_RUN)?, text(identity));
+    let old = server.note(SAFE_RUN)?;
+    let new = text(identity);
     if old.as_ref() == Some(&new) {
         return Ok(false);
     }
+
     match are_safe(server)? {
         // If the write is refused, another process has just noted the run.
         Some(true) => server.replace_note(SAFE_RUN, old.as_deref(), &new).map(|_| false),
@@ -52,6 +60,7 @@ pub(crate) fn review(server: &Connection, identity: &str) -> Result<bool, StoreE
 /// Whether a starting process should hear of settings that are unsafe now. If the store has never
 /// had safe ones, only the first process in a run of the server does.
 pub(super) fn deserve_warning(server: &Connection) -> bool {
-    server.client().is_ok_and(|client| !client.is_visited())
-        || server.note(SAFE_RUN).is_ok_and(|note| note.is_some())
+    // Warnings must not fail a start, so an error counts as "no".
+    let is_first_process = server.client().is_ok_and(|client| !client.is_visited());
+    is_first_process || matches!(server.note(SAFE_RUN), Ok(Some(_)))
 }

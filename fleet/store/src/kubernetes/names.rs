@@ -18,6 +18,7 @@ pub(super) fn of_object(prefix: &str, name: &str) -> String {
     if plain.len() <= LONGEST && plain.split('.').all(is_label) {
         return plain;
     }
+
     let letters = written.chars().filter(char::is_ascii_alphanumeric).take(LONGEST / 2);
     let hash: String =
         Sha256::digest(&written)[..12].iter().map(|byte| format!("{byte:02x}")).collect();

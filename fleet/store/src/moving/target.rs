@@ -41,7 +41,9 @@ pub(super) fn check(
 fn check_server(target: &RemoteStore, warn: &mut dyn FnMut(&str)) -> Result<(), StoreError> {
     let mut findings = target.check_server().findings;
     // A copy shows as a loss, but the move replaces its records, so it needs no recovery.
-    findings.retain(|finding| finding.topic != "losses" || finding.command.is_none());
+    let advises_recovery =
+        |finding: &Finding| finding.topic == "losses" && finding.command.is_some();
+    findings.retain(|finding| !advises_recovery(finding));
 
     for Finding { topic, level, fact, remedy, .. } in report(findings, &target.flag()) {
         let is_refused = match (level, topic) {

@@ -19,45 +19,59 @@ const LOOK_EVERY: Duration = Duration::from_millis(500);
 /// How late a heartbeat may be.
 const GRACE: Duration = Duration::from_secs(5);
 
+/// A block of node ids whose record names a holder.
+struct HeldBlock {
+    namespace: Name,
+    node: Node,
+}
+
+/// The names of the recorded holders, which need not be running.
 pub(super) fn names(store: &Source) -> Result<Vec<String>, StoreError> {
     let records = store.records();
     let held = held(&*records, &records.likely_namespaces()?)?;
-    Ok(held.into_iter().map(|(_, node)| node.holder).collect())
+    Ok(held.into_iter().map(|block| block.node.holder).collect())
 }
 
 /// Fails if a process that holds a node id still runs.
 pub(super) fn check_stopped(store: &Source) -> Result<(), Error> {
-    let Some((namespace, node)) = running(store).map_err(Error::unavailable)? else {
+    let Some(HeldBlock { namespace, node }) = running(store).map_err(Error::unavailable)? else {
         return Ok(());
     };
+
     let why = format!(
-        "not all processes are stopped: {} holds the node id {} of {namespace}, and may hold \
-         numbers; stop it, or leave out --all-stopped; if no running process uses these sequences, \
-         give --skip 0 instead",
-        node.holder.escape_debug(),
-        node.first
+        "not all processes are stopped: {holder} holds the node id {node_id} of {namespace}, and \
+         may hold numbers; stop it, or leave out --all-stopped; if no running process uses these \
+         sequences, give --skip 0 instead",
+        holder = node.holder.escape_debug(),
+        node_id = node.first
     );
     Err(Error::BadValue { why })
 }
 
-fn running(store: &Source) -> Result<Option<(Name, Node)>, StoreError> {
+/// Watches the held blocks, and returns one whose holder proves to be running.
+fn running(store: &Source) -> Result<Option<HeldBlock>, StoreError> {
     let records = store.records();
-    let mut first = held(&*records, &records.likely_namespaces()?)?;
+    let mut at_start = held(&*records, &records.likely_namespaces()?)?;
     // In a folder, a process holds a lock, which ends with it.
-    let Source::Server(server) = store else { return Ok(first.pop()) };
-    let mut namespaces: Vec<_> = first.iter().map(|&(namespace, _)| namespace).collect();
+    let Source::Server(server) = store else { return Ok(at_start.pop()) };
+
+    let mut namespaces: Vec<_> = at_start.iter().map(|block| block.namespace).collect();
     namespaces.dedup();
+
     // Even a resting holder sends a heartbeat after a third of its time to live.
     let end = SystemClock.monotonic() + server.client.terms.time_to_live / 3 + GRACE;
-    let is_silent = |(namespace, node): &(Name, Node)| {
-        first.iter().any(|(other, old)| other == namespace && old.record == node.record)
+    let is_unchanged = |block: &HeldBlock| {
+        at_start
+            .iter()
+            .any(|old| old.namespace == block.namespace && old.node.record == block.node.record)
     };
-    let mut is_held = !first.is_empty();
+
+    let mut is_held = !at_start.is_empty();
     while is_held && SystemClock.monotonic() < end {
         SystemClock.wait(LOOK_EVERY);
         let present = held(&*records, &namespaces)?;
         is_held = !present.is_empty();
-        if let Some(renewed) = present.into_iter().find(|it| !is_silent(it)) {
+        if let Some(renewed) = present.into_iter().find(|block| !is_unchanged(block)) {
             return Ok(Some(renewed));
         }
     }
@@ -65,11 +79,12 @@ fn running(store: &Source) -> Result<Option<(Name, Node)>, StoreError> {
 }
 
 /// The blocks that have a holder. A holder of the reserve also has a usual one.
-fn held(store: &dyn Records, namespaces: &[Name]) -> Result<Vec<(Name, Node)>, StoreError> {
+fn held(store: &dyn Records, namespaces: &[Name]) -> Result<Vec<HeldBlock>, StoreError> {
     let mut all = Vec::new();
     for &namespace in namespaces.iter().filter(|&&name| !Reserve::is_namespace(name)) {
-        let nodes = store.contents(namespace)?.into_iter().flat_map(|contents| contents.nodes);
-        all.extend(nodes.filter(|node| node.record.stamp != 0).map(|node| (namespace, node)));
+        let Some(contents) = store.contents(namespace)? else { continue };
+        let with_holder = contents.nodes.into_iter().filter(|node| node.record.stamp != 0);
+        all.extend(with_holder.map(|node| HeldBlock { namespace, node }));
     }
     Ok(all)
 }

@@ -30,7 +30,10 @@ impl ServerCertVerifier for WithAliases {
         let verify =
             |name: &ServerName<'_>| self.verifier.verify_server_cert(own, others, name, ocsp, now);
         let aliases = if matches!(name, ServerName::IpAddress(_)) { &self.names[..] } else { &[] };
-        verify(name).or_else(|error| aliases.iter().find_map(|it| verify(it).ok()).ok_or(error))
+
+        // If no alias passes either, report the error for the server's own name.
+        verify(name)
+            .or_else(|error| aliases.iter().find_map(|alias| verify(alias).ok()).ok_or(error))
     }
 
     fn verify_tls12_signature(

@@ -1,8 +1,10 @@
 //! Checks the settings of Redis and Valkey.
 
+use std::collections::HashMap;
+
 use super::link::Link;
 use crate::check::durability::Durability;
-use crate::check::{Finding, Level, SPLIT, connections};
+use crate::check::{Concern, Finding, Level, SPLIT, connections};
 use crate::client::Shelf;
 use crate::{Fault, advice, request};
 
@@ -15,63 +17,89 @@ for _, call in ipairs({ { 'HGET', KEYS[1], 'a' }, { 'HMGET', KEYS[1], 'a' }, { '
 end
 return denied";
 
-/// `grant` is the remedy for missing rights.
+/// The answer to `INFO`: lines of the form `name:value`.
+struct Info(String);
+
+impl Info {
+    fn get(&self, name: &str) -> Option<&str> {
+        self.0.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(':'))
+    }
+
+    /// Whether the eviction policy also covers keys without an expiry time, such as idgen's.
+    fn may_evict_any_key(&self) -> bool {
+        self.get("maxmemory_policy").is_some_and(|policy| policy.starts_with("allkeys"))
+    }
+
+    fn has_unlimited_memory(&self) -> bool {
+        self.get("maxmemory") == Some("0")
+    }
+}
+
+/// Runs all checks of the server. `grant` is the remedy for missing rights.
 pub(crate) async fn findings(
     mut connection: Link,
     prefix: &str,
     is_durable: bool,
     grant: &str,
 ) -> Result<Vec<Finding>, Fault> {
-    let info: String = redis::cmd("INFO").query_async(&mut connection).await?;
-    let field = |name: &str| info.lines().find_map(|it| it.strip_prefix(name)?.strip_prefix(':'));
+    let info = Info(redis::cmd("INFO").query_async(&mut connection).await?);
+    let replicas = info.get("connected_slaves").unwrap_or("0");
+
     let mut durability = persistence(&mut connection).await?;
-    let (policy, limit) = (field("maxmemory_policy"), field("maxmemory"));
-    if policy.is_some_and(|it| it.starts_with("allkeys")) && limit != Some("0") {
+    if info.may_evict_any_key() && !info.has_unlimited_memory() {
         durability.loses("the server evicts any key", "stop the eviction");
     }
-    let replicas = field("connected_slaves").unwrap_or("0");
     if replicas != "0" {
         durability.lags("never let a replica take over");
     }
-    let product = match field("valkey_version") {
-        Some(version) => format!("Valkey {version}"),
-        None => format!("Redis {}", field("redis_version").unwrap_or_default()),
+
+    let server = server(&mut connection, &info, prefix).await;
+    let min_replicas = setting(&mut connection, "min-replicas-to-write").await;
+    // Before version 7, `INFO` lacks the limit.
+    let max_clients = match info.get("maxclients") {
+        Some(limit) => Some(limit.into()),
+        None => setting(&mut connection, "maxclients").await,
     };
-    let server = if field("role") == Some("slave") {
+
+    Ok(vec![
+        server,
+        connections("maxclients", max_clients.as_deref(), info.get("connected_clients")),
+        rights(&mut connection, prefix, grant).await,
+        eviction(&info),
+        replication(replicas, min_replicas.as_deref()),
+        durability.finding(is_durable),
+        losses(&info),
+    ])
+}
+
+/// Names the product, and says whether it accepts idgen's writes.
+async fn server(connection: &mut Link, info: &Info, prefix: &str) -> Finding {
+    let product = match info.get("valkey_version") {
+        Some(version) => format!("Valkey {version}"),
+        None => format!("Redis {}", info.get("redis_version").unwrap_or_default()),
+    };
+    let has_cluster_address = prefix.starts_with('{');
+
+    if info.get("role") == Some("slave") {
         Finding::fault("server", format!("{product}, a replica"), "use the primary's address")
-    } else if let Some((cause, remedy)) = obstacle_to_writes(&mut connection, prefix).await {
-        Finding::fault("server", format!("{product} refuses writes, because {cause}"), remedy)
-    } else if field("cluster_enabled") == Some("1") && !prefix.starts_with('{') {
+    } else if let Some(Concern { fact, remedy }) = obstacle_to_writes(connection, prefix).await {
+        Finding::fault("server", format!("{product} refuses writes, because {fact}"), remedy)
+    } else if info.get("cluster_enabled") == Some("1") && !has_cluster_address {
         let fact = format!("{product} in cluster mode, where redis:// works only with one shard");
         Finding::warning("server", fact, "move the fleet to an address with redis+cluster://")
     } else {
         Finding::ok("server", product)
-    };
-    let least = setting(&mut connection, "min-replicas-to-write").await;
-    // Before version 7, `INFO` lacks the limit.
-    let most = match field("maxclients") {
-        Some(most) => Some(most.into()),
-        None => setting(&mut connection, "maxclients").await,
-    };
-    Ok(vec![
-        server,
-        connections("maxclients", most.as_deref(), field("connected_clients")),
-        rights(&mut connection, prefix, grant).await,
-        eviction(policy, limit),
-        replication(replicas, least.as_deref()),
-        durability.finding(is_durable),
-        match field("master_replid") {
-            Some(_) => {
-                Finding::ok("losses", "a restart, a failover and an emptied server are noticed")
-            }
-            None => Finding::unknown(
-                "losses",
-                "the server hides master_replid, so a failover and its reversal can go unnoticed",
-                "after those, run",
-            )
-            .running("store recover"),
-        },
-    ])
+    }
+}
+
+/// Says which losses of data idgen can notice.
+fn losses(info: &Info) -> Finding {
+    if info.get("master_replid").is_some() {
+        return Finding::ok("losses", "a restart, a failover and an emptied server are noticed");
+    }
+
+    let fact = "the server hides master_replid, so a failover and its reversal can go unnoticed";
+    Finding::unknown("losses", fact, "after those, run").running("store recover")
 }
 
 /// The settings that decide whether a crash loses writes.
@@ -79,14 +107,11 @@ pub(crate) async fn persistence(connection: &mut Link) -> redis::RedisResult<Dur
     let flush = setting(connection, "appendfsync").await;
     let pause = setting(connection, "no-appendfsync-on-rewrite").await;
     // This comes last, so that a broken connection does not look like hidden settings.
-    let info: String = redis::cmd("INFO").arg("persistence").query_async(connection).await?;
-    let is_appending = info.lines().find_map(|line| line.strip_prefix("aof_enabled:"));
+    let info = Info(redis::cmd("INFO").arg("persistence").query_async(connection).await?);
+    let append_only = info.get("aof_enabled").map(|flag| if flag == "1" { "yes" } else { "no" });
+
     let mut durability = Durability::default();
-    durability.needs(
-        "appendonly",
-        is_appending.map(|it| if it == "1" { "yes" } else { "no" }),
-        &["yes"],
-    );
+    durability.needs("appendonly", append_only, &["yes"]);
     durability.needs("appendfsync", flush.as_deref(), &["always"]);
     durability.needs("no-appendfsync-on-rewrite", pause.as_deref(), &["no"]);
     Ok(durability)
@@ -94,36 +119,41 @@ pub(crate) async fn persistence(connection: &mut Link) -> redis::RedisResult<Dur
 
 /// Warns if the server can evict idgen's records.
 pub(crate) async fn warnings(mut connection: Link) -> Result<Vec<String>, Fault> {
-    let info: String = redis::cmd("INFO").arg("memory").query_async(&mut connection).await?;
-    let field = |name: &str| info.lines().find_map(|it| it.strip_prefix(name)?.strip_prefix(':'));
-    let Finding { level, fact, remedy, .. } =
-        eviction(field("maxmemory_policy"), field("maxmemory"));
-    let warning = remedy.filter(|_| level == Level::Fault);
-    Ok(Vec::from_iter(warning.map(|remedy| format!("{fact}, which stalls ids; {remedy}"))))
+    let info = Info(redis::cmd("INFO").arg("memory").query_async(&mut connection).await?);
+    match eviction(&info) {
+        Finding { level: Level::Fault, fact, remedy: Some(remedy), .. } => {
+            Ok(vec![format!("{fact}, which stalls ids; {remedy}")])
+        }
+        _ => Ok(Vec::new()),
+    }
 }
 
-/// Reads a setting. Managed services often forbid or rename `CONFIG`.
+/// Reads a setting. After an error it counts as hidden, because managed services often forbid or
+/// rename `CONFIG`.
 async fn setting(connection: &mut Link, name: &str) -> Option<String> {
-    let pairs = redis::cmd("CONFIG").arg("GET").arg(name).query_async(connection).await;
-    if !pairs.as_ref().is_err_and(redis::RedisError::is_io_error) {
+    let answer = redis::cmd("CONFIG").arg("GET").arg(name).query_async(connection).await;
+    let has_answered = !answer.as_ref().is_err_and(redis::RedisError::is_io_error);
+    if has_answered {
         request::note_answer();
     }
-    pairs.ok().and_then(|mut pairs: std::collections::HashMap<String, String>| pairs.remove(name))
+
+    let mut settings: HashMap<String, String> = answer.ok()?;
+    settings.remove(name)
 }
 
 /// Why the server refuses every write, and the remedy.
-async fn obstacle_to_writes(
-    connection: &mut Link,
-    prefix: &str,
-) -> Option<(&'static str, &'static str)> {
+async fn obstacle_to_writes(connection: &mut Link, prefix: &str) -> Option<Concern> {
     // This writes nothing, because the last field lacks its value. The server notices that only
     // after it has checked its memory, its disk and its replicas.
     let key = format!("{prefix}:{}", Shelf::Sequences.name());
     let answer = redis::cmd("HSET").arg(key).arg(&["a", "b", "c"]).exec_async(connection).await;
+
     match answer.err()?.code()? {
-        "OOM" => Some(("it has reached maxmemory", "raise maxmemory, or delete other keys")),
-        "NOREPLICAS" => Some(("too few replicas are in step", advice::NO_REPLICAS)),
-        "MISCONF" => Some((
+        "OOM" => {
+            Some(Concern::new("it has reached maxmemory", "raise maxmemory, or delete other keys"))
+        }
+        "NOREPLICAS" => Some(Concern::new("too few replicas are in step", advice::NO_REPLICAS)),
+        "MISCONF" => Some(Concern::new(
             "it could not save its snapshot or its append-only file",
             "mend the cause that the server's log names, such as a full disk, and run BGSAVE",
         )),
@@ -133,34 +163,44 @@ async fn obstacle_to_writes(
 
 async fn rights(connection: &mut Link, prefix: &str, remedy: &str) -> Finding {
     let key = format!("{prefix}:{}", Shelf::Sequences.name());
-    let denied = redis::cmd("EVAL").arg(DENIED).arg(1).arg(key).query_async(connection).await;
-    match denied.map(|denied: Vec<String>| denied.join(", ")) {
-        Ok(denied) if denied.is_empty() => Finding::ok("rights", "the user may read and write"),
-        Ok(denied) if denied == "SCAN" => {
+    let answer = redis::cmd("EVAL").arg(DENIED).arg(1).arg(key).query_async(connection).await;
+    let commands: Vec<String> = match answer {
+        Ok(commands) => commands,
+        Err(error) if error.code() == Some("NOPERM") => {
+            return Finding::fault("rights", error.to_string(), remedy);
+        }
+        // The script fails before Redis 7.
+        Err(_) => {
+            return Finding::unknown("rights", "the server cannot list the user's rights", remedy);
+        }
+    };
+
+    let commands: Vec<_> = commands.iter().map(String::as_str).collect();
+    let denied = commands.join(", ");
+    match commands.as_slice() {
+        [] => Finding::ok("rights", "the user may read and write"),
+        ["SCAN"] => {
             let fact = "the user may not run SCAN, which finds the namespaces for `idgen store`";
             Finding::warning("rights", fact, remedy)
         }
-        Ok(denied) if ["ASKING", "SCAN, ASKING"].contains(&&*denied) => {
+        ["ASKING"] | ["SCAN", "ASKING"] => {
             let fact = format!("the user may not run {denied}, so ids stop while their slot moves");
             Finding::warning("rights", fact, remedy)
         }
-        Ok(denied) => Finding::fault("rights", format!("the user may not run {denied}"), remedy),
-        Err(error) if error.code() == Some("NOPERM") => {
-            Finding::fault("rights", error.to_string(), remedy)
-        }
-        Err(_) => Finding::unknown("rights", "the server cannot list the user's rights", remedy),
+        _ => Finding::fault("rights", format!("the user may not run {denied}"), remedy),
     }
 }
 
-fn eviction(policy: Option<&str>, limit: Option<&str>) -> Finding {
+fn eviction(info: &Info) -> Finding {
     let remedy = "set maxmemory-policy to noeviction or volatile-lru; idgen's keys never expire";
-    let Some(policy) = policy else {
+    let Some(policy) = info.get("maxmemory_policy") else {
         return Finding::unknown("eviction", "the server does not show maxmemory-policy", remedy);
     };
+
     let fact = format!("maxmemory-policy is {policy}");
-    if !policy.starts_with("allkeys") {
+    if !info.may_evict_any_key() {
         Finding::ok("eviction", format!("{fact}, which keeps idgen's keys"))
-    } else if limit == Some("0") {
+    } else if info.has_unlimited_memory() {
         let fact = format!("{fact}; once maxmemory is set, the server can evict idgen's records");
         Finding::warning("eviction", fact, remedy)
     } else {
@@ -172,10 +212,14 @@ fn eviction(policy: Option<&str>, limit: Option<&str>) -> Finding {
     }
 }
 
+/// Compares the number of connected replicas with `least`, the value of `min-replicas-to-write`.
 fn replication(replicas: &str, least: Option<&str>) -> Finding {
     let remedy = "run two replicas, so that one is left after a failover; then set \
         min-replicas-to-write to 1, and min-replicas-max-lag below the time until a failover";
     let fact = format!("{replicas} connected");
+    // The server sends both values as decimal numbers.
+    let needs_every_replica = |least: &str| least.parse::<u32>().ok() >= replicas.parse().ok();
+
     match (replicas, least) {
         ("0", Some("0") | None) => Finding::ok("replicas", "none connected"),
         ("0", Some(least)) => Finding::fault(
@@ -189,7 +233,7 @@ fn replication(replicas: &str, least: Option<&str>) -> Finding {
             remedy,
         ),
         (_, Some("0")) => Finding::warning("replicas", format!("{fact}; {SPLIT}"), remedy),
-        (_, Some(least)) if least.parse::<u32>().ok() >= replicas.parse().ok() => Finding::warning(
+        (_, Some(least)) if needs_every_replica(least) => Finding::warning(
             "replicas",
             format!("{fact}, and a write needs {least}; after a failover, all writes would fail"),
             "add a replica",

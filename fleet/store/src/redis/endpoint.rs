@@ -1,5 +1,8 @@
 //! Finds the server behind an address of Redis: a host or a socket, the primary that the Sentinels
 //! name, or the primary of a cluster that has idgen's keys.
+//!
+//! A cluster assigns each key to a *slot*, and each slot to a *shard*. Any other shard answers with
+//! the redirect `MOVED`. While a slot migrates, its old shard answers `ASK` for keys that it lacks.
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 
@@ -9,6 +12,9 @@ use redis::{ConnectionInfo, RedisError, RedisResult, Value};
 use super::link::{Dialer, Link, beside};
 use super::sentinels::Sentinels;
 use crate::client::{Fault, Shelf};
+
+const REDIS_PORT: u16 = 6_379;
+const SENTINEL_PORT: u16 = 26_379;
 
 pub(crate) struct Endpoint {
     /// The hosts of the address, each with its login and database.
@@ -30,43 +36,78 @@ pub(super) enum Kind {
     Cluster(String),
 }
 
+/// The parts of `LOGIN@HOST,HOST/PATH?OPTIONS`. The redis crate parses only URLs with one host.
+struct HostList<'a> {
+    /// `redis` or `rediss`.
+    protocol: &'a str,
+    /// The login with its `@`, or nothing.
+    login: &'a str,
+    hosts: &'a str,
+    path: &'a str,
+}
+
+impl<'a> HostList<'a> {
+    fn parse(protocol: &'a str, text: &'a str) -> Self {
+        let login_length = text.rfind('@').map_or(0, |at| at + 1);
+        let (login, rest) = text.split_at(login_length);
+        let (location, _options) = rest.split_once('?').unwrap_or((rest, ""));
+        let (hosts, path) = location.split_once('/').unwrap_or((location, ""));
+        Self { protocol, login, hosts, path }
+    }
+
+    /// Each host, with the login and this database.
+    fn each(
+        &self,
+        dialer: &Dialer,
+        default_port: u16,
+        database: &str,
+    ) -> RedisResult<Vec<ConnectionInfo>> {
+        let Self { protocol, login, .. } = self;
+        let hosts = self.hosts.split(',').map(|host| idgen_connect::with_port(host, default_port));
+        hosts.map(|host| dialer.host(&format!("{protocol}://{login}{host}/{database}"))).collect()
+    }
+}
+
 impl Endpoint {
     pub(crate) fn new(address: &Address) -> Result<Self, Fault> {
-        let url =
-            address.url().replacen("valkey", "redis", address.url().starts_with("valkey").into());
-        let (scheme, rest) = url.split_once("://").ok_or("write :// after the kind of server")?;
-        let (plain, mode) = scheme.split_once(['+', '-']).unwrap_or((scheme, ""));
-        let dialer = Dialer::new(address, plain == "rediss", &[])?;
-        let first = AtomicUsize::new(0);
-        if !["sentinel", "cluster"].contains(&mode) {
-            let hosts = vec![dialer.host(&url)?];
-            return Ok(Self {
-                hosts,
-                first,
-                kind: Kind::Direct,
-                redirects: dialer.clone(),
-                dialer,
-            });
-        }
-        let (login, rest) = rest.split_at(rest.rfind('@').map_or(0, |at| at + 1));
-        let (hosts, path) =
-            rest.split('?').next().map_or(("", ""), |it| it.split_once('/').unwrap_or((it, "")));
-        let (name, port, database) = match path.split_once('/').unwrap_or((path, "")) {
-            (database, _) if mode == "cluster" => (None, 6_379, database),
-            ("", _) => return Err("name the primary: redis+sentinel://HOST,HOST/NAME".into()),
-            (name, database) => (Some(name), 26_379, database),
+        let url = match address.url().strip_prefix("valkey") {
+            Some(rest) => format!("redis{rest}"),
+            None => address.url().to_owned(),
         };
-        let url =
-            |host| format!("{plain}://{login}{}/{database}", idgen_connect::with_port(host, port));
-        let hosts = hosts.split(',').map(|host| dialer.host(&url(host)));
-        let hosts: Vec<_> = hosts.collect::<Result<_, _>>()?;
-        if let Some(name) = name {
-            let kind = Kind::Sentinel(Sentinels::new(&hosts, name, &dialer).into());
-            return Ok(Self { hosts, first, kind, redirects: dialer.clone(), dialer });
+        let (scheme, rest) = url.split_once("://").ok_or("write :// after the kind of server")?;
+        let (protocol, mode) = scheme.split_once(['+', '-']).unwrap_or((scheme, ""));
+        let is_encrypted = protocol == "rediss";
+        let dialer = Dialer::new(address, is_encrypted, &[])?;
+
+        match mode {
+            "sentinel" => {
+                let list = HostList::parse(protocol, rest);
+                let (name, database) = list.path.split_once('/').unwrap_or((list.path, ""));
+                if name.is_empty() {
+                    return Err("name the primary: redis+sentinel://HOST,HOST/NAME".into());
+                }
+
+                let hosts = list.each(&dialer, SENTINEL_PORT, database)?;
+                let sentinels = Sentinels::new(&hosts, name, &dialer);
+                Ok(Self::of(Kind::Sentinel(sentinels.into()), hosts, dialer))
+            }
+            "cluster" => {
+                let list = HostList::parse(protocol, rest);
+                let (database, _) = list.path.split_once('/').unwrap_or((list.path, ""));
+                let hosts = list.each(&dialer, REDIS_PORT, database)?;
+
+                let tag = tagged(address.prefix());
+                let key = format!("{tag}:{}", Shelf::Notes.name());
+                // A redirect names an IP address, whose certificate may be for one of our hosts.
+                let redirects = Dialer::new(address, is_encrypted, &hosts)?;
+                Ok(Self { redirects, ..Self::of(Kind::Cluster(key), hosts, dialer) })
+            }
+            _ => Ok(Self::of(Kind::Direct, vec![dialer.host(&url)?], dialer)),
         }
-        let kind = Kind::Cluster(format!("{}:{}", tagged(address.prefix()), Shelf::Notes.name()));
-        let redirects = Dialer::new(address, plain == "rediss", &hosts)?;
-        Ok(Self { hosts, first, kind, dialer, redirects })
+    }
+
+    fn of(kind: Kind, hosts: Vec<ConnectionInfo>, dialer: Dialer) -> Self {
+        Self { hosts, first: AtomicUsize::new(0), kind, redirects: dialer.clone(), dialer }
     }
 
     /// The same endpoint, which in a cluster leads to the shard with another program's key.
@@ -90,6 +131,7 @@ impl Endpoint {
             Kind::Sentinel(sentinels) => return sentinels.connect().await,
             Kind::Cluster(key) => key,
         };
+
         let mut failure = None;
         for _ in &self.hosts {
             // Move on first, because the caller may give up on a host that hangs.
@@ -121,11 +163,11 @@ impl Endpoint {
     ) -> Result<Link, Fault> {
         let mut connection = self.dialer.open(host).await?;
         match redis::cmd("HGET").arg(key).arg("").exec_async(&mut connection).await {
-            // While a slot migrates, its old owner stays the first to ask.
-            Err(error) if !matches!(error.code(), Some("ASK" | "WRONGTYPE")) => {
-                Ok(self.redirects.open(&redirected(host, error)?).await?)
-            }
-            _ => Ok(connection),
+            Ok(()) => Ok(connection),
+            // While a slot migrates, its old owner stays the first to ask. And only the owner can
+            // know that the key is not a hash.
+            Err(error) if matches!(error.code(), Some("ASK" | "WRONGTYPE")) => Ok(connection),
+            Err(error) => Ok(self.redirects.open(&redirected(host, error)?).await?),
         }
     }
 
@@ -138,8 +180,10 @@ impl Endpoint {
     /// The shard that imports idgen's slot, if the slot is migrating.
     pub(super) async fn importer(&self, connection: &mut Link) -> RedisResult<Option<Link>> {
         let Kind::Cluster(key) = &self.kind else { return Ok(None) };
-        // Only a missing key is always redirected. A user whose rights list single keys has the
-        // bare tag among them, because released programs read it.
+
+        // Only a missing key is always redirected, so read one that never exists. If the user's ACL
+        // lists single keys, that is forbidden. But such a list allows the bare `{PREFIX}`, which
+        // earlier releases read.
         let tag = key.split(':').next().unwrap_or_default();
         let mut read = async |key: &str| {
             redis::cmd("HGET").arg(key).arg("").exec_async(&mut *connection).await
@@ -148,6 +192,7 @@ impl Endpoint {
             Err(error) if error.code() == Some("NOPERM") => read(tag).await,
             answer => answer,
         };
+
         match answer {
             Err(error) if error.redirect_node().is_some() => self.follow(error).await.map(Some),
             answer => answer.map(|()| None),
@@ -165,7 +210,8 @@ impl Endpoint {
         let mut read = redis::cmd("HGET");
         let read = read.arg(key).arg(field);
         let mut answer = read.query_async(&mut connection).await;
-        // The owner of a slot can redirect once more.
+
+        // `MOVED` leads to the slot's owner, which can redirect once more with `ASK`.
         for redirect in ["MOVED", "ASK"] {
             answer = match answer {
                 Err(error) if error.code() == Some(redirect) => {
@@ -178,6 +224,7 @@ impl Endpoint {
                 answer => answer,
             };
         }
+
         match answer {
             Err(error) if matches!(error.code(), Some("NOPERM" | "WRONGTYPE")) => Ok(false),
             answer => answer.map(|value: Value| value != Value::Nil),
@@ -187,11 +234,16 @@ impl Endpoint {
 
 /// The shard that a `MOVED` or an `ASK` names. Returns any other error.
 fn redirected(host: &ConnectionInfo, error: RedisError) -> RedisResult<ConnectionInfo> {
-    let owner = error.redirect_node().and_then(|(owner, _)| owner.rsplit_once(':'));
-    let owner = owner.and_then(|(name, port)| Some((name.to_owned(), port.parse().ok()?)));
-    Ok(beside(host, owner.ok_or(error)?))
+    if let Some((owner, _slot)) = error.redirect_node()
+        && let Some((name, port)) = owner.rsplit_once(':')
+        && let Ok(port) = port.parse()
+    {
+        return Ok(beside(host, name, port));
+    }
+    Err(error)
 }
 
+/// The prefix as a hash tag. A cluster puts all keys with the same tag into one slot.
 fn tagged(prefix: &str) -> String {
     format!("{{{prefix}}}")
 }

@@ -96,7 +96,9 @@ impl ConnectionLike for Link {
 
 impl Drop for Shared {
     fn drop(&mut self) {
-        self.driver.iter().for_each(AbortHandle::abort);
+        if let Some(driver) = &self.driver {
+            driver.abort();
+        }
     }
 }
 
@@ -114,15 +116,18 @@ impl Dialer {
         Ok(Self {
             accepts_any_certificate,
             #[cfg(feature = "tls")]
-            tls: is_encrypted
-                .then(|| connector(&certificates, accepts_any_certificate, aliases))
-                .transpose()?,
+            tls: if is_encrypted {
+                Some(connector(&certificates, accepts_any_certificate, aliases)?)
+            } else {
+                None
+            },
         })
     }
 
     /// The server of a URL, with its login and its database.
     pub(super) fn host(&self, url: &str) -> RedisResult<ConnectionInfo> {
-        // The fragment counts if the app has enabled TLS in the redis crate, and not in ours.
+        // An app can enable TLS in the redis crate without our `tls` feature. That crate then makes the
+        // stream, and reads this fragment.
         let fragment = if self.accepts_any_certificate { "#insecure" } else { "" };
         format!("{url}{fragment}").into_connection_info()
     }
@@ -140,9 +145,10 @@ impl Dialer {
             connection,
             shared: Arc::new(Shared { server: host.addr().clone(), driver }),
         };
+
         #[cfg(feature = "tls")]
-        if let (Some(tls), ConnectionAddr::TcpTls { host: name, port, .. }) =
-            (&self.tls, host.addr())
+        if let Some(tls) = &self.tls
+            && let ConnectionAddr::TcpTls { host: name, port, .. } = host.addr()
         {
             let stream = connect_to_any(name, *port).await?;
             let name = name.clone().try_into().map_err(std::io::Error::other)?;
@@ -152,6 +158,7 @@ impl Dialer {
                     .await?;
             return Ok(link(connection, Some(tokio::spawn(driver).abort_handle())));
         }
+
         let client = Client::open(host.clone())?;
         Ok(link(client.get_multiplexed_async_connection_with_config(&settings).await?, None))
     }
@@ -166,11 +173,14 @@ fn connector(
     use idgen_connect::tls::{Authorities, Verifier};
 
     let verifier = certificates.verifier(|| {
-        Ok(Arc::new(match accepts_any {
-            true => Verifier::accepting_any(),
-            false => Verifier::new(Authorities::of_system()?, Vec::new(), true)?,
-        }))
+        if accepts_any {
+            return Ok(Arc::new(Verifier::accepting_any()));
+        }
+        let checks_name = true;
+        Ok(Arc::new(Verifier::new(Authorities::of_system()?, Vec::new(), checks_name)?))
     })?;
+
+    // A host that is not a valid server name can match no certificate, and is left out.
     let names = aliases.iter().filter_map(|host| match host.addr() {
         ConnectionAddr::TcpTls { host, .. } => host.clone().try_into().ok(),
         _ => None,
@@ -184,23 +194,25 @@ fn connector(
 async fn connect_to_any(name: &str, port: u16) -> std::io::Result<tokio::net::TcpStream> {
     let addresses = tokio::net::lookup_host((name, port)).await?;
     let attempts: Vec<_> =
-        addresses.map(|it| Box::pin(tokio::net::TcpStream::connect(it))).collect();
+        addresses.map(|address| Box::pin(tokio::net::TcpStream::connect(address))).collect();
     if attempts.is_empty() {
         return Err(std::io::Error::other(format!("{name} has no address")));
     }
-    Ok(futures_util::future::select_ok(attempts).await?.0)
+
+    let (stream, _other_attempts) = futures_util::future::select_ok(attempts).await?;
+    Ok(stream)
 }
 
 /// The server with this name and port, reached in the same way as `known`. An empty name means the
 /// same machine.
-pub(super) fn beside(known: &ConnectionInfo, (name, number): (String, u16)) -> ConnectionInfo {
+pub(super) fn beside(known: &ConnectionInfo, name: &str, new_port: u16) -> ConnectionInfo {
     let mut address = known.addr().clone();
     if let ConnectionAddr::Tcp(host, port) | ConnectionAddr::TcpTls { host, port, .. } =
         &mut address
     {
-        *port = number;
+        *port = new_port;
         if !name.is_empty() {
-            *host = name;
+            *host = name.to_owned();
         }
     }
     known.clone().set_addr(address)

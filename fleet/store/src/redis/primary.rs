@@ -30,27 +30,32 @@ impl<Server: Clone + PartialEq> Named<Server> {
         if self.server == present.server || self.is_older_than(present.epoch) {
             return Some(false);
         }
-        (self.epoch > present.epoch).then_some(true)
+        if self.epoch > present.epoch { Some(true) } else { None }
     }
 
-    /// What to remember in place of `self` after a grant. `rivals` are among the `answers`. If the
-    /// server changes, the grant does not count.
+    /// What to remember in place of `self`, after its server has granted a window of ids and the
+    /// Sentinels were asked again. `rivals` are among the `answers`. If the server changes, the grant
+    /// does not count.
     pub(super) fn after_grant(&self, answers: &[Self], rivals: &[Self]) -> Self {
-        let same = answers.iter().filter(|it| it.server == self.server);
-        let epoch = same.map(|it| it.epoch).fold(self.epoch, Ord::max);
-        let rivals = rivals.iter().filter(|it| !it.is_older_than(epoch));
-        let rival = rivals.max_by_key(|it| it.epoch).cloned();
-        rival.unwrap_or_else(|| Self { server: self.server.clone(), epoch })
+        let confirmations = answers.iter().filter(|answer| answer.server == self.server);
+        let epoch = confirmations.map(|answer| answer.epoch).fold(self.epoch, Ord::max);
+
+        let current_rivals = rivals.iter().filter(|rival| !rival.is_older_than(epoch));
+        match current_rivals.max_by_key(|rival| rival.epoch) {
+            Some(rival) => rival.clone(),
+            None => Self { server: self.server.clone(), epoch },
+        }
     }
 
     /// Whether a new connection tries this remembered server before those of the answers.
     pub(super) fn outranks(&self, answers: &[Self]) -> bool {
-        answers.iter().all(|it| it.epoch < self.epoch)
+        answers.iter().all(|answer| answer.epoch < self.epoch)
     }
 
     /// Whether more than half of the `listed` Sentinels have answered, and each with a lower epoch.
     pub(super) fn suggests_reset(&self, answers: &[Self], listed: usize) -> bool {
-        answers.len() > listed / 2 && answers.iter().all(|it| it.is_older_than(self.epoch))
+        let is_majority = answers.len() > listed / 2;
+        is_majority && answers.iter().all(|answer| answer.is_older_than(self.epoch))
     }
 
     /// What to remember in place of `self`, if the answers [suggest a reset](Self::suggests_reset).
@@ -61,14 +66,21 @@ impl<Server: Clone + PartialEq> Named<Server> {
         answers: &[Self],
         replication: impl Fn(&Server) -> Option<Replication<Id>>,
     ) -> Option<Self> {
-        let is_primary = |it: &&Self| replication(&it.server).is_some_and(|it| it.is_primary);
-        // If the Sentinels disagree at one epoch, a new process may have taken the other server.
-        let chosen =
-            newest(answers).filter(is_primary).min_by_key(|it| it.server == self.server)?;
+        let primaries = newest(answers)
+            .filter(|answer| replication(&answer.server).is_some_and(|state| state.is_primary));
+
+        // If the Sentinels disagree at one epoch, a new process may have taken the other server. So
+        // prefer that one: `false` sorts first.
+        let chosen = primaries.min_by_key(|answer| answer.server == self.server)?;
+        if chosen.server == self.server {
+            return Some(chosen.clone());
+        }
+
         // After a failover, the old primary accepts writes for a while, and stale Sentinels name it.
-        let is_predecessor = chosen.server != self.server
-            && replication(&self.server)?.former_id? == replication(&chosen.server)?.id?;
-        (!is_predecessor).then(|| chosen.clone())
+        // Switch only if both servers show that ours was not promoted from the chosen one.
+        let promoted_from = replication(&self.server)?.former_id?;
+        let chosen_id = replication(&chosen.server)?.id?;
+        if promoted_from == chosen_id { None } else { Some(chosen.clone()) }
     }
 
     fn is_older_than(&self, epoch: Option<u64>) -> bool {
@@ -78,6 +90,6 @@ impl<Server: Clone + PartialEq> Named<Server> {
 
 /// The answers with the highest epoch. A new process takes the first of them that names a primary.
 pub(super) fn newest<Server>(answers: &[Named<Server>]) -> impl Iterator<Item = &Named<Server>> {
-    let highest = answers.iter().map(|it| it.epoch).max();
-    answers.iter().filter(move |it| Some(it.epoch) == highest)
+    let highest = answers.iter().map(|answer| answer.epoch).max();
+    answers.iter().filter(move |answer| Some(answer.epoch) == highest)
 }

@@ -5,6 +5,10 @@
 //! has named it. So a window of the old primary is safe if no Sentinel names the new one *after* the
 //! grant. `testing/models/src/failover.rs` checks this rule. [`super::primary`] weighs the answers.
 //!
+//! A *window* is a span of time for which a process may generate ids. A Sentinel names the primary
+//! with an *epoch*, which rises with each failover, and begins at 0 again if the Sentinel is *reset*.
+//! A *rival* is a server that has replaced the primary that this process uses.
+//!
 //! Invariant: a Sentinel that is silent, refuses or is stale stops no process that knows its primary.
 
 use core::time::Duration;
@@ -37,6 +41,7 @@ pub(super) struct Sentinels {
     all: Vec<Arc<Sentinel>>,
     /// The present primary, and its epoch.
     primary: Arc<Mutex<Option<Named>>>,
+    /// The running tasks of [`follow_reset`](Self::follow_reset).
     comparisons: Unanswered,
 }
 
@@ -58,6 +63,18 @@ struct Unanswered(Arc<Mutex<Vec<Duration>>>);
 /// Questions on their way. They go on if nothing waits for them, so a slow connection is kept.
 type Questions<T> = FuturesUnordered<JoinHandle<Result<T, Fault>>>;
 
+/// What the Sentinels have answered in time.
+struct Gathered<T> {
+    answers: Vec<T>,
+    last_failure: Option<Fault>,
+}
+
+/// The server that one Sentinel names, compared with the one that this process uses.
+struct Opinion {
+    named: Named,
+    is_rival: bool,
+}
+
 impl Sentinels {
     pub(super) fn new(hosts: &[ConnectionInfo], name: &str, dialer: &Dialer) -> Self {
         let sentinel = |host: &ConnectionInfo| Sentinel {
@@ -74,36 +91,45 @@ impl Sentinels {
     /// Connects to the primary with the highest epoch.
     pub(super) async fn connect(&self) -> Result<Link, Fault> {
         let before = lock(&self.primary).clone();
-        let ask = |it: &Arc<Sentinel>| it.spawn(|it| async move { it.ask().await });
-        let mut questions: Questions<_> = self.all.iter().map(ask).collect();
-        let (mut named, mut failure) = gather(&mut questions).await;
-        if let Some(before) = before {
-            self.follow_reset(before, &named, None).await;
+        let mut questions = Questions::new();
+        for sentinel in &self.all {
+            questions.push(sentinel.spawn(|sentinel| async move { sentinel.ask().await }));
         }
-        // If this fails, lower epochs count too.
+        let Gathered { mut answers, mut last_failure } = gather(&mut questions).await;
+        if let Some(before) = before {
+            self.follow_reset(before, &answers, None).await;
+        }
+
+        // If we remember a higher epoch than all answers have, try that server first.
         let known = lock(&self.primary).clone();
-        if let Some(known) = known.filter(|known| known.outranks(&named)) {
+        if let Some(known) = known
+            && known.outranks(&answers)
+        {
             match self.adopt(known).await {
                 Ok(link) => return Ok(link),
-                Err(fault) => failure = Some(fault),
+                Err(fault) => last_failure = Some(fault),
             }
         }
-        while named.is_empty()
+
+        // If no Sentinel has answered in time, wait for the first late answer.
+        while answers.is_empty()
             && let Some(answer) = questions.next().await
         {
             match answer? {
-                Ok(late) => named.push(late),
-                Err(fault) => failure = Some(fault),
+                Ok(late) => answers.push(late),
+                Err(fault) => last_failure = Some(fault),
             }
         }
-        for candidate in Vec::from_iter(newest(&named).cloned()) {
+
+        let candidates: Vec<_> = newest(&answers).cloned().collect();
+        for candidate in candidates {
             request::note_answer();
             match self.adopt(candidate).await {
                 Ok(link) => return Ok(link),
-                Err(fault) => failure = Some(fault),
+                Err(fault) => last_failure = Some(fault),
             }
         }
-        Err(failure.unwrap_or_else(|| "the address names no server".into()))
+        Err(last_failure.unwrap_or_else(|| "the address names no server".into()))
     }
 
     /// The server that the Sentinel with this index names.
@@ -117,13 +143,21 @@ impl Sentinels {
         one: &ConnectionAddr,
         other: &ConnectionAddr,
     ) -> bool {
-        let run_of = async |server| self.all[0].open(server).await.ok()?.run_id().await.ok()?;
-        let run = run_of(one).await;
-        run.is_some() && run == run_of(other).await
+        let run_of = async |server| self.any().open(server).await?.run_id().await;
+
+        // If a server does not answer, nothing is known.
+        let Ok(Some(run)) = run_of(one).await else { return false };
+        matches!(run_of(other).await, Ok(Some(other_run)) if other_run == run)
     }
 
+    /// A Sentinel through which to connect to servers. All have the same login and TLS settings.
+    fn any(&self) -> &Arc<Sentinel> {
+        &self.all[0]
+    }
+
+    /// Connects to the named server, and remembers it if it really is a primary.
     async fn adopt(&self, named: Named) -> Result<Link, Fault> {
-        let mut link = self.all[0].open(&named.server).await?;
+        let mut link = self.any().open(&named.server).await?;
         if !is_primary(&mut link).await? {
             return Err("the Sentinel names a server that is not the primary".into());
         }
@@ -134,27 +168,47 @@ impl Sentinels {
     /// Asks the Sentinels whether another server has replaced that of `link`. If so, the next
     /// [`connect`](Self::connect) leads there.
     pub(super) async fn have_replaced(&self, link: &Link) -> bool {
-        // Another request may leave that server at any time.
-        let is_linked = |it: &Named| it.server == *link.server();
+        // Another request may leave that server at any time, so check before and after asking.
+        let is_linked = |named: &Named| named.server == *link.server();
         let Some(before) = lock(&self.primary).clone().filter(is_linked) else { return true };
-        let ask = |sentinel: &Arc<Sentinel>| {
-            let link = link.clone();
-            let present = before.clone();
-            sentinel.spawn(move |it| async move { it.judge(&present, link).await })
-        };
-        let awake = self.all.iter().filter(|it| !it.questions.is_overdue(ASK_WITHIN));
-        let mut questions = awake.map(ask).collect();
-        let (judged, _) = gather(&mut questions).await;
-        request::note_answer();
-        let answers: Vec<_> = judged.iter().map(|(named, _)| named.clone()).collect();
-        let rivals = judged.into_iter().filter_map(|(named, is_rival)| is_rival.then_some(named));
-        let rivals: Vec<_> = rivals.collect();
+
+        let mut answers = Vec::new();
+        let mut rivals = Vec::new();
+        for Opinion { named, is_rival } in self.opinions(&before, link).await {
+            if is_rival {
+                rivals.push(named.clone());
+            }
+            answers.push(named);
+        }
         self.follow_reset(before, &answers, Some(link.clone())).await;
 
-        let mut primary = lock(&self.primary);
-        let Some(present) = primary.as_mut().filter(|it| is_linked(it)) else { return true };
-        *present = present.after_grant(&answers, &rivals);
-        !is_linked(present)
+        match &mut *lock(&self.primary) {
+            Some(present) if is_linked(present) => {
+                *present = present.after_grant(&answers, &rivals);
+                !is_linked(present)
+            }
+            _ => true,
+        }
+    }
+
+    /// Asks each responsive Sentinel about the `present` primary, to which `link` leads.
+    async fn opinions(&self, present: &Named, link: &Link) -> Vec<Opinion> {
+        let mut questions = Questions::new();
+        for sentinel in &self.all {
+            if sentinel.questions.is_overdue(ASK_WITHIN) {
+                continue;
+            }
+            let link = link.clone();
+            let present = present.clone();
+            questions.push(
+                sentinel.spawn(|sentinel| async move { sentinel.opinion(&present, link).await }),
+            );
+        }
+
+        // Ignore failures: a broken Sentinel must not stop a process that knows its primary.
+        let Gathered { answers, .. } = gather(&mut questions).await;
+        request::note_answer();
+        answers
     }
 
     /// Remembers what a new process would choose, if the Sentinels were reset. `before` is what the
@@ -167,21 +221,13 @@ impl Sentinels {
         {
             return;
         }
-        let sentinel = Arc::clone(&self.all[0]);
+
+        let sentinel = Arc::clone(self.any());
         let primary = Arc::clone(&self.primary);
         let answers = answers.to_vec();
-        let others = newest(&answers).filter(|it| it.server != before.server);
-        let mut servers: Vec<_> = others.map(|it| (it.server.clone(), None)).collect();
-        servers.dedup_by(|one, other| one.0 == other.0);
-        servers.push((before.server.clone(), link));
         let comparison = self.comparisons.spawn(async move {
-            let states = servers.into_iter().map(|(server, link)| async {
-                let state = sentinel.replication(&server, link).await.ok();
-                (server, state)
-            });
-            let states = join_all(states).await;
-            let state_of = |server: &_| states.iter().find(|it| it.0 == *server)?.1.clone();
-            let chosen = before.after_reset(&answers, state_of);
+            let chosen = sentinel.choose_after_reset(&before, &answers, link).await;
+
             // The answers are outdated if another request has learnt of a failover meanwhile.
             if let Some(chosen) = chosen
                 && let Some(present) = &mut *lock(&primary)
@@ -191,6 +237,8 @@ impl Sentinels {
                 *present = chosen;
             }
         });
+
+        // After a timeout, the task continues in the background.
         _ = timeout(COMPARE_WITHIN, comparison).await;
         request::note_answer();
     }
@@ -204,6 +252,7 @@ impl Unanswered {
         oldest.is_some_and(|asked| SystemClock.monotonic() > asked + limit)
     }
 
+    /// Runs a question as a task, and counts it as unanswered until the task ends.
     fn spawn<F>(&self, question: F) -> JoinHandle<F::Output>
     where
         F: Future<Output: Send> + Send + 'static,
@@ -211,6 +260,7 @@ impl Unanswered {
         let times = Arc::clone(&self.0);
         let asked = SystemClock.monotonic();
         lock(&times).push(asked);
+
         tokio::spawn(async move {
             let answer = question.await;
             // Earlier questions no longer tell whether the server is silent now.
@@ -229,16 +279,44 @@ impl Sentinel {
     }
 
     /// Returns what the Sentinel names, and whether that is a rival of the server of `link`.
-    async fn judge(&self, present: &Named, link: Link) -> Result<(Named, bool), Fault> {
+    async fn opinion(&self, present: &Named, link: Link) -> Result<Opinion, Fault> {
         let named = self.ask().await?;
         let is_rival = match named.is_rival_of(present) {
             Some(is_rival) => is_rival,
+            // The epochs do not decide. A server that cannot be asked is not known to be a rival.
             None => self.is_other_primary(&named.server, link).await.unwrap_or(false),
         };
-        Ok((named, is_rival))
+        Ok(Opinion { named, is_rival })
     }
 
-    /// Two Sentinels may know one server under two names.
+    /// Asks the remembered server and the newly named ones for their replication state, and chooses
+    /// between them. The arguments are those of [`Sentinels::follow_reset`].
+    async fn choose_after_reset(
+        &self,
+        before: &Named,
+        answers: &[Named],
+        link: Option<Link>,
+    ) -> Option<Named> {
+        let mut servers: Vec<_> = newest(answers).map(|answer| &answer.server).collect();
+        servers.retain(|&server| *server != before.server);
+        servers.dedup();
+        servers.push(&before.server);
+
+        let mut questions = Vec::new();
+        for &server in &servers {
+            let open_link = if *server == before.server { link.clone() } else { None };
+            questions.push(self.replication(server, open_link));
+        }
+        let states = join_all(questions).await;
+
+        before.after_reset(answers, |wanted| {
+            let index = servers.iter().position(|&server| server == wanted)?;
+            // `after_reset` expects `None` for a server that has failed.
+            states[index].as_ref().ok().cloned()
+        })
+    }
+
+    /// Whether `server` is a primary, and not just another name for the server of `present`.
     async fn is_other_primary(
         &self,
         server: &ConnectionAddr,
@@ -277,8 +355,11 @@ impl Sentinel {
             Err(error) if error.is_connection_dropped() => self.ask_once().await,
             named => named,
         };
-        let unknown = || format!("the Sentinels know no primary '{}'; correct the name", self.name);
-        Ok(named?.ok_or_else(|| Refusal(unknown()))?)
+        let Some(named) = named? else {
+            let why = format!("the Sentinels know no primary '{}'; correct the name", self.name);
+            return Err(Refusal(why).into());
+        };
+        Ok(named)
     }
 
     async fn ask_once(&self) -> RedisResult<Option<Named>> {
@@ -298,18 +379,25 @@ impl Sentinel {
         questions.cmd("SENTINEL").arg("GET-MASTER-ADDR-BY-NAME").arg(&self.name);
         let (state, address): (RedisResult<HashMap<String, String>>, RedisResult<Option<_>>) =
             questions.ignore_errors().query_async(link).await?;
+
+        let Some((host, port)): Option<(String, u16)> = address? else { return Ok(None) };
+        let server = beside(&self.host, &host, port).addr().clone();
+        // The user may lack the right to run `MASTER`. The epoch is then unknown.
         let epoch = state.ok().and_then(|state| state.get("config-epoch")?.parse().ok());
-        Ok(address?.map(|it| Named { server: beside(&self.host, it).addr().clone(), epoch }))
+        Ok(Some(Named { server, epoch }))
     }
 
+    /// The connection to this Sentinel, which is opened if there is none.
     async fn link(&self) -> RedisResult<Link> {
         let mut kept = self.link.lock().await;
         if let Some(link) = &*kept {
             return Ok(link.clone());
         }
+
         let open =
             async |login| self.dialer.open(&self.host.clone().set_redis_settings(login)).await;
-        // The login is meant for the primary. A Sentinel without a password would refuse it.
+        // The login is meant for the primary, and a Sentinel without a password would refuse it. So
+        // send it only if the Sentinel asks for one.
         let mut link = open(Default::default()).await?;
         if let Err(error) = self.named_on(&mut link).await {
             if error.code() != Some("NOAUTH") {
@@ -322,18 +410,21 @@ impl Sentinel {
 }
 
 /// Returns the answers that come within [`ASK_WITHIN`], and the last failure.
-async fn gather<T>(questions: &mut Questions<T>) -> (Vec<T>, Option<Fault>) {
-    let (mut answers, mut failure) = (Vec::new(), None);
+async fn gather<T>(questions: &mut Questions<T>) -> Gathered<T> {
+    let mut answers = Vec::new();
+    let mut last_failure = None;
     let all = async {
         while let Some(answer) = questions.next().await {
             match answer.unwrap_or_else(|panic| Err(panic.into())) {
                 Ok(answer) => answers.push(answer),
-                Err(fault) => failure = Some(fault),
+                Err(fault) => last_failure = Some(fault),
             }
         }
     };
+
+    // After a timeout, the unanswered questions stay in `questions`.
     _ = timeout(ASK_WITHIN, all).await;
-    (answers, failure)
+    Gathered { answers, last_failure }
 }
 
 async fn is_primary(link: &mut Link) -> RedisResult<bool> {

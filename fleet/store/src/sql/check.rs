@@ -1,4 +1,10 @@
 //! Checks the settings of SQL databases, and the user's rights.
+//!
+//! A server may lack a setting, or hide it from this user. So most queries here treat an error as
+//! "not shown", and the check continues.
+//!
+//! The table `PREFIX_server` holds the *token*, by which clients notice lost writes. On MySQL it also
+//! has the *canary*, a `float` that a dump rounds, so that a restore shows.
 
 mod inspection;
 mod neighbours;
@@ -9,17 +15,29 @@ mod standbys;
 
 use crate::Fault;
 use crate::check::durability::Durability;
-use crate::check::{Finding, SPLIT, connections, without_sign_of_restore};
+use crate::check::{Concern, Finding, SPLIT, connections, without_sign_of_restore};
 use crate::sql::evidence::CANARY_COLUMN;
-use crate::sql::{Engine, OtherTables, Verdict};
+use crate::sql::{Engine, OtherTables, Row, Verdict};
 
-/// No primary is left waiting for its replica for a week.
+/// A semi-synchronous timeout of a week or more counts as endless.
 const ENDLESS_MILLIS: u64 = 7 * 86_400_000;
 
 /// A connection on which the check asks questions.
 pub(crate) struct Database<'a, DB: Engine> {
     pub(crate) connection: &'a mut DB::Connection,
     pub(crate) prefix: &'a str,
+}
+
+/// What MySQL or MariaDB shows of its replicas, and of semi-synchronous replication.
+struct MysqlReplicas {
+    /// How many replicas are connected; `None` if the user may not list them.
+    count: Option<usize>,
+    is_semi_sync_enabled: bool,
+    /// Whether writes wait for a replica now. After a timeout, they no longer do.
+    is_semi_sync_active: bool,
+    lacks_semi_sync_replica: bool,
+    /// How long a write waits before replication turns asynchronous.
+    timeout_millis: u64,
 }
 
 impl<DB: Engine> Database<'_, DB> {
@@ -29,7 +47,7 @@ impl<DB: Engine> Database<'_, DB> {
     pub(crate) async fn findings(
         &mut self,
         verdict: Option<Verdict>,
-        blind_spot: Option<(String, String)>,
+        blind_spot: Option<Concern>,
         others: Option<OtherTables>,
         is_durable: bool,
     ) -> Result<Vec<Finding>, Fault> {
@@ -39,36 +57,30 @@ impl<DB: Engine> Database<'_, DB> {
             findings.extend(self.neighbours().await);
             return Ok(findings);
         }
+
         let mut findings = vec![self.rights().await?];
-        if others.as_ref().is_none_or(|others| others.has_own) {
+        let has_place_for_tables = others.as_ref().is_none_or(|others| others.has_own);
+        if has_place_for_tables {
             findings.extend(self.neighbours().await);
         }
-        findings.extend(others.map(|OtherTables { has_own, fact, remedy, .. }| match has_own {
-            true => Finding::warning("tables", fact, remedy),
-            false => Finding::fault("tables", fact, remedy),
-        }));
+        match others {
+            Some(others) if others.has_own => findings.push(others.concern.into_warning("tables")),
+            Some(others) => findings.push(others.concern.into_fault("tables")),
+            None => {}
+        }
         findings.push(self.connections().await);
+
         let mut durability = Durability::default();
-        let (noticed, unnoticed) = match DB::NAME {
-            "PostgreSQL" => {
-                findings.extend(self.postgres(&mut durability).await);
-                (
-                    "a crash, a failover, and a restored dump or base backup",
-                    "a copy of the stopped server's files",
-                )
-            }
-            _ => {
-                findings.extend(self.mysql(&mut durability).await);
-                (
-                    "a restart, a failover, and a restored dump or backup",
-                    "rows that are loaded into the existing tables",
-                )
-            }
-        };
+        if DB::NAME == "PostgreSQL" {
+            findings.extend(self.postgres(&mut durability).await);
+        } else {
+            findings.extend(self.mysql(&mut durability).await);
+        }
         findings.push(durability.finding(is_durable));
+
         findings.push(match blind_spot {
-            Some((fact, remedy)) => Finding::warning("losses", fact, remedy),
-            None => Finding::ok("losses", format!("idgen notices {noticed}; not {unnoticed}")),
+            Some(blind_spot) => blind_spot.into_warning("losses"),
+            None => Finding::ok("losses", noticed_losses::<DB>()),
         });
         if let Some(Verdict::Lost(event)) = verdict {
             let fact = format!("{}; the next write records a possible loss", event.description());
@@ -78,33 +90,55 @@ impl<DB: Engine> Database<'_, DB> {
         Ok(findings)
     }
 
-    /// The first value that a query returns, or `None` if the server refuses the query.
+    /// The rows of a query, or `None` if the server refuses it.
+    async fn rows(&mut self, sql: &str) -> Option<Vec<Row>> {
+        DB::rows(self.connection, sql, &[]).await.ok()
+    }
+
+    /// The first value of `SELECT expression`; `None` if there is none, or the server refuses.
     async fn value(&mut self, expression: &str) -> Option<String> {
-        let sql = format!("SELECT {expression}");
-        DB::rows(self.connection, &sql, &[]).await.ok()?.first()?.text(0).map(Into::into)
+        let rows = self.rows(&format!("SELECT {expression}")).await?;
+        rows.first()?.text(0).map(Into::into)
+    }
+
+    async fn postgres_setting(&mut self, name: &str) -> Option<String> {
+        self.value(&format!("current_setting('{name}')")).await
+    }
+
+    /// A system variable of MySQL. `CONCAT` turns it into a string.
+    async fn mysql_variable(&mut self, name: &str) -> Option<String> {
+        self.value(&format!("CONCAT(@@{name})")).await
+    }
+
+    async fn is_mysql_variable_on(&mut self, name: &str) -> bool {
+        self.mysql_variable(name).await.is_some_and(|value| value != "0" && value != "OFF")
     }
 
     async fn connections(&mut self) -> Finding {
-        let rows = DB::rows(self.connection, DB::CONNECTION_LIMIT, &[]).await.unwrap_or_default();
-        let field = |index| rows.first()?.text(index);
-        connections(field(0).unwrap_or_default(), field(1), field(2))
+        let rows = self.rows(DB::CONNECTION_LIMIT).await.unwrap_or_default();
+        let [setting, limit, open] = rows.first().map(Row::texts).unwrap_or_default();
+        connections(setting.unwrap_or_default(), limit, open)
     }
 
     async fn postgres(&mut self, durability: &mut Durability) -> [Finding; 2] {
-        let setting = |name: &str| format!("current_setting('{name}')");
         for name in ["fsync", "full_page_writes"] {
-            durability.needs(name, self.value(&setting(name)).await.as_deref(), &["on"]);
+            durability.needs(name, self.postgres_setting(name).await.as_deref(), &["on"]);
         }
-        let version = self.value(&setting("server_version")).await.unwrap_or_default();
+
+        let version = self.postgres_setting("server_version").await.unwrap_or_default();
         let product = format!("PostgreSQL {}", version.split(' ').next().unwrap_or_default());
-        let server = self.postgres_server(product).await;
+        [self.postgres_server(product).await, self.postgres_replicas(durability).await]
+    }
+
+    async fn postgres_replicas(&mut self, durability: &mut Durability) -> Finding {
         // An ordinary role sees one row for each receiver of the log, but not its state.
         let standbys = "CAST(count(*) AS text) FROM pg_stat_replication WHERE NOT EXISTS \
             (SELECT 1 FROM pg_replication_slots WHERE active_pid = pid AND slot_type = 'logical')";
         let count = self.value(standbys).await;
-        let names = self.value(&setting("synchronous_standby_names")).await.unwrap_or_default();
+        let names = self.postgres_setting("synchronous_standby_names").await.unwrap_or_default();
+
         let remedy = "set synchronous_standby_names";
-        let replicas = match (count.as_deref(), names.as_str()) {
+        match (count.as_deref(), names.as_str()) {
             (None, _) => Finding::unknown("replicas", "the server does not list them", remedy),
             (Some("0"), "") => Finding::ok("replicas", "none connected"),
             (Some("0"), _) => Finding::fault(
@@ -118,55 +152,66 @@ impl<DB: Engine> Database<'_, DB> {
                 Finding::warning("replicas", fact, remedy)
             }
             (Some(count), _) => self.synchronous_standbys(count, &names).await,
-        };
-        [server, replicas]
+        }
     }
 
     async fn mysql(&mut self, durability: &mut Durability) -> Vec<Finding> {
-        let variable = |name: &str| format!("CONCAT(@@{name})");
-        let is_on = |value: Option<String>| value.is_some_and(|it| !["0", "OFF"].contains(&&*it));
         let flush = "innodb_flush_log_at_trx_commit";
-        let level = self.value(&variable(flush)).await;
+        let level = self.mysql_variable(flush).await;
         // MariaDB's level 3 flushes at a commit as 1 does, and once more before it.
         let wanted = if level.as_deref() == Some("3") { "3" } else { "1" };
         durability.needs(flush, level.as_deref(), &[wanted]);
-        let has_log = is_on(self.value(&variable("log_bin")).await);
+
+        let has_log = self.is_mysql_variable_on("log_bin").await;
         if has_log {
-            let value = self.value(&variable("sync_binlog")).await;
+            let value = self.mysql_variable("sync_binlog").await;
             durability.needs("sync_binlog", value.as_deref(), &["1"]);
         }
+
         let version = self.value("VERSION()").await.unwrap_or_default();
         let name = if version.contains("MariaDB") { "MariaDB" } else { "MySQL" };
         let product = format!("{name} {}", version.split('-').next().unwrap_or_default());
         let mut findings = vec![self.mysql_server(product).await];
         findings.extend(self.mysql_group().await);
         findings.extend(self.mysql_tables().await);
+
         let replicas = self.mysql_replicas(has_log, durability).await;
+        let galera = self.galera().await;
         // In a Galera cluster, a report that there are no ordinary replicas would mislead.
-        match self.galera().await {
-            Some(galera) if replicas.remedy.is_none() => findings.push(galera),
-            galera => findings.extend(galera.into_iter().chain([replicas])),
+        let reports_replicas = galera.is_none() || replicas.remedy.is_some();
+        findings.extend(galera);
+        if reports_replicas {
+            findings.push(replicas);
         }
-        if has_log && self.value(&variable("binlog_format")).await.as_deref() == Some("STATEMENT") {
+
+        if has_log && self.mysql_variable("binlog_format").await.as_deref() == Some("STATEMENT") {
             // A replica would test the server's identity again, and so skip each write.
             durability.lags("set binlog_format to ROW");
         }
         findings
     }
 
+    /// Reports Group Replication with several primaries.
     async fn mysql_group(&mut self) -> Option<Finding> {
-        let primaries = "CONCAT(@@group_replication_single_primary_mode) \
+        let is_single_primary = "CONCAT(@@group_replication_single_primary_mode) \
             FROM DUAL WHERE @@group_replication_group_name <> ''";
+        if self.value(is_single_primary).await? != "0" {
+            return None;
+        }
+
         let fact = "the group has several primaries, and idgen needs one";
-        let fault = Finding::fault("server", fact, "switch the group to single-primary mode");
-        (self.value(primaries).await? == "0").then_some(fault)
+        Some(Finding::fault("server", fact, "switch the group to single-primary mode"))
     }
 
     /// Each member has another identity, so a connection to the next one looks like a failover.
     async fn galera(&mut self) -> Option<Finding> {
         let sql = "SHOW GLOBAL STATUS LIKE 'wsrep_cluster_size'";
-        let rows = DB::rows(self.connection, sql, &[]).await.ok()?;
-        let size = rows.first()?.text(1).filter(|&size| size != "0")?;
+        let rows = self.rows(sql).await?;
+        let [_name, Some(size)] = rows.first()?.texts() else { return None };
+        if size == "0" {
+            return None;
+        }
+
         let fact = format!(
             "a member of a Galera cluster of {size}; ids stop while connections go to several \
              members, because each change of the member counts as a failover"
@@ -176,13 +221,14 @@ impl<DB: Engine> Database<'_, DB> {
     }
 
     async fn mysql_tables(&mut self) -> Vec<Finding> {
+        let prefix = self.prefix;
         let mut findings = Vec::new();
-        let token = format!(
+
+        let token_in_memory = format!(
             "CONCAT(table_name) FROM information_schema.tables WHERE @@log_bin \
-             AND table_schema = DATABASE() AND table_name = '{}_server' AND engine = 'MEMORY'",
-            self.prefix
+             AND table_schema = DATABASE() AND table_name = '{prefix}_server' AND engine = 'MEMORY'"
         );
-        if let Some(table) = self.value(&token).await {
+        if let Some(table) = self.value(&token_in_memory).await {
             let fact = format!(
                 "{table} is a MEMORY table, which a group refuses, and which can give a restarted \
                  replica an errant GTID"
@@ -192,10 +238,11 @@ impl<DB: Engine> Database<'_, DB> {
             );
             findings.push(Finding::warning("tables", fact, remedy));
         }
+
         let lacks_canary = format!(
             "CONCAT(table_name) FROM information_schema.columns WHERE table_schema = DATABASE() \
-             AND table_name = '{}_server' GROUP BY table_name HAVING SUM(column_name = 'canary') = 0",
-            self.prefix
+             AND table_name = '{prefix}_server' \
+             GROUP BY table_name HAVING SUM(column_name = 'canary') = 0"
         );
         if let Some(table) = self.value(&lacks_canary).await {
             let fact = format!("{table} lacks the column that shows every restored dump");
@@ -203,11 +250,11 @@ impl<DB: Engine> Database<'_, DB> {
             let remedy = format!("run `ALTER TABLE {table} ADD {CANARY_COLUMN}, ENGINE = InnoDB`");
             findings.push(Finding::unknown("losses", fact, remedy));
         }
+
         let engines = format!(
             "CONCAT(GROUP_CONCAT(table_name)) FROM information_schema.tables \
              WHERE table_schema = DATABASE() AND engine <> 'InnoDB' \
-             AND table_name IN ('{0}_namespaces', '{0}_nodes', '{0}_sequences')",
-            self.prefix
+             AND table_name IN ('{prefix}_namespaces', '{prefix}_nodes', '{prefix}_sequences')"
         );
         if let Some(tables) = self.value(&engines).await {
             let fact = format!("{tables}: not InnoDB, so two clients can take one node id");
@@ -220,58 +267,79 @@ impl<DB: Engine> Database<'_, DB> {
         if !has_log {
             return Finding::ok("replicas", "none, because the binary log is off");
         }
-        let sql = "SHOW GLOBAL STATUS WHERE variable_name IN \
-            ('Slaves_connected', 'Rpl_semi_sync_master_status', 'Rpl_semi_sync_source_status', \
-            'Rpl_semi_sync_master_clients', 'Rpl_semi_sync_source_clients')";
-        let rows = DB::rows(self.connection, sql, &[]).await.unwrap_or_default();
-        let status = |end: &str| {
-            rows.iter().find(|row| row.text(0).is_some_and(|it| it.ends_with(end)))?.text(1)
-        };
-        // MySQL has no count of replicas. It lists them to users with the right REPLICATION SLAVE.
-        let count = match status("connected") {
-            Some(count) => count.parse().ok(),
-            None => DB::rows(self.connection, "SHOW REPLICAS", &[]).await.ok().map(|it| it.len()),
-        };
-        let remedy = "use semi-synchronous replication, with its timeout at 4294967295 ms and \
-            its wait for a missing replica on";
-        let sql =
-            "SHOW GLOBAL VARIABLES WHERE variable_name REGEXP '^rpl_semi_sync_(master|source)_'";
-        let settings = DB::rows(self.connection, sql, &[]).await.unwrap_or_default();
-        let setting = |part: &str| {
-            settings.iter().find(|row| row.text(0).is_some_and(|it| it.contains(part)))?.text(1)
-        };
-        let waits_without_replica = setting("_wait_no_") != Some("OFF");
-        let configured = setting("_timeout").and_then(|it| it.parse::<u64>().ok()).unwrap_or(0);
-        let timeout = if waits_without_replica { configured } else { 0 };
-        let waits = status("status") == Some("ON") && timeout >= ENDLESS_MILLIS;
-        match count {
-            _ if waits && status("clients") == Some("0") => Finding::fault(
+
+        let replicas = self.read_mysql_replicas().await;
+        let timeout = replicas.timeout_millis;
+        let always_waits = replicas.is_semi_sync_active && timeout >= ENDLESS_MILLIS;
+        if always_waits && replicas.lacks_semi_sync_replica {
+            return Finding::fault(
                 "replicas",
                 "writes wait for a semi-synchronous replica, and none is connected",
                 "start such a replica, or turn semi-synchronous replication off",
-            ),
-            _ if waits => Finding::ok("replicas", "a write waits for a semi-synchronous replica"),
-            _ if setting("_enabled") == Some("ON") => {
-                durability.lags(remedy);
-                let fact = format!("replication turns asynchronous after {timeout} ms; {SPLIT}");
-                Finding::warning("replicas", fact, remedy)
-            }
+            );
+        }
+        if always_waits {
+            return Finding::ok("replicas", "a write waits for a semi-synchronous replica");
+        }
+
+        let remedy = "use semi-synchronous replication, with its timeout at 4294967295 ms and \
+            its wait for a missing replica on";
+        if replicas.is_semi_sync_enabled {
+            durability.lags(remedy);
+            let fact = format!("replication turns asynchronous after {timeout} ms; {SPLIT}");
+            return Finding::warning("replicas", fact, remedy);
+        }
+
+        match replicas.count {
             Some(0) => Finding::ok("replicas", "none connected"),
             Some(count) => {
                 durability.lags(remedy);
                 Finding::warning("replicas", format!("{count} connected; {SPLIT}"), remedy)
             }
             None => {
-                durability.needs("its replicas", None, &[]);
+                durability.hides("its replicas");
                 let remedy = format!("if there are any, {remedy}");
                 Finding::unknown("replicas", "the user may not list them", remedy)
             }
         }
     }
 
+    /// The variables have `master` or `source` in their names, depending on the server. So they are
+    /// found by the rest of the name. A value that is not a number counts as not shown.
+    async fn read_mysql_replicas(&mut self) -> MysqlReplicas {
+        let sql = "SHOW GLOBAL STATUS WHERE variable_name IN \
+            ('Slaves_connected', 'Rpl_semi_sync_master_status', 'Rpl_semi_sync_source_status', \
+            'Rpl_semi_sync_master_clients', 'Rpl_semi_sync_source_clients')";
+        let status = self.rows(sql).await.unwrap_or_default();
+
+        // MySQL has no count of replicas. It lists them to users with the right REPLICATION SLAVE.
+        let count = match shown_value(&status, "connected") {
+            Some(count) => count.parse().ok(),
+            None => self.rows("SHOW REPLICAS").await.map(|replicas| replicas.len()),
+        };
+
+        let sql =
+            "SHOW GLOBAL VARIABLES WHERE variable_name REGEXP '^rpl_semi_sync_(master|source)_'";
+        let settings = self.rows(sql).await.unwrap_or_default();
+        let waits_without_replica = shown_value(&settings, "_wait_no_") != Some("OFF");
+        let timeout_millis = match shown_value(&settings, "_timeout") {
+            Some(timeout) if waits_without_replica => timeout.parse().unwrap_or(0),
+            _ => 0,
+        };
+
+        MysqlReplicas {
+            count,
+            is_semi_sync_enabled: shown_value(&settings, "_enabled") == Some("ON"),
+            is_semi_sync_active: shown_value(&status, "status") == Some("ON"),
+            lacks_semi_sync_replica: shown_value(&status, "clients") == Some("0"),
+            timeout_millis,
+        }
+    }
+
     async fn sqlite(&mut self) -> Result<Vec<Finding>, Fault> {
         // This fails if the file is no database.
         DB::rows(self.connection, "SELECT 1 FROM sqlite_master", &[]).await?;
+
         let version = self.value("sqlite_version()").await.unwrap_or_default();
         let level = self.value("CAST(synchronous AS text) FROM pragma_synchronous").await;
         let durability = match level.as_deref() {
@@ -282,7 +350,29 @@ impl<DB: Engine> Database<'_, DB> {
             ),
             _ => Finding::ok("durability", "each write waits for the disk"),
         };
+
         let server = Finding::ok("server", format!("SQLite {version}"));
         Ok(vec![server, durability, without_sign_of_restore("the file")])
     }
+}
+
+/// Says which losses of data idgen notices on a server that hides nothing.
+fn noticed_losses<DB: Engine>() -> &'static str {
+    if DB::NAME == "PostgreSQL" {
+        "idgen notices a crash, a failover, and a restored dump or base backup; not a copy of the \
+         stopped server's files"
+    } else {
+        "idgen notices a restart, a failover, and a restored dump or backup; not rows that are \
+         loaded into the existing tables"
+    }
+}
+
+/// In the rows of MySQL's `SHOW`, the value of the first variable whose name contains `part`.
+fn shown_value<'a>(rows: &'a [Row], part: &str) -> Option<&'a str> {
+    for [name, value] in rows.iter().map(Row::texts) {
+        if name.is_some_and(|name| name.contains(part)) {
+            return value;
+        }
+    }
+    None
 }

@@ -1,7 +1,11 @@
 //! The connection of a process to its database.
 //!
 //! A *backend* is the server's process or thread for a connection. It can outlive a connection that
-//! we have given up, so a new connection first *sweeps*: see `leftovers`.
+//! we have given up, and is then a *leftover*. So a new connection first *sweeps*: it finds the
+//! leftovers by their *tags*, and ends them or waits for them. See `leftovers`.
+//!
+//! A request borrows the connection as a [`Lent`], and calls `give_back` after a success. If it just
+//! drops the value, the request counts as failed.
 
 use core::ops::{Deref, DerefMut};
 use core::time::Duration;
@@ -15,7 +19,7 @@ use tokio::sync::{Mutex, MutexGuard, OwnedSemaphorePermit, Semaphore};
 use tokio::task::JoinHandle;
 use tokio::time::{sleep, timeout};
 
-use super::engine::{Batch, is_read_only};
+use super::engine::{Batch, NO_VALUES, is_read_only};
 use super::leftovers::{Leftovers, MOST_BACKENDS, UNSEEN_FOR};
 use super::opening::{Host, Open, open, patiently, reporting};
 use super::{Engine, Row};
@@ -78,7 +82,9 @@ impl<DB: Engine> Connections<DB> {
     /// Whether the next request must open our own connection.
     pub(super) fn is_closed(&self) -> bool {
         let Self::Own(own) = self else { return false };
-        own.slot.try_lock().is_ok_and(|slot| slot.idle.as_ref().is_none_or(is_stale))
+        // A locked slot means that another request is using the connection, or opening it.
+        let Ok(slot) = own.slot.try_lock() else { return false };
+        slot.idle.as_ref().is_none_or(is_stale)
     }
 
     /// Lends a connection for one request. If the request fails or is cancelled, our own connection
@@ -89,7 +95,8 @@ impl<DB: Engine> Connections<DB> {
             Self::ProgramPool(pool, permits) => {
                 let permit = request::queue(Arc::clone(permits).acquire_owned()).await;
                 let permit = permit.map_err(|_| sqlx::Error::PoolClosed)?;
-                let loan = Some(Loan::ProgramPool(patiently(|| pool.acquire()).await?, permit));
+                let connection = patiently(|| pool.acquire()).await?;
+                let loan = Some(Loan::ProgramPool { connection, permit });
                 Ok(Lent { loan, is_new: false, is_in_transaction: false })
             }
         }
@@ -101,21 +108,31 @@ impl<DB: Engine> Own<DB> {
         request::set_obstacle(&self.obstacle);
         let mut slot = request::queue(self.slot.lock()).await;
         if let Some(stale) = slot.idle.take_if(|open| is_stale(open)) {
+            // The server may have closed it already.
             _ = stale.connection.close().await;
         }
+
         let mut open = match slot.idle.take() {
             Some(open) => open,
-            None => slot.open(&self.host, !self.leftovers.is_empty()).await?,
+            None => {
+                let must_sweep = !self.leftovers.is_empty();
+                slot.open(&self.host, must_sweep).await?
+            }
         };
         request::set_tag(open.tag);
-        let is_new = !core::mem::replace(&mut open.has_swept, true);
-        let loan = Some(Loan::Own(open, slot, &self.leftovers));
-        let mut lent = Lent { loan, is_new, is_in_transaction: false };
-        if !is_new {
-            return Ok(lent);
-        }
-        // The statement of a failed request may still wait on the server. Each further request
-        // would wait behind it and leave another backend, until the server has no connection left.
+
+        let is_new = !open.has_swept;
+        open.has_swept = true;
+        let loan = Some(Loan::Own { open, slot, leftovers: &self.leftovers });
+        let lent = Lent { loan, is_new, is_in_transaction: false };
+        if is_new { self.wait_for_leftovers(lent).await } else { Ok(lent) }
+    }
+
+    /// Returns the new connection once no old backend is busy, or fails.
+    ///
+    /// The statement of a failed request may still wait on the server. Each further request would wait
+    /// behind it and leave another backend, until the server has no connection left.
+    async fn wait_for_leftovers<'a>(&self, mut lent: Lent<'a, DB>) -> sqlx::Result<Lent<'a, DB>> {
         for _ in 0..SWEEPS {
             let is_old_backend_busy = self.leftovers.sweep::<DB>(&mut lent).await?;
             if !is_old_backend_busy {
@@ -123,11 +140,13 @@ impl<DB: Engine> Own<DB> {
             }
             sleep(PAUSE).await;
         }
+
         // Keep the connection, and let the next request sweep again.
-        if let Some(Loan::Own(open, ..)) = &mut lent.loan {
+        if let Some(Loan::Own { open, .. }) = &mut lent.loan {
             open.has_swept = false;
         }
         lent.give_back();
+
         let why = "an earlier request still waits on the server; check its synchronous replicas and \
             its locks";
         Err(sqlx::Error::Configuration(Refusal(why.into()).into()))
@@ -135,23 +154,28 @@ impl<DB: Engine> Own<DB> {
 }
 
 impl<DB: Engine> Slot<DB> {
-    /// If the request is cancelled, the next one goes on with the same attempt.
+    /// Opens the connection. If the request is cancelled, the next one continues the same attempt.
     async fn open(&mut self, host: &Host<DB>, must_sweep: bool) -> sqlx::Result<Open<DB>> {
         if let Some(closing) = &mut self.closing {
+            // Only the end of the task matters, not its result.
             _ = closing.await;
             self.closing = None;
         }
+
         loop {
             let is_outdated = self.opening.as_ref().is_some_and(JoinHandle::is_finished);
             let attempt = || tokio::spawn(open::<DB>(Arc::clone(host), must_sweep));
             let opened = self.opening.get_or_insert_with(attempt).await;
             self.opening = None;
+
             match opened.map_err(io::Error::from)? {
+                // An earlier request began this attempt, and the connection has idled too long since.
                 Ok(open) if is_stale(&open) => {}
                 Ok(open) => {
                     request::note_answer();
                     return Ok(open);
                 }
+                // The request's own time limit ends these retries.
                 Err(sqlx::Error::Io(error)) if error.kind() == ErrorKind::TimedOut => {}
                 // The attempt failed before this request began, and the server may be back by now.
                 Err(_) if is_outdated => {}
@@ -176,15 +200,15 @@ pub(super) struct Lent<'a, DB: Engine> {
 }
 
 enum Loan<'a, DB: Engine> {
-    Own(Open<DB>, MutexGuard<'a, Slot<DB>>, &'a Leftovers),
-    ProgramPool(PoolConnection<DB>, OwnedSemaphorePermit),
+    Own { open: Open<DB>, slot: MutexGuard<'a, Slot<DB>>, leftovers: &'a Leftovers },
+    ProgramPool { connection: PoolConnection<DB>, permit: OwnedSemaphorePermit },
 }
 
 impl<'a, DB: Engine> Lent<'a, DB> {
     /// Prepares the connection for one transaction that writes.
     pub(super) async fn before_write(&mut self) -> sqlx::Result<()> {
         match &mut self.loan {
-            Some(Loan::ProgramPool(connection, _)) => DB::configure_write(connection).await,
+            Some(Loan::ProgramPool { connection, .. }) => DB::configure_write(connection).await,
             _ => Ok(()),
         }
     }
@@ -219,13 +243,14 @@ impl<'a, DB: Engine> Lent<'a, DB> {
             self.give_back();
             return Ok(false);
         }
+
         self.keep_from_pool();
         self.close().await;
         Ok(true)
     }
 
     fn keep_from_pool(&mut self) {
-        if let Some(Loan::ProgramPool(connection, _)) = &mut self.loan {
+        if let Some(Loan::ProgramPool { connection, .. }) = &mut self.loan {
             connection.close_on_drop();
         }
     }
@@ -234,13 +259,13 @@ impl<'a, DB: Engine> Lent<'a, DB> {
     pub(super) async fn begin(&mut self, statements: &Batch<'_>) -> sqlx::Result<Vec<Vec<Row>>> {
         self.before_write().await?;
         self.is_in_transaction = true;
-        let all = [&[(DB::BEGIN, &[][..])], statements].concat();
+        let all = [&[(DB::BEGIN, NO_VALUES)], statements].concat();
         DB::batch(self, &all).await
     }
 
     /// Ends the transaction with these statements.
     pub(super) async fn commit(&mut self, statements: &Batch<'_>) -> sqlx::Result<()> {
-        let all = [statements, &[(DB::COMMIT, &[][..])]].concat();
+        let all = [statements, &[(DB::COMMIT, NO_VALUES)]].concat();
         DB::batch(self, &all).await?;
         self.is_in_transaction = false;
         Ok(())
@@ -257,14 +282,15 @@ impl<'a, DB: Engine> Lent<'a, DB> {
 
     /// Closes our own connection. No other request opens one while the result lives.
     pub(super) async fn close(mut self) -> Option<MutexGuard<'a, Slot<DB>>> {
-        let Some(Loan::Own(open, slot, _)) = self.loan.take() else { return None };
+        let Some(Loan::Own { open, slot, .. }) = self.loan.take() else { return None };
+        // Even after an error, the socket is closed.
         _ = open.connection.close().await;
         Some(slot)
     }
 
     /// Keeps the connection for reuse after a successful request.
     pub(super) fn give_back(mut self) {
-        if let Some(Loan::Own(open, mut slot, _)) = self.loan.take() {
+        if let Some(Loan::Own { open, mut slot, .. }) = self.loan.take() {
             slot.idle = Some(Open { used: SystemClock.monotonic(), ..open });
         }
     }
@@ -274,8 +300,9 @@ impl<'a, DB: Engine> Lent<'a, DB> {
 impl<DB: Engine> Drop for Lent<'_, DB> {
     fn drop(&mut self) {
         match self.loan.take() {
-            Some(Loan::Own(Open { mut connection, tag, .. }, mut slot, leftovers)) => {
-                // If too many old backends may live already, keep this connection until it answers.
+            Some(Loan::Own { open: Open { mut connection, tag, .. }, mut slot, leftovers }) => {
+                // If too many old backends may live already, keep this connection until it answers,
+                // fails or times out. All three end the wait alike.
                 let backoff = leftovers.backoff::<DB>();
                 leftovers.add(tag);
                 if !backoff.is_zero() {
@@ -283,7 +310,7 @@ impl<DB: Engine> Drop for Lent<'_, DB> {
                     slot.closing = Some(tokio::spawn(answer));
                 }
             }
-            Some(Loan::ProgramPool(mut connection, permit)) => {
+            Some(Loan::ProgramPool { mut connection, permit }) => {
                 // The program's next query must not find our transaction or our running statement.
                 // So the connection returns to the pool only after it has answered.
                 let sql = if self.is_in_transaction { DB::ROLLBACK } else { "SELECT ''" };
@@ -305,8 +332,8 @@ impl<DB: Engine> Deref for Lent<'_, DB> {
 
     fn deref(&self) -> &DB::Connection {
         match &self.loan {
-            Some(Loan::Own(open, ..)) => &open.connection,
-            Some(Loan::ProgramPool(connection, _)) => connection,
+            Some(Loan::Own { open, .. }) => &open.connection,
+            Some(Loan::ProgramPool { connection, .. }) => connection,
             None => unreachable!("the loan ends only with this value"),
         }
     }
@@ -315,8 +342,8 @@ impl<DB: Engine> Deref for Lent<'_, DB> {
 impl<DB: Engine> DerefMut for Lent<'_, DB> {
     fn deref_mut(&mut self) -> &mut DB::Connection {
         match &mut self.loan {
-            Some(Loan::Own(open, ..)) => &mut open.connection,
-            Some(Loan::ProgramPool(connection, _)) => connection,
+            Some(Loan::Own { open, .. }) => &mut open.connection,
+            Some(Loan::ProgramPool { connection, .. }) => connection,
             None => unreachable!("the loan ends only with this value"),
         }
     }

@@ -7,18 +7,23 @@ use idgen_connect::Address;
 use sqlx::{Connection, Database};
 
 use super::evidence::EvidenceSource;
+use crate::check::Concern;
 use crate::check::hosts::Hosts;
 use crate::client::{Answer, Pending};
 
 /// The server's process or thread for a connection that we have given up, as the server still shows
 /// it.
 pub(crate) struct Backend {
+    /// The number that identifies the connection: see [`Engine::configure`].
     pub(super) tag: u64,
     pub(super) is_busy: bool,
 }
 
 /// Statements with their values.
 pub(crate) type Batch<'a> = [(&'a str, &'a [Value])];
+
+/// The values of a statement without parameters.
+pub(super) const NO_VALUES: &[Value] = &[];
 
 /// A kind of database, with the parts of the SQL that differ.
 ///
@@ -93,7 +98,7 @@ pub(crate) trait Engine: Database + EvidenceSource {
         _is_chosen: bool,
     ) -> Pending<'a, ()> {
         Box::pin(async move {
-            // `CREATE TABLE` takes no condition.
+            // `CREATE TABLE` takes no condition. So a query before it fails on a read-only server.
             let guard = format!("SELECT CASE WHEN {} THEN '' END", Self::WRITABLE);
             for sql in schema::<Self>(prefix).split_terminator(";\n") {
                 Self::batch(connection, &[(&guard, &[]), (sql, &[])]).await?;
@@ -135,8 +140,7 @@ pub(crate) trait Engine: Database + EvidenceSource {
     /// Changes the settings of a new connection of our own, if the server's defaults may not suit
     /// idgen. Returns its *tag*: the number by which [`sweep`](Self::sweep) finds its backend.
     /// With `None`, the connection gets a random tag.
-    fn configure(connection: &mut Self::Connection) -> BoxFuture<'_, sqlx::Result<Option<u64>>> {
-        let _ = connection;
+    fn configure(_connection: &mut Self::Connection) -> BoxFuture<'_, sqlx::Result<Option<u64>>> {
         Box::pin(async { Ok(None) })
     }
 
@@ -151,8 +155,7 @@ pub(crate) trait Engine: Database + EvidenceSource {
 
     /// Like [`configure`](Self::configure) for a connection from the program's pool, whose settings
     /// must stay. It affects only the next transaction.
-    fn configure_write(connection: &mut Self::Connection) -> BoxFuture<'_, sqlx::Result<()>> {
-        let _ = connection;
+    fn configure_write(_connection: &mut Self::Connection) -> BoxFuture<'_, sqlx::Result<()>> {
         Box::pin(async { Ok(()) })
     }
 
@@ -199,7 +202,7 @@ pub(crate) trait Engine: Database + EvidenceSource {
 /// The SQL that makes all tables.
 pub(super) fn schema<DB: Engine>(prefix: &str) -> String {
     let text = DB::TEXT;
-    let schema = [
+    let statements = [
         format!(
             "CREATE TABLE IF NOT EXISTS {prefix}_namespaces (namespace {text} PRIMARY KEY, \
              format bigint NOT NULL, realm {text} NOT NULL, \
@@ -221,8 +224,8 @@ pub(super) fn schema<DB: Engine>(prefix: &str) -> String {
         ),
         DB::server_table(prefix),
     ];
-    let schema = schema.iter().filter(|sql| !sql.is_empty()).map(|sql| format!("{sql};\n"));
-    schema.collect()
+
+    statements.iter().filter(|sql| !sql.is_empty()).map(|sql| format!("{sql};\n")).collect()
 }
 
 /// Where a connection finds the tables of a prefix that begins with a schema.
@@ -241,13 +244,14 @@ pub(crate) struct OtherTables {
     pub(crate) has_own: bool,
     /// The schemas that have the other sets.
     pub(crate) schemas: String,
-    pub(crate) fact: String,
-    pub(crate) remedy: String,
+    /// The explanation for the operator.
+    pub(crate) concern: Concern,
 }
 
 /// Whether the server aborted a transaction because it conflicted with another.
 pub(super) fn is_conflict(error: &sqlx::Error) -> bool {
     let code = error.as_database_error().and_then(|error| error.code());
+    // A serialization failure, or a deadlock.
     matches!(code.as_deref(), Some("40001" | "40P01"))
 }
 
@@ -256,9 +260,9 @@ pub(super) fn is_lock_timeout(error: &sqlx::Error) -> bool {
     let Some(error) = error.as_database_error() else { return false };
     #[cfg(feature = "mysql")]
     if let Some(error) = error.try_downcast_ref::<sqlx::mysql::MySqlDatabaseError>() {
-        return error.number() == 1205;
+        return error.number() == 1205; // ER_LOCK_WAIT_TIMEOUT
     }
-    error.code().as_deref() == Some("55P03")
+    error.code().as_deref() == Some("55P03") // lock_not_available
 }
 
 /// Whether a write has failed because the server is read-only.
@@ -269,9 +273,10 @@ pub(super) fn is_read_only(error: &sqlx::Error) -> bool {
         // The server's own three refusals, and the overflow of `Engine::WRITABLE`.
         return matches!(error.number(), 1290 | 1792 | 1836 | 1690);
     }
-    error.code().as_deref() == Some("25006")
+    error.code().as_deref() == Some("25006") // read_only_sql_transaction
 }
 
+/// PostgreSQL and MySQL each have an SQLSTATE for a missing table. SQLite has only its message.
 pub(crate) fn is_missing_table(error: &sqlx::Error) -> bool {
     error.as_database_error().is_some_and(|error| {
         matches!(error.code().as_deref(), Some("42P01" | "42S02"))
@@ -285,6 +290,27 @@ pub(crate) enum Value {
     Null,
     Number(i64),
     Text(String),
+}
+
+/// Each method returns `None` for NULL, and for a value of another type.
+impl Value {
+    pub(crate) const fn number(&self) -> Option<i64> {
+        match self {
+            Self::Number(number) => Some(*number),
+            _ => None,
+        }
+    }
+
+    pub(crate) fn unsigned(&self) -> Option<u64> {
+        self.number().map(i64::cast_unsigned)
+    }
+
+    pub(crate) fn text(&self) -> Option<&str> {
+        match self {
+            Self::Text(text) => Some(text),
+            _ => None,
+        }
+    }
 }
 
 impl From<i64> for Value {
@@ -308,26 +334,26 @@ impl From<u64> for Value {
     }
 }
 
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Row(pub(crate) Vec<Value>);
 
 impl Row {
-    pub(crate) fn number(&self, index: usize) -> Option<i64> {
-        match self.0.get(index) {
-            Some(Value::Number(number)) => Some(*number),
-            _ => None,
-        }
+    /// The first `N` columns, so that a pattern can name them. Missing columns are NULL.
+    pub(crate) fn columns<const N: usize>(&self) -> [&Value; N] {
+        core::array::from_fn(|index| self.0.get(index).unwrap_or(&Value::Null))
     }
 
-    pub(crate) fn unsigned(&self, index: usize) -> Option<u64> {
-        self.number(index).map(i64::cast_unsigned)
+    /// Like [`columns`](Self::columns), for a row of strings.
+    pub(crate) fn texts<const N: usize>(&self) -> [Option<&str>; N] {
+        self.columns().map(Value::text)
+    }
+
+    pub(crate) fn number(&self, index: usize) -> Option<i64> {
+        self.0.get(index)?.number()
     }
 
     pub(crate) fn text(&self, index: usize) -> Option<&str> {
-        match self.0.get(index) {
-            Some(Value::Text(text)) => Some(text),
-            _ => None,
-        }
+        self.0.get(index)?.text()
     }
 }
 
@@ -343,6 +369,8 @@ macro_rules! results {
             if matches!(steps, Ok(_) | Err(sqlx::Error::Database(_))) {
                 crate::request::note_answer();
             }
+
+            // sqlx yields each row as `Right`, and the end of each statement as `Left`.
             let mut results = Vec::new();
             let mut rows = Vec::new();
             for step in steps? {
@@ -350,6 +378,7 @@ macro_rules! results {
                     results.push(core::mem::take(&mut rows));
                     continue;
                 };
+
                 let fields = row.columns().iter().map(|column| {
                     let raw = row.try_get_raw(column.ordinal())?;
                     Ok(match raw.type_info().name() {

@@ -1,10 +1,12 @@
 //! Reads the facts of the evidence from a server, as far as the server allows.
 //!
 //! A *fact* is a value that a restore or a failover changes, and a *probe* is the SQL that reads
-//! it. The module `evidence` explains both.
+//! it. A *guard* is a fact that every later statement checks again. The *token* is the random number
+//! in the table `PREFIX_server`. The module `evidence` explains them all.
 
+use super::engine::NO_VALUES;
 use super::evidence::{Evidence, NOTE, Probe, Purpose, TOKEN};
-use super::{Engine, Row, is_missing_table};
+use super::{Engine, Row, Value, is_missing_table};
 
 /// The facts and the stored evidence, as one statement saw them.
 #[derive(Default)]
@@ -23,6 +25,12 @@ pub(super) struct Facts {
     pub(super) hides_token: bool,
 }
 
+/// What a client must know before it chooses its probes. The fields are those of [`Facts`].
+struct Introduction {
+    product: String,
+    hides_token: bool,
+}
+
 impl Facts {
     /// Reads all facts in one statement. If the server refuses that, finds the probes that it
     /// allows.
@@ -30,60 +38,68 @@ impl Facts {
         connection: &mut DB::Connection,
         prefix: &str,
     ) -> sqlx::Result<Self> {
-        let mut facts = Self { is_unchanged: "1 = 1".into(), ..Self::default() };
-        (facts.product, facts.hides_token) = introduction::<DB>(connection, prefix).await?;
-        let mut probes = DB::probes(prefix, &facts.product);
+        let Introduction { product, hides_token } = introduction::<DB>(connection, prefix).await?;
+        let probes = DB::probes(prefix, &product);
+        let mut facts =
+            Self { product, hides_token, is_unchanged: "1 = 1".into(), ..Self::default() };
         if probes.is_empty() || facts.hides_token {
             return Ok(facts);
         }
+
         let token =
             Probe::new(TOKEN, Purpose::Both, format!("(SELECT token FROM {prefix}_server)"));
         facts.probes = probes.iter().cloned().chain([token.clone()]).collect();
         match facts.read::<DB>(connection, prefix).await {
+            Ok(()) => return Ok(facts),
             Err(error) if is_unavailable(&error) => {}
-            result => return result.map(|()| facts),
+            Err(error) => return Err(error),
         }
+
         // Managed services lack or forbid some functions. Go on with the others.
         facts.probes = vec![token];
-        while let Some(probe) = probes.pop() {
-            let sql = match probe.purpose {
-                Purpose::Show => probe.sql.clone(),
-                _ => format!("SELECT CONCAT({})", probe.sql),
-            };
-            match DB::rows(connection, &sql, &[]).await {
-                Err(error) if is_unavailable(&error) => {}
-                result => result.map(|_| facts.probes.push(probe))?,
+        for probe in probes.into_iter().rev() {
+            if is_allowed::<DB>(connection, &probe).await? {
+                facts.probes.push(probe);
             }
         }
         facts.read::<DB>(connection, prefix).await?;
         Ok(facts)
     }
 
+    /// Runs `self.probes` in one round trip, and fills in the facts.
     async fn read<DB: Engine>(
         &mut self,
         connection: &mut DB::Connection,
         prefix: &str,
     ) -> sqlx::Result<()> {
+        // One `SELECT` returns the stored evidence, and then each fact as a string. A probe that is a
+        // `SHOW` statement follows separately.
         let (shown, selected): (Vec<_>, Vec<_>) =
             self.probes.iter().partition(|probe| probe.purpose == Purpose::Show);
-        let columns: Vec<_> = selected.iter().map(|it| format!("CONCAT({})", it.sql)).collect();
+        let columns: Vec<_> =
+            selected.iter().map(|probe| format!("CONCAT({})", probe.sql)).collect();
         let sql = format!(
             "SELECT (SELECT realm FROM {prefix}_namespaces WHERE namespace = '{NOTE}'), {}",
             columns.join(", ")
         );
-        let all = [&sql].into_iter().chain(shown.iter().map(|probe| &probe.sql));
-        let all: Vec<_> = all.map(|sql| (sql.as_str(), &[][..])).collect();
-        let mut results = DB::batch(connection, &all).await?.into_iter();
-        let row = results.next().and_then(|mut rows| rows.pop()).unwrap_or(Row(Vec::new()));
-        self.note = row.text(0).map(Into::into);
+        let mut batch = vec![(sql.as_str(), NO_VALUES)];
+        batch.extend(shown.iter().map(|probe| (probe.sql.as_str(), NO_VALUES)));
+
+        let mut results = DB::batch(connection, &batch).await?.into_iter();
+        let Row(values) = results.next().and_then(|mut rows| rows.pop()).unwrap_or_default();
+        let mut values = values.iter();
+        self.note = values.next().and_then(Value::text).map(Into::into);
+
         let mut conditions = Vec::new();
-        for (i, (probe, column)) in selected.iter().zip(&columns).enumerate() {
-            // The value becomes a literal in SQL and a word of the evidence.
+        for (probe, column) in selected.iter().zip(&columns) {
+            let value = values.next().and_then(Value::text).unwrap_or_default();
+
+            // The value becomes a literal in SQL and a word of the evidence, so skip an unsafe one.
             let is_plain = |c: char| c.is_ascii_alphanumeric() || "-._".contains(c);
-            let value = row.text(i + 1).unwrap_or_default();
             if !value.chars().all(is_plain) {
                 continue;
             }
+
             if !value.is_empty() {
                 self.live.set(probe.fact, value);
             }
@@ -92,12 +108,29 @@ impl Facts {
             }
         }
         self.is_unchanged = conditions.join(" AND ");
+
         for (probe, rows) in shown.into_iter().zip(results) {
-            if let Some(value) = rows.first().and_then(|row| row.text(1)) {
+            if let Some([_name, Some(value)]) = rows.first().map(Row::texts) {
                 self.live.set(probe.fact, value);
             }
         }
         Ok(())
+    }
+}
+
+/// Runs one probe alone, to see whether the server supports and permits it.
+async fn is_allowed<DB: Engine>(
+    connection: &mut DB::Connection,
+    probe: &Probe,
+) -> sqlx::Result<bool> {
+    let sql = match probe.purpose {
+        Purpose::Show => probe.sql.clone(),
+        _ => format!("SELECT CONCAT({})", probe.sql),
+    };
+    match DB::rows(connection, &sql, &[]).await {
+        Ok(_) => Ok(true),
+        Err(error) if is_unavailable(&error) => Ok(false),
+        Err(error) => Err(error),
     }
 }
 
@@ -116,7 +149,7 @@ pub(super) async fn hides_token<DB: Engine>(
 
 /// Returns the server's description of itself, in lower case.
 pub(super) async fn product<DB: Engine>(connection: &mut DB::Connection) -> sqlx::Result<String> {
-    let all: Vec<_> = DB::PRODUCT.iter().map(|&sql| (sql, &[][..])).collect();
+    let all: Vec<_> = DB::PRODUCT.iter().map(|&sql| (sql, NO_VALUES)).collect();
     Ok(description(&DB::batch(connection, &all).await?))
 }
 
@@ -124,20 +157,23 @@ pub(super) async fn product<DB: Engine>(connection: &mut DB::Connection) -> sqlx
 async fn introduction<DB: Engine>(
     connection: &mut DB::Connection,
     prefix: &str,
-) -> sqlx::Result<(String, bool)> {
+) -> sqlx::Result<Introduction> {
     if let Some(harms) = DB::harms_replica(prefix) {
-        let all = DB::PRODUCT.iter().copied().chain([harms.as_str()]);
-        let all: Vec<_> = all.map(|sql| (sql, &[][..])).collect();
-        match DB::batch(connection, &all).await {
-            Err(error) if is_unavailable(&error) => {}
-            results => {
-                let mut results = results?;
+        let mut batch: Vec<_> = DB::PRODUCT.iter().map(|&sql| (sql, NO_VALUES)).collect();
+        batch.push((&harms, NO_VALUES));
+
+        match DB::batch(connection, &batch).await {
+            Ok(mut results) => {
                 let hides_token = results.pop().is_some_and(|rows| !rows.is_empty());
-                return Ok((description(&results), hides_token));
+                return Ok(Introduction { product: description(&results), hides_token });
             }
+            // Ask for the product alone.
+            Err(error) if is_unavailable(&error) => {}
+            Err(error) => return Err(error),
         }
     }
-    Ok((product::<DB>(connection).await?, false))
+
+    Ok(Introduction { product: product::<DB>(connection).await?, hides_token: false })
 }
 
 fn description(results: &[Vec<Row>]) -> String {
@@ -151,9 +187,11 @@ pub(super) fn is_unavailable(error: &sqlx::Error) -> bool {
     let is_missing = is_missing_table(error);
     let Some(error) = error.as_database_error() else { return false };
     let code = error.code().unwrap_or_default();
+
     // These SQLSTATEs mean: unknown or forbidden, unsupported, wrong state, internal, and general.
-    let is_lasting = ["42", "0A", "55000", "XX000", "HY000"].iter().any(|it| code.starts_with(it));
+    let is_lasting =
+        ["42", "0A", "55000", "XX000", "HY000"].iter().any(|start| code.starts_with(start));
     // MySQL reports a missing system table with the same code as one of ours.
-    let is_system_table = error.message().contains("global_status");
-    is_lasting && (is_system_table || !is_missing)
+    let lacks_our_table = is_missing && !error.message().contains("global_status");
+    is_lasting && !lacks_our_table
 }

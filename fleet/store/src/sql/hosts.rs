@@ -19,13 +19,14 @@ pub(super) async fn ask(address: Address) -> Result<Hosts, Fault> {
     let mut hosts = Hosts::default();
     let questions = connectors.into_iter().map(|(name, connector)| (name, primary(connector)));
     let answers = hosts.ask(questions.collect()).await;
-    let mut primaries = answers.into_iter().filter_map(|(name, it)| Some((name, it?)));
+
+    let mut primaries = answers.into_iter().filter_map(|(name, primary)| Some((name, primary?)));
     let Some((first, mut ours)) = primaries.next() else { return Ok(hosts) };
     for (other, mut theirs) in primaries {
         hosts.probe([&first, &other], relation(&mut ours, &mut theirs)).await;
-        _ = theirs.close().await;
+        close(theirs).await;
     }
-    _ = ours.close().await;
+    close(ours).await;
     Ok(hosts)
 }
 
@@ -35,24 +36,32 @@ async fn primary(connector: Connector) -> Result<Option<PgConnection>, Fault> {
     if text(&mut connection, PRIMARY).await?.is_some() {
         return Ok(Some(connection));
     }
-    _ = connection.close().await;
+    close(connection).await;
     Ok(None)
+}
+
+async fn close(connection: PgConnection) {
+    // The probe has its result, and the socket is closed even after an error.
+    _ = connection.close().await;
 }
 
 /// Both connections were open before either is asked. So a restart of one server, or a switchover,
 /// fails the probe and does not look like two servers.
 async fn relation(one: &mut PgConnection, other: &mut PgConnection) -> Result<Relation, Fault> {
     for connection in [&mut *one, &mut *other] {
-        if !text(connection, PRIMARY).await?.is_some_and(|it| is_postgres_itself(&it)) {
+        let version = text(connection, PRIMARY).await?;
+        if !version.as_deref().is_some_and(is_postgres_itself) {
             return Ok(Relation::Unknown(
                 "this product can have several servers that share writes",
             ));
         }
     }
-    Ok(match text(one, START).await? == text(other, START).await? {
-        true => Relation::Shared,
-        false => Relation::Separate("both are primaries, with different start times"),
-    })
+
+    if text(one, START).await? == text(other, START).await? {
+        Ok(Relation::Shared)
+    } else {
+        Ok(Relation::Separate("both are primaries, with different start times"))
+    }
 }
 
 async fn text(connection: &mut PgConnection, sql: &str) -> Result<Option<String>, Fault> {

@@ -14,11 +14,13 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use super::connection::Lent;
 use super::evidence::{
-    CANARY, Evidence, LossEvent, NOTE, RESTORE_NOTE, SYNCHRONOUS, TOKEN, note_name, other_storage,
+    CANARY, Evidence, LossEvent, NOTE, RESTORE_NOTE, SYNCHRONOUS, TOKEN, WriterFact, note_name,
+    other_storage,
 };
 use super::facts::Facts;
 use super::statements::{Statements, numbered};
 use super::{Engine, TRIES, Value, is_conflict, keys};
+use crate::check::Concern;
 use crate::client::Doubts;
 use crate::{Fault, suspicion};
 
@@ -48,7 +50,7 @@ pub(crate) struct Examined {
     /// Statements that see an identity only if it is valid, and only while no guard changes.
     pub(super) statements: Statements,
     /// The losses that this server cannot show, and a remedy.
-    pub(crate) blind_spot: Option<(String, String)>,
+    pub(crate) blind_spot: Option<Concern>,
     /// The number that identifies a restore, from `LossEvent::restore`. It is `None` once a client
     /// has replaced the backup's token; the row `RESTORE_NOTE` has the number then.
     restored: Option<i64>,
@@ -68,7 +70,21 @@ pub(crate) struct Examined {
     is_unchanged: String,
     /// The name and the SQL of a fact that the write of the evidence itself changes. On PostgreSQL,
     /// it is the id of the transaction that wrote the note. See `EvidenceSource::WRITER`.
-    writer: Option<(&'static str, &'static str)>,
+    writer: Option<WriterFact>,
+}
+
+/// An event that may have lost writes.
+#[derive(Clone, Copy)]
+struct DetectedLoss {
+    event: LossEvent,
+    /// The token from before the event.
+    token: Option<i64>,
+}
+
+/// A statement that brings the server one step closer to [`Verdict::Intact`].
+struct Repair {
+    sql: String,
+    values: Vec<Value>,
 }
 
 /// What a process knows about its server's identity.
@@ -108,72 +124,97 @@ impl Identity {
         &self,
         connection: &mut DB::Connection,
     ) -> sqlx::Result<Arc<Examined>> {
-        let examined =
-            Arc::new(self.judge::<DB>(&Facts::take::<DB>(connection, &self.prefix).await?));
-        self.memory().examined = examined.verdict.is_valid().then(|| Arc::clone(&examined));
+        let facts = Facts::take::<DB>(connection, &self.prefix).await?;
+        let examined = Arc::new(self.judge::<DB>(&facts));
+
+        self.memory().examined =
+            if examined.verdict.is_valid() { Some(Arc::clone(&examined)) } else { None };
         Ok(examined)
     }
 
     fn judge<DB: Engine>(&self, facts: &Facts) -> Examined {
         let Facts { product, probes, live, note, is_unchanged, hides_token } = facts;
-        let token = live.get(TOKEN);
+        let stored = note.as_deref().map(Evidence::parse);
+
         // Evidence of another token is void. A client has replaced the token, and so has signalled
         // the loss already. That client records the new evidence in a later step, or never if it
         // runs an earlier release.
-        let recorded = note.as_deref().map(Evidence::parse).filter(|it| it.get(TOKEN) == token);
+        let recorded = stored.as_ref().filter(|stored| stored.get(TOKEN) == live.get(TOKEN));
+
         // Keep the recorded facts that this client cannot read. Other clients may have more rights.
-        let mut wanted = recorded.clone().unwrap_or_default();
+        let mut wanted = recorded.cloned().unwrap_or_default();
         for probe in probes.iter().filter(|probe| probe.is_recorded()) {
             if let Some(value) = live.get(probe.fact) {
                 wanted.set(probe.fact, value);
             }
         }
-        let token_with_evidence = &mut self.memory().token_with_evidence;
-        // SQLite has neither a token nor evidence.
-        let needs_no_token = probes.is_empty() && !hides_token;
-        let verdict = match &recorded {
-            _ if needs_no_token => Verdict::Intact,
-            _ if token.is_none() => Verdict::NoToken,
-            // This process has seen evidence for this token, and clients never remove it. So the
-            // tables have gone back to an earlier state, while the token has survived.
-            None if token_with_evidence.as_deref() == token => {
-                Verdict::Lost(LossEvent::Restore("the tables were restored or emptied"))
-            }
-            None => Verdict::Unrecorded,
-            Some(recorded) => {
-                *token_with_evidence = token.map(Into::into);
-                let harmless =
-                    if *recorded == wanted { Verdict::Intact } else { Verdict::Unrecorded };
-                DB::loss(recorded, live).map_or(harmless, Verdict::Lost)
-            }
-        };
-        // The event that may have lost writes, and the token from before it.
-        let loss = match verdict {
-            Verdict::Lost(event) => Some((event, live.number(TOKEN))),
+
+        let verdict = self.verdict::<DB>(facts, recorded, &wanted);
+        let loss = match (verdict, &stored) {
+            (Verdict::Lost(event), _) => Some(DetectedLoss { event, token: live.number(TOKEN) }),
             // A dump can lack the token, and still have the token's evidence.
-            Verdict::NoToken => (note.as_deref().map(Evidence::parse))
-                .and_then(|old| Some((DB::loss(&old, live)?, old.number(TOKEN)))),
+            (Verdict::NoToken, Some(old)) => {
+                DB::loss(old, live).map(|event| DetectedLoss { event, token: old.number(TOKEN) })
+            }
             _ => None,
         };
-        let restored = loss.and_then(|(event, token)| event.restore(token));
-        let server = match verdict.is_valid() {
-            true => format!("CASE WHEN {is_unchanged} THEN {} END", DB::server(&self.prefix)),
-            false => "NULL".into(),
+        let restored = loss.and_then(|loss| loss.event.restore(loss.token));
+
+        // The SQL expression for the identity is NULL as soon as a guard changes.
+        let server = if verdict.is_valid() {
+            format!("CASE WHEN {is_unchanged} THEN {} END", DB::server(&self.prefix))
+        } else {
+            "NULL".into()
         };
+
         // If no facts were read, it is unknown which of them the server hides.
         let hidden_facts = || if *hides_token { None } else { DB::blind_spot(&self.prefix, live) };
+        let is_probed = |writer: &WriterFact| probes.iter().any(|probe| probe.fact == writer.fact);
         Examined {
             verdict,
             statements: Statements::new::<DB>(&self.prefix, &server, restored),
             restored,
-            is_suspect: matches!(loss, Some((LossEvent::Suspicion(_), _))),
+            is_suspect: loss.is_some_and(|loss| matches!(loss.event, LossEvent::Suspicion(_))),
             blind_spot: other_storage(product, &self.prefix).or_else(hidden_facts),
             hides_token: *hides_token,
             live: live.clone(),
             stored: note.clone(),
             wanted,
             is_unchanged: is_unchanged.clone(),
-            writer: DB::WRITER.filter(|(fact, _)| probes.iter().any(|probe| probe.fact == *fact)),
+            writer: DB::WRITER.filter(is_probed),
+        }
+    }
+
+    /// Compares the facts with the evidence that is `recorded` for the current token. `wanted` is the
+    /// evidence that should be recorded.
+    fn verdict<DB: Engine>(
+        &self,
+        facts: &Facts,
+        recorded: Option<&Evidence>,
+        wanted: &Evidence,
+    ) -> Verdict {
+        // SQLite has neither a token nor evidence.
+        let needs_no_token = facts.probes.is_empty() && !facts.hides_token;
+        if needs_no_token {
+            return Verdict::Intact;
+        }
+        let Some(token) = facts.live.get(TOKEN) else { return Verdict::NoToken };
+
+        let mut memory = self.memory();
+        let Some(recorded) = recorded else {
+            if memory.token_with_evidence.as_deref() == Some(token) {
+                // This process has seen evidence for this token, and clients never remove it. So the
+                // tables have gone back to an earlier state, while the token has survived.
+                return Verdict::Lost(LossEvent::Restore("the tables were restored or emptied"));
+            }
+            return Verdict::Unrecorded;
+        };
+        memory.token_with_evidence = Some(token.into());
+
+        match DB::loss(recorded, &facts.live) {
+            Some(event) => Verdict::Lost(event),
+            None if recorded == wanted => Verdict::Intact,
+            None => Verdict::Unrecorded,
         }
     }
 
@@ -186,56 +227,34 @@ impl Identity {
         connection: &mut Lent<'_, DB>,
     ) -> Result<Arc<Examined>, Fault> {
         let prefix = &self.prefix;
-        let writable = DB::WRITABLE;
-        let update = |change: &str| {
-            format!("UPDATE {prefix}_server SET {change} WHERE token = ? AND {writable}")
-        };
         for _ in 0..TRIES {
             let examined = self.examine::<DB>(connection).await?;
             if examined.hides_token {
                 return Err(connection.leave_read_only_server());
             }
             if examined.verdict != Verdict::Intact {
+                // Tables without their keys are being restored, and must not get our rows.
                 keys::require::<DB>(connection, prefix).await?;
             }
-            if !examined.note_event::<DB>(connection, prefix).await? {
+
+            let is_event_noted = examined.note_event::<DB>(connection, prefix).await?;
+            if !is_event_noted {
                 continue;
             }
-            let token = Value::from(crate::random()?);
-            let old = examined.live.number(TOKEN).map_or(Value::Null, Value::Number);
-            let (sql, values) = match examined.verdict {
-                Verdict::Intact => return Ok(examined),
-                Verdict::NoToken => {
-                    let sql = format!(
-                        "INSERT INTO {prefix}_server (one, token) \
-                         SELECT 1, ? FROM (SELECT 1 AS one) AS one WHERE {writable}"
-                    );
-                    (sql, vec![token])
-                }
-                // A new token tells every client of the loss, also those that know no evidence.
-                Verdict::Lost(_) => (update("token = ?"), vec![token, old]),
-                // On MySQL, the canary is a `float` beside the token. A dump rounds it, which
-                // reveals a restore. Reset a rounded canary, or it could not reveal the next one.
-                Verdict::Unrecorded
-                    if examined.live.number("canary").is_some_and(|it| it != CANARY) =>
-                {
-                    (update(&format!("canary = {CANARY}")), vec![old])
-                }
-                Verdict::Unrecorded => {
-                    // MySQL's evidence has times in whole seconds. A restore within the same second
-                    // would leave the same evidence, so let that second pass.
-                    tokio::time::sleep(DB::ambiguous_for(&examined.live)).await;
-                    examined.record::<DB>(prefix)
-                }
+            let Some(Repair { sql, values }) = examined.next_repair::<DB>(prefix).await? else {
+                return Ok(examined);
             };
+
             connection.before_write().await?;
             // If another client got there first, the next examination shows its result.
             match DB::rows(connection, &numbered::<DB>(&sql), &values).await {
                 Err(sqlx::Error::Database(error)) if error.is_unique_violation() => {}
                 Err(error) if is_conflict(&error) => {}
-                result => _ = result?,
+                Err(error) => return Err(error.into()),
+                Ok(_) => {}
             }
         }
+
         Err("the server does not keep the token that identifies it; the address must always lead \
             to the same server"
             .into())
@@ -262,6 +281,45 @@ impl Examined {
         self.live.get(SYNCHRONOUS) == Some("t")
     }
 
+    /// The next statement that [`Identity::settle`] must run, or `None` if the server needs no more.
+    async fn next_repair<DB: Engine>(&self, prefix: &str) -> Result<Option<Repair>, Fault> {
+        let writable = DB::WRITABLE;
+        let update = |change: &str| {
+            format!("UPDATE {prefix}_server SET {change} WHERE token = ? AND {writable}")
+        };
+        let new_token = Value::from(crate::random()?);
+        let old_token = self.live.number(TOKEN).map_or(Value::Null, Value::Number);
+
+        // On MySQL, the canary is a `float` beside the token. A dump rounds it, which reveals a
+        // restore. A rounded canary must be reset, or it could not reveal the next one.
+        let is_canary_rounded = self.live.number("canary").is_some_and(|canary| canary != CANARY);
+
+        let repair = match self.verdict {
+            Verdict::Intact => return Ok(None),
+            Verdict::NoToken => Repair {
+                sql: format!(
+                    "INSERT INTO {prefix}_server (one, token) \
+                     SELECT 1, ? FROM (SELECT 1 AS one) AS one WHERE {writable}"
+                ),
+                values: vec![new_token],
+            },
+            // A new token tells every client of the loss, also those that know no evidence.
+            Verdict::Lost(_) => {
+                Repair { sql: update("token = ?"), values: vec![new_token, old_token] }
+            }
+            Verdict::Unrecorded if is_canary_rounded => {
+                Repair { sql: update(&format!("canary = {CANARY}")), values: vec![old_token] }
+            }
+            Verdict::Unrecorded => {
+                // MySQL's evidence has times in whole seconds. A restore within the same second
+                // would leave the same evidence, so let that second pass.
+                tokio::time::sleep(DB::ambiguous_for(&self.live)).await;
+                self.record::<DB>(prefix)
+            }
+        };
+        Ok(Some(repair))
+    }
+
     /// Records a restore or a suspected one, if the examination has found either. Returns `false`
     /// if the note could not be written; the caller must then examine the server again.
     ///
@@ -279,22 +337,23 @@ impl Examined {
             }
             None => return Ok(true),
         };
+
         let condition = self.write_condition::<DB>();
+        let update = format!(
+            "UPDATE {prefix}_namespaces SET realm = {text} \
+             WHERE namespace = '{name}' AND {condition}"
+        );
         // Insert the row, or else update it. The databases have no common statement for both.
-        for sql in [
-            insert(prefix, &name, &text, &condition),
-            format!(
-                "UPDATE {prefix}_namespaces SET realm = {text} \
-                 WHERE namespace = '{name}' AND {condition}"
-            ),
-        ] {
+        for sql in [insert(prefix, &name, &text, &condition), update] {
             connection.before_write().await?;
             match DB::rows(connection, &sql, &[]).await {
                 Err(sqlx::Error::Database(error)) if error.is_unique_violation() => {}
                 Err(error) if is_conflict(&error) => return Ok(false),
-                result => _ = result?,
+                Err(error) => return Err(error),
+                Ok(_) => {}
             }
         }
+
         // If a guard has changed since the examination, as in a reload of the server's settings,
         // both statements have succeeded without writing anything.
         let note = format!(
@@ -304,34 +363,37 @@ impl Examined {
     }
 
     fn write_condition<DB: Engine>(&self) -> String {
-        format!("{} AND {} AND {}", self.is_unchanged, DB::WRITABLE, DB::DURABLE)
+        [self.is_unchanged.as_str(), DB::WRITABLE, DB::DURABLE].join(" AND ")
     }
 
     /// The statement that stores the evidence, unless the note or a guard has changed.
-    fn record<DB: Engine>(&self, prefix: &str) -> (String, Vec<Value>) {
-        let old = self.stored.clone();
+    fn record<DB: Engine>(&self, prefix: &str) -> Repair {
         let mut new = self.wanted.clone();
         let text = match self.writer {
             // This write changes the fact, so the statement must compute the value to record.
-            Some((fact, sql)) => {
+            Some(WriterFact { fact, sql }) => {
                 new.remove(fact);
                 format!("CONCAT(CAST(? AS text), ' {fact}=', {sql})")
             }
             None => "?".into(),
         };
+
         let condition = self.write_condition::<DB>();
-        let sql = match old {
-            Some(_) => format!(
-                "UPDATE {prefix}_namespaces SET realm = {text} \
-                 WHERE namespace = '{NOTE}' AND realm = ? AND {condition}"
-            ),
-            None => insert(prefix, NOTE, &text, &condition),
-        };
-        (sql, [new.to_string()].into_iter().chain(old).map(Value::Text).collect())
+        let new = Value::Text(new.to_string());
+        match &self.stored {
+            Some(old) => Repair {
+                sql: format!(
+                    "UPDATE {prefix}_namespaces SET realm = {text} \
+                     WHERE namespace = '{NOTE}' AND realm = ? AND {condition}"
+                ),
+                values: vec![new, Value::Text(old.clone())],
+            },
+            None => Repair { sql: insert(prefix, NOTE, &text, &condition), values: vec![new] },
+        }
     }
 }
 
-/// The statement that adds a row to the table of namespaces. `text` is an SQL expression.
+/// The statement that adds a note. `text` is an SQL expression, and goes into the column `realm`.
 fn insert(prefix: &str, name: &str, text: &str, condition: &str) -> String {
     format!(
         "INSERT INTO {prefix}_namespaces (namespace, format, realm, longest_window, max_skew, \

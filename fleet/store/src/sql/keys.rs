@@ -4,8 +4,9 @@
 //! client took the empty tables for a lost store and filled them, each of its rows would get a
 //! duplicate from the dump, and the keys could never be added.
 
+use super::engine::NO_VALUES;
 use super::facts::{hides_token, is_unavailable};
-use super::{Engine, Row, SqlClient};
+use super::{Engine, SqlClient};
 use crate::check::Finding;
 use crate::client::{Fault, Refusal};
 
@@ -89,20 +90,24 @@ async fn keyless<DB: Engine>(
 ) -> sqlx::Result<Vec<Keyless>> {
     let tables = KEYS.map(|(name, key)| Keyless { table: format!("{prefix}_{name}"), key });
     let queries: Vec<_> = tables.iter().filter_map(|each| DB::unique_keys(&each.table)).collect();
-    // Listing the indexes opens the token's table.
+    // Listing the indexes opens `PREFIX_server`, which would log a write on some MySQL replicas.
     if queries.is_empty() || hides_token::<DB>(connection, prefix).await? {
         return Ok(Vec::new());
     }
 
-    let batch: Vec<_> = queries.iter().map(|sql| (sql.as_str(), &[][..])).collect();
+    let batch: Vec<_> = queries.iter().map(|sql| (sql.as_str(), NO_VALUES)).collect();
     let results = match DB::batch(connection, &batch).await {
         Err(error) if is_unavailable(&error) => return Ok(Vec::new()),
         results => results?,
     };
 
-    let lacks_key = |(table, rows): &(Keyless, Vec<Row>)| {
-        let exists = !rows.is_empty();
-        exists && !rows.iter().any(|row| row.text(0) == Some(table.key))
-    };
-    Ok(tables.into_iter().zip(results).filter(lacks_key).map(|(table, _)| table).collect())
+    let mut keyless = Vec::new();
+    for (table, indexes) in tables.into_iter().zip(results) {
+        let exists = !indexes.is_empty();
+        let has_key = indexes.iter().any(|index| index.text(0) == Some(table.key));
+        if exists && !has_key {
+            keyless.push(table);
+        }
+    }
+    Ok(keyless)
 }

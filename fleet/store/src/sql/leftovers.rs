@@ -55,12 +55,15 @@ impl Leftovers {
 
     /// How long the process must wait for its connection before it may give up that one too.
     pub(super) fn backoff<DB: Engine>(&self) -> Duration {
-        // With this many old backends and the present one, the process is at its limit. It must
-        // wait until the oldest of them has timed out on the server.
-        let Some(older) = self.all().iter().rev().nth(MOST_BACKENDS - 2).copied() else {
+        // With this many old backends and the present one, the process is at its limit.
+        const MOST_LEFTOVERS: usize = MOST_BACKENDS - 1;
+        let Some([oldest, ..]) = self.all().last_chunk::<MOST_LEFTOVERS>().copied() else {
             return Duration::ZERO;
         };
-        (older.seen + DB::IDLE_LIMIT.unwrap_or(UNSEEN_FOR)).saturating_sub(SystemClock.monotonic())
+
+        // Wait until the oldest of them has timed out on the server.
+        let gone_at = oldest.seen + DB::IDLE_LIMIT.unwrap_or(UNSEEN_FOR);
+        gone_at.saturating_sub(SystemClock.monotonic())
     }
 
     /// Ends the old backends where that is safe, and forgets those that are gone. Returns whether
@@ -69,23 +72,27 @@ impl Leftovers {
         &self,
         connection: &mut DB::Connection,
     ) -> sqlx::Result<bool> {
-        let tags: Vec<_> = self.all().iter().map(|it| it.tag).collect();
+        let tags: Vec<_> = self.all().iter().map(|leftover| leftover.tag).collect();
         if tags.is_empty() {
             return Ok(false);
         }
+
         let shown = match DB::sweep(connection, &tags).await {
             Ok(Some(shown)) => shown,
             // The server does not show its backends, or not to this user.
             Ok(None) | Err(sqlx::Error::Database(_)) => return Ok(false),
             Err(error) => return Err(error),
         };
+
         self.all().retain_mut(|leftover| {
-            let backend = shown.iter().find(|it| it.tag == leftover.tag);
-            if backend.is_some_and(|it| it.is_busy) {
+            let Some(backend) = shown.iter().find(|backend| backend.tag == leftover.tag) else {
+                return false;
+            };
+            if backend.is_busy {
                 leftover.seen = SystemClock.monotonic();
             }
-            backend.is_some()
+            true
         });
-        Ok(shown.iter().any(|it| it.is_busy))
+        Ok(shown.iter().any(|backend| backend.is_busy))
     }
 }

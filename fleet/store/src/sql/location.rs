@@ -19,6 +19,7 @@ use super::identity::Identity;
 use super::opening::{Host, patiently};
 use super::statements::Statements;
 use super::{Engine, SqlClient, split_prefix};
+use crate::check::Concern;
 use crate::request;
 
 /// One set of tables.
@@ -32,11 +33,18 @@ pub(super) struct Tables {
 /// The sets of tables that a client could use, and its decision between them.
 pub(crate) struct Location<DB: Engine> {
     tables: Tables,
-    /// If the address names a schema: the tables on the role's search path, and a host whose login
-    /// is that of the earlier release.
-    fallback: Option<(Tables, Host<DB>)>,
+    /// Present if the address names a schema.
+    fallback: Option<Fallback<DB>>,
     /// `None` while the question is open. The client then uses `tables`. A decision is final.
     decision: Mutex<Option<Decision>>,
+}
+
+/// What the earlier release may have used in place of the named schema.
+struct Fallback<DB: Engine> {
+    /// The tables on the role's search path.
+    tables: Tables,
+    /// Logs in as that release did.
+    host: Host<DB>,
 }
 
 enum Decision {
@@ -58,14 +66,15 @@ impl<DB: Engine> Location<DB> {
     /// For a client that has no second set to consider: it uses the program's pool, or its prefix
     /// has no schema. [`is_chosen`](Self::is_chosen) explains the flag, which never changes here.
     pub(crate) fn fixed(prefix: &str, is_chosen: bool) -> Self {
-        let decision = Mutex::new(is_chosen.then_some(Decision::Chosen));
+        let decision = Mutex::new(if is_chosen { Some(Decision::Chosen) } else { None });
         Self { tables: Tables::new::<DB>(prefix), fallback: None, decision }
     }
 
     /// For a prefix that begins with the address's schema. `host` logs in as the earlier release
     /// did: it sends that schema as an option, unless a `#` cuts the option off.
     pub(crate) fn named(prefix: &str, host: Host<DB>) -> Self {
-        let fallback = Some((Tables::new::<DB>(split_prefix(prefix).1), host));
+        let (_, unqualified) = split_prefix(prefix);
+        let fallback = Some(Fallback { tables: Tables::new::<DB>(unqualified), host });
         Self { tables: Tables::new::<DB>(prefix), fallback, decision: Mutex::new(None) }
     }
 
@@ -76,7 +85,7 @@ impl<DB: Engine> Location<DB> {
     /// The tables to use, as far as [`SqlClient::locate`] has found out.
     pub(super) fn tables(&self) -> &Tables {
         match (&*self.decision(), &self.fallback) {
-            (Some(Decision::Dropped(_)), Some((tables, _))) => tables,
+            (Some(Decision::Dropped(_)), Some(fallback)) => &fallback.tables,
             _ => &self.tables,
         }
     }
@@ -96,15 +105,16 @@ impl<DB: Engine> Location<DB> {
     }
 
     /// The fact and the remedy for a client that uses a [substitute](Self::substitute).
-    pub(super) fn warning(&self) -> Option<(String, String)> {
-        let (named, prefix) = split_prefix(&self.tables.prefix);
+    pub(super) fn warning(&self) -> Option<Concern> {
+        let (Some(named), prefix) = split_prefix(&self.tables.prefix) else { return None };
+        let used = self.substitute()?;
+
         let fact = format!(
-            "the address names the schema {}, but uses the tables {prefix}_* in the schema {}, because \
-             a pooler drops that option or a # cuts it off; without that, it could begin a second set",
-            named?,
-            self.substitute()?
+            "the address names the schema {named}, but uses the tables {prefix}_* in the schema \
+             {used}, because a pooler drops that option or a # cuts it off; without that, it could \
+             begin a second set"
         );
-        Some((fact, "remove the schema from the address".into()))
+        Some(Concern::new(fact, "remove the schema from the address"))
     }
 }
 
@@ -115,8 +125,8 @@ impl<DB: Engine> SqlClient<DB> {
         let location = &self.location;
         let is_undecided = location.decision().is_none();
         if is_undecided
-            && let Some((_, host)) = &location.fallback
-            && let Some(decision) = self.decide(host).await?
+            && let Some(fallback) = &location.fallback
+            && let Some(decision) = self.decide(&fallback.host).await?
         {
             // Another thread may have decided meanwhile, and may use its tables already.
             location.decision().get_or_insert(decision);
@@ -132,8 +142,9 @@ impl<DB: Engine> SqlClient<DB> {
         let found = DB::whereabouts(&mut connection, prefix).await?;
         if !matches!(found, Whereabouts::SearchPath(_)) {
             connection.give_back();
-            return Ok((found == Whereabouts::Named).then_some(Decision::Chosen));
+            return Ok(if found == Whereabouts::Named { Some(Decision::Chosen) } else { None });
         }
+
         // The named schema has no tables, but the search path has some. Log in with the option, to
         // see whether the earlier release would have used those. A pooler or a role may allow only
         // one session, so the usual connection must end first.
@@ -145,10 +156,13 @@ impl<DB: Engine> SqlClient<DB> {
             Err(sqlx::Error::Database(_)) => return Ok(None),
             other => other?,
         };
+
         // The login counts as an answer, so the request does not take this time for silence.
         request::note_answer();
         let found = DB::whereabouts(&mut other, prefix).await?;
+        // Even after an error, the socket is closed.
         _ = other.close().await;
+
         Ok(Some(match found {
             // The login still finds tables outside the named schema, as the earlier release did.
             Whereabouts::SearchPath(schema) => Decision::Dropped(schema),

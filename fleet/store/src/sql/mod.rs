@@ -79,6 +79,10 @@ const TRIES: u32 = 20;
 /// How long to wait for the tables that another client makes.
 const PAUSE: Duration = Duration::from_millis(20);
 
+/// Picks one of the statements. They contain the examined identity, so a request can pick its
+/// statement only after it has examined the server.
+type PickStatement = fn(&Statements) -> &str;
+
 /// A client of one database.
 pub(crate) struct SqlClient<DB: Engine> {
     connections: Connections<DB>,
@@ -102,6 +106,7 @@ impl<DB: Engine> SqlClient<DB> {
         if self.connections.is_closed() { None } else { Some(known) }
     }
 
+    /// Borrows the connection for one step. Unless the caller gives it back, it is closed.
     async fn lend(&self) -> sqlx::Result<Lent<'_, DB>> {
         let connection = self.connections.lend().await?;
         if connection.is_new {
@@ -119,10 +124,14 @@ impl<DB: Engine> SqlClient<DB> {
     async fn queries(&self, queries: &Batch<'_>) -> sqlx::Result<Option<Vec<Vec<Row>>>> {
         let mut connection = self.lend().await?;
         let results = DB::batch(&mut connection, queries).await;
-        let results = match results.inspect_err(|_| self.identity().forget()) {
+        if results.is_err() {
+            self.identity().forget();
+        }
+        let results = match results {
             Err(error) if is_missing_table(&error) => None,
             results => Some(results?),
         };
+
         if results.is_some() {
             // An earlier write may have failed because the standby did not confirm it, and still
             // show on the primary. Its caller would find it here and rely on it, although a
@@ -130,6 +139,7 @@ impl<DB: Engine> SqlClient<DB> {
             let touch = &self.location.tables().statements.touch;
             self.unconfirmed.resolve(DB::rows(&mut connection, touch, &[])).await?;
         }
+
         connection.give_back();
         Ok(results)
     }
@@ -162,40 +172,52 @@ impl<DB: Engine> SqlClient<DB> {
     /// Runs `more` after it, in the same round trip. Returns `None` if a table is missing.
     async fn query_identified(
         &self,
-        sql: fn(&Statements) -> &str,
+        pick: PickStatement,
         values: &[Value],
         more: &Batch<'_>,
     ) -> Result<Option<Vec<Vec<Row>>>, Fault> {
         let tables = self.locate().await?;
+        let run = async |statements: &Statements| {
+            let mut batch = vec![(pick(statements), values)];
+            batch.extend_from_slice(more);
+            self.queries(&batch).await
+        };
+
         let mut examined = self.known_identity();
         for _ in 0..TRIES {
             if let Some(examined) = &examined {
-                let all = [&[(sql(&examined.statements), values)], more].concat();
-                let Some(results) = self.queries(&all).await? else { break };
-                let has_identity =
-                    results.iter().take(1).flatten().any(|row| row.text(0).is_some());
+                let Some(results) = run(&examined.statements).await? else { break };
+                let has_identity = results
+                    .first()
+                    .is_some_and(|rows| rows.iter().any(|row| row.text(0).is_some()));
+
                 // A statement sees no identity once a fact has changed since the examination. Then
                 // examine again. If the token was invalid anyway, NULL is the right answer.
                 if has_identity || !examined.verdict.is_valid() {
                     return Ok(Some(results));
                 }
             }
+
             examined = self.examine_after(examined.as_ref()).await?;
             if examined.is_none() {
                 break;
             }
         }
+
         // A table is missing, or the facts keep changing. Read without an identity, which callers
         // treat as a possible loss.
-        Ok(self.queries(&[&[(sql(&tables.statements), values)], more].concat()).await?)
+        Ok(run(&tables.statements).await?)
     }
 
     /// Returns the statements for a write. First gives the server a valid token with evidence.
     async fn settled(&self) -> Result<Arc<Examined>, Fault> {
         self.locate().await?;
-        if let Some(known) = self.known_identity().filter(|it| it.verdict == Verdict::Intact) {
+        if let Some(known) = self.known_identity()
+            && known.verdict == Verdict::Intact
+        {
             return Ok(known);
         }
+
         let mut connection = self.lend().await?;
         let settled = self.identity().settle::<DB>(&mut connection).await;
         let examined = connection.after_write(settled)?;
@@ -205,17 +227,15 @@ impl<DB: Engine> SqlClient<DB> {
 
     /// Runs a conditional write. Returns the number that it reports if it changed a row. Of several
     /// clients that insert the same row, only the first succeeds.
-    async fn change(
-        &self,
-        sql: fn(&Statements) -> &str,
-        values: &[Value],
-    ) -> Result<Option<i64>, Fault> {
+    async fn change(&self, pick: PickStatement, values: &[Value]) -> Result<Option<i64>, Fault> {
         let examined = self.settled().await?;
         let mut connection = self.lend().await?;
         connection.before_write().await?;
-        let write = DB::updated(&mut connection, sql(&examined.statements), values);
-        let changed = match self.unconfirmed.watch(examined.has_synchronous_standby(), write).await
-        {
+
+        let write = DB::updated(&mut connection, pick(&examined.statements), values);
+        let result = self.unconfirmed.watch(examined.has_synchronous_standby(), write).await;
+        let changed = match result {
+            // Another client came first.
             Err(sqlx::Error::Database(error)) if error.is_unique_violation() => None,
             Err(error) if is_conflict(&error) => None,
             changed => connection.after_write(changed).inspect_err(|_| self.identity().forget())?,
@@ -224,42 +244,48 @@ impl<DB: Engine> SqlClient<DB> {
         Ok(changed)
     }
 
-    /// Makes the tables if `sql` or the examination finds that one is missing. Then gives the
-    /// server a valid identity.
-    async fn prepare_for(&self, sql: fn(&Statements) -> &str) -> Result<(), Fault> {
-        let mut tries = 0..TRIES;
-        let key = [Value::Text(String::new())];
-        loop {
+    /// Makes the tables if the picked query or the examination finds that one is missing. Then gives
+    /// the server a valid identity.
+    async fn prepare_for(&self, pick: PickStatement) -> Result<(), Fault> {
+        let any_key = [Value::Text(String::new())];
+        for attempt in 0..=TRIES {
             let tables = self.locate().await?;
-            if self.query(sql(&tables.statements), &key).await?.is_some()
-                && self.examine().await?.is_some()
-            {
+            let has_tables = self.query(pick(&tables.statements), &any_key).await?.is_some()
+                && self.examine().await?.is_some();
+            if has_tables {
                 return self.settled().await.map(drop);
             }
+
             let mut connection = self.lend().await?;
             // A restore that has dropped or created only some of the tables will create the rest.
             keys::require::<DB>(&mut connection, &tables.prefix).await?;
             let is_chosen = self.location.is_chosen();
             let made = DB::make_tables(&mut connection, &tables.prefix, is_chosen).await;
-            match (connection.after_write(made), tries.next()) {
-                (Ok(()), Some(_)) => connection.give_back(),
-                (Ok(()), None) => return Err("the server does not keep the tables".into()),
+
+            let is_last_attempt = attempt == TRIES;
+            match connection.after_write(made) {
+                Ok(()) if is_last_attempt => break,
+                Ok(()) => connection.give_back(),
                 // A refusal says that another schema has tables. Another client may have made them
                 // since `locate` looked, so the first refusal leads to a second look.
-                (Err(error), Some(0)) if error.is::<Refusal>() => connection.give_back(),
+                Err(error) if error.is::<Refusal>() && attempt == 0 => connection.give_back(),
+                Err(error) if error.is::<Refusal>() || is_last_attempt => return Err(error),
                 // If several clients make the tables at the same time, some of them may fail.
-                (Err(error), Some(_)) if !error.is::<Refusal>() => {
+                Err(_) => {
                     drop(connection);
                     tokio::time::sleep(PAUSE).await;
                 }
-                (Err(error), _) => return Err(error),
             }
         }
+        Err("the server does not keep the tables".into())
     }
 
-    async fn names(&self, sql: fn(&Statements) -> &str) -> Result<Vec<Name>, Fault> {
-        let rows =
-            self.query(sql(&self.locate().await?.statements), &[]).await?.unwrap_or_default();
+    /// Runs a query that lists namespaces.
+    async fn names(&self, pick: PickStatement) -> Result<Vec<Name>, Fault> {
+        let statements = &self.locate().await?.statements;
+        let Some(rows) = self.query(pick(statements), &[]).await? else { return Ok(Vec::new()) };
+
+        // The rows of notes have names that are invalid for a namespace.
         Ok(rows.iter().filter_map(|row| Name::try_new(row.text(0)?).ok()).collect())
     }
 }
@@ -269,7 +295,7 @@ impl<DB: Engine> Client for SqlClient<DB> {
         self.identity().forget();
     }
 
-    fn succeed(&self, old: &dyn Any) {
+    fn inherit(&self, old: &dyn Any) {
         if let Some(old) = old.downcast_ref::<Self>() {
             self.connections.inherit(&old.connections);
             self.unconfirmed.inherit(&old.unconfirmed);
@@ -318,14 +344,17 @@ impl<DB: Engine> Client for SqlClient<DB> {
     fn has_safe_settings(self: Arc<Self>) -> Answer<Option<bool>> {
         Box::pin(async move {
             self.locate().await?;
-            Ok(self.examine().await?.and_then(|it| it.has_safe_settings()))
+            Ok(self.examine().await?.and_then(|examined| examined.has_safe_settings()))
         })
     }
 
     fn doubts(self: Arc<Self>) -> Answer<Doubts> {
         Box::pin(async move {
             self.locate().await?;
-            Ok(self.examine_after(None).await?.map(|it| it.doubts()).unwrap_or_default())
+            match self.examine_after(None).await? {
+                Some(examined) => Ok(examined.doubts()),
+                None => Ok(Doubts::default()),
+            }
         })
     }
 
@@ -335,19 +364,25 @@ impl<DB: Engine> Client for SqlClient<DB> {
 
     fn read(self: Arc<Self>, namespace: Name, block: Option<Block>) -> Answer<Reading> {
         Box::pin(async move {
+            let name = Value::Text(namespace.to_string());
+            let node_range = match block {
+                Some(block) => [name.clone(), block.first().into(), block.last().into()],
+                None => [name.clone(), Value::Number(0), Value::Number(i64::MAX)],
+            };
+            let statements = &self.locate().await?.statements;
+            let read_blocks = [(statements.nodes.as_str(), node_range.as_slice())];
+
             // Read the namespace before the blocks, because the server may lose writes between the
             // two reads. If we read the blocks first, we would get them from before the loss, and
             // the namespace's incarnation from after it. The outdated blocks would then look
             // current.
-            let name = Value::Text(namespace.to_string());
-            let (first, last) = block.map_or((0, i64::MAX as u64), |it| (it.first(), it.last()));
-            let range = [name, first.into(), last.into()];
-            let nodes = [(&*self.locate().await?.statements.nodes, &range[..])];
-            let results = self.query_identified(|all| &all.find, &range[..1], &nodes).await?;
+            let results = self.query_identified(|all| &all.find, &[name], &read_blocks).await?;
             let Some([found, rows]) = results.as_deref() else {
+                // A table is missing. Report only the server's time, without an identity.
                 let rows = self.query(&format!("SELECT NULL, {}", DB::NOW), &[]).await?;
                 return read_found(&rows.unwrap_or_default());
             };
+
             let nodes = rows.iter().map(read_node).collect::<Option<_>>();
             let nodes = nodes.ok_or("the tables are not in idgen's format")?;
             Ok(Reading { nodes, ..read_found(found)? })
@@ -364,20 +399,29 @@ impl<DB: Engine> Client for SqlClient<DB> {
             let name = Value::Text(namespace.to_string());
             let seen = incarnation.first_seen.map_or(Value::Null, |seen| micros(seen).into());
             let is_loss = i64::from(rewrite.is_loss).into();
+
             // After a loss, the statement raises `first_seen` to the server's time. It takes our
             // time twice: once to compare, and once to store.
-            let new =
+            let incarnation_values =
                 [incarnation.token.into(), incarnation.server.into(), is_loss, seen.clone(), seen];
-            let Some(token) = rewrite.replaces else {
-                // The namespace is new.
+
+            let changed = if let Some(old_token) = rewrite.replaces {
+                let mut values = vec![format.into()];
+                values.extend(incarnation_values);
+                values.extend([name, old_token.into()]);
+                self.change(|all| &all.renew, &values).await?
+            } else {
                 let Margins { longest_window, max_skew, server_skew } = margins;
-                let margins = [longest_window, max_skew, server_skew]
-                    .map(|time| Value::from(u64::try_from(time.as_micros()).unwrap_or(0)));
-                let values = [&[name, format.into(), realm.into()][..], &margins, &new].concat();
-                return Ok(self.change(|all| &all.add_namespace, &values).await?.is_some());
+                // Only a margin of over 500,000 years would not fit.
+                let in_micros =
+                    |time: Duration| Value::from(u64::try_from(time.as_micros()).unwrap_or(0));
+
+                let mut values = vec![name, format.into(), realm.into()];
+                values.extend([longest_window, max_skew, server_skew].map(in_micros));
+                values.extend(incarnation_values);
+                self.change(|all| &all.add_namespace, &values).await?
             };
-            let values = [&[format.into()][..], &new, &[name, token.into()]].concat();
-            Ok(self.change(|all| &all.renew, &values).await?.is_some())
+            Ok(changed.is_some())
         })
     }
 
@@ -400,16 +444,16 @@ impl<DB: Engine> Client for SqlClient<DB> {
 
     fn update(self: Arc<Self>, namespace: Name, update: Update) -> Answer<Option<UnixTime>> {
         Box::pin(async move {
+            let (old_stamp, old_mark) = update.read;
+            let (new_stamp, new_mark) = update.write;
             let values = [
-                // The new stamp and mark.
-                update.write.0.into(),
-                update.write.1.into(),
+                new_stamp.into(),
+                new_mark.into(),
                 namespace.to_string().into(),
                 update.block.first().into(),
                 i64::from(update.block.bits()).into(),
-                // The stamp and the mark that the record must still have.
-                update.read.0.into(),
-                update.read.1.into(),
+                old_stamp.into(),
+                old_mark.into(),
                 update.incarnation.into(),
                 micros(update.not_before).into(),
             ];

@@ -108,14 +108,14 @@ impl Engine for MySql {
                  wait_timeout = {IDLE_SECONDS}, lock_wait_timeout = 10, innodb_lock_wait_timeout = 10; \
                  SET SESSION {READ_COMMITTED}; {MODES}, CAST(CONNECTION_ID() AS SIGNED)"
             );
-            let row =
-                Self::rows(connection, &settings, &[]).await?.pop().unwrap_or(Row(Vec::new()));
-            let logs_statements = row.number(1) == Some(1);
-            if logs_statements {
+            let row = Self::rows(connection, &settings, &[]).await?.pop().unwrap_or_default();
+            let [_autocommit, logs_statements, connection_id] = row.columns();
+
+            if is_true(logs_statements) {
                 let usual = "SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ";
                 Self::rows(connection, &format!("{usual}; {NOTE_ORIGIN}"), &[]).await?;
             }
-            Ok(row.unsigned(2))
+            Ok(connection_id.unsigned())
         })
     }
 
@@ -123,16 +123,19 @@ impl Engine for MySql {
     /// belong to the program, so this fails if `autocommit` is off instead of turning it on.
     fn configure_write(connection: &mut Self::Connection) -> BoxFuture<'_, sqlx::Result<()>> {
         Box::pin(async {
-            let modes = Self::rows(connection, MODES, &[]).await?.pop().unwrap_or(Row(Vec::new()));
-            let has_autocommit = modes.number(0) == Some(1);
-            if !has_autocommit {
+            let modes = Self::rows(connection, MODES, &[]).await?.pop().unwrap_or_default();
+            let [autocommit, logs_statements] = modes.columns();
+            if !is_true(autocommit) {
                 let why = "the pool's connections commit no write; run `SET autocommit = 1` in its \
                     `after_connect`, or connect by an address";
                 return Err(sqlx::Error::Configuration(Refusal(why.into()).into()));
             }
-            let logs_statements = modes.number(1) == Some(1);
-            let setting =
-                if logs_statements { NOTE_ORIGIN.into() } else { format!("SET {READ_COMMITTED}") };
+
+            let setting = if is_true(logs_statements) {
+                NOTE_ORIGIN.into()
+            } else {
+                format!("SET {READ_COMMITTED}")
+            };
             Self::rows(connection, &setting, &[]).await.map(drop)
         })
     }
@@ -157,10 +160,13 @@ impl Engine for MySql {
                  WHERE id IN ({}) AND id <> CONNECTION_ID() AND user = SUBSTRING_INDEX(USER(), '@', 1)",
                 ids.join(", ")
             );
+            let rows = Self::rows(connection, &sql, &[]).await?;
+
             let backend = |row: &Row| {
-                Some(Backend { tag: row.unsigned(0)?, is_busy: row.number(1) == Some(1) })
+                let [id, runs_our_statement] = row.columns();
+                Some(Backend { tag: id.unsigned()?, is_busy: is_true(runs_our_statement) })
             };
-            Ok(Some(Self::rows(connection, &sql, &[]).await?.iter().filter_map(backend).collect()))
+            Ok(Some(rows.iter().filter_map(backend).collect()))
         })
     }
 
@@ -195,22 +201,37 @@ impl Engine for MySql {
     ) -> BoxFuture<'a, sqlx::Result<Option<i64>>> {
         Box::pin(async move {
             let done = connection.execute(with_values(sql, values).as_str()).await?;
-            Ok((done.rows_affected() > 0).then(|| done.last_insert_id().cast_signed()))
+            if done.rows_affected() == 0 {
+                return Ok(None);
+            }
+            Ok(Some(done.last_insert_id().cast_signed()))
         })
     }
+}
+
+fn is_true(value: &Value) -> bool {
+    value.number() == Some(1)
 }
 
 /// Replaces each `?` by a value. Text is written in hexadecimal, so no character of it can end its
 /// literal, whatever the server's settings are.
 fn with_values(sql: &str, values: &[Value]) -> String {
     let mut parts = sql.splitn(values.len() + 1, '?');
-    let start = parts.next().unwrap_or_default().to_owned();
-    parts.zip(values).fold(start, |sql, (rest, value)| match value {
-        Value::Null => format!("{sql}NULL{rest}"),
-        Value::Number(number) => format!("{sql}{number}{rest}"),
+    let mut filled = parts.next().unwrap_or_default().to_owned();
+    for (value, rest) in values.iter().zip(parts) {
+        filled += &literal(value);
+        filled += rest;
+    }
+    filled
+}
+
+fn literal(value: &Value) -> String {
+    match value {
+        Value::Null => "NULL".into(),
+        Value::Number(number) => number.to_string(),
         Value::Text(text) => {
             let hex: String = text.bytes().map(|byte| format!("{byte:02x}")).collect();
-            format!("{sql}_utf8mb4 X'{hex}' COLLATE utf8mb4_bin{rest}")
+            format!("_utf8mb4 X'{hex}' COLLATE utf8mb4_bin")
         }
-    })
+    }
 }

@@ -1,6 +1,7 @@
 //! Opens a connection, and retries while the server cannot take one yet.
 //!
-//! A *backend* is the server's side of a connection. `leftovers` explains why old ones matter.
+//! A *backend* is the server's side of a connection, and a *tag* is the number by which we find it. To
+//! *sweep* is to look for the backends of connections that we have given up: see `leftovers`.
 
 use core::time::Duration;
 use std::io;
@@ -42,10 +43,11 @@ pub(super) fn reporting<DB: Engine>(host: Host<DB>, obstacle: Obstacle) -> Host<
         let obstacle = Arc::clone(&obstacle);
         Box::pin(async move {
             let opened = attempt.await;
-            let why = opened.as_ref().err().map(|error| match error {
-                sqlx::Error::Io(cause) => cause.to_string(),
-                error => error.to_string(),
-            });
+            let why = match &opened {
+                Ok(_) => None,
+                Err(sqlx::Error::Io(cause)) => Some(cause.to_string()),
+                Err(error) => Some(error.to_string()),
+            };
             *obstacle.lock().unwrap_or_else(PoisonError::into_inner) = why;
             opened
         })
@@ -66,8 +68,10 @@ pub(super) struct Open<DB: Engine> {
 /// Opens and prepares a connection. `must_sweep` tells whether old backends may still live.
 pub(super) async fn open<DB: Engine>(host: Host<DB>, must_sweep: bool) -> sqlx::Result<Open<DB>> {
     let attempt = async {
-        let random = crate::random().map_err(|it| sqlx::Error::Configuration(it.into()))?;
-        let mut connection = patiently(|| host(must_sweep.then_some(random))).await?;
+        let random = crate::random().map_err(|error| sqlx::Error::Configuration(error.into()))?;
+        let login_tag = if must_sweep { Some(random) } else { None };
+        let mut connection = patiently(|| host(login_tag)).await?;
+
         let tag = DB::configure(&mut connection).await?.unwrap_or(random);
         Ok(Open { connection, tag, used: SystemClock.monotonic(), has_swept: false })
     };
@@ -79,18 +83,25 @@ pub(super) async fn open<DB: Engine>(host: Host<DB>, must_sweep: bool) -> sqlx::
 pub(super) async fn patiently<T, F: Future<Output = sqlx::Result<T>>>(
     open: impl Fn() -> F,
 ) -> sqlx::Result<T> {
-    let mut tries_at_limit = 0..TRIES;
-    let mut growing_pauses = 1..TRIES;
+    let mut failures_at_limit = 0;
+    let mut failures_in_restart = 0;
     loop {
-        let pauses = match open().await {
-            Err(error) if is_restarting(&error) => growing_pauses.next().ok_or(error)?,
-            Err(sqlx::Error::Database(error)) if is_at_limit(&*error) => {
-                tries_at_limit.next().ok_or(sqlx::Error::Database(error))?;
-                1
+        let pause = match open().await {
+            // A restart can take long, so the pauses grow.
+            Err(error) if is_restarting(&error) => {
+                failures_in_restart += 1;
+                if failures_in_restart == TRIES {
+                    return Err(error);
+                }
+                PAUSE * failures_in_restart
             }
-            connection => return connection,
+            Err(error) if is_at_limit(&error) && failures_at_limit < TRIES => {
+                failures_at_limit += 1;
+                PAUSE
+            }
+            result => return result,
         };
-        tokio::time::sleep(PAUSE * pauses).await;
+        tokio::time::sleep(pause).await;
     }
 }
 
@@ -103,7 +114,8 @@ fn is_restarting(error: &sqlx::Error) -> bool {
 }
 
 /// Whether the error says that the server has reached its connection limit.
-fn is_at_limit(error: &dyn sqlx::error::DatabaseError) -> bool {
+fn is_at_limit(error: &sqlx::Error) -> bool {
+    let Some(error) = error.as_database_error() else { return false };
     matches!(error.code().as_deref(), Some("53300" | "08004"))
         || error.message() == "Too many connections"
 }

@@ -1,4 +1,8 @@
 //! The SQL that is specific to PostgreSQL, version 13 and later.
+//!
+//! Each of our connections has a random *tag*, and begins its statements with a comment that contains
+//! it. If we give up a connection, its *backend* (the server's process) can live on. The next
+//! connection finds that backend by the tag in `pg_stat_activity`, and ends it.
 
 use std::sync::Arc;
 
@@ -15,7 +19,7 @@ use crate::check::hosts::Hosts;
 use crate::client::{Answer, Fault, Pending};
 use crate::request;
 
-/// The host of an address.
+/// Returns the function that connects to the server of an address.
 pub(crate) fn host(address: &Address) -> Result<Host<Postgres>, Fault> {
     let connector = Arc::new(Connector::new(address)?);
     Ok(Arc::new(move |tag| {
@@ -95,9 +99,10 @@ impl Engine for Postgres {
         prefix: &'a str,
         is_chosen: bool,
     ) -> Pending<'a, Option<OtherTables>> {
-        Box::pin(
-            async move { Ok(Schemas::read(connection, prefix, is_chosen).await?.conflict(prefix)) },
-        )
+        Box::pin(async move {
+            let schemas = Schemas::read(connection, prefix, is_chosen).await?;
+            Ok(schemas.conflict(prefix))
+        })
     }
 
     fn hosts(address: Address) -> Answer<Hosts> {
@@ -118,14 +123,12 @@ impl Engine for Postgres {
         Box::pin(async move {
             let Some(tag) = tag else { return PgConnection::connect_with(&options).await };
             let tagged = options.clone().application_name(&login_name(tag));
-            renamed(PgConnection::connect_with(&tagged).await?, options.get_application_name())
-                .await
+            let connection = PgConnection::connect_with(&tagged).await?;
+            renamed(connection, options.get_application_name()).await
         })
     }
 
-    /// Ends only a backend whose statement has one of the tags. A pooler can give an idle backend to
-    /// another client at any moment. So an idle one counts only if the server itself has received
-    /// this connection's login, with its random name. A pooler logs in with settings of its own.
+    /// Ends the backends that [`old_backends`] selects.
     ///
     /// If the backend waits for a standby, its write then shows without a confirmation: see the
     /// module `standby`.
@@ -134,38 +137,27 @@ impl Engine for Postgres {
         tags: &'a [u64],
     ) -> BoxFuture<'a, sqlx::Result<Option<Vec<Backend>>>> {
         Box::pin(async move {
-            let tags = tags.iter().map(|&tag| format!("({tag}, '{}')", comment(tag)));
-            let login = login_name(request::tag().unwrap_or_default());
-            let old = format!(
-                "FROM pg_stat_activity JOIN (VALUES {}) AS tags (tag, comment) \
-                 ON left(query, length(comment)) = comment WHERE pid <> pg_backend_pid() AND (state <> 'idle' \
-                 OR (SELECT reset_val FROM pg_settings WHERE name = 'application_name') = '{login}')",
-                tags.collect::<Vec<_>>().join(", ")
-            );
+            let old = old_backends(tags);
+
             // The backends belong to the role that has logged in.
             let list = format!(
                 "SET LOCAL ROLE NONE; SELECT current_setting('track_activities'); \
                  SELECT CAST(tag AS bigint), state {old}"
             );
             let listed = Self::batch(connection, &[(&list, &[])]).await?;
-            let [_, tracks, rows] = &listed[..] else { return Ok(None) };
+            let [_set_role, tracks, rows] = &listed[..] else { return Ok(None) };
             // Without this setting, the server shows no statements, and so no tags.
             if tracks.first().and_then(|row| row.text(0)) != Some("on") {
                 return Ok(None);
             }
-            let end = format!(
-                "SET LOCAL ROLE NONE; SELECT CAST(pg_terminate_backend(pid) AS text) {old}"
-            );
-            let is_ending = !rows.is_empty()
-                && match Self::rows(connection, &end, &[]).await {
-                    // The role may not end backends, so the caller waits for them.
-                    Err(sqlx::Error::Database(_)) => false,
-                    ended => ended.map(|_| true)?,
-                };
+
+            // A backend that was told to end counts as busy until it is gone.
+            let is_ending = !rows.is_empty() && terminate(connection, &old).await?;
             let backend = |row: &Row| {
+                let [tag, state] = row.columns();
                 Some(Backend {
-                    tag: row.unsigned(0)?,
-                    is_busy: is_ending || row.text(1)? != "idle",
+                    tag: tag.unsigned()?,
+                    is_busy: is_ending || state.text()? != "idle",
                 })
             };
             Ok(Some(rows.iter().filter_map(backend).collect()))
@@ -198,6 +190,34 @@ impl Engine for Postgres {
     }
 }
 
+/// The `FROM` and `WHERE` clauses that select the backends whose last statement has one of the tags.
+///
+/// A pooler can give an idle backend to another client at any moment. So idle backends count only
+/// without a pooler. That is the case if the server itself has received this connection's login, with
+/// its random name; a pooler logs in with settings of its own.
+fn old_backends(tags: &[u64]) -> String {
+    let rows: Vec<_> = tags.iter().map(|&tag| format!("({tag}, '{}')", comment(tag))).collect();
+    let login = login_name(request::tag().unwrap_or_default());
+    format!(
+        "FROM pg_stat_activity JOIN (VALUES {rows}) AS tags (tag, comment) \
+         ON left(query, length(comment)) = comment \
+         WHERE pid <> pg_backend_pid() AND (state <> 'idle' \
+         OR (SELECT reset_val FROM pg_settings WHERE name = 'application_name') = '{login}')",
+        rows = rows.join(", ")
+    )
+}
+
+/// Tells the backends that the clauses `old` select to end. Returns whether the server allows that.
+async fn terminate(connection: &mut PgConnection, old: &str) -> sqlx::Result<bool> {
+    let sql = format!("SET LOCAL ROLE NONE; SELECT CAST(pg_terminate_backend(pid) AS text) {old}");
+    match Postgres::rows(connection, &sql, &[]).await {
+        Ok(_) => Ok(true),
+        // The role may not end backends, so the caller waits for them.
+        Err(sqlx::Error::Database(_)) => Ok(false),
+        Err(error) => Err(error),
+    }
+}
+
 /// The `application_name` in the login of a connection that must end old backends.
 fn login_name(tag: u64) -> String {
     format!("idgen {tag:016x}")
@@ -221,18 +241,30 @@ fn comment(tag: u64) -> String {
 /// can end its literal, whatever the server's settings are.
 fn with_values(sql: &str, values: &[Value]) -> String {
     let mut parts = sql.split('$');
-    let start = parts.next().unwrap_or_default().to_owned();
-    parts.fold(start, |sql, part| {
-        let rest = part.trim_start_matches(|c: char| c.is_ascii_digit());
-        let number = part[..part.len() - rest.len()].parse::<usize>().ok();
-        match number.and_then(|number| values.get(number.checked_sub(1)?)) {
-            None => format!("{sql}${part}"),
-            Some(Value::Null) => format!("{sql}CAST(NULL AS bigint){rest}"),
-            Some(Value::Number(number)) => format!("{sql}CAST('{number}' AS bigint){rest}"),
-            Some(Value::Text(text)) => {
-                let hex: String = text.bytes().map(|byte| format!("{byte:02x}")).collect();
-                format!("{sql}convert_from(decode('{hex}', 'hex'), 'UTF8'){rest}")
+    let mut filled = parts.next().unwrap_or_default().to_owned();
+    for part in parts {
+        let digits = part.bytes().take_while(u8::is_ascii_digit).count();
+        let (number, rest) = part.split_at(digits);
+
+        match number.parse::<usize>() {
+            Ok(number) if (1..=values.len()).contains(&number) => {
+                filled += &literal(&values[number - 1]);
+                filled += rest;
             }
+            // This `$` is not a parameter.
+            _ => filled += &format!("${part}"),
         }
-    })
+    }
+    filled
+}
+
+fn literal(value: &Value) -> String {
+    match value {
+        Value::Null => "CAST(NULL AS bigint)".into(),
+        Value::Number(number) => format!("CAST('{number}' AS bigint)"),
+        Value::Text(text) => {
+            let hex: String = text.bytes().map(|byte| format!("{byte:02x}")).collect();
+            format!("convert_from(decode('{hex}', 'hex'), 'UTF8')")
+        }
+    }
 }

@@ -8,7 +8,10 @@ pub(crate) fn qualified_prefix(address: &Address) -> Option<String> {
     let schema = address.schema()?;
     let prefix = address.prefix();
     let is_plain = |c: char| c.is_alphanumeric() || "_-. ".contains(c);
-    (!schema.is_empty() && schema.chars().all(is_plain)).then(|| format!("\"{schema}\".{prefix}"))
+    if schema.is_empty() || !schema.chars().all(is_plain) {
+        return None;
+    }
+    Some(format!("\"{schema}\".{prefix}"))
 }
 
 /// Returns the schema without its quotes, and the rest of the prefix.

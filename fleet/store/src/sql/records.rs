@@ -5,7 +5,7 @@ use core::time::Duration;
 use idgen_core::UnixTime;
 use idgen_lease::remote::{Incarnation, Margins, Namespace, Node, Reading, Record};
 
-use super::Row;
+use super::{Row, Value};
 use crate::Fault;
 
 pub(super) fn time(micros: i64) -> UnixTime {
@@ -19,37 +19,49 @@ pub(super) fn micros(time: UnixTime) -> i64 {
 /// Parses the row returned by `Statements::find`. The result has no records of blocks.
 pub(super) fn read_found(rows: &[Row]) -> Result<Reading, Fault> {
     let row = rows.first().ok_or("the query for the namespace returned no row")?;
-    let duration = |index| row.unsigned(index).map(Duration::from_micros);
-    let record = || {
-        let margins = Margins {
-            longest_window: duration(4)?,
-            max_skew: duration(5)?,
-            server_skew: duration(6)?,
-        };
-        let incarnation = Incarnation {
-            token: row.unsigned(7)?,
-            server: row.text(8)?.into(),
-            first_seen: row.number(9).map(time),
-        };
-        Some(Namespace {
-            format: row.unsigned(2)?,
-            realm: row.text(3)?.into(),
-            margins,
-            incarnation,
-        })
-    };
-    let now = row.number(1).map(time).ok_or("the server's time is not a number")?;
-    Ok(Reading { server: row.text(0).map(Into::into), now, namespace: record(), nodes: Vec::new() })
+    let [identity, now, record @ ..] = row.columns::<10>();
+
+    Ok(Reading {
+        server: identity.text().map(Into::into),
+        now: now.number().map(time).ok_or("the server's time is not a number")?,
+        namespace: read_namespace(record),
+        nodes: Vec::new(),
+    })
 }
 
-/// Parses a row of `Statements::nodes`: first node id, bits, stamp, mark, term, time and holder.
+/// Returns `None` if the namespace has no record, so that its columns are NULL.
+fn read_namespace(record: [&Value; 8]) -> Option<Namespace> {
+    let [format, realm, longest_window, max_skew, server_skew, token, server, first_seen] = record;
+    let duration = |micros: &Value| micros.unsigned().map(Duration::from_micros);
+
+    Some(Namespace {
+        format: format.unsigned()?,
+        realm: realm.text()?.into(),
+        margins: Margins {
+            longest_window: duration(longest_window)?,
+            max_skew: duration(max_skew)?,
+            server_skew: duration(server_skew)?,
+        },
+        incarnation: Incarnation {
+            token: token.unsigned()?,
+            server: server.text()?.into(),
+            first_seen: first_seen.number().map(time),
+        },
+    })
+}
+
+/// Parses a row of `Statements::nodes`. Returns `None` if it is malformed.
 pub(super) fn read_node(row: &Row) -> Option<Node> {
-    let record = Record {
-        stamp: row.unsigned(2)?,
-        mark: row.unsigned(3)?,
-        term: row.unsigned(4)?,
-        written: time(row.number(5)?),
-    };
-    let bits = u32::try_from(row.number(1)?).ok()?;
-    Some(Node { first: row.unsigned(0)?, bits, record, holder: row.text(6)?.into() })
+    let [first, bits, stamp, mark, term, written, holder] = row.columns();
+    Some(Node {
+        first: first.unsigned()?,
+        bits: u32::try_from(bits.number()?).ok()?,
+        record: Record {
+            stamp: stamp.unsigned()?,
+            mark: mark.unsigned()?,
+            term: term.unsigned()?,
+            written: time(written.number()?),
+        },
+        holder: holder.text()?.into(),
+    })
 }

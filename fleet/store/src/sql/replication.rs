@@ -1,4 +1,7 @@
 //! Asks a writable SQL server whether it replicates idgen's tables from another one.
+//!
+//! Each replication *stream* gets a name that is the same at both of its ends. So the caller can see
+//! whether one server receives what another sends.
 
 use super::{Engine, Row, SqlClient};
 use crate::client::{Fault, Replication};
@@ -33,14 +36,15 @@ impl<DB: Engine> SqlClient<DB> {
         let subscriptions = self.rows_if_allowed(&subscriptions).await?;
         Ok(Replication {
             is_replica: subscriptions.as_ref().map(|rows| !rows.is_empty()),
-            receives: column(subscriptions, 0),
-            sends: column(self.rows_if_allowed(slots).await?, 0),
+            receives: first_column(subscriptions),
+            sends: first_column(self.rows_if_allowed(slots).await?),
         })
     }
 
     /// A stream is named by its origin's `server_id`, the database and the prefix. Only MariaDB shows
     /// its streams to a user without privileges.
     async fn binary_logs(&self, prefix: &str) -> Result<Replication, Fault> {
+        // MariaDB knows the first statement, and MySQL the second.
         let channels = match self.rows_if_allowed("SHOW ALL SLAVES STATUS").await? {
             None => self.rows_if_allowed("SHOW REPLICA STATUS").await?,
             channels => channels,
@@ -49,15 +53,16 @@ impl<DB: Engine> SqlClient<DB> {
             Replication { is_replica: channels.map(|rows| !rows.is_empty()), ..Replication::NONE };
 
         let own = self.rows_if_allowed("SELECT CONCAT(@@server_id), DATABASE()").await?;
-        let database = column(own.clone(), 1).concat();
+        let own = own.and_then(|mut rows| rows.pop()).unwrap_or_default();
+        let [own_id, database] = own.texts().map(Option::unwrap_or_default);
         let stream = |server_id: &str| format!("{server_id}/{database}/{prefix}");
 
         if self.is_status_positive("Slaves_connected").await? {
-            replication.sends = vec![stream(&column(own, 0).concat())];
+            replication.sends = vec![stream(own_id)];
         }
         if self.is_status_positive("Slaves_running").await? {
             // The position is a list of DOMAIN-SERVER-NUMBER.
-            let position = column(self.rows_if_allowed(UNFILTERED_POSITION).await?, 0).concat();
+            let position = first_column(self.rows_if_allowed(UNFILTERED_POSITION).await?).concat();
             let origins = position.split(',').filter_map(|gtid| gtid.split('-').nth(1));
             replication.receives = origins.map(stream).collect();
             replication.is_replica = Some(true);
@@ -67,7 +72,8 @@ impl<DB: Engine> SqlClient<DB> {
 
     async fn is_status_positive(&self, name: &str) -> Result<bool, Fault> {
         let rows = self.rows_if_allowed(&format!("SHOW GLOBAL STATUS LIKE '{name}'")).await?;
-        Ok(column(rows, 1).iter().any(|count| count != "0"))
+        let mut counts = rows.iter().flatten().map(Row::texts).filter_map(|[_name, count]| count);
+        Ok(counts.any(|count| count != "0"))
     }
 
     /// Returns `None` if the server refuses the query.
@@ -82,6 +88,7 @@ impl<DB: Engine> SqlClient<DB> {
     }
 }
 
-fn column(rows: Option<Vec<Row>>, index: usize) -> Vec<String> {
-    rows.iter().flatten().filter_map(|row| row.text(index)).map(Into::into).collect()
+/// The values in the first column that are not NULL.
+fn first_column(rows: Option<Vec<Row>>) -> Vec<String> {
+    rows.iter().flatten().filter_map(|row| row.text(0)).map(Into::into).collect()
 }

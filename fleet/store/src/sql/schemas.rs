@@ -9,6 +9,7 @@ use sqlx::{Connection, PgConnection, Postgres};
 
 use super::engine::{Whereabouts, schema};
 use super::{Engine, OtherTables, Value, split_prefix};
+use crate::check::Concern;
 use crate::client::{Fault, Refusal};
 
 /// The key of the advisory lock under which clients create tables: `idgen` in ASCII.
@@ -34,6 +35,7 @@ enum Own {
 }
 
 /// The schemas that hold a set of tables, as quoted names.
+#[derive(Default)]
 struct Sets {
     all: Vec<String>,
     /// The set that the session's search path finds.
@@ -54,14 +56,22 @@ impl Sets {
         let (named, prefix) = split_prefix(prefix);
         let values = [prefix.to_ascii_lowercase(), named.unwrap_or_default().into()];
         let rows = Postgres::rows(connection, sql, &values.map(Value::Text)).await?;
-        let first_with = |column| {
-            rows.iter().find(|row| row.text(column) == Some("true"))?.text(0).map(Into::into)
-        };
-        let mut all: Vec<String> =
-            rows.iter().filter_map(|row| row.text(0)).map(Into::into).collect();
-        all.sort_unstable();
-        all.dedup();
-        Ok(Self { all, visible: first_with(1), named: first_with(2) })
+
+        let mut sets = Self::default();
+        for row in &rows {
+            let [Some(schema), is_visible, is_named] = row.texts() else { continue };
+            sets.all.push(schema.into());
+            if is_visible == Some("true") && sets.visible.is_none() {
+                sets.visible = Some(schema.into());
+            }
+            if is_named == Some("true") {
+                sets.named = Some(schema.into());
+            }
+        }
+
+        sets.all.sort_unstable();
+        sets.all.dedup();
+        Ok(sets)
     }
 }
 
@@ -73,15 +83,23 @@ impl Schemas {
         is_chosen: bool,
     ) -> sqlx::Result<Self> {
         let Sets { all: mut others, visible, named } = Sets::read(connection, prefix).await?;
-        // The cases are: the schema in the address, the set on the search path, the set in that
-        // schema.
-        let own = match (split_prefix(prefix).0, visible, named) {
-            (None, Some(schema), _) | (Some(_), _, Some(schema)) => Own::Schema(schema),
-            (None, None, _) => Own::from_search_path(connection, is_chosen).await?,
-            (Some(name), Some(_), None) if !is_chosen => Own::Unconfirmed(name.into()),
-            (Some(name), _, None) => Own::from_name(connection, name).await?,
+        let (schema_in_address, _) = split_prefix(prefix);
+
+        let own = match schema_in_address {
+            None => match visible {
+                Some(schema) => Own::Schema(schema),
+                None => Own::from_search_path(connection, is_chosen).await?,
+            },
+            Some(name) => match named {
+                Some(schema) => Own::Schema(schema),
+                None if visible.is_some() && !is_chosen => Own::Unconfirmed(name.into()),
+                None => Own::from_name(connection, name).await?,
+            },
         };
-        others.retain(|other| !matches!(&own, Own::Schema(own) if own == other));
+
+        if let Own::Schema(own) = &own {
+            others.retain(|other| other != own);
+        }
         Ok(Self { own, others })
     }
 
@@ -96,6 +114,7 @@ impl Schemas {
                  the same ids and numbers"
             )
         };
+
         let (fact, remedy) = match &self.own {
             Own::Schema(own) => (
                 format!(
@@ -128,12 +147,13 @@ impl Schemas {
                 ),
             ),
         };
+
         let remedy = format!(
             "{remedy}; for a separate fleet, whose ids may equal theirs, add ?idgen=NAME to the \
              address"
         );
         let has_own = matches!(self.own, Own::Schema(_));
-        Some(OtherTables { has_own, schemas: all, fact, remedy })
+        Some(OtherTables { has_own, schemas: all, concern: Concern { fact, remedy } })
     }
 }
 
@@ -150,8 +170,10 @@ impl Own {
              WHERE name = 'search_path' AND (source = 'client' OR source = 'session' AND {is_chosen})"
         );
         let rows = Postgres::rows(connection, &sql, &[]).await?;
-        let schema = rows.first().and_then(|row| row.text(0));
-        Ok(schema.map_or(Self::Unnamed, |schema| Self::Schema(schema.into())))
+        match rows.first().and_then(|row| row.text(0)) {
+            Some(schema) => Ok(Self::Schema(schema.into())),
+            None => Ok(Self::Unnamed),
+        }
     }
 
     /// For a named schema that has no tables.
@@ -159,9 +181,10 @@ impl Own {
         let sql =
             "SELECT quote_ident($1), count(*) FROM pg_namespace WHERE nspname = CAST($1 AS name)";
         let rows = Postgres::rows(connection, sql, &[Value::Text(name.into())]).await?;
-        let row = rows.first().ok_or(sqlx::Error::RowNotFound)?;
-        let quoted = row.text(0).unwrap_or(name).into();
-        Ok(if row.number(1) == Some(0) { Self::Missing(quoted) } else { Self::Schema(quoted) })
+        let [quoted, count] = rows.first().ok_or(sqlx::Error::RowNotFound)?.columns();
+
+        let quoted = quoted.text().unwrap_or(name).into();
+        Ok(if count.number() == Some(0) { Self::Missing(quoted) } else { Self::Schema(quoted) })
     }
 }
 
@@ -184,9 +207,10 @@ pub(super) async fn make_tables(
     prefix: &str,
     is_chosen: bool,
 ) -> Result<(), Fault> {
-    // At this level, the catalog shows the tables of the client that held the lock before.
+    // At READ COMMITTED, the catalog shows the tables of the client that held the lock before.
     let begin = format!("{}; SET LOCAL lock_timeout = '20s'", Postgres::BEGIN);
     let mut transaction = connection.begin_with(begin).await?;
+
     let may_lock = "SELECT CAST(1 AS bigint) FROM pg_proc WHERE proname = 'pg_advisory_xact_lock' \
         AND pronargs = 1 AND has_function_privilege(oid, 'EXECUTE')";
     // Without the lock, two roles that start together could each create a set. Some servers lack or
@@ -195,17 +219,23 @@ pub(super) async fn make_tables(
         let lock = "SELECT CAST(1 AS bigint) FROM pg_advisory_xact_lock($1)";
         Postgres::rows(&mut transaction, lock, &[LOCK.into()]).await?;
     }
+
     let schemas = Schemas::read(&mut transaction, prefix, is_chosen).await?;
-    if let Some(others) = schemas.conflict(prefix).filter(|others| !others.has_own) {
+    if let Some(others) = schemas.conflict(prefix)
+        && !others.has_own
+    {
         transaction.rollback().await?;
-        return Err(Refusal(format!("{}; {}", others.fact, others.remedy)).into());
+        return Err(Refusal(others.concern.to_string()).into());
     }
+
     // `IF NOT EXISTS` would need the right to create schemas even if this one exists.
     if let Own::Missing(named) = &schemas.own {
         Postgres::rows(&mut transaction, &format!("CREATE SCHEMA {named}"), &[]).await?;
     }
+
+    let (_, unqualified) = split_prefix(prefix);
     let qualified = match &schemas.own {
-        Own::Schema(own) => format!("{own}.{}", split_prefix(prefix).1),
+        Own::Schema(own) => format!("{own}.{unqualified}"),
         _ => prefix.into(),
     };
     for sql in schema::<Postgres>(&qualified).split_terminator(";\n") {

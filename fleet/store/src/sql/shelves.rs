@@ -6,25 +6,53 @@
 use idgen_range::Entry;
 
 use super::evidence::note_name;
-use super::statements::Statements;
-use super::{Engine, Row, SqlClient, Value};
-use crate::client::{Pending, Shelf, Shelves};
+use super::{Engine, PickStatement, Row, SqlClient, Value};
+use crate::client::{Fault, Pending, Shelf, Shelves};
+
+impl<DB: Engine> SqlClient<DB> {
+    async fn read_note(&self, key: &str) -> Result<Entry, Fault> {
+        let sql = &self.locate().await?.statements.note;
+
+        // A note's write does not depend on the identity. Its incarnation only tells `replace`
+        // whether the table exists.
+        let Some(rows) = self.query(sql, &[note_name(key).into()]).await? else {
+            return Ok(Entry::new(key, None, ""));
+        };
+        let text = rows.iter().find_map(|row| row.text(0)).map(Into::into);
+        Ok(Entry::new(key, text, "table"))
+    }
+
+    async fn read_sequence(&self, key: &str) -> Result<Entry, Fault> {
+        let rows = self.sequence_rows(|all| &all.sequence, &[key.to_owned().into()]).await?;
+        Ok(match rows.first() {
+            Some(row) => entry(key, row),
+            None => Entry::new(key, None, ""),
+        })
+    }
+
+    /// Runs a query for sequences. It returns no rows if a table is missing.
+    async fn sequence_rows(
+        &self,
+        pick: PickStatement,
+        values: &[Value],
+    ) -> Result<Vec<Row>, Fault> {
+        let results = self.query_identified(pick, values, &[]).await?.unwrap_or_default();
+        Ok(results.into_iter().flatten().collect())
+    }
+
+    /// Runs a conditional write whose values are strings. Returns whether it changed a row.
+    async fn write(&self, pick: PickStatement, texts: &[&str]) -> Result<bool, Fault> {
+        let values: Vec<_> = texts.iter().map(|&text| Value::Text(text.into())).collect();
+        Ok(self.change(pick, &values).await?.is_some())
+    }
+}
 
 impl<DB: Engine> Shelves for SqlClient<DB> {
     fn entry<'a>(&'a self, shelf: Shelf, key: &'a str) -> Pending<'a, Entry> {
-        Box::pin(async move {
-            if shelf == Shelf::Notes {
-                let note = &self.locate().await?.statements.note;
-                let rows = self.query(note, &[note_name(key).into()]).await?;
-                let text = rows.iter().flatten().find_map(|row| row.text(0)).map(Into::into);
-                // A note's write does not depend on the identity. Its incarnation only tells
-                // `replace` whether the table exists.
-                return Ok(Entry::new(key, text, if rows.is_some() { "table" } else { "" }));
-            }
-            let name = [key.to_owned().into()];
-            let results = self.query_identified(|all| &all.sequence, &name, &[]).await?;
-            Ok(entry(key, results.iter().flatten().flatten().next().unwrap_or(&Row(Vec::new()))))
-        })
+        match shelf {
+            Shelf::Notes => Box::pin(self.read_note(key)),
+            Shelf::Sequences => Box::pin(self.read_sequence(key)),
+        }
     }
 
     fn replace<'a>(&'a self, shelf: Shelf, read: &'a Entry, text: &'a str) -> Pending<'a, bool> {
@@ -32,37 +60,41 @@ impl<DB: Engine> Shelves for SqlClient<DB> {
             // The tables or the server's identity are missing. Create them, and let the caller read
             // again.
             if read.incarnation.is_empty() {
-                let needed: fn(&Statements) -> &str = match shelf {
+                let needed: PickStatement = match shelf {
                     Shelf::Notes => |all| &all.note,
                     Shelf::Sequences => |all| &all.sequence,
                 };
-                return self.prepare_for(needed).await.map(|()| false);
+                self.prepare_for(needed).await?;
+                return Ok(false);
             }
-            let key = &*read.key;
-            let note = &*note_name(&read.key);
-            let server = &*read.incarnation;
-            let (sql, values): (fn(&Statements) -> &str, _) = match (shelf, read.text.as_deref()) {
+
+            let Entry { key, incarnation, .. } = read;
+            let note = note_name(key);
+            match (shelf, &read.text) {
                 (Shelf::Sequences, Some(old)) => {
-                    (|all| &all.replace_sequence, vec![text, key, old, server])
+                    self.write(|all| &all.replace_sequence, &[text, key, old, incarnation]).await
                 }
-                (Shelf::Sequences, None) => (|all| &all.add_sequence, vec![text, key, server]),
-                (Shelf::Notes, Some(old)) => (|all| &all.replace_note, vec![text, note, old]),
-                (Shelf::Notes, None) => (|all| &all.add_note, vec![text, note]),
-            };
-            let values: Vec<_> = values.into_iter().map(|text| Value::Text(text.into())).collect();
-            Ok(self.change(sql, &values).await?.is_some())
+                (Shelf::Sequences, None) => {
+                    self.write(|all| &all.add_sequence, &[text, key, incarnation]).await
+                }
+                (Shelf::Notes, Some(old)) => {
+                    self.write(|all| &all.replace_note, &[text, &note, old]).await
+                }
+                (Shelf::Notes, None) => self.write(|all| &all.add_note, &[text, &note]).await,
+            }
         })
     }
 
     fn sequences(&self) -> Pending<'_, Vec<Entry>> {
         Box::pin(async move {
-            let results = self.query_identified(|all| &all.sequences, &[], &[]).await?;
-            Ok(results
-                .iter()
-                .flatten()
-                .flatten()
-                .filter_map(|row| Some(entry(row.text(1)?, row)))
-                .collect())
+            let mut entries = Vec::new();
+            for row in self.sequence_rows(|all| &all.sequences, &[]).await? {
+                // An empty table returns one row without a key.
+                if let [_identity, Some(key)] = row.texts() {
+                    entries.push(entry(key, &row));
+                }
+            }
+            Ok(entries)
         })
     }
 }
@@ -70,7 +102,8 @@ impl<DB: Engine> Shelves for SqlClient<DB> {
 /// Parses a row of `Statements::sequence`. Without a valid identity, the incarnation is empty, and
 /// so differs from that of every record.
 fn entry(key: &str, row: &Row) -> Entry {
-    let restore = row.text(3).and_then(|token| token.parse().ok()).map(i64::cast_unsigned);
-    let entry = Entry::new(key, row.text(2).map(Into::into), row.text(0).unwrap_or_default());
-    entry.with_restore(restore)
+    let [identity, _key, record, restore] = row.texts();
+    // Clients store only a decimal `i64` as the note of a restore.
+    let restore = restore.and_then(|token| token.parse().ok()).map(i64::cast_unsigned);
+    Entry::new(key, record.map(Into::into), identity.unwrap_or_default()).with_restore(restore)
 }

@@ -31,11 +31,14 @@ impl Engine for Sqlite {
         Box::pin(async move {
             let mut all = Vec::new();
             for (sql, values) in statements {
-                let query = values.iter().fold(sqlx::query(sql), |query, value| match value {
-                    Value::Null => query.bind(None::<i64>),
-                    Value::Number(number) => query.bind(*number),
-                    Value::Text(text) => query.bind(text.clone()),
-                });
+                let mut query = sqlx::query(sql);
+                for value in *values {
+                    query = match value {
+                        Value::Null => query.bind(None::<i64>),
+                        Value::Number(number) => query.bind(*number),
+                        Value::Text(text) => query.bind(text.clone()),
+                    };
+                }
                 all.extend(results!(&mut *connection, query, "INTEGER").await?);
             }
             Ok(all)

@@ -48,7 +48,9 @@ impl UnconfirmedWrites {
 
     /// Runs a write, and fails unless the standby has confirmed it.
     async fn confirmed<T>(&self, write: impl Future<Output = sqlx::Result<T>>) -> sqlx::Result<T> {
+        // Unless this guard is forgotten below, the write counts as unconfirmed.
         let pending = PendingWrite(self);
+
         let [listener, _] =
             LISTENERS.try_here(|| Ok::<_, sqlx::Error>([Listener; 2].map(Dispatch::new)))?;
         let write = write.with_subscriber(listener.clone());
@@ -58,7 +60,11 @@ impl UnconfirmedWrites {
             let why = "the wait for the synchronous standby was cancelled; bring the standby back";
             return Err(sqlx::Error::Configuration(Refusal(why.into()).into()));
         }
-        result.inspect(|_| core::mem::forget(pending))
+
+        if result.is_ok() {
+            core::mem::forget(pending);
+        }
+        result
     }
 
     /// If a write may be unconfirmed, runs `write`. The standby receives the log in order, so this
@@ -80,10 +86,12 @@ struct PendingWrite<'a>(&'a UnconfirmedWrites);
 
 impl Drop for PendingWrite<'_> {
     fn drop(&mut self) {
-        self.0.0.store(true, Ordering::Relaxed);
+        let Self(UnconfirmedWrites(flag)) = self;
+        flag.store(true, Ordering::Relaxed);
     }
 }
 
+/// A `tracing` subscriber that sets `WAS_CANCELLED` when the server warns of a cancelled wait.
 #[derive(Clone, Copy)]
 struct Listener;
 
@@ -96,12 +104,14 @@ impl Subscriber for Listener {
         Some(LevelFilter::WARN)
     }
 
-    /// The server translates its messages. The other warning that a write can get, that of a coming
-    /// wraparound, has a number in every language.
+    /// The server translates its messages, so their words cannot be compared. But a write can get only
+    /// one other warning, that of a coming wraparound, and that has a number in every language.
     fn event(&self, event: &Event<'_>) {
         event.record(&mut |_: &field::Field, text: &dyn fmt::Debug| {
-            if !format!("{text:?}").contains(|letter: char| letter.is_ascii_digit()) {
-                _ = WAS_CANCELLED.try_with(|it| it.set(true));
+            let has_number = format!("{text:?}").contains(|letter: char| letter.is_ascii_digit());
+            if !has_number {
+                // This fails only outside `confirmed`, where no write is watched.
+                _ = WAS_CANCELLED.try_with(|was_cancelled| was_cancelled.set(true));
             }
         });
     }

@@ -1,4 +1,11 @@
 //! The SQL statements, for one kind of database and one prefix of table names.
+//!
+//! The server's *identity* changes whenever it may have lost writes, and a namespace then begins a new
+//! *incarnation*. In a block's record, the *stamp* identifies the holder (0 for none), and the *mark*
+//! is the end of all granted windows.
+//!
+//! `(SELECT 1 AS one) AS one` is a table with one row on every database. It lets an `INSERT` have a
+//! condition, and a `LEFT JOIN` return a row for a missing record.
 
 use super::engine::{Engine, schema};
 use super::evidence::{NOTE, RESTORE_NOTE};
@@ -57,33 +64,36 @@ impl Statements {
         let lock = DB::LOCK;
         let durable = DB::DURABLE;
         let writable = DB::WRITABLE;
+
         let record =
             "format, realm, longest_window, max_skew, server_skew, incarnation, server, first_seen";
         let nodes = format!(
             "SELECT first_node, bits, stamp, mark, term, written, holder FROM {prefix}_nodes \
              WHERE namespace = ? AND last_node >= ? AND first_node <= ?"
         );
-        let condition = format!(
+        let may_update_block = format!(
             "node.namespace = ? AND node.first_node = ? AND node.bits = ? AND node.stamp = ? \
              AND node.mark = ? AND space.namespace = node.namespace AND space.incarnation = ? \
              AND space.server = {server} AND {now} >= ? AND {writable} AND {durable}"
         );
-        let restore = restored.map_or_else(
-            || {
-                format!(
-                    "(SELECT realm FROM {prefix}_namespaces WHERE namespace = '{RESTORE_NOTE}')"
-                )
-            },
-            |token| format!("'{token}'"),
-        );
+
+        let restore = match restored {
+            Some(token) => format!("'{token}'"),
+            None => format!(
+                "(SELECT realm FROM {prefix}_namespaces WHERE namespace = '{RESTORE_NOTE}')"
+            ),
+        };
         let sequences = format!(
             "SELECT {server}, name, record, {restore} FROM (SELECT 1 AS one) AS one \
              LEFT JOIN {prefix}_sequences"
         );
+
+        // These end the `WHERE` clause of a write, and make it report whether it changed a row.
         let written = format!("{writable} AND {durable}{}", DB::REPORT_CHANGE);
         let is_same_server = format!("{server} = ? AND {written}");
         // The parameters are whether this is a loss (1 or 0), and twice the time from the client.
         let first_seen = format!("CASE WHEN ? = 1 AND {now} > ? THEN {now} ELSE ? END");
+
         let all = Self {
             schema: schema::<DB>(prefix),
             find: format!(
@@ -134,7 +144,7 @@ impl Statements {
                  first_node, bits, last_node) \
                  SELECT ?, ?, ?, ?, ?, ?, ?, ?, ? FROM (SELECT 1 AS one) AS one WHERE {writable}"
             ),
-            update: DB::update(prefix, "stamp = ?, mark = ?", &condition),
+            update: DB::update(prefix, "stamp = ?, mark = ?", &may_update_block),
             sequence: format!("{sequences} ON name = ?"),
             sequences: format!("{sequences} ON 1 = 1"),
             add_sequence: format!(
@@ -146,20 +156,33 @@ impl Statements {
                  WHERE name = ? AND record = ? AND {is_same_server}"
             ),
         };
+
         all.numbered::<DB>()
     }
 
+    /// Applies [`numbered`] to each statement that has parameters.
     fn numbered<DB: Engine>(mut self) -> Self {
-        let number = |sql: &mut String| *sql = numbered::<DB>(sql);
-        let Self { find, lock, add_namespace, renew, nodes, lock_nodes, .. } = &mut self;
-        [find, lock, add_namespace, renew, nodes, lock_nodes].into_iter().for_each(number);
-        let Self { vacate, take, add, update, sequence, add_sequence, replace_sequence, .. } =
-            &mut self;
-        [vacate, take, add, update, sequence, add_sequence, replace_sequence]
-            .into_iter()
-            .for_each(number);
-        let Self { note, add_note, replace_note, .. } = &mut self;
-        [note, add_note, replace_note].into_iter().for_each(number);
+        let with_parameters = [
+            &mut self.find,
+            &mut self.lock,
+            &mut self.add_namespace,
+            &mut self.renew,
+            &mut self.note,
+            &mut self.add_note,
+            &mut self.replace_note,
+            &mut self.nodes,
+            &mut self.lock_nodes,
+            &mut self.vacate,
+            &mut self.take,
+            &mut self.add,
+            &mut self.update,
+            &mut self.sequence,
+            &mut self.add_sequence,
+            &mut self.replace_sequence,
+        ];
+        for sql in with_parameters {
+            *sql = numbered::<DB>(sql);
+        }
         self
     }
 }
@@ -169,6 +192,7 @@ pub(super) fn numbered<DB: Engine>(sql: &str) -> String {
     if DB::NAME != "PostgreSQL" {
         return sql.into();
     }
+
     let parts = sql.split('?').enumerate();
     parts.map(|(i, part)| if i == 0 { part.into() } else { format!("${i}{part}") }).collect()
 }

@@ -1,8 +1,11 @@
 //! Takes a block of node ids, in a transaction of two round trips.
+//!
+//! The first round trip locks and reads the namespace's record and those of all overlapping blocks.
+//! If they are as the caller read them before, the second writes the new records and commits.
 
 use idgen_core::{Name, UnixTime};
 use idgen_lease::Block;
-use idgen_lease::remote::{Acquisition, Namespace, Present, Record};
+use idgen_lease::remote::{Acquisition, Present, Record};
 
 use super::connection::Lent;
 use super::engine::{is_conflict, is_lock_timeout};
@@ -15,8 +18,13 @@ use crate::client::Fault;
 /// lock, the server ends its transaction after 10 s, well within this time.
 const WAITS: u32 = 30;
 
-/// The server's time, and the records to write.
-type Decision = (UnixTime, Vec<(Block, Record)>);
+/// An acquisition that the locked records allow.
+struct Accepted {
+    /// The server's time.
+    now: UnixTime,
+    /// The records to write.
+    records: Vec<(Block, Record)>,
+}
 
 impl<DB: Engine> SqlClient<DB> {
     /// See [`Client::acquire`](crate::client::Client::acquire).
@@ -26,7 +34,7 @@ impl<DB: Engine> SqlClient<DB> {
         acquisition: &Acquisition,
         holder: &str,
     ) -> Result<Option<UnixTime>, Fault> {
-        let mut waits = 1..WAITS;
+        let mut attempts = 0;
         loop {
             // Between two waits, the connection is free for the renewals of this process.
             let examined = self.settled().await?;
@@ -35,11 +43,14 @@ impl<DB: Engine> SqlClient<DB> {
             let attempt =
                 self.transact(&mut connection, &examined, name, acquisition, holder).await;
             let outcome = connection.after_write(attempt);
-            let error = outcome.as_ref().err().and_then(|error| error.downcast_ref());
-            let must_wait = error.is_some_and(is_lock_timeout) && waits.next().is_some();
+            attempts += 1;
+
+            let sql_error = outcome.as_ref().err().and_then(|error| error.downcast_ref());
+            let must_wait = sql_error.is_some_and(is_lock_timeout) && attempts < WAITS;
             // After a deadlock or a serialization failure, the caller reads again and retries.
-            let has_lost_race = error.is_some_and(is_conflict);
+            let has_lost_race = sql_error.is_some_and(is_conflict);
             let taken = if must_wait || has_lost_race { None } else { outcome? };
+
             connection.roll_back().await?;
             connection.give_back();
             if !must_wait {
@@ -60,35 +71,46 @@ impl<DB: Engine> SqlClient<DB> {
     ) -> Result<Option<UnixTime>, Fault> {
         let own = acquisition.block;
         let statements = &examined.statements;
-        let range = [name.clone(), own.first().into(), own.last().into()];
-        let locks = [(&*statements.lock, &range[..1]), (&*statements.lock_nodes, &range[..])];
+
+        let node_range = [name.clone(), own.first().into(), own.last().into()];
+        let locks = [
+            (statements.lock.as_str(), core::slice::from_ref(&name)),
+            (statements.lock_nodes.as_str(), node_range.as_slice()),
+        ];
         let locked = connection.begin(&locks).await?;
         let [.., found, nodes] = &locked[..] else { return Ok(None) };
-        let Some((now, records)) = decide(acquisition, found, nodes)? else { return Ok(None) };
-        let has_record = acquisition.overlapping.iter().any(|&(block, _)| block == own);
-        let write = |(block, record): (Block, Record)| {
-            let key = [name.clone(), block.first().into(), i64::from(block.bits()).into()];
-            if block != own {
-                // An overlapping block of another size loses its holder.
-                return (&statements.vacate, key.to_vec());
-            }
-            let record = [
-                record.stamp.into(),
-                record.mark.into(),
-                record.term.into(),
-                micros(record.written).into(),
-                holder.to_owned().into(),
-            ];
-            let sql = if has_record { &statements.take } else { &statements.add };
-            (sql, [&record[..], &key, &[own.last().into()]].concat())
+        let Some(Accepted { now, records }) = decide(acquisition, found, nodes)? else {
+            return Ok(None);
         };
-        let writes: Vec<_> = records.into_iter().map(write).collect();
-        let writes: Vec<_> = writes.iter().map(|(sql, values)| (&***sql, &**values)).collect();
-        self.unconfirmed
-            .watch(examined.has_synchronous_standby(), connection.commit(&writes))
-            .await?;
+
+        let has_record = acquisition.overlapping.iter().any(|&(block, _)| block == own);
+        let write_own = if has_record { &statements.take } else { &statements.add };
+        let mut writes = Vec::new();
+        for (block, record) in records {
+            let key = vec![name.clone(), block.first().into(), i64::from(block.bits()).into()];
+            if block == own {
+                let mut values = record_values(record, holder);
+                values.extend(key);
+                values.push(own.last().into());
+                writes.push((write_own, values));
+            } else {
+                // An overlapping block of another size loses its holder.
+                writes.push((&statements.vacate, key));
+            }
+        }
+
+        let batch: Vec<_> =
+            writes.iter().map(|(sql, values)| (sql.as_str(), values.as_slice())).collect();
+        let commit = connection.commit(&batch);
+        self.unconfirmed.watch(examined.has_synchronous_standby(), commit).await?;
         Ok(Some(now))
     }
+}
+
+/// The first parameters of the statements `take` and `add`.
+fn record_values(record: Record, holder: &str) -> Vec<Value> {
+    let Record { stamp, mark, term, written } = record;
+    vec![stamp.into(), mark.into(), term.into(), micros(written).into(), holder.to_owned().into()]
 }
 
 /// Judges an acquisition by the locked records. Returns `None` if it is refused.
@@ -98,28 +120,36 @@ fn decide(
     acquisition: &Acquisition,
     found: &[Row],
     nodes: &[Row],
-) -> Result<Option<Decision>, Fault> {
+) -> Result<Option<Accepted>, Fault> {
     // The caller has read the namespace's record, so the server has lost it since.
     if found.is_empty() {
         return Ok(None);
     }
     let found = read_found(found)?;
-    // If a fact has changed since the examination, as in a failover, the row has no identity. The
-    // server may have lost writes, so the caller must read again.
-    let (Some(server), Some(Namespace { incarnation, .. })) = (&found.server, &found.namespace)
-    else {
-        return Ok(None);
-    };
-    let known = acquisition.overlapping.iter().map(|&(block, _)| block);
-    let nodes = nodes.iter().map(|row| {
-        let node = read_node(row)?;
-        let is_same_block =
-            |block: &Block| (block.first(), block.bits()) == (node.first, node.bits);
-        Some((known.clone().find(is_same_block)?, node.record))
-    });
-    // Another client may have added an overlapping block since the caller read the records. The
-    // caller's mark does not cover that block's windows.
-    let Some(nodes) = nodes.collect::<Option<Vec<_>>>() else { return Ok(None) };
-    let present = Present { server, now: found.now, incarnation: Some(incarnation) };
-    Ok(acquisition.decide(&present, &nodes).ok().map(|records| (found.now, records)))
+    let Some(namespace) = &found.namespace else { return Ok(None) };
+
+    // After an event such as a failover, the row lacks the server's identity. The server may have lost
+    // writes, so the caller must read again.
+    let Some(server) = &found.server else { return Ok(None) };
+
+    let mut locked = Vec::new();
+    for row in nodes {
+        let Some(node) = read_node(row) else { return Ok(None) };
+        let known = acquisition
+            .overlapping
+            .iter()
+            .find(|(block, _)| block.first() == node.first && block.bits() == node.bits);
+
+        // Another client may have added an overlapping block since the caller read the records. The
+        // caller has then not allowed for that block's windows.
+        let Some(&(block, _)) = known else { return Ok(None) };
+        locked.push((block, node.record));
+    }
+
+    let present = Present { server, now: found.now, incarnation: Some(&namespace.incarnation) };
+    match acquisition.decide(&present, &locked) {
+        Ok(records) => Ok(Some(Accepted { now: found.now, records })),
+        // Whatever has changed, the caller reads again.
+        Err(_conflict) => Ok(None),
+    }
 }

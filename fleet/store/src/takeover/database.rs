@@ -18,25 +18,29 @@ impl Database {
     /// applications that use the counter queue up behind it, so the wait must be short.
     pub(super) async fn connect(address: &Address) -> Result<Self, Fault> {
         let failed = |error| explained(address, error);
-        let (mut database, settings) = match address.kind() {
-            Some(Kind::Postgres) => (
-                Self::Postgres(
-                    Connector::new(&address.without_schema())?.connect().await.map_err(failed)?,
-                ),
-                format!(
+        match address.kind() {
+            Some(Kind::Postgres) => {
+                let connector = Connector::new(&address.without_schema())?;
+                let mut database = Self::Postgres(connector.connect().await.map_err(failed)?);
+
+                // Set everything for one transaction only, so that a pooler passes nothing on.
+                let is_local = true;
+                let settings = format!(
                     "BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL lock_timeout = '5s'; \
                      SET LOCAL synchronous_commit = on; {}",
-                    set_search_path(address, true)
-                ),
-            ),
-            Some(Kind::MySql) => (
-                Self::MySql(mysql::connect(&mysql::options(address)?).await.map_err(failed)?),
-                "SET lock_wait_timeout = 5, autocommit = 1".into(),
-            ),
-            _ => return Err("the address must begin with postgres:// or mysql://".into()),
-        };
-        database.run(&settings).await?;
-        Ok(database)
+                    set_search_path(address, is_local)
+                );
+                database.run(&settings).await?;
+                Ok(database)
+            }
+            Some(Kind::MySql) => {
+                let options = mysql::options(address)?;
+                let mut database = Self::MySql(mysql::connect(&options).await.map_err(failed)?);
+                database.run("SET lock_wait_timeout = 5, autocommit = 1").await?;
+                Ok(database)
+            }
+            _ => Err("the address must begin with postgres:// or mysql://".into()),
+        }
     }
 
     pub(super) async fn run(&mut self, sql: &str) -> sqlx::Result<()> {

@@ -20,7 +20,9 @@ pub(super) async fn visit(address: &Address, table: &str, mode: Mode) -> Result<
         let rule = format!("the table's name must have 1 to {LONGEST_NAME} letters, digits and _");
         return Err(rule.into());
     }
-    let (mut database, moved) = (Database::connect(address).await?, format!("{table}{SUFFIX}"));
+
+    let mut database = Database::connect(address).await?;
+    let moved = format!("{table}{SUFFIX}");
     let (found, was_stopped) = match (database.find(table).await?, database.find(&moved).await?) {
         (Some(found), None) => (found, false),
         (None, Some(found)) => (found, true),
@@ -29,6 +31,7 @@ pub(super) async fn visit(address: &Address, table: &str, mode: Mode) -> Result<
             return Err(format!("both {table} and {moved} exist; rename the unused table").into());
         }
     };
+
     // Read the table before renaming it. The read fails if the table is not one of Leaf's, so an
     // unrelated table is never renamed.
     let mut counters = read(&mut database, &found).await?;
@@ -37,6 +40,7 @@ pub(super) async fn visit(address: &Address, table: &str, mode: Mode) -> Result<
         counters = read(&mut database, &moved).await?;
         database.run("COMMIT").await?;
     }
+
     let effect = format!("the table {table} is renamed to {moved}, so Leaf gets no new ranges");
     Ok(Report { counters, was_stopped, effect })
 }
@@ -49,8 +53,11 @@ async fn read(database: &mut Database, table: &str) -> Result<Vec<Counter>, Faul
     if rows.is_empty() {
         return Err(format!("the table {table} has no tags").into());
     }
+
     let counters = rows.iter().map(|row| {
-        let (tag, max_id) = row.text(0).zip(row.text(1)).ok_or("a row lacks biz_tag or max_id")?;
+        let [Some(tag), Some(max_id)] = row.texts() else {
+            return Err("a row lacks biz_tag or max_id".into());
+        };
         Counter::after(tag, max_id.parse::<i64>()?.into(), 1)
     });
     counters.collect()

@@ -78,8 +78,11 @@ impl Source {
     /// other clients read differently.
     #[must_use]
     pub fn warnings(&self) -> Vec<String> {
-        let address = kind_of(&self.address).and_then(|_| Address::of_app(&self.address).ok());
-        address.map(|address| address.warnings()).unwrap_or_default()
+        match self.parse_address() {
+            Ok(address) => address.warnings(),
+            // `inspect` and `stop` report an invalid address.
+            Err(_) => Vec::new(),
+        }
     }
 
     /// Reports what [`stop`](Self::stop) would do now, and changes nothing.
@@ -101,16 +104,24 @@ impl Source {
         self.visit(Mode::Stop, "stop the old counter")
     }
 
+    fn parse_address(&self) -> Result<Address, String> {
+        match kind_of(&self.address) {
+            Some(_) => Address::of_app(&self.address),
+            None => Err("give a URL that begins with postgres://, mysql:// or redis://".into()),
+        }
+    }
+
+    /// Reads the counters, and stops them if `mode` says so. `doing` names the task in an error.
     fn visit(&self, mode: Mode, doing: &'static str) -> Result<Report, StoreError> {
         let failed =
             |place: &str, source| StoreError::Server { doing, place: place.into(), source };
+
         // The text of an unknown form is not shown, because a password could be anywhere in it.
-        let address = match kind_of(&self.address) {
-            Some(_) => Address::of_app(&self.address),
-            None => Err("give a URL that begins with postgres://, mysql:// or redis://".into()),
-        };
-        let address = address.map_err(|why| failed("this address", why.into()))?;
-        let (old, name, kind) = (address.clone(), self.name.clone(), self.kind);
+        let address = self.parse_address().map_err(|why| failed("this address", why.into()))?;
+
+        let old = address.clone();
+        let name = self.name.clone();
+        let kind = self.kind;
         let report = runtime::wait_for(ANSWER_WITHIN, async move {
             match kind {
                 Kind::Sequence { headroom } => sequence::visit(&old, &name, headroom, mode).await,

@@ -26,15 +26,19 @@ pub(super) async fn visit(address: &Address, key: &str, mode: Mode) -> Result<Re
     if address.kind() != Some(Kind::Redis) {
         return Err("the address must begin with redis://".into());
     }
+
     let mut connection = Endpoint::new(address)?.for_key(key).connect().await?;
     connection.set_response_timeout(super::ANSWER_WITHIN);
-    let found = report(key, redis::cmd("GET").arg(key).query_async(&mut connection).await?)?;
-    match mode {
-        Mode::Inspect => Ok(found),
-        Mode::Stop => {
-            report(key, Script::new(STOP).key(key).arg(MARK).invoke_async(&mut connection).await?)
-        }
+
+    // Read the key first, so that a value that no sequence can continue is left unchanged.
+    let value = redis::cmd("GET").arg(key).query_async(&mut connection).await?;
+    let found = report(key, value)?;
+    if mode == Mode::Inspect {
+        return Ok(found);
     }
+
+    let final_value = Script::new(STOP).key(key).arg(MARK).invoke_async(&mut connection).await?;
+    report(key, final_value)
 }
 
 fn report(key: &str, value: Option<String>) -> Result<Report, Fault> {
@@ -42,6 +46,7 @@ fn report(key: &str, value: Option<String>) -> Result<Report, Fault> {
     let stopped = value.strip_prefix(MARK);
     let last = stopped.unwrap_or(&value).parse::<i64>();
     let last = last.map_err(|_| format!("the key '{key}' does not contain a whole number"))?;
+
     Ok(Report {
         counters: vec![Counter::after(key, last.into(), 1)?],
         was_stopped: stopped.is_some(),

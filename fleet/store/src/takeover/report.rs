@@ -37,11 +37,18 @@ pub struct Counter {
 impl Counter {
     /// The counter that continues after `last` in steps of `step`, without a limit of its own.
     pub(super) fn after(name: &str, last: i128, step: u64) -> Result<Self, Fault> {
-        let next = u64::try_from(last + i128::from(step)).ok().filter(|&next| next <= MAX_NUMBER);
-        let next = next.ok_or_else(|| {
-            format!("'{name}' ends at {last}, and the number after that is not in 0..={MAX_NUMBER}")
-        })?;
-        let offset = next.checked_rem(step).filter(|&offset| offset > 0).unwrap_or(step);
+        let Ok(next @ ..=MAX_NUMBER) = u64::try_from(last + i128::from(step)) else {
+            let why = format!(
+                "'{name}' ends at {last}, and the number after that is not in 0..={MAX_NUMBER}"
+            );
+            return Err(why.into());
+        };
+
+        // A stride's offset is in `1..=step`. `Stride::new` refuses a step of 0.
+        let offset = match next.checked_rem(step) {
+            Some(0) | None => step,
+            Some(remainder) => remainder,
+        };
         Ok(Self { name: name.into(), next, stride: Stride::new(offset, step)?, limit: MAX_NUMBER })
     }
 }

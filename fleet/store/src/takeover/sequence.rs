@@ -11,6 +11,7 @@ use idgen_connect::Address;
 use super::database::Database;
 use super::report::{Counter, Mode, Report};
 use crate::client::Fault;
+use crate::sql::Row;
 
 /// The start of the note in the comment. The old maximum, ` to ` and the new maximum follow.
 const MARK: &str = "idgen changed the maximum from ";
@@ -26,6 +27,7 @@ struct Settings {
     comment: String,
 }
 
+/// Reads the sequence, and stops it if `mode` says so. Old clients may take `headroom` more numbers.
 pub(super) async fn visit(
     address: &Address,
     name: &str,
@@ -36,6 +38,7 @@ pub(super) async fn visit(
     let quoted =
         database.find(name).await?.ok_or_else(|| format!("there is no sequence {name}"))?;
     let mut settings = read(&mut database, name, &quoted).await?;
+
     if mode == Mode::Stop {
         let lock = match database {
             // PostgreSQL has no LOCK for sequences, but ALTER blocks nextval until the commit.
@@ -45,12 +48,14 @@ pub(super) async fn visit(
         database.run(&lock).await?;
         settings = read(&mut database, name, &quoted).await?;
     }
-    let (was_stopped, limit, end) = match settings.maximum_before_stop() {
-        Some(limit) => (true, limit, settings.maximum),
-        None => (false, settings.maximum, settings.end(headroom)),
-    };
+
+    let original_maximum = settings.maximum_before_stop();
+    let was_stopped = original_maximum.is_some();
+    let limit = original_maximum.unwrap_or(settings.maximum);
+    let end = if was_stopped { settings.maximum } else { settings.end(headroom) };
     let mut counter = Counter::after(name, end, settings.step)?;
     counter.limit = counter.limit.min(limit.try_into()?);
+
     if mode == Mode::Stop && !was_stopped {
         // MariaDB commits each statement separately, so a crash can come between the two changes.
         // Write the note first. A note alone is harmless: the next run sees that the sequence's
@@ -60,6 +65,7 @@ pub(super) async fn visit(
         database.run(&format!("ALTER SEQUENCE {quoted} MAXVALUE {end}")).await?;
         database.run("COMMIT").await?;
     }
+
     let effect =
         format!("the database's sequence {name} ends at {end}, and nextval fails after it");
     Ok(Report { counters: vec![counter], was_stopped, effect })
@@ -73,19 +79,26 @@ impl Settings {
     /// relies on this when it continues counting from the result.
     fn end(&self, headroom: u64) -> i128 {
         let step = i128::from(self.step);
-        let fewest = (self.least_maximum - self.last + step - 1).div_euclid(step);
-        let most = (self.maximum - self.last).div_euclid(step);
-        self.last + step * fewest.max(headroom.into()).min(most)
+
+        // The new maximum must be one that the server accepts, and must not exceed the old one.
+        let fewest_steps = (self.least_maximum - self.last + step - 1).div_euclid(step);
+        let most_steps = (self.maximum - self.last).div_euclid(step);
+        let steps = i128::from(headroom).max(fewest_steps).min(most_steps);
+        self.last + step * steps
     }
 
     /// If an earlier takeover has stopped the sequence, returns the original maximum. The sequence
     /// counts as stopped if its comment has a note, and its maximum is the new one from that note.
     fn maximum_before_stop(&self) -> Option<i128> {
-        let (old, new) = self.comment.rsplit_once(MARK)?.1.split_once(" to ")?;
-        old.parse().ok().filter(|_| new.parse() == Ok(self.maximum))
+        let (_, note) = self.comment.rsplit_once(MARK)?;
+        let (old, new) = note.split_once(" to ")?;
+
+        // A comment without two numbers there is not our note.
+        if new.parse() == Ok(self.maximum) { old.parse().ok() } else { None }
     }
 }
 
+/// Reads the settings. Each query returns six numbers in one string, and the comment.
 async fn read(database: &mut Database, name: &str, quoted: &str) -> Result<Settings, Fault> {
     let sql = match database {
         Database::Postgres(_) => format!(
@@ -105,18 +118,28 @@ async fn read(database: &mut Database, name: &str, quoted: &str) -> Result<Setti
              WHERE table_schema = DATABASE() AND table_name = ?) FROM {quoted}"
         ),
     };
+
     let rows = database.rows(&sql, &[name]).await;
     let rows = rows.map_err(|error| format!("{name} cannot be read as a sequence: {error}"))?;
-    let field = |index| rows.first().and_then(|row| row.text(index)).unwrap_or_default();
-    let numbers: Vec<i128> = field(0).split(' ').map_while(|number| number.parse().ok()).collect();
+    let [numbers, comment] = rows.first().map(Row::texts).unwrap_or_default();
+
+    // A value that is not a number ends the list, which then fails the pattern.
+    let words = numbers.unwrap_or_default().split(' ');
+    let numbers: Vec<i128> = words.map_while(|word| word.parse().ok()).collect();
     let [last, step, minimum, start, maximum, cycles] = numbers[..] else {
         return Err(format!("{name} is not a sequence").into());
     };
     if step < 1 || cycles != 0 {
         return Err(format!("{name} must have a positive increment, and must not cycle").into());
     }
-    let (step, least_maximum) = (step.try_into()?, start.max(minimum + 1));
-    Ok(Settings { last, step, least_maximum, maximum, comment: field(1).into() })
+
+    Ok(Settings {
+        last,
+        step: step.try_into()?,
+        least_maximum: start.max(minimum + 1),
+        maximum,
+        comment: comment.unwrap_or_default().into(),
+    })
 }
 
 /// Sets the sequence's comment. These statements do not accept bound parameters, so the text is

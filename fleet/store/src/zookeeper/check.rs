@@ -7,21 +7,29 @@ use futures_util::future::try_join_all;
 use zookeeper_client::{Client as Session, Error};
 
 use super::{ZooKeeper, options};
-use crate::check::Finding;
 use crate::check::consensus::{Barred, Cluster};
+use crate::check::{Finding, without_sign_of_restore};
 use crate::client::{Fault, Shelf};
 use crate::request;
 
 const NO_VERSION: i32 = i32::MAX;
 
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum NodeKind {
+    /// The user must be able to create children, and the node itself if it is missing.
+    Parent,
+    /// The node only holds a record.
+    Leaf,
+}
+
 impl ZooKeeper {
     /// See `Records::cluster`.
     pub(super) async fn examine(&self) -> Result<Cluster, Fault> {
         let session = self.session().await?;
-        let denied = self.denied(&session, &self.root, true).await?;
+        let denied = self.denied(&session, &self.root, NodeKind::Parent).await?;
         let barred = if denied.is_empty() { self.barred(&session).await? } else { None };
-        // A server that runs alone has an empty configuration.
-        let config = session.get_config().await.ok().and_then(|it| String::from_utf8(it.0).ok());
+        let voters = count_voters(&session).await;
+
         let connections = Finding::unknown(
             "connections",
             "the server does not show maxClientCnxns, which by default allows 60 processes on each \
@@ -30,26 +38,32 @@ impl ZooKeeper {
         );
         Ok(Cluster {
             product: "ZooKeeper".into(),
-            voters: config.map(|text| text.matches(":participant").count().max(1)),
+            voters,
             denied: Some(denied),
             barred,
             alarm: None,
+            losses: without_sign_of_restore("the cluster"),
             own: vec![connections],
         })
     }
 
     /// Finds a node beside or below the root that the user may not use.
     async fn barred(&self, session: &Session) -> Result<Option<Barred>, Fault> {
+        // Each path comes with the topic under which it is reported.
         let mut parents = vec![
             ("identity", self.shelf(Shelf::Notes)),
             ("sequences", self.shelf(Shelf::Sequences)),
         ];
         for path in paths_below(session, &self.root).await? {
-            // A child without a record is the root of another fleet.
-            if !session.get_data(&path).await.is_ok_and(|(data, _)| data.is_empty()) {
+            // A child without a record is the root of another fleet. One that cannot be read is
+            // checked below, which reports the cause.
+            let is_other_root =
+                session.get_data(&path).await.is_ok_and(|(data, _)| data.is_empty());
+            if !is_other_root {
                 parents.push(("namespaces", path));
             }
         }
+
         let barred = parents.iter().map(|(topic, parent)| async move {
             let fact = self.barred_in(session, parent).await?;
             Ok::<_, Fault>(fact.map(|fact| Barred { topic, fact }))
@@ -59,15 +73,20 @@ impl ZooKeeper {
 
     /// Says what the user may not do with this node, or with the first of its children.
     async fn barred_in(&self, session: &Session, parent: &str) -> Result<Option<String>, Fault> {
-        let fact = |path: &str, denied: Vec<&str>| {
-            (!denied.is_empty()).then(|| format!("the user may not {} {path}", denied.join(" or ")))
+        let fact = |path: &str, denied: &[&str]| {
+            format!("the user may not {} {path}", denied.join(" or "))
         };
-        if let Some(fact) = fact(parent, self.denied(session, parent, true).await?) {
-            return Ok(Some(fact));
+
+        let denied = self.denied(session, parent, NodeKind::Parent).await?;
+        if !denied.is_empty() {
+            return Ok(Some(fact(parent, &denied)));
         }
+
         let paths = paths_below(session, parent).await?;
-        let denied = try_join_all(paths.iter().map(|it| self.denied(session, it, false))).await?;
-        Ok(paths.iter().zip(denied).find_map(|(path, denied)| fact(path, denied)))
+        let checks = paths.iter().map(|path| self.denied(session, path, NodeKind::Leaf));
+        let results = try_join_all(checks).await?;
+        let first_barred = paths.iter().zip(results).find(|(_, denied)| !denied.is_empty());
+        Ok(first_barred.map(|(path, denied)| fact(path, &denied)))
     }
 
     /// What the user may not do with a node. If it is a missing parent, the user must create it.
@@ -75,19 +94,32 @@ impl ZooKeeper {
         &self,
         session: &Session,
         path: &str,
-        is_parent: bool,
+        kind: NodeKind,
     ) -> Result<Vec<&'static str>, Fault> {
+        let is_parent = kind == NodeKind::Parent;
+        let mut denied = Vec::new();
+
         let read = session.get_data(path).await.map(drop);
         request::note_answer();
         if read == Err(Error::NoNode) {
-            let is_denied = is_parent && !self.may_create(session, path).await?;
-            return Ok(Vec::from_iter(is_denied.then_some("create")));
+            if is_parent && !self.may_create(session, path).await? {
+                denied.push("create");
+            }
+            return Ok(denied);
         }
-        let may_read = is_allowed(read)?;
-        let may_write = is_allowed(session.set_data(path, b"", Some(NO_VERSION)).await.map(drop))?
-            && (!is_parent || self.may_create(session, &format!("{path}/check.d")).await?);
-        let rights = [("read", may_read), ("write", may_write)];
-        Ok(rights.into_iter().filter(|(_, is_allowed)| !is_allowed).map(|it| it.0).collect())
+        if !is_allowed(read)? {
+            denied.push("read");
+        }
+
+        let write = session.set_data(path, b"", Some(NO_VERSION)).await.map(drop);
+        let mut may_write = is_allowed(write)?;
+        if may_write && is_parent {
+            may_write = self.may_create(session, &format!("{path}/check.d")).await?;
+        }
+        if !may_write {
+            denied.push("write");
+        }
+        Ok(denied)
     }
 
     /// ZooKeeper checks the rights for the first step. The second step then aborts both.
@@ -100,6 +132,14 @@ impl ZooKeeper {
             answer => is_allowed(answer),
         }
     }
+}
+
+/// How many servers vote on a write. It is unknown if the configuration cannot be read.
+async fn count_voters(session: &Session) -> Option<usize> {
+    let (config, _) = session.get_config().await.ok()?;
+    let participants = str::from_utf8(&config).ok()?.matches(":participant").count();
+    // A server that runs alone has an empty configuration.
+    Some(participants.max(1))
 }
 
 fn is_allowed(answer: Result<(), Error>) -> Result<bool, Fault> {

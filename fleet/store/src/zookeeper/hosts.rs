@@ -35,11 +35,14 @@ pub(super) async fn ask(list: &str) -> Hosts {
     let mut hosts = Hosts::default();
     let questions = Vec::from_iter(list.split(',').map(|host| (host.to_owned(), describe(host))));
     let answers = hosts.ask(questions).await;
-    let Some(((first, ours), others)) = answers.split_first() else { return hosts };
+    let [(first, ours), others @ ..] = answers.as_slice() else { return hosts };
+
     for (other, theirs) in others {
         let probe = async {
             let connector = connector()?.with_session_timeout(SESSION_TIMEOUT).with_detached();
             let session = connector.connect(other).await?.into_session();
+
+            // If the first host does not know the other's session, make sure that it still exists.
             Ok(if end(first, session.clone()).await? {
                 Relation::Shared
             } else if end(other, session).await? {
@@ -55,9 +58,11 @@ pub(super) async fn ask(list: &str) -> Hosts {
 
 async fn describe(host: &str) -> Result<Description, Fault> {
     let session = connector()?.connect(host).await?;
-    let config = session.get_config().await;
-    let config = config.map(|(text, _)| text).unwrap_or_default();
-    let is_standalone = status(host).await.is_ok_and(|it| it.contains("Mode: standalone"));
+
+    // The server may refuse either question. Both defaults prove nothing, so no address is refused
+    // because of them.
+    let config = session.get_config().await.map(|(text, _)| text).unwrap_or_default();
+    let is_standalone = status(host).await.is_ok_and(|status| status.contains("Mode: standalone"));
     Ok(Description { is_standalone, members: parse(&String::from_utf8_lossy(&config)) })
 }
 
@@ -66,7 +71,8 @@ async fn status(host: &str) -> io::Result<String> {
     let mut stream = TcpStream::connect(with_port(host, 2_181)).await?;
     stream.write_all(b"srvr").await?;
     let mut status = String::new();
-    stream.take(LONGEST_STATUS).read_to_string(&mut status).await.map(|_| status)
+    stream.take(LONGEST_STATUS).read_to_string(&mut status).await?;
+    Ok(status)
 }
 
 fn parse(config: &str) -> Members {
@@ -80,7 +86,9 @@ fn parse(config: &str) -> Members {
 async fn end(host: &str, session: SessionInfo) -> Result<bool, Fault> {
     match connector()?.with_session(session).connect(host).await {
         Err(Error::SessionExpired) => Ok(false),
-        taken => Ok(taken.map(|_| true)?),
+        Err(error) => Err(error.into()),
+        // Dropping the client ends its session.
+        Ok(_client) => Ok(true),
     }
 }
 
@@ -98,15 +106,23 @@ fn without_common_session(one: &Description, other: &Description) -> Relation {
 /// The lists of one ensemble can differ in some lines: a member may spell its own address in another
 /// way, or may not know a new member yet. So a single equal line counts as a common member.
 fn have_no_common_member(one: &Members, other: &Members) -> bool {
+    if one.is_empty() || other.is_empty() {
+        return false;
+    }
+
+    // The two addresses of each server number that is in both lists.
+    let mut pairs: Vec<_> =
+        one.iter().filter_map(|(key, ours)| Some((ours, other.get(key)?))).collect();
+    if pairs.is_empty() {
+        return true;
+    }
+
     // Such an address means another machine in each list, so it proves nothing either way.
     let is_local = |address: &str| {
         ["0.0.0.0:", "[::]:", "localhost:"].iter().any(|host| address.starts_with(host))
     };
-    let pairs = one.iter().filter_map(|(key, ours)| Some((ours, other.get(key)?)));
-    let comparable = Vec::from_iter(pairs.filter(|(a, b)| !is_local(a) && !is_local(b)));
-    let has_other_numbers =
-        !one.is_empty() && !other.is_empty() && one.keys().all(|key| !other.contains_key(key));
-    has_other_numbers || !comparable.is_empty() && comparable.iter().all(|(a, b)| a != b)
+    pairs.retain(|(ours, theirs)| !is_local(ours) && !is_local(theirs));
+    !pairs.is_empty() && pairs.iter().all(|(ours, theirs)| ours != theirs)
 }
 
 #[cfg(test)]

@@ -1,7 +1,7 @@
 //! Collects what a client finds on its server, for `idgen store check` and for a starting process.
 
 use super::Database;
-use crate::check::Finding;
+use crate::check::{Concern, Finding};
 use crate::client::Fault;
 use crate::sql::identity::Examined;
 use crate::sql::{Engine, OtherTables, SqlClient, evidence, facts};
@@ -13,10 +13,12 @@ impl<DB: Engine> SqlClient<DB> {
     pub(in crate::sql) async fn first_warnings(&self) -> Result<Vec<String>, Fault> {
         self.locate().await?;
         let others = self.other_tables().await?;
-        let second_set = others.filter(|it| it.has_own).map(|it| (it.fact, it.remedy));
-        let blind_spot = self.blind_spot(self.examine_after(None).await?.as_deref()).await?;
-        let all = [self.location.warning(), second_set, blind_spot].into_iter().flatten();
-        Ok(all.map(|(fact, remedy)| format!("{fact}; {remedy}")).collect())
+        let second_set = others.filter(|others| others.has_own).map(|others| others.concern);
+        let examined = self.examine_after(None).await?;
+        let blind_spot = self.blind_spot(examined.as_deref()).await?;
+
+        let concerns = [self.location.warning(), second_set, blind_spot];
+        Ok(concerns.iter().flatten().map(Concern::to_string).collect())
     }
 
     /// The findings of `idgen store check` about the server. See `Client::check`.
@@ -27,14 +29,16 @@ impl<DB: Engine> SqlClient<DB> {
         let examined = self.examine().await.ok().flatten();
         let blind_spot = self.blind_spot(examined.as_deref()).await?;
         let verdict = examined.as_ref().map(|examined| examined.verdict);
+
         let mut connection = self.lend().await?;
         let mut database = Database::<DB> { connection: &mut connection, prefix };
         let mut findings = database.findings(verdict, blind_spot, others, is_durable).await?;
         connection.give_back();
-        if let Some((fact, remedy)) = self.location.warning() {
-            findings.push(Finding::warning("tables", fact, remedy));
+
+        if let Some(concern) = self.location.warning() {
+            findings.push(concern.into_warning("tables"));
         }
-        if is_durable && examined.is_some_and(|it| it.doubts().suspects_recovery) {
+        if is_durable && examined.is_some_and(|examined| examined.doubts().suspects_recovery) {
             let finding = Finding::warning("losses", suspicion::FACT, suspicion::REMEDY);
             findings.push(finding.running("store recover"));
         }
@@ -43,13 +47,11 @@ impl<DB: Engine> SqlClient<DB> {
 
     /// The fact and the remedy for losses that the server cannot show. If there are no tables to
     /// examine, only the product's name can tell.
-    async fn blind_spot(
-        &self,
-        examined: Option<&Examined>,
-    ) -> Result<Option<(String, String)>, Fault> {
+    async fn blind_spot(&self, examined: Option<&Examined>) -> Result<Option<Concern>, Fault> {
         if let Some(examined) = examined {
             return Ok(examined.blind_spot.clone());
         }
+
         let mut connection = self.lend().await?;
         let product = facts::product::<DB>(&mut connection).await?;
         connection.give_back();

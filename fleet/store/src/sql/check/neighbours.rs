@@ -3,7 +3,18 @@
 use super::Database;
 use super::rights::TABLES;
 use crate::check::Finding;
-use crate::sql::{Engine, split_prefix};
+use crate::sql::{Engine, Row, split_prefix};
+
+const USE_OWN_SCHEMA: &str = "for a schema of their own, set up with `idgen store setup --schema \
+    idgen` (if this setup has created them, drop them first, before any process has used them)";
+
+/// A tool that manages an app's tables.
+struct SchemaTool {
+    /// The table in which the tool records its migrations.
+    history_table: &'static str,
+    /// How to make it leave our tables alone.
+    advice: String,
+}
 
 impl<DB: Engine> Database<'_, DB> {
     /// Reports tables of others in our schema. On PostgreSQL, also reports that new tables would go
@@ -11,33 +22,40 @@ impl<DB: Engine> Database<'_, DB> {
     ///
     /// The level is `unknown`, because the server cannot show how a tool is configured.
     pub(super) async fn neighbours(&mut self) -> Option<Finding> {
-        let rows = DB::rows(self.connection, &tables_beside::<DB>(self.prefix), &[]).await.ok()?;
-        let schema = rows.first()?.text(0)?;
-        let tables: Vec<_> = rows.iter().filter_map(|row| row.text(1)).collect();
+        let rows = self.rows(&tables_beside::<DB>(self.prefix)).await?;
+        let [Some(schema), _table] = rows.first()?.texts() else { return None };
+        let tables: Vec<_> =
+            rows.iter().map(Row::texts).filter_map(|[_schema, table]| table).collect();
+
         let (named_schema, prefix) = split_prefix(self.prefix);
         let is_postgres = DB::NAME == "PostgreSQL";
         let prefix = if is_postgres { prefix.to_ascii_lowercase() } else { prefix.into() };
-        let is_new = !tables.contains(&&*format!("{prefix}_namespaces"));
+        let is_new = !has_store(&tables, &prefix);
         let may_choose_schema = is_postgres && is_new && named_schema.is_none();
-        let use_own_schema = "for a schema of their own, set up with `idgen store setup --schema \
-            idgen` (if this setup has created them, drop them first, before any process has used \
-            them)";
+
         let Some(neighbour) = tables.iter().find(|table| !is_idgens(table, &tables)) else {
-            // Flyway refuses its first migration in a schema that has any table.
-            let fact = "they will be in the schema public, where an app's schema tool may drop \
-                them or refuse to start";
-            return (may_choose_schema && schema == "public")
-                .then(|| Finding::unknown("tables", fact, use_own_schema));
+            if may_choose_schema && schema == "public" {
+                // Flyway refuses its first migration in a schema that has any table.
+                let fact = "they will be in the schema public, where an app's schema tool may drop \
+                    them or refuse to start";
+                return Some(Finding::unknown("tables", fact, USE_OWN_SCHEMA));
+            }
+            return None;
         };
+
+        let share = if is_new { "will share" } else { "share" };
+        let place =
+            if is_postgres { format!("the schema {schema}") } else { "their database".into() };
         let fact = format!(
-            "the tables {prefix}_* {} {} with others, such as {neighbour}; an app's schema tool \
-             may drop them",
-            if is_new { "will share" } else { "share" },
-            if is_postgres { format!("the schema {schema}") } else { "their database".into() }
+            "the tables {prefix}_* {share} {place} with others, such as {neighbour}; an app's \
+             schema tool may drop them"
         );
-        let lines = protections(&prefix, is_postgres.then_some(schema), &tables);
-        let remedy =
-            if may_choose_schema { format!("{use_own_schema}; otherwise, {lines}") } else { lines };
+
+        let qualifier = if is_postgres { format!("{schema}.") } else { String::new() };
+        let mut remedy = protections(&prefix, &qualifier, &tables);
+        if may_choose_schema {
+            remedy = format!("{USE_OWN_SCHEMA}; otherwise, {remedy}");
+        }
         Some(Finding::unknown("tables", fact, remedy))
     }
 }
@@ -71,41 +89,48 @@ fn tables_beside<DB: Engine>(prefix: &str) -> String {
 
 /// Whether a table belongs to a store, also to that of another fleet.
 fn is_idgens(table: &str, all: &[&str]) -> bool {
-    table.rsplit_once('_').is_some_and(|(prefix, suffix)| {
-        TABLES.iter().any(|(ours, _)| *ours == suffix)
-            && all.contains(&&*format!("{prefix}_namespaces"))
-    })
+    let Some((prefix, suffix)) = table.rsplit_once('_') else { return false };
+    TABLES.iter().any(|(ours, _)| *ours == suffix) && has_store(all, prefix)
+}
+
+fn has_store(tables: &[&str], prefix: &str) -> bool {
+    tables.contains(&format!("{prefix}_namespaces").as_str())
 }
 
 /// The settings that keep schema tools from our tables. If a tool has left its history among
-/// `tables`, only its setting is named.
-fn protections(prefix: &str, schema: Option<&str>, tables: &[&str]) -> String {
-    let schema = schema.map(|schema| format!("{schema}.")).unwrap_or_default();
-    let external = TABLES.map(|(table, _)| format!("\"{schema}{prefix}_{table}\"")).join(", ");
-    let all = [
-        (
-            "alembic_version",
-            format!(
+/// `tables`, only its setting is named. `qualifier` is the schema with a dot, or empty.
+fn protections(prefix: &str, qualifier: &str, tables: &[&str]) -> String {
+    let external = TABLES.map(|(table, _)| format!("\"{qualifier}{prefix}_{table}\"")).join(", ");
+    let mut tools = vec![
+        SchemaTool {
+            history_table: "alembic_version",
+            advice: format!(
                 "for Alembic, pass `include_name=lambda name, *_: not \
                  str(name).startswith(\"{prefix}_\")` to context.configure"
             ),
-        ),
-        ("__drizzle_migrations", format!("for Drizzle, set `tablesFilter: [\"!{prefix}_*\"]`")),
-        (
-            "flyway_schema_history",
-            "for Flyway, set `baselineOnMigrate=true` and `baselineVersion=0` before its first \
-             migration, and never run its `clean`"
+        },
+        SchemaTool {
+            history_table: "__drizzle_migrations",
+            advice: format!("for Drizzle, set `tablesFilter: [\"!{prefix}_*\"]`"),
+        },
+        SchemaTool {
+            history_table: "flyway_schema_history",
+            advice: "for Flyway, set `baselineOnMigrate=true` and `baselineVersion=0` before its \
+                first migration, and never run its `clean`"
                 .into(),
-        ),
-        (
-            "_prisma_migrations",
-            format!(
+        },
+        SchemaTool {
+            history_table: "_prisma_migrations",
+            advice: format!(
                 "for Prisma, set `experimental: {{ externalTables: true }}, tables: {{ external: \
                  [{external}] }}`"
             ),
-        ),
+        },
     ];
-    let is_known = all.iter().any(|(history, _)| tables.contains(history));
-    let used = all.into_iter().filter(|(history, _)| !is_known || tables.contains(history));
-    Vec::from_iter(used.map(|(_, line)| line)).join("; ")
+
+    let is_in_use = |tool: &SchemaTool| tables.contains(&tool.history_table);
+    if tools.iter().any(is_in_use) {
+        tools.retain(is_in_use);
+    }
+    Vec::from_iter(tools.into_iter().map(|tool| tool.advice)).join("; ")
 }

@@ -15,10 +15,11 @@ impl<DB: Engine> SqlClient<DB> {
         // Only PostgreSQL has schemas and row security.
         let Some(secured_query) = secured_tables::<DB>(&tables.prefix) else { return Ok(()) };
         let refuse = |why: String| Err(Refusal(why).into());
+
         let elsewhere = match (self.other_tables().await?, second_set) {
             // This connection has no place for tables, and another schema has a set.
             (Some(others), _) if !others.has_own => {
-                return refuse(format!("{}; {}", others.fact, others.remedy));
+                return refuse(others.concern.to_string());
             }
             // The address names an empty schema, which would get a second set.
             (Some(others), SecondSet::Refused) if self.lacks_tables(tables).await? => {
@@ -29,15 +30,16 @@ impl<DB: Engine> SqlClient<DB> {
             _ => None,
         };
         if let Some(schemas) = elsewhere {
+            let (_, prefix) = split_prefix(&tables.prefix);
             return refuse(format!(
-                "the tables {}_* exist in the schema {schemas}, and stay there; a second set would \
-                 issue the same ids and numbers; choose that schema, or move the fleet with \
-                 `idgen store move`",
-                split_prefix(&tables.prefix).1,
+                "the tables {prefix}_* exist in the schema {schemas}, and stay there; a second set \
+                 would issue the same ids and numbers; choose that schema, or move the fleet with \
+                 `idgen store move`"
             ));
         }
+
         // Some servers that speak PostgreSQL's protocol have no row security, and refuse the query.
-        let secured = self.query(&secured_query, &[]).await.ok().flatten().unwrap_or_default();
+        let Ok(Some(secured)) = self.query(&secured_query, &[]).await else { return Ok(()) };
         match row_security(&secured) {
             Some(Finding { level: Level::Fault, fact, remedy: Some(remedy), .. }) => {
                 refuse(format!("{fact}; {remedy}"))
@@ -46,6 +48,7 @@ impl<DB: Engine> SqlClient<DB> {
         }
     }
 
+    /// Runs an arbitrary query, to see whether its table is missing.
     async fn lacks_tables(&self, tables: &Tables) -> Result<bool, Fault> {
         Ok(self.query(&tables.statements.note, &[Value::Text(String::new())]).await?.is_none())
     }

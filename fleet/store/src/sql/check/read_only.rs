@@ -22,13 +22,14 @@ const MYSQL_SETTINGS: [&str; 4] =
 
 impl<DB: Engine> Database<'_, DB> {
     pub(super) async fn postgres_server(&mut self, product: String) -> Finding {
-        if self.value("current_setting('transaction_read_only')").await.as_deref() != Some("on") {
+        if self.postgres_setting("transaction_read_only").await.as_deref() != Some("on") {
             return Finding::ok(TOPIC, product);
         }
         if self.value("CAST(pg_is_in_recovery() AS text)").await.as_deref() == Some("true") {
             let fact = format!("{product}, a read-only standby");
             return Finding::fault(TOPIC, fact, "use the primary's address");
         }
+
         let change = match self.value(RESET).await {
             Some(statement) => format!("let an administrator run `{statement}`"),
             None => "turn that off in the server's configuration, or in the address".into(),
@@ -38,8 +39,7 @@ impl<DB: Engine> Database<'_, DB> {
 
     pub(super) async fn mysql_server(&mut self, product: String) -> Finding {
         for name in MYSQL_SETTINGS {
-            let value = self.value(&format!("CONCAT(@@{name})")).await;
-            if value.is_some_and(|it| !["0", "OFF"].contains(&&*it)) {
+            if self.is_mysql_variable_on(name).await {
                 let now = match name {
                     "innodb_read_only" => "restart it".into(),
                     _ => format!("run `SET GLOBAL {name} = 0`"),

@@ -14,12 +14,29 @@ const TOPIC: &str = "rights";
 pub(super) const TABLES: [(&str, &str); 4] =
     [("namespaces", "format"), ("nodes", "mark"), ("sequences", "record"), ("server", "token")];
 
+/// What the user may do with one table.
+#[derive(Default)]
+struct TableAccess {
+    is_missing: bool,
+    /// The privileges that the user lacks.
+    denied: Vec<&'static str>,
+}
+
+/// Whether the user may create the missing tables.
+enum Creation {
+    Allowed,
+    Denied,
+    /// PostgreSQL's search path has no schema that the user can use.
+    NoSchema,
+    Unknown,
+}
+
 impl<DB: Engine> Database<'_, DB> {
-    /// `EXPLAIN` needs the same rights as the statement, and does not run it.
     pub(super) async fn rights(&mut self) -> Result<Finding, Fault> {
         let prefix = self.prefix;
-        // On some replicas, even opening the token's table would log a write. Leave it out there.
+        // On some MySQL replicas, even opening `PREFIX_server` would log a write. Leave it out there.
         let hides_token = hides_token::<DB>(self.connection, prefix).await?;
+
         let mut denied = Vec::new();
         let mut missing = Vec::new();
         for (table, column) in TABLES {
@@ -27,34 +44,20 @@ impl<DB: Engine> Database<'_, DB> {
                 continue;
             }
             let table = format!("{prefix}_{table}");
-            let mut rights = Vec::new();
-            for (right, rest) in [
-                ("SELECT", format!("{column} FROM {table}")),
-                ("INSERT", format!("INTO {table} ({column}) VALUES ('1')")),
-                ("UPDATE", format!("{table} SET {column} = '1'")),
-            ] {
-                match DB::rows(self.connection, &format!("EXPLAIN {right} {rest}"), &[]).await {
-                    Err(error) if is_missing_table(&error) => {
-                        missing.push(table.clone());
-                        break;
-                    }
-                    Err(sqlx::Error::Database(error))
-                        if error.message().contains("denied")
-                            || error.code().as_deref() == Some("42501") =>
-                    {
-                        rights.push(right)
-                    }
-                    Err(error @ sqlx::Error::Io(_)) => return Err(error.into()),
-                    _ => {}
-                }
+            let access = self.access(&table, column).await?;
+            if !access.denied.is_empty() {
+                denied.push(format!("{} on {table}", access.denied.join(", ")));
             }
-            if !rights.is_empty() {
-                denied.push(format!("{} on {table}", rights.join(", ")));
+            if access.is_missing {
+                missing.push(table);
             }
         }
+
         if !denied.is_empty() {
-            let usage = split_prefix(prefix).0.map(|it| format!("USAGE on the schema {it}, and "));
-            let usage = usage.unwrap_or_default();
+            let usage = match split_prefix(prefix) {
+                (Some(schema), _) => format!("USAGE on the schema {schema}, and "),
+                (None, _) => String::new(),
+            };
             let remedy = format!("grant {usage}SELECT, INSERT and UPDATE on the tables {prefix}_*");
             let fact = format!("the user lacks {}", denied.join("; "));
             return Ok(Finding::fault(TOPIC, fact, remedy));
@@ -62,62 +65,116 @@ impl<DB: Engine> Database<'_, DB> {
         if !missing.is_empty() {
             return Ok(self.right_to_create(&missing).await);
         }
-        let secured = match secured_tables::<DB>(prefix) {
-            Some(sql) => DB::rows(self.connection, &sql, &[]).await.unwrap_or_default(),
-            None => Vec::new(),
-        };
-        let granted = || Finding::ok(TOPIC, "the user may read, insert and update");
-        Ok(row_security(&secured).unwrap_or_else(granted))
+
+        // Some servers that speak PostgreSQL's protocol have no row security, and refuse the query.
+        if let Some(sql) = secured_tables::<DB>(prefix)
+            && let Some(secured) = self.rows(&sql).await
+            && let Some(finding) = row_security(&secured)
+        {
+            return Ok(finding);
+        }
+        Ok(Finding::ok(TOPIC, "the user may read, insert and update"))
+    }
+
+    /// Tries each kind of statement with `EXPLAIN`, which needs the same rights but runs nothing.
+    async fn access(&mut self, table: &str, column: &str) -> Result<TableAccess, Fault> {
+        let statements = [
+            ("SELECT", format!("{column} FROM {table}")),
+            ("INSERT", format!("INTO {table} ({column}) VALUES ('1')")),
+            ("UPDATE", format!("{table} SET {column} = '1'")),
+        ];
+
+        let mut access = TableAccess::default();
+        for (right, rest) in statements {
+            match DB::rows(self.connection, &format!("EXPLAIN {right} {rest}"), &[]).await {
+                Err(error) if is_missing_table(&error) => {
+                    access.is_missing = true;
+                    break;
+                }
+                Err(error) if is_denied(&error) => access.denied.push(right),
+                Err(error @ sqlx::Error::Io(_)) => return Err(error.into()),
+                // Other errors, such as that of a read-only server, say nothing about rights.
+                _ => {}
+            }
+        }
+        Ok(access)
     }
 
     async fn right_to_create(&mut self, missing: &[String]) -> Finding {
+        let (schema, _) = split_prefix(self.prefix);
+        let creation = match DB::NAME {
+            "PostgreSQL" => self.creation_on_postgres(schema).await,
+            _ => self.creation_on_mysql(&missing[0]).await,
+        };
+
         let fact = format!("missing tables: {}", missing.join(", "));
         let remedy = "let an administrator run the output of";
-        let (named, _) = split_prefix(self.prefix);
-        let right = match named {
+        let finding = match creation {
+            Creation::Allowed => Finding::ok(TOPIC, format!("{fact}; the user may create them")),
+            Creation::Denied => {
+                Finding::fault(TOPIC, format!("{fact}; the user may not create them"), remedy)
+            }
+            Creation::Unknown => {
+                Finding::unknown(TOPIC, fact, format!("if the user lacks CREATE, {remedy}"))
+            }
+            Creation::NoSchema => {
+                let fact = format!("{fact}; the search path has no schema that the user can use");
+                let remedy = "correct search_path, create its schema, or grant USAGE on it";
+                return Finding::fault(TOPIC, fact, remedy);
+            }
+        };
+
+        match schema {
+            Some(schema) => finding.running(format!("store sql --schema {}", quoted(schema))),
+            None => finding.running("store sql"),
+        }
+    }
+
+    /// If the address names a `schema` that is missing, the user must be able to create that too.
+    async fn creation_on_postgres(&mut self, schema: Option<&str>) -> Creation {
+        let right = match schema {
             Some(schema) => format!(
                 "COALESCE(has_schema_privilege(to_regnamespace('\"{schema}\"'), 'CREATE'), \
                  has_database_privilege(current_database(), 'CREATE'))"
             ),
             None => "has_schema_privilege(current_schema(), 'CREATE')".into(),
         };
-        let may_create = match DB::NAME {
-            "PostgreSQL" => {
-                self.value(&format!("COALESCE(CAST({right} AS text), 'nowhere')")).await
-            }
-            _ => self.may_create_on_mysql(&missing[0]).await.map(|it| it.to_string()),
-        };
-        let flag = named.map(|schema| format!(" --schema {}", quoted(schema))).unwrap_or_default();
-        match may_create.as_deref() {
-            Some("true") => Finding::ok(TOPIC, format!("{fact}; the user may create them")),
-            Some("nowhere") => {
-                let fact = format!("{fact}; the search path has no schema that the user can use");
-                let remedy = "correct search_path, create its schema, or grant USAGE on it";
-                return Finding::fault(TOPIC, fact, remedy);
-            }
-            Some(_) => {
-                Finding::fault(TOPIC, format!("{fact}; the user may not create them"), remedy)
-            }
-            None => Finding::unknown(TOPIC, fact, format!("if the user lacks CREATE, {remedy}")),
+
+        match self.value(&format!("COALESCE(CAST({right} AS text), 'nowhere')")).await.as_deref() {
+            Some("true") => Creation::Allowed,
+            Some("nowhere") => Creation::NoSchema,
+            Some(_) => Creation::Denied,
+            None => Creation::Unknown,
         }
-        .running(format!("store sql{flag}"))
     }
 
     /// The server checks the rights when it prepares a statement.
-    async fn may_create_on_mysql(&mut self, table: &str) -> Option<bool> {
+    async fn creation_on_mysql(&mut self, table: &str) -> Creation {
         let sql = format!(
             "PREPARE idgen_check FROM 'CREATE TABLE {table} (one int)'; DEALLOCATE PREPARE idgen_check"
         );
         match DB::rows(self.connection, &sql, &[]).await {
-            Ok(_) => Some(true),
-            Err(error) => error.as_database_error()?.message().contains("denied").then_some(false),
+            Ok(_) => Creation::Allowed,
+            Err(error) if is_denied(&error) => Creation::Denied,
+            Err(_) => Creation::Unknown,
         }
     }
+}
+
+/// PostgreSQL has an SQLSTATE for a missing privilege. MySQL uses the same one as for a syntax error,
+/// so its message decides.
+fn is_denied(error: &sqlx::Error) -> bool {
+    let Some(error) = error.as_database_error() else { return false };
+    error.code().as_deref() == Some("42501") || error.message().contains("denied")
 }
 
 /// A query for those of our tables on which PostgreSQL's row security applies to this role. With
 /// each, it counts for how many of SELECT, INSERT and UPDATE a policy permits any rows.
 pub(super) fn secured_tables<DB: Engine>(prefix: &str) -> Option<String> {
+    if DB::NAME != "PostgreSQL" {
+        return None;
+    }
+
     let tables = TABLES.map(|(table, _)| format!("to_regclass('{prefix}_{table}')")).join(", ");
     let sql = format!(
         "SELECT CAST(relname AS text), \
@@ -127,24 +184,33 @@ pub(super) fn secured_tables<DB: Engine>(prefix: &str) -> Option<String> {
          AND CASE WHEN grantee = 0 THEN true ELSE pg_has_role(grantee, 'USAGE') END)) \
          FROM pg_class AS class WHERE oid IN ({tables}) AND row_security_active(oid) ORDER BY 1"
     );
-    (DB::NAME == "PostgreSQL").then_some(sql)
+    Some(sql)
 }
 
 /// Judges the rows of [`secured_tables`]. Without a policy, a table looks empty, and no query fails.
 pub(super) fn row_security(secured: &[Row]) -> Option<Finding> {
-    let names =
-        |rows: Vec<&Row>| Vec::from_iter(rows.iter().filter_map(|it| it.text(0))).join(", ");
-    // The role needs a policy for each of the three commands.
-    let (permitted, barred): (Vec<_>, Vec<_>) =
-        secured.iter().partition(|row| row.number(1) == Some(3));
+    let mut permitted = Vec::new();
+    let mut barred = Vec::new();
+    for row in secured {
+        let [table, commands_with_policy] = row.columns();
+        // The role needs a policy for each of the three commands.
+        if commands_with_policy.number() == Some(3) {
+            permitted.extend(table.text());
+        } else {
+            barred.extend(table.text());
+        }
+    }
+
     if !barred.is_empty() {
-        let fact = format!("row security keeps this role from the rows of {}", names(barred));
+        let fact = format!("row security keeps this role from the rows of {}", barred.join(", "));
         let remedy = "on each of these tables, run `CREATE POLICY idgen ON … TO ROLE USING (true)` \
             or `ALTER TABLE … DISABLE ROW LEVEL SECURITY`";
         return Some(Finding::fault(TOPIC, fact, remedy));
     }
-    (!permitted.is_empty()).then(|| {
-        let fact = format!("row security applies to this role on {}", names(permitted));
-        Finding::unknown(TOPIC, fact, "its policies must permit every row; hidden rows look lost")
-    })
+    if !permitted.is_empty() {
+        let fact = format!("row security applies to this role on {}", permitted.join(", "));
+        let remedy = "its policies must permit every row; hidden rows look lost";
+        return Some(Finding::unknown(TOPIC, fact, remedy));
+    }
+    None
 }

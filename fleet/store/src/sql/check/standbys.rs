@@ -10,32 +10,38 @@ impl<DB: Engine> Database<'_, DB> {
     /// `count` standbys are connected. An ordinary role sees their names, but not their state.
     pub(super) async fn synchronous_standbys(&mut self, count: &str, setting: &str) -> Finding {
         let sql = "SELECT application_name FROM pg_stat_replication";
-        let rows = DB::rows(self.connection, sql, &[]).await.unwrap_or_default();
+        let rows = self.rows(sql).await.unwrap_or_default();
         let connected: Option<Vec<_>> = rows.iter().map(|row| row.text(0)).collect();
-        match connected.filter(|names| !names.is_empty() && !are_enough(setting, names)) {
-            None => Finding::ok(TOPIC, format!("{count} connected; a write waits for {setting}")),
-            Some(names) => Finding::fault(
+
+        // Report a fault only if the server shows all names.
+        match connected {
+            Some(names) if !names.is_empty() && !are_enough(setting, &names) => Finding::fault(
                 TOPIC,
                 format!("writes wait for {setting}, but only {} is connected", names.join(", ")),
                 "start the standby with that application_name in its primary_conninfo, or correct \
                  synchronous_standby_names",
             ),
+            _ => Finding::ok(TOPIC, format!("{count} connected; a write waits for {setting}")),
         }
     }
 }
 
-/// The setting is a list of names, or `[FIRST | ANY] NUMBER (LIST)`.
+/// Splits a setting of the form `[FIRST | ANY] NUMBER (LIST)`. Returns `None` for any other form.
+fn number_and_list(setting: &str) -> Option<(usize, &str)> {
+    let (start, list) = setting.split_once('(')?;
+    let number = start.split_whitespace().last()?.parse().ok()?;
+    Some((number, list.trim_end().strip_suffix(')')?))
+}
+
+/// Whether the connected standbys satisfy the setting. A bare list of names needs one of them.
 fn are_enough(setting: &str, connected: &[&str]) -> bool {
-    let numbered = setting.split_once('(').and_then(|(start, list)| {
-        let number = start.split_whitespace().last()?.parse().ok()?;
-        Some((number, list.trim_end().strip_suffix(')')?))
-    });
-    let (needed, list) = numbered.unwrap_or((1, setting));
+    let (needed, list) = number_and_list(setting).unwrap_or((1, setting));
     let listed = Vec::from_iter(list.split(',').map(|name| name.trim().trim_matches('"')));
+
     // A name with these characters is quoted in a way that this function does not read.
     let is_listed = |name: &str| {
         name.contains([',', '"'])
-            || listed.iter().any(|it| *it == "*" || it.eq_ignore_ascii_case(name))
+            || listed.iter().any(|entry| *entry == "*" || entry.eq_ignore_ascii_case(name))
     };
     connected.iter().filter(|name| is_listed(name)).count() >= needed
 }

@@ -17,6 +17,7 @@ use core::fmt;
 use core::time::Duration;
 use std::collections::BTreeMap;
 
+use crate::check::Concern;
 use crate::client::Shelf;
 use crate::suspicion;
 use crate::visit::{VISIT, Visit};
@@ -77,14 +78,21 @@ impl LossEvent {
     }
 }
 
+/// A fact about the row that holds the evidence. Writing that row changes the fact.
+#[derive(Clone, Copy)]
+pub(crate) struct WriterFact {
+    pub(super) fact: &'static str,
+    /// An SQL expression that predicts the fact, in the statement that writes the row.
+    pub(super) sql: &'static str,
+}
+
 /// How one kind of database gives evidence. The defaults suit a database without a token.
 pub(crate) trait EvidenceSource {
     /// Queries whose answers together name the product and its version.
     const PRODUCT: &'static [&'static str] = &[];
 
-    /// A fact about the row that holds the evidence, and an SQL expression that predicts the fact
-    /// in the statement that writes the row.
-    const WRITER: Option<(&'static str, &'static str)> = None;
+    /// The fact that the write of the evidence itself changes, if there is one.
+    const WRITER: Option<WriterFact> = None;
 
     /// The facts to read. `product` is the answer to [`PRODUCT`](Self::PRODUCT), in lower case.
     fn probes(_prefix: &str, _product: &str) -> Vec<Probe> {
@@ -103,7 +111,7 @@ pub(crate) trait EvidenceSource {
     }
 
     /// The events that this evidence cannot show, and the way to change that.
-    fn blind_spot(_prefix: &str, _live: &Evidence) -> Option<(String, String)> {
+    fn blind_spot(_prefix: &str, _live: &Evidence) -> Option<Concern> {
         None
     }
 
@@ -175,6 +183,7 @@ impl Evidence {
         self.0.get(fact).map(String::as_str)
     }
 
+    /// A fact that is not a number counts as absent.
     pub(super) fn number(&self, fact: &str) -> Option<i64> {
         self.get(fact)?.parse().ok()
     }
@@ -192,11 +201,13 @@ impl Evidence {
     /// run by its identity, which ends with the token.
     pub(super) fn is_visited(&self) -> bool {
         let visit = self.get(VISIT).and_then(Visit::parse);
-        visit.and_then(|visit| visit.run.rsplit('-').next()) == self.get(TOKEN)
+        let visited_token = visit.and_then(|visit| visit.run.rsplit('-').next());
+        visited_token == self.get(TOKEN)
     }
 
     /// See [`Client::has_safe_settings`](crate::client::Client::has_safe_settings).
     pub(super) fn has_safe_settings(&self) -> Option<bool> {
+        // PostgreSQL writes true as `t`, and MySQL as `1`.
         self.get(SAFE).map(|is_safe| ["t", "1"].contains(&is_safe))
     }
 
@@ -226,9 +237,9 @@ pub(super) fn note_name(key: &str) -> String {
 
 /// The blind spot of a product that speaks the protocol of PostgreSQL or MySQL, but stores its data
 /// in another way. `product` is the server's description of itself, in lower case.
-pub(super) fn other_storage(product: &str, prefix: &str) -> Option<(String, String)> {
+pub(super) fn other_storage(product: &str, prefix: &str) -> Option<Concern> {
     let mut names = ["Aurora", "CockroachDB", "TiDB"].into_iter();
     let name = names.find(|name| product.contains(&name.to_ascii_lowercase()))?;
     let fact = format!("a failover or a restored backup of {name} can go unnoticed");
-    Some((fact, format!("after a restore, run `DELETE FROM {prefix}_server`")))
+    Some(Concern::new(fact, format!("after a restore, run `DELETE FROM {prefix}_server`")))
 }

@@ -1,5 +1,9 @@
 //! The evidence of MariaDB and MySQL. Every user may read these facts.
 //!
+//! The table `PREFIX_server` holds a random *token*, and a `float` called the *canary*. Clients
+//! compare the facts that were *recorded* with the token against the *live* ones, to detect events
+//! that may have lost writes.
+//!
 //! | fact | changes with |
 //! |---|---|
 //! | `uuid` | another server, also one with the same `server_id` (MySQL) |
@@ -14,6 +18,7 @@ use core::time::Duration;
 use sqlx::MySql;
 
 use super::{CANARY, Evidence, EvidenceSource, LossEvent, Probe, Purpose, SAFE, TOKEN};
+use crate::check::Concern;
 use crate::sql::MYSQL_NOW;
 use crate::visit::VISIT;
 
@@ -33,6 +38,7 @@ impl EvidenceSource for MySql {
                  WHERE table_schema = DATABASE() AND table_name = '{prefix}_server')"
             )
         };
+
         let is_mariadb = product.contains("mariadb");
         let schema = if is_mariadb { "information_schema" } else { "performance_schema" };
         // The server computes `Uptime` from the statement's own time, so the difference is exact.
@@ -40,6 +46,7 @@ impl EvidenceSource for MySql {
             "(SELECT UNIX_TIMESTAMP() - CAST(variable_value AS SIGNED) \
              FROM {schema}.global_status WHERE variable_name = 'Uptime')"
         );
+
         let mut probes = vec![
             Probe::new("id", Record, "@@server_id"),
             Probe::new("started", Record, started),
@@ -76,73 +83,108 @@ impl EvidenceSource for MySql {
     }
 
     fn loss(recorded: &Evidence, live: &Evidence) -> Option<LossEvent> {
-        let both = |fact| recorded.number(fact).zip(live.number(fact));
-        // The server shows `create_time` as a local time. In the hour that repeats when daylight
-        // saving time ends, sessions in different time zones convert it differently.
-        let is_new_table =
-            both("created").is_some_and(|(a, b)| ![0, 3_600].contains(&(a - b).abs()));
-        // `None` if the canary cannot tell: the table has none, or it was rounded before.
-        let was_dumped = match both("canary") {
-            Some((CANARY, live)) => Some(live != CANARY),
-            _ => None,
-        };
-        let was_loaded = match live.get("engine") {
-            // OPTIMIZE and ALTER also create the table again, but InnoDB counts neither as a write.
-            Some("InnoDB") => live.number("written") >= live.number("created"),
-            _ => !recorded.differs(live, "engine"),
-        };
-        // Whether the token was written into this run of the server, and did not just survive in
-        // its files. A restart empties a `MEMORY` table, and resets InnoDB's time of the last
-        // write.
-        let was_token_imported = match [recorded, live].map(|side| side.get("engine")) {
-            [Some("MEMORY"), Some("MEMORY")] => live.get(TOKEN).is_some(),
-            [_, Some("InnoDB")] => {
-                was_dumped.unwrap_or(is_new_table)
-                    || live.number("written") >= live.number("started")
-            }
-            _ => false,
-        };
         // A replica gets the token in the same ways as a restored server, but has another
         // `server_id`.
-        let is_same_id = both("id").is_some_and(|(recorded, live)| recorded == live);
-        if was_token_imported && is_same_id && recorded.differs(live, "started") {
+        let is_same_id = both(recorded, live, "id").is_some_and(|(before, now)| before == now);
+        let was_restarted = recorded.differs(live, "started");
+        let was_replayed =
+            both(recorded, live, "replays").is_some_and(|(before, now)| now > before);
+
+        if was_restarted && is_same_id && was_token_imported(recorded, live) {
             Some(LossEvent::Restore("the tables were loaded into a restarted or new server"))
         } else if recorded.differs(live, "uuid") {
             Some(LossEvent::Restart("another server has taken over"))
-        } else if recorded.differs(live, "started") {
+        } else if was_restarted {
             Some(LossEvent::Restart("the server was restarted or replaced"))
-        } else if was_dumped == Some(true) || (is_new_table && was_loaded) {
+        } else if was_dumped(recorded, live) == Some(true) || was_table_reloaded(recorded, live) {
             Some(LossEvent::Restore("the tables were restored or copied"))
-        } else if both("replays").is_some_and(|(recorded, live)| live > recorded) {
+        } else if was_replayed {
             Some(LossEvent::Restore("a binary log was replayed"))
         } else {
             None
         }
     }
 
-    fn blind_spot(prefix: &str, live: &Evidence) -> Option<(String, String)> {
-        let (fact, remedy) = match (live.get("started"), live.get("created")) {
-            (Some(_), Some(_)) => return None,
-            (None, _) if live.get("engine") != Some("MEMORY") => (
+    fn blind_spot(prefix: &str, live: &Evidence) -> Option<Concern> {
+        let shows_uptime = live.get("started").is_some();
+        if shows_uptime && live.get("created").is_some() {
+            return None;
+        }
+
+        // A restart empties a `MEMORY` table, and so shows even without the uptime.
+        if !shows_uptime && live.get("engine") != Some("MEMORY") {
+            return Some(Concern::new(
                 "a crash or a restored backup goes unnoticed, because the server hides its uptime",
                 format!("run `ALTER TABLE {prefix}_server ENGINE = MEMORY`"),
-            ),
-            _ => (
-                "a restored backup can go unnoticed, because the server hides its uptime or the \
-                 tables' age",
-                format!("after a restore, run `DELETE FROM {prefix}_server`"),
-            ),
-        };
-        Some((fact.into(), remedy))
+            ));
+        }
+        Some(Concern::new(
+            "a restored backup can go unnoticed, because the server hides its uptime or the \
+             tables' age",
+            format!("after a restore, run `DELETE FROM {prefix}_server`"),
+        ))
     }
 
     fn ambiguous_for(live: &Evidence) -> Duration {
         // The margin covers servers that take these times from a coarser clock.
-        const SECOND_AND_MARGIN: i64 = 1_020_000;
-        let now = live.number("now").unwrap_or(0);
-        let times = ["started", "created", "written"].into_iter().filter_map(|it| live.number(it));
-        let ages = times.map(|seconds| now - seconds * 1_000_000);
-        let youngest = ages.filter(|age| (0..SECOND_AND_MARGIN).contains(age)).min();
-        Duration::from_micros(youngest.map_or(0, |age| age.abs_diff(SECOND_AND_MARGIN)))
+        const AMBIGUOUS_MICROS: i64 = 1_020_000;
+        let now_micros = live.number("now").unwrap_or(0);
+
+        let mut wait_micros = 0;
+        for fact in ["started", "created", "written"] {
+            let Some(seconds) = live.number(fact) else { continue };
+            let age = now_micros - seconds * 1_000_000;
+            if (0..AMBIGUOUS_MICROS).contains(&age) {
+                wait_micros = wait_micros.max(AMBIGUOUS_MICROS.abs_diff(age));
+            }
+        }
+        Duration::from_micros(wait_micros)
+    }
+}
+
+/// The recorded and the live value of a numeric fact, if both exist.
+fn both(recorded: &Evidence, live: &Evidence, fact: &str) -> Option<(i64, i64)> {
+    recorded.number(fact).zip(live.number(fact))
+}
+
+/// Whether the token's table was created again.
+fn is_new_table(recorded: &Evidence, live: &Evidence) -> bool {
+    let Some((before, now)) = both(recorded, live, "created") else { return false };
+
+    // The server shows `create_time` as a local time. In the hour that repeats when daylight saving
+    // time ends, sessions in different time zones convert it differently.
+    !matches!(before.abs_diff(now), 0 | 3_600)
+}
+
+/// Whether a dump has rounded the canary. It is `None` if the table has no canary, or it was rounded
+/// before.
+fn was_dumped(recorded: &Evidence, live: &Evidence) -> Option<bool> {
+    match both(recorded, live, "canary") {
+        Some((CANARY, now)) => Some(now != CANARY),
+        _ => None,
+    }
+}
+
+/// Whether the token's table was created again, and rows were then loaded into it.
+fn was_table_reloaded(recorded: &Evidence, live: &Evidence) -> bool {
+    let was_loaded = match live.get("engine") {
+        // OPTIMIZE and ALTER also create the table again, but InnoDB counts neither as a write.
+        Some("InnoDB") => live.number("written") >= live.number("created"),
+        _ => !recorded.differs(live, "engine"),
+    };
+    is_new_table(recorded, live) && was_loaded
+}
+
+/// Whether the token was written into this run of the server, and did not just survive in its files.
+fn was_token_imported(recorded: &Evidence, live: &Evidence) -> bool {
+    match (recorded.get("engine"), live.get("engine")) {
+        // A restart empties a `MEMORY` table.
+        (Some("MEMORY"), Some("MEMORY")) => live.get(TOKEN).is_some(),
+        // A restart resets InnoDB's time of the last write.
+        (_, Some("InnoDB")) => {
+            let was_copied = was_dumped(recorded, live).unwrap_or(is_new_table(recorded, live));
+            was_copied || live.number("written") >= live.number("started")
+        }
+        _ => false,
     }
 }

@@ -1,5 +1,9 @@
 //! The evidence of PostgreSQL. Every role may read these facts.
 //!
+//! The table `PREFIX_server` holds a random *token*. Clients compare the facts that were *recorded*
+//! with the token against the *live* ones, to detect events that may have lost writes. Boolean facts
+//! are `t` or `f`.
+//!
 //! | fact | changes with | stays through |
 //! |---|---|---|
 //! | `system`, `database`, the tables' oids | a restored dump, a copied database | `VACUUM FULL`, `CLUSTER` |
@@ -17,7 +21,10 @@
 
 use sqlx::Postgres;
 
-use super::{Evidence, EvidenceSource, LossEvent, NOTE, Probe, Purpose, SAFE, SYNCHRONOUS};
+use super::{
+    Evidence, EvidenceSource, LossEvent, NOTE, Probe, Purpose, SAFE, SYNCHRONOUS, WriterFact,
+};
+use crate::check::Concern;
 use crate::suspicion;
 use crate::visit::VISIT;
 
@@ -49,8 +56,8 @@ impl EvidenceSource for Postgres {
          WHERE proname = 'aurora_version'))"];
 
     // `xmin` is the low 32 bits of the id of the transaction that wrote a row.
-    const WRITER: Option<(&'static str, &'static str)> =
-        Some(("row", "txid_current() % 4294967296"));
+    const WRITER: Option<WriterFact> =
+        Some(WriterFact { fact: "row", sql: "txid_current() % 4294967296" });
 
     fn probes(prefix: &str, _product: &str) -> Vec<Probe> {
         use Purpose::{Both, Context, Guard, Record};
@@ -59,6 +66,7 @@ impl EvidenceSource for Postgres {
         let row = format!("(SELECT xmin FROM {prefix}_namespaces WHERE namespace = '{NOTE}')");
         let database = "(SELECT oid FROM pg_database WHERE datname = current_database())";
         let major = "CAST(current_setting('server_version_num') AS int) / 10000";
+
         vec![
             Probe::new("system", Both, "(pg_control_system()).system_identifier"),
             Probe::new("database", Both, database),
@@ -85,33 +93,42 @@ impl EvidenceSource for Postgres {
         if ["namespaces", "nodes", "sequences", "row"].into_iter().any(differs) {
             return Some(LossEvent::Restore("the tables were restored or copied"));
         }
+
         // `pg_upgrade` moves the tables' files into a new cluster. Unlike a restored dump, it
         // keeps the tables' oids and the rows' transaction ids.
-        let has_row = recorded.get("row").and(live.get("row")).is_some();
+        let has_row = recorded.get("row").is_some() && live.get("row").is_some();
         if has_row && differs("major") {
             return None;
         }
+
         // A recovery empties an unlogged table. If its token is still there, no recovery has run.
         let is_logged = [recorded, live].iter().any(|side| side.get("logged") != Some("f"));
+        let has_recovered =
+            is_logged && differs("recovery") && live.get("recovery") != Some("none");
+
         if differs("system") || differs("database") {
             Some(LossEvent::Restore("the database was restored or copied"))
         } else if differs("timeline") {
             Some(new_timeline(live))
-        } else if is_logged && differs("recovery") && live.get("recovery") != Some("none") {
+        } else if has_recovered {
             Some(LossEvent::Restart("the server has recovered from a crash or from a backup"))
         } else {
             None
         }
     }
 
-    fn blind_spot(prefix: &str, live: &Evidence) -> Option<(String, String)> {
-        let events = match (live.get("timeline"), live.get("recovery")) {
-            _ if live.get("logged") == Some("f") => return None,
-            (_, Some(_)) => return None, // a promoted standby has recovered too
-            (Some(_), None) => "a crash or a restored base backup",
-            (None, None) => "a crash, a failover or a restored base backup",
+    fn blind_spot(prefix: &str, live: &Evidence) -> Option<Concern> {
+        // Each of these shows a crash. It also shows a failover, since a promoted standby has recovered.
+        let is_unlogged = live.get("logged") == Some("f");
+        if is_unlogged || live.get("recovery").is_some() {
+            return None;
+        }
+
+        let events = match live.get("timeline") {
+            Some(_) => "a crash or a restored base backup",
+            None => "a crash, a failover or a restored base backup",
         };
-        Some((
+        Some(Concern::new(
             format!("{events} goes unnoticed, because {prefix}_server is a logged table"),
             format!(
                 "run `ALTER TABLE {prefix}_server SET UNLOGGED`, or use PostgreSQL 15 or later \
@@ -124,11 +141,14 @@ impl EvidenceSource for Postgres {
 /// The event that has begun a new timeline.
 fn new_timeline(live: &Evidence) -> LossEvent {
     const EITHER: &str = "a standby was promoted, or a backup was recovered";
-    match ["target", "archive", "stream"].map(|fact| live.get(fact)) {
-        [Some("t"), _, _] => LossEvent::Recovery("the server was recovered to a point in time"),
-        [_, Some("t"), _] => LossEvent::Recovery("the server was recovered from an archive"),
-        [_, _, Some("f")] => LossEvent::Suspicion(EITHER),
-        _ => LossEvent::Restart(EITHER),
+    if live.get("target") == Some("t") {
+        LossEvent::Recovery("the server was recovered to a point in time")
+    } else if live.get("archive") == Some("t") {
+        LossEvent::Recovery("the server was recovered from an archive")
+    } else if live.get("stream") == Some("f") {
+        LossEvent::Suspicion(EITHER)
+    } else {
+        LossEvent::Restart(EITHER)
     }
 }
 

@@ -8,7 +8,8 @@
 //! use std::sync::Arc;
 //!
 //! # let folders = (tempfile::tempdir()?, tempfile::tempdir()?);
-//! let (from, to) = (FileSequences::new(&folders.0), FileSequences::new(&folders.1));
+//! let from = FileSequences::new(&folders.0);
+//! let to = FileSequences::new(&folders.1);
 //! let old = Sequences::new(Arc::new(from.clone()), Options::new());
 //! old.create("orders", 500)?;
 //!

@@ -267,7 +267,7 @@ mod databases {
                 let plain_login = host(&address.without_schema())?;
 
                 // An earlier release did send it at login, unless a `#` cut it off. `Location` repeats
-                // that login to find the tables that this release has used.
+                // that login to find the tables of that release.
                 let earlier_login =
                     if address.is_schema_cut_off() { plain_login.clone() } else { host(address)? };
                 let location = Location::named(&prefix, earlier_login);

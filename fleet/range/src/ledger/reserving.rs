@@ -2,7 +2,7 @@
 //!
 //! Each request also looks for a *loss*: writes that the store has forgotten. The loss is *proven* if
 //! the record lacks something that this process remembers. It is only *suspected* if the store has a
-//! new *incarnation*, as after a restart. Either way the sequence *stops* until an operator acts. A
+//! new *incarnation*, as after a restart. The sequence then normally *stops* until an operator acts. A
 //! record's *term* changes when an operator sets it, and it is *sealed* by a move to another store.
 
 use idgen_core::restore;

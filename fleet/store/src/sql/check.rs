@@ -90,7 +90,7 @@ impl<DB: Engine> Database<'_, DB> {
         Ok(findings)
     }
 
-    /// The rows of a query, or `None` if the server refuses it.
+    /// The rows of a query, or `None` if it fails.
     async fn rows(&mut self, sql: &str) -> Option<Vec<Row>> {
         DB::rows(self.connection, sql, &[]).await.ok()
     }

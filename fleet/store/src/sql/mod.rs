@@ -106,7 +106,7 @@ impl<DB: Engine> SqlClient<DB> {
         if self.connections.is_closed() { None } else { Some(known) }
     }
 
-    /// Borrows the connection for one step. Unless the caller gives it back, it is closed.
+    /// Borrows the connection for one step. Unless the caller gives it back, the step counts as failed.
     async fn lend(&self) -> sqlx::Result<Lent<'_, DB>> {
         let connection = self.connections.lend().await?;
         if connection.is_new {

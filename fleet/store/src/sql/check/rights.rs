@@ -161,7 +161,7 @@ impl<DB: Engine> Database<'_, DB> {
     }
 }
 
-/// PostgreSQL has an SQLSTATE for a missing privilege. MySQL uses the same one as for a syntax error,
+/// PostgreSQL has an SQLSTATE for a missing privilege. MySQL shares its SQLSTATE with syntax errors,
 /// so its message decides.
 fn is_denied(error: &sqlx::Error) -> bool {
     let Some(error) = error.as_database_error() else { return false };

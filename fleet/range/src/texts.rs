@@ -106,8 +106,14 @@ impl<'a> Format<'a> {
         let has_whole_date =
             text.contains("{date}") || needed.iter().all(|part| text.contains(part));
         if !has_whole_date {
-            let rule =
-                format!("would repeat its texts in a later {period}; add {{date}} or {fields}");
+            let longer_period = match PARTS.map(|part| text.contains(part)) {
+                [true, false, false] => "count per year (--per year), or ",
+                [true, true, false] => "count per month (--per month), or ",
+                _ => "",
+            };
+            let rule = format!(
+                "would repeat its texts in a later {period}; {longer_period}add {{date}} or {fields}"
+            );
             return Err(refusal(&rule));
         }
         Ok(format)

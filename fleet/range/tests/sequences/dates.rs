@@ -213,6 +213,7 @@ fn formats_that_could_repeat_and_other_bad_settings_are_refused() {
     for (format, period, words) in [
         ("INV-{n}", Period::Year, "would repeat"),
         ("{year}{month}-{n}", Period::Day, "would repeat"),
+        ("INV-{year}-{n:05}", Period::Day, "--per year"),
         ("{month}{day}-{n}", Period::Day, "would repeat"),
         ("{year}{month}{day}-{n}", Period::Month, "cannot fill"),
         ("{yy}{month}{day}-{n}", Period::Day, "cannot fill"),

@@ -1,5 +1,8 @@
 //! The limit on the counters that a leased Lamport clock observes.
 //!
+//! A Lamport clock has a counter instead of a time. When it *observes* another process's id, its own
+//! counter jumps past that id's.
+//!
 //! A store that has lost its records goes on at the microseconds since 1970, plus the longest window.
 //! A counter far beyond that would be unsafe in a folder, and would stall the clock on a server. So the
 //! clock accepts such a counter only if the store has granted it already.
@@ -49,7 +52,9 @@ impl CounterLimit {
         if counter < known {
             return Ok(known);
         }
-        let mark = lease.store.nodes(&lease.realm)?.iter().map(|node| node.mark).max().unwrap_or(0);
+
+        let nodes = lease.store.nodes(&lease.realm)?;
+        let mark = nodes.iter().map(|node| node.mark).max().unwrap_or(0);
         self.mark.fetch_max(mark, Ordering::Relaxed);
         Ok(known.max(mark))
     }

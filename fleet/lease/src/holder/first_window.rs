@@ -1,4 +1,7 @@
 //! Waits until a generator may use the first window of its node id.
+//!
+//! A *window* is a range of ticks in which the generator may issue ids, and a *line* is the
+//! generator's counter with its clock. The *drift* is how far ids may run ahead of that clock.
 
 use core::time::Duration;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -13,6 +16,18 @@ use crate::{Event, Hold, Lease, LeaseError};
 /// The time between checks for a dropped generator, while a lease waits for its first window. The
 /// checks are further apart if the wait takes minutes.
 const DROP_CHECK_PERIOD: Duration = Duration::from_millis(100);
+
+/// The window that a lease is about to request.
+pub(crate) struct FirstWindow<'a> {
+    /// The window begins at this tick or later.
+    pub(crate) from: u64,
+    /// How far ahead of the clock a window may end.
+    pub(crate) reach: Reach,
+    /// Set when the lease has ended, which also ends the wait.
+    pub(crate) ended: &'a AtomicBool,
+    /// Gets the time at which the window begins, if there is a wait.
+    pub(crate) announce_wait: &'a dyn Fn(UnixTime),
+}
 
 /// Waits until the clock allows the first window to begin. The window begins at the node id's first
 /// free tick, or at `from` if that is later.
@@ -33,77 +48,97 @@ const DROP_CHECK_PERIOD: Duration = Duration::from_millis(100);
 /// - The store would refuse the window even if the clock were moved. [`Hold::shown`] then returns
 ///   an error, before the clock is touched.
 ///
-/// `announce` gets the time at which the window begins, if the function has to wait for it.
-///
 /// On success, returns a closure that builds a `LeaseError::Early`. The caller fails with that
 /// error if the clock is set back between this wait and the request for the window.
 pub(crate) fn wait_for_start<'a>(
     lease: &'a Lease,
     line: &'a dyn Windowed,
     hold: &dyn Hold,
-    from: u64,
-    reach: Reach,
-    ended: &AtomicBool,
-    announce: &dyn Fn(UnixTime),
+    first_window: FirstWindow<'_>,
 ) -> Result<impl Fn() -> LeaseError + use<'a>, LeaseError> {
+    let FirstWindow { from, reach, ended, announce_wait } = first_window;
     let begins = hold.begins().max(from);
     let base = lease.realm.scheme().timebase;
-    // After a voted change has taken effect (its fence), the reserve may be in use, and an early
-    // window would end that too soon.
-    let is_at_fence =
-        lease.origin().is_some_and(|it| it.configuration.fence(&lease.realm) >= begins);
-    let early = base.filter(|_| is_at_fence).map_or(0, |base| base.ticks_in(lease.early));
-    let lead = early.max(line.max_drift());
-    let mut first = begins.saturating_sub(lead);
-    let time = move |ticks| lease.realm.duration(ticks);
-    let left = move || time(first.saturating_sub(line.now()));
+    let request_at = begins.saturating_sub(request_lead(lease, line, begins));
+    let time_until = move |tick: u64| lease.realm.duration(tick.saturating_sub(line.now()));
+
     // A previous generator reached the tick `from`, and ran at most `max_drift` ticks ahead of its
     // clock. So its clock must have reached `from - max_drift`.
-    let own = (from > 0).then(|| from.saturating_sub(line.max_drift()));
-    let shown = hold.shown(from)?.max(own);
+    let reached_here = if from > 0 { Some(from.saturating_sub(line.max_drift())) } else { None };
+    let proven_tick = hold.shown(from)?.max(reached_here);
+
     let what = hold.block().to_string();
-    let recorded = shown.is_some();
-    let early = move || LeaseError::Early {
+    let too_early = move || LeaseError::Early {
         what: what.clone(),
         begins: base.map_or(UnixTime::EPOCH, |base| base.time_of(begins)),
-        wait: left(),
-        recorded,
+        wait: time_until(request_at),
+        recorded: proven_tick.is_some(),
     };
-    // The longest wait that we accept. If the clock is correct, the wait is never longer than this.
-    let bound = lease.max_start_wait.max(lease.longest_start()).max(time(reach.ticks()));
-    if left() > bound
-        && let Some(shown) = shown
-        && let Some(behind) = shown.checked_sub(line.now())
-        && time(first.saturating_sub(shown)) <= bound
+
+    // If the clock is correct, the wait is never longer than this.
+    let longest_wait =
+        lease.max_start_wait.max(lease.longest_start()).max(lease.realm.duration(reach.ticks()));
+
+    // Move a clock that was set back, provided that the remaining wait is then acceptable.
+    if time_until(request_at) > longest_wait
+        && let Some(proven_tick) = proven_tick
+        && let Some(ticks_behind) = proven_tick.checked_sub(line.now())
+        && lease.realm.duration(request_at.saturating_sub(proven_tick)) <= longest_wait
     {
-        lease.report(&Event::ClockBehind { seconds: time(behind).as_secs_f64().ceil() });
-        line.go_on_from(shown);
+        let seconds = lease.realm.duration(ticks_behind).as_secs_f64().ceil();
+        lease.report(&Event::ClockBehind { seconds });
+        line.go_on_from(proven_tick);
         lease.warn_if_ahead(line.now());
     }
-    let mut wait = left();
-    if wait > bound {
-        return Err(early());
+
+    let mut awaited_tick = request_at;
+    let mut wait = time_until(request_at);
+    if wait > longest_wait {
+        return Err(too_early());
     }
     if lease.waits_for_window {
-        first = begins;
-        wait = time(first.saturating_sub(line.now()));
+        awaited_tick = begins;
+        wait = time_until(begins);
     }
-    let Some(base) = base.filter(|_| !wait.is_zero()) else { return Ok(early) };
-    announce(base.time_of(begins));
+
+    // A scheme without a clock has nothing to wait for.
+    let Some(base) = base else { return Ok(too_early) };
+    if wait.is_zero() {
+        return Ok(too_early);
+    }
+
+    announce_wait(base.time_of(begins));
     lease.report(&Event::Waiting { seconds: wait.as_secs_f64() });
-    lease.warn_of_wait(wait, base.time_of(first));
-    let stall = |now| Stall::ClockRegressed { now, last: begins, retry: first };
-    let reached = || match line.now() {
-        now if now < first && !ended.load(Ordering::Relaxed) => Err(stall(now)),
-        _ => Ok(()),
+    lease.warn_of_wait(wait, base.time_of(awaited_tick));
+
+    let stall = |now| Stall::ClockRegressed { now, last: begins, retry: awaited_tick };
+    let check_clock = || {
+        let now = line.now();
+        let is_over = now >= awaited_tick || ended.load(Ordering::Relaxed);
+        if is_over { Ok(()) } else { Err(stall(now)) }
     };
+
     // Allow at least twice the expected wait, because a clock that is correcting itself may run
     // slow. There must be some limit, or a clock that stands still would make us wait forever.
-    let most = bound.max(wait * 2);
-    let ticks = LineTicks { line, max_pause: (most / 1_000).max(DROP_CHECK_PERIOD) };
-    let patience = Patience::new(&ticks, most, lease.realm.scheme().name);
-    patience.until(stall(line.now()), reached).map_err(|_| early())?;
-    Ok(early)
+    let timeout = longest_wait.max(wait * 2);
+    let ticks = LineTicks { line, max_pause: (timeout / 1_000).max(DROP_CHECK_PERIOD) };
+    let patience = Patience::new(&ticks, timeout, lease.realm.scheme().name);
+    patience.until(stall(line.now()), check_clock).map_err(|_timed_out| too_early())?;
+    Ok(too_early)
+}
+
+/// How many ticks in advance the lease may request a first window that starts at `begins`.
+fn request_lead(lease: &Lease, line: &dyn Windowed, begins: u64) -> u64 {
+    // Only a window that starts when a voted change takes effect (its fence) is requested early.
+    // After that time the reserve may be in use, and an early window would end that too soon.
+    let starts_at_fence =
+        lease.origin().is_some_and(|change| change.configuration.fence(&lease.realm) >= begins);
+
+    let early_ticks = match lease.realm.scheme().timebase {
+        Some(base) if starts_at_fence => base.ticks_in(lease.early),
+        _ => 0,
+    };
+    early_ticks.max(line.max_drift())
 }
 
 /// Wraps a generator's clock, and splits a long wait into short pauses. Between the pauses, the

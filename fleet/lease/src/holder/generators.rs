@@ -2,6 +2,9 @@
 //!
 //! A generator never changes its node id. So a lease builds another one after a fork, after it has
 //! lost its node id, and for its reserve. The [`Switch`] says which one is in use.
+//!
+//! The *reserve* is a second node id for outages of the store. A *block* is one node id or an aligned
+//! range of them, and a *line* is the counter of one generator.
 
 use std::sync::Arc;
 
@@ -85,8 +88,10 @@ impl<G: ErasedGenerator> Generators<G> {
         settings.node = Some(block.first());
         settings.start = Start::Nothing;
         settings.on_jump = lease.store.on_jump();
+
         let generator = (self.make)(scheme, &settings)?;
         generator.windowed().ok_or(LeaseError::NoLine { scheme: scheme.name })?;
+
         let namespace = lease.realm.namespace();
         let order = lease.order;
         Ok(BlockGenerator { generator, namespace, block, order, fork_generation: generation() })
@@ -97,6 +102,7 @@ impl<G: ErasedGenerator> Generators<G> {
         if let Some((index, _)) = self.own(lease).find(|(_, built)| built.block == block) {
             return Ok(index);
         }
+
         let built = self.build(lease, block).map_err(|error| with_way_out(lease, error))?;
         Ok(self.switch.add(built))
     }
@@ -113,39 +119,64 @@ impl<G: ErasedGenerator> Generators<G> {
     pub(crate) fn take(
         &self,
         lease: &Lease,
-        (store, realm): (&dyn Store, &Realm),
+        store: &dyn Store,
+        realm: &Realm,
         events: &dyn Fn(Event),
     ) -> Result<Box<dyn Hold>, LeaseError> {
-        let wanted = || lease.wanted().map_err(|error| with_way_out(lease, error));
-        let any = || Ok(store.acquire(realm, wanted()?, events)?);
-        if lease.settings.node.is_none() && self.own(lease).count() >= MANY_GENERATORS {
-            let nodes = match store.nodes(realm) {
-                // A lender lists no node ids, and lets no holder choose.
-                Err(StoreError::Unsupported { .. }) => return any(),
-                nodes => nodes?,
-            };
-            for (index, built) in self.own(lease) {
-                let now = realm.scheme().timebase.map_or(u64::MAX, |_| built.line().now());
-                let mut records = nodes.iter().filter(|it| it.block.overlaps(built.block));
-                if self.switch.end(index) <= now
-                    && records.all(|it| it.holder.is_none() && it.mark <= now)
-                    && let Ok(hold) = store.acquire(realm, Wanted::This(built.block), events)
-                {
-                    return Ok(hold);
-                }
+        let prefers_reuse =
+            lease.settings.node.is_none() && self.own(lease).count() >= MANY_GENERATORS;
+        if prefers_reuse && let Some(hold) = self.take_earlier_block(lease, store, realm, events)? {
+            return Ok(hold);
+        }
+
+        let wanted = lease.wanted().map_err(|error| with_way_out(lease, error))?;
+        Ok(store.acquire(realm, wanted, events)?)
+    }
+
+    /// Takes a block that already has a generator here, if one is free and needs no wait.
+    fn take_earlier_block(
+        &self,
+        lease: &Lease,
+        store: &dyn Store,
+        realm: &Realm,
+        events: &dyn Fn(Event),
+    ) -> Result<Option<Box<dyn Hold>>, StoreError> {
+        let nodes = match store.nodes(realm) {
+            // A lender lists no node ids, and lets no holder choose.
+            Err(StoreError::Unsupported { .. }) => return Ok(None),
+            nodes => nodes?,
+        };
+
+        let has_clock = realm.scheme().timebase.is_some();
+        for (index, built) in self.own(lease) {
+            let now = if has_clock { built.line().now() } else { u64::MAX };
+            let mut records = nodes.iter().filter(|node| node.block.overlaps(built.block));
+            let is_usable_now = self.switch.end(index) <= now
+                && records.all(|node| node.holder.is_none() && node.mark <= now);
+            if !is_usable_now {
+                continue;
+            }
+
+            // Reuse is optional. A lasting error shows again when the caller asks for any block.
+            if let Ok(hold) = store.acquire(realm, Wanted::This(built.block), events) {
+                return Ok(Some(hold));
             }
         }
-        any()
+        Ok(None)
     }
 }
 
-/// Adds the way out to an error, if a vote has brought a layout that the lease's settings do not fit.
+/// Adds advice to an error, if a vote has brought a layout that the lease's settings do not fit.
 ///
 /// A vote that opens today checks that. But an earlier release has committed such votes while no process
 /// ran, and afterwards every start with the old settings fails.
 fn with_way_out(lease: &Lease, error: LeaseError) -> LeaseError {
     let has_followed_vote = lease.order > 0;
-    let (true, Some(both)) = (has_followed_vote, lease.succession) else { return error };
+    if !has_followed_vote {
+        return error;
+    }
+    let Some(succession) = lease.succession else { return error };
+
     let cause = match &error {
         LeaseError::Build(error) if matches!(**error, BuildError::NoSetting { .. }) => {
             String::new()
@@ -156,7 +187,8 @@ fn with_way_out(lease: &Lease, error: LeaseError) -> LeaseError {
         LeaseError::Node(_) | LeaseError::Block(_) => format!(" ({error})"),
         _ => return error,
     };
-    let old = both.predecessor().scheme.name;
+
+    let old = succession.predecessor().scheme.name;
     let why = format!(
         "has voted for a layout that the settings of {old} cannot follow{cause}; run `idgen fleet \
          status --write next.toml` with this scheme and store, and deploy that file"

@@ -79,8 +79,10 @@ impl Progress {
         let at = self.now.max(self.reached);
         let from = self.end.max(at);
         let until = at.saturating_add(interval).min(reach.end(self.now));
-        let length = until.checked_sub(from).filter(|&length| length > 0)?;
-        Some(Ask { from, length })
+        if until <= from {
+            return None;
+        }
+        Some(Ask { from, length: until - from })
     }
 }
 

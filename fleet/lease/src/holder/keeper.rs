@@ -1,5 +1,12 @@
 //! The keeper: a background thread that renews a lease's window before it is used up, and takes
 //! another node id when one is lost.
+//!
+//! A *window* is the range of ticks in which the generator may issue ids, and a *line* is the
+//! generator's counter. A window is *dropped* if the process may be a restored snapshot, because
+//! another copy of the process may be using it. An idle lease *rests*: it keeps its node id, but
+//! renews no window. The *reserve* is a second node id for outages of the store.
+//!
+//! A [`Period`] is the lease's state in one configuration of the fleet. There is usually just one.
 
 mod successor;
 
@@ -8,21 +15,22 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, TryLockError};
 use std::thread;
 
-use idgen_core::UnixTime;
 use idgen_core::generator::ErasedGenerator;
+use idgen_core::{UnixTime, Windowed};
 use idgen_fork::Thread;
 
 use super::generators::{Generators, MANY_GENERATORS, Make, cause};
-use super::node::LeasedNode;
+use super::node::{LeasedNode, NodeRequest};
+use super::reserve::FirstAttempt;
 use super::rest::Phase;
 use super::state::{LeaseState, Period};
 use crate::process::lock;
-use crate::rules::configuration::Stage;
 use crate::{Event, Health, Lease, LeaseError, ReserveHealth, StoreError};
 
 /// The shortest and the longest time between two checks while the keeper has something to watch. A
 /// generator that runs out of ids wakes the keeper early.
-const PAUSES: (Duration, Duration) = (Duration::from_millis(1), Duration::from_millis(50));
+const MIN_POLL: Duration = Duration::from_millis(1);
+const MAX_POLL: Duration = Duration::from_millis(50);
 
 impl<G: ErasedGenerator + 'static> LeaseState<G> {
     /// Starts the lease, in the configuration that is in force. Another thread can cancel the start
@@ -34,9 +42,11 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
     ) -> Result<Arc<Self>, LeaseError> {
         let generators = Generators::new(make);
         let (lease, node) = LeasedNode::begin(lease, &generators, is_cancelled)?;
+
         let state = Self::new(lease, generators);
         state.install(state.present(), node);
         state.announce_period();
+
         if state.lease().has_keeper {
             state.start_keeper().map_err(LeaseError::Keeper)?;
         }
@@ -54,29 +64,47 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
         if self.has_ended() {
             return;
         }
+
         let period = self.announce_period();
-        let rest = self.rest();
-        let lease = &period.lease;
         let node = period.node();
-        let may_rest =
-            node.as_ref().filter(|it| it.rest_period.is_some() && self.health().is_good());
-        let phase = match may_rest.zip(lease.idle_limit()) {
-            Some((node, limit)) => {
-                rest.begin_round(node.activity(lease, self.generators.line(node.index)), limit)
-            }
-            None => rest.interrupt(),
-        };
+        let phase = self.decide_rest(&period.lease, node.as_deref());
         match node.filter(|node| !node.is_abandoned()) {
             Some(node) => self.keep_node(period, &node, phase),
             None => self.replace_node(period),
         }
+
+        // The next configuration can take effect during any step, so look up the period each time.
         self.vote_and_follow(self.announce_period());
         let period = self.announce_period();
+
         if self.health().is_good() && !self.has_ended() {
-            rest.end_round(phase);
-            if period.reserve().keep(&period.lease, &self.generators, self.line().now(), false) {
-                period.lease.report(&Event::Reserve { health: self.reserve_health() });
-            }
+            self.rest().end_round(phase);
+            self.keep_reserve(period);
+        }
+    }
+
+    /// Decides whether the lease rests in this round. Only a healthy lease may, and only if both its
+    /// store and its settings allow that.
+    fn decide_rest(&self, lease: &Lease, node: Option<&LeasedNode>) -> Phase {
+        if let Some(node) = node
+            && node.rest_period.is_some()
+            && self.health().is_good()
+            && let Some(idle_limit) = lease.idle_limit()
+        {
+            let activity = node.activity(lease, self.generators.line(node.index));
+            self.rest().begin_round(activity, idle_limit)
+        } else {
+            self.rest().interrupt()
+        }
+    }
+
+    fn keep_reserve(&self, period: &Period) {
+        let lease = &period.lease;
+        let now = self.line().now();
+
+        let has_news = period.reserve().keep(lease, &self.generators, now, FirstAttempt::Delayed);
+        if has_news {
+            lease.report(&Event::Reserve { health: self.reserve_health() });
         }
     }
 
@@ -90,24 +118,28 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
     fn keep_node(&self, period: &Period, node: &LeasedNode, phase: Phase) {
         let lease = &period.lease;
         if phase != Phase::Resting && node.is_dropped() {
-            if self.process.here().reported.swap(node.end(), Ordering::Relaxed) != node.end() {
-                lease.report(&Event::Restored);
-            }
+            self.report_dropped_window(lease, node);
+
             // Another node id has a window at once. With its own node id, the lease has to wait
             // for the end of the dropped window, and the store decides which copy gets the next.
             // A clock that keeps jumping must not use up the node ids.
-            if lease.settings.node.is_none() && self.generators.own(lease).count() < MANY_GENERATORS
-            {
+            let accepts_any_node = lease.settings.node.is_none();
+            if accepts_any_node && self.generators.own(lease).count() < MANY_GENERATORS {
                 return self.replace_node(period);
             }
         }
+
         let kept = match phase {
             Phase::Resting => {
                 let kept = node.keep_resting(self.generators.line(node.index));
-                kept.map(|()| None).inspect_err(|_| _ = self.rest().interrupt())
+                if kept.is_err() {
+                    self.rest().interrupt();
+                }
+                kept.map(|()| None)
             }
             Phase::Awake | Phase::Waking => node.renew(lease, &self.generators),
         };
+
         match kept.map_err(Arc::new) {
             Ok(None) => self.report_healthy(),
             Ok(Some(window)) => {
@@ -115,6 +147,7 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
                 self.report_healthy();
                 self.notify_new_window();
             }
+            // A voted change ends this namespace as planned, which is no failure.
             Err(error) if error.is_replaced() && self.expects_ids(lease) => self.report_healthy(),
             Err(error) if matches!(*error, StoreError::Reassigned { .. }) => {
                 self.replace_node(period);
@@ -133,11 +166,21 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
         }
     }
 
+    /// Reports `Event::Restored`, once for each dropped window.
+    fn report_dropped_window(&self, lease: &Lease, node: &LeasedNode) {
+        let last_reported = &self.process.here().last_dropped_end;
+        if last_reported.swap(node.end(), Ordering::Relaxed) != node.end() {
+            lease.report(&Event::Restored);
+        }
+    }
+
     /// Takes another node id, because this process has none that can issue ids.
     fn replace_node(&self, period: &Period) {
         let lease = &period.lease;
         let old = period.node();
         let switch = &self.generators.switch;
+
+        // Stop the old generator. The new one continues after its last tick, so ids stay in order.
         let from = if self.is_inherited() {
             if self.health().is_good() {
                 lease.report(&Event::Forked);
@@ -146,12 +189,17 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
         } else {
             old.as_ref().map_or(0, |old| old.abandon(&self.generators))
         };
-        let is_restored = old.is_some_and(|it| it.is_dropped());
-        let waits = |at| self.report_waiting(at);
-        let fails = |error| _ = self.set_health(Health::Homeless { error });
-        let ended = &switch.is_closed;
-        match LeasedNode::acquire(lease, &self.generators, from, is_restored, ended, &waits, &fails)
-        {
+
+        let request = NodeRequest {
+            from,
+            is_restored: old.is_some_and(|old| old.is_dropped()),
+            ended: &switch.is_closed,
+            announce_wait: &|begins| self.report_waiting(begins),
+            announce_failure: &|error| {
+                self.set_health(Health::Homeless { error });
+            },
+        };
+        match LeasedNode::acquire(lease, &self.generators, request) {
             Ok(node) => {
                 self.install(period, node);
                 self.report_healthy();
@@ -169,7 +217,8 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
         }
     }
 
-    /// Replaces a cause that no longer holds. The wait is no new failure, so nothing is traced.
+    /// The lease has found a node id, and waits for its first window. Puts that into the health in
+    /// place of the outdated error. The wait is no new failure, so nothing is traced.
     fn report_waiting(&self, begins: UnixTime) {
         if let Health::Homeless { error } = &mut *lock(&self.process.here().health) {
             let why = format!("earlier windows may last until {begins}, and ids resume then");
@@ -181,8 +230,10 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
         if self.has_ended() {
             return;
         }
+
         let has_left_reserve = self.take_return_from_reserve();
-        if !self.set_health(Health::Good).is_good() || has_left_reserve {
+        let was_unhealthy = !self.set_health(Health::Good).is_good();
+        if was_unhealthy || has_left_reserve {
             self.lease().report(&Event::Recovered);
         }
     }
@@ -191,13 +242,16 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
     /// reserve while the health is good, as when a window arrives only after its end.
     fn take_return_from_reserve(&self) -> bool {
         let is_reported = &self.process.here().is_reserve_reported;
-        let is_in_use = || {
-            self.rest().phase() != Phase::Resting
-                && self.reserve_health().is_some_and(|it| it.is_in_use)
-        };
-        is_reported.load(Ordering::Relaxed)
-            && !is_in_use()
-            && is_reported.swap(false, Ordering::Acquire)
+        if !is_reported.load(Ordering::Relaxed) {
+            return false;
+        }
+
+        let is_still_in_use = self.rest().phase() != Phase::Resting
+            && self.reserve_health().is_some_and(|reserve| reserve.is_in_use);
+        if is_still_in_use {
+            return false;
+        }
+        is_reported.swap(false, Ordering::Acquire)
     }
 
     /// Sets the health, and returns its previous value.
@@ -205,6 +259,7 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
         let before = std::mem::replace(&mut *lock(&self.process.here().health), health);
         #[cfg(feature = "tracing")]
         super::trace::health(&self.lease().realm, &before, &self.health());
+
         if before.is_good() && !self.health().is_good() {
             self.changed.raise();
         }
@@ -219,6 +274,7 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
             Err(TryLockError::Poisoned(keeper)) => keeper.into_inner(),
             Err(TryLockError::WouldBlock) => return Ok(()),
         };
+
         // If a panic in an event callback ended the thread, another one takes its place.
         if keeper.as_ref().is_none_or(Thread::is_finished) {
             let state = Arc::clone(self);
@@ -244,39 +300,43 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
     /// Returns how long the keeper thread sleeps before its next check.
     ///
     /// A lease reserves a certain time ahead of its ids, called its interval. The pause is a
-    /// sixteenth of that, clamped to `PAUSES`. If all is calm, it begins only when a renewal can be
-    /// due.
+    /// sixteenth of that, within `MIN_POLL..=MAX_POLL`. If nothing needs watching, the keeper also
+    /// sleeps through the time until its next task.
     fn pause(&self) -> Duration {
-        let Some(node) = self.present().node() else { return PAUSES.1 };
+        let Some(node) = self.present().node() else { return MAX_POLL };
         let realm = &self.lease().realm;
-        let base = realm.scheme().timebase;
-        let time = |ticks| realm.duration(ticks);
-        let interval = time(node.interval());
+        let has_clock = realm.scheme().timebase.is_some();
+        let interval = realm.duration(node.interval());
         let line = self.line();
-        let poll = (interval / 16).clamp(PAUSES.0, PAUSES.1);
-        let is_calm = || {
-            let is_changing = self.lease().change().is_some_and(|it| it.stage != Stage::Aborted);
-            line.looks_for_restore()
-                && self.health().is_good()
-                && !is_changing
-                && !node.is_dropped()
-        };
+        let poll = (interval / 16).clamp(MIN_POLL, MAX_POLL);
+
         match (self.rest().phase(), node.rest_period) {
             (Phase::Waking, _) if self.health().is_good() => Duration::ZERO,
             // The lease is idle, but its window has not expired yet. A caller that makes an id in
             // that window does not wake the keeper. So the keeper has to poll for new ids.
-            (Phase::Resting, Some(period)) if base.is_some() && self.line().now() < node.end() => {
-                (interval / 4).min(period).max(PAUSES.0)
+            (Phase::Resting, Some(rest_period)) if has_clock && self.line().now() < node.end() => {
+                (interval / 4).min(rest_period).max(MIN_POLL)
             }
-            (Phase::Resting, Some(period)) => period,
-            (Phase::Awake, _) if is_calm() => {
+            (Phase::Resting, Some(rest_period)) => rest_period,
+            (Phase::Awake, _) if !self.needs_polling(&node, line) => {
                 let lead = line.max_drift().saturating_add(node.interval() / 2);
-                let until_due = time(node.end().saturating_sub(lead).saturating_sub(line.now()));
-                let until_rest = self.lease().idle_limit().map_or(Duration::MAX, |it| it / 4);
-                poll + until_due.min(node.keep_period).min(until_rest)
+                let renewal_tick = node.end().saturating_sub(lead);
+                let until_renewal = realm.duration(renewal_tick.saturating_sub(line.now()));
+                let until_idle_check = match self.lease().idle_limit() {
+                    Some(limit) => limit / 4,
+                    None => Duration::MAX,
+                };
+                poll + until_renewal.min(node.keep_period).min(until_idle_check)
             }
             _ => poll,
         }
+    }
+
+    /// Whether the keeper may have work before the next renewal is due.
+    fn needs_polling(&self, node: &LeasedNode, line: &dyn Windowed) -> bool {
+        let is_changing = self.lease().change().is_some_and(|change| !change.is_aborted());
+        let must_detect_restore = !line.looks_for_restore();
+        must_detect_restore || !self.health().is_good() || is_changing || node.is_dropped()
     }
 }
 

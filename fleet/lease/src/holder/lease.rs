@@ -1,4 +1,8 @@
-//! Settings of a lease.
+//! [`Lease`]: the settings with which a process takes a node id, and the limits that follow from them.
+//!
+//! A *window* is a range of ticks that the store has granted. The *keeper* is the thread that renews
+//! it. A fleet can vote for a [change](crate::change) of its *configuration*, such as a new layout.
+//! Each configuration has its own namespace, and gets its own copy of the `Lease`.
 
 use core::time::Duration;
 use std::fmt;
@@ -241,10 +245,14 @@ impl Lease {
             Idle::RestIfCallsWait => self.max_wait() >= DEFAULT_MAX_WAIT,
             Idle::Renew => false,
         };
+        if !rests {
+            return None;
+        }
+
         // The keeper thread sees activity only when the generator moves on to a new tick. So within
         // one tick, even a busy lease looks idle. A limit of at least two ticks prevents that
         // mistake.
-        rests.then(|| self.rest_after.max(self.two_ticks()))
+        Some(self.rest_after.max(self.two_ticks()))
     }
 
     fn two_ticks(&self) -> Duration {
@@ -263,7 +271,10 @@ impl Lease {
 
     /// [`Store::longest_window`] in the lease's configuration.
     pub(crate) fn longest_window(&self) -> Duration {
-        self.origin().map_or_else(|| self.store.longest_window(), |it| it.configuration.window)
+        match self.origin() {
+            Some(change) => change.configuration.window,
+            None => self.store.longest_window(),
+        }
     }
 
     /// [`Store::longest_start`] in the lease's configuration.
@@ -272,10 +283,12 @@ impl Lease {
             + self.longest_window().saturating_sub(self.store.longest_window())
     }
 
-    /// Whether the process would be safe in a store that has forgotten the change, with the reason.
+    /// Checks that the process's own settings name the voted configuration, so that it would be safe
+    /// if the store forgot the vote. Both outcomes carry the reason for the process's ballot.
     pub(crate) fn check_settings(&self) -> Result<String, String> {
         let window = self.longest_window();
-        let own = self.store.changes().map(|it| it.own_window());
+        let own = self.store.changes().map(|store| store.own_window());
+
         if self.succession.is_some() {
             Err("its own settings name an earlier layout".into())
         } else if own.is_some_and(|own| own < window) {
@@ -289,9 +302,9 @@ impl Lease {
     pub(crate) fn for_configuration(&self, new: &Configuration) -> Result<Self, String> {
         let mut lease =
             Self { realm: new.realm(&self.realm), order: self.order + 1, ..self.clone() };
-        if let Some(succession) =
-            new.succession(self.realm.scheme()).map_err(|it| it.to_string())?
-        {
+
+        let succession = new.succession(self.realm.scheme()).map_err(|error| error.to_string())?;
+        if let Some(succession) = succession {
             if self.is_typed {
                 return Err("its layout is compiled in".into());
             }
@@ -327,7 +340,8 @@ impl Lease {
     /// Remembers the calling thread's signal mask for the watch.
     pub(crate) fn with_signal_mask(self) -> Self {
         let is_needed = self.watch.as_ref().is_some_and(|watch| watch.may_use_signals());
-        Self { signal_mask: is_needed.then(SignalMask::of_this_thread), ..self }
+        let signal_mask = if is_needed { Some(SignalMask::of_this_thread()) } else { None };
+        Self { signal_mask, ..self }
     }
 
     /// Tells the operator why the start will wait so long. A program without a log would seem to hang.
@@ -335,6 +349,7 @@ impl Lease {
         if wait <= Self::LONG_WAIT || self.is_quiet {
             return;
         }
+
         let cause = match self.two_ticks() {
             ticks if ticks > self.longest_start() => format!("two ticks of {:?}", ticks / 2),
             _ => "the store's longest window".into(),
@@ -355,6 +370,7 @@ impl Lease {
 
         let Some(base) = self.realm.scheme().timebase else { return };
         let lead_millis = base.time_of(now).as_millis() - SystemClock.wall().as_millis();
+
         if lead_millis <= 1_000 || self.is_quiet || HAS_WARNED.swap(true, Ordering::Relaxed) {
             return;
         }

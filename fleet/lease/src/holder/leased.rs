@@ -77,7 +77,8 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
     /// Returns `None` if the process holds no node id at the moment. The call never blocks.
     #[must_use]
     pub fn held(&self) -> Option<(Block, u64)> {
-        self.state().present().node()?.held().filter(|_| !self.is_closed())
+        let held = self.state().present().node()?.held();
+        if self.is_closed() { None } else { held }
     }
 
     /// Whether windows are renewed.
@@ -95,16 +96,20 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
     #[must_use]
     pub fn can_generate(&self) -> bool {
         let is_good = self.health().is_good();
-        let state = self.state();
         let line = self.state().line();
-        let hangs = || {
-            let node = state.present().node();
-            state.rest().phase() == Phase::Awake && node.is_some_and(|it| it.is_renewing())
-        };
-        let has_reserve = || self.reserve().is_some_and(|it| !it.left.is_zero());
-        (line.has_window() || has_reserve() || is_good && !hangs())
-            && !self.is_closed()
-            && line.now() <= line.last_tick()
+        let has_reserve = || self.reserve().is_some_and(|reserve| !reserve.left.is_zero());
+        let can_get_ticks =
+            line.has_window() || has_reserve() || (is_good && !self.is_renewal_pending());
+
+        can_get_ticks && !self.is_closed() && line.now() <= line.last_tick()
+    }
+
+    /// Whether a lease that is in use is waiting for its store. If the window has ended meanwhile,
+    /// the store hangs.
+    fn is_renewal_pending(&self) -> bool {
+        let state = self.state();
+        let node = state.present().node();
+        state.rest().phase() == Phase::Awake && node.is_some_and(|node| node.is_renewing())
     }
 
     /// The state of the [reserve](crate::fleet::Reserve), from which ids go on while
@@ -140,7 +145,10 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
     pub fn window_end(&self) -> u64 {
         let node = self.state().present().node();
         let switch = &self.state().generators.switch;
-        node.map_or_else(|| switch.end(switch.current()), |node| node.end())
+        match node {
+            Some(node) => node.end(),
+            None => switch.end(switch.current()),
+        }
     }
 
     /// Returns an id if the generator that was used last has one. Unlike `try_generate_word`, this
@@ -231,7 +239,8 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
         self.cursor.owner()
     }
 
-    /// The generator that a call tries first. If it stalls, only the calls of this type go on.
+    /// The generator that a call tries first. If it stalls, repeat the call on `Leased` itself, which
+    /// can wait or switch to another generator.
     #[doc(hidden)]
     #[inline(always)]
     #[must_use]
@@ -271,6 +280,7 @@ impl<G: Generator + ErasedGenerator + 'static> Generator for Leased<G> {
         match self.generator().try_fill(out) {
             Ok(len) if len == out.len() => Ok(()),
             Ok(len) => self.fill_from(len, out),
+            // `fill_from` tries again, and handles the stall if it persists.
             Err(_) => self.fill_from(0, out),
         }
     }

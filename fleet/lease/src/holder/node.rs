@@ -1,4 +1,8 @@
 //! Connects one generator to one leased node id, and passes the store's windows to the generator.
+//!
+//! A *window* is a range of ticks in which the generator may issue ids. A *line* is the generator's
+//! counter, and the *switch* decides which of a lease's lines is in use. The *era* is a number that
+//! changes when the process may have been restored from a snapshot.
 
 use core::time::Duration;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -9,7 +13,7 @@ use idgen_core::generator::ErasedGenerator;
 use idgen_core::{UnixTime, Window, WindowError, Windowed, restore};
 use idgen_fork::generation;
 
-use super::first_window::wait_for_start;
+use super::first_window::{FirstWindow, wait_for_start};
 use super::generators::{Generators, within_layout};
 use super::interval::Progress;
 use super::rest::Activity;
@@ -21,7 +25,7 @@ use crate::{Ask, Block, Event, Hold, Interval, Lease, LeaseError, StoreError};
 /// The greatest factor by which an [`Interval::Count`] may grow.
 const GROWTH: u64 = 64;
 
-/// How often a lease begins its start if the node id is lost before the first window.
+/// How many times a lease tries to start, if it keeps losing the node id before the first window.
 const STARTS: u32 = 3;
 
 /// A node id that this process has leased, outside the reserve. A forked child never sees those of
@@ -67,11 +71,38 @@ pub(crate) struct LeasedNode {
     /// How often an idle lease must contact the store: see [`rest_period`](Hold::rest_period).
     pub(crate) rest_period: Option<Duration>,
     pub(crate) keep_period: Duration,
-    /// The current and the maximum number of ticks to reserve at a time. Synchronised like `end`.
+    /// The number of ticks to reserve at a time. Synchronised like `end`.
     interval: AtomicU64,
-    longest: u64,
+    /// The limit up to which `interval` may grow.
+    max_interval: u64,
     /// How far ahead of the clock the window may reach.
     reach: Reach,
+}
+
+/// The circumstances in which a lease takes a node id.
+#[derive(Clone, Copy)]
+pub(crate) struct NodeRequest<'a> {
+    /// The first window begins at this tick or later.
+    pub(crate) from: u64,
+    /// Whether the previous node id has [dropped](LeasedNode::is_dropped) its window.
+    pub(crate) is_restored: bool,
+    /// Set when the application ends the lease or cancels its start. No window is requested then.
+    pub(crate) ended: &'a AtomicBool,
+    /// Gets the time of the first window, if the request has to wait for it.
+    pub(crate) announce_wait: &'a dyn Fn(UnixTime),
+    /// Gets each error after which the store tries again by itself.
+    pub(crate) announce_failure: &'a dyn Fn(Arc<StoreError>),
+}
+
+impl<'a> NodeRequest<'a> {
+    /// The request for the first node id in a namespace. It announces nothing.
+    pub(crate) fn first(ended: &'a AtomicBool) -> Self {
+        Self { from: 0, is_restored: false, ended, announce_wait: &drop, announce_failure: &drop }
+    }
+
+    fn check_not_ended(&self) -> Result<(), LeaseError> {
+        if self.ended.load(Ordering::Relaxed) { Err(LeaseError::Ended) } else { Ok(()) }
+    }
 }
 
 impl LeasedNode {
@@ -82,36 +113,32 @@ impl LeasedNode {
         generators: &Generators<impl ErasedGenerator>,
         ended: &AtomicBool,
     ) -> Result<(Lease, Self), LeaseError> {
-        let mut tries = 1..STARTS;
+        let mut starts = 1;
         loop {
-            match Self::acquire(&lease, generators, 0, false, ended, &drop, &drop) {
+            match Self::acquire(&lease, generators, NodeRequest::first(ended)) {
+                Ok(node) => {
+                    // These settings apply only to the start. Calls would fail if a later node id
+                    // waited as long as `waits_for_window` demands.
+                    lease.waits_for_window = false;
+                    lease.early = Duration::ZERO;
+                    lease.is_quiet = false;
+                    return Ok((lease, node));
+                }
                 // The store has lost its records while this process waited for its first window.
-                Err(LeaseError::Store(error)) if error.is_lost() && tries.next().is_some() => {}
+                Err(LeaseError::Store(error)) if error.is_lost() && starts < STARTS => starts += 1,
                 Err(LeaseError::Store(error)) if error.is_replaced() => {
-                    let next = lease
-                        .change()
-                        .and_then(|it| lease.for_configuration(&it.configuration).ok());
-                    lease = next.ok_or(LeaseError::Store(error))?;
+                    // If the lease cannot follow the change, the store's error says what to deploy.
+                    let Some(change) = lease.change() else { return Err(LeaseError::Store(error)) };
+                    let next = lease.for_configuration(&change.configuration);
+                    lease = next.map_err(|_| LeaseError::Store(error))?;
                 }
-                node => {
-                    // Calls would fail while a later node id waits that long.
-                    let lease = lease.waiting_for_window(false);
-                    return Ok((Lease { early: Duration::ZERO, is_quiet: false, ..lease }, node?));
-                }
+                Err(error) => return Err(error),
             }
         }
     }
 
     /// Takes a node id, builds a generator, waits until the first window may begin, and requests
-    /// that window. The window begins at the tick `from` or later, and the generator gets it from
-    /// [`open`](Self::open). `is_restored` says that the previous node id has
-    /// [dropped](Self::is_dropped) its window.
-    ///
-    /// While the call waits, `announce_wait` gets the time of the first window, and
-    /// `announce_failure` gets each error after which the store tries again by itself.
-    ///
-    /// The flag `ended` is set when the application ends the lease or cancels its start. This
-    /// function then fails without requesting a window.
+    /// that window. The generator gets it later, from [`open`](Self::open).
     ///
     /// It would be wrong to request the window first and wait afterwards, for two reasons:
     ///
@@ -122,58 +149,58 @@ impl LeasedNode {
     pub(crate) fn acquire(
         lease: &Lease,
         generators: &Generators<impl ErasedGenerator>,
-        from: u64,
-        is_restored: bool,
-        ended: &AtomicBool,
-        announce_wait: &dyn Fn(UnixTime),
-        announce_failure: &dyn Fn(Arc<StoreError>),
+        request: NodeRequest<'_>,
     ) -> Result<Self, LeaseError> {
-        let is_wanted =
-            || if ended.load(Ordering::Relaxed) { Err(LeaseError::Ended) } else { Ok(()) };
-        is_wanted()?;
+        let NodeRequest { mut from, is_restored, ended, announce_wait, announce_failure } = request;
+        request.check_not_ended()?;
         let fork_generation = generation();
         let era = restore::era();
+
         let events = |event| match event {
             Event::Failed { error } => announce_failure(error),
             event => lease.report(&event),
         };
-        let mut hold = generators.take(lease, (&lease.store, &lease.realm), &events)?;
-        is_wanted()?;
-        let voted =
-            lease.deployed.as_ref().filter(|it| it.successor().name == lease.realm.namespace());
-        voted
-            .zip(lease.store.changes())
-            .map_or(Ok(()), |(succession, store)| store.recall(succession))?;
+        let mut hold = generators.take(lease, &lease.store, &lease.realm, &events)?;
+        request.check_not_ended()?;
+        recall_deployed_layout(lease)?;
+
         let index = generators.index_of(lease, hold.block())?;
         let line = generators.line(index);
         let reach = lease.reach();
+
         // A line takes no tick twice, even if the store has forgotten that it granted it.
-        let from = Some(generators.switch.end(index))
-            .filter(|&end| end > hold.begins())
-            .map_or(from, |end| from.max(end));
-        let (interval, longest) = intervals(lease, line, reach)?;
+        let line_end = generators.switch.end(index);
+        if line_end > hold.begins() {
+            from = from.max(line_end);
+        }
+        let intervals = intervals(lease, line, reach)?;
+
         if is_restored {
             catch_up_with_store(line, &*hold, reach);
         }
-        let early = wait_for_start(lease, line, &*hold, from, reach, ended, announce_wait)?;
-        is_wanted()?;
+        let too_early =
+            wait_for_start(lease, line, &*hold, FirstWindow { from, reach, ended, announce_wait })?;
+        request.check_not_ended()?;
         if fork_generation != generation() {
             // An event callback forked, and this is the child. The node id belongs to the parent.
             return Err(LeaseError::Forked);
         }
+
         let progress =
             Progress { now: line.now(), reached: hold.begins().max(from), end: hold.begins() };
         // `ask` returns `None` if the clock was set back after the wait.
-        let ask = progress.ask(interval, reach).ok_or_else(early)?;
+        let ask = progress.ask(intervals.initial, reach).ok_or_else(too_early)?;
         let ask = within_layout(line, ask).map_err(|Ask { from: start, length }| {
             let end = start.saturating_add(length);
             let last = line.last_tick();
             WindowError::PastEnd { start, end, last }
         })?;
+
         let window = hold.grant(ask).inspect_err(|error| fall_back(line, ask, error))?;
         generators.counter_limit.follow(lease, &*hold);
         let first = Window::new(window.start().max(from), window.end())?.start();
         lease.report(&Event::Granted { start: window.start(), end: window.end() });
+
         Ok(Self {
             end: AtomicU64::new(window.end()),
             first,
@@ -187,8 +214,8 @@ impl LeasedNode {
             term: AtomicU64::new(hold.term()),
             abandoned: AtomicBool::new(false),
             hold: Mutex::new(Some(hold)),
-            interval: AtomicU64::new(interval),
-            longest,
+            interval: AtomicU64::new(intervals.initial),
+            max_interval: intervals.max,
             reach,
         })
     }
@@ -201,7 +228,10 @@ impl LeasedNode {
     /// Keeps the node id without renewing the window.
     pub(crate) fn keep_resting(&self, line: &dyn Windowed) -> Result<(), StoreError> {
         line.watch_for_restore();
-        lock(&self.hold).as_mut().map_or(Ok(()), |hold| hold.keep_resting())
+        match lock(&self.hold).as_mut() {
+            Some(hold) => hold.keep_resting(),
+            None => Ok(()),
+        }
     }
 
     /// Whether the window was dropped because the process may be a restored snapshot, and no later
@@ -223,8 +253,11 @@ impl LeasedNode {
             Some(_) => lease.realm.duration(line.now()),
             None => SystemClock.monotonic(),
         };
+
         let moved_to = self.moved_to.load(Ordering::Relaxed);
-        Activity { now, used: Some(line.reached()).filter(|&reached| reached != moved_to) }
+        let reached = line.reached();
+        let used = if reached == moved_to { None } else { Some(reached) };
+        Activity { now, used }
     }
 
     /// Gets the next window if half of the current window is used up.
@@ -237,6 +270,7 @@ impl LeasedNode {
         let mut hold = lock(&self.hold);
         let Some(hold) = hold.as_mut() else { return Ok(None) };
         self.term.store(hold.term(), Ordering::Relaxed);
+
         let era = restore::era();
         let end = self.end();
         let interval = self.interval();
@@ -246,31 +280,45 @@ impl LeasedNode {
         }
         let now = line.now();
         let reached = if is_dropped { end } else { line.reached() };
+
         // After a dropped window, ask only when the generator can use the next one.
         let is_early = is_dropped && now.saturating_add(line.max_drift()) < end;
-        let ask = Progress { now, reached, end }.due(interval, self.reach).filter(|_| !is_early);
+        let ask =
+            if is_early { None } else { Progress { now, reached, end }.due(interval, self.reach) };
         let Some(Ok(ask)) = ask.map(|ask| within_layout(line, ask)) else {
-            return hold.keep().map(|()| None);
+            // No renewal is due, or the layout has no ticks left.
+            hold.keep()?;
+            return Ok(None);
         };
+
+        // Note the era of this request. If an earlier one is unanswered, its era stays instead.
         let _ = self.asked_in.compare_exchange(0, era, Ordering::Relaxed, Ordering::Relaxed);
         let window = hold.grant(ask)?;
-        let era = self.asked_in.swap(0, Ordering::Relaxed);
+        let asked_in = self.asked_in.swap(0, Ordering::Relaxed);
         generators.counter_limit.follow(lease, &**hold);
         if window.end() <= end {
             return Ok(None); // the store has nothing new yet
         }
+
         if is_dropped {
             catch_up_with_store(line, &**hold, self.reach);
-        } else if interval < self.longest && (reached >= end || line.now() >= window.end()) {
+        } else if interval < self.max_interval && (reached >= end || line.now() >= window.end()) {
             // The store is too slow for this interval: the last window was used up before the new
             // window arrived, or the new window has already expired.
-            self.interval.store(self.longest.min(interval.saturating_mul(2)), Ordering::Relaxed);
+            let doubled = interval.saturating_mul(2).min(self.max_interval);
+            self.interval.store(doubled, Ordering::Relaxed);
         }
-        let start = generators.switch.lock().open(self.index, window.start()..window.end(), era);
-        if let Some(start) = start.filter(|&start| start > end || is_dropped) {
-            self.moved_to.store(start, Ordering::Relaxed);
+
+        let ticks = window.start()..window.end();
+        let start = generators.switch.lock().open(self.index, ticks, asked_in);
+        if let Some(start) = start {
+            let has_jumped = start > end || is_dropped;
+            if has_jumped {
+                self.moved_to.store(start, Ordering::Relaxed);
+            }
         }
-        self.era.store(era, Ordering::Relaxed);
+
+        self.era.store(asked_in, Ordering::Relaxed);
         self.end.store(window.end(), Ordering::Relaxed);
         Ok(Some(window))
     }
@@ -312,13 +360,20 @@ impl LeasedNode {
     /// Gives the unused ticks back to the store, and waits for the disk. Other threads may still be
     /// using the generator.
     pub(crate) fn release(&self, lease: &Lease, generators: &Generators<impl ErasedGenerator>) {
-        let (reached, hold) = {
-            let mut held = lock(&self.hold);
-            let reached = generators.switch.lock().seal(self.index).max(self.first);
-            (reached, held.take().filter(|_| !self.abandoned.swap(true, Ordering::Relaxed)))
-        };
+        let mut held = lock(&self.hold);
+        let reached = generators.switch.lock().seal(self.index).max(self.first);
+        let Some(hold) = held.take() else { return };
+        let was_abandoned = self.abandoned.swap(true, Ordering::Relaxed);
+        if was_abandoned {
+            return;
+        }
+        drop(held);
+
         // Another copy of this process may be using a dropped window, so nothing is given back.
-        let Some(hold) = hold.filter(|_| !self.is_dropped()) else { return };
+        if self.is_dropped() {
+            return;
+        }
+
         let block = hold.block();
         // If the release fails, the rest of the window is wasted, as after a crash.
         if hold.release(reached.max(self.moved_to.load(Ordering::Relaxed))).is_ok() {
@@ -329,7 +384,10 @@ impl LeasedNode {
     /// Returns the leased block of node ids and its term (see `Hold::term`), or `None` if the block
     /// was given up. The call never blocks.
     pub(crate) fn held(&self) -> Option<(Block, u64)> {
-        (!self.is_abandoned()).then(|| (self.block, self.term.load(Ordering::Relaxed)))
+        if self.is_abandoned() {
+            return None;
+        }
+        Some((self.block, self.term.load(Ordering::Relaxed)))
     }
 
     /// Whether the keeper thread is waiting for the store. This call never blocks.
@@ -338,9 +396,21 @@ impl LeasedNode {
     }
 }
 
+/// If the process's own settings name a voted layout, tells a store that has lost the vote.
+fn recall_deployed_layout(lease: &Lease) -> Result<(), StoreError> {
+    if let Some(succession) = &lease.deployed
+        && succession.successor().name == lease.realm.namespace()
+        && let Some(store) = lease.store.changes()
+    {
+        store.recall(succession)?;
+    }
+    Ok(())
+}
+
 /// Moves the generator's clock forward if the store's clock is far ahead. A disciplined clock does
 /// not follow the jump of wall time in a restored snapshot, but the store's clock confirms it.
 fn catch_up_with_store(line: &dyn Windowed, hold: &dyn Hold, reach: Reach) {
+    // An error means that the clock must not be moved: see `Hold::shown`.
     if let Ok(Some(shown)) = hold.shown(0)
         && shown > reach.end(line.now())
     {
@@ -360,34 +430,44 @@ fn fall_back(line: &dyn Windowed, ask: Ask, error: &StoreError) {
     }
 }
 
-/// Returns the initial and the maximum number of ticks that the lease reserves at a time.
+/// The initial and the maximum number of ticks that a lease reserves at a time.
 ///
 /// The two differ only if the interval is a number of ids, as it always is in a scheme without a
 /// clock. Such an interval grows if the generator uses up its ids faster than the store renews the
 /// window.
+pub(crate) struct Intervals {
+    initial: u64,
+    max: u64,
+}
+
+/// Computes a lease's intervals. Fails if its drift or its interval is too long for the store.
 pub(crate) fn intervals(
     lease: &Lease,
     line: &dyn Windowed,
     reach: Reach,
-) -> Result<(u64, u64), LeaseError> {
+) -> Result<Intervals, LeaseError> {
     let base = lease.realm.scheme().timebase;
     let longest = reach.ticks();
-    let drift = base.map_or(0, |_| line.max_drift());
+    let drift = if base.is_some() { line.max_drift() } else { 0 };
     if base.is_some() && !reach.has_room_for(drift) {
         let time = |ticks| lease.realm.duration(ticks);
         return Err(LeaseError::Drift { drift: time(drift), longest: time(longest) });
     }
+
     let most = longest - drift;
     let interval = match lease.interval {
-        None if base.is_some() => return Ok((most, most)),
+        None if base.is_some() => return Ok(Intervals { initial: most, max: most }),
         None => Interval::TIMELESS,
         Some(interval) => interval,
     };
+
     let ticks = interval.ticks(base, line.sequence_bits());
     if ticks > most {
         let tick = base.map(|base| base.tick());
         return Err(LeaseError::Interval { interval: ticks, longest: most, tick });
     }
-    let by_time = matches!(interval, Interval::Time(_)) && base.is_some();
-    Ok((ticks, if by_time { ticks } else { most.min(ticks.saturating_mul(GROWTH)) }))
+
+    let is_fixed_time = matches!(interval, Interval::Time(_)) && base.is_some();
+    let max = if is_fixed_time { ticks } else { most.min(ticks.saturating_mul(GROWTH)) };
+    Ok(Intervals { initial: ticks, max })
 }

@@ -24,6 +24,7 @@ pub(crate) fn on_thread<T: Send + 'static>(
     let own = Arc::clone(&shared);
     let thread = idgen_fork::spawn("idgen-start", move || {
         let result = catch_unwind(AssertUnwindSafe(|| function(&own.is_dropped)));
+
         let mut state = lock(&own.state);
         state.result = Some(result);
         let waker = state.waker.take();
@@ -31,6 +32,7 @@ pub(crate) fn on_thread<T: Send + 'static>(
         if let Some(waker) = waker {
             waker.wake();
         }
+
         while !own.is_dropped.load(Ordering::Relaxed) {
             #[allow(clippy::disallowed_methods, reason = "this is our own thread")]
             thread::park();

@@ -1,6 +1,7 @@
 //! A lease's reserve: a second node id with a long window, for the time without a usual window.
 //!
-//! *Usual* node ids and windows are those outside the reserve.
+//! A *window* is a range of ticks that the store has granted to a node id. *Usual* node ids and
+//! windows are those outside the reserve. The *switch* decides which generator issues ids.
 //!
 //! The keeper thread extends the long window while the store answers. A caller whose
 //! usual window has ended cuts a short *slice* from the long window for the reserve's generator.
@@ -45,10 +46,20 @@ struct LongWindow {
     era: u64,
 }
 
+/// When a lease first asks for a block of the reserve.
+#[derive(Clone, Copy)]
+pub(crate) enum FirstAttempt {
+    Immediate,
+    /// One usual window later, so that a short job takes no reserve. If such a job were killed, its
+    /// block would be unavailable until the long window has ended.
+    Delayed,
+}
+
 #[derive(Default)]
 struct Renewal {
-    /// The hold, and the era in which it was requested.
-    hold: Option<(Box<dyn Hold>, u64)>,
+    hold: Option<Box<dyn Hold>>,
+    /// The era in which `hold` was requested.
+    asked_in: u64,
     /// The tick at which the store is asked next.
     due: Option<u64>,
 }
@@ -67,30 +78,31 @@ impl Reserve {
     ) -> Option<Block> {
         let (LongWindow { block, index, end, era, .. }, now) = self.usable(lease, generators)?;
         let was_in_use = guard.is_open(index);
+
+        // Continue after the last id of the usual generator. Ticks of another namespace may not be
+        // comparable, so they do not count.
         let current = generators.switch.current();
-        let is_alike = generators.current().namespace == lease.realm.namespace();
-        let reached = if is_alike && !was_in_use { guard.seal(current) } else { 0 };
+        let is_same_namespace = generators.current().namespace == lease.realm.namespace();
+        let reached = if is_same_namespace && !was_in_use { guard.seal(current) } else { 0 };
         let start = now.max(reached).max(generators.switch.end(index));
+
+        // Ids may run ahead of the clock by the drift, so the slice's length counts from there.
         let ahead = start.max(now.saturating_add(generators.line(index).max_drift()));
-        guard.open(
-            index,
-            start..end.min(ahead.saturating_add(1 + lease.reach().ticks() / SLICES)),
-            era,
-        )?;
-        (!was_in_use).then_some(block)
+        let slice_ticks = 1 + lease.reach().ticks() / SLICES;
+        let slice_end = ahead.saturating_add(slice_ticks).min(end);
+        guard.open(index, start..slice_end, era)?;
+
+        if was_in_use { None } else { Some(block) }
     }
 
     /// Takes a block of the reserve and extends its long window, if that is due at the tick `now`.
     /// Returns whether it has tried that, or has given up a reserve that the store has ended.
-    ///
-    /// Unless `is_urgent`, the first attempt comes a window later. So a short job takes no reserve:
-    /// if it is killed, its block is lost for the whole outage.
     pub(crate) fn keep(
         &self,
         lease: &Lease,
         generators: &Generators<impl ErasedGenerator>,
         now: u64,
-        is_urgent: bool,
+        first_attempt: FirstAttempt,
     ) -> bool {
         let Some(store) = store_of(lease) else {
             let had_one = lock(&self.renewal).due.take().is_some();
@@ -99,21 +111,25 @@ impl Reserve {
             }
             return had_one;
         };
+
         let mut renewal = lock(&self.renewal);
         let period = lease.reach().ticks();
-        let due =
-            *renewal.due.get_or_insert(if is_urgent { now } else { now.saturating_add(period) });
-        let is_set_back = due > now.saturating_add(period);
-        if (now < due && !is_set_back) || generators.switch.has_ended() {
+        let due = *renewal.due.get_or_insert(match first_attempt {
+            FirstAttempt::Immediate => now,
+            FirstAttempt::Delayed => now.saturating_add(period),
+        });
+        let was_clock_set_back = due > now.saturating_add(period);
+        let is_due = now >= due || was_clock_set_back;
+        if !is_due || generators.switch.has_ended() {
             return false;
         }
+
         let mut error = self.extend(&mut renewal, lease, generators, &store).err().map(cause);
-        // Only a server's failure and a fence leave the block with this process. Otherwise it takes
-        // another.
-        let stays = |it: &StoreError| matches!(it, StoreError::Server { .. }) || it.is_replaced();
-        if !error.as_deref().is_none_or(stays) && renewal.hold.take().is_some() {
+        if error.as_deref().is_some_and(needs_another_block) && renewal.hold.is_some() {
+            renewal.hold = None;
             error = self.extend(&mut renewal, lease, generators, &store).err().map(cause);
         }
+
         // Without a block, each attempt reads all records of the reserve.
         let pause = if renewal.hold.is_some() { period / 2 } else { period };
         renewal.due = Some(now.saturating_add(pause));
@@ -121,6 +137,7 @@ impl Reserve {
         true
     }
 
+    /// Requests a long window that ends a whole outage from now. Takes a block first if necessary.
     fn extend(
         &self,
         renewal: &mut Renewal,
@@ -128,29 +145,44 @@ impl Reserve {
         generators: &Generators<impl ErasedGenerator>,
         ReserveStore { store, realm, outage, .. }: &ReserveStore,
     ) -> Result<(), LeaseError> {
+        // A hold from before a restored snapshot may be shared with other copies of the process.
         let era = restore::era();
-        let hold = match renewal.hold.take().filter(|(_, asked_in)| *asked_in == era) {
-            Some((hold, _)) => hold,
-            None => generators.take(lease, (store, realm), &drop)?,
+        if renewal.asked_in != era {
+            renewal.hold = None;
+        }
+
+        let hold = match renewal.hold.take() {
+            Some(hold) => hold,
+            None => generators.take(lease, store, realm, &drop)?,
         };
-        let (hold, _) = renewal.hold.insert((hold, era));
+        renewal.asked_in = era;
+        let hold = renewal.hold.insert(hold);
         let block = hold.block();
         let begins = hold.begins();
-        let old =
-            lock(&self.long_window).filter(|it| (it.block, it.end, it.era) == (block, begins, era));
+
+        // The long window that this request continues, if any.
+        let old = lock(&self.long_window)
+            .filter(|old| old.block == block && old.end == begins && old.era == era);
         if old.is_none() {
-            // After a loss, the store grants no window for long.
+            // A store that has lost writes grants no window for a long time. A heartbeat keeps the
+            // block meanwhile.
             hold.keep()?;
         }
+
         let index = generators.index_of(lease, block)?;
         let line = generators.line(index);
         let reach = Reach::of(realm.scheme().timebase, *outage);
         let ask = Progress { now: line.now(), reached: 0, end: begins }.ask(reach.ticks(), reach);
         let Some(Ok(ask)) = ask.map(|ask| within_layout(line, ask)) else {
+            // The window reaches far enough, or the layout has no ticks left.
             return Ok(hold.keep()?);
         };
+
         let window = hold.grant(ask)?;
-        let start = old.filter(|it| it.end == window.start()).map_or(window.start(), |it| it.start);
+        let start = match old {
+            Some(old) if old.end == window.start() => old.start,
+            _ => window.start(),
+        };
         *lock(&self.long_window) = Some(LongWindow { block, index, start, end: window.end(), era });
         Ok(())
     }
@@ -159,10 +191,15 @@ impl Reserve {
     pub(crate) fn release(&self, generators: &Generators<impl ErasedGenerator>) {
         let mut renewal = lock(&self.renewal);
         let guard = generators.switch.lock();
-        let reached =
-            lock(&self.long_window).take().map_or(0, |long_window| guard.seal(long_window.index));
+        let reached = match lock(&self.long_window).take() {
+            Some(long_window) => guard.seal(long_window.index),
+            None => 0,
+        };
         drop(guard);
-        if let Some((hold, _)) = renewal.hold.take().filter(|(_, era)| *era == restore::era()) {
+
+        if let Some(hold) = renewal.hold.take()
+            && renewal.asked_in == restore::era()
+        {
             // If this fails, the block is free when the long window has ended, as after a crash.
             let _ = hold.release(reached);
         }
@@ -181,17 +218,24 @@ impl Reserve {
     ) -> Option<ReserveHealth> {
         let outage = store_of(lease)?.outage;
         let base = lease.realm.scheme().timebase?;
-        let usable = self.usable(lease, generators).filter(|_| !generators.switch.has_ended());
-        let ticks = usable.map_or(0, |(long_window, now)| long_window.end - now);
-        Some(ReserveHealth {
+
+        let mut health = ReserveHealth {
             outage,
-            block: usable.map(|(long_window, _)| long_window.block),
-            left: Duration::from_nanos(ticks.saturating_mul(base.tick_nanos())),
-            is_in_use: usable.is_some_and(|(long_window, _)| {
-                generators.switch.lock().is_open(long_window.index)
-            }),
-            error: lock(&self.error).clone(),
-        })
+            block: None,
+            left: Duration::ZERO,
+            is_in_use: false,
+            error: None,
+        };
+        if let Some((long_window, now)) = self.usable(lease, generators)
+            && !generators.switch.has_ended()
+        {
+            let ticks_left = long_window.end - now;
+            health.block = Some(long_window.block);
+            health.left = Duration::from_nanos(ticks_left.saturating_mul(base.tick_nanos()));
+            health.is_in_use = generators.switch.lock().is_open(long_window.index);
+        }
+        health.error = lock(&self.error).clone();
+        Some(health)
     }
 
     /// The long window and the present tick, if the reserve may issue that tick.
@@ -203,16 +247,23 @@ impl Reserve {
         let long_window =
             lock(&self.long_window).filter(|long_window| long_window.era == restore::era())?;
         let now = generators.line(long_window.index).now();
-        let has_opened = store_of(lease).is_none_or(|it| Some(now) > lease.realm.tick_at(it.from));
-        (has_opened && (long_window.start..long_window.end).contains(&now))
-            .then_some((long_window, now))
+
+        let opens_after = store_of(lease).and_then(|store| lease.realm.tick_at(store.from));
+        let has_opened = opens_after.is_none_or(|tick| now > tick);
+        let covers_now = (long_window.start..long_window.end).contains(&now);
+        if has_opened && covers_now { Some((long_window, now)) } else { None }
     }
 }
 
 /// The store's reserve. A lease with a fixed node id takes none, because its ids must have that one.
 fn store_of(lease: &Lease) -> Option<ReserveStore> {
-    lease
-        .store
-        .reserve(&lease.realm)
-        .filter(|_| lease.takes_reserve && lease.settings.node.is_none())
+    let store = lease.store.reserve(&lease.realm);
+    let wants_reserve = lease.takes_reserve && lease.settings.node.is_none();
+    if wants_reserve { store } else { None }
+}
+
+/// Whether the process should give up its block after this error. That does not help if the server
+/// has failed, or if a vote has ended the namespace.
+fn needs_another_block(error: &StoreError) -> bool {
+    !matches!(error, StoreError::Server { .. }) && !error.is_replaced()
 }

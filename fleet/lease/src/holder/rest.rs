@@ -87,17 +87,19 @@ impl Rest {
     /// `after`.
     pub(crate) fn begin_round(&self, seen: Activity, after: Duration) -> Phase {
         let mut state = lock(&self.state);
-        match state.busy.filter(|busy| seen.used.is_none() || seen.used == busy.used) {
-            None => {
-                state.end_rest();
-                state.busy = Some(seen);
-            }
-            Some(busy) => {
+        let has_no_ids_since = |busy: Activity| seen.used.is_none() || seen.used == busy.used;
+
+        match state.busy {
+            Some(busy) if has_no_ids_since(busy) => {
                 let is_idle = seen.now.abs_diff(busy.now) >= after;
                 if is_idle && state.phase == Phase::Awake && !state.is_forbidden {
                     state.phase = Phase::Resting;
                     state.has_rested = true;
                 }
+            }
+            _ => {
+                state.end_rest();
+                state.busy = Some(seen);
             }
         }
         state.phase

@@ -3,6 +3,10 @@
 //! A lease has one [`Period`] for each configuration of its fleet, and so usually just one. The
 //! *fence* is the time at which a voted [change](crate::change) takes effect. The next period
 //! begins there.
+//!
+//! The lease has one generator for each node id that it has held, and its *switch* decides which of
+//! them issues ids. A *line* is a generator's counter. The *reserve* is a second node id, which serves
+//! during an outage of the store.
 
 use core::time::Duration;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -13,14 +17,14 @@ use idgen_core::generator::queue::Queue;
 use idgen_core::{Scheme, Windowed};
 use idgen_fork::{List, Thread, Wakeup, generation};
 
-use super::generators::Generators;
+use super::generators::{BlockGenerator, Generators};
 use super::node::LeasedNode;
 use super::reserve::Reserve;
 use super::rest::{Phase, Rest};
-use super::switch::HasLine;
+use super::switch::{HasLine, SwitchGuard};
 use super::timer::Signal;
 use crate::process::lock;
-use crate::{Event, Health, Lease, PerProcess};
+use crate::{Block, Event, Health, Lease, PerProcess};
 
 /// How long dropping a generator may block while its unused ticks are given back to the store.
 const RELEASE_WAIT: Duration = Duration::from_secs(1);
@@ -49,7 +53,23 @@ pub(crate) struct Period {
     pub(crate) lease: Lease,
     /// Whether the keeper has reported it. The flag guards no other memory.
     pub(crate) is_announced: AtomicBool,
-    held: PerProcess<(Mutex<Option<Arc<LeasedNode>>>, Reserve)>,
+    held: PerProcess<HeldNodes>,
+}
+
+/// The node ids that one process holds in a period.
+#[derive(Default)]
+struct HeldNodes {
+    node: Mutex<Option<Arc<LeasedNode>>>,
+    reserve: Reserve,
+}
+
+/// Whether [`LeaseState::switch_if_due`] may turn to the reserve.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum ReserveUse {
+    /// For the keeper thread, which needs no id.
+    Never,
+    /// For a caller that needs an id.
+    IfNoWindow,
 }
 
 /// What a lease has separately in each process.
@@ -63,21 +83,23 @@ pub(crate) struct Process {
     /// Whether `Event::OnReserve` was reported, and the return from the reserve not yet. A caller
     /// sets it after its report, and the keeper clears it before its own, so the two keep that order.
     pub(crate) is_reserve_reported: AtomicBool,
-    /// Marks of what the keeper has done last: reported a dropped window, cast a ballot, and
-    /// prepared a namespace. No other thread uses them.
-    pub(crate) reported: AtomicU64,
-    pub(crate) cast: AtomicU64,
-    pub(crate) prepared: AtomicU64,
+    /// The end of the last window that the keeper has reported as dropped. This field and the next
+    /// two keep it from repeating a step. No other thread uses them.
+    pub(crate) last_dropped_end: AtomicU64,
+    /// A fingerprint of what the keeper has last voted on.
+    pub(crate) last_ballot: AtomicU64,
+    /// A fingerprint of the state in which the keeper last prepared the next namespace.
+    pub(crate) last_preparation: AtomicU64,
 }
 
 impl Period {
     /// This process's latest node id outside the reserve.
     pub(crate) fn node(&self) -> Option<Arc<LeasedNode>> {
-        lock(&self.held.here().0).clone()
+        lock(&self.held.here().node).clone()
     }
 
     pub(crate) fn reserve(&self) -> &Reserve {
-        &self.held.here().1
+        &self.held.here().reserve
     }
 }
 
@@ -109,12 +131,15 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
         if let Some((parent, child)) = self.lease().store.changes().zip(store.changes()) {
             parent.known().states().for_each(|change| child.known().remember(change));
         }
+
         let lease = Lease { store, ..self.lease().clone() };
         let reached = self.line().reached();
         let generators = Generators::new(Arc::clone(&self.generators.make));
         Some(generators.build(&lease, block).map(|mut built| {
             built.fork_generation = built.fork_generation.wrapping_sub(1); // in another process
             let index = generators.switch.add(built);
+
+            // Open a window and end it at once, so that the copy stands at the parent's tick.
             let guard = generators.switch.lock();
             guard.open(index, reached..reached.saturating_add(1), idgen_core::restore::era());
             guard.seal(index);
@@ -135,7 +160,8 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
     /// The period of that generator.
     pub(crate) fn present(&self) -> &Period {
         let namespace = self.generators.current().namespace;
-        let found = self.periods.iter().filter(|it| it.lease.realm.namespace() == namespace);
+        let found =
+            self.periods.iter().filter(|period| period.lease.realm.namespace() == namespace);
         found.last().unwrap_or_else(|| self.periods.get(0))
     }
 
@@ -145,22 +171,29 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
 
     /// The period that the keeper has prepared, and that is not in use yet.
     pub(crate) fn upcoming(&self) -> Option<&Period> {
-        self.periods.iter().last().filter(|it| it.lease.order > self.lease().order)
+        self.periods.iter().last().filter(|last| last.lease.order > self.lease().order)
     }
 
     /// The last period if it is that of `lease`, and otherwise a new one.
     pub(crate) fn period_of(&self, lease: Lease) -> &Period {
-        self.periods.iter().last().filter(|it| it.lease.realm == lease.realm).unwrap_or_else(|| {
-            let (is_announced, held) = Default::default();
-            self.periods.get(self.periods.push(Period { lease, is_announced, held }))
-        })
+        if let Some(last) = self.periods.iter().last()
+            && last.lease.realm == lease.realm
+        {
+            return last;
+        }
+
+        let period =
+            Period { lease, is_announced: AtomicBool::new(false), held: PerProcess::new() };
+        self.periods.get(self.periods.push(period))
     }
 
     /// The scheme of an id, if its layout is not the one of the start.
     #[inline]
     pub(crate) fn later_scheme(&self, word: u128) -> Option<&'static Scheme> {
+        // Almost every lease has no later layout, and returns here.
         self.layouts.iter().next()?;
         idgen_core::hint::cold_path();
+
         self.layouts.iter().filter(|(least, _)| word >= *least).last().map(|(_, scheme)| *scheme)
     }
 
@@ -170,50 +203,72 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
         if period.lease.order == self.lease().order {
             node.open(&guard);
         }
-        let _old = lock(&period.held.here().0).replace(Arc::new(node));
+        // Dropping the old node id may call the store, so it must outlive the guard.
+        let _old = lock(&period.held.here().node).replace(Arc::new(node));
         drop(guard);
+
         if self.has_ended() {
             self.release_all();
         }
     }
 
-    /// Switches to the next configuration if its fence has come. If `needs_window`, also switches
-    /// to the reserve unless there is a window. Returns whether there is one now. The call asks no
-    /// store.
-    pub(crate) fn switch_if_due(&self, needs_window: bool) -> bool {
+    /// Switches to the next configuration if its fence has come, and to the reserve as `reserve_use`
+    /// allows. Returns whether there is a window now. The call asks no store.
+    pub(crate) fn switch_if_due(&self, reserve_use: ReserveUse) -> bool {
         let guard = self.generators.switch.lock();
-        let mut on_reserve = None;
-        let fence =
-            || self.lease().change().map_or(0, |it| it.configuration.fence(&self.lease().realm));
-        if let Some(next) = self.upcoming().filter(|_| self.line().now() >= fence()) {
-            if let Some(node) = next.node() {
-                self.add_layout(next);
-                node.open(&guard);
-            } else if needs_window && next.reserve().has_long_window() {
-                self.add_layout(next);
-                on_reserve = next.reserve().open(&next.lease, &self.generators, &guard);
-            }
-        }
+        let mut on_reserve = self.enter_next_period(&guard, reserve_use);
+
         let present = self.present();
         let now = self.line().now();
-        if needs_window && !guard.has_window(now) {
+        if reserve_use == ReserveUse::IfNoWindow && !guard.has_window(now) {
             on_reserve = present.reserve().open(&present.lease, &self.generators, &guard);
         }
         let has_window = guard.has_window(now);
         drop(guard);
-        if let Some(block) = on_reserve.filter(|_| self.rest().phase() != Phase::Resting) {
+
+        if let Some(block) = on_reserve
+            && self.rest().phase() != Phase::Resting
+        {
             present.lease.report(&Event::OnReserve { block });
             self.process.here().is_reserve_reported.store(true, Ordering::Release);
         }
         has_window
     }
 
+    /// Switches to the prepared period, if its fence has come. Returns the block of that period's
+    /// reserve if ids now come from there.
+    fn enter_next_period(
+        &self,
+        guard: &SwitchGuard<'_, BlockGenerator<G>>,
+        reserve_use: ReserveUse,
+    ) -> Option<Block> {
+        let next = self.upcoming()?;
+        let now = self.line().now();
+        if let Some(change) = self.lease().change()
+            && now < change.configuration.fence(&self.lease().realm)
+        {
+            return None;
+        }
+
+        if let Some(node) = next.node() {
+            self.add_layout(next);
+            node.open(guard);
+            None
+        } else if reserve_use == ReserveUse::IfNoWindow && next.reserve().has_long_window() {
+            self.add_layout(next);
+            next.reserve().open(&next.lease, &self.generators, guard)
+        } else {
+            None
+        }
+    }
+
     /// Notes the layout of the next period for `later_scheme`, if it is a new one.
     fn add_layout(&self, next: &Period) {
-        if let Some(succession) =
-            next.lease.succession.filter(|&it| Some(it) != self.lease().succession)
-            && self.later_scheme(u128::MAX) != Some(succession.successor())
-        {
+        let Some(succession) = next.lease.succession else { return };
+        let changes_layout = Some(succession) != self.lease().succession;
+        let is_noted = self.later_scheme(u128::MAX) == Some(succession.successor());
+
+        if changes_layout && !is_noted {
             let scheme = Box::leak(Box::new(*succession.successor()));
             self.layouts.push((*succession.successor_ids().start(), scheme));
         }
@@ -259,7 +314,8 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
     /// a new thread, unless the lease has no keeper thread either.
     pub(crate) fn close(self: &Arc<Self>) {
         let holds = |period: &Period| period.node().is_some() || period.reserve().has_long_window();
-        if !self.end() || !self.periods.iter().any(holds) {
+        let was_running = self.end();
+        if !was_running || !self.periods.iter().any(holds) {
             return;
         }
         if !self.lease().has_keeper {
@@ -296,12 +352,18 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
     /// Frees a period's node ids, and waits for the store.
     pub(crate) fn release_period(&self, period: &Period) {
         if self.given_up.load(Ordering::Relaxed) {
-            period.node().inspect(|node| _ = node.abandon(&self.generators));
+            if let Some(node) = period.node() {
+                node.abandon(&self.generators);
+            }
             return period.reserve().abandon();
         }
+
+        // Only the period that is in force reports events.
         let is_quiet = period.lease.order != self.lease().order;
         let lease = Lease { is_quiet, ..period.lease.clone() };
-        period.node().inspect(|node| node.release(&lease, &self.generators));
+        if let Some(node) = period.node() {
+            node.release(&lease, &self.generators);
+        }
         period.reserve().release(&self.generators);
     }
 }

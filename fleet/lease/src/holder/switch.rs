@@ -73,8 +73,14 @@ pub(crate) struct SwitchGuard<'a, T> {
 impl<T: HasLine> Switch<T> {
     /// A switch whose current line will be the first that is added.
     pub(crate) fn new() -> Self {
-        let (current, era, floor, is_closed) = Default::default();
-        Self { slots: List::new(), current, era, floor, is_closed, lock: PerProcess::new() }
+        Self {
+            slots: List::new(),
+            current: AtomicUsize::new(0),
+            era: AtomicU64::new(0),
+            floor: AtomicU64::new(0),
+            is_closed: AtomicBool::new(false),
+            lock: PerProcess::new(),
+        }
     }
 
     /// Adds a line without a window, and returns its index.
@@ -117,26 +123,38 @@ impl<T: HasLine> Switch<T> {
 impl<T: HasLine> SwitchGuard<'_, T> {
     /// Makes a line the current one, and gives it the part of `ticks` that follows all earlier ids.
     /// The ticks were requested in the era `asked_in`. Returns the first tick, if the line got any.
+    ///
+    /// It is no error if the line cannot take the ticks, for example because earlier ids have passed
+    /// them all. The line then gets no window, and its callers stall.
     pub(crate) fn open(&self, index: usize, ticks: Range<u64>, asked_in: u64) -> Option<u64> {
         let switch = self.switch;
         let current = self.switch.current();
         let Slot { generator, end, .. } = switch.slots.get(index);
-        if generator.order() < switch.generator(current).order() || switch.has_ended() {
+        let is_outdated = generator.order() < switch.generator(current).order();
+        if is_outdated || switch.has_ended() {
             return None;
         }
+
+        // Pass on what a logical clock has observed.
         if !generator.has_positions_of(switch.generator(current)) {
             switch.floor.store(0, Release);
         }
         if let Some(observed) = switch.floor.load(Relaxed).checked_sub(1) {
             generator.line().observe(observed).ok()?;
         }
+
         if index != current {
             self.seal(current);
             switch.current.store(index, Release);
         }
-        let alike = switch.slots.iter().filter(|slot| slot.generator.order() == generator.order());
-        let start = alike.map(|slot| slot.reached.load(Relaxed)).fold(ticks.start, u64::max);
+
+        // Begin after every tick that a line of this configuration has used.
+        let comparable =
+            switch.slots.iter().filter(|slot| slot.generator.order() == generator.order());
+        let start = comparable.map(|slot| slot.reached.load(Relaxed)).fold(ticks.start, u64::max);
         let window = Window::new(start.max(end.load(Relaxed)), ticks.end).ok()?;
+
+        // Other copies of a restored process may have the ticks that were requested before.
         generator.line().watch_for_restore();
         if asked_in != era() {
             return None;
@@ -144,6 +162,7 @@ impl<T: HasLine> SwitchGuard<'_, T> {
         generator.line().grant(window).ok()?;
         end.store(window.end(), Relaxed);
         switch.era.store(asked_in, Relaxed);
+
         // Another thread may have noticed a restore just before the grant: see `idgen_fork::restored`.
         fence(SeqCst);
         if asked_in != era() {
@@ -157,6 +176,7 @@ impl<T: HasLine> SwitchGuard<'_, T> {
         let current = self.switch.current();
         let line = self.switch.generator(current).line();
         line.observe(position)?;
+
         // A sealed line stands at the end of its window, and the next line need not wait for that.
         let floor = if self.is_open(current) { line.floor() } else { 0 };
         self.switch.floor.fetch_max(floor.max(position + 1), Release);
@@ -167,7 +187,8 @@ impl<T: HasLine> SwitchGuard<'_, T> {
     pub(crate) fn seal(&self, index: usize) -> u64 {
         let Slot { generator, end, reached } = self.switch.slots.get(index);
         if self.is_open(index) {
-            reached.store(generator.line().seal().unwrap_or_else(|| end.load(Relaxed)), Relaxed);
+            let first_unused = generator.line().seal().unwrap_or_else(|| end.load(Relaxed));
+            reached.store(first_unused, Relaxed);
             self.switch.era.store(0, Relaxed);
         }
         reached.load(Relaxed)

@@ -58,10 +58,13 @@ impl Signal {
 
     pub(crate) fn raise(&self) {
         self.count.fetch_add(1, Ordering::Release);
+
         let mut woken = Vec::new();
         lock(&TIMER.here().state).sleepers.retain(|_, sleeper| {
             let is_woken = sleeper.signal == Some(self.address());
-            woken.extend(is_woken.then(|| sleeper.waker.clone()));
+            if is_woken {
+                woken.push(sleeper.waker.clone());
+            }
             !is_woken
         });
         woken.into_iter().for_each(Waker::wake);
@@ -76,9 +79,16 @@ impl Signal {
 pub(crate) struct Pause<'a> {
     /// The end of the sleep, in monotonic time.
     until: Duration,
+    /// The signal that ends the sleep early, and its count before the sleep.
     signal: Option<(&'a Signal, u64)>,
-    /// The fork generation in which the sleep registered with the timer, and its number there.
-    registered: Option<(u64, u64)>,
+    registered: Option<Registration>,
+}
+
+/// A sleep's entry in the timer of one process.
+#[derive(Clone, Copy)]
+struct Registration {
+    fork_generation: u64,
+    key: Key,
 }
 
 impl<'a> Pause<'a> {
@@ -88,9 +98,8 @@ impl<'a> Pause<'a> {
 
     /// The key of this sleep in the timer of this process, if it has registered there.
     fn key(&self) -> Option<Key> {
-        let (_, number) =
-            self.registered.filter(|&(fork_generation, _)| fork_generation == generation())?;
-        Some((self.until, number))
+        let Registration { fork_generation, key } = self.registered?;
+        if fork_generation == generation() { Some(key) } else { None }
     }
 }
 
@@ -101,6 +110,7 @@ impl Future for Pause<'_> {
         if SystemClock.monotonic() >= self.until {
             return Poll::Ready(());
         }
+
         let signal = self.signal.map(|(signal, _)| signal.address());
         let timer = TIMER.here();
         let sleeper = Sleeper { waker: context.waker().clone(), signal };
@@ -108,19 +118,25 @@ impl Future for Pause<'_> {
         if self.signal.is_some_and(|(signal, seen)| signal.count() != seen) {
             return Poll::Ready(());
         }
+
         let key = self.key().unwrap_or_else(|| {
             state.last_number += 1;
-            (self.until, state.last_number)
+            Key { until: self.until, number: state.last_number }
         });
-        self.registered = Some((generation(), key.1));
+        self.registered = Some(Registration { fork_generation: generation(), key });
         let replaced = state.sleepers.insert(key, sleeper);
+
         if !state.is_running {
             state.is_running = idgen_fork::spawn("idgen-pause", || timer.run()).is_ok();
         } else if state.sleepers.first_key_value().is_some_and(|(first, _)| *first == key) {
             timer.changed.notify_one();
         }
         let is_running = state.is_running;
-        drop((state, replaced));
+
+        // A waker must not be dropped under the lock.
+        drop(state);
+        drop(replaced);
+
         if !is_running {
             // The operating system has no thread to spare, so the task has to poll.
             context.waker().wake_by_ref();
@@ -138,8 +154,13 @@ impl Drop for Pause<'_> {
     }
 }
 
-/// The end of a sleep, and a number that tells sleeps with the same end apart.
-type Key = (Duration, u64);
+/// Orders sleeps by their end.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Key {
+    until: Duration,
+    /// Tells sleeps with the same end apart.
+    number: u64,
+}
 
 struct Sleeper {
     /// Waking it, or dropping its last clone, can poll or drop a task that sleeps. So neither is
@@ -178,14 +199,15 @@ impl Timer {
         loop {
             let now = SystemClock.monotonic();
             let wait = match state.sleepers.first_entry() {
-                Some(first) if first.key().0 <= now => return Some(first.remove().waker),
-                Some(first) => (first.key().0 - now).min(LINGER),
+                Some(first) if first.key().until <= now => return Some(first.remove().waker),
+                Some(first) => (first.key().until - now).min(LINGER),
                 None if has_lingered => {
                     state.is_running = false;
                     return None;
                 }
                 None => LINGER,
             };
+
             has_lingered = state.sleepers.is_empty();
             let waited = self.changed.wait_timeout(state, wait);
             state = waited.unwrap_or_else(PoisonError::into_inner).0;

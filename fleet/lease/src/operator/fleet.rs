@@ -38,7 +38,7 @@ pub use crate::rules::records::{Contents, FLEET, Records};
 pub use crate::rules::records::{advice_for_other_fleet, put_note};
 pub use crate::rules::reserve::Reserve;
 pub use crate::rules::terms::{Difference, FleetTerms, Term};
-use crate::stores::notes::stored;
+use crate::stores::notes::stored_change;
 
 /// Reads the settings on which all processes of the store's fleet must agree. Writes nothing.
 ///
@@ -46,18 +46,23 @@ use crate::stores::notes::stored;
 /// If the store cannot be reached.
 pub fn terms(store: &dyn Records) -> Result<FleetTerms, StoreError> {
     let mut window = None;
-    for name in store.likely_namespaces()?.into_iter().filter(|&it| !Reserve::is_namespace(it)) {
-        let next = stored(store, name)?.filter(|it| it.is_binding()).map(|it| it.configuration);
+    for name in store.likely_namespaces()?.into_iter().filter(|&name| !Reserve::is_namespace(name))
+    {
+        let change = stored_change(store, name)?.filter(|change| change.is_binding());
+        let next = change.map(|change| change.configuration);
+
         // The latest voted configuration counts, even if its namespace has no records yet.
         if let Some(next) = &next
-            && stored(store, next.namespace)?.is_none_or(|it| !it.is_binding())
+            && stored_change(store, next.namespace)?.is_none_or(|later| !later.is_binding())
         {
             window = window.max(Some(next.window));
         }
+
         let is_replaced = next.is_some_and(|next| store.wall() >= next.at);
         if !is_replaced {
-            window = window.max(store.contents(name)?.map(|it| it.window()));
+            window = window.max(store.contents(name)?.map(|contents| contents.window()));
         }
     }
+
     Ok(FleetTerms { window, place: Some(store.checksum()), ..(&store.fleet()?).into() })
 }

@@ -3,6 +3,7 @@
 //! The identity is a random number that the server and each address carry, so a process notices a
 //! wrong or emptied server. A *loss* means that the server may have forgotten writes, as after a
 //! failover or a restore. New windows must then wait for the forgotten ones.
+//! That wait counts from `first_seen` in the namespace's record.
 
 use core::time::Duration;
 
@@ -34,20 +35,22 @@ impl Client {
         let found = self.fleet()?;
         let others = self.namespaces.read_all(None)?;
         let is_known = self.read(realm, Some(Block::FIRST))?.reading.namespace.is_some();
-        let pinned = self.terms.fleet;
+        let names_fleet = self.terms.fleet.is_some();
         let is_restored = self.restore_identity()?;
+
         // If another namespace has had a loss, the server may have lost this one entirely. Its wait
         // then counts from that loss.
-        let last_loss = others.iter().filter_map(|(_, it)| it.reading.last_loss()).max();
-        let is_unused = pinned.is_none() && self.create(realm, last_loss)?;
+        let last_loss = others.iter().filter_map(|(_, read)| read.reading.last_loss()).max();
+        let is_unused = if names_fleet { false } else { self.create(realm, last_loss)? };
         let opened = self.open(realm, Some(Block::FIRST))?;
         if is_unused {
             self.create_unused_reserve(realm, last_loss)?;
         }
+
         let (fleet, is_identity_new) = self.identify()?;
         let begins = realm.dated(opened.incarnation.begins(realm, &opened.margins)).time;
         let waits_until = begins.filter(|&begins| begins > opened.now);
-        let was_empty = found.id.is_none() && pinned.is_none() && !is_known && others.is_empty();
+        let was_empty = found.id.is_none() && !names_fleet && !is_known && others.is_empty();
         Ok(Initialised {
             fleet,
             is_restored,
@@ -66,6 +69,7 @@ impl Client {
         let id = Some(FleetId(self.server().random()?));
         let fleet = update_fleet(self, |fleet| Ok(Fleet { id: fleet.id.or(id), ..fleet.clone() }))?;
         let is_new = fleet.id == id;
+
         if is_new {
             self.adopt_server()?;
         } else {
@@ -79,7 +83,9 @@ impl Client {
     /// # Errors
     /// If the server cannot be reached, takes part in a move, or is not the store of the address.
     pub fn inspect(&self) -> Result<Fleet, StoreError> {
-        check_open(self).and_then(|fleet| self.check_is_no_copy().map(|()| fleet))
+        let fleet = check_open(self)?;
+        self.check_is_no_copy()?;
+        Ok(fleet)
     }
 
     /// Makes each namespace wait as after a loss, whether or not the server shows one.
@@ -98,12 +104,16 @@ impl Client {
     pub fn complete_loss(&self, since: UnixTime) -> Result<(), StoreError> {
         self.record_loss_unless(|reading| {
             let recorded = reading.current().and_then(|known| known.incarnation.first_seen);
-            recorded >= Some(since.max(before(reading.now, SAME_LOSS_WITHIN)))
+            let oldest_valid = since.max(before(reading.now, SAME_LOSS_WITHIN));
+            recorded.is_some_and(|recorded| recorded >= oldest_valid)
         })
     }
 
     fn record_loss_unless(&self, has_waited: impl Fn(&Reading) -> bool) -> Result<(), StoreError> {
+        // A loss can only be recorded on a server that identifies itself. This call sees to that.
         self.identity()?;
+
+        // A full listing may need privileges that this user lacks.
         for name in self.namespaces().or_else(|_| self.likely_namespaces())? {
             let read = self.namespaces.read(name, Some(Block::FIRST))?;
             if !has_waited(&read.reading) {
@@ -132,7 +142,8 @@ impl Client {
     /// If the server cannot be reached.
     pub fn found_new_fleet(&self) -> Result<(), StoreError> {
         let id = Some(FleetId(self.server().random()?));
-        self.fence_all(&update_fleet(self, |fleet| Ok(Fleet { id, ..fleet.clone() }))?)
+        let fleet = update_fleet(self, |fleet| Ok(Fleet { id, ..fleet.clone() }))?;
+        self.fence_all(&fleet)
     }
 
     /// Declares that no id was ever made in a namespace, so that its first windows begin at once.
@@ -154,6 +165,7 @@ impl Client {
         for _ in 0..TRIES {
             let reading = self.read(realm, Some(Block::FIRST))?.reading;
             let fleet = self.admit_with_range(&reading)?;
+            // This fails if the store's range does not fit the layout.
             self.granted(realm, &fleet)?;
             if reading.namespace.is_some() {
                 return Ok(false);
@@ -163,15 +175,19 @@ impl Client {
                 self.server().prepare()?;
                 continue;
             };
+
             let realm_text = realm.describe();
             let margins = self.terms.margins;
             // Another store may have used the node ids of a range until now. So grant no past tick,
             // even to a holder whose clock is behind.
-            let past = fleet.restricts().then(|| before(reading.now, margins.wait()));
+            let past =
+                if fleet.restricts() { Some(before(reading.now, margins.wait())) } else { None };
+
             // A counter with too few bits to skip a loss could never be used after a wait. So it
             // is created as unused.
             let first_seen =
                 if is_short_counter(&realm_text, reading.now) { None } else { lost_at.max(past) };
+
             let record = Namespace {
                 format: fleet.format(),
                 realm: realm_text,

@@ -76,12 +76,16 @@ impl Client {
     #[doc(hidden)]
     pub fn restore_terms(&self) -> Result<(), StoreError> {
         let fleet = self.fleet()?;
+
         // The range would be refused while the reserve of the address is still missing.
         let mut client = self.clone();
         let reserve = client.terms.reserve.take();
-        if let Some(nodes) = self.terms.nodes.filter(|&nodes| fleet.nodes != Some(nodes)) {
+        if let Some(nodes) = self.terms.nodes
+            && fleet.nodes != Some(nodes)
+        {
             record_range(&client, nodes)?;
         }
+
         let is_settled = fleet.open_reserve().is_some() || fleet.end_of_reserve().is_some();
         if !is_settled && let Some(reserve) = reserve {
             client.set_aside(reserve)?;
@@ -102,10 +106,13 @@ impl Client {
         }
         if let Some((_, from)) = fleet.open_reserve() {
             // An earlier call has opened the reserve, but may have failed before its last step.
-            return self.fence_all(&fleet).map(|()| from);
+            self.fence_all(&fleet)?;
+            return Ok(from);
         }
+
         let fleet =
             self.record_and_fence(&fleet, Some(Recorded { reserve, stage: Stage::Changing }))?;
+
         let namespaces = self.namespaces.read_all(None)?;
         // A loss may have hidden an earlier reserve, whose windows are still in use.
         let last_loss = namespaces.iter().filter_map(|(_, read)| read.reading.last_loss()).max();
@@ -115,10 +122,12 @@ impl Client {
             wait = wait.max(usual.margins.wait());
             self.create_reserve(reserve.namespace(*name), reserve, usual, last_loss)?;
         }
+
         // Usual windows that were granted before the fence may still cover the reserve's node ids.
         // The reserve begins after the longest of them.
         let from = seconds_after(self.clocks()?.later, wait);
         self.record(&fleet, Some(Recorded { reserve, stage: Stage::Open(from) }))?;
+
         // The holders read the record again, and find the reserve open.
         self.fence_all(&fleet)?;
         Ok(UnixTime::from_seconds(from.cast_signed()))
@@ -138,19 +147,25 @@ impl Client {
             let why = "may have lost the record of a reserve that is still in use; first run";
             return Err(error_with_remedy(self, why, Remedy::Recover));
         }
+
         match fleet.reserve {
             // An earlier call may have removed the reserve, and failed before its last step.
-            None => self.fence_all(&fleet).map(|()| None),
+            None => {
+                self.fence_all(&fleet)?;
+                Ok(None)
+            }
             Some(Recorded { stage: Stage::Ended(over), .. }) => {
                 let over = UnixTime::from_seconds(over.cast_signed());
                 if self.clocks()?.earlier < over {
                     return Ok(Some(over));
                 }
+
                 // A holder whose clock is behind must not get ticks that the reserve has issued.
-                self.namespaces()?
-                    .into_iter()
-                    .try_for_each(|namespace| self.skip_past(namespace))?;
-                self.record_and_fence(&fleet, None).map(|_| None)
+                for namespace in self.namespaces()? {
+                    self.skip_past(namespace)?;
+                }
+                self.record_and_fence(&fleet, None)?;
+                Ok(None)
             }
             Some(Recorded { reserve, .. }) => self.stop_granting(&fleet, reserve).map(Some),
         }
@@ -162,11 +177,16 @@ impl Client {
         // Read the clock only after the fence. Until then, a holder can still extend its window.
         let fleet =
             self.record_and_fence(read, Some(Recorded { reserve, stage: Stage::Changing }))?;
-        let namespaces = self.namespaces.read_all(None)?.into_iter();
-        let recorded = namespaces.filter_map(|(_, it)| Some(it.reading.namespace?.margins));
-        let margins =
-            recorded.chain([self.terms.margins]).map(|it| it.with_window(reserve.outage()));
-        let wait = margins.map(|it| it.wait()).max().unwrap_or_default();
+
+        // Namespaces may allow different clock skews, so take the longest wait of all.
+        let outage = reserve.outage();
+        let mut wait = self.terms.margins.with_window(outage).wait();
+        for (_, timed) in self.namespaces.read_all(None)? {
+            if let Some(namespace) = timed.reading.namespace {
+                wait = wait.max(namespace.margins.with_window(outage).wait());
+            }
+        }
+
         let over = seconds_after(self.clocks()?.later, wait);
         self.record(&fleet, Some(Recorded { reserve, stage: Stage::Ended(over) }))?;
         Ok(UnixTime::from_seconds(over.cast_signed()))
@@ -179,7 +199,8 @@ impl Client {
         reserve: Option<Recorded>,
     ) -> Result<Fleet, StoreError> {
         let fleet = self.record(read, reserve)?;
-        self.fence_all(&fleet).map(|()| fleet)
+        self.fence_all(&fleet)?;
+        Ok(fleet)
     }
 
     /// Records a reserve, unless the record has changed since it was read.
@@ -188,6 +209,7 @@ impl Client {
             if fleet != read {
                 return Err(contended(self));
             }
+
             let nodes = fleet.nodes.or(self.terms.nodes).or(Some(Nodes::All));
             let set_at = fleet.next_set_at(self.wall());
             Ok(Fleet { nodes, reserve, set_at, ..fleet.clone() })
@@ -210,7 +232,11 @@ impl Client {
         let margins = usual.margins.with_window(reserve.outage());
         for _ in 0..TRIES {
             let reading = self.namespaces.read(name, Some(Block::FIRST))?.reading;
-            let (None, Some(server)) = (reading.namespace, reading.server) else { return Ok(()) };
+            if reading.namespace.is_some() {
+                return Ok(());
+            }
+            let Some(server) = reading.server else { return Ok(()) };
+
             // Windows begin one wait after `first_seen`. Without a loss, they thus begin now and no
             // earlier, so that a holder whose clock is behind gets no past tick.
             let first_seen = last_loss.max(Some(before(reading.now, margins.wait())));

@@ -52,10 +52,12 @@ impl Order {
         let index = |node: u64| node.checked_shr(bits).unwrap_or(0);
         let first = index(first & realm.last_node());
         let last = index(realm.last_node());
+
         let middle = last / 2;
         let lower = 0..=middle;
         let upper = middle + 1..=last;
         let (half, other) = if first <= middle { (lower, upper) } else { (upper, lower) };
+
         let below = match first.checked_sub(1) {
             Some(before) => *half.start()..=before,
             None => NONE,
@@ -74,16 +76,20 @@ impl Order {
             Some(count) if !nodes.contains(&node) => start + first % count,
             _ => node,
         };
+
         // The numbers of the first and the last whole block. A block at either end of the range is
         // left out if it sticks out. `high` is `None` if even the block 0 does.
         let lowest = Block::containing(start, bits);
         let highest = Block::containing(end, bits);
         let low = (start >> lowest.bits()) + u64::from(lowest.first() < start);
-        let high = (end >> highest.bits()).checked_sub((highest.last() > end).into());
+        let high = (end >> highest.bits()).checked_sub(u64::from(highest.last() > end));
+
         let mut order = Self::new(realm, bits, first);
         for stretch in &mut order.stretches {
-            *stretch =
-                high.map_or(NONE, |high| low.max(*stretch.start())..=high.min(*stretch.end()));
+            *stretch = match high {
+                Some(high) => low.max(*stretch.start())..=high.min(*stretch.end()),
+                None => NONE,
+            };
         }
         order
     }
@@ -98,10 +104,15 @@ impl Order {
     fn leave_out(&mut self, held: Block) {
         let index = |node: u64| node.checked_shr(self.bits).unwrap_or(0);
         let overlapping = index(held.first())..=index(held.last());
+
         let next = self.stretches.iter_mut().find(|stretch| !stretch.is_empty());
-        if let Some(next) = next.filter(|next| overlapping.contains(next.start())) {
-            let after = overlapping.end().checked_add(1);
-            *next = after.map_or(NONE, |after| after..=*next.end());
+        if let Some(next) = next
+            && overlapping.contains(next.start())
+        {
+            *next = match overlapping.end().checked_add(1) {
+                Some(after) => after..=*next.end(),
+                None => NONE,
+            };
         }
     }
 }
@@ -114,6 +125,7 @@ impl Iterator for Order {
 
     fn next(&mut self) -> Option<Block> {
         let index = self.stretches.iter_mut().find_map(Iterator::next)?;
+        // If blocks of this size do not fit the layout, the order is empty.
         self.realm.block(index.checked_shl(self.bits)?, self.bits).ok()
     }
 }
@@ -164,6 +176,8 @@ pub fn take_any<T, E>(
     let realm = order.realm;
     let penalty =
         realm.scheme().timebase.map_or(0, |base| base.ticks_in(LAST_BLOCK_PENALTY)).max(1);
+
+    // Try the blocks that are usable at once, and collect the others with their start ticks.
     let mut later = Vec::new();
     while let Some(block) = order.next() {
         match mark_of(block) {
@@ -180,6 +194,7 @@ pub fn take_any<T, E>(
             },
         }
     }
+
     // The sort is stable, so blocks with equal start ticks keep their order.
     later.sort_by_key(|&(mark, _)| mark);
     for (_, block) in later {

@@ -57,10 +57,13 @@ pub struct NewIds {
 #[derive(Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 struct Stored {
+    /// The number of the configuration.
     n: u32,
+    /// The namespace that it replaces.
     of: String,
     at: i64,
     window_ms: u64,
+    /// `Configuration::old_wait`.
     old_ms: u64,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     nodes: Option<(u64, u64)>,
@@ -85,11 +88,17 @@ impl Configuration {
     /// How many characters of a name the namespace of a configuration keeps.
     pub const LONGEST_STEM: usize = 13;
 
+    /// Whether the layout and the tick stay as they are.
+    pub(crate) const fn keeps_ids(&self) -> bool {
+        self.ids.is_none()
+    }
+
     /// Gives the configuration the namespace that its other fields call for.
     pub(crate) fn with_own_namespace(self) -> Self {
         let stem = Self::stem(self.replaces.as_str());
         let fingerprint = crc32fast::hash(self.text().as_bytes());
         let name = Name::try_new(&format!("{stem:.*}-c{fingerprint:08x}", Self::LONGEST_STEM));
+        // The name is always valid: it is a short prefix of a valid one, with a plain suffix.
         Self { namespace: name.unwrap_or(self.replaces), ..self }
     }
 
@@ -98,50 +107,54 @@ impl Configuration {
     /// The file does not say which namespace the vote replaced. So this returns the configuration
     /// once for each namespace that it is known to retire. It returns nothing if no vote made the
     /// successor.
-    pub(crate) fn recalled(
-        succession: &Succession,
-        window: Duration,
-    ) -> impl Iterator<Item = Self> {
+    pub(crate) fn recalled(succession: &Succession, window: Duration) -> Vec<Self> {
         let old = *succession.predecessor();
         let new = *succession.successor();
-        let at = succession.change();
-        let namespace = new.name;
-        let stem = Self::stem(namespace.as_str());
-        let mut retired = Vec::new();
-        // The stem is the name of the fleet's first namespace, unless a vote may have cut it.
-        if stem.len() < Self::LONGEST_STEM {
-            retired.extend(Name::try_new(stem).ok());
+        if !Self::is_namespace(new.name) {
+            return Vec::new();
         }
-        // The predecessor's name counts only if a vote can have derived the new name from it.
-        let old_stem = format!("{:.*}", Self::LONGEST_STEM, Self::stem(old.scheme.name.as_str()));
-        if old_stem == stem {
-            retired.push(old.scheme.name);
-        }
-        let voted_ids = match (succession.time(old.last_id.into()), new.timebase) {
-            (Some(gap_ends), Some(timebase)) if Self::is_namespace(namespace) => {
-                Some(NewIds { layout: new.layout, timebase, gap_ends })
-            }
-            _ => None,
+        let Some(gap_ends) = succession.time(old.last_id.into()) else { return Vec::new() };
+        let Some(timebase) = new.timebase else { return Vec::new() };
+
+        let replacing = |replaces| Self {
+            number: 1,
+            namespace: new.name,
+            replaces,
+            at: succession.change(),
+            window,
+            nodes: None,
+            ids: Some(NewIds { layout: new.layout, timebase, gap_ends }),
+            old_wait: window,
         };
-        retired.into_iter().filter_map(move |replaces| {
-            let ids = Some(voted_ids?);
-            Some(Self {
-                number: 1,
-                namespace,
-                replaces,
-                at,
-                window,
-                nodes: None,
-                ids,
-                old_wait: window,
-            })
-        })
+        Self::retired_namespaces(old.scheme.name, new.name).into_iter().map(replacing).collect()
+    }
+
+    /// The namespaces that the voted namespace `successor` has replaced, as far as the names tell.
+    fn retired_namespaces(predecessor: Name, successor: Name) -> Vec<Name> {
+        let stem = Self::stem(successor.as_str());
+        let mut retired = Vec::new();
+
+        // The stem is the name of the fleet's first namespace, unless a vote may have cut it.
+        // A stem that is not a valid name never was a namespace.
+        if stem.len() < Self::LONGEST_STEM
+            && let Ok(first) = Name::try_new(stem)
+        {
+            retired.push(first);
+        }
+
+        // The predecessor's name counts only if a vote can have derived the new name from it.
+        let old_stem = format!("{:.*}", Self::LONGEST_STEM, Self::stem(predecessor.as_str()));
+        if old_stem == stem {
+            retired.push(predecessor);
+        }
+        retired
     }
 
     /// The text of the configuration's note.
     pub(crate) fn text(&self) -> String {
         let seconds = |time: UnixTime| i64::try_from(time.as_millis() / 1_000).unwrap_or(i64::MAX);
         let millis = |time: Duration| u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
+
         let stored = Stored {
             n: self.number,
             of: self.replaces.to_string(),
@@ -155,6 +168,7 @@ impl Configuration {
                 (layout.to_string(), epoch, tick, seconds(gap_ends))
             }),
         };
+
         // Serializing cannot fail: the record consists of numbers and strings.
         serde_json::to_string(&stored).unwrap_or_default()
     }
@@ -162,26 +176,29 @@ impl Configuration {
     /// Reads the note of this namespace. Returns `None` if the text is not the one that the name was
     /// made from.
     pub(crate) fn parse(namespace: Name, text: &str) -> Option<Self> {
-        Some(Self::read(namespace, text)?.with_own_namespace())
-            .filter(|it| it.namespace == namespace)
+        let parsed = Self::read(namespace, text)?.with_own_namespace();
+        if parsed.namespace == namespace { Some(parsed) } else { None }
     }
 
     /// Like [`parse`](Self::parse), without checking that the name fits the text.
+    /// Returns `None` for any malformed field, because the caller treats them all alike.
     pub(crate) fn read(namespace: Name, text: &str) -> Option<Self> {
         let Stored { n, of, at, window_ms, old_ms, nodes, ids } =
             serde_json::from_str(text).ok()?;
+
         let ids = match ids {
             None => None,
-            Some((layout, epoch, tick, gap_ends)) => Some(NewIds {
-                layout: layout.parse().ok()?,
-                timebase: Timebase::try_new(
-                    UnixTime::from_nanos(epoch),
-                    Duration::from_nanos(tick),
-                )
-                .ok()?,
-                gap_ends: UnixTime::from_seconds(gap_ends),
-            }),
+            Some((layout, epoch_nanos, tick_nanos, gap_ends)) => {
+                let epoch = UnixTime::from_nanos(epoch_nanos);
+                let tick = Duration::from_nanos(tick_nanos);
+                Some(NewIds {
+                    layout: layout.parse().ok()?,
+                    timebase: Timebase::try_new(epoch, tick).ok()?,
+                    gap_ends: UnixTime::from_seconds(gap_ends),
+                })
+            }
         };
+
         Some(Self {
             number: n,
             namespace,
@@ -220,15 +237,17 @@ impl Configuration {
     }
 
     /// How long before the fence a holder may take its new reserve, which makes the change final.
-    /// After an earlier loss, the waits of both namespaces are over by the fence.
+    /// If the store loses writes before then, the waits of both namespaces are over by the fence.
     pub(crate) fn reserve_lead(&self) -> Duration {
         4 * self.old_wait.max(self.window)
     }
 
     /// The node ids of `granted` that the configuration keeps. The range may be empty.
     pub(crate) fn share(&self, granted: &RangeInclusive<u64>) -> RangeInclusive<u64> {
-        let (first, last) = self.nodes.clone().map_or((0, u64::MAX), RangeInclusive::into_inner);
-        first.max(*granted.start())..=last.min(*granted.end())
+        let Some(own) = &self.nodes else { return granted.clone() };
+        let first = *own.start().max(granted.start());
+        let last = *own.end().min(granted.end());
+        first..=last
     }
 
     const fn successor(&self, ids: NewIds, old: &Scheme) -> Scheme {
@@ -273,6 +292,15 @@ impl Change {
         matches!(self.stage, Stage::Committed | Stage::Final)
     }
 
+    pub(crate) const fn is_aborted(&self) -> bool {
+        matches!(self.stage, Stage::Aborted)
+    }
+
+    /// Whether the store has ever lost the change, so that a process wrote it back.
+    pub(crate) const fn was_forgotten(&self) -> bool {
+        self.restored != 0
+    }
+
     /// Orders the states of a namespace's changes in time. A final change outranks all others: if
     /// a store has forgotten it, its windows are still in use.
     pub(crate) fn rank(&self) -> (bool, u64, Stage) {
@@ -297,22 +325,26 @@ impl Known {
     /// The change that ends this namespace, in any stage.
     pub(crate) fn next(&self, namespace: Name) -> Option<Change> {
         // Of equal ranks, this takes the one that was read last.
-        let states = self.states().filter(|it| it.configuration.replaces == namespace);
-        states.max_by_key(|it| it.rank()).cloned()
+        let states = self.states().filter(|change| change.configuration.replaces == namespace);
+        states.max_by_key(|change| change.rank()).cloned()
     }
 
     /// The change that begins this namespace, in any stage.
     pub(crate) fn origin(&self, namespace: Name) -> Option<Change> {
-        let state = self.states().filter(|it| it.configuration.namespace == namespace).last()?;
+        let begins_namespace = |change: &Change| change.configuration.namespace == namespace;
+        let last_read = self.states().filter(|change| begins_namespace(change)).last()?;
+
         // A later proposal for the same old namespace may have replaced that change.
-        self.next(state.configuration.replaces).filter(|it| it.configuration.namespace == namespace)
+        self.next(last_read.configuration.replaces).filter(begins_namespace)
     }
 
     /// The namespace that this one has come from by changes, or else itself.
     #[must_use]
     pub fn first_namespace(&self, namespace: Name) -> Name {
-        self.origin(namespace)
-            .map_or(namespace, |it| self.first_namespace(it.configuration.replaces))
+        match self.origin(namespace) {
+            Some(origin) => self.first_namespace(origin.configuration.replaces),
+            None => namespace,
+        }
     }
 
     /// Keeps a change, unless another thread has just read a later state.

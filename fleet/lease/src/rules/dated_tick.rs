@@ -26,6 +26,9 @@ pub struct DatedTick {
 impl fmt::Display for DatedTick {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "tick {}", self.tick)?;
-        self.time.map_or(Ok(()), |time| write!(f, " ({time})"))
+        if let Some(time) = self.time {
+            write!(f, " ({time})")?;
+        }
+        Ok(())
     }
 }

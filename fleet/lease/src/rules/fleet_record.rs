@@ -143,7 +143,7 @@ impl Fleet {
     /// The reserve whose node ids are set aside, even if it has ended.
     #[must_use]
     pub fn reserve(&self) -> Option<Reserve> {
-        self.reserve.map(|it| it.reserve)
+        self.reserve.map(|recorded| recorded.reserve)
     }
 
     /// The reserve if it grants windows, and the time from which they may be used.
@@ -168,8 +168,11 @@ impl Fleet {
         if self.nodes.is_some() {
             return self.clone();
         }
+
+        // A record with a reserve always has a range.
+        let nodes = if reserve.is_some() { nodes.or(Some(Nodes::All)) } else { nodes };
         let reserve = reserve.map(|reserve| Recorded { reserve, stage: Stage::Open(0) });
-        Self { nodes: nodes.or(reserve.map(|_| Nodes::All)), reserve, ..self.clone() }
+        Self { nodes, reserve, ..self.clone() }
     }
 
     /// Returns this record with an open reserve delayed until after `time`. Changes nothing if the
@@ -178,9 +181,12 @@ impl Fleet {
     /// While a store lacks this record after a loss, it can grant the reserve's node ids with usual
     /// windows. The process that writes the record back passes the time at which those are over.
     pub(crate) fn with_reserve_after(mut self, time: Option<UnixTime>) -> Self {
-        let second = time.and_then(|time| u64::try_from(time.as_millis() / 1_000 + 1).ok());
+        let Some(time) = time else { return self };
+        // A time before 1970 delays nothing.
+        let second = u64::try_from(time.as_millis() / 1_000 + 1).unwrap_or(0);
+
         if let Some(Recorded { stage: Stage::Open(from), .. }) = &mut self.reserve
-            && let Some(second) = second.filter(|second| second > from)
+            && second > *from
         {
             *from = second;
             // Other processes must prefer this record to the one that they remember.
@@ -204,7 +210,8 @@ impl Fleet {
         // would miss that if `known` has its range from an address, because both times are then 0.
         let is_outdated = self.nodes.is_none() || self.set_at < known.set_at;
         let newer = if is_outdated { known } else { self };
-        let is_active = |it: &Recorded| !matches!(it.stage, Stage::Ended(_));
+
+        let is_active = |reserve: &Recorded| !matches!(reserve.stage, Stage::Ended(_));
         let was_ended = !newer.reserve.as_ref().is_some_and(is_active);
         let reserve = match self.reserve.filter(is_active) {
             // The operator had ended the reserve, but the store has gone back to a time before
@@ -214,6 +221,7 @@ impl Fleet {
             Some(revived) if was_ended => Some(Recorded { stage: Stage::Changing, ..revived }),
             _ => newer.reserve,
         };
+
         Self {
             id: self.id.or(known.id),
             nodes: newer.nodes,
@@ -226,6 +234,7 @@ impl Fleet {
     /// How many bytes of the target's address fit into this record when it is the source of a move.
     pub(crate) fn room_for_address(&self) -> usize {
         let door = Door::Sealed { seal: u64::MAX, to: String::new(), arrival: Some(u64::MAX) };
+        // Serializing cannot fail: the record consists of numbers and strings.
         let text = serde_json::to_string(&Self { door, ..self.clone() }).unwrap_or_default();
         LONGEST_NOTE.saturating_sub(text.len()).min(LONGEST_ADDRESS)
     }
@@ -242,13 +251,16 @@ impl Fleet {
             Door::Sealed { to, .. } => {
                 Err(StoreError::Moved { place: place.into(), to: to.clone() })
             }
-            Door::Arriving { .. } => {
-                let why = "is the target of a move that is not complete";
-                Err(Remedy::FinishMove
-                    .error(place, format!("{why}; {}", Remedy::FinishMove.text(""))))
-            }
+            Door::Arriving { .. } => Err(unfinished_move(place)),
         }
     }
+}
+
+/// The error of a store that is [arriving](Door::Arriving).
+pub(crate) fn unfinished_move(place: &str) -> StoreError {
+    let advice = Remedy::FinishMove.text("");
+    let why = format!("is the target of a move that is not complete; {advice}");
+    Remedy::FinishMove.error(place, why)
 }
 
 #[cfg(test)]

@@ -86,6 +86,7 @@ pub fn first_after(realm: &Realm, time: UnixTime, longest: Duration) -> u64 {
     if let Some(base) = realm.scheme().timebase {
         return Reach::of(Some(base), longest).end(base.nearest_tick(time));
     }
+
     let longest = i128::try_from(longest.as_nanos()).unwrap_or(i128::MAX / 2);
     let past = UnixTime::from_nanos(time.as_nanos().saturating_add(longest));
     counter_at(&realm.scheme().layout, past)
@@ -146,9 +147,13 @@ pub fn next(mark: u64, request: Request, limits: Limits) -> Result<Window, Refus
         Some(now) => mark.max(from.min(now.saturating_add(limits.max_skew))),
         None => mark.max(from),
     };
-    if let Some(now) = now.filter(|now| start > now.saturating_add(limits.max_ahead)) {
+    if let Some(now) = now
+        && start > now.saturating_add(limits.max_ahead)
+    {
         return Err(Refusal::TooFarAhead { start, now });
     }
+
+    // The window is empty only if its end has saturated.
     Window::new(start, start.saturating_add(length.max(1))).map_err(|_| Refusal::Exhausted)
 }
 

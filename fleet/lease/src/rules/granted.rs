@@ -41,6 +41,7 @@ impl GrantedNodes {
         Self::with_advice(nodes, layout, &store.place(), || flag(store))
     }
 
+    /// `flag` returns the command-line flag that selects the store, for the advice in an error.
     fn with_advice(
         nodes: Option<Nodes>,
         layout: &Layout,
@@ -63,6 +64,7 @@ impl GrantedNodes {
         if realm.scheme().timebase.is_none() {
             return (self, None);
         }
+
         let part = |nodes| Self { nodes, place: self.place.clone() };
         match reserve.and_then(|reserve| reserve.split(&self.nodes)) {
             Some((usual, reserved)) => (part(usual), Some(part(reserved))),
@@ -76,9 +78,10 @@ impl GrantedNodes {
         let nodes = configuration.share(&self.nodes);
         if nodes.is_empty() {
             let why = format!(
-                "grants only the node ids {:?} here, and {} has none of them; widen its range \
-                 with `idgen fleet propose --nodes all`",
-                self.nodes, configuration.namespace
+                "grants only the node ids {granted:?} here, and {namespace} has none of them; widen \
+                 its range with `idgen fleet propose --nodes all`",
+                granted = self.nodes,
+                namespace = configuration.namespace
             );
             return Err(Remedy::Redeploy.error(&self.place, why));
         }
@@ -99,6 +102,7 @@ impl GrantedNodes {
     ) -> StoreError {
         let namespace = realm.namespace();
         let nodes = &self.nodes;
+
         if Order::within(realm, bits, 0, nodes).next().is_none() {
             let why = format!(
                 "grants only the node ids {nodes:?}, which contain no block of 2^{bits}; use a \
@@ -106,10 +110,10 @@ impl GrantedNodes {
             );
             return Remedy::Redeploy.error(&self.place, why);
         }
-        let place = match *nodes == (0..=realm.last_node()) {
-            true => place.into(),
-            false => format!("{place}, which grants only {nodes:?}"),
-        };
+
+        let grants_all = *nodes == (0..=realm.last_node());
+        let place =
+            if grants_all { place.into() } else { format!("{place}, which grants only {nodes:?}") };
         StoreError::NoneFree { namespace, damaged, place }
     }
 
@@ -118,6 +122,7 @@ impl GrantedNodes {
         if self.contains(block) {
             return Ok(());
         }
+
         let why = format!(
             "grants only the node ids {:?}, and not {block}; choose one of these, or leave it unset \
              to get a free one",

@@ -106,7 +106,11 @@ impl fmt::Display for ReserveHealth {
             None if self.error.is_some() => f.write_str("this process has no reserve")?,
             None => f.write_str("this process has no reserve at the moment")?,
         }
-        self.error.as_ref().map_or(Ok(()), |error| write!(f, "; {error}"))
+
+        if let Some(error) = &self.error {
+            write!(f, "; {error}")?;
+        }
+        Ok(())
     }
 }
 

@@ -41,7 +41,8 @@ impl Margins {
     #[must_use]
     pub fn last_end(&self, realm: &Realm, now: UnixTime) -> u64 {
         let base = pace_of(realm);
-        Reach::of(Some(base), self.longest_window).end(base.nearest_tick(after(now, self.max_skew)))
+        let fastest_holder_tick = base.nearest_tick(after(now, self.max_skew));
+        Reach::of(Some(base), self.longest_window).end(fastest_holder_tick)
     }
 
     /// Returns the time that the store's clock must reach before it may grant a window that ends at
@@ -50,9 +51,11 @@ impl Margins {
     #[must_use]
     pub fn not_before(&self, realm: &Realm, end: u64) -> UnixTime {
         let base = pace_of(realm);
-        let shown = base.time_of(Reach::of(Some(base), self.longest_window).shown(end));
-        // Subtract the skew, and round up to a microsecond.
-        let micros = -(nanos(self.max_skew) - shown.as_nanos()).div_euclid(1_000);
+        let holder_time = base.time_of(Reach::of(Some(base), self.longest_window).shown(end));
+        let store_nanos = holder_time.as_nanos() - nanos(self.max_skew);
+
+        // Rounding the negated time down rounds the time up.
+        let micros = -(-store_nanos).div_euclid(1_000);
         UnixTime::from_nanos(micros * 1_000)
     }
 

@@ -50,6 +50,11 @@ pub struct Record {
 }
 
 impl Record {
+    /// Whether the record names a holder, who may have gone silent since.
+    pub(crate) const fn has_holder(&self) -> bool {
+        self.stamp != 0
+    }
+
     /// Returns whether the block is free to take. It is free if it has no holder, or if the
     /// holder's last write is at least `time_to_live` old.
     ///
@@ -57,6 +62,6 @@ impl Record {
     /// duplicated, because its windows do not overlap those of the next holder.
     #[must_use]
     pub fn is_free(&self, now: UnixTime, time_to_live: Duration) -> bool {
-        self.stamp == 0 || now >= after(self.written, time_to_live)
+        !self.has_holder() || now >= after(self.written, time_to_live)
     }
 }

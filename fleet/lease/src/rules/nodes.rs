@@ -43,19 +43,7 @@ impl Nodes {
             Self::All => Ok(0..=greatest),
             Self::Range(first, last) if first <= greatest => Ok(first..=last.min(greatest)),
             Self::Range(..) => Err(format!("the layout's node ids end at {greatest}")),
-            Self::Datacenter(number) => {
-                let field = layout.field("datacenter").filter(|field| field.kind() == Kind::Node);
-                let field = field.ok_or("the layout has no field `datacenter`")?;
-                let rest = bits - u32::from(field.bits());
-                // A datacenter is a range only if its field has the highest bits of the node id.
-                if layout.unpack(1 << field.offset()).node != 1 << rest {
-                    return Err("the field `datacenter` does not lead the layout's node id".into());
-                }
-                if number > field.max() {
-                    return Err(format!("the layout's datacenters end at {}", field.max()));
-                }
-                Ok(number << rest..=number << rest | ((1 << rest) - 1))
-            }
+            Self::Datacenter(number) => datacenter_nodes(layout, number),
         }
     }
 
@@ -67,6 +55,26 @@ impl Nodes {
             _ => format!("nodes={self}"),
         }
     }
+}
+
+/// The node ids that have this number in the layout's field `datacenter`.
+fn datacenter_nodes(layout: &Layout, number: u64) -> Result<RangeInclusive<u64>, String> {
+    let field = layout.field("datacenter").filter(|field| field.kind() == Kind::Node);
+    let field = field.ok_or("the layout has no field `datacenter`")?;
+    let lower_bits = layout.node_bits() - u32::from(field.bits());
+
+    // A datacenter is a range only if its field has the highest bits of the node id.
+    let first_of_datacenter_1 = layout.unpack(1 << field.offset()).node;
+    if first_of_datacenter_1 != 1 << lower_bits {
+        return Err("the field `datacenter` does not lead the layout's node id".into());
+    }
+    if number > field.max() {
+        return Err(format!("the layout's datacenters end at {}", field.max()));
+    }
+
+    let first = number << lower_bits;
+    let last = first | ((1 << lower_bits) - 1);
+    Ok(first..=last)
 }
 
 /// Formats the range as [`FromStr`] reads it: `all`, `32-511` or `datacenter=3`.
@@ -84,15 +92,23 @@ impl FromStr for Nodes {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
+        // This helps more than the error of a number's parser.
+        const USAGE: &str =
+            "a range of node ids is FIRST-LAST, such as 32-511, or datacenter=NUMBER, or all";
+
+        if let Some(number) = text.strip_prefix("datacenter=") {
+            return number.parse().map(Self::Datacenter).map_err(|_| USAGE.into());
+        }
         let range = text.strip_prefix("nodes=").unwrap_or(text);
+        if range == "all" {
+            return Ok(Self::All);
+        }
+
+        // A single number is a range of one node id.
         let (first, last) = range.split_once('-').unwrap_or((range, range));
-        match (text.strip_prefix("datacenter=").map(str::parse), first.parse(), last.parse()) {
-            _ if range == "all" => Ok(Self::All),
-            (Some(Ok(number)), ..) => Ok(Self::Datacenter(number)),
-            (None, Ok(first), Ok(last)) if first <= last => Ok(Self::Range(first, last)),
-            _ => Err("a range of node ids is FIRST-LAST, such as 32-511, or datacenter=NUMBER, \
-                      or all"
-                .into()),
+        match (first.parse(), last.parse()) {
+            (Ok(first), Ok(last)) if first <= last => Ok(Self::Range(first, last)),
+            _ => Err(USAGE.into()),
         }
     }
 }

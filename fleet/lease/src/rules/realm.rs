@@ -95,12 +95,17 @@ impl Realm {
         let Scheme { name, layout, timebase, .. } = self.scheme;
         let mut arguments = match timebase {
             Some(base) if self.by_layout => {
-                format!("--layout '{layout}' --epoch {} --tick {:?}", base.epoch(), base.tick())
+                let epoch = base.epoch();
+                let tick = base.tick();
+                format!("--layout '{layout}' --epoch {epoch} --tick {tick:?}")
             }
             _ => name.to_string(),
         };
+
         // `--layout` alone leads to the namespaces of the scheme `custom`.
-        if self.namespace != self.original || (self.by_layout && name.as_str() != "custom") {
+        let is_implied =
+            self.namespace == self.original && (!self.by_layout || name.as_str() == "custom");
+        if !is_implied {
             arguments.push_str(&format!(" --namespace {}", self.namespace));
         }
         arguments
@@ -108,7 +113,7 @@ impl Realm {
 
     /// The arguments of `idgen node release` for a block. `store` is the flags that name the store.
     pub(crate) fn release_arguments(&self, block: Block, store: &str) -> String {
-        format!("{} {} {store}", block.arguments(), self.arguments())
+        format!("{block} {scheme} {store}", block = block.arguments(), scheme = self.arguments())
     }
 
     /// Returns the tick that contains `time`. A time outside the range of ticks is clamped to that
@@ -142,7 +147,9 @@ impl Realm {
     /// If `node` does not fit the layout, if the block is too large for the layout, or if `node` is
     /// not a multiple of the block's size.
     pub fn block(&self, node: u64, bits: u32) -> Result<Block, LeaseError> {
+        // Packing an id checks that the layout has this node id.
         self.scheme.pack(Parts { node, ..Parts::default() })?;
+
         let node_bits = self.scheme.layout.node_bits();
         if bits > node_bits || bits >= u64::BITS || !node.is_multiple_of(1 << bits) {
             return Err(LayoutError::Block { node, bits, node_bits }.into());
@@ -217,16 +224,21 @@ impl Block {
         }
     }
 
-    /// Parses a name that `file_name` returned.
+    /// Parses a name that `file_name` returned. Returns `None` for any other name.
     pub(crate) fn from_file_name(name: &str) -> Option<Self> {
         if let Some(node) = name.strip_prefix("node-") {
             return Some(Self { index: node.parse().ok()?, bits: 0 });
         }
+
         let (first, last) = name.strip_prefix("nodes-")?.split_once("-to-")?;
-        let (first, last): (u64, u64) = (first.parse().ok()?, last.parse().ok()?);
-        let bits = last.checked_sub(first)?.checked_add(1)?.checked_ilog2()?;
+        let first: u64 = first.parse().ok()?;
+        let last: u64 = last.parse().ok()?;
+        let size = last.checked_sub(first)?.checked_add(1)?;
+        let bits = size.checked_ilog2()?;
+
         let block = Self { index: first >> bits, bits };
-        (bits > 0 && block.first() == first && block.last() == last).then_some(block)
+        let is_exact = block.first() == first && block.last() == last;
+        if bits > 0 && is_exact { Some(block) } else { None }
     }
 
     /// The block as arguments of the `idgen` command: `7`, or `64 --block 6`.

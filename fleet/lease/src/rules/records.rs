@@ -3,6 +3,9 @@
 //! A *note* is a short text under a key. An address can name the fleet's *terms*: its identity,
 //! range, reserve and longest window. `idgen store setup` prints such an address, with a checksum
 //! of the store's *place*, which is its host, database and prefix.
+//!
+//! A *holder* is a process with a node id. A *loss* means that the store may have forgotten writes, as
+//! after a failover. A *seal* marks a store whose fleet has moved away.
 
 use core::time::Duration;
 
@@ -15,7 +18,7 @@ use super::margins::{Margins, after};
 use super::node::Node;
 use super::reserve::Reserve;
 use super::stored_scheme::{layout_in, time_in};
-use super::terms::{FleetTerms, Term};
+use super::terms::{Difference, FleetTerms, Term};
 use crate::text::shell::flag_for;
 use crate::{Block, Hold, Realm, Remedy, Store, StoreError};
 
@@ -151,12 +154,12 @@ pub trait Records: Store + Changes {
     /// Reads only [`Contents::last_loss`].
     #[doc(hidden)]
     fn last_loss(&self, namespace: Name) -> Result<Option<UnixTime>, StoreError> {
-        Ok(self.contents(namespace)?.and_then(|it| it.last_loss))
+        Ok(self.contents(namespace)?.and_then(|contents| contents.last_loss))
     }
 
     /// Makes every holder in a namespace read the fleet's record before it gets another window. If
     /// `fleet` [restricts](Fleet::restricts) the store, programs that do not know that record stop.
-    /// So they do if a [change](crate::change) ends the namespace.
+    /// They also stop if a [change](crate::change) ends the namespace.
     ///
     /// # Errors
     /// If the store cannot be reached.
@@ -209,7 +212,12 @@ impl Contents {
     /// The longest window.
     #[must_use]
     pub fn window(&self) -> Duration {
-        self.margins.map_or(self.reach, |it| it.longest_window)
+        self.margins.map_or(self.reach, |margins| margins.longest_window)
+    }
+
+    /// Whether these are the records of a state folder, and not of a server.
+    pub(crate) const fn is_from_folder(&self) -> bool {
+        self.margins.is_none()
     }
 
     /// If windows are waiting after a loss, the first whole second after that wait.
@@ -217,8 +225,13 @@ impl Contents {
     #[must_use]
     pub fn end_of_wait(&self) -> Option<UnixTime> {
         let end = after(self.last_loss?, self.reach);
+        if !self.has_time() || end <= self.now {
+            return None;
+        }
+
+        // A time beyond 64 bits of seconds cannot be shown.
         let second = i64::try_from(end.as_millis() / 1_000 + 1).ok()?;
-        (self.has_time() && end > self.now).then(|| UnixTime::from_seconds(second))
+        Some(UnixTime::from_seconds(second))
     }
 
     /// Whether the ids contain a time.
@@ -250,9 +263,13 @@ pub(crate) fn check_terms(
     recorded: FleetTerms,
     terms: &[Term],
 ) -> Result<(), StoreError> {
-    let mut all = store.named_terms().differences(&recorded, &flag(store)).into_iter();
-    let conflict = all.find(|it| it.is_conflict && terms.contains(&it.term));
-    conflict.map_or(Ok(()), |it| Err(it.remedy.error(&store.place(), it.fact + "; " + &it.advice)))
+    for difference in store.named_terms().differences(&recorded, &flag(store)) {
+        let Difference { term, is_conflict, fact, advice, remedy } = difference;
+        if is_conflict && terms.contains(&term) {
+            return Err(remedy.error(&store.place(), format!("{fact}; {advice}")));
+        }
+    }
+    Ok(())
 }
 
 /// Whether the address was printed for another host, database or prefix.
@@ -306,7 +323,8 @@ pub fn advice_for_other_fleet(store: &dyn Records, fleet: &Fleet) -> String {
 pub(crate) fn check_open(store: &dyn Records) -> Result<Fleet, StoreError> {
     let fleet = store.fleet()?;
     check_id(store, &fleet)?;
-    fleet.check_not_moving(&store.place()).map(|()| fleet)
+    fleet.check_not_moving(&store.place())?;
+    Ok(fleet)
 }
 
 /// Changes the fleet's record by compare-and-set, and returns the new record. Writes nothing if
@@ -319,6 +337,7 @@ pub(crate) fn update_fleet(
         let text = store.note(FLEET)?;
         let old = parse(store, text.as_deref())?;
         let new = change(&old)?;
+
         // Serializing cannot fail: the record consists of numbers and strings.
         let written = serde_json::to_string(&new).unwrap_or_default();
         if new == old || store.replace_note(FLEET, text.as_deref(), &written)? {
@@ -341,7 +360,8 @@ pub fn put_note(store: &dyn Records, key: &str, text: &str) -> Result<(), StoreE
 }
 
 fn parse(store: &(impl Records + ?Sized), text: Option<&str>) -> Result<Fleet, StoreError> {
-    text.map_or(Ok(Fleet::default()), serde_json::from_str).map_err(|error| {
+    let Some(text) = text else { return Ok(Fleet::default()) };
+    serde_json::from_str(text).map_err(|error| {
         let why = format!("has a record of its fleet that cannot be read ({error}); update idgen");
         StoreError::fleet(&store.place(), why)
     })

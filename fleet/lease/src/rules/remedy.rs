@@ -40,10 +40,12 @@ impl Remedy {
     /// The remedy for a message: a command in backticks, if it is one. `flags` select the store.
     #[must_use]
     pub fn text(&self, flags: &str) -> String {
+        // A name that begins with `-` would be taken for a flag, unless it follows `--`.
         let named = |verb, name: &str, rest| match name.starts_with('-') {
             true => format!("sequence {verb} {flags} -- {}{rest}", quoted(name)),
             false => format!("sequence {verb} {}{rest} {flags}", quoted(name)),
         };
+
         let line = match self {
             Self::Wait => return "try again".into(),
             Self::FinishMove => {

@@ -77,9 +77,15 @@ impl Reserve {
     ) -> Option<(RangeInclusive<u64>, RangeInclusive<u64>)> {
         let first = *nodes.start();
         let last = *nodes.end();
-        let share = (u128::from(last - first) + 1) * u128::from(self.percent) / 100;
-        let border = last - u64::try_from(share).ok()?.checked_sub(1)?;
-        Some((first..=border - 1, border..=last))
+        let count = u128::from(last - first) + 1;
+        // The share is at most half of 2^64, so it fits.
+        let share = u64::try_from(count * u128::from(self.percent) / 100).ok()?;
+        if share == 0 {
+            return None;
+        }
+
+        let last_usual = last - share;
+        Some((first..=last_usual, last_usual + 1..=last))
     }
 
     /// The namespace that holds this reserve of the namespace `usual`. The margins of a namespace
@@ -88,6 +94,7 @@ impl Reserve {
     pub fn namespace(self, usual: Name) -> Name {
         let fingerprint = crc32fast::hash(format!("{usual} {self}").as_bytes());
         let stem: String = usual.as_str().chars().take(13).collect();
+        // The name is always valid: it is a short prefix of a valid one, with a plain suffix.
         Name::try_new(&format!("{stem}-r{fingerprint:08x}")).unwrap_or(usual)
     }
 
@@ -110,6 +117,7 @@ impl Reserve {
         } else {
             format!("{share_label}{}", self.percent)
         };
+
         match self.seconds {
             seconds if seconds % 3_600 == 0 => format!("{outage_label}{}h{share}", seconds / 3_600),
             seconds if seconds % 60 == 0 => format!("{outage_label}{}m{share}", seconds / 60),

@@ -47,9 +47,11 @@ impl StoredScheme {
     }
 }
 
-/// The layout in a text that [`StoredScheme::describe`] has written.
+/// The layout in a text that [`StoredScheme::describe`] has written, or `None` if it is unreadable.
 pub(crate) fn layout_in(description: &str) -> Option<Layout> {
-    description.split_once(" ids of ")?.1.split(' ').next()?.parse().ok()
+    let (_scheme, rest) = description.split_once(" ids of ")?;
+    let layout = rest.split(' ').next()?;
+    layout.parse().ok()
 }
 
 /// The name of the scheme in such a text.
@@ -59,32 +61,57 @@ pub(crate) fn scheme_in(description: &str) -> &str {
 
 /// The tick length and the epoch in such a text, if it has them.
 pub(crate) fn time_in(description: &str) -> Option<&str> {
-    Some(description.split_once(" in ticks of ")?.1)
+    let (_layout, time) = description.split_once(" in ticks of ")?;
+    Some(time)
 }
 
 /// Whether two such texts describe one id space: the same tick, node id and sequence number give
 /// the same id in both. The names of schemes and fields may differ, and so may the division of a
 /// node id into fields.
 pub(crate) fn is_same_space(one: &str, other: &str) -> bool {
-    let meaning = |description| {
+    if one == other {
+        return true;
+    }
+    match (IdSpace::of(one), IdSpace::of(other)) {
+        (Some(one), Some(other)) => one == other,
+        _ => false,
+    }
+}
+
+/// What a description says about ids, without any names.
+#[derive(PartialEq)]
+struct IdSpace<'a> {
+    /// What each bit of an id contributes to the tick, the node id and the other parts.
+    bits: Vec<Parts>,
+    /// The id whose parts are all zero, which shows the constant bits.
+    zero_id: Option<u128>,
+    time: Option<&'a str>,
+}
+
+impl<'a> IdSpace<'a> {
+    fn of(description: &'a str) -> Option<Self> {
         let layout = layout_in(description)?;
-        let bits: Vec<_> = (0..layout.width()).map(|bit| layout.unpack(1 << bit)).collect();
-        Some((bits, layout.pack(Parts::default()).ok(), time_in(description)))
-    };
-    one == other || meaning(one).is_some_and(|one| Some(one) == meaning(other))
+        Some(Self {
+            bits: (0..layout.width()).map(|bit| layout.unpack(1 << bit)).collect(),
+            zero_id: layout.pack(Parts::default()).ok(),
+            time: time_in(description),
+        })
+    }
 }
 
 /// The name of the scheme in such a text, with a fingerprint of the whole text.
+/// Returns `None` if that is not a valid name.
 pub(crate) fn namespace_by_layout(description: &str) -> Option<Name> {
     let stem: String = scheme_in(description).chars().take(14).collect();
     Name::try_new(&format!("{stem}-{:08x}", crc32fast::hash(description.as_bytes()))).ok()
 }
 
-/// The part of a name before `mark` and a fingerprint, if the name ends with those.
-pub(crate) fn stem<'a>(name: &'a str, mark: &str) -> Option<&'a str> {
+/// The part of a name before `separator` and a fingerprint of 8 hexadecimal digits, if the name ends
+/// with those.
+pub(crate) fn stem<'a>(name: &'a str, separator: &str) -> Option<&'a str> {
     let (stem, end) = name.split_at_checked(name.len().checked_sub(8)?)?;
     let is_fingerprint = end.bytes().all(|byte| byte.is_ascii_hexdigit());
-    if is_fingerprint { stem.strip_suffix(mark) } else { None }
+    if is_fingerprint { stem.strip_suffix(separator) } else { None }
 }
 
 /// Whether such a text describes a *short counter*.

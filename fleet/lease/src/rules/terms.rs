@@ -58,35 +58,32 @@ impl FleetTerms {
     /// Adds the terms to an address that has none of them.
     #[must_use]
     pub fn address(&self, bare: &str) -> String {
-        let [id, nodes, reserve, window] = self.options();
         // A reserve without a range implies `nodes=all`.
-        let is_range_implied = self.nodes == Some(Nodes::All) && reserve.is_some();
-        let nodes = if is_range_implied { None } else { nodes };
-        let all = [id, nodes, reserve, window, self.place.map(|sum| format!("place={sum:08x}"))];
-        with_options(bare, all.iter().flatten().map(String::as_str))
+        let is_range_implied = self.nodes == Some(Nodes::All) && self.reserve.is_some();
+        let options = [
+            self.option(Term::Id),
+            if is_range_implied { None } else { self.option(Term::Nodes) },
+            self.option(Term::Reserve),
+            self.option(Term::Window),
+            self.place.map(|sum| format!("place={sum:08x}")),
+        ];
+        with_options(bare, options.iter().flatten().map(String::as_str))
     }
 
     /// Compares the terms of an address with those of its store. `flag` selects the store in commands.
     #[must_use]
     pub fn differences(&self, store: &Self, flag: &str) -> Vec<Difference> {
         let store = Self { nodes: store.nodes.or(Some(Nodes::All)), ..*store };
-        let longest = self.window.or(Some(Margins::default().longest_window));
-        let terms = [
-            (Term::Id, self.id != store.id),
-            (Term::Nodes, self.nodes.or(Some(Nodes::All)) != store.nodes),
-            (Term::Reserve, self.reserve != store.reserve),
-            // An emptied store takes the length of its wait from the address. So a longer window
-            // there is safe, and only a shorter one counts.
-            (Term::Window, longest < store.window),
-        ];
-        let options = self.options().into_iter().zip(store.options());
+
         let mut differences = Vec::new();
-        for ((term, differs), (named, stored)) in terms.into_iter().zip(options) {
-            if !differs {
+        for term in [Term::Id, Term::Nodes, Term::Reserve, Term::Window] {
+            if !self.differs_in(term, &store) {
                 continue;
             }
-            let stored = stored.unwrap_or_else(|| "no reserve".into());
-            differences.push(match named {
+
+            // The store may also lack its identity, but `conflict` has its own words for that.
+            let stored = store.option(term).unwrap_or_else(|| "no reserve".into());
+            differences.push(match self.option(term) {
                 Some(named) => self.conflict(&store, term, &named, &stored, flag),
                 None => Difference {
                     term,
@@ -98,6 +95,20 @@ impl FleetTerms {
             });
         }
         differences
+    }
+
+    fn differs_in(&self, term: Term, store: &Self) -> bool {
+        match term {
+            Term::Id => self.id != store.id,
+            Term::Nodes => self.nodes.or(Some(Nodes::All)) != store.nodes,
+            Term::Reserve => self.reserve != store.reserve,
+            // An emptied store takes the length of its wait from the address. So a longer window
+            // there is safe, and only a shorter one counts.
+            Term::Window => {
+                let named = self.window.unwrap_or(Margins::default().longest_window);
+                store.window.is_some_and(|stored| named < stored)
+            }
+        }
     }
 
     /// Describes a term for which the address has the option `named`, and the store has `stored`.
@@ -114,6 +125,7 @@ impl FleetTerms {
             (Term::Id, Some(ours), None) => format!("has no record of the fleet {ours}"),
             _ => format!("has {stored}, but the address says {named}"),
         };
+
         // The command that adapts the store to the address, if there is one, with its introduction.
         let command = match term {
             Term::Id if store.id.is_none() => {
@@ -125,6 +137,7 @@ impl FleetTerms {
             }
             _ => None,
         };
+
         let advice = match &command {
             Some((remedy, words)) => {
                 format!("correct the address, or {words} {}", remedy.text(flag))
@@ -135,14 +148,16 @@ impl FleetTerms {
         Difference { term, is_conflict: true, fact, advice, remedy }
     }
 
-    /// Each term as an option of an address, in the order of [`Term`].
-    fn options(&self) -> [Option<String>; 4] {
-        [
-            self.id.map(|id| format!("fleet={id}")),
-            self.nodes.map(Nodes::option),
-            self.reserve.map(|reserve| reserve.to_string()),
-            self.window.map(|window| format!("window={}s", window.as_millis().div_ceil(1_000))),
-        ]
+    /// A term as an option of an address, or `None` if it is left unnamed.
+    fn option(&self, term: Term) -> Option<String> {
+        match term {
+            Term::Id => self.id.map(|id| format!("fleet={id}")),
+            Term::Nodes => self.nodes.map(Nodes::option),
+            Term::Reserve => self.reserve.map(|reserve| reserve.to_string()),
+            Term::Window => {
+                self.window.map(|window| format!("window={}s", window.as_millis().div_ceil(1_000)))
+            }
+        }
     }
 }
 

@@ -107,6 +107,7 @@ fn holders_exclude_each_other<S: Store>(open: &impl Fn() -> S) {
     let realm = realm("conformance-holders");
     let one = open();
     let other = open();
+
     let seven = block(&realm, 7, 0);
     let hold = take(&one, &realm, Wanted::This(seven));
     assert_eq!(hold.block(), seven, "another block than the one asked for");
@@ -115,15 +116,18 @@ fn holders_exclude_each_other<S: Store>(open: &impl Fn() -> S) {
         matches!(refused, Err(StoreError::Held { .. })),
         "a node id with a holder was given to another: {refused:?}"
     );
+
     let all: Vec<_> = (0..7).map(|_| take(&other, &realm, Wanted::Any { bits: 0 })).collect();
     let mut nodes: Vec<_> = all.iter().map(|hold| hold.block().first()).collect();
     nodes.sort_unstable();
     assert_eq!(nodes, (0..7).collect::<Vec<_>>(), "not every free node id was given, once");
+
     let none = one.acquire(&realm, Wanted::Any { bits: 0 }, &drop);
     assert!(
         matches!(none, Err(StoreError::NoneFree { .. })),
         "eight ids have nine holders: {none:?}"
     );
+
     drop(hold);
     let again = take(&other, &realm, Wanted::Any { bits: 0 });
     assert_eq!(again.block(), seven, "a dropped hold is not free again");
@@ -134,11 +138,13 @@ fn windows_follow_each_other<S: Store>(open: &impl Fn() -> S) {
     let wanted = Wanted::This(block(&realm, 3, 0));
     let mut end = 0;
     let mut last_term = 0;
+
     for length in [10, 1, 5_000] {
         // Each round uses a new client, as after a crash.
         let mut hold = take(&open(), &realm, wanted);
         assert!(hold.term() > last_term, "term {} does not follow {last_term}", hold.term());
         last_term = hold.term();
+
         for from in [0, end, 0] {
             let begins = hold.begins();
             assert!(
@@ -151,7 +157,9 @@ fn windows_follow_each_other<S: Store>(open: &impl Fn() -> S) {
             end = window.end();
         }
     }
+
     let states = open().nodes(&realm);
+    // If the listing fails, the node id counts as not listed.
     let state = states.unwrap_or_default().into_iter().find(|state| state.block.first() == 3);
     let state = state.unwrap_or_else(|| panic!("node id 3 is not listed"));
     assert_eq!((state.mark, state.term, state.holder), (end, last_term, None));
@@ -164,9 +172,12 @@ fn a_release_gives_back_what_was_not_issued<S: Store>(open: &impl Fn() -> S) {
     let window = grant(&mut *hold, 0, 100);
     let released = hold.release(window.start() + 10);
     assert!(released.is_ok(), "{released:?}");
+
     let mut hold = take(&open(), &realm, wanted);
     let next = grant(&mut *hold, 0, 100);
     assert!(next.start() >= window.start() + 10, "what was issued is given again: {next:?}");
+
+    // A holder cannot give back ticks from before its own first window.
     let released = hold.release(0);
     assert!(released.is_ok(), "{released:?}");
     let after = grant(&mut *take(&open(), &realm, wanted), 0, 1);
@@ -181,9 +192,12 @@ fn blocks_exclude_what_they_overlap<S: Store>(open: &impl Fn() -> S) {
         let refused = store.acquire(&realm, Wanted::This(block(&realm, node, bits)), &drop);
         assert!(matches!(refused, Err(StoreError::Held { .. })), "{node}/{bits}: {refused:?}");
     }
+
     let mut half = take(&store, &realm, Wanted::Any { bits: 2 });
     assert_eq!((half.block().first(), half.block().last()), (0, 3));
     let window = grant(&mut *half, 0, 1_000);
+
+    // If the listing fails, so does the next assertion.
     let states = store.nodes(&realm).unwrap_or_default();
     let state = states.iter().find(|state| state.block == half.block());
     assert_eq!(
@@ -191,6 +205,7 @@ fn blocks_exclude_what_they_overlap<S: Store>(open: &impl Fn() -> S) {
         Some(half.block()),
         "the holder of a block is not listed"
     );
+
     drop((half, single));
     for (node, bits) in [(0, 0), (3, 0), (2, 1), (0, 3)] {
         let mut hold = take(&store, &realm, Wanted::This(block(&realm, node, bits)));
@@ -199,8 +214,10 @@ fn blocks_exclude_what_they_overlap<S: Store>(open: &impl Fn() -> S) {
             next.start() >= window.end(),
             "{next:?} of {node}/{bits} overlaps the window {window:?} of the block around it"
         );
+
+        // Only the listed blocks are checked here, so a failed listing checks nothing.
         for state in store.nodes(&realm).unwrap_or_default() {
-            let held = state.block.overlaps(hold.block()).then(|| hold.block());
+            let held = if state.block.overlaps(hold.block()) { Some(hold.block()) } else { None };
             assert_eq!(state.holder, held, "of {:?}, while {node}/{bits} is held", state.block);
         }
     }
@@ -210,6 +227,7 @@ fn another_scheme_is_refused<S: Store>(open: &impl Fn() -> S) {
     let realm = realm("conformance-scheme");
     let mut hold = take(&open(), &realm, Wanted::Any { bits: 0 });
     grant(&mut *hold, 0, 1);
+
     let epoch = Timebase::new(UnixTime::from_seconds(1), core::time::Duration::from_millis(1));
     let other = Scheme { timebase: Some(epoch), ..SCHEME };
     let other = Realm::of(other).named(realm.namespace());
@@ -227,35 +245,38 @@ fn clients_at_once_get_disjoint_windows<S: Store>(
     sizes: u32,
 ) {
     let realm = realm(namespace);
-    let windows = thread::scope(|scope| {
-        let race = || {
-            let mut windows = Vec::new();
-            for round in 0..20 {
-                let store = open();
-                match store.acquire(&realm, Wanted::Any { bits: round % sizes }, &drop) {
-                    Ok(mut hold) => {
-                        let window = grant(&mut *hold, 0, 10);
-                        windows.push((hold.block(), window));
-                    }
-                    Err(StoreError::NoneFree { .. }) => {}
-                    Err(error) => panic!("{error}"),
+    let race = || {
+        let mut windows = Vec::new();
+        for round in 0..20 {
+            let store = open();
+            match store.acquire(&realm, Wanted::Any { bits: round % sizes }, &drop) {
+                Ok(mut hold) => {
+                    let window = grant(&mut *hold, 0, 10);
+                    windows.push((hold.block(), window));
                 }
+                Err(StoreError::NoneFree { .. }) => {}
+                Err(error) => panic!("{error}"),
             }
-            windows
-        };
+        }
+        windows
+    };
+
+    let mut windows = Vec::new();
+    thread::scope(|scope| {
         let threads: Vec<_> = (0..4).map(|_| scope.spawn(race)).collect();
-        let ended = threads.into_iter().map(thread::ScopedJoinHandle::join);
-        ended
-            .flat_map(|it| it.unwrap_or_else(|panic| std::panic::resume_unwind(panic)))
-            .collect::<Vec<_>>()
+        for thread in threads {
+            windows.extend(thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic)));
+        }
     });
     assert!(!windows.is_empty(), "no client got a node id");
+
     let mut by_node: HashMap<u64, Vec<Window>> = HashMap::new();
     for (block, window) in windows {
         for node in block.first()..=block.last() {
             by_node.entry(node).or_default().push(window);
         }
     }
+
     for (node, mut windows) in by_node {
         windows.sort_unstable_by_key(Window::start);
         for pair in windows.windows(2) {

@@ -3,13 +3,17 @@
 //! A *fence* is the time at which a voted [change](crate::change) takes effect. A namespace can
 //! have two: one where it begins, and one where it ends. The store keeps them in *notes*, short
 //! texts that a holder reads after each grant.
+//!
+//! A change is *binding* once it is committed, and *final* once it can no longer be aborted. A node
+//! id's *mark* is the end of its last window. A *reserve* is a second namespace with long windows for
+//! outages. It shares the fences of the namespace that it belongs to, the *usual* one.
 
 use core::time::Duration;
 use std::sync::Arc;
 
 use idgen_core::{Name, UnixTime, Window};
 
-use super::notes::{advance, configuration, last_mark, next};
+use super::notes::{advance, configuration, last_mark, sync_change};
 use crate::rules::configuration::{Change, Configuration, Stage};
 use crate::rules::grant::first_after;
 use crate::rules::margins::{before, nanos};
@@ -22,35 +26,51 @@ const IDLE_REFRESH: Duration = Duration::from_secs(15);
 /// A holder whose window has reached the fence reads them this often, to notice an abort.
 const FENCED_REFRESH: Duration = Duration::from_millis(500);
 
+/// The store may lose its notes between a grant and the reading of the notes. How a holder is
+/// protected from that depends on the kind of store.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum StoreKind {
+    /// A server grants only to a holder that has read the notes since the last
+    /// [`interrupt`](crate::change::Changes::interrupt).
+    Server,
+    /// A folder cannot enforce that. So after reading the notes, the holder checks that its own record
+    /// is still there.
+    Folder,
+}
+
 /// Takes a block with `take`, and cuts its windows at the fences of its configuration.
 ///
 /// `namespace` is that of `realm`, or for a reserve the usual namespace.
-///
-/// The store may lose its notes between a grant and the reading of the notes. On a server, a holder
-/// has read them since the last [`interrupt`](crate::change::Changes::interrupt). A folder has no
-/// token, so it sets `rechecks`: the holder then checks after the reading that its record is still
-/// there.
 pub(crate) fn acquire_fenced(
     store: impl Records + 'static,
     realm: &Realm,
     namespace: Name,
-    rechecks: bool,
+    kind: StoreKind,
     take: impl FnOnce() -> Result<Box<dyn Hold>, StoreError>,
 ) -> Result<Box<dyn Hold>, StoreError> {
+    // A scheme without time cannot be changed by a vote.
     if realm.scheme().timebase.is_none() {
         return take();
     }
+
+    // A process that cannot follow a change asks again and again. If the change is known to be final,
+    // refuse without a request to the store.
     let mut fences = Fences::new(Arc::new(store), realm, namespace);
-    // A process that cannot follow asks again and again. It need not bother the store.
-    fences.check_not_over(
-        fences.store.known().next(namespace).filter(|it| it.stage == Stage::Final),
-    )?;
+    if let Some(known) = fences.store.known().next(namespace)
+        && known.stage == Stage::Final
+    {
+        fences.check_not_over(&known)?;
+    }
+
     fences.refresh()?;
-    fences.check_not_over(fences.end.clone())?;
+    if let Some(end) = &fences.end {
+        fences.check_not_over(end)?;
+    }
+
     let hold = take()?;
     fences.prepare_next(hold.begins());
     fences.recheck_at_next_refresh();
-    Ok(Box::new(FencedHold { hold, fences, rechecks, unchecked: None }))
+    Ok(Box::new(FencedHold { hold, fences, kind, unchecked: None }))
 }
 
 /// Wraps a hold, and cuts its windows at the fences.
@@ -58,7 +78,7 @@ pub(crate) fn acquire_fenced(
 struct FencedHold {
     hold: Box<dyn Hold>,
     fences: Fences,
-    rechecks: bool,
+    kind: StoreKind,
     /// A granted window after which the notes could not be read. The next call reads them again.
     unchecked: Option<Window>,
 }
@@ -68,6 +88,7 @@ struct FencedHold {
 pub(crate) struct Fences {
     store: Arc<dyn Records>,
     realm: Realm,
+    /// The usual namespace, which differs from that of `realm` for a reserve.
     namespace: Name,
     /// The changes that have led to the namespace, the latest first. All are final.
     origins: Vec<Change>,
@@ -108,33 +129,37 @@ impl Fences {
         self.end.as_ref()
     }
 
+    fn is_for_reserve(&self) -> bool {
+        self.realm.namespace() != self.namespace
+    }
+
     /// Makes the next refresh check the namespace's record again, which may have been created only
     /// now.
     pub(crate) fn recheck_at_next_refresh(&mut self) {
         self.excludes_old_releases = false;
-        self.origins.retain(|origin| origin.restored == 0);
+        // The first tick after a forgotten change depends on that record. With such changes missing
+        // from the list, `refresh` computes it again.
+        self.origins.retain(|origin| !origin.was_forgotten());
     }
 
     /// Reads the changes that begin and end the namespace.
     pub(crate) fn refresh(&mut self) -> Result<(), StoreError> {
         let store = &*self.store;
         self.refreshed_at = store.wall();
-        let mut origins = Vec::new();
-        let mut namespace = self.namespace;
-        while let Some(origin) = configuration(store, namespace)? {
-            let is_reserve = self.realm.namespace() != self.namespace;
-            let lead = if is_reserve { origin.reserve_lead() } else { origin.window };
-            origins.push(make_final(store, &origin, lead)?);
-            namespace = origin.replaces;
-        }
+
+        let origins = self.finalize_origins()?;
         if origins != self.origins {
             self.begins = self.first_tick(&origins)?;
             self.origins = origins;
         }
-        let end = next(store, self.namespace)?.filter(Change::is_binding);
-        self.excludes_old_releases &= end == self.end;
-        self.end = end;
-        // The operator's command does this too, but it may have been killed.
+
+        let end = sync_change(store, self.namespace)?.filter(Change::is_binding);
+        if end != self.end {
+            self.end = end;
+            self.excludes_old_releases = false;
+        }
+
+        // Keep old releases out. The operator's command does this too, but it may have been killed.
         if self.end.is_some() && !self.excludes_old_releases {
             store.set_fenced(self.namespace, true)?;
             self.excludes_old_releases = true;
@@ -142,12 +167,32 @@ impl Fences {
         Ok(())
     }
 
-    /// A holder that has to wait until the tick `begins` does nothing else meanwhile. After a loss,
-    /// the next namespace has a wait too. This call begins it, so that the two do not add up.
+    /// Makes the changes that have led to the namespace final, and returns them, the latest first.
+    fn finalize_origins(&self) -> Result<Vec<Change>, StoreError> {
+        let store = &*self.store;
+        let mut origins = Vec::new();
+        let mut namespace = self.namespace;
+
+        while let Some(origin) = configuration(store, namespace)? {
+            let lead = if self.is_for_reserve() { origin.reserve_lead() } else { origin.window };
+            origins.push(make_final(store, &origin, lead)?);
+            namespace = origin.replaces;
+        }
+        Ok(origins)
+    }
+
+    /// Begins the wait of the next namespace, if the holder has to wait here until the tick `begins`.
+    ///
+    /// After the store has lost writes, both namespaces have a wait. A waiting holder does nothing
+    /// else, so without this call the two would add up.
     fn prepare_next(&self, begins: u64) {
-        if let Some(end) = self.end.as_ref().filter(|_| self.realm.namespace() == self.namespace)
-            && self.realm.tick_at(self.store.wall()).is_some_and(|now| now < begins)
-        {
+        let Some(end) = &self.end else { return };
+        if self.is_for_reserve() {
+            return;
+        }
+
+        let must_wait = self.realm.tick_at(self.store.wall()).is_some_and(|now| now < begins);
+        if must_wait {
             // If this fails, the first window comes later.
             let _ = self.store.prepare(&end.configuration.realm(&self.realm));
         }
@@ -155,10 +200,9 @@ impl Fences {
 
     /// Whether a change that was last seen undecided has its fence before this tick.
     fn is_proposed_before(&self, tick: u64) -> bool {
-        let change = self.store.known().next(self.namespace).filter(|_| self.end.is_none());
-        change.is_some_and(|it| {
-            it.stage != Stage::Aborted && it.configuration.fence(&self.realm) < tick
-        })
+        let Some(change) = self.store.known().next(self.namespace) else { return false };
+        let is_undecided = self.end.is_none() && !change.is_aborted();
+        is_undecided && change.configuration.fence(&self.realm) < tick
     }
 
     fn is_older_than(&self, age: Duration) -> bool {
@@ -167,26 +211,29 @@ impl Fences {
 
     /// The fence, or the end of all windows of earlier namespaces with the same ids if that is later.
     fn first_tick(&self, origins: &[Change]) -> Result<u64, StoreError> {
-        let mut first = origins.first().map_or(0, |it| it.configuration.fence(&self.realm));
-        for same in origins.iter().take_while(|it| it.configuration.ids.is_none()) {
-            let Configuration { replaces, old_wait, .. } = same.configuration;
-            let reserve = self.store.fleet()?.reserve().map(|it| it.namespace(replaces));
+        let Some(latest) = origins.first() else { return Ok(0) };
+        let mut first = latest.configuration.fence(&self.realm);
+
+        for change in origins.iter().take_while(|change| change.configuration.keeps_ids()) {
+            let Configuration { replaces, old_wait, .. } = change.configuration;
+            let reserve = self.store.fleet()?.reserve().map(|reserve| reserve.namespace(replaces));
             for namespace in [replaces].into_iter().chain(reserve) {
-                first = first.max(last_mark(&*self.store, namespace, same)?);
+                first = first.max(last_mark(&*self.store, namespace, change)?);
             }
+
             // The store may have forgotten the change, granted old windows, and forgotten those too.
-            if same.restored != 0 {
-                let loss = self.store.last_loss(self.namespace)?;
-                let loss = loss.unwrap_or(UnixTime::from_nanos(same.restored.into()));
+            if change.was_forgotten() {
+                let written_back_at = UnixTime::from_nanos(change.restored.into());
+                let loss = self.store.last_loss(self.namespace)?.unwrap_or(written_back_at);
                 first = first.max(first_after(&self.realm, loss, old_wait));
             }
         }
         Ok(first)
     }
 
-    fn check_not_over(&self, end: Option<Change>) -> Result<(), StoreError> {
-        let over = end.filter(|it| self.store.wall() >= it.configuration.at);
-        over.map_or(Ok(()), |change| Err(change.replaced()))
+    /// Fails if the change that ends the namespace has taken effect.
+    fn check_not_over(&self, end: &Change) -> Result<(), StoreError> {
+        if self.store.wall() >= end.configuration.at { Err(end.replaced()) } else { Ok(()) }
     }
 
     /// How many ticks from `from` on lie before the fence. Fails if there is none.
@@ -196,18 +243,20 @@ impl Fences {
         if left == 0 { Err(end.replaced()) } else { Ok(left) }
     }
 
-    /// The part of a window that lies between the fences.
+    /// The part of a window that lies between the fences. Fails if there is none, or if the vote has
+    /// excluded the block.
     pub(crate) fn cut(&self, window: Window, block: Block) -> Result<Window, StoreError> {
-        let nodes = self.origins.first().and_then(|it| it.configuration.nodes.as_ref());
-        if let Some(nodes) =
-            nodes.filter(|it| !it.contains(&block.first()) || !it.contains(&block.last()))
+        if let Some(origin) = self.origins.first()
+            && let Some(nodes) = &origin.configuration.nodes
+            && !(nodes.contains(&block.first()) && nodes.contains(&block.last()))
         {
             let why = format!("{} has only the node ids {nodes:?}", self.namespace);
             return Err(StoreError::Lost { what: block.to_string(), why });
         }
+
         let start = window.start().max(self.begins);
         let end = window.end().min(start.saturating_add(self.ticks_left(start)?));
-        Window::new(start, end).map_err(|_| {
+        Window::new(start, end).map_err(|_empty| {
             let namespace = self.namespace;
             let begins = self.realm.dated(start);
             let why = format!("grants no ticks of {namespace} before {begins}; wait until then");
@@ -227,40 +276,72 @@ fn make_final(
     let refuse = |remedy: Remedy, why: &str| {
         remedy.error(&store.place(), format!("has the configuration {number} of {replaces}, {why}"))
     };
+
     advance(store, replaces, |change| {
-        match change.filter(|it| it.configuration.namespace == wanted.namespace).map(|it| it.stage)
-        {
+        let wanted_change =
+            change.filter(|change| change.configuration.namespace == wanted.namespace);
+        match wanted_change.map(|change| change.stage) {
             Some(Stage::Final) => return Ok(Stage::Final),
             Some(Stage::Committed) => {}
             _ => {
-                return Err(refuse(
-                    Remedy::Redeploy,
-                    "but it is not committed; use the earlier settings",
-                ));
+                let why = "but it is not committed; use the earlier settings";
+                return Err(refuse(Remedy::Redeploy, why));
             }
         }
+
         if store.wall() < before(at, lead) {
             let why = format!("which begins at {at}; use the earlier settings until then");
             return Err(refuse(Remedy::Wait, &why));
         }
-        // An old backup may have undone an abort. The old ids have then passed the gap.
+
+        // An old backup may have undone an abort. The old ids may then have grown into the range
+        // of the new ones, which begins after a gap.
         if wanted.ids.is_some_and(|ids| store.wall() >= ids.gap_ends) {
             let why = "but no process began it before its gap ended; run `idgen fleet abort`";
             return Err(refuse(Remedy::Abort, why));
         }
-        store.set_fenced(replaces, true).map(|()| Stage::Final)
+
+        store.set_fenced(replaces, true)?;
+        Ok(Stage::Final)
     })
 }
 
 impl FencedHold {
-    /// Reads the notes. A holder in a folder can do without them while it may open no more files,
-    /// unless it knows of a change: it then has not voted, so a commit takes its lock away.
+    /// Reads the notes.
+    ///
+    /// If the process has too many open files, it cannot read a folder's notes, although renewals still
+    /// work. A holder that knows of no change may then continue: it has not voted, so a commit takes
+    /// its lock away.
     fn refresh(&mut self) -> Result<(), StoreError> {
         let Err(error) = self.fences.refresh() else { return Ok(()) };
+
         let Fences { store, namespace, origins, .. } = &self.fences;
-        let is_plain = origins.is_empty()
-            && store.known().next(*namespace).is_none_or(|it| it.stage == Stage::Aborted);
-        if self.rechecks && is_plain && error.is_limit_on_files() { Ok(()) } else { Err(error) }
+        let knows_no_change = origins.is_empty()
+            && store.known().next(*namespace).is_none_or(|change| change.is_aborted());
+        let may_continue =
+            self.kind == StoreKind::Folder && knows_no_change && error.is_limit_on_files();
+        if may_continue { Ok(()) } else { Err(error) }
+    }
+
+    /// Asks the store for a window that ends by the known fence.
+    fn request_window(&mut self, ask: Ask) -> Result<Window, StoreError> {
+        let from = ask.from.max(self.hold.begins());
+
+        // At the fence, look whether the change was aborted, and keep the block in case it is.
+        let is_at_fence = self.fences.ticks_left(from).is_err();
+        if is_at_fence && self.fences.is_older_than(FENCED_REFRESH) {
+            self.fences.refresh()?;
+            self.hold.keep()?;
+        }
+
+        // The proposal may be committed by now. A mark past its fence would make all
+        // holders wait in the next namespace.
+        if self.fences.is_proposed_before(from.saturating_add(ask.length)) {
+            self.fences.refresh()?;
+        }
+
+        let length = ask.length.min(self.fences.ticks_left(from)?);
+        self.hold.grant(Ask { length, ..ask })
     }
 }
 
@@ -269,33 +350,27 @@ impl Hold for FencedHold {
     crate::forward_hold_queries!(hold);
 
     fn begins(&self) -> u64 {
-        self.unchecked.map_or_else(|| self.hold.begins(), |it| it.start()).max(self.fences.begins)
+        let begins = match self.unchecked {
+            Some(window) => window.start(),
+            None => self.hold.begins(),
+        };
+        begins.max(self.fences.begins)
     }
 
     fn grant(&mut self, ask: Ask) -> Result<Window, StoreError> {
         let window = match self.unchecked {
             Some(window) => window,
-            None => {
-                let from = ask.from.max(self.hold.begins());
-                if self.fences.ticks_left(from).is_err()
-                    && self.fences.is_older_than(FENCED_REFRESH)
-                {
-                    self.fences.refresh()?;
-                    self.hold.keep()?;
-                }
-                // The proposal may be committed by now. A mark past its fence would make all
-                // holders wait in the next namespace.
-                if self.fences.is_proposed_before(from.saturating_add(ask.length)) {
-                    self.fences.refresh()?;
-                }
-                let length = ask.length.min(self.fences.ticks_left(from)?);
-                *self.unchecked.insert(self.hold.grant(Ask { length, ..ask })?)
-            }
+            None => self.request_window(ask)?,
         };
+
+        // A change may have been committed meanwhile. The window is usable only after this check.
+        self.unchecked = Some(window);
         self.refresh()?;
-        if self.rechecks {
+        if self.kind == StoreKind::Folder {
+            // This checks that the record is still in place.
             self.hold.keep_resting()?;
         }
+
         self.unchecked = None;
         self.fences.cut(window, self.block())
     }

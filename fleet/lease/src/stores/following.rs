@@ -7,7 +7,7 @@ use core::time::Duration;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
-use idgen_core::clock::OnJump;
+use idgen_core::clock::{Clock, OnJump};
 use idgen_core::{UnixTime, Window};
 
 use super::remote::{Client, MOVE_POLL_PERIOD, MOVE_POLLS_AT_START};
@@ -29,22 +29,68 @@ pub struct Following(Arc<Stores>);
 struct Stores {
     from: Arc<dyn Records>,
     to: Client,
-    /// The lowest bit says whether the next store is in use. The others are the seal that this
-    /// process has seen on the store in use, or 0.
+    /// A packed [`State`].
     state: AtomicU64,
     has_ever_moved: AtomicBool,
+}
+
+/// One of the two stores.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Side {
+    First,
+    Next,
+}
+
+impl Side {
+    const fn other(self) -> Self {
+        match self {
+            Self::First => Self::Next,
+            Self::Next => Self::First,
+        }
+    }
+
+    const fn in_use(has_moved: bool) -> Self {
+        if has_moved { Self::Next } else { Self::First }
+    }
+}
+
+/// What this process knows of the move.
+#[derive(Clone, Copy, PartialEq, Eq)]
+struct State {
+    in_use: Side,
+    /// The seal that this process has seen on the store in use, or 0. A seal has 63 bits.
+    seal: u64,
+}
+
+impl State {
+    /// No move is under way, and the fleet is on the first store.
+    const UNMOVED: Self = Self { in_use: Side::First, seal: 0 };
+
+    const fn has_seal(self) -> bool {
+        self.seal != 0
+    }
+
+    /// Puts the side into the lowest bit, so that both fields change in one atomic step.
+    fn pack(self) -> u64 {
+        (self.seal << 1) | u64::from(self.in_use == Side::Next)
+    }
+
+    const fn unpack(word: u64) -> Self {
+        Self { in_use: Side::in_use(word & 1 == 1), seal: word >> 1 }
+    }
 }
 
 impl Following {
     /// Creates the store. Sends nothing yet.
     pub fn new(from: Arc<dyn Records>, to: Client) -> Self {
-        Self(Arc::new(Stores { from, to, state: 0.into(), has_ever_moved: false.into() }))
+        let state = AtomicU64::new(State::UNMOVED.pack());
+        Self(Arc::new(Stores { from, to, state, has_ever_moved: AtomicBool::new(false) }))
     }
 
     /// Whether this process has changed to the next store. The call asks no store.
     #[must_use]
     pub fn has_moved(&self) -> bool {
-        self.0.state.load(Ordering::Relaxed) & 1 == 1
+        self.state().in_use == Side::Next
     }
 
     /// Whether this process has seen a seal on the first store, and the fleet has not come back.
@@ -52,7 +98,7 @@ impl Following {
     /// # Errors
     /// If that store cannot be reached.
     pub fn is_sealed(&self) -> Result<bool, StoreError> {
-        Ok(self.has_moved() || self.read_seal()? != 0)
+        Ok(self.has_moved() || self.read_seal()? != State::UNMOVED)
     }
 
     /// Asks both stores whether the fleet has moved, and changes to the other store if it has.
@@ -61,35 +107,21 @@ impl Following {
     /// # Errors
     /// If the first store is sealed, and the next does not show the end of that move.
     pub fn follow(&self) -> Result<bool, StoreError> {
-        let Stores { state, has_ever_moved, .. } = &*self.0;
-        let seen = self.read_seal().unwrap_or_else(|_| state.load(Ordering::Relaxed));
-        let seal = seen >> 1;
-        let is_next = seen & 1 == 1;
-        let (here, there) = (self.store(is_next), self.store(!is_next));
-        let is_noted = |key: String| there.note(&key).map(|note| note.is_some());
-        let has_arrived = || {
-            if seal != 0 && is_noted(key_of_move(seal))? {
-                return Ok(!matches!(there.fleet()?.door, Door::Arriving { .. }));
-            }
-            // The target also knows the source by its label, because a source can be cut off, or
-            // forget its seal and get another. That note cannot tell two moves apart.
-            if !has_ever_moved.load(Ordering::Relaxed) {
-                for label in here.labels() {
-                    if is_noted(key_of_source(&label))? {
-                        return Ok(there.fleet()?.door == Door::Open);
-                    }
-                }
-            }
-            Ok(false)
-        };
-        match has_arrived() {
+        // The store in use may have been shut down after the move. The other one can still tell.
+        let seen = self.read_seal().unwrap_or_else(|_| self.state());
+        let here = self.store(seen.in_use);
+        let there = self.store(seen.in_use.other());
+
+        match self.has_arrived(seen) {
             Ok(true) => {
-                has_ever_moved.store(true, Ordering::Relaxed);
+                self.0.has_ever_moved.store(true, Ordering::Relaxed);
                 there.reopen();
-                _ = state.compare_exchange(seen, !seen & 1, Ordering::Relaxed, Ordering::Relaxed);
+                self.replace_state(seen, State { in_use: seen.in_use.other(), seal: 0 });
             }
+            // Without a sign of a move, a failure of the other store must not stop ids.
+            _ if !seen.has_seal() => {}
             // The next store's own error says where the fleet has gone from there.
-            _ if seal == 0 || is_next => {}
+            _ if seen.in_use == Side::Next => {}
             Ok(false) => {
                 let why = format!(
                     "is sealed, and the fleet has not arrived at {}; wait for `idgen store move`, \
@@ -110,31 +142,90 @@ impl Following {
     pub fn follow_patiently(&self) -> Result<bool, StoreError> {
         for _ in 0..MOVE_POLLS_AT_START {
             match self.follow() {
-                Err(StoreError::Fleet { .. }) => self.0.to.server().clock().wait(MOVE_POLL_PERIOD),
+                Err(StoreError::Fleet { .. }) => self.clock().wait(MOVE_POLL_PERIOD),
                 followed => return followed,
             }
         }
         self.follow()
     }
 
-    /// Looks for a seal on the store in use, and returns the state.
-    fn read_seal(&self) -> Result<u64, StoreError> {
-        let state = &self.0.state;
-        let old = self.0.state.load(Ordering::Relaxed);
-        if old <= 1
-            && let Door::Sealed { seal, .. } = self.store(old == 1).fleet()?.door
-        {
-            _ = state.compare_exchange(old, seal << 1 | old, Ordering::Relaxed, Ordering::Relaxed);
+    /// Whether the other store shows the end of a move from the store in use.
+    fn has_arrived(&self, seen: State) -> Result<bool, StoreError> {
+        let here = self.store(seen.in_use);
+        let there = self.store(seen.in_use.other());
+
+        if seen.has_seal() && there.note(&key_of_move(seen.seal))?.is_some() {
+            return Ok(!matches!(there.fleet()?.door, Door::Arriving { .. }));
         }
-        Ok(state.load(Ordering::Relaxed))
+
+        // The target also knows the source by its label, because a source can be cut off, or
+        // forget its seal and get another. That note cannot tell two moves apart.
+        if !self.has_ever_moved() {
+            for label in here.labels() {
+                if there.note(&key_of_source(&label))?.is_some() {
+                    return Ok(there.fleet()?.door == Door::Open);
+                }
+            }
+        }
+        Ok(false)
     }
 
-    fn store(&self, is_next: bool) -> &dyn Records {
-        if is_next { &self.0.to } else { &*self.0.from }
+    /// Looks for a seal on the store in use, and returns the state.
+    fn read_seal(&self) -> Result<State, StoreError> {
+        let old = self.state();
+        if !old.has_seal()
+            && let Door::Sealed { seal, .. } = self.store(old.in_use).fleet()?.door
+        {
+            self.replace_state(old, State { seal, ..old });
+        }
+        Ok(self.state())
+    }
+
+    fn state(&self) -> State {
+        State::unpack(self.0.state.load(Ordering::Relaxed))
+    }
+
+    /// Does nothing if another thread has changed the state since `old` was read.
+    fn replace_state(&self, old: State, new: State) {
+        let state = &self.0.state;
+        _ = state.compare_exchange(old.pack(), new.pack(), Ordering::Relaxed, Ordering::Relaxed);
+    }
+
+    fn has_ever_moved(&self) -> bool {
+        self.0.has_ever_moved.load(Ordering::Relaxed)
+    }
+
+    fn clock(&self) -> &dyn Clock {
+        self.0.to.server().clock()
+    }
+
+    fn store(&self, side: Side) -> &dyn Records {
+        match side {
+            Side::First => &*self.0.from,
+            Side::Next => &self.0.to,
+        }
     }
 
     fn present(&self) -> &dyn Store {
-        self.store(self.has_moved())
+        self.store(self.state().in_use)
+    }
+
+    fn acquire_on(
+        &self,
+        side: Side,
+        realm: &Realm,
+        wanted: Wanted,
+        events: &dyn Fn(Event),
+    ) -> Result<Box<dyn Hold>, StoreError> {
+        // This process may have taken the block on the source just before the move.
+        if let Wanted::This(block) = wanted
+            && self.has_ever_moved()
+            && let Some(hold) = self.store(side).resume(realm, block)?
+        {
+            events(Event::Acquired { block, term: hold.term() });
+            return Ok(hold);
+        }
+        self.store(side).acquire(realm, wanted, events)
     }
 }
 
@@ -146,35 +237,29 @@ impl Store for Following {
         wanted: Wanted,
         events: &dyn Fn(Event),
     ) -> Result<Box<dyn Hold>, StoreError> {
-        let take = |is_next| {
-            // This process may have taken the block on the source just before the move.
-            if let (Wanted::This(block), true) =
-                (wanted, self.0.has_ever_moved.load(Ordering::Relaxed))
-                && let Some(hold) = self.store(is_next).resume(realm, block)?
-            {
-                events(Event::Acquired { block, term: hold.term() });
-                return Ok(hold);
+        let has_moved = self.has_moved() || self.follow_patiently()?;
+        let mut side = Side::in_use(has_moved);
+
+        let hold = match self.acquire_on(side, realm, wanted, events) {
+            Ok(hold) => hold,
+            Err(error) => {
+                // The fleet may have moved during the request.
+                if Side::in_use(self.follow_patiently()?) == side {
+                    return Err(error);
+                }
+                side = side.other();
+                self.acquire_on(side, realm, wanted, events)?
             }
-            self.store(is_next).acquire(realm, wanted, events)
         };
-        let mut is_next = self.has_moved() || self.follow_patiently()?;
-        let hold = take(is_next).or_else(|error| {
-            is_next = !is_next;
-            if self.follow_patiently()? == is_next { take(is_next) } else { Err(error) }
-        })?;
-        let stores = self.clone();
-        let realm = *realm;
-        let polled_at = Duration::ZERO;
-        let is_starting = true;
-        let is_waiting = false;
+
         Ok(Box::new(FollowingHold {
-            stores,
-            realm,
+            stores: self.clone(),
+            realm: *realm,
             hold,
-            is_next,
-            is_waiting,
-            polled_at,
-            is_starting,
+            side,
+            is_waiting: false,
+            polled_at: Duration::ZERO,
+            is_starting: true,
         }))
     }
 
@@ -209,8 +294,8 @@ struct FollowingHold {
     stores: Following,
     realm: Realm,
     hold: Box<dyn Hold>,
-    /// Whether `hold` is the next store's.
-    is_next: bool,
+    /// The store that `hold` belongs to.
+    side: Side,
     /// Whether it has had no window since a move.
     is_waiting: bool,
     /// When the other store was last asked, by the monotonic clock.
@@ -227,37 +312,67 @@ impl FollowingHold {
         &mut self,
         request: impl Fn(&mut Self) -> Result<T, StoreError>,
     ) -> Result<T, StoreError> {
-        let stores = self.stores.clone();
-        let block = self.hold.block();
-        let (from, to) = (stores.store(self.is_next), stores.store(!self.is_next));
-        let is_sealed = !self.is_next && stores.0.state.load(Ordering::Relaxed) != 0;
-        let error = if is_sealed || stores.has_moved() != self.is_next {
-            StoreError::Moved { place: from.place(), to: to.place() }
+        let error = if self.is_store_outdated() {
+            let place = self.stores.store(self.side).place();
+            let to = self.stores.store(self.side.other()).place();
+            StoreError::Moved { place, to }
         } else {
             match request(self) {
-                Err(error) if !self.is_next || matches!(error, StoreError::Moved { .. }) => error,
+                Err(error) if self.may_mean_move(&error) => error,
                 done => return done,
             }
         };
-        let now = stores.0.to.server().clock().monotonic();
-        if !self.is_starting
-            && !error.is_lost()
-            && now.saturating_sub(self.polled_at) < MOVE_POLL_PERIOD
-        {
+
+        if !self.poll_for_move(&error)? {
             return Err(error);
         }
+        self.change_store()?;
+        request(self)
+    }
+
+    /// Whether this process already knows that the fleet is leaving the hold's store, or has left it.
+    fn is_store_outdated(&self) -> bool {
+        match self.side {
+            Side::First => self.stores.state() != State::UNMOVED,
+            Side::Next => !self.stores.has_moved(),
+        }
+    }
+
+    /// The first store may be shut down after the move, so any of its errors can be the sign of one.
+    fn may_mean_move(&self, error: &StoreError) -> bool {
+        self.side == Side::First || matches!(error, StoreError::Moved { .. })
+    }
+
+    /// Asks whether the fleet has moved to the other store, after a request has failed with `error`.
+    /// If the lease will repeat that request anyway, asks at most once per `MOVE_POLL_PERIOD`.
+    fn poll_for_move(&mut self, error: &StoreError) -> Result<bool, StoreError> {
+        let now = self.stores.clock().monotonic();
+        let will_be_repeated = !self.is_starting && !error.is_lost();
+        if will_be_repeated && now.saturating_sub(self.polled_at) < MOVE_POLL_PERIOD {
+            return Ok(false);
+        }
+
         self.polled_at = now;
-        let has_moved = if self.is_starting { stores.follow_patiently() } else { stores.follow() };
-        if has_moved? == self.is_next {
-            return Err(error);
-        }
+        let has_moved = if self.is_starting {
+            self.stores.follow_patiently()?
+        } else {
+            self.stores.follow()?
+        };
+        Ok(Side::in_use(has_moved) != self.side)
+    }
+
+    /// Takes the same block on the other store.
+    fn change_store(&mut self) -> Result<(), StoreError> {
+        let block = self.hold.block();
+        let to = self.stores.store(self.side.other());
         self.hold = to.resume(&self.realm, block)?.ok_or_else(|| StoreError::Lost {
             what: block.to_string(),
             why: format!("the fleet has moved to {}, which cannot grant it", to.place()),
         })?;
-        self.is_next = !self.is_next;
+
+        self.side = self.side.other();
         self.is_waiting = true;
-        request(self)
+        Ok(())
     }
 
     fn grant_here(&mut self, ask: Ask) -> Result<Window, StoreError> {
@@ -269,6 +384,7 @@ impl FollowingHold {
             self.hold.keep()?;
             self.wait_for_first_window(now)?;
         }
+
         let window = self.hold.grant(ask)?;
         self.is_starting = false;
         self.is_waiting = false;
@@ -278,13 +394,14 @@ impl FollowingHold {
     /// Waits from the tick `now` until the next store's windows begin. Fails at once unless the
     /// lease is starting.
     fn wait_for_first_window(&self, now: u64) -> Result<(), StoreError> {
-        let to = self.stores.store(self.is_next);
+        let to = self.stores.store(self.side);
         let begins = self.hold.begins();
         let left = self.realm.duration(begins - now);
         if self.is_starting && left <= to.longest_start() {
-            self.stores.0.to.server().clock().wait(left);
+            self.stores.clock().wait(left);
             return Ok(());
         }
+
         let begins = self.realm.dated(begins).time.unwrap_or(UnixTime::EPOCH);
         let why = format!("has taken over the fleet, and its first windows begin at {begins}");
         Err(Remedy::Wait.error(&to.place(), why))
@@ -317,12 +434,13 @@ impl Hold for FollowingHold {
     }
 
     fn release(self: Box<Self>, reached: u64) -> Result<(), StoreError> {
-        let Self { stores, realm, hold, is_next, .. } = *self;
+        let Self { stores, realm, hold, side, .. } = *self;
         let block = hold.block();
+
         let released = hold.release(reached);
-        if released.is_err() && stores.follow()? != is_next {
+        if released.is_err() && Side::in_use(stores.follow()?) != side {
             // The move has copied this holder. Taking its block and dropping it frees the block.
-            return stores.store(!is_next).resume(&realm, block).map(drop);
+            return stores.store(side.other()).resume(&realm, block).map(drop);
         }
         released
     }

@@ -22,14 +22,14 @@ impl Holder {
         Self { host: host_name(), process: Some(std::process::id()) }
     }
 
+    /// Parses a recorded name. A text that does not end in a process id counts as a host name.
     pub(crate) fn read(text: &str) -> Self {
-        let parts = text.rsplit_once(':');
-        let known = parts.and_then(|(host, process)| Some((host, process.parse().ok()?)));
-        match known {
-            Some((host, process)) => {
-                Self { host: host.trim_end_matches(LENDER).into(), process: Some(process) }
-            }
-            None => Self { host: text.into(), process: None },
+        if let Some((host, process)) = text.rsplit_once(':')
+            && let Ok(process) = process.parse()
+        {
+            Self { host: host.trim_end_matches(LENDER).into(), process: Some(process) }
+        } else {
+            Self { host: text.into(), process: None }
         }
     }
 
@@ -47,7 +47,10 @@ impl Holder {
 impl fmt::Display for Holder {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.host)?;
-        self.process.map_or(Ok(()), |process| write!(f, ":{process}"))
+        if let Some(process) = self.process {
+            write!(f, ":{process}")?;
+        }
+        Ok(())
     }
 }
 
@@ -55,7 +58,10 @@ impl fmt::Display for Holder {
 #[doc(hidden)]
 #[must_use]
 pub fn host_name() -> String {
-    host().map_or_else(|| "unknown".into(), |host| host.chars().take(MAX_HOST).collect())
+    match host() {
+        Some(host) => host.chars().take(MAX_HOST).collect(),
+        None => "unknown".into(),
+    }
 }
 
 #[cfg(unix)]

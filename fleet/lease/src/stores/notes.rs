@@ -2,7 +2,8 @@
 //!
 //! A *note* is a short text that a store keeps under a key. A voted [change](crate::change) ends
 //! one namespace, and begins another. It is *recalled* if a process has rebuilt it from its
-//! configuration file, because the store had lost it.
+//! configuration file, because the store had lost it. A *loss* means that the store may have
+//! forgotten writes, as after a failover. A node id's *mark* is the end of its last window.
 //!
 //! | key | text |
 //! |---|---|
@@ -39,9 +40,11 @@ const MANY_RECORDS: usize = 16;
 /// The serial number of a change that was rebuilt from a file. The real one outranks it.
 pub(crate) const RECALLED: u64 = 0;
 
+/// A [`Change`] without its configuration, as its note has it.
 #[derive(Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 struct State {
+    /// The namespace of the new configuration.
     next: String,
     serial: u64,
     stage: Stage,
@@ -61,18 +64,21 @@ fn state_text(change: &Change) -> String {
 
 fn put_configuration(store: &dyn Records, change: &Change) -> Result<(), StoreError> {
     let new = &change.configuration;
-    match change.serial {
-        RECALLED => {
-            let mut names = retired(store, new.namespace)?;
-            names.retain(|&name| name != new.replaces);
-            let names: Vec<_> = names.iter().chain([&new.replaces]).map(Name::as_str).collect();
-            put_note(store, &key("retired", new.namespace), &names.join(" "))?;
-            put_note(store, &key("recalled", new.replaces), &new.text())
-        }
-        _ => put_note(store, &key("configuration", new.namespace), &new.text()),
+    if change.serial != RECALLED {
+        return put_note(store, &key("configuration", new.namespace), &new.text());
     }
+
+    let mut names = retired(store, new.namespace)?;
+    names.retain(|&name| name != new.replaces);
+    names.push(new.replaces);
+    let names: Vec<_> = names.iter().map(Name::as_str).collect();
+
+    put_note(store, &key("retired", new.namespace), &names.join(" "))?;
+    put_note(store, &key("recalled", new.replaces), &new.text())
 }
 
+/// The namespaces whose recalled changes lead to this one. A word that is not a valid name cannot be a
+/// namespace, and is skipped.
 fn retired(store: &dyn Records, namespace: Name) -> Result<Vec<Name>, StoreError> {
     let text = store.note(&key("retired", namespace))?.unwrap_or_default();
     Ok(text.split_whitespace().filter_map(|name| Name::try_new(name).ok()).collect())
@@ -123,12 +129,19 @@ fn stored_configuration(
 }
 
 /// The change that ends this namespace, as the store has it. Writes nothing.
-pub(crate) fn stored(store: &dyn Records, namespace: Name) -> Result<Option<Change>, StoreError> {
-    store.note(&key("next", namespace))?.map_or(Ok(None), |text| complete(store, namespace, &text))
+pub(crate) fn stored_change(
+    store: &dyn Records,
+    namespace: Name,
+) -> Result<Option<Change>, StoreError> {
+    match store.note(&key("next", namespace))? {
+        Some(text) => change_from_state(store, namespace, &text),
+        None => Ok(None),
+    }
 }
 
-/// Adds its configuration to the text of a state. Returns `None` if the store has lost it.
-fn complete(
+/// Parses the text of a [`State`], and reads its configuration. Returns `None` if the store has lost
+/// that configuration.
+fn change_from_state(
     store: &dyn Records,
     namespace: Name,
     text: &str,
@@ -137,20 +150,23 @@ fn complete(
     let State { next, serial, stage, restored } =
         serde_json::from_str(text).map_err(|_| broken())?;
     let next = Name::try_new(&next).map_err(|_| broken())?;
-    let found = match serial {
-        RECALLED => {
-            store.note(&key("recalled", namespace))?.and_then(|it| Configuration::read(next, &it))
-        }
-        _ => stored_configuration(store, next)?,
+
+    let found = if serial == RECALLED {
+        let note = store.note(&key("recalled", namespace))?;
+        note.and_then(|text| Configuration::read(next, &text))
+    } else {
+        stored_configuration(store, next)?
     };
-    match found {
-        Some(configuration) if configuration.replaces != namespace => Err(broken()),
-        found => Ok(found.map(|configuration| Change { configuration, stage, serial, restored })),
+
+    let Some(configuration) = found else { return Ok(None) };
+    if configuration.replaces != namespace {
+        return Err(broken());
     }
+    Ok(Some(Change { configuration, stage, serial, restored }))
 }
 
 /// Replaces the state of a change, if it is still `old`.
-pub(crate) fn replace(
+pub(crate) fn replace_change(
     store: &dyn Records,
     old: Option<&Change>,
     new: &Change,
@@ -158,31 +174,47 @@ pub(crate) fn replace(
     let replaces = new.configuration.replaces;
     let state_key = key("next", replaces);
     let replace_state = |old: Option<&str>| store.replace_note(&state_key, old, &state_text(new));
-    let put_configuration = || put_configuration(store, new);
-    let unseen = if old.is_none() { store.note(&state_key)? } else { None };
-    let is_written = match unseen {
-        None => put_configuration().and_then(|()| replace_state(old.map(state_text).as_deref()))?,
-        Some(text) if complete(store, replaces, &text)?.is_some() => false,
-        // The configuration comes last, or it would revive a state that does not tell of the loss.
-        Some(text) => replace_state(Some(&text))? && put_configuration().map(|()| true)?,
+
+    // If the caller has seen no change, the store may still have a state without its configuration.
+    let unseen_state = if old.is_none() { store.note(&state_key)? } else { None };
+    let is_written = match unseen_state {
+        None => {
+            put_configuration(store, new)?;
+            replace_state(old.map(state_text).as_deref())?
+        }
+        // Another process has written a whole change meanwhile.
+        Some(text) if change_from_state(store, replaces, &text)?.is_some() => false,
+        Some(text) => {
+            // Here the configuration comes last. Otherwise it would make the leftover state valid
+            // again, and that state does not tell of the loss.
+            let is_replaced = replace_state(Some(&text))?;
+            if is_replaced {
+                put_configuration(store, new)?;
+            }
+            is_replaced
+        }
     };
+
     if is_written {
         store.known().remember(new);
     }
     Ok(is_written)
 }
 
-/// The change that ends this namespace. If this process knows a later state than the store, the call
-/// writes that state back.
-pub(crate) fn next(store: &dyn Records, namespace: Name) -> Result<Option<Change>, StoreError> {
+/// Reads the change that ends this namespace, and remembers it. If this process knows a later state
+/// than the store, the call writes that state back.
+pub(crate) fn sync_change(
+    store: &dyn Records,
+    namespace: Name,
+) -> Result<Option<Change>, StoreError> {
     for _ in 0..TRIES {
-        // The memory comes first, so that a later state is a proof of a loss.
-        let known = store.known().next(namespace).filter(|it| it.stage != Stage::Voting);
-        let stored = stored(store, namespace)?;
+        // Read this process's memory before the store. If it still has the later state, the store
+        // must have lost that.
+        let known = store.known().next(namespace).filter(|change| change.stage != Stage::Voting);
+        let stored = stored_change(store, namespace)?;
+
         if let (Some(known), Some(stored)) = (&known, &stored)
-            && (known.stage, stored.stage) == (Stage::Final, Stage::Final)
-            && known.configuration != stored.configuration
-            && known.serial.min(stored.serial) != RECALLED
+            && are_conflicting(known, stored)
         {
             let why = format!(
                 "has forgotten the change of {namespace} that this process follows, and has made \
@@ -190,42 +222,72 @@ pub(crate) fn next(store: &dyn Records, namespace: Name) -> Result<Option<Change
             );
             return Err(Remedy::Redeploy.error(&store.place(), why));
         }
-        let Some(known) = known.filter(|it| Some(it.rank()) > stored.as_ref().map(Change::rank))
-        else {
-            stored.iter().for_each(|change| store.known().remember(change));
+
+        let is_ahead_of_store =
+            |known: &Change| stored.as_ref().is_none_or(|stored| known.rank() > stored.rank());
+        let Some(forgotten) = known.filter(is_ahead_of_store) else {
+            if let Some(change) = &stored {
+                store.known().remember(change);
+            }
             return Ok(stored);
         };
+
         check_open(store)?;
-        if replace(store, stored.as_ref(), &written_back(store, known))? {
+        if replace_change(store, stored.as_ref(), &written_back(store, forgotten))? {
             return Ok(store.known().next(namespace));
         }
     }
     Err(contended(store))
 }
 
+/// Whether two different changes of one namespace have both become final. A recalled change lacks
+/// some details, so it may differ from the real one without a conflict.
+fn are_conflicting(one: &Change, other: &Change) -> bool {
+    let is_final_vote = |change: &Change| change.stage == Stage::Final && change.serial != RECALLED;
+    is_final_vote(one) && is_final_vote(other) && one.configuration != other.configuration
+}
+
 /// Reads the change that has begun this namespace, so that the process knows its configuration.
 pub(crate) fn learn_origin(store: &dyn Records, namespace: Name) -> Result<(), StoreError> {
-    configuration(store, namespace)?.map_or(Ok(()), |origin| next(store, origin.replaces).map(drop))
+    if let Some(origin) = configuration(store, namespace)? {
+        sync_change(store, origin.replaces)?;
+    }
+    Ok(())
 }
 
 /// See [`Changes::recall`](crate::change::Changes::recall).
 pub(crate) fn recall(store: &dyn Records, succession: &Succession) -> Result<(), StoreError> {
     for configuration in Configuration::recalled(succession, store.own_window()) {
-        let Configuration { replaces, namespace, at, .. } = configuration;
-        // A store that has been intact since before the change has not voted for it.
-        let is_intact = |it: Contents| it.last_loss < Some(at) && !it.nodes.is_empty();
-        if store.wall() >= at
-            && self::configuration(store, namespace)?.is_none()
-            && store.note(&key("next", replaces))?.is_none()
-            && !store.contents(replaces)?.is_some_and(is_intact)
-        {
-            let change =
-                Change { configuration, stage: Stage::Final, serial: RECALLED, restored: 0 };
-            put_configuration(store, &change)?;
-            store.replace_note(&key("next", replaces), None, &state_text(&change))?;
+        if !has_lost_vote(store, &configuration)? {
+            continue;
         }
+
+        let replaces = configuration.replaces;
+        let change = Change { configuration, stage: Stage::Final, serial: RECALLED, restored: 0 };
+        put_configuration(store, &change)?;
+        // If the write is refused, another process has just written the change back.
+        store.replace_note(&key("next", replaces), None, &state_text(&change))?;
     }
     Ok(())
+}
+
+/// Whether this configuration is in force, and the store seems to have forgotten the vote for it.
+fn has_lost_vote(store: &dyn Records, voted: &Configuration) -> Result<bool, StoreError> {
+    let Configuration { replaces, namespace, at, .. } = *voted;
+    if store.wall() < at {
+        return Ok(false);
+    }
+
+    let knows_vote =
+        configuration(store, namespace)?.is_some() || store.note(&key("next", replaces))?.is_some();
+    if knows_vote {
+        return Ok(false);
+    }
+
+    // A store that has been intact since before the change has not voted for it.
+    let is_intact =
+        |old: Contents| old.last_loss.is_none_or(|loss| loss < at) && !old.nodes.is_empty();
+    Ok(!store.contents(replaces)?.is_some_and(is_intact))
 }
 
 /// Makes every holder in a namespace see the change that ends it, and returns its greatest mark.
@@ -238,16 +300,24 @@ pub(crate) fn last_mark(
     change: &Change,
 ) -> Result<u64, StoreError> {
     let key = key("ended", namespace);
-    let about = format!("{} {} ", change.serial, change.restored);
+    let Change { serial, restored, .. } = change;
+    let about = format!("{serial} {restored} ");
+
+    // The note is only a cache, so an outdated or malformed one is ignored.
     let old = store.note(&key)?;
-    if let Some(mark) = old.as_ref().and_then(|text| text.strip_prefix(&about)?.parse().ok()) {
+    if let Some(text) = &old
+        && let Some(mark) = text.strip_prefix(&about)
+        && let Ok(mark) = mark.parse()
+    {
         return Ok(mark);
     }
+
     store.interrupt(namespace)?;
     let Some(contents) = store.contents(namespace)? else { return Ok(0) };
     let mark = contents.nodes.iter().map(|node| node.record.mark).max().unwrap_or(0);
-    // Only a server has margins. The two copies of a folder can lose their files separately.
-    if contents.margins.is_some() && contents.nodes.len() > MANY_RECORDS {
+
+    // A folder gets no note, because its two copies can lose their files separately.
+    if !contents.is_from_folder() && contents.nodes.len() > MANY_RECORDS {
         store.replace_note(&key, old.as_deref(), &format!("{about}{mark}"))?;
     }
     Ok(mark)
@@ -266,11 +336,12 @@ pub(crate) fn advance(
     decide: impl Fn(Option<&Change>) -> Result<Stage, StoreError>,
 ) -> Result<Change, StoreError> {
     for _ in 0..TRIES {
-        let old = next(store, namespace)?;
+        let old = sync_change(store, namespace)?;
         let stage = decide(old.as_ref())?;
         let Some(old) = old else { break };
+
         let new = Change { stage, ..old.clone() };
-        if new == old || replace(store, Some(&old), &new)? {
+        if new == old || replace_change(store, Some(&old), &new)? {
             return Ok(new);
         }
     }
@@ -283,19 +354,19 @@ pub(crate) fn format_of(
     namespace: Name,
     fleet: &Fleet,
 ) -> Result<u64, StoreError> {
-    let is_bound = stored(store, namespace)?.is_some_and(|change| change.is_binding());
+    let is_bound = stored_change(store, namespace)?.is_some_and(|change| change.is_binding());
     Ok(if is_bound { FENCED } else { fleet.format() })
 }
 
-/// Fails if a namespace has a format that calls for a range, a seal or a change, and the store has
-/// none. It must then have lost that record.
+/// Fails if a namespace has the format that keeps old releases out, but the store shows no reason for
+/// that: no range, no move and no change. It must then have lost that record.
 pub(crate) fn check_format_has_reason(
     store: &dyn Records,
     fleet: &Fleet,
     namespace: Name,
     format: u64,
 ) -> Result<(), StoreError> {
-    if format == PLAIN || fleet.nodes.is_some() || next(store, namespace)?.is_some() {
+    if format == PLAIN || fleet.nodes.is_some() || sync_change(store, namespace)?.is_some() {
         return Ok(());
     }
     let why = format!(
@@ -311,8 +382,8 @@ pub(crate) fn check_format_has_reason(
 /// target stays.
 pub(crate) fn copy(from: &dyn Records, to: &dyn Records, name: Name) -> Result<(), StoreError> {
     for name in lineage(from, name)? {
-        if let Some(change) = stored(from, name)?
-            && stored(to, name)?.is_none_or(|present| present.rank() <= change.rank())
+        if let Some(change) = stored_change(from, name)?
+            && stored_change(to, name)?.is_none_or(|present| present.rank() <= change.rank())
         {
             put_configuration(to, &change)?;
             put_note(to, &key("next", name), &state_text(&change))?;
@@ -328,7 +399,8 @@ pub(crate) fn usual_nodes(
 ) -> Result<RangeInclusive<u64>, StoreError> {
     let fleet = store.fleet()?;
     let all = GrantedNodes::of_store(fleet.nodes, &realm.scheme().layout, store)?;
-    Ok(all.split(realm, fleet.reserve()).0.nodes)
+    let (usual, _reserved) = all.split(realm, fleet.reserve());
+    Ok(usual.nodes)
 }
 
 pub(crate) fn is_ballot(key: &str) -> bool {
@@ -348,11 +420,9 @@ pub(crate) fn cast(
 ) -> Result<(), StoreError> {
     let is_plain = |letter: &char| letter.is_ascii_graphic() || *letter == ' ';
     let reason: String = reason.chars().filter(is_plain).take(LONGEST_REASON).collect();
-    put_note(
-        store,
-        &ballot_key(namespace, block.first()),
-        &format!("{serial} {term} {is_yes} {reason}"),
-    )
+
+    let text = format!("{serial} {term} {is_yes} {reason}");
+    put_note(store, &ballot_key(namespace, block.first()), &text)
 }
 
 /// What the present holder of a block has said about this change, if anything.
@@ -362,24 +432,31 @@ pub(crate) fn ballot(
     node: &Node,
     change: &Change,
 ) -> Result<Option<Ballot>, StoreError> {
-    let about = (change.serial, node.record.term);
-    let parse = |text: String| {
-        let (is_yes, reason) =
-            text.strip_prefix(&format!("{} {} ", about.0, about.1))?.split_once(' ')?;
-        Some(Ballot { is_yes: is_yes.parse().ok()?, reason: reason.into(), about })
-    };
-    Ok(store.note(&ballot_key(namespace, node.first))?.and_then(parse))
+    let note = store.note(&ballot_key(namespace, node.first))?;
+    Ok(note.and_then(|text| parse_ballot(&text, change.serial, node.record.term)))
+}
+
+/// Reads what `cast` has written. A malformed note, or one about another proposal or from an earlier
+/// holder, counts as no ballot.
+fn parse_ballot(text: &str, serial: u64, term: u64) -> Option<Ballot> {
+    let answer = text.strip_prefix(&format!("{serial} {term} "))?;
+    let (is_yes, reason) = answer.split_once(' ')?;
+    Some(Ballot { is_yes: is_yes.parse().ok()?, reason: reason.into(), about: (serial, term) })
 }
 
 /// The blocks whose holders have voted on the change that ends this namespace.
 pub(crate) fn voters(store: &dyn Records, namespace: Name) -> Result<Vec<Block>, StoreError> {
-    let (Some(change), Some(contents)) = (stored(store, namespace)?, store.contents(namespace)?)
-    else {
+    let change = stored_change(store, namespace)?;
+    let contents = store.contents(namespace)?;
+    let Some((change, contents)) = change.zip(contents) else {
         return Ok(Vec::new());
     };
+
     let mut blocks = Vec::new();
-    for node in contents.nodes.iter().filter(|node| node.record.stamp != 0) {
-        blocks.extend(ballot(store, namespace, node, &change)?.map(|_| node.block()));
+    for node in contents.nodes.iter().filter(|node| node.record.has_holder()) {
+        if ballot(store, namespace, node, &change)?.is_some() {
+            blocks.push(node.block());
+        }
     }
     Ok(blocks)
 }

@@ -97,7 +97,7 @@ pub use lending::{Borrower, LendError, Lending, Lent, LentWindow, Loan, Usage};
 #[cfg(feature = "tickets")]
 pub use lending::{TicketKeys, TicketScope};
 pub use namespaces::CLOCKS_AGREE_WITHIN;
-pub(crate) use namespaces::TRIES;
+pub(crate) use namespaces::{NamespaceSettings, TRIES};
 pub use server::{Namespace, Reading, Rewrite, Server};
 pub use step::{Acquisition, Conflict, Update};
 pub(crate) use taking::{MOVE_POLL_PERIOD, MOVE_POLLS_AT_START};
@@ -169,15 +169,17 @@ impl Present<'_> {
     /// If several clients detect the same new incarnation, only the first one records it.
     #[must_use]
     pub fn found(&self, token: u64) -> Option<Incarnation> {
-        let is_present = self.incarnation.is_some_and(|one| one.server == self.server);
-        let server = self.server.to_owned();
-        let first_seen = Some(self.now);
-        (!is_present).then_some(Incarnation { token, server, first_seen })
+        let is_up_to_date = self.incarnation.is_some_and(|recorded| recorded.server == self.server);
+        if is_up_to_date {
+            return None;
+        }
+        Some(Incarnation { token, server: self.server.to_owned(), first_seen: Some(self.now) })
     }
 
     /// Whether this token names the present incarnation.
     fn is_current_token(&self, token: u64) -> bool {
-        self.incarnation.is_some_and(|one| one.token == token && one.server == self.server)
+        self.incarnation
+            .is_some_and(|recorded| recorded.token == token && recorded.server == self.server)
     }
 }
 

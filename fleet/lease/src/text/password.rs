@@ -30,10 +30,10 @@ pub fn without_password(address: &str) -> String {
     let is_kept = |at: &usize| !secrets.iter().any(|secret| secret.whole.contains(at));
     let kept: String =
         address.char_indices().filter(|(at, _)| is_kept(at)).map(|(_, c)| c).collect();
-    match secrets.iter().any(|secret| secret.whole.end == address.len()) {
-        true => kept.trim_end_matches(is_separator).into(),
-        false => kept,
-    }
+
+    // Removing the last option leaves the separator in front of it.
+    let ended_with_secret = secrets.iter().any(|secret| secret.whole.end == address.len());
+    if ended_with_secret { kept.trim_end_matches(is_separator).into() } else { kept }
 }
 
 /// Returns the passwords and tokens in an address, as they are written there.
@@ -49,26 +49,42 @@ pub fn passwords(address: &str) -> Vec<&str> {
 /// wrong flag.
 #[must_use]
 pub fn hide_quoted(message: &str, addresses: impl IntoIterator<Item = impl AsRef<str>>) -> String {
-    addresses.into_iter().fold(message.into(), |message, word| {
+    let mut message = message.to_owned();
+    for word in addresses {
         let word = word.as_ref();
-        let value = word.strip_prefix("--").and_then(|flag| flag.split_once('='));
-        hide_one(&message, value.map_or(word, |(_, value)| value))
-    })
+        let address = match word.split_once('=') {
+            Some((flag, value)) if flag.starts_with("--") => value,
+            _ => word,
+        };
+        message = hide_one(&message, address);
+    }
+    message
 }
 
+/// Replaces each secret of `address` with `…`, wherever `message` quotes that address.
 fn hide_one(message: &str, address: &str) -> String {
     let values = secrets(address).into_iter().map(|secret| secret.value);
     let values: Vec<_> = values.filter(|value| !value.is_empty()).collect();
-    let Some(first) = values.iter().map(|value| value.start).min() else { return message.into() };
+    let Some(first_secret) = values.iter().map(|value| value.start).min() else {
+        return message.into();
+    };
+
+    // A quotation is recognised by the part of the address before its first secret.
+    let prefix = &address[..first_secret];
     let mut hidden = String::new();
     let mut rest = message;
-    while let Some(start) = rest.find(&address[..first]) {
-        hidden += &rest[..start + first];
-        rest = &rest[start + first..];
-        for (at, c) in address.char_indices().skip_while(|&(at, _)| at < first) {
+    while let Some((before, after_prefix)) = rest.split_once(prefix) {
+        hidden += before;
+        hidden += prefix;
+        rest = after_prefix;
+
+        // The quotation may be cut short, so follow it only as long as it matches the address.
+        for (at, c) in address.char_indices().skip_while(|&(at, _)| at < first_secret) {
             let Some(after) = rest.strip_prefix(c) else { break };
             rest = after;
-            if !values.iter().any(|value| value.contains(&at)) {
+
+            let is_secret = values.iter().any(|value| value.contains(&at));
+            if !is_secret {
                 hidden.push(c);
             } else if !hidden.ends_with('…') {
                 hidden.push('…');
@@ -97,16 +113,24 @@ fn secret_login(address: &str) -> Option<Secret> {
     if address.starts_with("sqlite:") {
         return None;
     }
-    let is_scheme = |at: &usize| *at == colon || address.starts_with("jdbc:");
-    let start = address.find("://").filter(is_scheme).map_or(0, |at| at + "://".len());
+
+    // The login begins after the URL's scheme, if there is one. JDBC's schemes contain a colon.
+    let start = match address.find("://") {
+        Some(at) if at == colon || address.starts_with("jdbc:") => at + "://".len(),
+        _ => 0,
+    };
     if start == 0 && address[..colon].contains('=') {
         return None; // a list of options
     }
+
     // A password may contain an unescaped `/`, `?` or `@`, so the login ends at the last `@`.
     let rest = &address[start..];
     let end = start + rest[..start_of_options(rest)].rfind('@')?;
-    let takes_bare_secret = ["redis", "valkey", "http"].iter().any(|it| address.starts_with(it));
+
+    let takes_bare_secret =
+        ["redis", "valkey", "http"].iter().any(|scheme| address.starts_with(scheme));
     match address[start..end].find(':') {
+        // Without a user name, the `@` is removed too.
         Some(0) => Some(Secret { value: start + 1..end, whole: start..end + 1 }),
         Some(at) => Some(Secret { value: start + at + 1..end, whole: start + at..end }),
         // redis-cli treats a login without a colon as the password, and so do many HTTP servers.
@@ -121,11 +145,16 @@ fn secret_login(address: &str) -> Option<Secret> {
 /// at the login. Returns its length if it has no options.
 fn start_of_options(text: &str) -> usize {
     let path = text.find('/').unwrap_or(text.len());
+
+    // In `me:pass/word@db`, the first `/` is part of the password. The sign of that is a "port" before
+    // it that is not a number. Go writes its port in parentheses: `tcp(db:3306)`.
     let host = text[..path].rsplit(['@', ']', ',']).next().unwrap_or_default();
     let is_port = |port: &str| port.bytes().all(|byte| byte.is_ascii_digit());
     if host.split_once(':').is_some_and(|(_, port)| !is_port(port.trim_end_matches(')'))) {
-        return text.len(); // the `/` is part of a password
+        return text.len();
     }
+
+    // A `?` that is followed by `@` before any `=` is part of a password.
     let is_option = |at: usize| text[at..].chars().find(|&c| "=@".contains(c)) == Some('=');
     let mut marks = text.match_indices('?').map(|(at, _)| at);
     marks.find(|&at| at > path && is_option(at)).unwrap_or(text.len())
@@ -136,29 +165,43 @@ fn secret_option(address: &str, equals: usize) -> Option<Secret> {
     let named = address[..equals].trim_end();
     let before = named.trim_end_matches(is_in_name);
     let name = named[before.len()..].to_ascii_lowercase();
-    let is_secret = SECRET_WORDS.iter().any(|word| name.contains(word))
-        || (name.ends_with("key") && !name.starts_with("ssl"))
-        || name == "auth";
-    if !is_secret || name.ends_with("file") {
+    if !is_secret_name(&name) {
         return None;
     }
-    let separators: &[char] = match before.trim_end().chars().next_back() {
-        Some('?' | '&') => &['&'],
-        Some(';') => &[';'],
-        Some(',') => &[','],
-        _ if before.ends_with(char::is_whitespace) && !before.contains(';') => &[' '],
-        _ => &[' ', ';'],
-    };
+
     let start = address.len() - address[equals + 1..].trim_start().len();
     let unquoted = start + quoted_length(&address[start..]);
+
     // A separator ends the value only if another option follows. Otherwise it may be part of the
     // password.
     let end_at = |&separator: &char| {
         let mut ends = address[unquoted..].match_indices(separator).map(|(at, _)| unquoted + at);
         ends.find(|&end| starts_with_option(&address[end + 1..], separator))
     };
-    let end = separators.iter().filter_map(end_at).max().unwrap_or(address.len());
+    let end = separators_after(before).iter().filter_map(end_at).max().unwrap_or(address.len());
+
     Some(Secret { value: start..end, whole: before.len()..address.len().min(end + 1) })
+}
+
+/// Whether an option with this lower-case name has a secret value. Options such as `sslkey` and
+/// `password-file` only have a path.
+fn is_secret_name(name: &str) -> bool {
+    let is_secret = SECRET_WORDS.iter().any(|word| name.contains(word))
+        || (name.ends_with("key") && !name.starts_with("ssl"))
+        || name == "auth";
+    is_secret && !name.ends_with("file")
+}
+
+/// The characters that can end an option, judging by the text `before` it.
+fn separators_after(before: &str) -> &'static [char] {
+    match before.trim_end().chars().next_back() {
+        Some('?' | '&') => &['&'],
+        Some(';') => &[';'],
+        Some(',') => &[','],
+        _ if before.ends_with(char::is_whitespace) && !before.contains(';') => &[' '],
+        // The form is unknown, as for the first option of a list.
+        _ => &[' ', ';'],
+    }
 }
 
 /// The length of the quoted part at the start of `value`, or 0 if it has none.
@@ -168,10 +211,12 @@ fn quoted_length(value: &str) -> usize {
         Some(quote @ ('\'' | '"')) => quote,
         _ => return 0,
     };
+
     let mut chars = value.char_indices().skip(1).peekable();
     while let Some((at, c)) = chars.next() {
         // libpq escapes a quote with a backslash, and ADO.NET doubles it.
-        if c == '\\' || (c == close && chars.peek().is_some_and(|&(_, next)| next == close)) {
+        let is_doubled = c == close && chars.peek().is_some_and(|&(_, next)| next == close);
+        if c == '\\' || is_doubled {
             chars.next();
         } else if c == close {
             return at + 1;

@@ -25,6 +25,7 @@ pub fn read_text(path: impl AsRef<Path>) -> io::Result<String> {
     String::from_utf8(read(path)?).map_err(unknown)
 }
 
+/// Converts a text to UTF-8. Bytes that fail to decode are not a text, and are returned unchanged.
 fn decoded(bytes: Vec<u8>) -> Vec<u8> {
     let of_utf16 = |unit: fn([u8; 2]) -> u16| {
         let units: Vec<_> = bytes.as_chunks().0.iter().copied().map(unit).collect();
@@ -36,6 +37,7 @@ fn decoded(bytes: Vec<u8>) -> Vec<u8> {
         _ => str::from_utf8(&bytes).ok().map(String::from),
     };
     let Some(text) = text else { return bytes };
+
     // If files were joined, any line can begin with a mark.
     let lines = text.split_inclusive('\n').map(|line| line.trim_start_matches(MARK));
     lines.collect::<String>().into()

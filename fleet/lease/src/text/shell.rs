@@ -16,7 +16,10 @@ pub fn flag_for(place: &str) -> String {
 /// Appends options to an address, which may have some already.
 #[doc(hidden)]
 pub fn with_options<'a>(address: &str, options: impl IntoIterator<Item = &'a str>) -> String {
-    options.into_iter().fold(address.into(), |address: String, option| {
-        format!("{address}{}{option}", if address.contains('?') { '&' } else { '?' })
-    })
+    let mut address = address.to_owned();
+    for option in options {
+        address.push(if address.contains('?') { '&' } else { '?' });
+        address.push_str(option);
+    }
+    address
 }

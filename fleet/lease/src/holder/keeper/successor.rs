@@ -2,11 +2,13 @@
 //! the new namespace shortly before the fence.
 //!
 //! The *fence* is the time at which the change takes effect. A [`Period`] is the lease's state in
-//! one configuration.
+//! one configuration. The *reserve* is a second node id for outages of the store.
 //!
 //! Nothing here keeps ids unique. The store keeps the ids of the old namespace before the fence, also
 //! for a process that never switches to the new one.
 
+use core::ops::RangeInclusive;
+use core::time::Duration;
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher, Hash};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -14,24 +16,34 @@ use std::sync::atomic::Ordering;
 use idgen_core::generator::{BuildError, ErasedGenerator};
 
 use crate::holder::node::{LeasedNode, intervals};
-use crate::holder::state::{LeaseState, Period};
+use crate::holder::reserve::FirstAttempt;
+use crate::holder::state::{LeaseState, Period, ReserveUse};
 use crate::holder::switch::HasLine;
-use crate::rules::configuration::{Ballot, Change, Changes, Configuration, Stage};
+use crate::rules::configuration::{Ballot, Change, Changes, Configuration};
 use crate::rules::grant::Reach;
 use crate::rules::margins::before;
 use crate::{Block, Event, Health, Lease, LeaseError, StoreError};
+
+/// This process's answer in a vote. Either answer has a reason for the operator.
+enum Answer {
+    Yes(String),
+    No(String),
+}
 
 impl<G: ErasedGenerator + 'static> LeaseState<G> {
     /// Returns the period that is in force. If it has just begun, reports it, and frees the node
     /// ids of earlier ones.
     pub(super) fn announce_period(&self) -> &Period {
         if self.upcoming().is_some() {
-            self.switch_if_due(false);
+            self.switch_if_due(ReserveUse::Never);
         }
-        let period @ Period { lease, is_announced, .. } = self.present();
-        if is_announced.swap(true, Ordering::Relaxed) {
+
+        let period = self.present();
+        let lease = &period.lease;
+        if period.is_announced.swap(true, Ordering::Relaxed) {
             return period;
         }
+
         // The first configuration began with no change, so there is nothing to report.
         let Some(Change { configuration, .. }) = lease.origin() else { return period };
         lease.report(&Event::Configured {
@@ -40,14 +52,18 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
             scheme: Box::new(*lease.realm.scheme()),
             unsettled: lease.check_settings().err(),
         });
-        let earlier = || self.periods.iter().filter(|it| it.lease.order < lease.order);
+
+        // Events were suppressed while the period was being prepared, so report them now.
+        let earlier = || self.periods.iter().filter(|other| other.lease.order < lease.order);
         if let Some(node) = period.node() {
-            if let Some((block, term)) = earlier().next().and(node.held()) {
+            let has_switched = earlier().next().is_some();
+            if has_switched && let Some((block, term)) = node.held() {
                 lease.report(&Event::Acquired { block, term });
             }
             let start = configuration.fence(&lease.realm).max(node.first);
             lease.report(&Event::Granted { start, end: node.end() });
         }
+
         // An idle lease must renew its windows again.
         self.rest().interrupt();
         self.notify_new_window();
@@ -67,11 +83,13 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
     /// Votes on the change that the store has shown, and follows it when it is due.
     pub(super) fn vote_and_follow(&self, period: &Period) {
         let Some(store) = period.lease.store.changes() else { return };
-        let change = period.lease.change().filter(|it| it.stage != Stage::Aborted);
+        let change = period.lease.change().filter(|change| !change.is_aborted());
         if self.health().is_good() {
             // After a failure, the next round tries again.
             let _ = self.vote(period, store, change.as_ref());
         }
+
+        // If the lease cannot have the new configuration, its ballot gives the reason.
         if let Some(change) = change.filter(Change::is_binding)
             && self.upcoming().and_then(Period::node).is_none()
             && let Ok(next) = period.lease.for_configuration(&change.configuration)
@@ -89,27 +107,33 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
         change: Option<&Change>,
     ) -> Result<(), StoreError> {
         let lease = &period.lease;
-        let last_ballot = &self.process.here().cast;
+        let last_ballot = &self.process.here().last_ballot;
         let held = period.node().and_then(|node| node.held());
         let origin = lease.origin();
-        let (Some((block, term)), Some(about)) = (held, change.or(origin.as_ref())) else {
-            return Ok(());
-        };
+        let Some((block, term)) = held else { return Ok(()) };
+        let Some(about) = change.or(origin.as_ref()) else { return Ok(()) };
+
         // If the store has lost the change and a process has written it back, `restored` differs. The
         // ballot was lost too, and is cast again.
         let hash = fingerprint((about.serial, about.restored, lease.order, block, term));
         if last_ballot.load(Ordering::Relaxed) == hash {
             return Ok(());
         }
-        let verdict = match change {
-            Some(change) => self.check(lease, store, &change.configuration)?,
-            None => lease.check_settings(),
+
+        let answer = match change {
+            Some(change) => self.can_follow(lease, store, &change.configuration)?,
+            None => match lease.check_settings() {
+                Ok(reason) => Answer::Yes(reason),
+                Err(reason) => Answer::No(reason),
+            },
         };
-        let is_yes = verdict.is_ok();
-        let reason = verdict.unwrap_or_else(|why| why);
+        let is_yes = matches!(answer, Answer::Yes(_));
+        let (Answer::Yes(reason) | Answer::No(reason)) = answer;
+
         let ballot = Ballot { is_yes, reason, about: (about.serial, term) };
         store.cast(lease.realm.namespace(), block, &ballot)?;
         last_ballot.store(hash, Ordering::Relaxed);
+
         if let Some(Change { configuration, .. }) = change {
             let number = configuration.number;
             let reason = ballot.reason;
@@ -119,37 +143,37 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
     }
 
     /// Whether the lease can follow to this configuration, with the reason in either case.
-    fn check(
+    fn can_follow(
         &self,
         old: &Lease,
         store: &dyn Changes,
         new: &Configuration,
-    ) -> Result<Result<String, String>, StoreError> {
+    ) -> Result<Answer, StoreError> {
         let lease = match old.for_configuration(new) {
             Ok(next) => next,
-            Err(why) => return Ok(Err(why)),
+            Err(why) => return Ok(Answer::No(why)),
         };
+
         // The node ids outside the reserve that the new configuration keeps.
         let nodes = new.share(&store.usual_nodes(&lease.realm)?);
-        let fixed = lease.settings.node;
-        let bits = lease.settings.block_bits;
-        let size = 1_u64.checked_shl(bits).unwrap_or(1);
-        let first = fixed.or(nodes.start().checked_next_multiple_of(size)).unwrap_or(u64::MAX);
-        let fits = |block: &Block| nodes.contains(&block.first()) && nodes.contains(&block.last());
-        let Some(block) = lease.realm.block(first, bits).ok().filter(fits) else {
-            return Ok(Err(match fixed {
-                Some(node) => format!("its fixed node id {node} is not in {nodes:?}"),
-                None => format!("its block of {size} node ids does not fit into {nodes:?}"),
-            }));
+        let block = match fitting_block(&lease, &nodes) {
+            Ok(block) => block,
+            Err(why) => return Ok(Answer::No(why)),
         };
+
         // Build a generator on trial, and check that its renewals fit the new length of a window.
         let reach = Reach::of(lease.realm.scheme().timebase, new.window);
         let tried = match self.generators.build(&lease, block) {
             // The new epoch may still lie in the future.
             Err(LeaseError::Build(error)) if matches!(*error, BuildError::Time(_)) => Ok(()),
-            built => built.and_then(|built| intervals(&lease, built.line(), reach)).map(drop),
+            Err(error) => Err(error),
+            Ok(built) => intervals(&lease, built.line(), reach).map(drop),
         };
-        Ok(tried.map_err(|error| error.to_string()).map(|()| match fixed {
+        if let Err(error) = tried {
+            return Ok(Answer::No(error.to_string()));
+        }
+
+        Ok(Answer::Yes(match lease.settings.node {
             Some(node) => format!("its settings fit, and it keeps the node id {node}"),
             None => "its settings fit, and it takes a free node id".into(),
         }))
@@ -164,56 +188,126 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
         if built.order() != lease.order {
             return; // a caller has just turned to the next period
         }
+
         let now = built.line().now();
-        let fence = new.fence(&lease.realm);
-        let is_due = |lead| Some(now) >= lease.realm.tick_at(before(new.at, lead));
         // This long before the fence, the old window already extends to it. The store can then grant
         // the first new window.
         let early = lease.longest_window().min(new.window) / 3;
-        if !is_due(early) {
-            if !self.health().is_good() {
-                return;
+        if is_fence_within(early, lease, new, now) {
+            let next = Lease { early, is_quiet: true, ..next };
+            self.take_next_node(period, store, change, next, now);
+        } else if self.health().is_good() {
+            self.prepare_namespace(period, store, change, &next, now);
+            self.prepare_reserve(lease, new, next, now);
+        }
+    }
+
+    /// Creates the new namespace ahead of time, so that its initial wait is over by the fence.
+    fn prepare_namespace(
+        &self,
+        period: &Period,
+        store: &dyn Changes,
+        change: &Change,
+        next: &Lease,
+        now: u64,
+    ) {
+        let new = &change.configuration;
+
+        // Close to the fence, the fingerprint includes the window's end. So `prepare` runs again
+        // after each renewal, in case the store has lost the new namespace.
+        let window_end = match period.node() {
+            Some(node) if is_fence_within(3 * new.window, &period.lease, new, now) => {
+                Some(node.end())
             }
-            // Close to the fence, each renewal changes `end`. So `prepare` runs again, in case the
-            // store has lost the new namespace.
-            let end = period.node().filter(|_| is_due(3 * new.window)).map(|node| node.end());
-            let hash = fingerprint((change.serial, change.restored, end));
-            if self.process.here().prepared.swap(hash, Ordering::Relaxed) != hash {
-                // If this fails, the first window comes later.
-                let _ = store.prepare(&next.realm);
-            }
-            // The old reserve ends at the fence. Get the new one early, in case the store fails just
-            // before the fence.
-            if let Some(reserve) = self.reserve_health().filter(|it| it.block.is_some())
-                && is_due(new.reserve_lead().min(reserve.outage / 2))
-                && let Some(now) = lease.realm.dated(now).time.and_then(|it| next.realm.tick_at(it))
-            {
-                let next = self.period_of(next);
-                next.reserve().keep(&next.lease, &self.generators, now, true);
-            }
+            _ => None,
+        };
+        let hash = fingerprint((change.serial, change.restored, window_end));
+
+        if self.process.here().last_preparation.swap(hash, Ordering::Relaxed) != hash {
+            // If this fails, the first window comes later.
+            let _ = store.prepare(&next.realm);
+        }
+    }
+
+    /// The old reserve ends at the fence. Gets the new one early, in case the store fails just before
+    /// the fence.
+    fn prepare_reserve(&self, lease: &Lease, new: &Configuration, next: Lease, now: u64) {
+        let Some(reserve) = self.reserve_health() else { return };
+        if reserve.block.is_none() {
             return;
         }
-        if now >= fence {
-            // After a pause, the old record may extend past the fence. Other processes would wait for
-            // its end, so release it.
-            period.node().inspect(|node| node.release(lease, &self.generators));
+        let lead = new.reserve_lead().min(reserve.outage / 2);
+        if !is_fence_within(lead, lease, new, now) {
+            return;
         }
-        let next = Lease { early, is_quiet: true, ..next };
+
+        // The new configuration may have another epoch or tick length.
+        let Some(time) = lease.realm.dated(now).time else { return };
+        let Some(new_tick) = next.realm.tick_at(time) else { return };
+
+        let next = self.period_of(next);
+        next.reserve().keep(&next.lease, &self.generators, new_tick, FirstAttempt::Immediate);
+    }
+
+    /// Takes a node id in the new namespace. Callers switch to it at the fence.
+    fn take_next_node(
+        &self,
+        period: &Period,
+        store: &dyn Changes,
+        change: &Change,
+        next: Lease,
+        now: u64,
+    ) {
+        let new = &change.configuration;
+        let lease = &period.lease;
+        let has_fence_passed = now >= new.fence(&lease.realm);
+
+        // After a pause, the old record may extend past the fence. Other processes would wait for
+        // its end, so release it.
+        if has_fence_passed && let Some(node) = period.node() {
+            node.release(lease, &self.generators);
+        }
+
         match LeasedNode::begin(next, &self.generators, &self.generators.switch.is_closed) {
             Ok((next, node)) => {
                 self.install(self.period_of(next), node);
                 self.report_healthy();
                 self.notify_new_window();
             }
-            Err(_) if now < fence => {}
-            Err(_) if self.check(lease, store, new).is_ok_and(|verdict| verdict.is_err()) => {
+            // The old node id still serves, and the next round tries again.
+            Err(_) if !has_fence_passed => {}
+            // The settings do not fit, so report the change itself: its error says what to deploy.
+            Err(_) if matches!(self.can_follow(lease, store, new), Ok(Answer::No(_))) => {
                 let error = Arc::new(change.replaced());
-                if self.set_health(Health::Homeless { error: Arc::clone(&error) }).is_good() {
+                let before = self.set_health(Health::Homeless { error: Arc::clone(&error) });
+                if before.is_good() {
                     lease.report(&Event::Failed { error });
                 }
             }
             Err(error) => self.report_homeless(error),
         }
+    }
+}
+
+/// Whether the fence of `new` is at most `lead` away. `now` is a tick of the `old` lease.
+fn is_fence_within(lead: Duration, old: &Lease, new: &Configuration, now: u64) -> bool {
+    old.realm.tick_at(before(new.at, lead)).is_none_or(|tick| now >= tick)
+}
+
+/// A block within `nodes` that suits the lease's settings, or the reason why there is none.
+fn fitting_block(lease: &Lease, nodes: &RangeInclusive<u64>) -> Result<Block, String> {
+    let fixed = lease.settings.node;
+    let bits = lease.settings.block_bits;
+    let size = 1_u64.checked_shl(bits).unwrap_or(1);
+    // Without a fixed node id, try the first aligned block of the range.
+    let first = fixed.or(nodes.start().checked_next_multiple_of(size)).unwrap_or(u64::MAX);
+
+    match lease.realm.block(first, bits) {
+        Ok(block) if nodes.contains(&block.first()) && nodes.contains(&block.last()) => Ok(block),
+        _ => Err(match fixed {
+            Some(node) => format!("its fixed node id {node} is not in {nodes:?}"),
+            None => format!("its block of {size} node ids does not fit into {nodes:?}"),
+        }),
     }
 }
 

@@ -112,7 +112,7 @@ fn a_wait_ends_when_the_generator_is_dropped() {
     let make: Make<Shared<Snowflake, _>> = Arc::new(move |_, settings| {
         Builder::<Snowflake>::on(Arc::clone(&own_clock)).settings(settings).shared()
     });
-    let taken = LeasedNode::acquire(&lease, &Generators::new(make), 0, false, &ended, &drop, &drop);
+    let taken = LeasedNode::acquire(&lease, &Generators::new(make), NodeRequest::first(&ended));
     assert!(matches!(taken, Err(LeaseError::Ended)));
     assert!(clock.wall() < UnixTime::from_seconds(1_700_000_060), "it waited on");
 }

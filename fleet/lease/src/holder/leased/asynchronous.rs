@@ -1,4 +1,9 @@
 //! The calls of a leased generator that wait without blocking the thread.
+//!
+//! Each call first tries the generator directly. If that *stalls* (has no id right now), the call
+//! discards the stall and joins the lease's queue, which tries again and reports any failure. The
+//! caller at the front of the queue also makes ids for those behind it, and hands them over as
+//! plain integers, called *words*.
 
 use core::convert::identity;
 use core::mem;
@@ -39,7 +44,8 @@ impl<G: Generator + ErasedGenerator + 'static> Leased<G> {
             Ok(id) => Ok(id),
             // The box keeps the future small for calls that need not wait.
             Err(_) => {
-                Ok(Box::pin(self.wait_in_queue(Wants::One, G::try_generate)).await?.or_given(typed))
+                let served = Box::pin(self.wait_in_queue(Wants::One, G::try_generate)).await?;
+                Ok(served.or_given(typed))
             }
         }
     }
@@ -65,9 +71,10 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
     pub async fn generate_word_async(&self) -> Result<u128, GenerateError> {
         match self.generator().try_generate_word() {
             Ok(word) => Ok(word),
-            Err(_) => Ok(Box::pin(self.wait_in_queue(Wants::One, G::try_generate_word))
-                .await?
-                .or_given(identity)),
+            Err(_) => {
+                let served = Box::pin(self.wait_in_queue(Wants::One, G::try_generate_word)).await?;
+                Ok(served.or_given(identity))
+            }
         }
     }
 
@@ -85,19 +92,21 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
         &self,
         out: &mut [I],
         attempt: impl Fn(&G, &mut [I]) -> Result<usize, Stall>,
-        given: fn(u128) -> I,
+        from_word: fn(u128) -> I,
     ) -> Result<(), FillError> {
         let mut filled = 0;
         let asked = out.len();
+
         while filled < asked {
             let rest = &mut out[filled..];
             filled += match attempt(self.generator(), rest) {
                 Ok(len) => len,
                 Err(_) => {
-                    Box::pin(self.wait_in_queue(Wants::of(rest.len()), |ids| attempt(ids, rest)))
+                    let wants = Wants::of(rest.len());
+                    let served = Box::pin(self.wait_in_queue(wants, |ids| attempt(ids, rest)))
                         .await
-                        .map_err(|error| FillError::new(filled, asked, error))?
-                        .fill(rest, given)
+                        .map_err(|error| FillError::new(filled, asked, error))?;
+                    served.fill(rest, from_word)
                 }
             };
         }
@@ -134,13 +143,15 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
         max_wait: impl Fn(Stall) -> Duration,
         mut attempt: impl FnMut(&G) -> Result<R, Stall>,
     ) -> Result<Served<R>, GenerateError> {
-        // Each pause gets a count from before the attempt that has failed, so it misses no window.
+        // A window may arrive between a failed attempt and the pause after it. To notice that, each
+        // pause gets the signal's count from before the attempt, and ends if the count has changed.
         let changed = &self.state().changed;
         let mut seen = changed.count();
         let stall = match self.attempt(&mut attempt) {
             Ok(made) => return Ok(Served::Own(made)),
             Err(stall) => stall,
         };
+
         let pause = |at_most| changed.pause(mem::replace(&mut seen, changed.count()), at_most);
         let timer = Timer { clock: SystemClock, pause, timebase: self.scheme().timebase };
         self.call(wants, stall, max_wait).wait(timer, || self.attempt(&mut attempt)).await

@@ -28,6 +28,7 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
         if !is_new() {
             return None;
         }
+
         // If the thread cannot be started, the next call tries again.
         let is_kept = state.lease().has_keeper && state.start_keeper().is_ok();
         if is_kept && !state.process.here().was_probed.swap(true, Ordering::Relaxed) {
@@ -36,6 +37,10 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
                 SystemClock.wait(POLL);
             }
         }
-        is_new().then(|| Health::Homeless { error: Arc::new(StoreError::Forked) })
+
+        if !is_new() {
+            return None;
+        }
+        Some(Health::Homeless { error: Arc::new(StoreError::Forked) })
     }
 }

@@ -34,13 +34,13 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
     #[doc(hidden)]
     pub fn counter_limit(&self, counter: u64) -> Result<u64, &'static str> {
         let generators = &self.state().generators;
-        match generators.switch.end(generators.switch.current()) {
-            own_end if counter < own_end => Ok(own_end),
-            _ => generators
-                .counter_limit
-                .limit(self.state().lease(), counter)
-                .map_err(|it| it.in_short()),
+        let window_end = generators.switch.end(generators.switch.current());
+        if counter < window_end {
+            return Ok(window_end);
         }
+
+        let limit = generators.counter_limit.limit(self.state().lease(), counter);
+        limit.map_err(|error| error.in_short())
     }
 
     /// Whether `counter_limit` accepts this counter without asking the store.
@@ -68,13 +68,15 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
         scheme: Option<&Scheme>,
     ) -> Result<(), WindowError> {
         let guard = self.state().generators.switch.lock();
-        if scheme.is_some_and(|it| !self.state().generators.current().counts_in(it)) {
+        if scheme.is_some_and(|scheme| !self.state().generators.current().counts_in(scheme)) {
             return Ok(());
         }
+
         guard.observe(position)?;
         // Only the position matters here, so the clock is not read.
         let has_window = guard.has_window(0);
         drop(guard);
+
         if !has_window && !self.is_closed() {
             self.ask_for_window();
         }

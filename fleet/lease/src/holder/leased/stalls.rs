@@ -1,5 +1,10 @@
 //! What a leased generator does when it stalls: it moves on to a newer generator, wakes the keeper
 //! thread, waits, and explains why no id came.
+//!
+//! A generator *stalls* if it has no id right now, usually because its *window* (the ticks that the
+//! store has granted) has ended. A lease has one generator for each node id that it has held, and its
+//! *switch* says which is current. Each clone of the handle caches the one that it used last. The
+//! *reserve* is a second node id for outages of the store.
 
 use core::time::Duration;
 use std::sync::Arc;
@@ -11,7 +16,7 @@ use idgen_core::generator::{ErasedGenerator, Generator};
 use idgen_core::{ErrorKind, FillError, GenerateError, Id, IdScheme, Stall, Word, restore};
 
 use super::Leased;
-use crate::holder::state::LeaseState;
+use crate::holder::state::{LeaseState, ReserveUse};
 use crate::{Idle, StoreError};
 
 /// How often a stalled generator checks whether a new generator has replaced it, as after a fork.
@@ -43,27 +48,39 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
         mut attempt: impl FnMut(&G) -> Result<R, Stall>,
     ) -> Result<R, Stall> {
         let has_others = self.state().generators.switch.generators().nth(1).is_some();
-        // A clone that was idle for long may still refer to a layout that has ended since.
-        let may_pass = |stall: &Stall| {
-            matches!(
-                (stall, has_others),
-                (Stall::WindowEnded { .. }, _) | (Stall::LayoutEnded { .. }, true)
-            )
+        let may_switch_help = |stall: &Stall| match stall {
+            Stall::WindowEnded { .. } => true,
+            // A clone that was idle for long may still refer to a layout that has ended since.
+            Stall::LayoutEnded { .. } => has_others,
+            _ => false,
         };
-        let mut tried = Err(stall);
-        if !may_pass(&stall) || self.is_closed() {
-            return tried;
+        if !may_switch_help(&stall) || self.is_closed() {
+            return Err(stall);
         }
-        for round in 0..if has_others { TRIES } else { 0 } {
-            let has_window = round == 0 || self.state().switch_if_due(true);
-            self.cursor.move_to(LeaseState::generator);
-            tried = attempt(self.state().generator());
-            match tried.as_ref().is_err_and(may_pass) {
-                false if round == 0 => return tried,
-                true if has_window => {}
-                _ => break,
+
+        let mut tried = Err(stall);
+        if has_others {
+            let mut try_current = || {
+                self.cursor.move_to(LeaseState::generator);
+                attempt(self.state().generator())
+            };
+
+            // Another thread may have switched already. The keeper then has nothing to do.
+            tried = try_current();
+            if !tried.as_ref().is_err_and(may_switch_help) {
+                return tried;
+            }
+
+            for _ in 1..TRIES {
+                let has_window = self.state().switch_if_due(ReserveUse::IfNoWindow);
+                tried = try_current();
+                let is_worth_retry = has_window && tried.as_ref().is_err_and(may_switch_help);
+                if !is_worth_retry {
+                    break;
+                }
             }
         }
+
         #[cfg(feature = "tracing")]
         if matches!(tried, Err(Stall::WindowEnded { .. })) {
             self.state().calls.lacks_window(&self.state().lease().realm);
@@ -100,19 +117,20 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
     ) -> Result<R, Stall> {
         let tried = self.try_successors(stall, &mut attempt);
         let lease = self.state().lease();
-        if matches!(tried, Err(Stall::WindowEnded { .. }))
+        let is_caused_by_rest = matches!(tried, Err(Stall::WindowEnded { .. }))
             && lease.idle == Idle::Auto
             && !self.is_closed()
-            && self.state().rest().has_rested()
-        {
-            self.never_rest();
-            self.state().rest().wait_until_awake(lease.max_wait());
-            return attempt(self.state().generator());
+            && self.state().rest().has_rested();
+        if !is_caused_by_rest {
+            return tried;
         }
-        tried
+
+        self.never_rest();
+        self.state().rest().wait_until_awake(lease.max_wait());
+        attempt(self.state().generator())
     }
 
-    /// Tries the current generator and then the newest one, without waiting.
+    /// Tries this clone's cached generator and then the current one, without waiting.
     pub(super) fn attempt<R>(
         &self,
         mut attempt: impl FnMut(&G) -> Result<R, Stall>,
@@ -120,17 +138,23 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
         attempt(self.generator()).or_else(|stall| self.try_successors(stall, attempt))
     }
 
+    /// The slow path of a blocking call for one id. `from_word` converts the id if another caller in
+    /// the queue has made it.
     #[cold]
     #[inline(never)]
     pub(super) fn generate_after_stall<R>(
         &self,
         stall: Stall,
         attempt: impl Fn(&G) -> Result<R, Stall>,
-        given: fn(u128) -> R,
+        from_word: fn(u128) -> R,
     ) -> Result<R, GenerateError> {
-        self.try_successors(stall, &attempt).or_else(|stall| {
-            Ok(self.wait(Wants::One, stall, || self.attempt(&attempt))?.or_given(given))
-        })
+        let stall = match self.try_successors(stall, &attempt) {
+            Ok(id) => return Ok(id),
+            Err(stall) => stall,
+        };
+
+        let served = self.wait(Wants::One, stall, || self.attempt(&attempt))?;
+        Ok(served.or_given(from_word))
     }
 
     /// Waits in the queue until the caller is served, the lease is closed, or its `max_wait` has
@@ -172,8 +196,9 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
 
     /// Call this when a wait begins. The returned closure gives the limit of that wait.
     ///
-    /// A step of the clock can drop the window, and must not make calls fail. So unless the program
-    /// has set `max_wait`, the call also waits for the end of a dropped window.
+    /// A step of the clock looks like a restored snapshot: the [era](restore::era) changes, and the
+    /// lease drops its window. That must not make calls fail. So unless the program has set
+    /// `max_wait`, the call also waits for the end of a dropped window.
     pub(super) fn max_wait(&self) -> impl Fn(Stall) -> Duration {
         let period = self.state().present();
         let lease = &period.lease;
@@ -208,10 +233,11 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
         &self,
         out: &mut [I],
         attempt: impl Fn(&mut [I]) -> Result<usize, Stall>,
-        given: fn(u128) -> I,
+        from_word: fn(u128) -> I,
     ) -> Result<(), FillError> {
         fill_in_parts(out, &attempt, |stall, rest| {
-            Ok(self.wait(Wants::of(rest.len()), stall, || attempt(rest))?.fill(rest, given))
+            let served = self.wait(Wants::of(rest.len()), stall, || attempt(rest))?;
+            Ok(served.fill(rest, from_word))
         })
     }
 
@@ -238,16 +264,17 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
             };
             ended.because(cause.in_short()).caused_by(kind, cause.kept()).into()
         };
+
         match self.state().health().error() {
             _ if self.is_closed() => {
                 ended.because(CLOSED).caused_by(ErrorKind::Invalid, None).into()
             }
             Some(cause) => caused_by(cause),
             None if self.state().is_inherited() => caused_by(&Arc::new(StoreError::Forked)),
-            None if node.as_ref().is_some_and(|it| it.is_renewing()) => {
+            None if node.as_ref().is_some_and(|node| node.is_renewing()) => {
                 ended.because(STORE_HANGS).into()
             }
-            None if node.is_some_and(|it| !it.is_abandoned() && it.is_dropped()) => {
+            None if node.is_some_and(|node| !node.is_abandoned() && node.is_dropped()) => {
                 ended.because(RESTORED).into()
             }
             None => error,

@@ -46,6 +46,7 @@ fn try_start(
         return Err("the new layout has random bits or data".into());
     }
     Blueprint::new(*new).map_err(|error| error.to_string())?;
+
     // Build a generator as such a process would, with any node id, at the time of the change.
     let mut settings = *settings;
     settings.node.get_or_insert(0);
@@ -54,6 +55,7 @@ fn try_start(
     let generator = builder.erased().map_err(|error| {
         format!("{error}, so the new configuration needs another value for that setting")
     })?;
+
     let drift = generator.windowed().map_or(0, |line| line.max_drift());
     if !Reach::of(new.timebase, window).has_room_for(drift) {
         return Err(format!("a window of {window:?} is too short for its drift in these ticks"));

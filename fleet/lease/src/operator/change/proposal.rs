@@ -2,7 +2,7 @@
 //!
 //! The *fence* is the time at which a voted [change](crate::change) takes effect. A *holder* is a
 //! process with a node id. A *loss* means that the server may have forgotten writes, as after a
-//! failover or a restore.
+//! failover or a restore. The *gap* is a time after the fence whose old ids a new layout leaves out.
 
 use core::time::Duration;
 
@@ -24,7 +24,8 @@ use crate::rules::records::Contents;
 const SPARE: Duration = Duration::from_secs(2);
 
 /// The shortest and the longest window that a proposal may name.
-const WINDOWS: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(3_600));
+const MIN_WINDOW: Duration = Duration::from_secs(1);
+const MAX_WINDOW: Duration = Duration::from_secs(3_600);
 
 /// The earliest epoch that a configuration file can spell: the start of the year 1.
 const EARLIEST_EPOCH: UnixTime = UnixTime::from_seconds(-62_135_596_800);
@@ -83,9 +84,15 @@ impl Present<'_> {
     /// How long before the fence a change to windows of this length must be committed. By then all
     /// earlier windows have ended, and the wait of the new namespace is over.
     pub(super) fn lead(&self, window: Duration) -> Duration {
-        let skew = self.contents.margins.map_or(Duration::ZERO, |it| it.wait() - it.longest_window);
-        let outage = self.fleet.reserve().map_or(Duration::ZERO, |it| it.outage());
-        self.contents.reach.max(window.max(outage) + skew).max(self.inherited_wait) + SPARE
+        let skew = match self.contents.margins {
+            Some(margins) => margins.wait() - margins.longest_window,
+            None => Duration::ZERO,
+        };
+        let outage = self.fleet.reserve().map_or(Duration::ZERO, |reserve| reserve.outage());
+
+        let old_wait = self.contents.reach;
+        let new_wait = window.max(outage) + skew;
+        old_wait.max(new_wait).max(self.inherited_wait) + SPARE
     }
 }
 
@@ -95,8 +102,10 @@ impl Proposal {
     /// # Errors
     /// If it is shorter than 1 s or longer than 1 h.
     pub fn check_window(window: Duration) -> Result<Duration, String> {
-        let is_allowed = (WINDOWS.0..=WINDOWS.1).contains(&window);
-        is_allowed.then_some(window).ok_or_else(|| "a window lasts from 1s to 1h".into())
+        if !(MIN_WINDOW..=MAX_WINDOW).contains(&window) {
+            return Err("a window lasts from 1s to 1h".into());
+        }
+        Ok(window)
     }
 
     /// Returns the configuration, or why the proposal cannot work.
@@ -104,24 +113,31 @@ impl Proposal {
         let realm = present.realm;
         let old = present.realm.scheme();
         let base = old.timebase.ok_or("its ids contain no time, so no fence can separate them")?;
-        let window = whole_millis(self.window.unwrap_or_else(|| present.window()));
-        self.window.map(Self::check_window).transpose()?;
-        let at = self.time(present, window)?;
+
+        let window = whole_millis(match self.window {
+            Some(window) => Self::check_window(window)?,
+            None => present.window(),
+        });
+        let at = self.fence_time(present, window)?;
+
         let layout = self.layout.unwrap_or(old.layout);
         let tick = self.tick.unwrap_or(base.tick());
         if self.layout.is_some_and(|new| new.width() != 64) {
             return Err("the new layout has more than 64 bits; give its fields fewer".into());
         }
-        let timebase = Some(Timebase::try_new(base.epoch(), tick).map_err(|it| it.to_string())?);
-        let wanted = Scheme { layout, timebase, ..*old };
-        let ids = match Realm::of(wanted).has_same_ids(realm) {
-            true => None,
-            false => Some(self.successor(present, wanted, at)?),
-        };
-        if let Some(ids) = ids {
+        let timebase = Timebase::try_new(base.epoch(), tick).map_err(|error| error.to_string())?;
+        let wanted = Scheme { layout, timebase: Some(timebase), ..*old };
+
+        // Another layout or tick needs a new epoch, and processes must be able to start with it.
+        let ids = if Realm::of(wanted).has_same_ids(realm) {
+            None
+        } else {
+            let ids = self.successor(present, wanted, at)?;
             let new = Scheme { timebase: Some(ids.timebase), ..wanted };
             following::check(present.named, &self.settings, &new, at, window)?;
-        }
+            Some(ids)
+        };
+
         let present_nodes = present.origin.and_then(|origin| origin.nodes.clone());
         let nodes = match self.nodes {
             None => present_nodes.clone(),
@@ -134,12 +150,13 @@ impl Proposal {
                 "it has this configuration; name another layout, tick, range or window".into()
             );
         }
-        let number = present.origin.map_or(1, |it| it.number + 1);
+
+        let number = present.origin.map_or(1, |origin| origin.number + 1);
         let replaces = realm.namespace();
         let old_wait = whole_millis(present.contents.reach);
         let new = Configuration {
             number,
-            namespace: replaces,
+            namespace: replaces, // until `with_own_namespace` below
             replaces,
             at,
             window,
@@ -147,6 +164,7 @@ impl Proposal {
             ids,
             old_wait,
         };
+
         check_nodes(&new, present)?;
         if new.text().len() > LONGEST_NOTE {
             return Err(
@@ -157,18 +175,19 @@ impl Proposal {
     }
 
     /// The time of the fence. Fails if the operator's choice is too early or too late.
-    fn time(&self, present: &Present<'_>, window: Duration) -> Result<UnixTime, String> {
+    fn fence_time(&self, present: &Present<'_>, window: Duration) -> Result<UnixTime, String> {
         let lead = present.lead(window);
-        // The default leaves time for the vote, and for one loss of the store, after which the
-        // holders need `reach` to appear again.
+        // The default leaves time for the vote, and for one loss of the store. After a loss, it takes
+        // the store's wait (`reach`) until all holders have a record again.
         let soon = after(present.now, self.wait + present.contents.reach + lead);
         let at = whole_seconds(self.at.unwrap_or(soon));
+
         if at < after(present.now, lead) {
             return Err(format!(
-                "the change must lie at least {} s after the vote, so that all earlier windows have \
-                 ended; {} leaves time for the vote too, and is the default",
-                lead.as_secs(),
-                whole_seconds(soon)
+                "the change must lie at least {seconds} s after the vote, so that all earlier windows \
+                 have ended; {default} leaves time for the vote too, and is the default",
+                seconds = lead.as_secs(),
+                default = whole_seconds(soon)
             ));
         }
         if present.realm.scheme().has_ended(at) {
@@ -191,11 +210,13 @@ impl Proposal {
                  time, and make the same change with the same time on each of them"
                 .into());
         }
+
         // If the store forgets the change, old windows can reach past the fence. The gap keeps
         // their ids apart from the new ones.
         if self.gap < present.contents.reach {
             return Err("the gap is shorter than a window; choose a longer one".into());
         }
+
         let gap_ends = whole_seconds(after(at, self.gap));
         let old = Predecessor::until(*present.realm.scheme(), 0, gap_ends, AfterEnd::Stop);
         let succession = old.and_then(|old| Succession::above(old, wanted, at));
@@ -210,6 +231,7 @@ impl Proposal {
             }
             Err(error) => return Err(error.to_string()),
         };
+
         let new = Scheme { timebase: Some(timebase), ..wanted };
         if new.has_ended(gap_ends) {
             return Err("the new layout would end within the gap; give its tick more bits".into());
@@ -222,24 +244,29 @@ impl Proposal {
 fn check_nodes(new: &Configuration, present: &Present<'_>) -> Result<(), String> {
     let realm = new.realm(present.realm);
     let all = GrantedNodes::new(present.fleet.nodes, &realm.scheme().layout, "the store");
-    let (usual, reserved) =
-        all.map_err(|it| it.to_string())?.split(&realm, present.fleet.reserve());
-    let parts = [("usual node ids", Some(usual)), ("node ids of the reserve", reserved)];
-    for (name, GrantedNodes { nodes, .. }) in
-        parts.into_iter().filter_map(|(name, it)| Some((name, it?)))
-    {
+    let all = all.map_err(|error| error.to_string())?;
+    let (usual, reserved) = all.split(&realm, present.fleet.reserve());
+
+    let check_part = |name: &str, GrantedNodes { nodes, .. }| {
         if new.share(&nodes).is_empty() {
             return Err(format!(
                 "the range has none of the store's {name}, {nodes:?}; include some"
             ));
         }
+        Ok(())
+    };
+    check_part("usual node ids", usual)?;
+    if let Some(reserved) = reserved {
+        check_part("node ids of the reserve", reserved)?;
     }
     Ok(())
 }
 
 /// Rounds up to a second.
 fn whole_seconds(time: UnixTime) -> UnixTime {
-    UnixTime::from_nanos(-(-time.as_nanos()).div_euclid(1_000_000_000) * 1_000_000_000)
+    // Rounding the negated time down rounds the time up.
+    let seconds = -(-time.as_nanos()).div_euclid(1_000_000_000);
+    UnixTime::from_nanos(seconds * 1_000_000_000)
 }
 
 /// Rounds up to a millisecond.

@@ -1,7 +1,8 @@
 //! Reads the configuration of a namespace, the votes, and which holders have applied it.
 //!
-//! A *holder* is a process with a node id; the `stamp` in its record is not 0. A [`Realm`] is a
-//! namespace with its scheme.
+//! A *holder* is a process with a node id. A [`Realm`] is a namespace with its scheme. Each voted
+//! change replaces a namespace with a new one, so they form a chain. A change is *binding* once it is
+//! committed, and *in force* once its time has come.
 
 use core::ops::RangeInclusive;
 
@@ -11,7 +12,7 @@ use idgen_core::{Name, Scheme, UnixTime};
 use crate::rules::configuration::{Ballot, Change, Configuration, Stage};
 use crate::rules::node::Node;
 use crate::rules::records::{Contents, Records};
-use crate::stores::notes::{ballot, configuration, stored, usual_nodes};
+use crate::stores::notes::{ballot, configuration, stored_change, usual_nodes};
 use crate::{Realm, StoreError};
 
 /// A live holder, and what it has said about a change.
@@ -48,7 +49,7 @@ pub struct Status {
 
 /// The store's time, or this machine's if that is later.
 pub(super) fn now(store: &dyn Records, contents: Option<&Contents>) -> UnixTime {
-    contents.map_or(UnixTime::EPOCH, |it| it.now).max(store.wall())
+    contents.map_or(UnixTime::EPOCH, |contents| contents.now).max(store.wall())
 }
 
 /// Whether a change has taken effect, even if no process has followed yet.
@@ -61,7 +62,7 @@ fn is_in_force(store: &dyn Records, change: &Change) -> bool {
 /// # Errors
 /// If the store cannot be reached.
 pub fn present(store: &dyn Records, realm: &Realm) -> Result<Realm, StoreError> {
-    match stored(store, realm.namespace())?.filter(|change| is_in_force(store, change)) {
+    match stored_change(store, realm.namespace())?.filter(|change| is_in_force(store, change)) {
         Some(change) => present(store, &change.configuration.realm(realm)),
         None => Ok(*realm),
     }
@@ -78,12 +79,18 @@ pub fn starting_nodes(
 ) -> Result<RangeInclusive<u64>, StoreError> {
     let mut realm = *realm;
     let mut last = None;
-    while let Some(change) = stored(store, realm.namespace())?.filter(|it| is_in_force(store, it)) {
+    while let Some(change) = stored_change(store, realm.namespace())?
+        && is_in_force(store, &change)
+    {
         realm = change.configuration.realm(&realm);
         last = Some(change.configuration);
     }
+
     let usual = usual_nodes(store, &realm)?;
-    Ok(last.map_or(usual.clone(), |configuration| configuration.share(&usual)))
+    Ok(match last {
+        Some(configuration) => configuration.share(&usual),
+        None => usual,
+    })
 }
 
 /// Reads the state of the realm's configurations. Writes nothing.
@@ -92,25 +99,38 @@ pub fn starting_nodes(
 /// If the store cannot be reached.
 pub fn status(store: &dyn Records, realm: &Realm) -> Result<Status, StoreError> {
     let mut realm = *realm;
-    let mut succession = None;
+    let mut succession: Option<Succession> = None;
+
     // Follow the changes that have taken effect, up to the namespace that is in force. `change` is
     // the latest proposal to replace that one.
     let change = loop {
-        let change = stored(store, realm.namespace())?;
-        let Some(binding) = change.as_ref().filter(|it| it.is_binding()) else { break change };
-        if let Ok(Some(both)) = binding.configuration.succession(realm.scheme()) {
-            succession = Some(both.after(succession.map(|it: Succession| it.change())));
+        let change = stored_change(store, realm.namespace())?;
+        let binding = match &change {
+            Some(binding) if binding.is_binding() => binding,
+            _ => break change,
+        };
+
+        // The vote has checked the two layouts. An error here means that the caller has named
+        // another scheme, for which there is no succession to show.
+        if let Ok(Some(latest)) = binding.configuration.succession(realm.scheme()) {
+            let previous_change = succession.map(|previous| previous.change());
+            succession = Some(latest.after(previous_change));
         }
+
         if !is_in_force(store, binding) {
             break change;
         }
         realm = binding.configuration.realm(&realm);
     };
+
     let namespace = realm.namespace();
     let contents = store.contents(realm.namespace())?;
     let configuration = configuration(store, namespace)?;
-    let previous = configuration.as_ref().map(|it| it.replaces);
-    let origin = previous.map(|previous| stored(store, previous)).transpose()?.flatten();
+    let origin = match &configuration {
+        Some(configuration) => stored_change(store, configuration.replaces)?,
+        None => None,
+    };
+
     // The ballots are about the latest proposal. If that was aborted, they are again about the
     // change that began this namespace: they tell whether each holder's own settings name it.
     let subject = match &change {
@@ -118,7 +138,11 @@ pub fn status(store: &dyn Records, realm: &Realm) -> Result<Status, StoreError> 
         aborted_or_none => origin.as_ref().or(aborted_or_none.as_ref()),
     };
     let holders = holders(store, namespace, contents.as_ref(), subject)?;
-    let left_behind = origin.map(|it| left_behind(store, &it)).transpose()?.unwrap_or_default();
+    let left_behind = match &origin {
+        Some(origin) => left_behind(store, origin)?,
+        None => Vec::new(),
+    };
+
     Ok(Status { realm, configuration, succession, contents, change, holders, left_behind })
 }
 
@@ -127,8 +151,9 @@ pub fn status(store: &dyn Records, realm: &Realm) -> Result<Status, StoreError> 
 #[must_use]
 pub fn for_file(both: Succession, given: &Scheme, earlier: Option<Succession>) -> Succession {
     let mut old = *both.predecessor();
-    old.since = old.since.or(earlier.map(|it| it.change()));
-    // A server finds the generator's name in the predecessor's. An earlier vote may have cut that
+    old.since = old.since.or(earlier.map(|earlier| earlier.change()));
+
+    // `idgen serve` names its generator after the predecessor. An earlier vote may have truncated that
     // name, so take the whole one from before the votes.
     let first = match earlier {
         Some(earlier) if Configuration::is_namespace(given.name) => {
@@ -139,6 +164,8 @@ pub fn for_file(both: Succession, given: &Scheme, earlier: Option<Succession>) -
     if Configuration::stem(first.as_str()).len() >= Configuration::LONGEST_STEM {
         old.scheme.name = first;
     }
+
+    // Only a name and a date have changed. If they are refused, the original is still valid.
     Succession::new(old, *both.successor(), both.change()).unwrap_or(both)
 }
 
@@ -146,9 +173,10 @@ pub fn for_file(both: Succession, given: &Scheme, earlier: Option<Succession>) -
 fn left_behind(store: &dyn Records, change: &Change) -> Result<Vec<Voter>, StoreError> {
     let old = change.configuration.replaces;
     let mut voters = Vec::new();
-    for node in store.contents(old)?.into_iter().flat_map(|it| it.nodes) {
+    for node in store.contents(old)?.into_iter().flat_map(|contents| contents.nodes) {
         let ballot = ballot(store, old, &node, change)?;
-        if node.record.stamp != 0 || ballot.as_ref().is_some_and(|it| !it.is_yes) {
+        let has_objected = ballot.as_ref().is_some_and(|ballot| !ballot.is_yes);
+        if node.record.has_holder() || has_objected {
             voters.push(Voter { node, ballot });
         }
     }
@@ -162,11 +190,17 @@ pub(super) fn holders(
     contents: Option<&Contents>,
     change: Option<&Change>,
 ) -> Result<Vec<Voter>, StoreError> {
+    let Some(contents) = contents else { return Ok(Vec::new()) };
+
     let mut voters = Vec::new();
-    for node in contents.iter().flat_map(|it| &it.nodes).filter(|node| node.record.stamp != 0) {
-        let ballot = change.map(|change| ballot(store, namespace, node, change)).transpose()?;
-        voters.push(Voter { node: node.clone(), ballot: ballot.flatten() });
+    for node in contents.nodes.iter().filter(|node| node.record.has_holder()) {
+        let ballot = match change {
+            Some(change) => ballot(store, namespace, node, change)?,
+            None => None,
+        };
+        voters.push(Voter { node: node.clone(), ballot });
     }
+
     voters.sort_by_key(|voter| voter.node.first);
     Ok(voters)
 }

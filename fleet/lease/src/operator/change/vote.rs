@@ -14,7 +14,9 @@ use crate::rules::configuration::{Change, Configuration, Stage};
 use crate::rules::margins::after;
 use crate::rules::records::{Records, check_open, flag};
 use crate::rules::stored_scheme::is_same_space;
-use crate::stores::notes::{advance, configuration, next, replace, stored, written_back};
+use crate::stores::notes::{
+    advance, configuration, replace_change, stored_change, sync_change, written_back,
+};
 use crate::{Realm, Remedy, StoreError};
 
 /// A vote that is under way. If it is dropped undecided, the fleet goes on as it is.
@@ -47,13 +49,15 @@ impl Vote {
         let realm = present(store, realm)?;
         let namespace = realm.namespace();
         let refuse = |why: &str| cannot(store, "change", namespace, why);
+
         let contents = store.contents(namespace)?.ok_or_else(|| {
             refuse("it has no records; check the scheme and the store, or start a process first")
         })?;
         if !is_same_space(&contents.realm, &realm.describe()) {
             return Err(refuse(&format!("it has {}; name that scheme", contents.realm)));
         }
-        let old = stored(store, namespace)?;
+
+        let old = stored_change(store, namespace)?;
         if old.as_ref().is_some_and(|old| old.stage != Stage::Aborted) {
             let abort = Remedy::Abort.text(&format!("{} {}", named.arguments(), flag(store)));
             let why = format!("another change is under way; wait for it, or end it with {abort}");
@@ -61,6 +65,7 @@ impl Vote {
                 Remedy::Abort.error(&store.place(), format!("cannot change {namespace}: {why}"))
             );
         }
+
         let origin = configuration(store, namespace)?;
         let now = now(store, Some(&contents));
         let keeps_ids = proposal.layout.is_none() && proposal.tick.is_none();
@@ -78,14 +83,16 @@ impl Vote {
         let configuration = proposal.configuration(&present).map_err(|why| refuse(&why))?;
         store.check_successor(namespace)?;
         let lead = present.lead(configuration.window);
+
         let millis = u64::try_from(now.as_millis()).unwrap_or(0);
         // The serial number is a time, so that it also grows if the store has lost earlier
         // proposals.
         let serial = millis.max(old.as_ref().map_or(0, |old| old.serial + 1));
         let change = Change { configuration, stage: Stage::Voting, serial, restored: 0 };
-        if !replace(store, old.as_ref(), &change)? {
+        if !replace_change(store, old.as_ref(), &change)? {
             return Err(refuse("another process has just proposed a change"));
         }
+
         let ends = after(now, proposal.wait);
         let voters = Vec::new();
         Ok(Self { change, realm, lead, opened: now, ends, voters })
@@ -129,27 +136,33 @@ impl Vote {
     /// If the store cannot be reached; call it again then. Also if the change was aborted.
     pub fn count(&mut self, store: &dyn Records) -> Result<bool, StoreError> {
         let namespace = self.realm.namespace();
-        let found = next(store, namespace)?;
-        let is_forgotten = found.as_ref().map(Change::rank) < Some(self.change.rank());
+        let found = sync_change(store, namespace)?;
+        let is_forgotten = found.as_ref().is_none_or(|found| found.rank() < self.change.rank());
         if is_forgotten {
             check_open(store)?;
-            replace(store, found.as_ref(), &written_back(store, self.change.clone()))?;
+            replace_change(store, found.as_ref(), &written_back(store, self.change.clone()))?;
             return Ok(false);
         }
         self.check_is_open(store, found.as_ref())?;
+
         let contents = store.contents(namespace)?;
         self.voters = holders(store, namespace, contents.as_ref(), Some(&self.change))?;
         let now = now(store, contents.as_ref());
+
         // A loss counts as happening now until a process records it. If no process runs, the wait
         // below would never end, so record it here.
-        let has_unrecorded_loss = contents.as_ref().is_some_and(|it| it.last_loss >= Some(it.now));
+        let has_unrecorded_loss =
+            contents.as_ref().is_some_and(|contents| contents.last_loss >= Some(contents.now));
         if has_unrecorded_loss {
+            // If this fails, the next count tries again.
             let _ = store.prepare(&self.realm);
         }
+
         // After a loss, running holders are missing from the records until the store's wait is
         // over. A vote that ended before then would pass without them.
-        let lists_all_holders = contents.is_some_and(|it| {
-            it.last_loss.is_none_or(|loss| now >= after(loss, it.reach + Duration::from_secs(1)))
+        let lists_all_holders = contents.is_some_and(|contents| {
+            let wait = contents.reach + Duration::from_secs(1);
+            contents.last_loss.is_none_or(|loss| now >= after(loss, wait))
         });
         let have_all_voted = self.voters.iter().all(|voter| voter.ballot.is_some());
         let is_over = lists_all_holders && (have_all_voted || now >= self.ends);
@@ -159,7 +172,8 @@ impl Vote {
     /// How many holders can follow.
     #[must_use]
     pub fn in_favour(&self) -> usize {
-        self.voters.iter().filter(|it| it.ballot.as_ref().is_some_and(|it| it.is_yes)).count()
+        let ballots = self.voters.iter().filter_map(|voter| voter.ballot.as_ref());
+        ballots.filter(|ballot| ballot.is_yes).count()
     }
 
     /// Commits the change if every holder of the last count can follow, and otherwise aborts it.
@@ -173,50 +187,66 @@ impl Vote {
         let yes = self.in_favour();
         let all = self.voters.len();
         let passes = yes == all || (may_leave_behind && 2 * yes > all);
-        let is_late_by_either_clock = || {
-            let now = now(store, store.contents(namespace)?.as_ref());
-            Ok::<_, StoreError>(after(now, self.lead) > self.configuration().at)
-        };
+
         check_open(store)?;
         if passes && !self.is_late(store) {
             // A new namespace waits as after a loss. Begun now, that wait is over by the fence, even
             // if no process runs until then. If this fails, the first process begins it.
             let _ = store.prepare(&self.configuration().realm(&self.realm));
         }
-        let stage =
-            if passes && !is_late_by_either_clock()? { Stage::Committed } else { Stage::Aborted };
-        advance(store, namespace, |found| self.check_is_open(store, found).map(|()| stage))?;
+
+        let commits = passes && !self.is_late_by_either_clock(store)?;
+        let stage = if commits { Stage::Committed } else { Stage::Aborted };
+        advance(store, namespace, |found| {
+            self.check_is_open(store, found)?;
+            Ok(stage)
+        })?;
         if !passes {
             return Ok(stage);
         }
+
         // Check the time again, because this process may have been paused before its write. Holders
         // may then have got old windows that reach past the fence, so the commit must be undone.
-        if stage == Stage::Aborted || is_late_by_either_clock()? {
-            if stage == Stage::Committed {
+        if !commits || self.is_late_by_either_clock(store)? {
+            if commits {
                 abort(store, &self.realm)?;
             }
             let why =
                 "the vote has ended too close to the change, so it is aborted; choose a later time";
             return Err(cannot(store, "change", namespace, why));
         }
+
         // Keep out releases that know no votes, which would go on past the fence. Then make each
         // holder read the commit.
         let is_fenced = true;
         store.set_fenced(namespace, is_fenced)?;
-        store.interrupt(namespace).map(|()| stage)
+        store.interrupt(namespace)?;
+        Ok(stage)
+    }
+
+    /// Like [`is_late`](Self::is_late), but also asks for the store's time.
+    fn is_late_by_either_clock(&self, store: &dyn Records) -> Result<bool, StoreError> {
+        let contents = store.contents(self.realm.namespace())?;
+        let now = now(store, contents.as_ref());
+        Ok(after(now, self.lead) > self.configuration().at)
     }
 
     /// Fails unless the store has this change, undecided or committed by an earlier attempt.
     fn check_is_open(&self, store: &dyn Records, found: Option<&Change>) -> Result<(), StoreError> {
-        let why = match found.map(|it| (it.serial.cmp(&self.change.serial), it.stage)) {
-            Some((order, Stage::Voting | Stage::Committed)) if order.is_eq() => return Ok(()),
-            Some((order, _)) if order.is_ge() => "the proposal was aborted or replaced meanwhile",
+        let found = match found {
+            Some(found) if found.serial >= self.change.serial => found,
             _ => {
                 let place = store.place();
                 let source = "it has forgotten the proposal".into();
                 return Err(StoreError::Server { doing: "decide the vote", place, source });
             }
         };
+
+        let is_ours = found.serial == self.change.serial;
+        if is_ours && matches!(found.stage, Stage::Voting | Stage::Committed) {
+            return Ok(());
+        }
+        let why = "the proposal was aborted or replaced meanwhile";
         Err(cannot(store, "change", self.realm.namespace(), why))
     }
 }
@@ -228,9 +258,11 @@ impl Vote {
 /// same ids begins only after the longest wait of such a namespace.
 fn forgotten_wait(store: &dyn Records, mut namespace: Name) -> Result<Duration, StoreError> {
     let mut longest = Duration::ZERO;
-    while let Some(origin) = configuration(store, namespace)?.filter(|it| it.ids.is_none()) {
+    while let Some(origin) = configuration(store, namespace)?
+        && origin.keeps_ids()
+    {
         namespace = origin.replaces;
-        if stored(store, namespace)?.is_some_and(|change| change.restored != 0) {
+        if stored_change(store, namespace)?.is_some_and(|change| change.was_forgotten()) {
             longest = longest.max(origin.old_wait);
         }
     }
@@ -244,10 +276,11 @@ fn forgotten_wait(store: &dyn Records, mut namespace: Name) -> Result<Duration, 
 pub fn abort(store: &dyn Records, realm: &Realm) -> Result<Change, StoreError> {
     let fleet = check_open(store)?;
     let mut namespace = realm.namespace();
+
     // Find the latest change. An aborted successor hides a final change, but not one that is only
     // committed: if no process has run since that one, it can still be aborted too.
-    while let Some(done) = stored(store, namespace)?.filter(Change::is_binding) {
-        let is_latest = match stored(store, done.configuration.namespace)? {
+    while let Some(done) = stored_change(store, namespace)?.filter(Change::is_binding) {
+        let is_latest = match stored_change(store, done.configuration.namespace)? {
             None => true,
             Some(later) => later.stage == Stage::Aborted && done.stage != Stage::Final,
         };
@@ -256,7 +289,8 @@ pub fn abort(store: &dyn Records, realm: &Realm) -> Result<Change, StoreError> {
         }
         namespace = done.configuration.namespace;
     }
-    let aborted = advance(store, namespace, |found| match found.map(|it| it.stage) {
+
+    let aborted = advance(store, namespace, |found| match found.map(|change| change.stage) {
         None => Err(cannot(store, "abort a change of", namespace, "none was proposed")),
         Some(Stage::Final) => Err(cannot(
             store,
@@ -266,7 +300,9 @@ pub fn abort(store: &dyn Records, realm: &Realm) -> Result<Change, StoreError> {
         )),
         Some(_) => Ok(Stage::Aborted),
     })?;
-    store.set_fenced(namespace, fleet.restricts()).map(|()| aborted)
+
+    store.set_fenced(namespace, fleet.restricts())?;
+    Ok(aborted)
 }
 
 fn cannot(store: &dyn Records, verb: &str, namespace: Name, why: &str) -> StoreError {

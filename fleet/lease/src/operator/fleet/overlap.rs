@@ -34,7 +34,8 @@ pub fn overlaps(
     of: Option<Name>,
     is_built_in: &dyn Fn(&str) -> bool,
 ) -> Result<Vec<String>, StoreError> {
-    Ok(overlaps_with_advice(store, of, is_built_in)?.iter().map(|it| it.join("; ")).collect())
+    let warnings = overlaps_with_advice(store, of, is_built_in)?;
+    Ok(warnings.iter().map(|parts| parts.join("; ")).collect())
 }
 
 /// Like [`overlaps`], with the fact and the advice of each warning apart.
@@ -70,32 +71,36 @@ pub fn overlap_summary(
     Ok(Some(format!("{fact}; {advice}")))
 }
 
-fn overlapping_pairs(
+/// Reads the namespaces that may overlap another, sorted by name.
+fn read_candidates(
     store: &dyn Records,
     of: Option<Name>,
     is_built_in: &dyn Fn(&str) -> bool,
-) -> Result<Vec<Pair>, StoreError> {
+) -> Result<Vec<Space>, StoreError> {
     let all = if of.is_some() { store.used_namespaces()? } else { store.namespaces()? };
+
     // Read only the namespaces that can be in a pair. Each pair has a built-in scheme, or a name
     // that ends in a fingerprint.
     let stems: Vec<_> = all.iter().filter_map(|name| stem(name.as_str(), "-")).collect();
     let is_candidate = |name: &str| {
         is_built_in(name)
             || stem(name, "-").is_some()
-            || stems.iter().any(|it| name.starts_with(it))
+            || stems.iter().any(|stem| name.starts_with(stem))
     };
     let names: Vec<_> = all.iter().copied().filter(|name| is_candidate(name.as_str())).collect();
     if names.len() < 2 || of.is_some_and(|of| !names.contains(&of)) {
         return Ok(Vec::new());
     }
+
     let read = |name| {
         let contents = store.contents(name)?;
-        Ok::<_, StoreError>(contents.and_then(|it| Space::new(name, it, is_built_in)))
+        Ok::<_, StoreError>(contents.and_then(|contents| Space::new(name, contents, is_built_in)))
     };
     let mut spaces = Vec::new();
     for name in names.into_iter().filter(|&name| Some(name) != of) {
         spaces.extend(read(name)?);
     }
+
     // The caller's own namespace can have thousands of records, and usually no other is in use. So
     // read it last, and only if there is one to compare it with.
     if !spaces.is_empty()
@@ -103,14 +108,27 @@ fn overlapping_pairs(
     {
         spaces.extend(read(of)?);
     }
+
     spaces.sort_by(|a, b| a.name.as_str().cmp(b.name.as_str()));
+    Ok(spaces)
+}
+
+/// The pairs of namespaces whose ids can be equal, or only those that include `of`.
+fn overlapping_pairs(
+    store: &dyn Records,
+    of: Option<Name>,
+    is_built_in: &dyn Fn(&str) -> bool,
+) -> Result<Vec<Pair>, StoreError> {
+    let spaces = read_candidates(store, of, is_built_in)?;
+
     let mut pairs = Vec::new();
     for (index, later) in spaces.iter().enumerate() {
         for earlier in &spaces[..index] {
             // A warning advises using its first namespace, so the caller's own comes second.
             let (first, second) =
                 if of == Some(earlier.name) { (later, earlier) } else { (earlier, later) };
-            if of.is_none_or(|of| of == second.name) && first.overlaps(second) {
+            let is_requested = of.is_none_or(|of| of == second.name);
+            if is_requested && first.overlaps(second) {
                 let shares_node_ids = is_same_space(&first.contents.realm, &second.contents.realm);
                 pairs.push(Pair { first: first.name, second: second.name, shares_node_ids });
             }
@@ -140,9 +158,10 @@ impl Space {
         if contents.nodes.is_empty() || is_named_by_user {
             return None;
         }
+
         // `--layout` alone leads to the scheme `custom`.
         let is_ours = is_built_in(scheme) || (!has_scheme_name && scheme == "custom");
-        let own_scheme = (!is_ours).then(|| scheme.into());
+        let own_scheme = if is_ours { None } else { Some(scheme.into()) };
         let layout = contents.layout()?;
         let is_built_in = has_scheme_name && is_ours;
         Some(Self { name, contents, layout, own_scheme, is_built_in })
@@ -157,23 +176,28 @@ impl Space {
         if self.own_scheme != other.own_scheme || are_presets_with_other_times {
             return false;
         }
+
         if is_same_space(ours, theirs) && self.contents.has_time() {
             // Equal ids would need the same tick, so both namespaces must be used at the same time.
             return self.is_in_use() && other.is_in_use();
         }
-        let a = self.future_ids();
-        let b = other.future_ids();
+
+        // Otherwise one namespace may issue an id that the other issues at another time.
+        let our_ids = self.future_ids();
+        let their_ids = other.future_ids();
+        let ranges_meet = our_ids.start() <= their_ids.end() && their_ids.start() <= our_ids.end();
+
         let constant_in_both = constant_bits(&self.layout) & constant_bits(&other.layout);
         let constants_agree =
             (self.layout.stamp(0) ^ other.layout.stamp(0)) & constant_in_both == 0;
-        let ranges_meet = a.start() <= b.end() && b.start() <= a.end();
+
         self.layout.width() == other.layout.width() && constants_agree && ranges_meet
     }
 
     fn is_in_use(&self) -> bool {
         let Contents { nodes, now, .. } = &self.contents;
         let mut records = nodes.iter().map(|node| node.record);
-        records.any(|it| it.stamp != 0 || after(it.written, OUT_OF_USE) > *now)
+        records.any(|record| record.has_holder() || after(record.written, OUT_OF_USE) > *now)
     }
 
     /// Bounds on the ids that the namespace has yet to issue.
@@ -181,6 +205,7 @@ impl Space {
         let tick = self.contents.nodes.iter().map(|node| node.record.mark).min().unwrap_or(0);
         let first = match self.layout.pack(Parts { tick, ..Parts::default() }) {
             Ok(first) if self.layout.is_time_ordered() => first,
+            // The tick gives no lower bound, or lies past the layout's end.
             _ => 0,
         };
         first..=self.layout.stamp(u128::MAX)
@@ -189,6 +214,7 @@ impl Space {
 
 /// The bits that are the same in all ids of a layout.
 fn constant_bits(layout: &Layout) -> u128 {
+    // `stamp` overwrites the constant bits of a word, and leaves the others.
     !(layout.stamp(0) ^ layout.stamp(u128::MAX))
 }
 

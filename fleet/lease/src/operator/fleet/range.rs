@@ -1,8 +1,9 @@
 //! Gives a store that is in use another range of node ids.
 //!
-//! A *holder* is a process with a node id; the `stamp` in its record is not 0. The *reserve* is the
-//! highest part of the range, which is set aside for windows that outlast an outage.
+//! A *holder* is a process with a node id. The *reserve* is the highest part of the range, which is
+//! set aside for windows that outlast an outage.
 
+use core::ops::RangeInclusive;
 use core::time::Duration;
 
 use idgen_core::{Name, UnixTime};
@@ -58,37 +59,49 @@ fn effects_of(
     nodes: Nodes,
     reserve: Option<Reserve>,
 ) -> Result<Vec<Effect>, StoreError> {
-    // The node ids that a namespace keeps, or why it keeps none.
-    let granted = |contents: &Contents| -> Result<_, String> {
-        let all = nodes.of(&contents.layout().ok_or("its layout cannot be read")?)?;
-        Ok(match reserve.and_then(|it| it.split(&all)) {
-            // A scheme without time has no reserve.
-            Some((usual, _)) if contents.has_time() => usual,
-            _ => all,
-        })
-    };
     let mut effects = Vec::new();
     let mut unused = Vec::new();
-    for namespace in store.namespaces()?.into_iter().filter(|&it| !Reserve::is_namespace(it)) {
+    for namespace in store.namespaces()?.into_iter().filter(|&name| !Reserve::is_namespace(name)) {
         let Some(contents) = store.contents(namespace)? else { continue };
-        let range = granted(&contents);
-        let is_inside = |node: &Node| {
-            range.as_ref().is_ok_and(|it| it.contains(&node.first) && it.contains(&node.last()))
+        let range = kept_nodes(&contents, nodes, reserve);
+        let is_inside = |node: &Node| match &range {
+            Ok(range) => range.contains(&node.first) && range.contains(&node.last()),
+            Err(_refusal) => false,
         };
         let is_unused_and_refused = range.is_err() && contents.nodes.is_empty();
-        let held: Vec<_> = contents.nodes.into_iter().filter(|it| it.record.stamp != 0).collect();
+
+        let held: Vec<_> =
+            contents.nodes.into_iter().filter(|node| node.record.has_holder()).collect();
         let holders = held.len();
         let outside = held.into_iter().filter(|node| !is_inside(node)).collect();
         let settles_in = contents.reach;
         let effect = Effect { namespace, refusal: range.err(), holders, outside, settles_in };
+
         if is_unused_and_refused {
             unused.push(effect);
         } else {
             effects.push(effect);
         }
     }
+
     // A setup prepares many namespaces that stay unused. They matter only if no other remains.
     Ok(if effects.is_empty() { unused } else { effects })
+}
+
+/// The node ids outside the reserve that a namespace keeps, or why it keeps none.
+fn kept_nodes(
+    contents: &Contents,
+    nodes: Nodes,
+    reserve: Option<Reserve>,
+) -> Result<RangeInclusive<u64>, String> {
+    let layout = contents.layout().ok_or("its layout cannot be read")?;
+    let all = nodes.of(&layout)?;
+
+    Ok(match reserve.and_then(|reserve| reserve.split(&all)) {
+        // A scheme without time has no reserve.
+        Some((usual, _)) if contents.has_time() => usual,
+        _ => all,
+    })
 }
 
 /// Makes a store grant only these node ids, in all its namespaces. After a failure, call it again.
@@ -107,38 +120,54 @@ pub fn set_range(store: &dyn Records, nodes: Nodes) -> Result<(), StoreError> {
 
 /// Like [`set_range`], but also if a vote has left a namespace no node id in the new range.
 pub(crate) fn record_range(store: &dyn Records, nodes: Nodes) -> Result<(), StoreError> {
-    let place = store.place();
-    let check = |fleet: &Fleet| {
-        check_id(store, fleet)?;
-        fleet.check_not_moving(&place)?;
-        // The address may name a reserve that the store has lost. A new range would make the record
-        // newer than the one that running processes remember, so they would drop the reserve too.
-        check_terms(store, fleet.into(), &[Term::Reserve])?;
-        if fleet.nodes == Some(nodes) {
-            return Ok(());
-        }
-        // The reserve is a percentage of the range. With another range, node ids would change sides
-        // between the reserve and usual use while their windows are still valid. Two processes
-        // could then issue ids with the same node id and tick.
-        let why = match fleet.reserve.map(|it| it.stage) {
-            None => return Ok(()),
-            Some(Stage::Ended(over)) => {
-                let over = UnixTime::from_seconds(over.cast_signed());
-                format!("has a reserve whose windows last until {over}; after that time, repeat")
-            }
-            Some(_) => "has a reserve; end it first with".into(),
-        };
-        Err(error_with_remedy(store, &why, Remedy::Reserve(None)))
-    };
-    check(&store.fleet()?)?;
+    check_range_may_change(store, &store.fleet()?, nodes)?;
+
     // Another store may have granted the new node ids until now. A holder whose clock is behind
     // must not get their past ticks again.
-    store.namespaces()?.into_iter().try_for_each(|namespace| store.skip_past(namespace))?;
+    for namespace in store.namespaces()? {
+        store.skip_past(namespace)?;
+    }
+
     let fleet = update_fleet(store, |fleet| {
         let set_at = fleet.next_set_at(store.wall());
-        check(fleet).map(|()| Fleet { nodes: Some(nodes), set_at, ..fleet.clone() })
+        check_range_may_change(store, fleet, nodes)?;
+        Ok(Fleet { nodes: Some(nodes), set_at, ..fleet.clone() })
     })?;
+
     // Renewals do not read the record. Fail the next one of each holder, so that it reads the
     // range.
-    store.namespaces()?.into_iter().try_for_each(|namespace| store.fence(namespace, &fleet))
+    for namespace in store.namespaces()? {
+        store.fence(namespace, &fleet)?;
+    }
+    Ok(())
+}
+
+/// Fails unless a store with the record `fleet` can safely get this range.
+fn check_range_may_change(
+    store: &dyn Records,
+    fleet: &Fleet,
+    nodes: Nodes,
+) -> Result<(), StoreError> {
+    check_id(store, fleet)?;
+    fleet.check_not_moving(&store.place())?;
+
+    // The address may name a reserve that the store has lost. A new range would make the record
+    // newer than the one that running processes remember, so they would drop the reserve too.
+    check_terms(store, fleet.into(), &[Term::Reserve])?;
+    if fleet.nodes == Some(nodes) {
+        return Ok(());
+    }
+
+    // The reserve is a percentage of the range. With another range, node ids would change sides
+    // between the reserve and usual use while their windows are still valid. Two processes
+    // could then issue ids with the same node id and tick.
+    let why = match fleet.reserve.map(|reserve| reserve.stage) {
+        None => return Ok(()),
+        Some(Stage::Ended(over)) => {
+            let over = UnixTime::from_seconds(over.cast_signed());
+            format!("has a reserve whose windows last until {over}; after that time, repeat")
+        }
+        Some(_) => "has a reserve; end it first with".into(),
+    };
+    Err(error_with_remedy(store, &why, Remedy::Reserve(None)))
 }

@@ -5,14 +5,15 @@
 
 use core::ops::RangeInclusive;
 
+use idgen_core::Name;
 use idgen_core::layout::Layout;
 
 use crate::StoreError;
-use crate::rules::configuration::{Change, Configuration, Stage};
+use crate::rules::configuration::{Change, Configuration};
 use crate::rules::nodes::Nodes;
 use crate::rules::records::{Records, flag};
 use crate::rules::reserve::Reserve;
-use crate::stores::notes::{configuration, stored};
+use crate::stores::notes::{configuration, stored_change};
 
 /// A voted range that has none of a store's usual node ids, or none of its reserve.
 #[doc(hidden)]
@@ -44,7 +45,9 @@ pub(crate) fn check_shares(
 ) -> Result<(), StoreError> {
     let fleet = store.fleet()?;
     for share in shares(store)? {
-        let stop = |nodes, reserve| share.shortfall(nodes, reserve).filter(|it| it.stops_ids);
+        let stop = |nodes, reserve| {
+            share.shortfall(nodes, reserve).filter(|shortfall| shortfall.stops_ids)
+        };
         let is_stopped_already = stop(fleet.nodes, fleet.reserve()).is_some();
         if !is_stopped_already && let Some(Shortfall { fact, .. }) = stop(nodes, reserve) {
             let why = format!(
@@ -65,23 +68,31 @@ struct Share {
 }
 
 impl Share {
+    /// What the voted range would lack in a store with this range and reserve.
     fn shortfall(&self, nodes: Option<Nodes>, reserve: Option<Reserve>) -> Option<Shortfall> {
         let Configuration { namespace, nodes: voted, .. } = &self.configuration;
+        // If the store's range does not fit the layout at all, the vote is not the cause.
         let all = nodes.unwrap_or(Nodes::All).of(&self.layout).ok()?;
         let voted = voted.as_ref()?;
-        // Returns the fact if the voted range has no node id of `part`.
-        let lacks = |part: RangeInclusive<u64>, name: &str| {
-            self.configuration.share(&part).is_empty().then(|| format!(
+
+        let lacks = |part: &RangeInclusive<u64>| self.configuration.share(part).is_empty();
+        let fact = |part: RangeInclusive<u64>, name: &str| {
+            format!(
                 "a vote has given {namespace} the node ids {voted:?}, and so none of {name}, {part:?}"
-            ))
+            )
         };
-        let stops_now = |fact| Shortfall { stops_ids: true, fact };
-        let stops_in_outage = |fact| Shortfall { stops_ids: false, fact };
+
         match reserve.and_then(|reserve| reserve.split(&all)) {
-            None => lacks(all, "the store's range").map(stops_now),
-            Some((usual, reserved)) => lacks(usual, "those outside the reserve")
-                .map(stops_now)
-                .or_else(|| lacks(reserved, "the reserve").map(stops_in_outage)),
+            None if lacks(&all) => {
+                Some(Shortfall { stops_ids: true, fact: fact(all, "the store's range") })
+            }
+            Some((usual, _)) if lacks(&usual) => {
+                Some(Shortfall { stops_ids: true, fact: fact(usual, "those outside the reserve") })
+            }
+            Some((_, reserved)) if lacks(&reserved) => {
+                Some(Shortfall { stops_ids: false, fact: fact(reserved, "the reserve") })
+            }
+            _ => None,
         }
     }
 }
@@ -89,30 +100,42 @@ impl Share {
 /// The voted ranges that are in force, or may come into force.
 fn shares(store: &dyn Records) -> Result<Vec<Share>, StoreError> {
     let mut shares = Vec::<Share>::new();
-    let pending = |name| stored(store, name).map(|it| it.filter(|it| it.stage != Stage::Aborted));
-    for name in store.likely_namespaces()?.into_iter().filter(|&it| !Reserve::is_namespace(it)) {
+    for name in store.likely_namespaces()?.into_iter().filter(|&name| !Reserve::is_namespace(name))
+    {
         // Follow the chain of changes from each namespace that has records. Begin with the change
         // that created the namespace, if one did. No single start is enough: a new configuration
         // may have no records yet, and after a loss its predecessor may have none.
         let mut change = match configuration(store, name)? {
-            Some(own) => pending(own.replaces)?.filter(|it| it.configuration.namespace == name),
-            None => pending(name)?,
+            Some(own) => live_change(store, own.replaces)?
+                .filter(|change| change.configuration.namespace == name),
+            None => live_change(store, name)?,
         };
         if change.is_none() {
             continue;
         }
-        let Some(mut layout) = store.contents(name)?.and_then(|it| it.layout()) else { continue };
+        let Some(mut layout) = store.contents(name)?.and_then(|contents| contents.layout()) else {
+            continue;
+        };
+
         while let Some(Change { configuration, .. }) = change {
-            layout = configuration.ids.map_or(layout, |ids| ids.layout);
-            change = pending(configuration.namespace)?;
-            let has_taken_effect =
-                |it: &Change| it.is_binding() && store.wall() >= it.configuration.at;
-            let is_replaced = change.as_ref().is_some_and(has_taken_effect);
-            let is_listed = shares.iter().any(|it| it.configuration == configuration);
+            if let Some(ids) = configuration.ids {
+                layout = ids.layout;
+            }
+            change = live_change(store, configuration.namespace)?;
+
+            let is_replaced = change
+                .as_ref()
+                .is_some_and(|next| next.is_binding() && store.wall() >= next.configuration.at);
+            let is_listed = shares.iter().any(|share| share.configuration == configuration);
             if configuration.nodes.is_some() && !is_replaced && !is_listed {
                 shares.push(Share { configuration, layout });
             }
         }
     }
     Ok(shares)
+}
+
+/// The change that ends this namespace, unless it was aborted.
+fn live_change(store: &dyn Records, namespace: Name) -> Result<Option<Change>, StoreError> {
+    Ok(stored_change(store, namespace)?.filter(|change| !change.is_aborted()))
 }

@@ -5,7 +5,8 @@
 //!
 //! To *fence* a namespace is to fail the next renewal of each holder. A new *incarnation* of a
 //! namespace does that, and can make new windows wait as after a loss. A *short counter* is a
-//! scheme without time whose ticks have too few bits for such a wait.
+//! scheme without time whose ticks have too few bits for such a wait. A namespace's *margins* are its
+//! limits on windows and clock skew; their sum is the length of the wait.
 
 use idgen_core::{Name, UnixTime};
 
@@ -14,8 +15,8 @@ use crate::rules::records::{Contents, Records};
 use crate::rules::stored_scheme::is_short_counter;
 use crate::stores::notes;
 use crate::stores::remote::{
-    Acquisition, CLOCKS_AGREE_WITHIN, Client, Incarnation, Margins, Namespace, Node, Rewrite,
-    TRIES, after,
+    Acquisition, CLOCKS_AGREE_WITHIN, Client, Incarnation, Margins, Namespace, NamespaceSettings,
+    Node, Reading, Record, Rewrite, TRIES, after,
 };
 use crate::{Block, StoreError};
 
@@ -48,7 +49,11 @@ impl CopiedNamespace {
         let Some(source) = from.contents(name)? else { return Ok(()) };
         let read = to.namespaces.read(name, Some(Block::FIRST))?;
         to.namespaces.check_clocks(&read, &to.terms.margins)?;
-        read.reading.namespace.map_or(Ok(()), |known| to.check_realm(name, &source.realm, &known))
+
+        if let Some(known) = &read.reading.namespace {
+            to.check_realm(name, &source.realm, known)?;
+        }
+        Ok(())
     }
 
     /// Fences the namespace in both stores, and raises the target's marks to the source's.
@@ -60,19 +65,23 @@ impl CopiedNamespace {
     ) -> Result<Option<Self>, StoreError> {
         let Some(before) = from.contents(namespace)? else { return Ok(None) };
         notes::copy(from, to, namespace)?;
+
         // A folder forgets its holders in the fence. If the move were interrupted there, new
         // processes could take their node ids. So the target learns of them first.
-        let is_folder = before.margins.is_none();
-        let folder_holders: Vec<_> =
-            before.nodes.iter().filter(|it| is_folder && it.record.stamp != 0).collect();
+        let mut folder_holders = Vec::new();
+        if before.is_from_folder() {
+            folder_holders.extend(before.nodes.iter().filter(|node| node.record.has_holder()));
+        }
         if !folder_holders.is_empty() {
             Self::write(to, namespace, before.clone())?;
         }
+
         from.fence(namespace, sealed)?;
         let mut source = from.contents(namespace)?.unwrap_or_else(|| before.clone());
+
         // These marks are final. Put back the holders that the folder has just forgotten.
         for held in folder_holders {
-            if let Some(node) = source.nodes.iter_mut().find(|it| it.block() == held.block()) {
+            if let Some(node) = source.nodes.iter_mut().find(|node| node.block() == held.block()) {
                 node.record.stamp = held.record.stamp;
                 node.holder = held.holder.clone();
             }
@@ -86,6 +95,7 @@ impl CopiedNamespace {
         // A wait from the source's time would stop ids for no reason.
         let now = source.now.min(after(to.server().clock().wall(), CLOCKS_AGREE_WITHIN));
         let granted_until = source.last_loss.map_or(now, |loss| loss.max(now));
+
         let mut copied = Self { namespace, source, granted_until };
         copied.rewrite(to, FENCED)?;
         copied.raise_marks(to)?;
@@ -96,12 +106,17 @@ impl CopiedNamespace {
     pub(super) fn begin(&self, to: &Client, fleet: &Fleet) -> Result<Copied, StoreError> {
         let format = notes::format_of(to, self.namespace, fleet)?;
         let Namespace { margins, incarnation, .. } = self.rewrite(to, format)?;
+
+        let begins = match incarnation.first_seen {
+            Some(first_seen) => after(first_seen, margins.wait()),
+            None => UnixTime::EPOCH,
+        };
         let nodes = &self.source.nodes;
         Ok(Copied {
             namespace: self.namespace,
             records: nodes.len(),
-            holders: nodes.iter().filter(|node| node.record.stamp != 0).count(),
-            begins: incarnation.first_seen.map_or(UnixTime::EPOCH, |it| after(it, margins.wait())),
+            holders: nodes.iter().filter(|node| node.record.has_holder()).count(),
+            begins,
         })
     }
 
@@ -112,11 +127,19 @@ impl CopiedNamespace {
         for _ in 0..TRIES {
             let read = to.namespaces.read(name, Some(Block::FIRST))?;
             let known = read.reading.namespace.as_ref();
-            known.map_or(Ok(()), |known| to.check_realm(name, realm, known))?;
-            let margins = known.map(|known| known.margins).or(self.source.margins);
-            let margins = margins.unwrap_or(to.terms.margins);
-            let target_had_no_loss = known.is_none()
-                || read.reading.current().is_some_and(|it| it.incarnation.first_seen.is_none());
+            let settings = match known {
+                Some(known) => {
+                    to.check_realm(name, realm, known)?;
+                    NamespaceSettings { format, ..NamespaceSettings::of(known) }
+                }
+                None => {
+                    let margins = self.source.margins.unwrap_or(to.terms.margins);
+                    NamespaceSettings { format, realm, margins }
+                }
+            };
+            let margins = settings.margins;
+
+            let target_had_no_loss = known.is_none() || read.reading.last_loss().is_none();
             let is_written = match &read.reading.server {
                 // A recorded loss would stop a short counter for good. Its copied marks suffice.
                 Some(server) if target_had_no_loss && self.is_intact_short_counter() => {
@@ -129,10 +152,10 @@ impl CopiedNamespace {
                 }
                 _ => {
                     // The source may have granted windows that the copy lacks, so wait for them.
-                    let record = (format, known.map_or(&**realm, |known| &known.realm), margins);
-                    to.namespaces.record_loss(name, &read, record, self.wait_from(&margins))?
+                    to.namespaces.record_loss(name, &read, settings, self.wait_from(&margins))?
                 }
             };
+
             let read = to.namespaces.read(name, Some(Block::FIRST))?;
             if is_written && let Some(record) = read.reading.namespace {
                 return Ok(record);
@@ -156,14 +179,16 @@ impl CopiedNamespace {
     fn raise_marks(&mut self, to: &Client) -> Result<(), StoreError> {
         let mut nodes = self.source.nodes.clone();
         // Held blocks come last, because a write removes the holders of overlapping blocks.
-        nodes.sort_by_key(|node| (node.record.stamp != 0, node.record.written));
-        // Such a server has blocks of only one size in a namespace: that of its present records, or
-        // else that of the source's latest.
+        nodes.sort_by_key(|node| (node.record.has_holder(), node.record.written));
+
+        // Some servers allow only one block size in a namespace. Use that of the target's present
+        // records, or else that of the source's latest.
         if to.server().has_one_block_size() {
             let present = to.namespaces.read(self.namespace, None)?.reading.nodes;
             let bits = present.first().or(nodes.last()).map_or(0, |node| node.bits);
             nodes = nodes.into_iter().flat_map(|node| self.resized(node, bits)).collect();
         }
+
         nodes.iter().try_for_each(|node| self.raise(to, node))
     }
 
@@ -177,8 +202,9 @@ impl CopiedNamespace {
             self.granted_until = self.granted_until.max(node.record.written);
             return Vec::new();
         }
-        let record = crate::stores::remote::Record { stamp: 0, ..node.record };
-        let indices = node.first >> bits..=node.last() >> bits;
+
+        let record = Record { stamp: 0, ..node.record };
+        let indices = (node.first >> bits)..=(node.last() >> bits);
         indices.map(|index| Node { first: index << bits, bits, record, ..node.clone() }).collect()
     }
 
@@ -186,27 +212,26 @@ impl CopiedNamespace {
     /// folder has forgotten stays.
     fn raise(&self, to: &Client, node: &Node) -> Result<(), StoreError> {
         let block = node.block();
-        let is_held = node.record.stamp != 0;
+        let is_held = node.record.has_holder();
+
         for _ in 0..TRIES {
             let reading = to.namespaces.read(self.namespace, Some(block))?.reading;
             let Some(known) = reading.current() else { break };
             let overlapping: Vec<_> =
-                reading.nodes.iter().map(|it| (it.block(), it.record)).collect();
+                reading.nodes.iter().map(|other| (other.block(), other.record)).collect();
+
             let own = overlapping.iter().find(|(other, _)| *other == block);
             let is_copied = own.is_some_and(|(_, own)| {
-                own.mark >= node.record.mark && (own.stamp != 0 || !is_held)
+                let lacks_holder = is_held && !own.has_holder();
+                own.mark >= node.record.mark && !lacks_holder
             });
             if is_copied {
                 return Ok(());
             }
-            let records = || overlapping.iter().map(|(_, record)| record).chain([&node.record]);
-            let is_live = |it: &&Node| !it.record.is_free(reading.now, to.terms.time_to_live);
-            let present = reading.nodes.iter().filter(is_live).find(|it| it.block() == block);
-            // An earlier attempt may have copied a holder that the folder's fence has removed
-            // since. That process still runs, so its node id must not look free.
-            let is_folder = self.source.margins.is_none();
-            let kept = if is_folder && !is_held { present } else { None };
+
+            let kept = self.holder_to_keep(to, &reading, node);
             let holder = kept.unwrap_or(node).holder.clone();
+            let records = || overlapping.iter().map(|(_, record)| record).chain([&node.record]);
             let acquisition = Acquisition {
                 incarnation: known.incarnation.token,
                 block,
@@ -221,10 +246,29 @@ impl CopiedNamespace {
         }
         Err(to.namespaces.contended())
     }
+
+    /// The target's record of `node`'s block, if its holder must stay although the source shows none.
+    ///
+    /// An earlier attempt may have copied a holder that the folder's fence has removed since. That
+    /// process still runs, so its node id must not look free.
+    fn holder_to_keep<'a>(
+        &self,
+        to: &Client,
+        target: &'a Reading,
+        node: &Node,
+    ) -> Option<&'a Node> {
+        if !self.source.is_from_folder() || node.record.has_holder() {
+            return None;
+        }
+
+        let is_live = |copy: &Node| !copy.record.is_free(target.now, to.terms.time_to_live);
+        target.nodes.iter().find(|copy| copy.block() == node.block() && is_live(copy))
+    }
 }
 
-/// Gives a namespace that only the target has the format and the incarnation with which the target
-/// opens. It waits too, because the source may have lost that namespace just before the move.
+/// Like [`CopiedNamespace::begin`], for a namespace that exists only in the target.
+///
+/// It waits too, because the source may have lost that namespace just before the move.
 pub(super) fn begin_other(to: &Client, fleet: &Fleet, name: Name) -> Result<(), StoreError> {
     for _ in 0..TRIES {
         let read = to.namespaces.read(name, Some(Block::FIRST))?;
@@ -233,8 +277,10 @@ pub(super) fn begin_other(to: &Client, fleet: &Fleet, name: Name) -> Result<(), 
             // It has too few bits to skip a loss, and a recorded loss would stop it for good.
             return to.fence(name, fleet);
         }
-        let record = (notes::format_of(to, name, fleet)?, &*known.realm, known.margins);
-        if to.namespaces.record_loss(name, &read, record, UnixTime::EPOCH)? {
+
+        let format = notes::format_of(to, name, fleet)?;
+        let settings = NamespaceSettings { format, ..NamespaceSettings::of(known) };
+        if to.namespaces.record_loss(name, &read, settings, UnixTime::EPOCH)? {
             return Ok(());
         }
     }

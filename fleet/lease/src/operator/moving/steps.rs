@@ -5,11 +5,17 @@
 //!
 //! The source is *sealed* when it grants nothing more, and the target is *arriving* until it opens.
 //! Once the copy is complete, the source *names* its target by recording that target's `arrival`.
+//!
+//! Throughout this file, `from` and `to` are the two stores, and `source` and `target` are their
+//! [`Fleet`] records. A fleet's *terms* are its identity, its range of node ids, and its *reserve*:
+//! the node ids that are set aside for outages.
+
+use idgen_core::Name;
 
 use super::copy::{Copied, CopiedNamespace, begin_other};
 use super::votes::check_votes;
 use crate::operator::fleet;
-use crate::rules::fleet_record::{Door, Fleet};
+use crate::rules::fleet_record::{Door, Fleet, unfinished_move};
 use crate::rules::nodes::Nodes;
 use crate::rules::records::{Records, check_id, error_with_remedy, put_note, update_fleet};
 use crate::rules::reserve::Reserve;
@@ -55,41 +61,54 @@ pub fn run<E: From<StoreError>>(
 ) -> Result<Moved, E> {
     let source = from.fleet()?;
     let target = to.fleet()?;
+
     check_id(from, &source)?;
-    if let id @ Some(_) = target.id.or(source.id) {
-        check_id(to, &Fleet { id, ..Fleet::default() })?;
+    let id_after_move = target.id.or(source.id);
+    if id_after_move.is_some() {
+        check_id(to, &Fleet { id: id_after_move, ..Fleet::default() })?;
     }
     check_seal_was_not_replicated(from, &source, to, &target)?;
     // The operator may be trying to move back.
     check_seal_was_not_replicated(to, &target, from, &source)?;
+
     let Some(seal) = seal_to_use(from, &source, to, &target)? else {
         return Ok(Moved { source, fleet: target, was_complete: true, namespaces: Vec::new() });
     };
-    let terms = merged(from, &source, to, &target)?;
+
+    let terms = merged_terms(from, &source, to, &target)?;
     check_copyable(from, to)?;
     if source.door == Door::Open {
         check_votes(from, to, &terms)?;
     }
-    let servers = || Ok::<_, StoreError>((from.identity()?, to.identity()?));
-    let before = servers()?;
 
+    let server_identities = || Ok::<_, StoreError>((from.identity()?, to.identity()?));
+    let identities_before = server_identities()?;
+
+    // Steps 1 and 2: stop both stores from granting.
     let sealed = seal_source(from, to, seal)?;
     let arrival = close_target(from, &sealed, to, seal)?;
+
+    // Step 3: copy the records, while neither store grants anything.
     let mut copies = Vec::new();
     for namespace in from.namespaces()? {
         copies.extend(CopiedNamespace::copy(from, &sealed, to, namespace)?);
     }
     copy_more()?;
-    // Once the source names this target, no other can open. So the target must still be arriving.
-    let fleet = opened(to, &to.fleet()?, arrival)?;
+
+    // Steps 4 and 5. Once the source names this target, no other can open. So first check that the
+    // target is still arriving.
+    let fleet = opened_record(to, &to.fleet()?, arrival)?;
     name_target(from, to, seal, arrival)?;
-    let namespaces = begin_target(from, to, &fleet, (seal, arrival), &copies)?;
+    let namespaces = begin_target(to, &fleet, &copies)?;
+    record_arrival(from, to, seal, arrival)?;
+
     // A server that failed over may have kept a later write of the move and lost an earlier one.
-    if servers()? != before {
+    if server_identities()? != identities_before {
         let why = format!("or {} may have lost writes during the move; run it again", to.place());
         return Err(Remedy::FinishMove.error(&from.place(), why).into());
     }
-    let fleet = update_fleet(to, |fleet| opened(to, fleet, arrival))?;
+
+    let fleet = update_fleet(to, |fleet| opened_record(to, fleet, arrival))?;
     Ok(Moved { source, fleet, was_complete: false, namespaces })
 }
 
@@ -111,9 +130,11 @@ fn check_seal_was_not_replicated(
     }
 
     let last_step = if arrival.is_none() {
-        let [from, to] = [original, replica].map(|store| quoted(&store.advised_address()));
+        let from = quoted(&original.advised_address());
+        let to = quoted(&replica.advised_address());
         format!("run `idgen store move {from} {to}`")
     } else {
+        // The original has named its target, so the move cannot be repeated.
         let recorded = fleet::terms(original)?.window;
         let longer = recorded.filter(|&window| window > Margins::default().longest_window);
         let terms =
@@ -123,10 +144,10 @@ fn check_seal_was_not_replicated(
         format!("run {command} with the issued numbers of all sequences")
     };
     let why = format!(
-        "has received the seal of {} by replication, so both are sealed; stop replicating idgen's \
-         tables for good, empty them in {} only, and {last_step}",
-        original.place(),
-        replica.place()
+        "has received the seal of {original} by replication, so both are sealed; stop replicating \
+         idgen's tables for good, empty them in {replica} only, and {last_step}",
+        original = original.place(),
+        replica = replica.place()
     );
     Err(Remedy::Redeploy.error(&replica.place(), why))
 }
@@ -140,7 +161,7 @@ fn seal_to_use(
 ) -> Result<Option<u64>, StoreError> {
     let seal = match (&source.door, &target.door) {
         // The source is itself the target of an unfinished move, which is an error.
-        (Door::Arriving { .. }, _) => return source.check_not_moving(&from.place()).map(|()| None),
+        (Door::Arriving { .. }, _) => return Err(unfinished_move(&from.place())),
         (Door::Sealed { seal, arrival: Some(named), to: first }, door) => {
             // The source has named a target. Only that one may open, or two stores would grant the
             // same node ids.
@@ -148,10 +169,12 @@ fn seal_to_use(
             if is_named || named_attempt(source, to, door).is_some() {
                 return Ok(Some(*seal));
             }
+
             let has_opened = to.note(&key_of_move(*seal))? == Some(named.to_string());
             if has_opened {
                 return Ok(None);
             }
+
             let why = format!(
                 "has moved to {first} already, so its records are outdated; use that store, or \
                  move the fleet on from there"
@@ -169,7 +192,9 @@ fn seal_to_use(
         }
         (Door::Open, _) => to.server().random()?,
     };
-    check_target(from, to, target, seal).map(|()| Some(seal))
+
+    check_target(from, to, target, seal)?;
+    Ok(Some(seal))
 }
 
 /// Returns the state that the target must have for the attempt that the source has named.
@@ -178,15 +203,17 @@ fn seal_to_use(
 /// The move could then never finish. So the target's address counts too. The result is `None` if
 /// the source has named another address, or none.
 fn named_attempt(source: &Fleet, to: &Client, door: &Door) -> Option<Door> {
-    match (&source.door, door) {
-        (
-            Door::Sealed { seal: ours, to: named, arrival: Some(arrival) },
-            Door::Arriving { seal, source: key, .. },
-        ) if seal == ours && to.labels().iter().any(|it| *named == address_in(source, it)) => {
-            Some(Door::Arriving { seal: *seal, arrival: *arrival, source: key.clone() })
-        }
-        _ => None,
+    let Door::Sealed { seal, to: named_address, arrival: Some(arrival) } = &source.door else {
+        return None;
+    };
+    let Door::Arriving { seal: target_seal, source: source_key, .. } = door else { return None };
+
+    let is_named_target = target_seal == seal
+        && to.labels().iter().any(|label| *named_address == address_in(source, label));
+    if !is_named_target {
+        return None;
     }
+    Some(Door::Arriving { seal: *seal, arrival: *arrival, source: source_key.clone() })
 }
 
 /// The target's address for the source's record. One that does not fit is cut, and ends in its hash.
@@ -194,8 +221,12 @@ fn address_in(source: &Fleet, label: &str) -> String {
     let is_plain = |letter: &char| letter.is_ascii_graphic() && !"\"\\".contains(*letter);
     let address: String = label.chars().filter(is_plain).collect();
     let room = source.room_for_address();
+    if address.len() <= room {
+        return address;
+    }
+
     let end = format!("...{:08x}", crc32fast::hash(address.as_bytes()));
-    if address.len() <= room { address } else { address[..room - end.len()].to_owned() + &end }
+    address[..room - end.len()].to_owned() + &end
 }
 
 /// Fails if the target takes part in another move, unless this move reverses that one.
@@ -203,10 +234,10 @@ fn check_target(
     from: &dyn Records,
     to: &Client,
     target: &Fleet,
-    ours: u64,
+    our_seal: u64,
 ) -> Result<(), StoreError> {
     match &target.door {
-        Door::Arriving { seal, .. } if *seal == ours => Ok(()),
+        Door::Arriving { seal, .. } if *seal == our_seal => Ok(()),
         // The fleet once moved from the target to the source, and now comes back.
         Door::Sealed { seal, arrival: Some(arrival), .. }
             if from.note(&key_of_move(*seal))? == Some(arrival.to_string()) =>
@@ -218,49 +249,47 @@ fn check_target(
 }
 
 /// The target's record with the terms that it has after the move. Fails if they would let ids repeat.
-fn merged(
+fn merged_terms(
     from: &dyn Records,
     source: &Fleet,
     to: &Client,
     target: &Fleet,
 ) -> Result<Fleet, StoreError> {
     // If the source has lost its terms, its address still has them.
-    let ours = from.named_terms();
-    let theirs = to.named_terms();
-    let source = Fleet { id: source.id.or(ours.id), ..source.or_named(ours.nodes, ours.reserve) };
-    let mut new = target.or_named(theirs.nodes, theirs.reserve);
+    let source_address = from.named_terms();
+    let target_address = to.named_terms();
+    let mut source = source.or_named(source_address.nodes, source_address.reserve);
+    source.id = source.id.or(source_address.id);
+
+    let mut new = target.or_named(target_address.nodes, target_address.reserve);
     if matches!(target.door, Door::Sealed { .. }) {
         // The fleet comes back, so the terms that it has left here are outdated.
         new.nodes = source.nodes.or(new.nodes);
         new.reserve = source.reserve;
     }
+
     // A target with a reserve records the range `all` even if its address names none. If it kept
     // that, it would grant the node ids that the source has left to other stores.
     let is_all_implied =
-        new.reserve.is_some() && new.nodes == Some(Nodes::All) && theirs.nodes.is_none();
-    let is_source_narrower = source.nodes.is_some_and(|it| it != Nodes::All);
+        new.reserve.is_some() && new.nodes == Some(Nodes::All) && target_address.nodes.is_none();
+    let is_source_narrower = source.nodes.is_some_and(|nodes| nodes != Nodes::All);
     if new.nodes.is_none() || (is_all_implied && is_source_narrower) {
         new.nodes = source.nodes;
-        // The reserve is a percentage of the range. With the source's range, node ids would change
-        // sides between the reserve and usual use while their windows are still valid.
-        let reserved =
-            to.namespaces()?.into_iter().filter(|&it| is_all_implied && Reserve::is_namespace(it));
-        for name in reserved {
-            if to.contents(name)?.is_some_and(|it| !it.nodes.is_empty()) {
-                let why = "has used its reserve, so it cannot take the source's range; use a new \
-                    store, or add nodes=all if no other store makes these ids";
-                return Err(Remedy::Redeploy.error(&to.place(), why));
-            }
+        let namespaces = to.namespaces()?;
+        if is_all_implied {
+            check_reserve_is_unused(to, &namespaces)?;
         }
     }
+
     // Windows of the source's reserve last far longer than the target's wait. So the target must
     // set exactly the same node ids aside.
     let kept = FleetTerms {
-        reserve: new.reserve().or(theirs.reserve).or(source.reserve()),
-        ..(&new).into()
+        reserve: new.reserve().or(target_address.reserve).or(source.reserve()),
+        ..FleetTerms::from(&new)
     };
-    let differences = kept.differences(&(&source).into(), "");
-    if source.reserve.is_some() && differences.iter().any(|it| it.term != Term::Id) {
+    let differences = kept.differences(&FleetTerms::from(&source), "");
+    let has_other_nodes = differences.iter().any(|difference| difference.term != Term::Id);
+    if source.reserve.is_some() && has_other_nodes {
         let why = format!(
             "has a reserve, so {} needs the same range and the same reserve; use a new store, or end \
              the reserve first with",
@@ -268,6 +297,7 @@ fn merged(
         );
         return Err(error_with_remedy(from, &why, Remedy::Reserve(None)));
     }
+
     // Processes that remember the target's earlier range must take this record for the newer one.
     let set_at = new.set_at + u64::from(target.nodes.is_some());
     Ok(Fleet {
@@ -276,6 +306,21 @@ fn merged(
         set_at,
         ..new
     })
+}
+
+/// Fails if the target's reserve has granted a node id, so that its range must not change.
+///
+/// The reserve is a percentage of the range. With the source's range, node ids would change sides
+/// between the reserve and usual use while their windows are still valid.
+fn check_reserve_is_unused(to: &Client, namespaces: &[Name]) -> Result<(), StoreError> {
+    for &name in namespaces.iter().filter(|&&name| Reserve::is_namespace(name)) {
+        if to.contents(name)?.is_some_and(|contents| !contents.nodes.is_empty()) {
+            let why = "has used its reserve, so it cannot take the source's range; use a new \
+                store, or add nodes=all if no other store makes these ids";
+            return Err(Remedy::Redeploy.error(&to.place(), why));
+        }
+    }
+    Ok(())
 }
 
 /// Finds what would fail later, while the source still grants.
@@ -287,21 +332,23 @@ fn check_copyable(from: &dyn Records, to: &Client) -> Result<(), StoreError> {
         let why = format!("is the same store as {}; name another target", to.place());
         return Err(StoreError::fleet(&from.place(), why));
     }
-    from.namespaces()?
-        .into_iter()
-        .try_for_each(|namespace| CopiedNamespace::check(from, to, namespace))
+
+    for namespace in from.namespaces()? {
+        CopiedNamespace::check(from, to, namespace)?;
+    }
+    Ok(())
 }
 
 /// Step 1: makes the source stop granting.
-fn seal_source(from: &dyn Records, to: &Client, ours: u64) -> Result<Fleet, StoreError> {
+fn seal_source(from: &dyn Records, to: &Client, our_seal: u64) -> Result<Fleet, StoreError> {
     update_fleet(from, |fleet| match fleet.door {
         // An earlier attempt has named its target. That must never be undone.
-        Door::Sealed { seal, arrival: Some(_), .. } if seal == ours => Ok(fleet.clone()),
-        Door::Sealed { seal, .. } if seal != ours => Err(changed_during_move(from)),
+        Door::Sealed { seal, arrival: Some(_), .. } if seal == our_seal => Ok(fleet.clone()),
+        Door::Sealed { seal, .. } if seal != our_seal => Err(changed_during_move(from)),
         Door::Arriving { .. } => Err(changed_during_move(from)),
         _ => {
             let door =
-                Door::Sealed { seal: ours, to: address_in(fleet, &to.label()), arrival: None };
+                Door::Sealed { seal: our_seal, to: address_in(fleet, &to.label()), arrival: None };
             Ok(Fleet { door, ..fleet.clone() })
         }
     })
@@ -317,69 +364,89 @@ fn close_target(
 ) -> Result<u64, StoreError> {
     let arrival = to.server().random()?;
     let source = key_of_source(&from.label());
+
     let fleet = update_fleet(to, |fleet| {
         check_target(from, to, fleet, seal)?;
         if matches!(fleet.door, Door::Arriving { .. }) {
             let door = named_attempt(sealed, to, &fleet.door).unwrap_or_else(|| fleet.door.clone());
             return Ok(Fleet { door, ..fleet.clone() });
         }
+
         // Another run of this move may have completed it since this run began. The target is then
         // in use, and must not be closed again.
         if matches!(from.fleet()?.door, Door::Sealed { arrival: Some(_), .. }) {
             return Err(changed_during_move(from));
         }
         let door = Door::Arriving { seal, arrival, source: source.clone() };
-        Ok(Fleet { door, ..merged(from, sealed, to, fleet)? })
+        Ok(Fleet { door, ..merged_terms(from, sealed, to, fleet)? })
     })?;
-    Ok(if let Door::Arriving { arrival, .. } = fleet.door { arrival } else { arrival })
+
+    // If an earlier attempt has closed the target, its number stays.
+    match fleet.door {
+        Door::Arriving { arrival: recorded, .. } => Ok(recorded),
+        _ => Ok(arrival),
+    }
 }
 
 /// Step 4: records in the source that only this target may open.
-fn name_target(from: &dyn Records, to: &Client, ours: u64, target: u64) -> Result<(), StoreError> {
-    let named = update_fleet(from, |fleet| match &fleet.door {
-        Door::Sealed { seal, arrival, .. }
-            if *seal == ours && arrival.is_none_or(|it| it == target) =>
-        {
-            // A move to another target may have left its address since step 1.
-            let door = Door::Sealed {
-                seal: ours,
-                to: address_in(fleet, &to.label()),
-                arrival: Some(target),
-            };
-            Ok(Fleet { door, ..fleet.clone() })
-        }
-        _ => Err(changed_during_move(from)),
-    });
-    named.map(drop)
-}
-
-/// Step 5, up to the write that opens the target. `fleet` is the record that this write will leave.
-fn begin_target(
+fn name_target(
     from: &dyn Records,
     to: &Client,
+    our_seal: u64,
+    our_arrival: u64,
+) -> Result<(), StoreError> {
+    update_fleet(from, |fleet| {
+        let Door::Sealed { seal, arrival, .. } = fleet.door else {
+            return Err(changed_during_move(from));
+        };
+        let has_other_target = arrival.is_some_and(|named| named != our_arrival);
+        if seal != our_seal || has_other_target {
+            return Err(changed_during_move(from));
+        }
+
+        // A move to another target may have left its address since step 1.
+        let address = address_in(fleet, &to.label());
+        let door = Door::Sealed { seal, to: address, arrival: Some(our_arrival) };
+        Ok(Fleet { door, ..fleet.clone() })
+    })?;
+    Ok(())
+}
+
+/// Step 5: makes the target's namespaces ready to grant. `fleet` is the record that will open it.
+fn begin_target(
+    to: &Client,
     fleet: &Fleet,
-    (seal, ours): (u64, u64),
     copies: &[CopiedNamespace],
 ) -> Result<Vec<Copied>, StoreError> {
     let namespaces = copies.iter().map(|copy| copy.begin(to, fleet));
     let namespaces: Vec<_> = namespaces.collect::<Result<_, _>>()?;
+
     for other in to.namespaces()? {
         if namespaces.iter().all(|copied| copied.namespace != other) {
             begin_other(to, fleet, other)?;
         }
     }
-    // These notes show later that the move is complete, and where the fleet came from.
-    for key in [key_of_move(seal), key_of_source(&from.label())] {
-        put_note(to, &key, &ours.to_string())?;
-    }
-    to.adopt_server()?;
+
     Ok(namespaces)
 }
 
+/// Leaves the notes that later show that the move is complete, and where the fleet came from.
+fn record_arrival(
+    from: &dyn Records,
+    to: &Client,
+    seal: u64,
+    arrival: u64,
+) -> Result<(), StoreError> {
+    for key in [key_of_move(seal), key_of_source(&from.label())] {
+        put_note(to, &key, &arrival.to_string())?;
+    }
+    to.adopt_server()
+}
+
 /// Returns the target's record in the state `Open`. Fails unless the target awaits this arrival.
-fn opened(to: &Client, fleet: &Fleet, ours: u64) -> Result<Fleet, StoreError> {
+fn opened_record(to: &Client, fleet: &Fleet, our_arrival: u64) -> Result<Fleet, StoreError> {
     match fleet.door {
-        Door::Arriving { arrival, .. } if arrival == ours => {
+        Door::Arriving { arrival, .. } if arrival == our_arrival => {
             Ok(Fleet { door: Door::Open, ..fleet.clone() })
         }
         _ => Err(changed_during_move(to)),

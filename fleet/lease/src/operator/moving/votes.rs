@@ -11,7 +11,7 @@ use crate::rules::fleet_record::Fleet;
 use crate::rules::margins::after;
 use crate::rules::records::Records;
 use crate::stores::following::key_of_source;
-use crate::stores::notes::{RECALLED, lineage, stored};
+use crate::stores::notes::{RECALLED, lineage, stored_change};
 use crate::{Remedy, StoreError};
 
 /// Fails if the move would undo a vote, or if a vote would stop ids after it. `terms` is the target's
@@ -26,6 +26,7 @@ pub(super) fn check_votes(
     // If the target is a copy of the source, or the fleet once came from there, its votes are only
     // an earlier state of the source's.
     let is_one_fleet = has_same_id || from.note(&key_of_source(&to.label()))?.is_some();
+
     for namespace in from.namespaces()? {
         for name in lineage(from, namespace)? {
             if let Some(why) = conflict(from, to, name, is_one_fleet)? {
@@ -39,6 +40,7 @@ pub(super) fn check_votes(
             }
         }
     }
+
     check_shares(from, terms.nodes, terms.reserve())?;
     if is_one_fleet { Ok(()) } else { check_shares(to, terms.nodes, terms.reserve()) }
 }
@@ -50,36 +52,51 @@ fn conflict(
     name: Name,
     is_one_fleet: bool,
 ) -> Result<Option<String>, StoreError> {
-    let ours = stored(from, name)?;
-    let theirs = stored(to, name)?;
-    // Both stores have the same change, perhaps in different stages.
+    let ours = stored_change(from, name)?;
+    let theirs = stored_change(to, name)?;
     if let (Some(ours), Some(theirs)) = (&ours, &theirs)
-        && (ours.configuration.namespace == theirs.configuration.namespace
-            || is_recalled_from(to, ours, theirs)?
-            || is_recalled_from(from, theirs, ours)?)
+        && is_same_vote(from, ours, to, theirs)?
     {
         return Ok(None);
     }
-    let (kept, undone, store_of_undone) =
-        match ours.as_ref().map(Change::rank) < theirs.as_ref().map(Change::rank) {
-            true => (theirs, ours, from),
-            false => (ours, theirs, to),
-        };
+
+    // A missing change ranks lowest.
+    let is_target_later = ours.as_ref().map(Change::rank) < theirs.as_ref().map(Change::rank);
+    let (kept, undone) = if is_target_later { (theirs, ours) } else { (ours, theirs) };
+    let store_of_undone = if is_target_later { from } else { to };
+
     // Processes use the windows of a final change. A committed one matters only if it belongs to
     // another fleet; within one fleet, the kept state has replaced it.
-    let is_followed = |it: Change| it.stage == Stage::Final || (it.is_binding() && !is_one_fleet);
+    let is_followed =
+        |change: Change| change.stage == Stage::Final || (change.is_binding() && !is_one_fleet);
     if undone.is_some_and(is_followed) {
         return Ok(Some("a move would undo one of them".into()));
     }
+
     // If the kept change leaves the layout as it is, its windows begin after all old ones. The
     // other store's reserve may have granted old windows for hours ahead, and ids would stop until
     // then.
-    let Some(kept) = kept.filter(|it| it.is_binding() && it.configuration.ids.is_none()) else {
-        return Ok(None);
-    };
-    let until = end_of_reserve(store_of_undone, name)?
-        .filter(|&end| end > kept.configuration.at.max(to.wall()));
-    Ok(until.map(|end| format!("ids would wait for the windows of a reserve, until {end}")))
+    if let Some(kept) = kept
+        && kept.is_binding()
+        && kept.configuration.keeps_ids()
+        && let Some(end) = end_of_reserve(store_of_undone, name)?
+        && end > kept.configuration.at.max(to.wall())
+    {
+        return Ok(Some(format!("ids would wait for the windows of a reserve, until {end}")));
+    }
+    Ok(None)
+}
+
+/// Whether both stores have the same change, perhaps in different stages.
+fn is_same_vote(
+    from: &dyn Records,
+    ours: &Change,
+    to: &dyn Records,
+    theirs: &Change,
+) -> Result<bool, StoreError> {
+    Ok(ours.configuration.namespace == theirs.configuration.namespace
+        || is_recalled_from(to, ours, theirs)?
+        || is_recalled_from(from, theirs, ours)?)
 }
 
 /// Whether `change` may be the same vote as `other`, or as a change that follows `other` in
@@ -92,12 +109,16 @@ fn is_recalled_from(
     change: &Change,
     other: &Change,
 ) -> Result<bool, StoreError> {
-    let mut link = (change.serial == RECALLED).then(|| other.clone());
+    if change.serial != RECALLED {
+        return Ok(false);
+    }
+
+    let mut link = Some(other.clone());
     while let Some(Change { configuration, serial, .. }) = link.filter(Change::is_binding) {
         if serial == RECALLED || configuration.namespace == change.configuration.namespace {
             return Ok(true);
         }
-        link = stored(store, configuration.namespace)?;
+        link = stored_change(store, configuration.namespace)?;
     }
     Ok(false)
 }
@@ -105,9 +126,11 @@ fn is_recalled_from(
 /// When the windows of a namespace's reserve end, if they reach past all of its usual ones.
 fn end_of_reserve(store: &dyn Records, name: Name) -> Result<Option<UnixTime>, StoreError> {
     let Some(reserve) = store.fleet()?.reserve() else { return Ok(None) };
-    let usual = store.contents(name)?.into_iter().flat_map(|it| it.nodes);
+    let usual = store.contents(name)?.into_iter().flat_map(|contents| contents.nodes);
     let usual_end = usual.map(|node| node.record.mark).max();
-    let reserved = store.contents(reserve.namespace(name))?.into_iter().flat_map(|it| it.nodes);
+
+    let reserved =
+        store.contents(reserve.namespace(name))?.into_iter().flat_map(|contents| contents.nodes);
     let longer = reserved.filter(|node| Some(node.record.mark) > usual_end);
     Ok(longer.map(|node| after(node.record.written, reserve.outage())).max())
 }

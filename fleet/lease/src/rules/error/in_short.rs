@@ -20,10 +20,12 @@ impl StoreError {
     /// is never freed. Returns `None` if the process has kept too many.
     pub(crate) fn kept(self: &Arc<Self>) -> Option<&'static (dyn Error + Send + Sync)> {
         static ERRORS: List<(String, Arc<StoreError>)> = List::new();
+
         let text = self.to_string();
         if let Some((_, error)) = ERRORS.iter().find(|(known, _)| *known == text) {
             return Some(&**error);
         }
+
         if ERRORS.iter().count() >= MAX_TEXTS {
             return None;
         }
@@ -104,7 +106,13 @@ fn quoted(cause: &dyn ToString) -> String {
 /// has too many.
 fn interned(text: &str) -> Option<&'static str> {
     static TEXTS: List<String> = List::new();
-    let known = TEXTS.iter().find(|it| *it == text);
-    let new = || (TEXTS.iter().count() < MAX_TEXTS).then(|| TEXTS.get(TEXTS.push(text.into())));
-    known.or_else(new).map(String::as_str)
+
+    if let Some(known) = TEXTS.iter().find(|known| *known == text) {
+        return Some(known);
+    }
+
+    if TEXTS.iter().count() >= MAX_TEXTS {
+        return None;
+    }
+    Some(TEXTS.get(TEXTS.push(text.into())))
 }

@@ -39,11 +39,13 @@ impl Remedy {
     #[doc(hidden)]
     pub fn error(self, place: &str, why: impl Into<String>) -> StoreError {
         let why = why.into();
+
         let [latest, older] = &mut *lock(REMEDIES.here());
         if latest.len() == KEPT {
             *older = core::mem::take(latest);
         }
         latest.insert(key(place, &why), self);
+
         StoreError::fleet(place, why)
     }
 }
@@ -59,7 +61,7 @@ impl StoreError {
             Self::Reassigned { .. } | Self::Forked => Some(Remedy::Wait),
             Self::Moved { .. } | Self::Replaced { .. } => Some(Remedy::Redeploy),
             Self::Fleet { place, why } => {
-                lock(REMEDIES.here()).iter().find_map(|it| it.get(&key(place, why)).cloned())
+                lock(REMEDIES.here()).iter().find_map(|map| map.get(&key(place, why)).cloned())
             }
             _ => None,
         }

@@ -13,7 +13,10 @@ use crate::DatedTick;
 #[non_exhaustive]
 pub enum StoreError {
     /// The operating system reports an error.
-    #[error("cannot {doing} {}: {source}{}", .path.display(), Self::advice_on_limit(.source))]
+    #[error(
+        "cannot {doing} {path}: {source}{advice}",
+        path = .path.display(), advice = Self::advice_on_limit(.source)
+    )]
     Io {
         /// What the store was doing.
         doing: &'static str,
@@ -24,9 +27,9 @@ pub enum StoreError {
     },
     /// The store's second folder, meant for copies of the records, is the same as its first.
     #[error(
-        "the second folder {} is the same as the first, {}; put the second folder on another \
-         disk, or use only one",
-        .second.display(), .first.display()
+        "the second folder {second} is the same as the first, {first}; put the second folder on \
+         another disk, or use only one",
+        second = .second.display(), first = .first.display()
     )]
     SameFolder {
         /// The path of the first folder.
@@ -36,10 +39,10 @@ pub enum StoreError {
     },
     /// Another process holds the node id.
     #[error(
-        "{what} of {namespace} is held by another process{} ({place}); choose another node id, or \
-         leave it unset to get a free one{}",
-        .process.map(|process| format!(", {process}")).unwrap_or_default(),
-        if_own(*.process)
+        "{what} of {namespace} is held by another process{pid} ({place}); choose another node id, \
+         or leave it unset to get a free one{advice}",
+        pid = .process.map(|process| format!(", {process}")).unwrap_or_default(),
+        advice = advice_if_own(*.process)
     )]
     Held {
         /// The node id, or the block.
@@ -67,8 +70,9 @@ pub enum StoreError {
     },
     /// A record cannot be read.
     #[error(
-        "the record {} is damaged: {why}; copy it from the second folder if there is one, or {}",
-        .path.display(), remedy_for_damage(.path)
+        "the record {path} is damaged: {why}; copy it from the second folder if there is one, or \
+         {remedy}",
+        path = .path.display(), remedy = remedy_for_damage(.path)
     )]
     Damaged {
         /// The record.
@@ -333,6 +337,16 @@ fn remedy_for_damage(path: &Path) -> &'static str {
     }
 }
 
+/// Advice if this process seems to hold the node id. A process of another container can have the same
+/// number.
+fn advice_if_own(process: Option<u32>) -> &'static str {
+    if process == Some(std::process::id()) {
+        ". This process has that number, so it may have a handle already that you can share"
+    } else {
+        ""
+    }
+}
+
 #[cfg(all(test, unix))]
 mod tests {
     use rustix::io::Errno;
@@ -351,16 +365,5 @@ mod tests {
             assert!(error.remedy().unwrap().contains(remedy), "{error}: {:?}", error.remedy());
             assert!(error.in_short().contains(in_short), "{error}: {}", error.in_short());
         }
-    }
-}
-
-/// Advice if this process seems to hold the node id. A process of another container can have the same
-/// number.
-fn if_own(process: Option<u32>) -> &'static str {
-    match process == Some(std::process::id()) {
-        true => {
-            ". This process has that number, so it may have a handle already that you can share"
-        }
-        false => "",
     }
 }

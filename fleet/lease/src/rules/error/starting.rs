@@ -36,10 +36,10 @@ pub enum LeaseError {
     },
     /// The lease's interval, which is how far ahead it reserves ticks, is too long for the store.
     #[error(
-        "an interval of {} is longer than the {} that the store grants at once (its longest \
-         window minus the drift); use a shorter interval, or give the store and all its holders a \
-         longer window",
-        ticks(*.interval, *.tick), ticks(*.longest, *.tick)
+        "an interval of {asked} is longer than the {allowed} that the store grants at once (its \
+         longest window minus the drift); use a shorter interval, or give the store and all its \
+         holders a longer window",
+        asked = ticks(*.interval, *.tick), allowed = ticks(*.longest, *.tick)
     )]
     Interval {
         /// The interval, in ticks.
@@ -65,8 +65,8 @@ pub enum LeaseError {
     },
     /// The wait for the first id would be longer than the lease allows.
     #[error(
-        "{what} may issue nothing before {begins}, which is {} s from now: {}",
-        seconds(*.wait), why_early(*.recorded)
+        "{what} may issue nothing before {begins}, which is {seconds} s from now: {why}",
+        seconds = seconds(*.wait), why = why_early(*.recorded)
     )]
     Early {
         /// The node id, or the block.
@@ -136,8 +136,10 @@ const fn why_early(recorded: bool) -> &'static str {
 
 /// Formats a number of ticks together with their duration.
 fn ticks(count: u64, tick: Option<Duration>) -> String {
-    let nanos = |tick: Duration| u64::try_from(tick.as_nanos()).unwrap_or(u64::MAX);
-    let time = tick.map(|tick| Duration::from_nanos(count.saturating_mul(nanos(tick))));
     let ticks = if count == 1 { "1 tick".into() } else { format!("{count} ticks") };
-    time.map_or_else(|| ticks.clone(), |time| format!("{ticks} ({time:?})"))
+    let Some(tick) = tick else { return ticks };
+
+    let tick_nanos = u64::try_from(tick.as_nanos()).unwrap_or(u64::MAX);
+    let time = Duration::from_nanos(count.saturating_mul(tick_nanos));
+    format!("{ticks} ({time:?})")
 }

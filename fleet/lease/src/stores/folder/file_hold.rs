@@ -1,4 +1,8 @@
 //! Grants and records windows for a block of node ids that this process has locked.
+//!
+//! A *window* is a range of ticks in which the holder may issue ids. The block's record has the end
+//! of the last one, the *high-water mark*. The *era* is a number that changes when the process may
+//! have been restored from a snapshot.
 
 use core::time::Duration;
 use std::fmt;
@@ -8,7 +12,7 @@ use std::sync::Arc;
 use idgen_core::clock::Clock;
 use idgen_core::{Timebase, UnixTime, Window, restore};
 
-use super::folders::Folders;
+use super::folders::{Folders, MAIN};
 use super::lock::Locks;
 use super::record::Record;
 use crate::rules::grant::{self, Limits, Reach, Refusal, Request};
@@ -96,6 +100,7 @@ impl FileHold {
         // the new window starts where the last one ends, and that can be up to `longest` ahead of
         // the clock. Raise the limit if necessary, so that a normal renewal is not refused.
         let ahead = |base: Timebase| base.ticks_in(max_ahead).max(reach.ticks());
+
         let nanos = clock.wall().as_nanos();
         Self {
             draft: format!("{}-{nanos:x}", last_term + 1),
@@ -127,15 +132,21 @@ impl FileHold {
     /// process, also records that loss for all other processes.
     fn check(&mut self) -> Result<(), StoreError> {
         let checked = self.check_record();
+
         // A restored snapshot cannot prove a loss: the original may have given the window back.
-        if checked.as_ref().is_err_and(StoreError::is_lost) && self.recorded_in == restore::era() {
+        let may_prove_loss =
+            checked.as_ref().is_err_and(StoreError::is_lost) && self.recorded_in == restore::era();
+        if may_prove_loss {
             // The block is lost in any case, and that is what the caller must learn.
-            let present = self.folders.at_present();
-            let _ = present.and_then(|folders| {
-                folders.record_loss_if_behind(&*self.clock, self.block, self.mark)
-            });
+            let _ = self.record_loss();
         }
         checked
+    }
+
+    /// Records the loss in the folders that are at the store's paths now.
+    fn record_loss(&self) -> Result<(), StoreError> {
+        let folders = self.folders.at_present()?;
+        folders.record_loss_if_behind(&*self.clock, self.block, self.mark)
     }
 
     /// Checks that this process still holds the block: the lock file is in its place, and no other
@@ -150,11 +161,12 @@ impl FileHold {
     /// but a clone of this machine may have written a greater one in the meantime. Without a
     /// readable record there is no way to tell.
     fn check_record(&mut self) -> Result<(), StoreError> {
-        self.check_lock(0)?;
+        self.check_lock(MAIN)?;
         if self.recorded.is_none() {
             return Ok(());
         }
-        let folder = self.folders.all()[0].path().display();
+
+        let folder = self.folders.main().path().display();
         let lost = |why: String| StoreError::Lost { what: self.block.to_string(), why };
         let record = match self.folders.record(self.block, &|_| ()) {
             Err(error @ StoreError::Damaged { .. }) => return Err(lost(error.to_string())),
@@ -163,21 +175,24 @@ impl FileHold {
         let Some(record) = record else {
             return Err(lost(format!("its record in {folder} was removed")));
         };
-        if record.term != self.term()
-            || record.mark < self.mark
-            || !self.stamps.contains(&record.stamp)
-        {
+
+        let is_own_record = record.term == self.term()
+            && record.mark >= self.mark
+            && self.stamps.contains(&record.stamp);
+        if !is_own_record {
             let dated = |mark| self.folders.realm().dated(mark);
             return Err(lost(format!(
-                "its record in {folder} is not the one that this process wrote (found term {} and \
-                 mark {}; expected term {}, mark {} and the same stamp): either another process \
-                 wrote it, perhaps on a clone of this machine, or an old copy was restored",
-                record.term,
-                dated(record.mark),
-                self.term(),
-                dated(self.mark),
+                "its record in {folder} is not the one that this process wrote (found term \
+                 {found_term} and mark {found_mark}; expected term {own_term}, mark {own_mark} and \
+                 the same stamp): either another process wrote it, perhaps on a clone of this \
+                 machine, or an old copy was restored",
+                found_term = record.term,
+                found_mark = dated(record.mark),
+                own_term = self.term(),
+                own_mark = dated(self.mark),
             )));
         }
+
         self.recorded = Some(record.mark);
         // When `stamps` is full, its first entry is dropped. The stamp that is on disk must not be
         // forgotten, so move it to the end.
@@ -192,6 +207,7 @@ impl FileHold {
         if self.locks.are_in_place(index, &self.folders)? {
             return Ok(());
         }
+
         let folder = self.folders.all()[index].path().display();
         let why = match self.folders.moved_to() {
             Some(to) => format!("{folder} is sealed, because its fleet has moved to {to}"),
@@ -200,31 +216,42 @@ impl FileHold {
         Err(StoreError::Lost { what: self.block.to_string(), why })
     }
 
+    /// The tick against which a new window is checked, or `None` if the scheme has no time.
+    ///
+    /// A window is refused if it starts too far ahead of the current tick. If the wall clock was set
+    /// back, even a normal renewal would look too far ahead. So compute a second estimate, and use the
+    /// later of the two: the end of the last window, plus the monotonic time since that window was
+    /// granted (which can be days if the lease was idle).
+    fn current_tick(&self) -> Option<u64> {
+        let elapsed = self.clock.monotonic().saturating_sub(self.recorded_at);
+        let wall = self.clock.wall();
+        let base = self.folders.realm().scheme().timebase?;
+
+        let by_wall_clock = base.nearest_tick(wall);
+        if self.recorded.is_none() {
+            return Some(by_wall_clock);
+        }
+        let by_last_window = self.mark.saturating_add(base.ticks_in(elapsed));
+        Some(by_wall_clock.max(by_last_window))
+    }
+
     /// The window that would be granted at this moment.
     fn next(&self, ask: Ask) -> Result<Window, StoreError> {
-        // A window is refused if it starts too far ahead of the current tick. If the wall clock was
-        // set back, even a normal renewal would look too far ahead. So compute a second estimate of
-        // the current tick, `had`, and use the later of the two. `had` is the end of the last
-        // window, plus the monotonic time since that window was granted (which can be days if the
-        // lease was idle).
-        let since = self.clock.monotonic().saturating_sub(self.recorded_at);
-        let passed = self.folders.realm().scheme().timebase.map_or(0, |base| base.ticks_in(since));
-        let had = self.recorded.map_or(0, |_| self.mark.saturating_add(passed));
-        let now = self.folders.realm().tick_at(self.clock.wall()).map(|now| now.max(had));
-        let request = Request { from: ask.from, length: ask.length, now };
+        let request = Request { from: ask.from, length: ask.length, now: self.current_tick() };
         // Skew needs no limit here, because the holder and the store run on the same machine and
         // share its clock.
         let limits = Limits { max_skew: u64::MAX, max_ahead: self.max_ahead };
         grant::next(self.mark, request, limits).map_err(|refusal| self.refused(refusal))
     }
 
+    /// The error for a refused window. It names the folder's creation time if that is the cause.
     fn refused(&self, refusal: Refusal) -> StoreError {
         match (&self.created, refusal) {
             (Some(created), Refusal::TooFarAhead { start, .. })
                 if start == self.mark && self.recorded.is_none() =>
             {
                 StoreError::CreatedAhead {
-                    path: self.folders.all()[0].path().into(),
+                    path: self.folders.main().path().into(),
                     created: whole_seconds(created.time),
                     now: whole_seconds(self.clock.wall()),
                     release: created.release.clone(),
@@ -244,38 +271,53 @@ impl FileHold {
             self.stored_scheme = self.folders.allow_windows_of(&*self.clock, longest)?;
             self.longest = None;
         }
+
         let stored_scheme = self.stored_scheme.clone();
         let now = self.clock.wall();
-        // Each write carries a stamp, so that this process can tell its own writes from those of a
-        // clone of this machine. The stamp is the current time, because two clones hardly ever
-        // write in the same nanosecond. A random number would not work, because the random
-        // generator's state is cloned too. A retry must not reuse the stamp of the failed attempt,
-        // because the machine may have been cloned in between.
-        let stamp = u64::try_from(now.as_nanos().rem_euclid(1 << 64)).unwrap_or(0);
-        if self.stamps.len() == MAX_STAMPS {
-            self.stamps.remove(0);
-        }
-        self.stamps.push(stamp);
+        let stamp = self.new_stamp(now);
         let record = Record::new(stored_scheme, self.block, self.term(), mark, now, stamp);
-        let put = self.folders.put_record(self.block, &self.draft, &record, |index| {
-            match self.check_lock(index) {
-                Err(lost) if index > 0 && lost.is_lost() => {
-                    let path = self.folders.all()[index].path();
-                    Err(StoreError::io("lock", path)(io::Error::other(lost.to_string())))
-                }
-                checked => checked,
-            }
-        });
-        put.map_err(|error| match self.check_lock(0) {
-            Err(lost) if lost.is_lost() => lost,
-            _ => error,
-        })?;
+
+        let check = |index| self.check_lock_for_write(index);
+        if let Err(error) = self.folders.put_record(self.block, &self.draft, &record, check) {
+            return Err(match self.check_lock(MAIN) {
+                Err(lost) if lost.is_lost() => lost,
+                _ => error,
+            });
+        }
+
         self.recorded = Some(mark);
         self.recorded_in = restore::era();
         self.recorded_at = self.clock.monotonic();
         self.stamps = vec![stamp];
         self.mark = mark;
         Ok(())
+    }
+
+    /// Returns the stamp for a write, and remembers it as one of this process's.
+    ///
+    /// The stamp tells this process's writes from those of a clone of this machine. It is the current
+    /// time, because two clones hardly ever write in the same nanosecond. A random number would not
+    /// work, because the random generator's state is cloned too. A retry must not reuse the stamp of
+    /// the failed attempt, because the machine may have been cloned in between.
+    fn new_stamp(&mut self, now: UnixTime) -> u64 {
+        let stamp = u64::try_from(now.as_nanos().rem_euclid(1 << 64)).unwrap_or(0);
+        if self.stamps.len() == MAX_STAMPS {
+            self.stamps.remove(0);
+        }
+        self.stamps.push(stamp);
+        stamp
+    }
+
+    /// Like `check_lock`. But a lost lock in the second folder only fails this write, because the
+    /// next write takes the lock again.
+    fn check_lock_for_write(&self, index: usize) -> Result<(), StoreError> {
+        match self.check_lock(index) {
+            Err(lost) if index != MAIN && lost.is_lost() => {
+                let path = self.folders.all()[index].path();
+                Err(StoreError::io("lock", path)(io::Error::other(lost.to_string())))
+            }
+            checked => checked,
+        }
     }
 }
 

@@ -1,9 +1,14 @@
 //! `FileStore` and its settings: leases node ids from a folder, without a server.
+//!
+//! A *window* is a range of ticks in which a holder may issue ids. A node id's *high-water mark* is the
+//! end of its last window. To *fence* a namespace is to take away its holders' locks, so that they
+//! read the fleet's record again. A *fenced* namespace also refuses older releases of idgen.
 
 use core::time::Duration;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use idgen_core::UnixTime;
 use idgen_core::clock::{Clock, OnJump, SystemClock};
 
 use super::disk::Disk;
@@ -20,7 +25,7 @@ use crate::rules::grant::{Reach, first_after};
 use crate::rules::granted::GrantedNodes;
 use crate::rules::margins::nanos;
 use crate::rules::records::Records;
-use crate::stores::fences::acquire_fenced;
+use crate::stores::fences::{StoreKind, acquire_fenced};
 use crate::stores::notes::check_format_has_reason;
 use crate::text::shell::quoted;
 use crate::{Block, Event, Hold, NodeState, Realm, Store, StoreError, Wanted};
@@ -218,12 +223,13 @@ impl<D: Disk> FileStore<D> {
     }
 
     /// Reads the fleet's record, and checks that the namespace may be used. If the namespace was
-    /// created after the folder got a range or a seal, keeps released programs out of it too.
+    /// created after the folder got a range or was moved, keeps older releases out of it too.
     fn admit(&self, realm: &Realm, namespace: &NamespaceRecord) -> Result<Fleet, StoreError> {
         let fleet = self.fleet()?;
         if fleet.restricts() && !namespace.is_fenced() {
             self.fence(realm.namespace(), &fleet)?;
         }
+
         fleet.check_not_moving(&self.place())?;
         if namespace.is_fenced() {
             check_format_has_reason(self, &fleet, realm.namespace(), FENCED)?;
@@ -236,8 +242,11 @@ impl<D: Disk> FileStore<D> {
     /// read the mark again from the other.
     pub(super) fn arguments(&self) -> String {
         let quoted = |path: &Path| quoted(&path.display().to_string());
-        let second = self.second.iter().map(|second| format!(" --replica {}", quoted(second)));
-        format!("--state {}{}", quoted(&self.folder), second.collect::<String>())
+        let mut arguments = format!("--state {}", quoted(&self.folder));
+        if let Some(second) = &self.second {
+            arguments += &format!(" --replica {}", quoted(second));
+        }
+        arguments
     }
 }
 
@@ -252,12 +261,47 @@ fn unused(folders: &Folders, first: u64) -> Result<Option<Block>, StoreError> {
 /// reserve only a little ahead of its clock, so this proves that some holder's clock once came
 /// close to `tick`.
 fn was_reached(folders: &Folders, tick: u64) -> Result<bool, StoreError> {
+    // A record that cannot be read proves nothing.
     let record = |block| folders.record(block, &|_| ()).ok().flatten();
     let blocks = folders.recorded_blocks()?;
     Ok(blocks.into_iter().filter_map(record).any(|record| record.mark >= tick))
 }
 
+/// What the records that overlap a block say about its earlier holders.
+#[derive(Default)]
+struct EarlierUse {
+    /// How many times the block itself was taken.
+    term: u64,
+    /// The greatest high-water mark, or `None` if there is no record.
+    recorded: Option<u64>,
+}
+
+impl EarlierUse {
+    fn read(
+        folders: &Folders,
+        block: Block,
+        now: UnixTime,
+        events: &dyn Fn(Event),
+    ) -> Result<Self, StoreError> {
+        let mut earlier = Self::default();
+        for other in folders.recorded_blocks()?.into_iter().filter(|other| block.overlaps(*other)) {
+            let Some(record) = folders.record(other, events)? else { continue };
+            earlier.recorded = earlier.recorded.max(Some(record.mark));
+
+            if other == block {
+                earlier.term = record.term;
+                let age = now.as_nanos() - record.written().as_nanos();
+                if age > nanos(OLD) {
+                    events(Event::OldRecord { block, written: record.written() });
+                }
+            }
+        }
+        Ok(earlier)
+    }
+}
+
 impl<D: Disk> FileStore<D> {
+    /// Locks a block, and works out where its first window may begin.
     fn take(
         &self,
         realm: &Realm,
@@ -267,18 +311,23 @@ impl<D: Disk> FileStore<D> {
         let folders = Folders::create(self.disk.clone(), realm, &self.paths(realm))?;
         let clock = &*self.clock;
         let (namespace, is_new) = folders.namespace_record(clock, self.first_node, events)?;
+
+        // The folder's range and a vote can both restrict the node ids.
         let fleet = self.admit(realm, &namespace)?;
         let origin = self.known.origin(realm.namespace()).map(|change| change.configuration);
         let granted = GrantedNodes::new(fleet.nodes, &realm.scheme().layout, &self.place())?;
         let granted = granted.within(origin.as_ref())?;
-        let longest = origin.map_or(self.longest, |origin| origin.window);
+
+        // The folder may replace a removed one, so no window begins before the tick `fresh`.
+        let own_longest = origin.map_or(self.longest, |origin| origin.window);
+        let longest = namespace.longest_window().max(own_longest);
         let now = clock.wall();
-        let longest = namespace.longest_window().max(longest);
         let fresh = first_after(realm, namespace.created(), longest);
         let reach = Reach::of(realm.scheme().timebase, longest);
         if is_new {
             events(Event::NewStore { begins: realm.dated(fresh).time });
         }
+
         let (block, locks) = match wanted {
             Wanted::This(block) => {
                 granted.check(block)?;
@@ -291,27 +340,18 @@ impl<D: Disk> FileStore<D> {
                     .lock_any(events)?
             }
         };
+
         // If the fleet's record has changed meanwhile, its fence may have missed these locks.
         if self.fleet()? != fleet {
             drop(locks);
             return self.take(realm, wanted, events);
         }
+
         // The block is locked, so no other process changes the records that overlap it.
-        let mut term = 0;
-        let mut recorded = None;
-        for other in folders.recorded_blocks()?.into_iter().filter(|other| block.overlaps(*other)) {
-            let Some(record) = folders.record(other, events)? else { continue };
-            recorded = recorded.max(Some(record.mark));
-            if other == block {
-                term = record.term;
-                let age = now.as_nanos() - record.written().as_nanos();
-                if age > nanos(OLD) {
-                    events(Event::OldRecord { block, written: record.written() });
-                }
-            }
-        }
+        let EarlierUse { term, mut recorded } = EarlierUse::read(&folders, block, now, events)?;
         events(Event::Acquired { block, term: term + 1 });
         let mark = fresh.max(recorded.unwrap_or(0));
+
         // The first window begins at `mark`, which is normally at most `longest` from now. If
         // `mark` is later, and does not come from the block's own record, then the folder's
         // creation time is in the future. There are two possible causes:
@@ -324,7 +364,8 @@ impl<D: Disk> FileStore<D> {
         // from a record.
         let is_far = realm.tick_at(now).is_some_and(|now| mark > reach.end(now));
         let mut created = None;
-        if is_far && recorded < Some(mark) {
+        let is_mark_recorded = recorded == Some(mark);
+        if is_far && !is_mark_recorded {
             created = unused(&folders, namespace.first_node)?.map(|unused| Created {
                 time: namespace.created(),
                 release: realm.release_arguments(unused, &self.arguments()),
@@ -333,6 +374,7 @@ impl<D: Disk> FileStore<D> {
                 recorded = Some(mark);
             }
         }
+
         let history = BlockHistory { term, mark, recorded, longest, created };
         Ok(Box::new(FileHold::new(&self.clock, self.max_ahead, folders, block, locks, history)))
     }
@@ -345,7 +387,7 @@ impl<D: Disk> Store for FileStore<D> {
         wanted: Wanted,
         events: &dyn Fn(Event),
     ) -> Result<Box<dyn Hold>, StoreError> {
-        acquire_fenced(self.clone(), realm, realm.namespace(), true, || {
+        acquire_fenced(self.clone(), realm, realm.namespace(), StoreKind::Folder, || {
             self.take(realm, wanted, events)
         })
     }
@@ -353,6 +395,7 @@ impl<D: Disk> Store for FileStore<D> {
     fn nodes(&self, realm: &Realm) -> Result<Vec<NodeState>, StoreError> {
         let folders = Folders::open_existing(self.disk.clone(), realm, &self.paths(realm))?;
         let held = folders.held_blocks()?;
+
         let mut nodes = Vec::new();
         for block in folders.recorded_blocks()? {
             let record = match folders.record(block, &|_| ()) {
@@ -361,6 +404,8 @@ impl<D: Disk> Store for FileStore<D> {
                 Err(error) if is_unreadable(&error) => None,
                 Err(error) => return Err(error),
             };
+
+            // Name the holder of exactly this block, if there is one.
             let overlapping = held.iter().copied().filter(|held| held.overlaps(block));
             let holder = overlapping.min_by_key(|&held| (held != block, held));
             let state = state_of(&folders, block, holder);
@@ -371,10 +416,12 @@ impl<D: Disk> Store for FileStore<D> {
                 None => NodeState { damaged: true, ..state },
             });
         }
+
         // A holder that waits for its first window has no record yet.
         let recorded: Vec<_> = nodes.iter().map(|node| node.block).collect();
         let waiting = held.into_iter().filter(|held| !recorded.contains(held));
         nodes.extend(waiting.map(|block| state_of(&folders, block, Some(block))));
+
         nodes.sort_unstable_by_key(|node| (node.block.first(), node.block.bits()));
         Ok(nodes)
     }
@@ -407,13 +454,17 @@ impl<D> Clone for FileStore<D> {
 
 /// The state of a block with this holder, without what its record says.
 fn state_of(folders: &Folders, block: Block, holder: Option<Block>) -> NodeState {
-    let named = holder.and_then(|holder| folders.holder(holder));
-    let (process, host) = named.map_or((None, None), |it| (it.process(), it.host()));
-    NodeState { holder, process, host, ..NodeState::new(block) }
+    let mut state = NodeState { holder, ..NodeState::new(block) };
+    if let Some(named) = holder.and_then(|holder| folders.holder(holder)) {
+        state.process = named.process();
+        state.host = named.host();
+    }
+    state
 }
 
 /// The folder's absolute path, because the process may change its working directory.
 fn absolute(folder: PathBuf) -> PathBuf {
+    // This fails for an empty path, or without a working directory. The path then stays as it is.
     std::path::absolute(&folder).unwrap_or(folder)
 }
 

@@ -1,4 +1,7 @@
 //! Reads and writes the records and lock files in the folders of one namespace.
+//!
+//! A *block* is one node id, or an aligned range of them. Each has a lock file, and a record with its
+//! *high-water mark*: the end of the ticks that were granted to it.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -16,7 +19,11 @@ use crate::{Block, Event, Realm, StoreError};
 
 /// The suffix of a draft: a temporary file that its writer renames to become a record.
 const DRAFT: &str = ".new";
+/// The suffix that a draft gets when another process cancels its write.
 const CANCELLED: &str = ".void";
+
+/// The index of the first folder, whose locks decide who holds a node id.
+pub(super) const MAIN: usize = 0;
 
 /// The name of a block's lock file.
 pub(super) fn lock_name(block: Block) -> String {
@@ -36,6 +43,13 @@ pub(super) struct OpenFolder {
     folder: Box<dyn Folder>,
 }
 
+/// Whether other processes may lock the same file too.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum LockMode {
+    Exclusive,
+    Shared,
+}
+
 impl Folders {
     /// Opens these folders, and creates those that do not exist.
     pub(super) fn create(
@@ -45,6 +59,7 @@ impl Folders {
     ) -> Result<Self, StoreError> {
         let all = paths.iter().map(|path| OpenFolder::create(&*disk, path.clone()));
         let all = all.collect::<Result<_, _>>()?;
+
         if let [first, second] = paths
             && disk.is_same(first, second).map_err(StoreError::io("inspect", second))?
         {
@@ -59,9 +74,14 @@ impl Folders {
         realm: &Realm,
         paths: &[PathBuf],
     ) -> Result<Self, StoreError> {
-        let opened = paths.iter().map(|path| OpenFolder::open(&*disk, path.clone()));
-        let existing = opened.filter(|opened| !opened.as_ref().is_err_and(is_missing));
-        let all = existing.collect::<Result<_, _>>()?;
+        let mut all = Vec::new();
+        for path in paths {
+            match OpenFolder::open(&*disk, path.clone()) {
+                Ok(folder) => all.push(folder),
+                Err(error) if is_missing(&error) => {}
+                Err(error) => return Err(error),
+            }
+        }
         Ok(Self { disk, realm: *realm, all })
     }
 
@@ -73,13 +93,18 @@ impl Folders {
         &self.all
     }
 
+    pub(super) fn main(&self) -> &OpenFolder {
+        &self.all[MAIN]
+    }
+
     /// Opens the folders that are at the same paths now. They may have replaced these.
     pub(super) fn at_present(&self) -> Result<Self, StoreError> {
         let paths: Vec<_> = self.all.iter().map(|folder| folder.path.clone()).collect();
         Self::open_existing(self.disk.clone(), &self.realm, &paths)
     }
 
-    /// The address to which the state folder has moved, if it has a readable seal.
+    /// The address to which the fleet has moved from this state folder, if it has. The result only
+    /// improves an error message, so any failure to read it gives `None`.
     pub(super) fn moved_to(&self) -> Option<String> {
         let path = self.all.first()?.path.with_file_name(NOTES);
         let notes = OpenFolder::open(&*self.disk, path).ok()?;
@@ -112,6 +137,7 @@ impl Folders {
         let name = record_name(block);
         let mut copies = Vec::new();
         let mut damaged = None;
+
         for folder in &self.all {
             match folder.read::<Record>(&name) {
                 Ok(Some(record)) => {
@@ -128,6 +154,7 @@ impl Folders {
                 Err(error) => return Err(error),
             }
         }
+
         // Of equal copies, this takes the one in the first folder.
         let best = copies.into_iter().rev().max_by_key(|copy| (copy.mark, copy.term));
         match damaged {
@@ -170,8 +197,9 @@ impl Folders {
                 }
                 match folder.is_locked(&lock_name(block)) {
                     Ok(false) => {}
-                    Err(error) if !affects_one_file(&error) => return Err(error),
-                    _ => held.push(block),
+                    Ok(true) => held.push(block),
+                    Err(error) if affects_one_file(&error) => held.push(block),
+                    Err(error) => return Err(error),
                 }
             }
         }
@@ -181,6 +209,7 @@ impl Folders {
     /// The folder in which this held block is locked. Returns the second folder if the lock file
     /// was removed from the first folder.
     fn folder_of_lock(&self, held: Block) -> Option<&OpenFolder> {
+        // The result is only for display, so a lock that cannot be inspected is skipped.
         let is_locked = |folder: &&OpenFolder| folder.is_locked(&lock_name(held)).unwrap_or(false);
         self.all.iter().find(is_locked).or(self.all.first())
     }
@@ -203,10 +232,12 @@ impl Folders {
     /// blocks 4-5, 4-7 and so on. A process that wants 4-7 then fails on the lock file of 4-7. So
     /// this function looks for the block that is really held (here 5), and names its holder.
     pub(super) fn held(&self, wanted: Block, locked: Block) -> StoreError {
+        // If the search fails, the error names `locked`.
         let held = self.held_blocks().unwrap_or_default();
         let holder = held.into_iter().find(|held| held.overlaps(wanted)).unwrap_or(locked);
-        let folder = self.folder_of_lock(holder).unwrap_or(&self.all[0]);
+        let folder = self.folder_of_lock(holder).unwrap_or(self.main());
         let lock = folder.path.join(lock_name(holder));
+
         StoreError::Held {
             what: wanted.to_string(),
             namespace: self.realm.namespace(),
@@ -215,12 +246,14 @@ impl Folders {
         }
     }
 
-    /// The process that is named in the lock file of a block.
+    /// The process that is named in the lock file of a block. It is only for display, so an
+    /// unreadable file gives `None`.
     pub(super) fn holder(&self, block: Block) -> Option<Holder> {
         // Windows refuses to read a locked file. Wine allows it, and would hide that from our tests.
         if cfg!(windows) {
             return None;
         }
+
         let text = self.folder_of_lock(block)?.bytes(&lock_name(block)).ok()??;
         Holder::from_text(&String::from_utf8(text).ok()?)
     }
@@ -236,6 +269,7 @@ impl Folders {
         if theirs.is_compatible_with(&ours) {
             return Ok(());
         }
+
         Err(StoreError::Foreign {
             namespace: self.realm.namespace(),
             theirs: theirs.describe(),
@@ -286,15 +320,17 @@ impl OpenFolder {
     pub(super) fn lock(
         &self,
         name: &str,
-        shared: bool,
+        mode: LockMode,
     ) -> Result<Option<Box<dyn Lock>>, StoreError> {
+        let shared = mode == LockMode::Shared;
         self.folder.try_lock(name, shared).map_err(StoreError::io("lock", self.path.join(name)))
     }
 
     /// The value that a file contains, or `None` if there is no file.
     pub(super) fn read<T: Stored>(&self, name: &str) -> Result<Option<T>, StoreError> {
+        let Some(bytes) = self.bytes(name)? else { return Ok(None) };
         let damaged = |why| StoreError::Damaged { path: self.path.join(name), why };
-        self.bytes(name)?.map(|bytes| decode(&bytes).map_err(damaged)).transpose()
+        decode(&bytes).map(Some).map_err(damaged)
     }
 
     /// Cancels other processes' unfinished writes of the records of the chosen blocks. It renames
@@ -304,6 +340,7 @@ impl OpenFolder {
         is_chosen: impl Fn(Block) -> bool,
     ) -> Result<(), StoreError> {
         for draft in self.names()? {
+            // A draft has a name such as `node-7.WRITER.new`.
             let name = draft.strip_suffix(DRAFT).and_then(|name| name.split('.').next());
             let Some(other) = name.and_then(Block::from_file_name) else { continue };
             if is_chosen(other) {

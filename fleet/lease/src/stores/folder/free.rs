@@ -41,6 +41,7 @@ impl Times {
         let now = realm.tick_at(now).unwrap_or(u64::MAX);
         let base = realm.scheme().timebase;
         let after = |time| now.saturating_add(base.map_or(0, |base| base.ticks_in(time)));
+
         let is_set_back = fresh > reach.end(now).max(after(MAX_START_WAIT));
         Self { now, fresh, is_set_back, last: after(max_ahead) }
     }
@@ -63,18 +64,24 @@ impl Search<'_> {
     /// Locks any free block. Skips a block if this process cannot use its record or its lock file.
     pub(super) fn lock_any(&self, events: &dyn Fn(Event)) -> Result<(Block, Locks), StoreError> {
         let marks = self.read_marks(events)?;
+
         let mut unusable = None;
         let mut free = self.lock_free(&marks, &mut unusable)?;
         if free.is_none() {
             self.clock.wait(LOCK_RETRY_PAUSE);
             free = self.lock_free(&marks, &mut unusable)?;
         }
-        let none_free = || {
-            let damaged = marks.iter().filter(|(_, mark)| mark.is_none()).count();
-            let place = format!("lock files in {}", self.folders.all()[0].path().display());
-            self.granted.none_free(self.folders.realm(), self.order.bits(), damaged, &place)
-        };
-        free.ok_or_else(|| unusable.unwrap_or_else(none_free))
+        if let Some(locked) = free {
+            return Ok(locked);
+        }
+
+        // An unusable lock file is the more specific cause.
+        if let Some(error) = unusable {
+            return Err(error);
+        }
+        let damaged = marks.iter().filter(|(_, mark)| mark.is_none()).count();
+        let place = format!("lock files in {}", self.folders.main().path().display());
+        Err(self.granted.none_free(self.folders.realm(), self.order.bits(), damaged, &place))
     }
 
     fn read_marks(&self, events: &dyn Fn(Event)) -> Result<Vec<(Block, Option<u64>)>, StoreError> {
@@ -105,6 +112,7 @@ impl Search<'_> {
         marks: &Marks,
         unusable: &mut Option<StoreError>,
     ) -> Result<Option<(Block, Locks)>, StoreError> {
+        // The outer error ends the search. The inner one is the block that is in the way.
         let mut take = |block| match Locks::take(self.folders, block) {
             Ok(locks) => Ok(Ok((block, locks))),
             Err(Blocked::Held(held)) => Ok(Err(held)),
@@ -114,6 +122,7 @@ impl Search<'_> {
             }
             Err(Blocked::Failed(error)) => Err(error),
         };
+
         if self.times.is_set_back {
             for block in self.recorded(marks) {
                 if let Ok(taken) = take(block)? {
@@ -121,6 +130,7 @@ impl Search<'_> {
                 }
             }
         }
+
         let due = self.times.now.max(self.times.fresh);
         take_any(self.order.clone(), due, |block| mark_of(block, marks), take)
     }
@@ -128,21 +138,36 @@ impl Search<'_> {
     /// Lists the blocks of the wanted size that overlap a recorded block, sorted by when their next
     /// window can start. Leaves out a block if that start is too far in the future.
     fn recorded(&self, marks: &Marks) -> Vec<Block> {
-        let blocks = marks.iter().map(|(block, _)| block.sized(self.order.bits()));
-        let blocks = blocks.filter(|&block| self.granted.contains(block));
-        let begins =
-            blocks.filter_map(|block| Some((mark_of(block, marks)?.max(self.times.fresh), block)));
-        let mut begins: Vec<_> = begins.filter(|&(begins, _)| begins <= self.times.last).collect();
+        let mut candidates = Vec::new();
+        for (recorded, _) in marks {
+            let block = recorded.sized(self.order.bits());
+            if !self.granted.contains(block) {
+                continue;
+            }
+            let Some(mark) = mark_of(block, marks) else { continue };
+
+            let begins = mark.max(self.times.fresh);
+            if begins <= self.times.last {
+                candidates.push((begins, block));
+            }
+        }
+
         let realm = self.folders.realm();
-        begins.sort_unstable_by_key(|&(begins, block)| (comes_last(realm, block), begins, block));
-        begins.dedup();
-        begins.into_iter().map(|(_, block)| block).collect()
+        candidates
+            .sort_unstable_by_key(|&(begins, block)| (comes_last(realm, block), begins, block));
+        candidates.dedup();
+        candidates.into_iter().map(|(_, block)| block).collect()
     }
 }
 
 /// The greatest high-water mark of the blocks that overlap `block`, or `None` if one of their
 /// records is unreadable.
 fn mark_of(block: Block, marks: &Marks) -> Option<u64> {
-    let overlapping = marks.iter().filter(|(other, _)| block.overlaps(*other));
-    overlapping.map(|(_, mark)| *mark).try_fold(0, |most, mark| Some(most.max(mark?)))
+    let mut greatest = 0;
+    for &(other, mark) in marks {
+        if block.overlaps(other) {
+            greatest = greatest.max(mark?);
+        }
+    }
+    Some(greatest)
 }

@@ -49,9 +49,14 @@ mod unix {
         }
 
         pub(crate) fn list(&self) -> io::Result<Vec<String>> {
-            let names = Dir::read_from(&self.0)?
-                .map(|entry| Ok(entry?.file_name().to_str().ok().map(str::to_owned)));
-            names.filter_map(Result::transpose).collect()
+            let mut names = Vec::new();
+            for entry in Dir::read_from(&self.0)? {
+                // A name that is not UTF-8 is not one of ours.
+                if let Ok(name) = entry?.file_name().to_str() {
+                    names.push(name.to_owned());
+                }
+            }
+            Ok(names)
         }
 
         pub(crate) fn rename(&self, from: &str, to: &str) -> io::Result<()> {
@@ -111,9 +116,10 @@ mod elsewhere {
     fn retried<T>(call: impl Fn() -> io::Result<T>) -> io::Result<T> {
         /// Access denied, and a sharing violation.
         const BUSY: [i32; 2] = [5, 32];
+
         for doublings in 0..9 {
             match call() {
-                Err(error) if error.raw_os_error().is_some_and(|it| BUSY.contains(&it)) => {
+                Err(error) if error.raw_os_error().is_some_and(|code| BUSY.contains(&code)) => {
                     std::thread::sleep(std::time::Duration::from_millis(1 << doublings));
                 }
                 done => return done,
@@ -154,9 +160,14 @@ mod elsewhere {
         }
 
         pub(crate) fn list(&self) -> io::Result<Vec<String>> {
-            let names =
-                fs::read_dir(&self.0)?.map(|entry| Ok(entry?.file_name().into_string().ok()));
-            names.filter_map(Result::transpose).collect()
+            let mut names = Vec::new();
+            for entry in fs::read_dir(&self.0)? {
+                // A name that is not Unicode is not one of ours.
+                if let Ok(name) = entry?.file_name().into_string() {
+                    names.push(name);
+                }
+            }
+            Ok(names)
         }
 
         pub(crate) fn rename(&self, from: &str, to: &str) -> io::Result<()> {
@@ -187,12 +198,16 @@ mod elsewhere {
             /// Invalid function, access denied, invalid handle, and not supported: the answers of
             /// shares and file systems that cannot flush a folder.
             const UNABLE: [i32; 4] = [1, 5, 6, 50];
+
             let mut options = File::options();
             // FILE_FLAG_BACKUP_SEMANTICS, without which no folder opens.
             #[cfg(windows)]
             std::os::windows::fs::OpenOptionsExt::custom_flags(&mut options, 0x0200_0000);
+
             match options.write(true).open(&self.0).and_then(|folder| folder.sync_all()) {
-                Err(error) if error.raw_os_error().is_none_or(|it| UNABLE.contains(&it)) => Ok(()),
+                Err(error) if error.raw_os_error().is_none_or(|code| UNABLE.contains(&code)) => {
+                    Ok(())
+                }
                 done => done,
             }
         }

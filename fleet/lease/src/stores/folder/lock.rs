@@ -31,7 +31,7 @@ use core::time::Duration;
 use idgen_core::clock::Clock;
 
 use super::disk::Lock;
-use super::folders::{Folders, OpenFolder, affects_one_file, lock_name};
+use super::folders::{Folders, LockMode, OpenFolder, affects_one_file, lock_name};
 use super::owner::Holder;
 use crate::{Block, Realm, StoreError};
 
@@ -73,7 +73,9 @@ pub(super) struct Locks(Vec<FolderLocks>);
 
 #[derive(Debug)]
 struct FolderLocks {
+    /// The exclusive lock on the block itself.
     own: Box<dyn Lock>,
+    /// The shared locks on the larger blocks that contain it.
     around: Vec<Box<dyn Lock>>,
 }
 
@@ -117,13 +119,16 @@ impl Locks {
             if self.are_in_place(index, folders)? {
                 continue;
             }
+
             folders.reopen(index)?;
             let locks = &mut self.0[index];
             let folder = &folders.all()[index];
             let realm = folders.realm();
+
             // Our exclusive lock would refuse a second one on the same file.
             let restored = match locks.own.is_in_place() {
                 Ok(true) => locks.lock_around(folder, realm, block),
+                // If our lock file cannot be inspected, taking it anew reports any lasting error.
                 _ => FolderLocks::take(folder, realm, block).map(|taken| *locks = taken),
             };
             restored.map_err(|blocked| blocked.into_error(folders, block))?;
@@ -134,8 +139,10 @@ impl Locks {
 
 impl FolderLocks {
     fn take(folder: &OpenFolder, realm: &Realm, block: Block) -> Result<Self, Blocked> {
-        let mut locks = Self { own: Self::lock(folder, block, false)?, around: Vec::new() };
+        let own = Self::lock(folder, block, LockMode::Exclusive)?;
+        let mut locks = Self { own, around: Vec::new() };
         locks.lock_around(folder, realm, block)?;
+
         let path = folder.path().join(lock_name(block));
         locks.own.note(&Holder::here().to_text()).map_err(StoreError::io("write", path))?;
         Ok(locks)
@@ -147,8 +154,11 @@ impl FolderLocks {
         realm: &Realm,
         block: Block,
     ) -> Result<(), Blocked> {
-        let larger = block.around(realm.scheme().layout.node_bits());
-        let around = larger.map(|it| Self::lock(folder, it, true)).collect::<Result<_, _>>()?;
+        let mut around = Vec::new();
+        for larger in block.around(realm.scheme().layout.node_bits()) {
+            around.push(Self::lock(folder, larger, LockMode::Shared)?);
+        }
+
         // An earlier holder whose lock file was removed may still be writing its record. Move its
         // temporary file away, so that its write fails.
         match folder.cancel_drafts(|other| block.overlaps(other)) {
@@ -157,6 +167,7 @@ impl FolderLocks {
             }
             done => done?,
         }
+
         self.around = around;
         Ok(())
     }
@@ -165,9 +176,9 @@ impl FolderLocks {
     ///
     /// "Permission denied" has two meanings here. If the file exists, only this block is unusable.
     /// Otherwise the user cannot create files in the folder, so no block is usable.
-    fn lock(folder: &OpenFolder, block: Block, shared: bool) -> Result<Box<dyn Lock>, Blocked> {
+    fn lock(folder: &OpenFolder, block: Block, mode: LockMode) -> Result<Box<dyn Lock>, Blocked> {
         let name = lock_name(block);
-        match folder.lock(&name, shared) {
+        match folder.lock(&name, mode) {
             Ok(lock) => lock.ok_or(Blocked::Held(block)),
             Err(error) if affects_one_file(&error) && folder.names()?.contains(&name) => {
                 Err(Blocked::Unusable(block, error.into()))

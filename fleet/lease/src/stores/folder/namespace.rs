@@ -1,5 +1,8 @@
 //! Reads and writes `namespace.json`, which says when a folder was created and how long its windows
 //! may be.
+//!
+//! A store may have a second folder, and then keeps a copy of the record in each. A *fenced* record has
+//! a format number that older releases refuse.
 
 use core::time::Duration;
 use std::io;
@@ -8,7 +11,7 @@ use std::sync::Arc;
 use idgen_core::clock::Clock;
 
 use super::disk::Lock;
-use super::folders::{Folders, OpenFolder, is_missing};
+use super::folders::{Folders, LockMode, OpenFolder, is_missing};
 use super::record::NamespaceRecord;
 use crate::rules::grant::first_after;
 use crate::rules::stored_scheme::StoredScheme;
@@ -50,6 +53,7 @@ impl Copies {
             }
             copies.push(record);
         }
+
         match damaged {
             Some(error) if copies.iter().all(Option::is_none) => return Err(error),
             Some(error) => events(Event::Damaged { error: Arc::new(error) }),
@@ -60,7 +64,8 @@ impl Copies {
 
     /// The merged record, or `None` if a folder lacks its copy.
     fn complete(&self) -> Option<NamespaceRecord> {
-        self.0.iter().all(Option::is_some).then(|| self.merged())?
+        let is_complete = self.0.iter().all(Option::is_some);
+        if is_complete { self.merged() } else { None }
     }
 
     /// Merges the copies into one record, with the later of their creation times.
@@ -79,8 +84,10 @@ impl Copies {
     /// The stored scheme for new records: the recorded one, if there is one. Its names may differ
     /// from this process's, and earlier versions refuse a record with other names than their own.
     fn stored_scheme(&self, folders: &Folders) -> StoredScheme {
-        let recorded = self.0.iter().flatten().next();
-        recorded.map_or_else(|| folders.realm().stored_scheme(), |copy| copy.stored_scheme.clone())
+        match self.0.iter().flatten().next() {
+            Some(copy) => copy.stored_scheme.clone(),
+            None => folders.realm().stored_scheme(),
+        }
     }
 
     fn is_fenced(&self) -> bool {
@@ -115,10 +122,12 @@ impl Folders {
         if let Some(record) = Copies::read(self, events)?.complete() {
             return Ok((record, false));
         }
+
         let _lock = self.lock_namespace(clock)?;
         // Another process may have written the record meanwhile.
         let mut copies = Copies::read(self, &|_| ())?;
         let first_node = copies.first_node().unwrap_or(first_node & self.realm().last_node());
+
         // A folder that lacks the namespace's record counts as new: it knows nothing of the windows
         // that were granted so far. If the other folder were lost next, no record of those windows
         // would be left. So give the new folder the current time as its creation time, instead of
@@ -128,13 +137,14 @@ impl Folders {
         let created =
             NamespaceRecord::new(stored_scheme, clock.wall(), copies.longest_window(), first_node)
                 .fenced(copies.is_fenced());
+
         let mut is_new = false;
-        for (folder, missing) in
-            self.all().iter().zip(&mut copies.0).filter(|(_, copy)| copy.is_none())
-        {
-            folder.put_namespace(&created, clock)?;
-            *missing = Some(created.clone());
-            is_new = true;
+        for (folder, copy) in self.all().iter().zip(&mut copies.0) {
+            if copy.is_none() {
+                folder.put_namespace(&created, clock)?;
+                *copy = Some(created.clone());
+                is_new = true;
+            }
         }
         Ok((copies.merged().unwrap_or(created), is_new))
     }
@@ -151,6 +161,8 @@ impl Folders {
         if !copies.0.iter().flatten().any(is_short) {
             return Ok(copies.stored_scheme(self));
         }
+
+        // Read again under the lock, because another process may have raised the length meanwhile.
         let _lock = self.lock_namespace(clock)?;
         for (folder, copy) in self.all().iter().zip(Copies::read(self, &|_| ())?.0) {
             if let Some(short) = copy.filter(is_short) {
@@ -190,9 +202,10 @@ impl Folders {
         let created = known.created();
         let longest = known.longest_window();
         let mark = self.record(block, &|_| ())?.map_or(0, |record| record.mark);
-        if mark.max(first_after(self.realm(), created, longest)) >= granted
-            || created >= clock.wall()
-        {
+
+        let shows_window = mark.max(first_after(self.realm(), created, longest)) >= granted;
+        // The creation time must never move back.
+        if shows_window || created >= clock.wall() {
             return Ok(());
         }
         self.recreate_namespace(clock, longest, known.first_node)
@@ -202,7 +215,7 @@ impl Folders {
     /// the length of the longest allowed window. Without the lock, two processes could raise that
     /// length at once, and the smaller value could overwrite the greater.
     fn lock_namespace(&self, clock: &dyn Clock) -> Result<Box<dyn Lock>, StoreError> {
-        self.all()[0].wait_for_lock(LOCK, clock)
+        self.main().wait_for_lock(LOCK, clock)
     }
 }
 
@@ -214,12 +227,13 @@ impl OpenFolder {
         clock: &dyn Clock,
     ) -> Result<Box<dyn Lock>, StoreError> {
         for _ in 0..ATTEMPTS {
-            if let Some(lock) = self.lock(name, false)? {
+            if let Some(lock) = self.lock(name, LockMode::Exclusive)? {
                 lock.share_with_group();
                 return Ok(lock);
             }
             clock.wait(PAUSE);
         }
+
         let busy = io::Error::other("another process has been writing the record for ten seconds");
         Err(StoreError::io("lock", self.path().join(name))(busy))
     }
@@ -242,8 +256,12 @@ impl OpenFolder {
         for draft in self.names()?.iter().filter(|name| name.starts_with(DRAFT)) {
             self.rename_if_exists(draft, CANCELLED)?;
         }
+
         let draft = format!("{DRAFT}{:x}", clock.wall().as_nanos());
         let put = || self.put(&draft, RECORD, record, || Ok(()));
-        put().or_else(|error| if is_missing(&error) { put() } else { Err(error) })
+        match put() {
+            Err(error) if is_missing(&error) => put(),
+            written => written,
+        }
     }
 }

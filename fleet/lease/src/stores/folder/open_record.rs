@@ -35,7 +35,7 @@ pub(super) struct OpenRecord {
     /// On a local file system, the record is read through its open file. On a network file system,
     /// a stale cache could hide that the record was replaced. So each read opens the record by
     /// name, which forces a request to the server.
-    exchanges: bool,
+    has_swapped: bool,
     /// The fork generation of the process that created this value. If `generation()` returns
     /// another number, the current process is a forked child.
     fork_generation: u64,
@@ -49,7 +49,7 @@ impl OpenRecord {
             record: None,
             draft: None,
             replaced: None,
-            exchanges: false,
+            has_swapped: false,
             fork_generation: generation(),
         }
     }
@@ -64,11 +64,11 @@ impl OpenRecord {
 
     /// The contents of the record. `None` if the record has to be opened by its name.
     pub(super) fn read(&self, folder: &Handle) -> io::Result<Option<Vec<u8>>> {
-        let record = self.record.as_ref().filter(|_| self.exchanges);
-        let Some(mut file) = record else { return Ok(None) };
-        if !folder.leads_to(&self.record_name, file)? {
+        let Some(mut file) = self.record.as_ref() else { return Ok(None) };
+        if !self.has_swapped || !folder.leads_to(&self.record_name, file)? {
             return Ok(None);
         }
+
         let mut contents = Vec::new();
         file.rewind()?;
         file.read_to_end(&mut contents)?;
@@ -81,6 +81,7 @@ impl OpenRecord {
             self.draft = Some(self.new_draft(folder)?);
             self.replaced = None;
         }
+
         let Some(mut file) = self.draft.as_ref() else { return Ok(()) };
         file.rewind()?;
         // Truncate after writing, so that the file keeps its disk space.
@@ -101,25 +102,28 @@ impl OpenRecord {
         if !is_at(folder, &self.draft_name, &self.draft)? {
             return Err(io::ErrorKind::NotFound.into()); // another process has renamed it
         }
+
         if is_at(folder, &self.record_name, &self.record)? {
             match folder.exchange(&self.draft_name, &self.record_name) {
+                Ok(()) => {
+                    self.replaced = self.record.take();
+                    self.record = self.draft.take();
+                    self.has_swapped = true;
+                    return Ok(());
+                }
                 // If the swap failed, fall back to a rename. But first check that the draft still
                 // has its name. If the swap took effect despite the error, the old record has that
                 // name now, and the rename would put it back in place.
                 Err(_) if is_at(folder, &self.draft_name, &self.draft)? => {}
-                done => {
-                    done?;
-                    self.replaced = self.record.take();
-                    self.record = self.draft.take();
-                    self.exchanges = true;
-                    return Ok(());
-                }
+                Err(error) => return Err(error),
             }
         }
+
         folder.rename(&self.draft_name, &self.record_name)?;
         self.record = self.draft.take();
+
         // Create the next draft now. By the next renewal, the process might have reached its limit
-        // of open files.
+        // of open files. If this fails, `write` tries again and reports the error.
         self.draft = self.new_draft(folder).ok();
         Ok(())
     }
@@ -135,6 +139,7 @@ impl OpenRecord {
     /// record.
     pub(super) fn end(&self, folder: &Handle) {
         let draft = self.draft.as_ref().or(self.replaced.as_ref());
+        // A file that cannot be inspected may not be ours, and stays.
         if let Some(draft) = draft
             && self.fork_generation == generation()
             && folder.leads_to(&self.draft_name, draft).unwrap_or(false)
@@ -148,5 +153,8 @@ impl OpenRecord {
 
 /// Whether the file is open, and has this name.
 fn is_at(folder: &Handle, name: &str, file: &Option<File>) -> io::Result<bool> {
-    file.as_ref().map_or(Ok(false), |file| folder.leads_to(name, file))
+    match file {
+        Some(file) => folder.leads_to(name, file),
+        None => Ok(false),
+    }
 }

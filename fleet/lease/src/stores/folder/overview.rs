@@ -2,6 +2,11 @@
 //!
 //! They list and read whole namespaces, and keep *notes*: short texts under a key. To *fence* a
 //! namespace is to make the next renewal of each holder fail, so that it reads the notes again.
+//! A *fenced* namespace also has a format number that older releases refuse. The *seal* is the note
+//! that says that the fleet has moved to another store.
+//!
+//! Several users may share the folder. A write is refused if it would create files that the others
+//! need and cannot read.
 
 use core::ops::RangeInclusive;
 use core::time::Duration;
@@ -29,14 +34,22 @@ use crate::{Block, Realm, Remedy, Store, StoreError};
 impl<D: Disk> FileStore<D> {
     /// Opens the subfolder `name` in each of the store's folders that has it.
     fn existing(&self, name: &str) -> Result<Vec<OpenFolder>, StoreError> {
-        let opened = self.roots().map(|root| OpenFolder::open(&*self.disk, root.join(name)));
-        opened.filter(|opened| !opened.as_ref().is_err_and(is_no_folder)).collect()
+        let mut folders = Vec::new();
+        for root in self.roots() {
+            match OpenFolder::open(&*self.disk, root.join(name)) {
+                Ok(folder) => folders.push(folder),
+                Err(error) if is_no_folder(&error) => {}
+                Err(error) => return Err(error),
+            }
+        }
+        Ok(folders)
     }
 
     /// Fails if writing this note would stop another user's ids. Every process reads the notes.
     fn check_note_is_readable(&self, key: &str, text: &str) -> Result<(), StoreError> {
         let Some(namespace) = self.excluded_by_note(key)? else { return Ok(()) };
-        if key != FLEET || !is_seal(text) {
+        let seals_folder = key == FLEET && is_seal(text);
+        if !seals_folder {
             return Err(self.excludes_users(namespace));
         }
 
@@ -48,6 +61,7 @@ impl<D: Disk> FileStore<D> {
         if self.has_holders()? {
             return Err(self.excludes_users(namespace));
         }
+
         warn(&format!(
             "another user has used {}, and will not be able to read where it has moved; give that \
              service the new address as IDGEN_STORE before it starts",
@@ -59,13 +73,16 @@ impl<D: Disk> FileStore<D> {
     /// Returns a namespace whose users could not read this note if this process wrote it.
     fn excluded_by_note(&self, key: &str) -> Result<Option<Name>, StoreError> {
         for root in self.roots() {
+            // The write itself reports any other error of opening the folder.
             let notes = OpenFolder::open(&*self.disk, root.join(NOTES));
             let creates_folder = notes.is_err_and(|error| is_missing(&error));
-            // The other notes belong to a vote, which `check_successor` has allowed. But it may be
-            // aborted by another user than the one who opened it.
+
+            // Apart from the fleet's record, notes belong to a vote, which `check_successor` has
+            // allowed. But another user may abort that vote, and the holders must be able to read that.
             let hides_vote =
                 !notes::is_ballot(key) && self.disk.would_hide_files(&root.join(NOTES));
-            if !creates_folder && key != FLEET && !hides_vote {
+            let may_exclude = creates_folder || key == FLEET || hides_vote;
+            if !may_exclude {
                 continue;
             }
 
@@ -125,8 +142,13 @@ impl<D: Disk> FileStore<D> {
                 Err(error) => return Err(error),
             }
         }
+
+        // Of equal copies, this takes the one in the first folder.
         let latest = copies.into_iter().rev().max_by_key(|copy| copy.version);
-        failed.filter(|_| latest.is_none()).map_or(Ok(latest), Err)
+        match failed {
+            Some(error) if latest.is_none() => Err(error),
+            _ => Ok(latest),
+        }
     }
 
     /// Gives the namespace in these folders its format. The caller holds the namespace's lock.
@@ -139,17 +161,20 @@ impl<D: Disk> FileStore<D> {
         Ok(())
     }
 
-    /// Adds the records and the holders of one folder to `nodes`. A damaged record is left out: the
-    /// store's reach covers its windows.
+    /// Adds the records and the holders of one folder to `nodes`. A damaged record is left out. That is
+    /// safe, because its windows end within [`Contents::reach`] like any that the store has forgotten.
     fn read_nodes(&self, folder: &OpenFolder, nodes: &mut Vec<Node>) -> Result<(), StoreError> {
         for block in folder.blocks(".json")? {
             let record = match folder.read::<Record>(&record_name(block)) {
                 Ok(Some(record)) => record,
-                Err(error) if !is_unreadable(&error) => return Err(error),
-                _ => continue,
+                Ok(None) => continue,
+                Err(error) if is_unreadable(&error) => continue,
+                Err(error) => return Err(error),
             };
+
             let holder = holder_of(folder, block);
-            let stamp = holder.is_some().into();
+            // In a server's record, any stamp but 0 means that the block is held.
+            let stamp = u64::from(holder.is_some());
             let mark = record.mark;
             let term = record.term;
             nodes.push(Node {
@@ -190,6 +215,7 @@ impl<D: Disk> Records for FileStore<D> {
         if present.as_ref().map(|note| &*note.text) != old {
             return Ok(false);
         }
+
         let version = present.map_or(0, |note| note.version) + 1;
         let note = Note { format: 1, text: new.into(), version };
         for folder in &folders {
@@ -215,6 +241,8 @@ impl<D: Disk> Records for FileStore<D> {
         }
         names.sort_unstable_by(|one, other| one.as_str().cmp(other.as_str()));
         names.dedup();
+
+        // Only a subfolder with the record is a namespace.
         let mut namespaces = Vec::new();
         for name in names {
             for folder in self.existing(name.as_str())? {
@@ -238,19 +266,20 @@ impl<D: Disk> Records for FileStore<D> {
             }
             self.read_nodes(&folder, &mut nodes)?;
         }
+
         // Of a block's two copies, keep the one with the greater mark.
         nodes.sort_unstable_by_key(|node| (node.block(), core::cmp::Reverse(node.record.mark)));
         nodes.dedup_by_key(|node| node.block());
-        let margins = None;
+
         let now = self.clock.wall();
-        let last_loss = None;
-        Ok(realm.map(|realm| Contents { realm, margins, now, reach, last_loss, nodes }))
+        Ok(realm.map(|realm| Contents { realm, margins: None, now, reach, last_loss: None, nodes }))
     }
 
     fn fence(&self, namespace: Name, fleet: &Fleet) -> Result<(), StoreError> {
         let is_fenced = notes::format_of(self, namespace, fleet)? == FENCED;
         let folders = self.existing(namespace.as_str())?;
         let Some(first) = folders.first() else { return Ok(()) };
+
         let _lock = first.wait_for_lock(LOCK, &*self.clock)?;
         self.write_format(&folders, is_fenced)?;
         revoke_locks(&folders, &[])
@@ -279,7 +308,7 @@ impl<D: Disk> Changes for FileStore<D> {
         folders.namespace_record(&*self.clock, self.first_node, &|_| ()).map(drop)
     }
 
-    /// A holder that has voted reads the notes after each grant, and then checks its record again.
+    /// A holder that has voted keeps its lock, because it reads the notes after each grant anyway.
     fn interrupt(&self, namespace: Name) -> Result<(), StoreError> {
         let folders = self.existing(namespace.as_str())?;
         let Some(first) = folders.first() else { return Ok(()) };
@@ -294,12 +323,18 @@ impl<D: Disk> Changes for FileStore<D> {
             let record = folder.read::<NamespaceRecord>(RECORD)?;
             is_done &= record.is_none_or(|record| record.is_fenced() == is_fenced);
         }
-        let Some(first) = folders.first().filter(|_| !is_done) else { return Ok(()) };
+        if is_done {
+            return Ok(());
+        }
+
+        let Some(first) = folders.first() else { return Ok(()) };
         let _lock = first.wait_for_lock(LOCK, &*self.clock)?;
         if !is_fenced {
             return self.write_format(&folders, false);
         }
-        // No later call takes locks once the format is written, so they are taken before it too.
+
+        // Once the format is written, a repeated call returns early. So revoke the locks before the
+        // write, in case this process dies, and again after it, for holders that came in between.
         let voters = notes::voters(self, namespace)?;
         revoke_locks(&folders, &voters)?;
         self.write_format(&folders, true)?;
@@ -316,12 +351,13 @@ fn is_seal(text: &str) -> bool {
 /// before each write. Also cancels the writes that have passed that check.
 fn revoke_locks(folders: &[OpenFolder], spared: &[Block]) -> Result<(), StoreError> {
     // A holder also has shared locks on the larger blocks around its own.
-    let is_taken = |block: Block| !spared.iter().any(|it| it.overlaps(block));
+    let is_revoked = |block: Block| !spared.iter().any(|kept| kept.overlaps(block));
+
     for folder in folders {
-        for block in folder.blocks(".lock")?.into_iter().filter(|&it| is_taken(it)) {
+        for block in folder.blocks(".lock")?.into_iter().filter(|&block| is_revoked(block)) {
             folder.rename_if_exists(&lock_name(block), "lock.void").map_err(explain_held_lock)?;
         }
-        folder.cancel_drafts(is_taken)?;
+        folder.cancel_drafts(is_revoked)?;
     }
     Ok(())
 }
@@ -344,12 +380,19 @@ fn explain_held_lock(error: StoreError) -> StoreError {
 
 /// Names the process that holds a block, as a server's record would.
 fn holder_of(folder: &OpenFolder, block: Block) -> Option<String> {
-    folder.is_locked(&lock_name(block)).ok()?.then_some(())?;
-    // Windows refuses to read a locked file.
+    // A lock that cannot be inspected shows no holder. The block's windows are listed all the same.
+    let is_held = folder.is_locked(&lock_name(block)).unwrap_or(false);
+    if !is_held {
+        return None;
+    }
+
+    // Windows refuses to read a locked file. The holder then has this host's name and no process id.
     let bytes = folder.bytes(&lock_name(block)).ok().flatten().unwrap_or_default();
     let held = Holder::from_text(&String::from_utf8_lossy(&bytes));
+
     let host = held.as_ref().and_then(Holder::host).unwrap_or_else(|| host::Holder::here().host);
-    Some(host::Holder { host, process: held.and_then(|it| it.process()) }.to_string())
+    let process = held.as_ref().and_then(Holder::process);
+    Some(host::Holder { host, process }.to_string())
 }
 
 /// Whether the error says that there is no folder at a path, or a file in its place.

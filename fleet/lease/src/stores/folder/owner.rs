@@ -27,9 +27,15 @@ const MACHINE: &str = "pid:[4026531836]";
 impl Container {
     /// The container that this process runs in, if any.
     fn here() -> Option<Self> {
+        // Without `/proc`, as on other systems than Linux, no container can be detected.
         let processes = fs::read_link("/proc/self/ns/pid").ok()?.to_str()?.to_owned();
+        // An empty host name is not shown.
         let host = fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default();
-        (processes != MACHINE).then(|| Self { processes, host: host.trim().into() })
+
+        if processes == MACHINE {
+            return None;
+        }
+        Some(Self { processes, host: host.trim().into() })
     }
 }
 
@@ -48,6 +54,7 @@ impl Holder {
         }
     }
 
+    /// Reads what `to_text` has written. Returns `None` for any other text.
     pub(super) fn from_text(text: &str) -> Option<Self> {
         let mut lines = text.lines();
         let process = lines.next()?.trim().parse().ok()?;
@@ -60,15 +67,19 @@ impl Holder {
 
     /// The holder's process id, if it is valid in this process's PID namespace.
     pub(super) fn process(&self) -> Option<u32> {
-        let processes = |container: Option<&Container>| container.map(|one| one.processes.clone());
-        let here = Container::here();
-        (processes(self.container.as_ref()) == processes(here.as_ref())).then_some(self.process)
+        let theirs = self.container.as_ref().map(|container| &container.processes);
+        let ours = Container::here().map(|container| container.processes);
+        if theirs == ours.as_ref() { Some(self.process) } else { None }
     }
 
     /// The host name of the holder's container, unless this process runs in the same container.
     pub(super) fn host(&self) -> Option<String> {
-        let container = self.container.as_ref().filter(|_| self.process().is_none());
-        container.map(|container| container.host.clone()).filter(|host| !host.is_empty())
+        let container = self.container.as_ref()?;
+        let is_same_container = self.process().is_some();
+        if is_same_container || container.host.is_empty() {
+            return None;
+        }
+        Some(container.host.clone())
     }
 }
 

@@ -11,8 +11,9 @@ use crate::rules::stored_scheme::StoredScheme;
 /// Version of the format.
 const FORMAT: u32 = 1;
 
-/// The format of a namespace's record if the folder has a range or a seal. The fields are the same.
-/// Programs that know only format 1 would ignore both, so they must not read this record.
+/// The format of a namespace's record if the folder has a range of node ids, or if its fleet has moved
+/// away. The fields are the same. Programs that know only format 1 would ignore both facts, so they
+/// must not read this record.
 const FENCED: u32 = 2;
 
 /// The contents of a file.
@@ -21,7 +22,8 @@ pub(super) trait Stored: for<'a> Deserialize<'a> {
     const NEWEST: u32 = FORMAT;
 }
 
-/// The subfolder for notes. No namespace has this name, because their names contain no dot.
+/// The subfolder for *notes*, the short texts about the whole fleet. No namespace has this name,
+/// because their names contain no dot.
 pub(super) const NOTES: &str = "fleet.d";
 
 /// The contents of a note's file.
@@ -73,6 +75,7 @@ impl NamespaceRecord {
         let founded_unix_ms = millis(now);
         let rest = now.as_nanos() - UnixTime::from_millis(founded_unix_ms).as_nanos();
         let founded_nanos = u32::try_from(rest.clamp(0, 999_999)).unwrap_or(0);
+
         Self {
             format: FORMAT,
             stored_scheme,
@@ -172,19 +175,18 @@ pub(super) fn encode<T: Serialize>(value: &T) -> Vec<u8> {
 pub(super) fn decode<T: Stored>(bytes: &[u8]) -> Result<T, String> {
     let text = std::str::from_utf8(bytes).map_err(|_| "it is not text".to_owned())?;
     let (json, rest) = text.split_once('\n').ok_or("it has no second line")?;
+
     let stated = rest.strip_prefix("crc32 ").and_then(|rest| rest.strip_suffix('\n'));
     let stated = stated.ok_or("its second line is not a checksum")?;
     let found = format!("{:08x}", crc32fast::hash(json.as_bytes()));
     if stated != found {
         return Err(format!("its checksum is {found}, and should be {stated}"));
     }
-    let format: Format = serde_json::from_str(json).map_err(|error| error.to_string())?;
-    if !(FORMAT..=T::NEWEST).contains(&format.format) {
-        return Err(format!(
-            "it has format {}, and this program reads {}",
-            format.format,
-            T::NEWEST
-        ));
+
+    // Check the format first, because a newer one may have other fields.
+    let Format { format } = serde_json::from_str(json).map_err(|error| error.to_string())?;
+    if !(FORMAT..=T::NEWEST).contains(&format) {
+        return Err(format!("it has format {format}, and this program reads {}", T::NEWEST));
     }
     serde_json::from_str(json).map_err(|error| error.to_string())
 }

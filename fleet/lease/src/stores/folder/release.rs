@@ -9,6 +9,13 @@ use super::record::Record;
 use crate::rules::grant::first_after;
 use crate::{Block, Realm, Store, StoreError};
 
+/// What happens to the high-water mark in a block's old record.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum OldMark {
+    Keep,
+    Forget,
+}
+
 impl<D: Disk> FileStore<D> {
     /// Writes a new record for a block of node ids that no process holds. The block can issue ids
     /// again after a delay of [`longest_window`](Self::longest_window).
@@ -24,7 +31,7 @@ impl<D: Disk> FileStore<D> {
     /// - [`StoreError::Damaged`] if the record of an overlapping block is damaged.
     /// - If the block has a holder, or the folder cannot be written.
     pub fn reset(&self, realm: &Realm, block: Block) -> Result<(), StoreError> {
-        self.renew_record(realm, block, false)
+        self.renew_record(realm, block, OldMark::Keep)
     }
 
     /// Like [`reset`](Self::reset), but also discards a high-water mark that is ahead of the clock.
@@ -40,10 +47,15 @@ impl<D: Disk> FileStore<D> {
     ///   that block's mark first.
     /// - If the block has a holder, or the folder cannot be written.
     pub fn forget(&self, realm: &Realm, block: Block) -> Result<(), StoreError> {
-        self.renew_record(realm, block, true)
+        self.renew_record(realm, block, OldMark::Forget)
     }
 
-    fn renew_record(&self, realm: &Realm, block: Block, forget: bool) -> Result<(), StoreError> {
+    fn renew_record(
+        &self,
+        realm: &Realm,
+        block: Block,
+        old_mark: OldMark,
+    ) -> Result<(), StoreError> {
         let clock = &*self.clock;
         let folders = Folders::create(self.disk.clone(), realm, &self.paths(realm))?;
         let (namespace, _) = folders.namespace_record(clock, self.first_node, &|_| ())?;
@@ -51,20 +63,31 @@ impl<D: Disk> FileStore<D> {
         let now = clock.wall();
         let locks = Locks::take_this(&folders, block, clock)?;
         let begins = first_after(realm, now, longest);
+
         // A mark far in the future suggests a wrong clock, but only if the scheme's ids contain
         // time. For other schemes, `reset` keeps the mark without an error, and `forget` still
         // discards it.
-        let is_ahead = |mark: u64| mark > begins && (forget || realm.scheme().timebase.is_some());
+        let checks_marks = old_mark == OldMark::Forget || realm.scheme().timebase.is_some();
+        let is_ahead = |mark: u64| checks_marks && mark > begins;
         let recorded = own_record(&folders, block, &self.arguments(), is_ahead)?;
-        let mark = recorded.as_ref().map_or(0, |record| record.mark);
-        let latest = mark.max(first_after(realm, namespace.created(), longest));
-        if !forget && is_ahead(latest) {
-            return Err(ahead(realm, block, latest, &self.arguments()));
-        }
-        if forget && namespace.created() > now {
-            folders.recreate_namespace(clock, longest, namespace.first_node)?;
-        }
-        let mark = if forget { begins } else { begins.max(mark) };
+
+        let mark = match old_mark {
+            OldMark::Keep => {
+                let mark = recorded.as_ref().map_or(0, |record| record.mark);
+                let latest = mark.max(first_after(realm, namespace.created(), longest));
+                if is_ahead(latest) {
+                    return Err(ahead(realm, block, latest, &self.arguments()));
+                }
+                begins.max(mark)
+            }
+            OldMark::Forget => {
+                if namespace.created() > now {
+                    folders.recreate_namespace(clock, longest, namespace.first_node)?;
+                }
+                begins
+            }
+        };
+
         let term = recorded.map_or(0, |record| record.term);
         let history = BlockHistory { term, mark, recorded: None, longest, created: None };
         FileHold::new(&self.clock, self.max_ahead, folders, block, locks, history).reset()
@@ -87,7 +110,8 @@ fn own_record(
             Ok(Some(record)) if is_ahead(record.mark) => {
                 return Err(ahead(folders.realm(), other, record.mark, arguments));
             }
-            record => drop(record?),
+            Ok(_) => {}
+            Err(error) => return Err(error),
         }
     }
     Ok(own)

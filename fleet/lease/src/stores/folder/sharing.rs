@@ -89,7 +89,7 @@ impl Sample {
         // If this process cannot create a subfolder, its real write reports the cause.
         let sample = Self::take(subfolder.parent()?).ok()?;
         others.remove(&sample.file.uid());
-        (!others.is_empty()).then_some(sample)
+        if others.is_empty() { None } else { Some(sample) }
     }
 
     fn take(parent: &Path) -> io::Result<Self> {
@@ -128,6 +128,7 @@ fn is_in_shared_folder(path: &Path) -> bool {
     path.parent().is_some_and(is_shared)
 }
 
+/// A folder that cannot be inspected counts as private.
 fn is_shared(folder: &Path) -> bool {
     const SIGNS: u32 = SETGID | GROUP_WRITES;
     fs::metadata(folder).is_ok_and(|metadata| metadata.mode() & SIGNS == SIGNS)

@@ -23,19 +23,30 @@ impl SystemDisk {
         if folder.is_dir() {
             return Ok(());
         }
+
         let parent = folder.parent().filter(|parent| !parent.as_os_str().is_empty());
         if let Some(parent) = parent {
-            self.create(parent, false)?;
+            let may_share_parent = false;
+            self.create(parent, may_share_parent)?;
         }
+
         #[cfg(unix)]
         let created = super::sharing::create(folder, may_share);
         #[cfg(not(unix))]
         let created = fs::create_dir(folder);
         match created {
-            Err(error) if error.kind() == io::ErrorKind::AlreadyExists && folder.is_dir() => Ok(()),
-            Err(error) => Err(error),
-            Ok(()) => parent.map_or(Ok(()), |parent| self.open_folder(parent)?.sync()),
+            // Another process has just created it.
+            Err(error) if error.kind() == io::ErrorKind::AlreadyExists && folder.is_dir() => {
+                return Ok(());
+            }
+            created => created?,
         }
+
+        // Make the new entry durable.
+        if let Some(parent) = parent {
+            self.open_folder(parent)?.sync()?;
+        }
+        Ok(())
     }
 }
 
@@ -64,7 +75,8 @@ impl Disk for SystemDisk {
     fn is_same(&self, one: &Path, other: &Path) -> io::Result<bool> {
         use std::os::unix::fs::MetadataExt;
 
-        let (one, other) = (fs::metadata(one)?, fs::metadata(other)?);
+        let one = fs::metadata(one)?;
+        let other = fs::metadata(other)?;
         Ok((one.dev(), one.ino()) == (other.dev(), other.ino()))
     }
 
@@ -103,6 +115,7 @@ impl Folder for SystemFolder {
         {
             return Ok(Some(contents));
         }
+
         let mut file = match self.handle.file(name, OpenFor::Reading) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
             opened => opened?,
@@ -118,6 +131,7 @@ impl Folder for SystemFolder {
         {
             return open_record.write(&self.handle, contents);
         }
+
         let mut file = self.handle.file(name, OpenFor::Writing)?;
         file.write_all(contents)?;
         file.sync_all()
@@ -145,10 +159,11 @@ impl Folder for SystemFolder {
         if !cfg!(unix) {
             return; // other platforms cannot match a name to an open file
         }
+
         let mut open_record = self.open_record.borrow_mut();
-        let is_new =
-            |open_record: &OpenRecord| !open_record.is_draft(draft) || !open_record.is_record(name);
-        if open_record.as_ref().is_none_or(is_new) {
+        let is_open =
+            open_record.as_ref().is_some_and(|open| open.is_draft(draft) && open.is_record(name));
+        if !is_open {
             *open_record = Some(OpenRecord::new(draft, name));
         }
     }
@@ -157,11 +172,14 @@ impl Folder for SystemFolder {
         let file = match self.handle.file(name, OpenFor::Locking) {
             // The file may belong to another user. Read access is enough for a shared lock.
             Err(error) if shared && error.kind() == io::ErrorKind::PermissionDenied => {
+                // If the file does not even exist, the denied creation is the real cause.
                 self.handle.file(name, OpenFor::Reading).map_err(|_| error)?
             }
             opened => opened?,
         };
-        match if shared { file.try_lock_shared() } else { file.try_lock() } {
+
+        let locked = if shared { file.try_lock_shared() } else { file.try_lock() };
+        match locked {
             Ok(()) => Ok(Some(Box::new(FileLock {
                 file,
                 path: self.path.join(name),

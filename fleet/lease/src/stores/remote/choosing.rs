@@ -10,7 +10,7 @@
 use core::ops::RangeInclusive;
 
 use super::client::{Client, OpenNamespace};
-use super::occupancy::{Occupancy, Taker};
+use super::occupancy::{Occupancy, Taker, Wait};
 use crate::rules::choice::{Order, comes_last};
 use crate::rules::fleet_record::Fleet;
 use crate::{Block, Realm, StoreError, Wanted};
@@ -31,6 +31,18 @@ const MOST_PROBES: u32 = 16;
 /// A stretch that covers half of the node ids stays so for this many doublings.
 const DOUBLINGS_IN_HALF: u32 = 6;
 
+/// A request for any free block.
+#[derive(Clone, Copy)]
+pub(super) struct BlockRequest {
+    pub(super) taker: Taker,
+    /// The block has 2^`bits` node ids.
+    pub(super) bits: u32,
+    /// How many earlier attempts other clients have won. Each doubles the stretch.
+    pub(super) lost_races: u32,
+    /// Decides where in the stretch the search begins.
+    pub(super) random: u64,
+}
+
 /// Whether a start finds its block by probes.
 pub(super) fn is_probed(realm: &Realm, wanted: Wanted) -> bool {
     matches!(wanted, Wanted::Any { bits } if bits <= MOST_PROBED_BITS)
@@ -41,7 +53,12 @@ impl Client {
     /// The group of the first probe, if the address tells it. Opening the namespace can then read
     /// that group, which saves a round trip.
     pub(super) fn likely_home(&self, realm: &Realm) -> Option<Block> {
-        let id = self.terms.fleet.filter(|_| !self.server().has_one_block_size())?;
+        let id = self.terms.fleet?;
+        if self.server().has_one_block_size() {
+            return None;
+        }
+
+        // This is only a guess. Opening the namespace reports a range that does not fit.
         let named = Fleet::default().or_named(self.terms.nodes, self.terms.reserve);
         let granted = self.granted(realm, &named).ok()?;
         Some(Block::containing(node_at(id.0, &granted.nodes), GROUP_BITS))
@@ -56,31 +73,36 @@ impl Client {
         bits: u32,
         lost_races: u32,
     ) -> Result<Option<Block>, StoreError> {
-        // Such a server reads only the record of exactly the block that a request names.
-        let (group_bits, growth) =
-            if self.server().has_one_block_size() { (bits, 1) } else { (GROUP_BITS, 3) };
+        // A server with one block size reads only the record of exactly the block that a request
+        // names. Such a probe says less, so the stretch grows more slowly.
+        let reads_single_blocks = self.server().has_one_block_size();
+        let group_bits = if reads_single_blocks { bits } else { GROUP_BITS };
+        let doublings_per_probe = if reads_single_blocks { 1 } else { 3 };
         let granted = opened.granted.nodes.clone();
         let home = self.home(opened);
-        let half_bits = realm.last_node().count_ones() - 1;
+
         for probes in 0..MOST_PROBES {
-            let wide = GROUP_BITS + lost_races + probes * growth;
-            let is_whole = wide > half_bits + DOUBLINGS_IN_HALF;
-            let stretch = Block::containing(home, wide.min(half_bits) + u32::from(is_whole));
+            // Pick a random group in the granted part of the stretch.
+            let stretch = stretch_around(home, lost_races + probes * doublings_per_probe, realm);
             let low = stretch.first().max(*granted.start());
             let high = stretch.last().min(*granted.end());
             let first = low + self.server().random()? % (high - low + 1);
             let group = Block::containing(first, group_bits);
-            if probes > 0 || opened.block != Some(group) {
+
+            let is_already_read = probes == 0 && opened.block == Some(group);
+            if !is_already_read {
                 let reading = self.read(realm, Some(group))?.reading;
                 opened.now = reading.now;
                 opened.nodes = reading.nodes;
                 opened.block = Some(group);
             }
+
             let nodes = group.first().max(low)..=group.last().min(high);
             let order = Order::within(realm, bits, first, &nodes);
-            let due = due(realm, opened);
-            let free = self.occupancy(opened).free(order, due, false);
-            if let Some(block) = free.filter(|&block| !comes_last(realm, block)) {
+            let free = self.occupancy(opened).free(order, due(realm, opened), Wait::Forbidden);
+            if let Some(block) = free
+                && !comes_last(realm, block)
+            {
                 return Ok(Some(block));
             }
         }
@@ -91,44 +113,50 @@ impl Client {
         Occupancy::new(opened.nodes.clone(), opened.now, self.terms.time_to_live)
     }
 
-    /// Chooses among all blocks, after `lost_races` attempts that other clients have won. A block
-    /// whose last window has not ended counts only if the caller `may_wait`.
+    /// Chooses among all blocks.
     pub(super) fn choose_any(
         &self,
         realm: &Realm,
         opened: &OpenNamespace,
-        (occupancy, taker): (&Occupancy, Taker),
-        (bits, lost_races): (u32, u32),
-        random: u64,
-        may_wait: bool,
+        occupancy: &Occupancy,
+        request: BlockRequest,
+        wait: Wait,
     ) -> Result<Block, StoreError> {
+        let BlockRequest { taker, bits, lost_races, random } = request;
         let first = self.first_to_try(opened, occupancy, bits + lost_races, random);
         let order = Order::within(realm, bits, first, &opened.granted.nodes);
+
         let rule = occupancy.rule_for(taker, realm, opened.margins.longest_window);
-        let free = occupancy.free_or_lapsed(order, due(realm, opened), may_wait, &rule);
-        free.ok_or_else(|| opened.granted.none_free(realm, bits, 0, self.server().place()))
+        let free = occupancy.free_or_lapsed(order, due(realm, opened), wait, &rule);
+        let damaged_records = 0; // only a folder has those
+        free.ok_or_else(|| {
+            opened.granted.none_free(realm, bits, damaged_records, self.server().place())
+        })
     }
 
     /// The node id at which the search for a free block begins.
     ///
     /// It is random, so that clients that start together rarely choose the same block. But it lies
-    /// in a stretch around the present holders, which has 2^`wider` node ids for each of its blocks.
+    /// in a stretch around the present holders. That has room for twice as many holders, with
+    /// 2^`bits_each` node ids for each.
     fn first_to_try(
         &self,
         opened: &OpenNamespace,
         occupancy: &Occupancy,
-        wider: u32,
+        bits_each: u32,
         random: u64,
     ) -> u64 {
         let nodes = &opened.granted.nodes;
         let (held, lowest) = occupancy.holders();
         let blocks = (2 * held).max(SMALLEST_STRETCH).next_power_of_two();
-        let stretch = blocks.saturating_mul(1 << wider.min(63));
+        let stretch = blocks.saturating_mul(1 << bits_each.min(63));
         if stretch > nodes.end() - nodes.start() {
             return random;
         }
+
         let anchor = lowest.unwrap_or_else(|| self.home(opened));
-        anchor - anchor % stretch + random % stretch
+        let stretch_start = anchor - anchor % stretch;
+        stretch_start + random % stretch
     }
 
     /// A node id on which all clients of a store agree, and two stores rarely do.
@@ -136,6 +164,17 @@ impl Client {
         let seed = self.memory().fleet.id.map_or(opened.incarnation.token, |id| id.0);
         node_at(seed, &opened.granted.nodes)
     }
+}
+
+/// The stretch of a probe: the group at `home`, doubled this many times. It stops at half of the node
+/// ids for a while, so that the other half remains free for large blocks.
+fn stretch_around(home: u64, doublings: u32, realm: &Realm) -> Block {
+    let all_bits = realm.last_node().count_ones();
+    let half_bits = all_bits - 1;
+    let wanted_bits = GROUP_BITS + doublings;
+
+    let needs_all = wanted_bits > half_bits + DOUBLINGS_IN_HALF;
+    Block::containing(home, if needs_all { all_bits } else { wanted_bits.min(half_bits) })
 }
 
 fn node_at(seed: u64, nodes: &RangeInclusive<u64>) -> u64 {

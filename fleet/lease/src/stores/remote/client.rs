@@ -3,6 +3,10 @@
 //! A *loss* means that the server may have forgotten writes, as after a failover or a restore. The
 //! client then records a new *incarnation* of the namespace, whose windows begin after all
 //! forgotten ones. A *seal* marks a store whose fleet has moved away.
+//!
+//! A namespace's *margins* are its limits on windows and clock skew. The *reserve* is a part of the
+//! node ids with long windows for outages, and the others are the *usual* ones. To *fence* a namespace
+//! is to give it a new *token*, which makes every holder read the records again.
 
 use core::time::Duration;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -10,7 +14,7 @@ use std::sync::{Arc, Mutex, MutexGuard};
 
 use idgen_core::{Name, UnixTime};
 
-use super::namespaces::{Namespaces, TRIES, TimedReading};
+use super::namespaces::{NamespaceSettings, Namespaces, TRIES, TimedReading};
 use super::server::{Namespace, Reading, Server};
 use super::steady_time::SteadyTime;
 use super::{Incarnation, Margins, Node, after};
@@ -99,12 +103,19 @@ pub struct Client {
     /// The settings.
     pub terms: Terms,
     pub(crate) namespaces: Namespaces,
-    /// Set in a client that leases the node ids of this reserve instead of the usual ones of this
-    /// namespace.
-    pub(crate) leases: Option<(Reserve, Name)>,
+    /// Set in a client that leases the node ids of a reserve instead of the usual ones.
+    leased_reserve: Option<LeasedReserve>,
     pub(crate) shared: Arc<Shared>,
 }
 
+#[derive(Clone, Copy, Debug)]
+struct LeasedReserve {
+    reserve: Reserve,
+    /// The namespace that the reserve belongs to.
+    usual_namespace: Name,
+}
+
+/// What the clones of a [`Client`] have in common.
 #[derive(Debug, Default)]
 pub(crate) struct Shared {
     pub(crate) known: Known,
@@ -160,7 +171,7 @@ impl OpenNamespace {
 impl Client {
     /// Creates a client. Sends nothing yet.
     pub fn new(server: Arc<dyn Server>, terms: Terms) -> Self {
-        Self { terms, namespaces: Namespaces(server), leases: None, shared: Arc::default() }
+        Self { terms, namespaces: Namespaces(server), leased_reserve: None, shared: Arc::default() }
     }
 
     /// The same client on another connection to its server.
@@ -170,6 +181,10 @@ impl Client {
 
     pub(crate) fn server(&self) -> &dyn Server {
         &*self.namespaces.0
+    }
+
+    pub(super) const fn is_for_reserve(&self) -> bool {
+        self.leased_reserve.is_some()
     }
 
     /// Checks that this process may use the server, and returns the fleet's record.
@@ -185,23 +200,32 @@ impl Client {
         self.admit_knowing(&known)
     }
 
+    /// Like `admit`. `known` is the record that the server should have, or an earlier one.
     pub(crate) fn admit_knowing(&self, known: &Fleet) -> Result<Fleet, StoreError> {
         let place = self.server().place();
         known.check_not_moving(place)?;
+
         let mut fleet = self.fleet()?;
-        if fleet.restored(known) != fleet && fleet.door == Door::Open {
-            check_id(self, &fleet.restored(known))?;
+        let merged = fleet.restored(known);
+        let has_lost_terms = merged != fleet;
+        if has_lost_terms && fleet.door == Door::Open {
+            check_id(self, &merged)?;
             fleet = self.restore(known)?;
         }
         check_id(self, &fleet)?;
+
+        // Remember a seal before failing, in case the server forgets it.
         if matches!(fleet.door, Door::Sealed { .. }) {
             self.memory().fleet = fleet.clone();
         }
         fleet.check_not_moving(place)?;
+
+        // A process that does not know the fleet's identity yet may have come to the wrong server.
         if known.id.is_none() {
             check_terms(self, (&fleet).into(), &[Term::Id])?;
             self.check_is_no_copy()?;
         }
+
         let mut memory = self.memory();
         // Another thread may have seen a seal meanwhile.
         memory.fleet.check_not_moving(place)?;
@@ -225,28 +249,33 @@ impl Client {
     /// Records a loss everywhere, and then writes back the parts of `known` that the server lacks.
     fn restore(&self, known: &Fleet) -> Result<Fleet, StoreError> {
         let read = self.namespaces.read_all(None)?;
+
         // Many processes notice the same loss. If another has restored the record by now, the
         // namespaces that were just read may be newer than the loss, and need no second wait.
         let fleet = self.fleet()?;
         if fleet.restored(known) == fleet {
             return Ok(fleet);
         }
-        // Terms that came back from an address lack only their times. That loss is recorded, and the
-        // operator may have set the sequences since.
-        if fleet.set_at != 0 || FleetTerms::from(&fleet) != known.into() {
+
+        // If the terms have come back from an address, the record lacks only their times. That loss is
+        // recorded already, and the operator may have set the sequences since.
+        let is_restored_from_address =
+            fleet.set_at == 0 && FleetTerms::from(&fleet) == FleetTerms::from(known);
+        if !is_restored_from_address {
             self.namespaces.record_loss_in(&read)?;
         }
-        // Without the record, such a namespace may have granted node ids of the reserve.
-        let settled = read.iter().filter_map(|(_, TimedReading { reading, .. })| {
-            let usual = reading.namespace.as_ref().filter(|it| it.format == PLAIN)?;
-            Some(after(reading.now, usual.margins.wait()))
-        });
-        let settled = settled.max();
+
+        // While the record was missing, usual windows may have covered the node ids of the reserve.
+        let settled =
+            read.iter().filter_map(|(_, timed)| end_of_unrestricted_windows(&timed.reading)).max();
         let fleet =
             update_fleet(self, |fleet| Ok(fleet.restored(known).with_reserve_after(settled)))?;
+
         // Processes that know no range may have opened namespaces while the record was missing.
-        for name in if fleet.restricts() { self.likely_namespaces()? } else { Vec::new() } {
-            self.fence(name, &fleet)?;
+        if fleet.restricts() {
+            for name in self.likely_namespaces()? {
+                self.fence(name, &fleet)?;
+            }
         }
         Ok(fleet)
     }
@@ -256,15 +285,20 @@ impl Client {
     pub(crate) fn admit_with_range(&self, reading: &Reading) -> Result<Fleet, StoreError> {
         let mut fleet = self.admit()?;
         let Terms { nodes, reserve, .. } = self.terms;
-        if (nodes, reserve) == (None, None) || self.memory().is_range_checked {
+        let names_nothing = nodes.is_none() && reserve.is_none();
+        if names_nothing || self.memory().is_range_checked {
             return Ok(fleet);
         }
+
+        // An unused server takes its range and its reserve from the address.
         if fleet.nodes.is_none() {
-            if reading.namespace.is_none() && self.likely_namespaces()?.is_empty() {
+            let is_unused = reading.namespace.is_none() && self.likely_namespaces()?.is_empty();
+            if is_unused {
                 update_fleet(self, |fleet| Ok(fleet.or_named(nodes, reserve)))?;
             }
             fleet = self.admit()?;
         }
+
         check_terms(self, (&fleet).into(), &[Term::Reserve])?;
         check_terms(self, (&fleet).into(), &[Term::Nodes])?;
         self.memory().is_range_checked = true;
@@ -277,17 +311,21 @@ impl Client {
         let all = GrantedNodes::of_store(fleet.nodes, &realm.scheme().layout, self)?;
         let (usual, reserved) = all.split(realm, fleet.reserve());
         let origin = self.origin(realm);
-        let Some((leased, _)) = self.leases else { return usual.within(origin.as_ref()) };
-        let is_open = fleet.open_reserve().is_some_and(|(open, _)| open == leased);
-        reserved
-            .filter(|_| is_open)
-            .ok_or_else(|| StoreError::fleet(place, "has ended its reserve"))?
-            .within(origin.as_ref())
+        let Some(leased) = self.leased_reserve else { return usual.within(origin.as_ref()) };
+
+        let is_open = fleet.open_reserve().is_some_and(|(open, _)| open == leased.reserve);
+        match reserved {
+            Some(reserved) if is_open => reserved.within(origin.as_ref()),
+            _ => Err(StoreError::fleet(place, "has ended its reserve")),
+        }
     }
 
     /// The namespace of `realm`, or the usual one if this client leases a reserve.
     pub(crate) fn usual_namespace(&self, realm: &Realm) -> Name {
-        self.leases.map_or(realm.namespace(), |(_, usual)| usual)
+        match self.leased_reserve {
+            Some(leased) => leased.usual_namespace,
+            None => realm.namespace(),
+        }
     }
 
     /// The configuration that has this realm, unless it is the first.
@@ -297,8 +335,10 @@ impl Client {
 
     /// The margins with which this client creates a namespace.
     fn new_margins(&self, realm: &Realm) -> Margins {
-        let origin = self.origin(realm).filter(|_| self.leases.is_none());
-        origin.map_or(self.terms.margins, |it| self.terms.margins.with_window(it.window))
+        match self.origin(realm) {
+            Some(voted) if !self.is_for_reserve() => self.terms.margins.with_window(voted.window),
+            _ => self.terms.margins,
+        }
     }
 
     /// Reads a namespace's record, and the records that overlap `block` (all if `None`). First
@@ -309,42 +349,84 @@ impl Client {
         block: Option<Block>,
     ) -> Result<OpenNamespace, StoreError> {
         let name = realm.namespace();
-        let mut unexplained = None;
+        let mut suspect_token = None;
+
+        // Each round either returns, or repairs one thing and reads again.
         for _ in 0..TRIES {
             let read = self.read(realm, block)?;
             let fleet = self.admit_with_range(&read.reading)?;
             if realm.scheme().timebase.is_some() {
-                notes::next(self, self.usual_namespace(realm))?;
+                // Write back a vote that the server has forgotten.
+                notes::sync_change(self, self.usual_namespace(realm))?;
             }
             let granted = self.granted(realm, &fleet)?;
-            let known = read.reading.namespace.as_ref();
-            if let Some(known) = known
+
+            // The namespace's format may show that the fleet's record is lost. But it looks the same
+            // if a move has ended between the two reads. That changes the token, so fail only if the
+            // next round finds the same token.
+            if let Some(known) = &read.reading.namespace
                 && let Err(lost) = check_format_has_reason(self, &fleet, name, known.format)
             {
-                // A move may have ended between the two reads. Its end changes the token.
                 let token = Some(known.incarnation.token);
-                if core::mem::replace(&mut unexplained, token) == token {
+                if suspect_token == token {
                     return Err(lost);
                 }
+                suspect_token = token;
                 continue;
             }
+
             self.visit_namespace(&read.reading);
-            match read.reading.current() {
-                Some(known) if known.format == PLAIN && fleet.restricts() => {
-                    self.namespaces.replace_token(name, known, fleet.format())?;
-                }
-                Some(known) if self.cover_forgotten_window(name, known, read.reading.now)? => {}
-                Some(known) => return self.opened(realm, known.clone(), read, block, granted),
-                None => {
-                    let margins = known.map_or_else(|| self.new_margins(realm), |it| it.margins);
-                    let realm = known.map_or_else(|| realm.describe(), |it| it.realm.clone());
-                    let format = known.map_or(PLAIN, |known| known.format).max(fleet.format());
-                    let record = (format, &*realm, margins);
-                    self.namespaces.record_loss(name, &read, record, UnixTime::EPOCH)?;
-                }
+            let Some(known) = read.reading.current() else {
+                self.begin_incarnation(realm, &read, &fleet)?;
+                continue;
+            };
+
+            let must_exclude_old_releases = known.format == PLAIN && fleet.restricts();
+            if must_exclude_old_releases {
+                self.namespaces.replace_token(name, known, fleet.format())?;
+                continue;
             }
+            let has_changed = self.cover_forgotten_window(name, known, read.reading.now)?;
+            if has_changed {
+                continue;
+            }
+
+            self.observe_time(read.reading.now);
+            self.check_counter_can_continue(realm, known)?;
+            self.adopt_window(realm, known.margins.longest_window)?;
+            return Ok(OpenNamespace {
+                margins: known.margins,
+                incarnation: known.incarnation.clone(),
+                now: read.reading.now,
+                nodes: read.reading.nodes,
+                block,
+                granted,
+            });
         }
         Err(self.namespaces.contended())
+    }
+
+    /// Records a loss in a namespace, and creates it if necessary. Another client may be faster, so
+    /// the caller must read the record again.
+    fn begin_incarnation(
+        &self,
+        realm: &Realm,
+        read: &TimedReading,
+        fleet: &Fleet,
+    ) -> Result<(), StoreError> {
+        let description = realm.describe();
+        let mut settings = match &read.reading.namespace {
+            Some(known) => NamespaceSettings::of(known),
+            None => NamespaceSettings {
+                format: PLAIN,
+                realm: &description,
+                margins: self.new_margins(realm),
+            },
+        };
+        settings.format = settings.format.max(fleet.format());
+
+        self.namespaces.record_loss(realm.namespace(), read, settings, UnixTime::EPOCH)?;
+        Ok(())
     }
 
     /// Reads records without writing. Fails if the namespace belongs to another scheme.
@@ -369,50 +451,52 @@ impl Client {
         if is_same_space(&known.realm, ours) {
             return Ok(());
         }
+
         let theirs = known.realm.clone();
         let path = self.server().place().into();
         Err(StoreError::Foreign { namespace, theirs, ours: ours.into(), path })
     }
 
-    #[allow(deprecated, reason = "`try_update` needs Rust 1.95")]
-    fn opened(
+    /// Fails after a loss if the ids are a plain counter that cannot skip the forgotten values.
+    fn check_counter_can_continue(
         &self,
         realm: &Realm,
-        Namespace { margins, incarnation, .. }: Namespace,
-        TimedReading { reading, .. }: TimedReading,
-        block: Option<Block>,
-        granted: GrantedNodes,
-    ) -> Result<OpenNamespace, StoreError> {
-        self.observe_time(reading.now);
-        let has_time = realm.scheme().timebase.is_some();
-        if incarnation.first_seen.is_some() && !has_time && incarnation.begins(realm, &margins) == 0
-        {
+        known: &Namespace,
+    ) -> Result<(), StoreError> {
+        let had_loss = known.incarnation.first_seen.is_some();
+        let is_counter = realm.scheme().timebase.is_none();
+        if had_loss && is_counter && known.incarnation.begins(realm, &known.margins) == 0 {
             let why = "the server may have lost writes, and these ids have no timestamp and too \
                 few tick bits to skip the lost range; use a state folder, or run \
                 `idgen store init` before a namespace's first use";
             return Err(self.namespaces.failed("read node ids", why));
         }
-        // Around a change, an address may name the old window or the new one.
-        let is_first = self.origin(realm).is_none();
-        let is_ending = self.shared.known.next(realm.namespace()).is_some_and(|it| it.is_binding());
-        if self.terms.requires_window && is_first && !is_ending {
-            let window = Some(margins.longest_window);
-            check_terms(self, FleetTerms { window, ..self.named_terms() }, &[Term::Window])?;
+        Ok(())
+    }
+
+    /// Checks a namespace's longest window against the address, and notes it for this client's leases.
+    #[allow(deprecated, reason = "`try_update` needs Rust 1.95")]
+    fn adopt_window(&self, realm: &Realm, window: Duration) -> Result<(), StoreError> {
+        // Around a voted change, an address may name the old window or the new one.
+        let is_voted = self.origin(realm).is_some();
+        let is_ending =
+            self.shared.known.next(realm.namespace()).is_some_and(|change| change.is_binding());
+        if self.terms.requires_window && !is_voted && !is_ending {
+            let recorded = FleetTerms { window: Some(window), ..self.named_terms() };
+            check_terms(self, recorded, &[Term::Window])?;
         }
-        let longest = u64::try_from(margins.longest_window.as_nanos()).unwrap_or(u64::MAX);
+
+        // A reserve and a voted configuration each bring their own window.
+        if self.is_for_reserve() || is_voted {
+            return Ok(());
+        }
+
         // If namespaces have different limits, the shortest is safe for all of them.
-        let shortest = |known| Some(if known == 0 { longest } else { longest.min(known) });
-        if self.leases.is_none() && is_first {
-            _ = self.shared.longest.fetch_update(Ordering::Relaxed, Ordering::Relaxed, shortest);
-        }
-        Ok(OpenNamespace {
-            margins,
-            incarnation,
-            now: reading.now,
-            nodes: reading.nodes,
-            block,
-            granted,
-        })
+        // The update cannot fail, because the closure always returns a value.
+        let nanos = u64::try_from(window.as_nanos()).unwrap_or(u64::MAX);
+        let shortest = |known| Some(if known == 0 { nanos } else { nanos.min(known) });
+        _ = self.shared.longest.fetch_update(Ordering::Relaxed, Ordering::Relaxed, shortest);
+        Ok(())
     }
 
     /// Notes the server's time in an answer that has just arrived.
@@ -424,7 +508,7 @@ impl Client {
     /// A client that leases the node ids of this reserve.
     pub(crate) fn leasing(&self, reserve: Reserve, usual: Name) -> Self {
         let mut client = self.clone();
-        client.leases = Some((reserve, usual));
+        client.leased_reserve = Some(LeasedReserve { reserve, usual_namespace: usual });
         client.terms.takes_over = false;
         client.terms.requires_window = false;
         client.terms.margins = self.terms.margins.with_window(reserve.outage());
@@ -438,11 +522,13 @@ impl Client {
         let mut memory = self.memory();
         let is_safe = self.terms.reserve.is_some() || self.terms.fleet.is_some();
         if let Some((reserve, _)) = memory.fleet.open_reserve()
-            && !(is_safe || memory.has_started)
+            && !is_safe
+            && !memory.has_started
         {
             let why = format!("has a reserve; add {reserve} to the address of every process");
             return Err(Remedy::Redeploy.error(self.server().place(), why));
         }
+
         memory.has_started = true;
         Ok(())
     }
@@ -450,4 +536,13 @@ impl Client {
     pub(crate) fn memory(&self) -> MutexGuard<'_, Memory> {
         lock(self.shared.memory.here())
     }
+}
+
+/// If the namespace's format lets it grant any node id, the time by which all its windows are over.
+fn end_of_unrestricted_windows(reading: &Reading) -> Option<UnixTime> {
+    let namespace = reading.namespace.as_ref()?;
+    if namespace.format != PLAIN {
+        return None;
+    }
+    Some(after(reading.now, namespace.margins.wait()))
 }

@@ -1,6 +1,11 @@
 //! Builds a client's requests for a block of node ids that it holds, and interprets the answers.
+//!
+//! The block's record has a *mark*, the end of its last window, and a *stamp*, which identifies the
+//! holder and its latest request. A new [`Incarnation`] begins after a *loss*, when the server may have
+//! forgotten writes. A scheme without time then continues at the microseconds since 1970. So its
+//! counter is *paced*: it may not get ahead of them.
 
-use idgen_core::{UnixTime, Window};
+use idgen_core::{Timebase, UnixTime, Window};
 
 use super::{Acquisition, Incarnation, Margins, Record, Update, after, before};
 use crate::rules::grant::{self, Limits, Refusal, Request};
@@ -67,10 +72,6 @@ impl Holding {
         stamp: u64,
         mark: u64,
     ) -> Self {
-        let first = mark;
-        let asked = None;
-        let granted_end = 0;
-        let is_paced = true;
         Self {
             realm,
             margins,
@@ -78,10 +79,10 @@ impl Holding {
             block,
             stamp,
             mark,
-            first,
-            asked,
-            granted_end,
-            is_paced,
+            first: mark,
+            asked: None,
+            granted_end: 0,
+            is_paced: true,
         }
     }
 
@@ -97,9 +98,13 @@ impl Holding {
     /// Returns `None` if the scheme has a time, or the counter is [unpaced](Self::unpaced).
     #[must_use]
     pub fn counter_due(&self, ask: Ask) -> Option<UnixTime> {
+        let is_counter = self.realm.scheme().timebase.is_none();
+        if !is_counter || !self.is_paced {
+            return None;
+        }
+
         let end = self.begins().max(ask.from).saturating_add(ask.length);
-        let due = after(self.margins.not_before(&self.realm, end), self.margins.max_skew);
-        (self.is_paced && self.realm.scheme().timebase.is_none()).then_some(due)
+        Some(after(self.margins.not_before(&self.realm, end), self.margins.max_skew))
     }
 
     /// Checks whether the store has forgotten a window of this holder, and would grant its ticks
@@ -113,8 +118,11 @@ impl Holding {
         record: Option<&Record>,
     ) -> Option<UnixTime> {
         let mark = record.map_or(0, |record| record.mark);
-        let shown = mark.max(incarnation.begins(&self.realm, &self.margins));
-        (shown < self.granted_end).then(|| self.margins.not_before(&self.realm, self.granted_end))
+        let next_grant = mark.max(incarnation.begins(&self.realm, &self.margins));
+        if next_grant >= self.granted_end {
+            return None;
+        }
+        Some(self.margins.not_before(&self.realm, self.granted_end))
     }
 
     /// Whether the store lacks a window of this holder, in an incarnation that is new to the holder.
@@ -135,7 +143,8 @@ impl Holding {
     /// already have granted.
     #[must_use]
     pub fn begins_after_gap(&self) -> Option<u64> {
-        Some(self.begins()).filter(|&begins| begins > self.mark)
+        let begins = self.begins();
+        if begins > self.mark { Some(begins) } else { None }
     }
 
     /// Builds the write that requests the next window.
@@ -154,38 +163,63 @@ impl Holding {
     pub fn ask(&mut self, ask: Ask, now: UnixTime) -> Result<Update, Refusal> {
         let (window, stamp) = match self.asked {
             Some(asked) => asked,
-            None => (self.next(ask, now)?, renew(self.stamp, now)),
+            None => (self.next_window(ask, now)?, next_stamp(self.stamp, now)),
         };
         self.asked = Some((window, stamp));
+
         let update = self.update(stamp, window.end());
         let not_before = self.margins.not_before(&self.realm, window.end());
         Ok(if self.is_paced { Update { not_before, ..update } } else { update })
     }
 
-    fn next(&self, Ask { from, length }: Ask, now: UnixTime) -> Result<Window, Refusal> {
-        let base = self.realm.scheme().timebase;
-        let shown = base.map(|base| base.nearest_tick(now));
-        let last_end = match base {
-            Some(_) => self.margins.last_end(&self.realm, now),
-            // A counter leaves the skew unused, because `now` is only an estimate.
-            None if self.is_paced => {
-                self.margins.last_end(&self.realm, before(now, self.margins.max_skew))
-            }
-            None => u64::MAX,
-        };
-        let limits = Limits {
-            max_skew: base.map_or(u64::MAX, |base| base.ticks_in(self.margins.max_skew)),
-            max_ahead: last_end.saturating_sub(shown.unwrap_or(0)).saturating_sub(1),
-        };
-        let window = grant::next(self.begins(), Request { from, length, now: shown }, limits)?;
-        let end = window.end().min(last_end);
-        match shown {
-            Some(now) if end <= from => Err(Refusal::TooFarAhead { start: from, now }),
-            None if self.is_paced && end <= window.start() => {
-                Err(Refusal::TooFarAhead { start: window.start(), now: last_end })
-            }
-            _ => Window::new(window.start(), end).map_err(|_| Refusal::Exhausted),
+    fn next_window(&self, ask: Ask, now: UnixTime) -> Result<Window, Refusal> {
+        match self.realm.scheme().timebase {
+            Some(base) => self.next_time_window(ask, now, base),
+            None => self.next_counter_window(ask, now),
         }
+    }
+
+    fn next_time_window(
+        &self,
+        Ask { from, length }: Ask,
+        now: UnixTime,
+        base: Timebase,
+    ) -> Result<Window, Refusal> {
+        let now_tick = base.nearest_tick(now);
+        let last_end = self.margins.last_end(&self.realm, now);
+        let limits = Limits {
+            max_skew: base.ticks_in(self.margins.max_skew),
+            // The window needs at least one tick before `last_end`.
+            max_ahead: last_end.saturating_sub(now_tick).saturating_sub(1),
+        };
+        let window =
+            grant::next(self.begins(), Request { from, length, now: Some(now_tick) }, limits)?;
+
+        let end = window.end().min(last_end);
+        if end <= from {
+            return Err(Refusal::TooFarAhead { start: from, now: now_tick });
+        }
+        Window::new(window.start(), end).map_err(|_empty| Refusal::Exhausted)
+    }
+
+    fn next_counter_window(
+        &self,
+        Ask { from, length }: Ask,
+        now: UnixTime,
+    ) -> Result<Window, Refusal> {
+        let unlimited = Limits { max_skew: u64::MAX, max_ahead: u64::MAX };
+        let window = grant::next(self.begins(), Request { from, length, now: None }, unlimited)?;
+        if !self.is_paced {
+            return Ok(window);
+        }
+
+        // A counter leaves the skew unused, because `now` is only an estimate.
+        let last_end = self.margins.last_end(&self.realm, before(now, self.margins.max_skew));
+        let end = window.end().min(last_end);
+        if end <= window.start() {
+            return Err(Refusal::TooFarAhead { start: window.start(), now: last_end });
+        }
+        Window::new(window.start(), end).map_err(|_empty| Refusal::Exhausted)
     }
 
     /// Call this when the store has accepted the request. Returns the granted window.
@@ -203,25 +237,32 @@ impl Holding {
     /// Otherwise a failover between the two reads could pair a new incarnation with an outdated
     /// record.
     pub fn look(&mut self, incarnation: &Incarnation, record: Option<&Record>) -> Seen {
-        let Some(record) = record.filter(|record| holder(record.stamp) == holder(self.stamp))
-        else {
+        let Some(record) = record else { return Seen::Lost };
+        if holder(record.stamp) != holder(self.stamp) {
             return Seen::Lost;
-        };
+        }
+
         let written = (record.stamp, record.mark);
-        let is_new = incarnation.token != self.incarnation.token;
-        if is_new {
+        let is_new_incarnation = incarnation.token != self.incarnation.token;
+        if is_new_incarnation {
             self.incarnation = incarnation.clone();
         }
-        if self.asked.is_some_and(|(window, stamp)| (stamp, window.end()) == written) {
-            return self.granted().map_or(Seen::Held, Seen::Granted);
+
+        let shows_request =
+            self.asked.is_some_and(|(window, stamp)| (stamp, window.end()) == written);
+        if shows_request && let Some(window) = self.granted() {
+            return Seen::Granted(window);
         }
-        if is_new {
+
+        if is_new_incarnation {
             // A new incarnation means that the store may have lost this client's last writes. So
             // accept the record as it is. Also forget the pending request. It was sent with the old
             // incarnation's token, so the store would refuse it if it still arrived.
-            (self.stamp, self.mark) = written;
+            self.stamp = record.stamp;
+            self.mark = record.mark;
             self.asked = None;
         }
+
         // The record's stamp names this holder, as checked above. So if the record is not what this
         // client last wrote, it must come from a clone of this machine.
         if written == (self.stamp, self.mark) { Seen::Held } else { Seen::Lost }
@@ -237,6 +278,7 @@ impl Holding {
     /// no id at or after the tick `reached` was or will be issued.
     #[must_use]
     pub fn release(&self, reached: u64) -> Update {
+        // The stamp 0 means that the block has no holder.
         self.update(0, reached.max(self.first).min(self.mark))
     }
 
@@ -258,7 +300,7 @@ pub(super) const fn holder(stamp: u64) -> u64 {
 
 /// `stamp`, but with the holder of `other`.
 pub(super) const fn with_holder(stamp: u64, other: u64) -> u64 {
-    stamp & !HOLDER | holder(other)
+    (stamp & !HOLDER) | holder(other)
 }
 
 /// The stamp for the holder's next window, derived from the time of the request.
@@ -266,9 +308,9 @@ pub(super) const fn with_holder(stamp: u64, other: u64) -> u64 {
 /// If a machine is cloned, both clones request the same window, and only the stamp tells them which
 /// clone got it. A random number would not work, because the random generator may be cloned too.
 /// The time does work, because two clones rarely ask in the same nanosecond.
-fn renew(stamp: u64, now: UnixTime) -> u64 {
+fn next_stamp(stamp: u64, now: UnixTime) -> u64 {
     let moment = u64::try_from(now.as_nanos().rem_euclid(1 << 31)).unwrap_or(0);
-    holder(stamp) | moment << HOLDER.count_ones()
+    holder(stamp) | (moment << HOLDER.count_ones())
 }
 
 /// The bits of a stamp that identify the holder: the lower 32.

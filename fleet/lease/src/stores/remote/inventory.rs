@@ -2,6 +2,7 @@
 //!
 //! They list and read whole namespaces, and keep *notes*: short texts under a key. To *fence* a
 //! namespace is to make the next renewal of each holder fail, so that it reads the notes again.
+//! On a server, that is done by replacing the namespace's *token*, which every write has to name.
 
 use core::ops::RangeInclusive;
 use core::time::Duration;
@@ -12,7 +13,7 @@ use idgen_core::{Name, UnixTime};
 use super::before;
 use super::client::{Client, Terms};
 use super::namespaces::TRIES;
-use super::server::Namespace;
+use super::server::{Namespace, Reading};
 use crate::rules::configuration::{Ballot, Changes, Known};
 use crate::rules::fleet_record::{Door, FENCED, Fleet, PLAIN};
 use crate::rules::records::{Contents, Records};
@@ -128,12 +129,16 @@ impl Records for Client {
     fn contents(&self, namespace: Name) -> Result<Option<Contents>, StoreError> {
         let reading = self.namespaces.read(namespace, None)?.reading;
         let last_loss = reading.last_loss();
-        let (Some(known), now, mut nodes) = (reading.namespace, reading.now, reading.nodes) else {
-            return Ok(None);
-        };
-        for node in nodes.iter_mut().filter(|it| it.record.is_free(now, self.terms.time_to_live)) {
+        let Reading { namespace: known, now, mut nodes, .. } = reading;
+        let Some(known) = known else { return Ok(None) };
+
+        // A holder that has been silent for too long counts as gone.
+        for node in
+            nodes.iter_mut().filter(|node| node.record.is_free(now, self.terms.time_to_live))
+        {
             node.record.stamp = 0;
         }
+
         let margins = Some(known.margins);
         let reach = known.margins.wait();
         Ok(Some(Contents { realm: known.realm, margins, now, reach, last_loss, nodes }))
@@ -141,7 +146,10 @@ impl Records for Client {
 
     fn last_loss(&self, namespace: Name) -> Result<Option<UnixTime>, StoreError> {
         let reading = self.namespaces.read(namespace, Some(Block::FIRST))?.reading;
-        Ok(reading.namespace.as_ref().and(reading.last_loss()))
+        if reading.namespace.is_none() {
+            return Ok(None);
+        }
+        Ok(reading.last_loss())
     }
 
     fn fence(&self, namespace: Name, fleet: &Fleet) -> Result<(), StoreError> {
@@ -151,7 +159,9 @@ impl Records for Client {
 
     fn skip_past(&self, namespace: Name) -> Result<(), StoreError> {
         self.replace_token(namespace, |known, now| {
+            // A counter with few bits cannot skip ahead, and would stop for good.
             if !is_short_counter(&known.realm, now) {
+                // Windows begin one wait after `first_seen`, so this makes them begin now.
                 let past = before(now.min(self.wall()), known.margins.wait());
                 known.incarnation.first_seen = known.incarnation.first_seen.max(Some(past));
             }
@@ -177,11 +187,13 @@ impl Changes for Client {
     }
 
     fn recall(&self, succession: &Succession) -> Result<(), StoreError> {
-        self.admit().and_then(|_| notes::recall(self, succession))
+        self.admit()?;
+        notes::recall(self, succession)
     }
 
     fn prepare(&self, realm: &Realm) -> Result<(), StoreError> {
         self.open(realm, Some(Block::FIRST))?;
+
         let Some((reserve, _)) = self.fleet()?.open_reserve() else { return Ok(()) };
         let reserved = realm.named(reserve.namespace(realm.namespace()));
         self.leasing(reserve, realm.namespace()).open(&reserved, Some(Block::FIRST)).map(drop)
@@ -189,10 +201,11 @@ impl Changes for Client {
 
     fn interrupt(&self, namespace: Name) -> Result<(), StoreError> {
         let known = self.namespaces.read(namespace, Some(Block::FIRST))?.reading.namespace;
-        // If the write is refused, another client has just changed the token.
-        known.map_or(Ok(()), |known| {
-            self.namespaces.replace_token(namespace, &known, FENCED).map(drop)
-        })
+        if let Some(known) = known {
+            // If the write is refused, another client has just changed the token.
+            self.namespaces.replace_token(namespace, &known, FENCED)?;
+        }
+        Ok(())
     }
 
     fn set_fenced(&self, namespace: Name, is_fenced: bool) -> Result<(), StoreError> {

@@ -8,8 +8,11 @@
 //! cases apart, each write puts a digest of its request into the record's stamp. Only a request with
 //! that digest gets the window again.
 //!
-//! **Invariant:** a borrower cannot stop the fleet. Its release lowers no mark, its loan proves no
-//! loss, and its cap limits its node ids.
+//! Borrowers belong to an *account*, whose *cap* is the most node ids that they may have together. A
+//! *fence* is the time at which a voted [change](crate::change) takes effect.
+//!
+//! **Invariant:** a borrower cannot stop the fleet. Its release gives back no ticks, its loan never
+//! counts as proof that the store has lost writes, and its cap limits its node ids.
 
 mod answer;
 mod cache;
@@ -42,7 +45,8 @@ use crate::{Realm, Store};
 
 /// The limits of [`Lent::again`]. The longest pause leaves time for retries before a node id counts
 /// as free, and for a ballot before a vote ends.
-const RENEWAL_PAUSES: (Duration, Duration) = (Duration::from_millis(100), Duration::from_secs(15));
+const MIN_RENEWAL_PAUSE: Duration = Duration::from_millis(100);
+const MAX_RENEWAL_PAUSE: Duration = Duration::from_secs(15);
 
 /// Lends the usual node ids of a store, one to each borrower.
 ///
@@ -63,9 +67,10 @@ impl Lending {
     /// those while this one restarts.
     pub fn new(client: &Client, spare: impl IntoIterator<Item = Arc<dyn Server>>) -> Self {
         client.shared.lends.store(true, Ordering::Relaxed);
-        let clients = spare.into_iter().map(|server| client.through(server));
-        let clients = [client.clone()].into_iter().chain(clients).map(Arc::new);
-        let connections = Connections::new(clients.collect());
+
+        let mut clients = vec![Arc::new(client.clone())];
+        clients.extend(spare.into_iter().map(|server| Arc::new(client.through(server))));
+        let connections = Connections::new(clients);
         Self { connections, caches: Caches::default(), lists: RecordLists::default() }
     }
 
@@ -83,6 +88,7 @@ impl Lending {
         if realm.scheme().timebase.is_none() {
             return Err(LendError::NoTime);
         }
+
         let (cache, mut loan) = self.connections.run(|client| {
             let (cache, mut loan) = match loan {
                 Some(loan) => {
@@ -93,6 +99,7 @@ impl Lending {
             cache.vote(&mut loan);
             Ok((cache, loan))
         })?;
+
         loan.forget_before(cache.now_tick());
         let scheme = *cache.realm.scheme();
         let now = cache.now();
@@ -111,7 +118,8 @@ impl Lending {
             let realm = realm_of(client, realm, loan)?;
             let (mut cache, _) = self.caches.open(client, &realm, Some(loan.block()))?;
             cache.check_fleet(loan)?;
-            if cache.release(loan)? { Ok(()) } else { Err(LendError::Outdated) }
+            let is_released = cache.release(loan)?;
+            if is_released { Ok(()) } else { Err(LendError::Outdated) }
         })
     }
 
@@ -128,14 +136,18 @@ impl Lending {
     ) -> Result<Usage, LendError> {
         let client = self.connections.first();
         let realm = first::present(client, realm);
+        // Only the account and the cap matter for the count.
         let borrower = Borrower { holder: "", account, cap, digest: 0 };
+
         let shared = self.lists.of(&realm);
         let mut list = lock(&shared);
         if let Some(cache) = self.caches.get(client, &realm)
-            && let Some(list) = list.as_ref().filter(|list| list.age(&cache) < RECENT)
+            && let Some(list) = list.as_ref()
+            && list.age(&cache) < RECENT
         {
             return Ok(list.usage(&cache, &borrower));
         }
+
         let (cache, nodes) = self.caches.open(client, &realm, None)?;
         Ok(list.insert(RecordList::new(&cache, nodes)).usage(&cache, &borrower))
     }
@@ -152,8 +164,10 @@ impl Lending {
     #[must_use]
     pub fn window(&self, realm: &Realm) -> Duration {
         let client = self.connections.first();
-        let cache = self.caches.get(client, &first::present(client, realm));
-        cache.map_or_else(|| client.longest_window(), |cache| cache.window())
+        match self.caches.get(client, &first::present(client, realm)) {
+            Some(cache) => cache.window(),
+            None => client.longest_window(),
+        }
     }
 }
 
@@ -161,10 +175,11 @@ impl Lending {
 fn realm_of(client: &Client, first: &Realm, loan: &Loan) -> Result<Realm, LendError> {
     let mut realm = *first;
     while realm.namespace().as_str() != loan.namespace {
+        // Any stage but the final one may have changed, so it is read from the store.
         let known = client.shared.known.next(realm.namespace());
         let change = match known.filter(|change| change.stage == Stage::Final) {
             Some(change) => change,
-            None => notes::next(client, realm.namespace())?.ok_or(LendError::Outdated)?,
+            None => notes::sync_change(client, realm.namespace())?.ok_or(LendError::Outdated)?,
         };
         realm = change.configuration.realm(&realm);
     }
@@ -175,14 +190,18 @@ fn realm_of(client: &Client, first: &Realm, loan: &Loan) -> Result<Realm, LendEr
 fn pause_until_renewal(cache: &NamespaceCache, loan: &Loan) -> Duration {
     let end = cache.time_of(loan.mark.max(cache.begins()));
     let due = match cache.fences.end().map(|change| &change.configuration) {
-        Some(next) if end >= next.at && next.ids.is_none() => {
-            // Each borrower follows at a moment of its own. The last has time left for a retry.
-            let lead = cache.lead_to(next);
-            before(next.at, lead / 2 + lead / 2 * loan.jitter() / 256)
+        Some(next) if end >= next.at && next.keeps_ids() => {
+            // Spread the borrowers over the first half of the lead, so that the last one has time left
+            // for a retry.
+            let half_lead = cache.lead_to(next) / 2;
+            before(next.at, half_lead + half_lead * loan.jitter() / 256)
         }
+        // The borrower cannot follow to a new layout, and learns that at the fence.
         Some(next) if end >= next.at => next.at,
         _ => before(end, cache.window() / 2),
     };
+
+    // A time in the past counts as now.
     let left = u64::try_from(due.as_nanos() - cache.now().as_nanos()).unwrap_or(0);
-    Duration::from_nanos(left).clamp(RENEWAL_PAUSES.0, RENEWAL_PAUSES.1)
+    Duration::from_nanos(left).clamp(MIN_RENEWAL_PAUSE, MAX_RENEWAL_PAUSE)
 }

@@ -24,6 +24,15 @@ use crate::rules::reserve::Reserve;
 use crate::rules::stored_scheme::time_in;
 use crate::{Block, StoreError};
 
+/// A recent wait after a loss that may be too short for the address's window.
+#[derive(Clone, Copy)]
+struct ShortWait {
+    /// The time from which the wait counts at present.
+    first_seen: UnixTime,
+    /// By how much the address's window is longer than the namespace's.
+    extra: Duration,
+}
+
 impl Client {
     /// Makes each namespace wait for the window that the address names, counted from its last loss.
     ///
@@ -33,6 +42,8 @@ impl Client {
         if !self.terms.requires_window {
             return Ok(());
         }
+
+        // A full listing may need privileges that this user lacks.
         let names = self.namespaces().or_else(|_| self.likely_namespaces())?;
         names.into_iter().try_for_each(|name| self.assume_named_window_in(name))
     }
@@ -41,22 +52,37 @@ impl Client {
         for _ in 0..TRIES {
             let reading = self.namespaces.read(name, Some(Block::FIRST))?.reading;
             let Some(known) = &reading.namespace else { return Ok(()) };
-            let Some((seen, extra)) = self.shortfall(name, known, reading.now) else {
-                return Ok(());
-            };
-            // Earlier releases record a loss without its note, so the note can be of an earlier loss.
-            let explains = |&noted: &UnixTime| {
-                seen > reading.now || seen <= after(noted, extra + CLOCKS_AGREE_WITHIN)
-            };
-            let lost_at = match self.namespaces.lost_at(name)?.filter(explains) {
-                Some(noted) => noted,
-                None => self.namespaces.note_loss(name, seen).map(|()| seen)?,
-            };
-            if seen >= after(lost_at, extra) || self.raise(name, known, after(lost_at, extra))? {
+            let Some(wait) = self.short_wait(name, known, reading.now) else { return Ok(()) };
+
+            let lost_at = self.time_of_loss(name, wait, reading.now)?;
+            let needed = after(lost_at, wait.extra);
+            if wait.first_seen >= needed || self.raise(name, known, needed)? {
                 return Ok(());
             }
         }
         Err(self.namespaces.contended())
+    }
+
+    /// The time of the loss that has caused this wait. Writes the note of that loss if it is missing.
+    fn time_of_loss(
+        &self,
+        name: Name,
+        wait: ShortWait,
+        now: UnixTime,
+    ) -> Result<UnixTime, StoreError> {
+        let ShortWait { first_seen, extra } = wait;
+
+        // Earlier releases record a loss without its note, so the note can be of an earlier loss.
+        // It is of this one if `first_seen` has been raised, or lies within one raise of it.
+        if let Some(noted) = self.namespaces.lost_at(name)? {
+            let was_raised = first_seen > now;
+            if was_raised || first_seen <= after(noted, extra + CLOCKS_AGREE_WITHIN) {
+                return Ok(noted);
+            }
+        }
+
+        self.namespaces.note_loss(name, first_seen)?;
+        Ok(first_seen)
     }
 
     /// Raises the wait after a recent loss, if the address names a window that no namespace has. The
@@ -72,31 +98,36 @@ impl Client {
         if self.memory().opened.contains(&name) {
             return Ok(false);
         }
-        if let Some((seen, extra)) = self.shortfall(name, known, now)
-            && let Some(raised) = self.namespaces.lost_at(name)?.map(|it| after(it, extra))
-            && raised > seen
-            && after(raised, known.margins.wait()) > now
-            && !self.has_named_window()?
+
+        if let Some(wait) = self.short_wait(name, known, now)
+            && let Some(lost_at) = self.namespaces.lost_at(name)?
         {
-            return self.raise(name, known, raised).map(|_| true);
+            let needed = after(lost_at, wait.extra);
+            let would_delay = needed > wait.first_seen && after(needed, known.margins.wait()) > now;
+            if would_delay && !self.has_named_window()? {
+                // If the write is refused, the record has changed too.
+                self.raise(name, known, needed)?;
+                return Ok(true);
+            }
         }
+
         self.memory().opened.push(name);
         Ok(false)
     }
 
-    /// The incarnation's `first_seen`, and by how much the address's window is longer than the
-    /// namespace's. Returns `None` if no such window can be out any more.
-    fn shortfall(
-        &self,
-        name: Name,
-        known: &Namespace,
-        now: UnixTime,
-    ) -> Option<(UnixTime, Duration)> {
+    /// Compares the namespace's wait with the address's window. Returns `None` if the wait covers that
+    /// window, or if any such window has ended by now.
+    fn short_wait(&self, name: Name, known: &Namespace, now: UnixTime) -> Option<ShortWait> {
         let extra = self.named_terms().window?.checked_sub(known.margins.longest_window)?;
-        let seen = known.incarnation.first_seen?;
+        let first_seen = known.incarnation.first_seen?;
+
         let can_vote = !Reserve::is_namespace(name) && time_in(&known.realm).is_some();
-        let is_recent = after(seen, extra + known.margins.wait()) > now;
-        (can_vote && is_recent && !extra.is_zero()).then_some((seen, extra))
+        let is_recent = after(first_seen, extra + known.margins.wait()) > now;
+        if can_vote && is_recent && !extra.is_zero() {
+            Some(ShortWait { first_seen, extra })
+        } else {
+            None
+        }
     }
 
     /// Whether some namespace has the window that the address names. An address rounds it up to
@@ -106,10 +137,11 @@ impl Client {
         let usual = all.iter().filter(|(name, _)| !Reserve::is_namespace(*name));
         let mut records = usual.filter_map(|(_, read)| read.reading.namespace.as_ref());
         let named = self.terms.margins.longest_window;
-        Ok(records.any(|it| it.margins.longest_window + Duration::from_secs(1) > named))
+        Ok(records.any(|record| record.margins.longest_window + Duration::from_secs(1) > named))
     }
 
-    /// The new token makes every client read the record again. Returns `false` if it has changed.
+    /// Sets `first_seen`, and makes every client read the record again. Returns `false` if another
+    /// client has changed it since `old` was read.
     fn raise(&self, name: Name, old: &Namespace, to: UnixTime) -> Result<bool, StoreError> {
         let incarnation = Incarnation { first_seen: Some(to), ..old.incarnation.clone() };
         self.namespaces.replace_token(name, &Namespace { incarnation, ..old.clone() }, old.format)

@@ -37,11 +37,26 @@ pub(crate) struct TimedReading {
     answered: UnixTime,
 }
 
+/// A namespace's record without its incarnation: see [`Namespace`].
+#[derive(Clone, Copy)]
+pub(crate) struct NamespaceSettings<'a> {
+    pub(crate) format: u64,
+    pub(crate) realm: &'a str,
+    pub(crate) margins: Margins,
+}
+
+impl<'a> NamespaceSettings<'a> {
+    pub(crate) fn of(record: &'a Namespace) -> Self {
+        Self { format: record.format, realm: &record.realm, margins: record.margins }
+    }
+}
+
 /// The namespaces on a server.
 #[derive(Clone, Debug)]
 pub(crate) struct Namespaces(pub(crate) Arc<dyn Server>);
 
 impl Namespaces {
+    /// Reads a namespace's record, and the records that overlap `block` (all if `None`).
     pub(crate) fn read(
         &self,
         name: Name,
@@ -49,7 +64,8 @@ impl Namespaces {
     ) -> Result<TimedReading, StoreError> {
         let asked = self.0.clock().wall();
         let reading = self.0.read(name, block)?;
-        if let Some(format) = reading.namespace.as_ref().map(|it| it.format)
+
+        if let Some(format) = reading.namespace.as_ref().map(|known| known.format)
             && ![PLAIN, FENCED].contains(&format)
         {
             let why = format!(
@@ -64,28 +80,35 @@ impl Namespaces {
     /// Begins a new incarnation, whose windows begin after all that the server may have forgotten.
     /// The server may have granted windows until `granted_until`, or until now if that is later.
     ///
-    /// `record` supplies everything but the incarnation. Returns `false` if the caller must read
-    /// again, because the record has changed or the server had no identity.
+    /// Returns `false` if the caller must read again, because the record has changed or the server had
+    /// no identity.
     pub(crate) fn record_loss(
         &self,
         name: Name,
         read: &TimedReading,
-        (format, realm, margins): (u64, &str, Margins),
+        settings: NamespaceSettings<'_>,
         granted_until: UnixTime,
     ) -> Result<bool, StoreError> {
+        let NamespaceSettings { format, realm, margins } = settings;
         let Reading { server, now, namespace, .. } = &read.reading;
-        let Some(server) = server.clone() else { return self.0.prepare().map(|()| false) };
+        let Some(server) = server.clone() else {
+            self.0.prepare()?;
+            return Ok(false);
+        };
         self.check_clocks(read, &margins)?;
-        let old = namespace.as_ref().map(|it| &it.incarnation);
+
         // If the server's clock has fallen behind, this machine's clock shows by how much.
-        let first_seen = before(read.asked, margins.max_skew).max(*now).max(granted_until);
+        let lost_at = before(read.asked, margins.max_skew).max(*now).max(granted_until);
+        let old = namespace.as_ref().map(|known| &known.incarnation);
         if old.is_some() {
-            self.note_loss(name, first_seen)?;
+            self.note_loss(name, lost_at)?;
         }
-        let first_seen = Some(first_seen).max(old.and_then(|it| it.first_seen));
+
+        // The wait counts from `first_seen`. A wait that is under way must not get shorter.
+        let first_seen = Some(lost_at).max(old.and_then(|old| old.first_seen));
         let incarnation = Incarnation { token: self.0.random()?, server, first_seen };
         let record = Namespace { format, realm: realm.into(), margins, incarnation };
-        self.0.rewrite(name, Rewrite { replaces: old.map(|it| it.token), record, is_loss: true })
+        self.0.rewrite(name, Rewrite { replaces: old.map(|old| old.token), record, is_loss: true })
     }
 
     /// When a loss was last recorded in a namespace that existed. The incarnation's `first_seen`
@@ -94,12 +117,18 @@ impl Namespaces {
         Ok(self.0.note(&key("lost", name))?.as_deref().and_then(time_in_note))
     }
 
+    /// Writes the note that `lost_at` reads.
+    ///
     /// Many clients notice the same loss. One note is enough, so a refused write is no failure.
     pub(crate) fn note_loss(&self, name: Name, time: UnixTime) -> Result<(), StoreError> {
         let key = key("lost", name);
         let old = self.0.note(&key)?;
-        if old.as_deref().and_then(time_in_note) < Some(before(time, SAME_MOMENT)) {
-            self.0.replace_note(&key, old.as_deref(), &(time.as_millis() + 1).to_string())?;
+        let noted = old.as_deref().and_then(time_in_note);
+
+        let is_new_loss = noted.is_none_or(|noted| noted < before(time, SAME_MOMENT));
+        if is_new_loss {
+            let millis_rounded_up = time.as_millis() + 1;
+            self.0.replace_note(&key, old.as_deref(), &millis_rounded_up.to_string())?;
         }
         Ok(())
     }
@@ -119,10 +148,12 @@ impl Namespaces {
         all.iter().try_for_each(|(name, read)| self.record_loss_of(*name, read))
     }
 
-    /// If the write is refused, another client has just begun a new incarnation.
+    /// Records a loss in one namespace, if it exists.
     pub(crate) fn record_loss_of(&self, name: Name, read: &TimedReading) -> Result<(), StoreError> {
-        let Some(it) = &read.reading.namespace else { return Ok(()) };
-        self.record_loss(name, read, (it.format, &it.realm, it.margins), UnixTime::EPOCH).map(drop)
+        let Some(known) = &read.reading.namespace else { return Ok(()) };
+        // If the write is refused, another client has just begun a new incarnation.
+        self.record_loss(name, read, NamespaceSettings::of(known), UnixTime::EPOCH)?;
+        Ok(())
     }
 
     /// Gives a namespace this format and a new token, so that the next write of each holder fails.
@@ -147,14 +178,15 @@ impl Namespaces {
     ) -> Result<(), StoreError> {
         let now = read.reading.now;
         let within = CLOCKS_AGREE_WITHIN.max(margins.max_skew + margins.server_skew);
-        let (way, from) = if now > after(read.answered, within) {
+        let (way, own_time) = if now > after(read.answered, within) {
             ("ahead of", read.answered)
         } else if after(now, within.max(CLIENT_AHEAD_WITHIN)) < read.asked {
             ("behind", read.asked)
         } else {
             return Ok(());
         };
-        let seconds = (now.as_nanos() - from.as_nanos()).abs() / nanos(Duration::from_secs(1));
+
+        let seconds = (now.as_nanos() - own_time.as_nanos()).abs() / nanos(Duration::from_secs(1));
         let why = format!(
             "the server is new or may have lost writes, and its clock is {seconds} s {way} this \
              machine's; correct the clock that is wrong (date -u), and ids will begin"
@@ -171,6 +203,7 @@ impl Namespaces {
     }
 }
 
+/// A malformed note counts as missing, and the next loss overwrites it.
 fn time_in_note(millis: &str) -> Option<UnixTime> {
     millis.parse().ok().map(UnixTime::from_millis)
 }

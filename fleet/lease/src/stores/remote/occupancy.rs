@@ -3,6 +3,7 @@
 //! A *lender* is a server that leases node ids on behalf of other processes, its *borrowers*. A
 //! block has *lapsed* if its holder has let its window end without a renewal.
 
+use core::convert::Infallible;
 use core::time::Duration;
 use std::collections::BTreeMap;
 
@@ -22,7 +23,9 @@ pub(super) struct Occupancy {
     /// The store's time of the reading. Holders go on renewing, so a later time would make them
     /// look silent.
     read_at: UnixTime,
+    /// How long a silent holder keeps its block.
     time_to_live: Duration,
+    /// How many blocks have a holder.
     held: u64,
     lowest_held: Option<u64>,
 }
@@ -35,6 +38,13 @@ pub(super) enum Taker {
     /// The own lease of a lender.
     Lender,
     Borrower,
+}
+
+/// Whether a search accepts a block whose last window has not ended yet.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Wait {
+    Allowed,
+    Forbidden,
 }
 
 /// What a record means for the search of a [`Taker`].
@@ -76,12 +86,16 @@ impl Occupancy {
         nodes.into_iter().for_each(|node| self.insert(node));
     }
 
+    /// The records of the larger blocks around `block`, then of itself and of the blocks inside it.
     pub(super) fn overlapping(&self, block: Block) -> impl Iterator<Item = &Node> {
         let larger = (block.bits() + 1..=self.most_bits).filter_map(move |bits| {
             self.nodes.get(&(Block::containing(block.first(), bits).first(), bits))
         });
-        let inside = self.nodes.range((block.first(), 0)..=(block.last(), u32::MAX));
-        larger.chain(inside.map(|(_, node)| node).filter(move |node| node.bits <= block.bits()))
+
+        let starting_inside = self.nodes.range((block.first(), 0)..=(block.last(), u32::MAX));
+        let inside =
+            starting_inside.map(|(_, node)| node).filter(move |node| node.bits <= block.bits());
+        larger.chain(inside)
     }
 
     /// The first tick after the recorded windows of a block.
@@ -90,9 +104,9 @@ impl Occupancy {
     }
 
     /// The block that [`take_any`] prefers among those without a holder. A block whose mark is
-    /// after the tick `due` counts only if the caller `may_wait`.
-    pub(super) fn free(&self, order: Order, due: u64, may_wait: bool) -> Option<Block> {
-        self.search(order, due, may_wait, &|node| self.is_held(node))
+    /// after the tick `due` needs a wait.
+    pub(super) fn free(&self, order: Order, due: u64, wait: Wait) -> Option<Block> {
+        self.search(order, due, wait, &|node| self.is_held(node))
     }
 
     /// Like [`free`](Self::free), by a [rule](Self::rule_for) that can also offer a lapsed block.
@@ -100,19 +114,26 @@ impl Occupancy {
         &self,
         order: Order,
         due: u64,
-        may_wait: bool,
+        wait: Wait,
         rule: &dyn Fn(&Node) -> Availability,
     ) -> Option<Block> {
-        self.search(order.clone(), due, may_wait, &|node| rule(node) != Availability::Free).or_else(
-            || self.search(order, due, may_wait, &|node| rule(node) == Availability::Taken),
-        )
+        let is_not_free = |node: &Node| rule(node) != Availability::Free;
+        if let Some(free) = self.search(order.clone(), due, wait, &is_not_free) {
+            return Some(free);
+        }
+
+        let is_taken = |node: &Node| rule(node) == Availability::Taken;
+        self.search(order, due, wait, &is_taken)
     }
 
     /// Judges the records for this taker. `window` is the longest one of the namespace.
     ///
-    /// A lender cannot serve without a node id. So its node id is not lent for a time to live after
-    /// its last write, even if it has released it. And a restarted lender waits until the node id of
-    /// its killed predecessor lapses, because the borrowers' may lapse first, for lack of a lender.
+    /// Two rules concern lenders:
+    ///
+    /// - A lender cannot serve without a node id, and may be restarting. So its node id is not lent
+    ///   for a time to live after its last write, even if it has released it.
+    /// - While a killed lender is down, its borrowers cannot renew, and their blocks may lapse before
+    ///   its own. The restarted lender must not take those, so it waits for its predecessor's.
     pub(super) fn rule_for(
         &self,
         taker: Taker,
@@ -125,15 +146,19 @@ impl Occupancy {
             let end = realm.dated(node.record.mark).time;
             self.is_held(node) && end.is_some_and(|end| end <= after(self.read_at, window / 2))
         };
-        let awaits_own = taker == Taker::Lender
+        let awaits_predecessor = taker == Taker::Lender
             && self.nodes.values().any(|node| is_lender(node) && is_overdue(node));
+
         move |node| {
             let is_recent = self.read_at < after(node.record.written, self.time_to_live);
-            if taker == Taker::Borrower && is_recent && is_lender(node) {
+            let is_kept_for_lender = taker == Taker::Borrower && is_recent && is_lender(node);
+            let may_take_if_lapsed = || !awaits_predecessor || is_lender(node);
+
+            if is_kept_for_lender {
                 Availability::Taken
             } else if !self.is_held(node) {
                 Availability::Free
-            } else if has_lapsed(realm, node, self.read_at) && (!awaits_own || is_lender(node)) {
+            } else if has_lapsed(realm, node, self.read_at) && may_take_if_lapsed() {
                 Availability::Lapsed
             } else {
                 Availability::Taken
@@ -145,14 +170,21 @@ impl Occupancy {
         &self,
         order: Order,
         due: u64,
-        may_wait: bool,
+        wait: Wait,
         is_in_the_way: &dyn Fn(&Node) -> bool,
     ) -> Option<Block> {
-        let mark = |block| Some(self.mark(block)).filter(|&mark| mark <= due || may_wait);
-        let Ok(free) = take_any(order, due, mark, |block| {
-            let holder = self.overlapping(block).find(|it| is_in_the_way(it));
-            Ok::<_, core::convert::Infallible>(holder.map_or(Ok(block), |it| Err(it.block())))
-        });
+        // `take_any` skips a block without a mark.
+        let mark_of = |block| {
+            let mark = self.mark(block);
+            if mark <= due || wait == Wait::Allowed { Some(mark) } else { None }
+        };
+        let check_free = |block| match self.overlapping(block).find(|node| is_in_the_way(node)) {
+            Some(obstacle) => Err(obstacle.block()),
+            None => Ok(block),
+        };
+
+        let Ok(free) =
+            take_any(order, due, mark_of, |block| Ok::<_, Infallible>(check_free(block)));
         free
     }
 
@@ -163,8 +195,9 @@ impl Occupancy {
     fn insert(&mut self, node: Node) {
         if self.is_held(&node) {
             self.held += 1;
-            self.lowest_held = Some(self.lowest_held.map_or(node.first, |it| it.min(node.first)));
+            self.lowest_held = Some(self.lowest_held.unwrap_or(node.first).min(node.first));
         }
+
         self.most_bits = self.most_bits.max(node.bits);
         self.nodes.insert((node.first, node.bits), node);
     }

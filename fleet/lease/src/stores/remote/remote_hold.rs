@@ -1,4 +1,8 @@
 //! Renews and releases a block of node ids that this process has leased from a server.
+//!
+//! [`Holding`] builds the requests. This module sends them, and handles refusals and lost answers. A
+//! *loss* means that the server has forgotten writes, as after a failover. The *era* is a number that
+//! changes when the process may have been restored from a snapshot.
 
 use core::fmt;
 use core::time::Duration;
@@ -9,7 +13,7 @@ use idgen_fork::generation;
 
 use super::client::{Client, OpenNamespace};
 use super::clock::ServerClock;
-use super::server::Namespace;
+use super::namespaces::NamespaceSettings;
 use super::{Holding, Node, Seen, Update, after};
 use crate::rules::grant::Refusal;
 use crate::{Ask, Block, Hold, Realm, StoreError};
@@ -63,7 +67,8 @@ impl RemoteHold {
     pub(super) fn new(
         client: Client,
         realm: Realm,
-        (block, term): (Block, u64),
+        block: Block,
+        term: u64,
         holding: Holding,
         now: UnixTime,
     ) -> Self {
@@ -100,20 +105,27 @@ impl RemoteHold {
         if let Some(error) = error
             && (self.is_over || self.clock().monotonic() < *until)
         {
-            return Err(self.repeated(error));
+            return Err(self.copy_of(error));
         }
+
         let failures = *failures;
         let result = attempt(self);
-        self.pause = result.as_ref().err().map_or_else(Pause::default, |error| Pause {
-            failures: failures + 1,
-            until: self.clock().monotonic() + (PAUSE * (1 << failures.min(5))).min(LONGEST_PAUSE),
-            error: Some(self.repeated(error)),
-        });
+        self.pause = match &result {
+            Ok(_) => Pause::default(),
+            Err(error) => {
+                let length = (PAUSE * (1 << failures.min(5))).min(LONGEST_PAUSE);
+                Pause {
+                    failures: failures + 1,
+                    until: self.clock().monotonic() + length,
+                    error: Some(self.copy_of(error)),
+                }
+            }
+        };
         result
     }
 
     /// A copy of an error, as far as errors can be copied.
-    fn repeated(&self, error: &StoreError) -> StoreError {
+    fn copy_of(&self, error: &StoreError) -> StoreError {
         match error {
             StoreError::Lost { what, why } => {
                 StoreError::Lost { what: what.clone(), why: why.clone() }
@@ -146,10 +158,12 @@ impl RemoteHold {
     fn reread_record(&mut self) -> Result<Option<Window>, StoreError> {
         let opened = self.open_and_detect_loss()?;
         self.server_clock = ServerClock::new(opened.now, self.clock());
+
         let own = opened.node(self.block).map(|node| &node.record);
         let place = self.client.server().place();
         let why = match self.holding.look(&opened.incarnation, own) {
             Seen::Lost => {
+                // Do not take the block back from a later holder, or the two would starve each other.
                 let is_later = |node: &Node| node.record.term > self.term;
                 if self.client.terms.takes_over && opened.nodes.iter().any(is_later) {
                     self.client.memory().replaced_in.push(self.realm.namespace());
@@ -166,6 +180,7 @@ impl RemoteHold {
             Seen::Granted(window) => return Ok(Some(window)),
             Seen::Held => return Ok(None),
         };
+
         self.is_over = true;
         Err(StoreError::Lost { what: self.block.to_string(), why })
     }
@@ -178,10 +193,12 @@ impl RemoteHold {
         for _ in 0..TRIES {
             let opened = client.open(&self.realm, block)?;
             let own = opened.node(self.block).map(|node| &node.record);
+
             // A restored snapshot cannot prove a loss: the original may have given the window back.
             if self.granted_in != restore::era() {
                 return Ok(opened);
             }
+
             let Some(granted_until) = self.holding.forgotten(&opened.incarnation, own) else {
                 if self.holding.proves_loss(&opened.incarnation, own) {
                     // Ids are safe without this write, so its failure must not stop them.
@@ -189,25 +206,28 @@ impl RemoteHold {
                 }
                 return Ok(opened);
             };
-            // Once this namespace shows the loss, no holder in it can detect it any more. So it
-            // comes last.
-            let others = client.namespaces.read_all(Some(self.realm.namespace()))?;
-            client.namespaces.record_loss_in(&others)?;
-            let read = client.read(&self.realm, block)?;
-            let Some(Namespace { format, realm, margins, .. }) = &read.reading.namespace else {
-                continue;
-            };
-            let record = (*format, &**realm, *margins);
-            if client.namespaces.record_loss(
-                self.realm.namespace(),
-                &read,
-                record,
-                granted_until,
-            )? {
+
+            if self.record_loss_everywhere(granted_until)? {
                 return client.open(&self.realm, block);
             }
         }
         Err(client.namespaces.contended())
+    }
+
+    /// Records a loss in all namespaces. Returns `false` if this one has changed meanwhile, so that
+    /// the caller must check again.
+    fn record_loss_everywhere(&self, granted_until: UnixTime) -> Result<bool, StoreError> {
+        let namespaces = &self.client.namespaces;
+        let name = self.realm.namespace();
+
+        // Once this namespace shows the loss, no holder in it can detect it any more. So it
+        // comes last.
+        let others = namespaces.read_all(Some(name))?;
+        namespaces.record_loss_in(&others)?;
+
+        let read = self.client.read(&self.realm, Some(self.block))?;
+        let Some(known) = &read.reading.namespace else { return Ok(false) };
+        namespaces.record_loss(name, &read, NamespaceSettings::of(known), granted_until)
     }
 
     /// Fails if it is too early to ask for the next window.
@@ -216,33 +236,35 @@ impl RemoteHold {
     /// So its next window begins in the future. Asking for that window now would stall the
     /// generator, which drops its current window as soon as it gets a new one.
     fn check_next_window_has_begun(&self) -> Result<(), StoreError> {
-        let base = self.realm.scheme().timebase;
-        let (Some(begins), Some(base)) = (self.holding.begins_after_gap(), base) else {
+        let Some(begins) = self.holding.begins_after_gap() else { return Ok(()) };
+        let Some(base) = self.realm.scheme().timebase else { return Ok(()) };
+
+        let left = seconds_until(base.time_of(begins), self.now());
+        if left <= 0.0 {
             return Ok(());
-        };
-        match seconds_until(base.time_of(begins), self.now()) {
-            ..=0.0 => Ok(()),
-            left => Err(self.failed(format!(
-                "it may have lost writes, so its next window begins in {left:.1} s"
-            ))),
         }
+        let why = format!("it may have lost writes, so its next window begins in {left:.1} s");
+        Err(self.failed(why))
     }
 
-    /// Waits until the server's clock allows a counter to go on. Fails if that would take longer
-    /// than it does after a loss.
+    /// In a scheme without time, waits until the server's microseconds have caught up with the
+    /// counter. Fails if that would take longer than it does after a loss.
     fn pace(&self, ask: Ask) -> Result<(), StoreError> {
         let ask = Ask { length: ask.length.min(LEAST_COUNT), ..ask };
         let Some(due) = self.holding.counter_due(ask) else { return Ok(()) };
+
         let now = self.now();
         let margins = self.client.terms.margins;
         let left = seconds_until(due, now);
-        if due > after(now, margins.max_skew + margins.server_skew + Duration::from_secs(3)) {
+        let longest_wait = margins.max_skew + margins.server_skew + Duration::from_secs(3);
+        if due > after(now, longest_wait) {
             return Err(self.failed(format!(
                 "the counter is ahead of the server's microseconds, so ids would repeat if the \
                  server lost writes; wait {left:.0} s, or add durable=true to the address if the \
                  server never loses a write"
             )));
         }
+
         if left > 0.0 {
             self.clock().wait(Duration::from_secs_f64(left));
         }
@@ -255,32 +277,25 @@ impl RemoteHold {
         for _ in 0..TRIES {
             self.check_next_window_has_begun()?;
             self.pace(ask)?;
+
             match self.holding.ask(ask, self.now()) {
-                Ok(update) => match self.write(update) {
-                    Ok(true) => {
-                        if let Some(window) = self.holding.granted() {
-                            return Ok(window);
-                        }
+                Ok(update) => {
+                    if let Some(window) = self.request_window(update)? {
+                        return Ok(window);
                     }
-                    Ok(false) => {}
-                    // The request failed, so check whether it took effect anyway. Do not retry
-                    // here: the server may be down for a long time, and the lease's keeper thread
-                    // retries later.
-                    Err(error) => match self.reread_record() {
-                        Ok(Some(window)) => return Ok(window),
-                        Err(lost) if lost.is_lost() => return Err(lost),
-                        _ => return Err(error),
-                    },
-                },
+                }
                 // No request was sent, because the window would be too far ahead of the server's
                 // time. But that time is only an estimate, and may be out of date. `reread_record`
                 // below refreshes it for the next attempt.
                 Err(refused) => refusal = Some(refused),
             }
+
             if let Some(window) = self.reread_record()? {
                 return Ok(window);
             }
         }
+
+        // All attempts were refused, so find the best explanation.
         self.check_next_window_has_begun()?;
         let refusal = refusal.unwrap_or_else(|| {
             let now = self.realm.tick_at(self.now()).unwrap_or(0);
@@ -289,27 +304,54 @@ impl RemoteHold {
         Err(StoreError::refused(&self.realm, self.block, refusal))
     }
 
+    /// Sends the request for a window. Returns `None` if the server refuses it.
+    fn request_window(&mut self, update: Update) -> Result<Option<Window>, StoreError> {
+        let error = match self.write(update) {
+            Ok(true) => return Ok(self.holding.granted()),
+            Ok(false) => return Ok(None),
+            Err(error) => error,
+        };
+
+        // The request failed, so check whether it took effect anyway. Do not retry here: the server may
+        // be down for a long time, and the lease's keeper thread retries later.
+        match self.reread_record() {
+            Ok(Some(window)) => Ok(Some(window)),
+            Err(lost) if lost.is_lost() => Err(lost),
+            // The first error names the cause best.
+            Ok(None) | Err(_) => Err(error),
+        }
+    }
+
     /// Sends a heartbeat if the server's last answer is at least this old.
     fn heartbeat_after(&mut self, age: Duration) -> Result<(), StoreError> {
         if self.server_clock.age(self.clock()) < age {
             return Ok(());
         }
-        self.with_backoff(|hold| match hold.write(hold.holding.stay()) {
-            // After an event that can lose writes, such as a failover, the server refuses updates
-            // until this client has read the record again. Do that, and try once more.
-            Ok(false) => hold.reread_record().and_then(|_| hold.write(hold.holding.stay())),
-            kept => kept,
+
+        self.with_backoff(|hold| {
+            let is_accepted = hold.write(hold.holding.stay())?;
+            if !is_accepted {
+                // After an event that can lose writes, such as a failover, the server refuses updates
+                // until this client has read the record again. Do that, and try once more.
+                hold.reread_record()?;
+                hold.write(hold.holding.stay())?;
+            }
+            Ok(())
         })
-        .map(drop)
     }
 
+    /// Frees the block, and gives back its ticks from `reached` on. Only the first call does anything.
     fn give_back(&mut self, reached: u64) -> Result<(), StoreError> {
-        if self.fork_generation != generation() || core::mem::replace(&mut self.is_over, true) {
+        let belongs_to_parent = self.fork_generation != generation();
+        if belongs_to_parent || self.is_over {
             return Ok(());
         }
+        self.is_over = true;
+
         if self.write(self.holding.release(reached))? {
             return Ok(());
         }
+
         // The server refused the release. This client's copy of the record may be out of date, if
         // an earlier renewal succeeded but its answer was lost. Read the record, and try once more.
         self.reread_record()?;
@@ -347,7 +389,9 @@ impl Hold for RemoteHold {
 
     fn grant(&mut self, ask: Ask) -> Result<Window, StoreError> {
         let era = restore::era();
-        self.with_backoff(|hold| hold.next(ask)).inspect(|_| self.granted_in = era)
+        let window = self.with_backoff(|hold| hold.next(ask))?;
+        self.granted_in = era;
+        Ok(window)
     }
 
     fn keep(&mut self) -> Result<(), StoreError> {
@@ -370,7 +414,8 @@ impl Hold for RemoteHold {
     fn rest_period(&self) -> Option<Duration> {
         // Send a heartbeat after a third of the time to live. If it fails, the lease stops resting,
         // and its keeper thread has the other two thirds in which to retry.
-        self.client.terms.may_rest.then(|| self.client.terms.time_to_live / 3)
+        let terms = &self.client.terms;
+        if terms.may_rest { Some(terms.time_to_live / 3) } else { None }
     }
 
     fn release(mut self: Box<Self>, reached: u64) -> Result<(), StoreError> {

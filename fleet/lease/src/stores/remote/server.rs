@@ -1,4 +1,8 @@
 //! The atomic steps that a server provides, and the records that they read and write.
+//!
+//! A *loss* means that the server may have forgotten writes, as after a failover or a restore. Its
+//! *identity* is a text that changes then. A *visit* is a note that the server with a given identity is
+//! the fleet's own store, and not a copy of it.
 
 use core::fmt;
 
@@ -148,14 +152,22 @@ impl Reading {
         let known = self.namespace.as_ref()?;
         let is_same = Some(&known.incarnation.server) == self.server.as_ref();
         let sign = if is_same { Sign::None } else { Sign::Change };
-        // A holder proves a loss with its own record: see `Holding::forgotten`.
-        (!Verdict::of(sign, false, false).delays_windows()).then_some(known)
+
+        // Windows wait even with `durable=true`. And only a holder can prove a loss, with its own
+        // record: see `Holding::forgotten`.
+        let is_durable = false;
+        let is_proven = false;
+        if Verdict::of(sign, is_durable, is_proven).delays_windows() { None } else { Some(known) }
     }
 
     /// The last time at which the server may have lost writes of the namespace, if it ever has.
     pub(crate) fn last_loss(&self) -> Option<UnixTime> {
-        let recorded = self.namespace.as_ref().and_then(|it| it.incarnation.first_seen);
-        recorded.max(self.current().is_none().then_some(self.now))
+        let recorded = self.namespace.as_ref().and_then(|known| known.incarnation.first_seen);
+        if self.current().is_some() {
+            return recorded;
+        }
+        // A loss that no client has recorded yet counts as happening now.
+        recorded.max(Some(self.now))
     }
 }
 
@@ -189,10 +201,14 @@ impl Rewrite {
     /// Returns the record to write.
     #[must_use]
     pub fn decide(&self, now: UnixTime, present: Option<&Namespace>) -> Option<Namespace> {
+        if present.map(|known| known.incarnation.token) != self.replaces {
+            return None;
+        }
+
         let mut record = self.record.clone();
         if self.is_loss {
             record.incarnation.first_seen = record.incarnation.first_seen.max(Some(now));
         }
-        (present.map(|it| it.incarnation.token) == self.replaces).then_some(record)
+        Some(record)
     }
 }

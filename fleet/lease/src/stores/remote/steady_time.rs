@@ -26,6 +26,7 @@ const FOLLOW_JUMP_AFTER: Duration = Duration::from_secs(60);
 
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct SteadyTime {
+    /// The store's clock, from the last answer that was accepted.
     followed: ServerClock,
     /// How far the store's clock was ahead of this machine's when it was last followed, in
     /// nanoseconds.
@@ -52,12 +53,19 @@ impl SteadyTime {
         let is_small = |difference: i128| difference.abs() <= nanos(TOLERANCE);
         let new = Self::new(reported, clock);
         let jump = reported.as_nanos() - self.followed.now(clock).as_nanos();
-        // If both clocks have jumped alike, this machine has slept.
+
+        // This machine's clock confirms the jump if it agrees with the new time. It also does if it has
+        // jumped alike, which means that this machine has slept.
         let is_confirmed = is_small(new.offset) || is_small(new.offset - self.offset);
+        // It contradicts the jump if it agrees with the store's earlier time.
         let is_contradicted = is_small(new.offset - jump);
-        let since =
-            self.ignored_jump.map_or_else(|| clock.monotonic(), |ignored_jump| ignored_jump.since);
+
+        let since = match self.ignored_jump {
+            Some(ignored) => ignored.since,
+            None => clock.monotonic(),
+        };
         let has_lasted = clock.monotonic().saturating_sub(since) >= FOLLOW_JUMP_AFTER;
+
         if is_small(jump) || is_confirmed || (has_lasted && !is_contradicted) {
             *self = new;
         } else {

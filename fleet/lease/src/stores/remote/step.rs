@@ -62,16 +62,21 @@ impl Acquisition {
     ) -> Self {
         let mut overlapping: Vec<_> = records.into_iter().collect();
         overlapping.retain(|(other, _)| other.overlaps(block));
-        let greatest =
-            |field: fn(&Record) -> u64| overlapping.iter().map(|(_, it)| field(it)).max();
-        let mark = greatest(|it| it.mark).unwrap_or(0).max(incarnation.begins(realm, margins));
+
+        let last_mark = overlapping.iter().map(|(_, record)| record.mark).max().unwrap_or(0);
+        let mark = last_mark.max(incarnation.begins(realm, margins));
+
         // Each holder must get a greater term than all earlier holders. Adding 1 to the recorded
         // term is not enough, because the store may have lost the latest records. So convert `mark`
         // to microseconds, and use that as a lower bound for the term. After a loss, `mark` is
         // later than all earlier windows, so the bound exceeds every lost term.
-        let micros = |time: UnixTime| u64::try_from(time.as_nanos() / 1_000).unwrap_or(0);
-        let begins = realm.dated(mark).time.map_or(mark, micros);
-        let term = greatest(|it| it.term).map_or(1, |last| last.saturating_add(1)).max(begins);
+        let least_term = match realm.dated(mark).time {
+            Some(time) => u64::try_from(time.as_nanos() / 1_000).unwrap_or(0),
+            None => mark,
+        };
+        let last_term = overlapping.iter().map(|(_, record)| record.term).max().unwrap_or(0);
+        let term = last_term.saturating_add(1).max(least_term);
+
         Self { incarnation: incarnation.token, block, overlapping, stamp, mark, term }
     }
 
@@ -88,14 +93,17 @@ impl Acquisition {
         if !present.is_current_token(self.incarnation) {
             return Err(Conflict::Incarnation);
         }
-        let as_read = |(block, record): &(Block, Record)| {
+
+        let is_unchanged = |(block, record): &(Block, Record)| {
             self.overlapping.iter().any(|(other, read)| {
                 other == block && (read.stamp, read.mark) == (record.stamp, record.mark)
             })
         };
-        if records.len() != self.overlapping.len() || !records.iter().all(as_read) {
+        if records.len() != self.overlapping.len() || !records.iter().all(is_unchanged) {
             return Err(Conflict::Record);
         }
+
+        // All other overlapping blocks lose their holders.
         let others = records.iter().filter(|(block, _)| *block != self.block);
         let vacant = others.map(|&(block, record)| (block, Record { stamp: 0, ..record }));
         let Self { block, stamp, mark, term, .. } = *self;
@@ -135,11 +143,14 @@ impl Update {
         if !present.is_current_token(self.incarnation) {
             return Err(Conflict::Incarnation);
         }
-        let as_read = record.filter(|record| (record.stamp, record.mark) == self.read);
-        let record = as_read.ok_or(Conflict::Record)?;
+        let record = record.ok_or(Conflict::Record)?;
+        if (record.stamp, record.mark) != self.read {
+            return Err(Conflict::Record);
+        }
         if present.now < self.not_before {
             return Err(Conflict::TooEarly);
         }
+
         let (stamp, mark) = self.write;
         Ok(Record { stamp, mark, written: present.now, ..*record })
     }

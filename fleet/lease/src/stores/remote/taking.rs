@@ -1,4 +1,8 @@
 //! Takes, lists and frees blocks of node ids on a server.
+//!
+//! A client reads the records, chooses a block, and sends a conditional write. If another client was
+//! faster, it has *lost a race*, and chooses again. In a large namespace it first *probes*: it reads a
+//! few records instead of all. The *reserve* is a part of the node ids with long windows for outages.
 
 use core::time::Duration;
 use std::sync::Arc;
@@ -6,15 +10,15 @@ use std::sync::atomic::Ordering;
 
 use idgen_core::UnixTime;
 
-use super::choosing::is_probed;
+use super::choosing::{BlockRequest, is_probed};
 use super::client::{Client, OpenNamespace};
 use super::namespaces::{CLOCKS_AGREE_WITHIN, TRIES};
-use super::occupancy::Taker;
+use super::occupancy::{Taker, Wait};
 use super::remote_hold::RemoteHold;
 use super::{Acquisition, Holding, Margins, Node, Record, Update};
 use crate::rules::configuration::Changes;
 use crate::rules::records::flag;
-use crate::stores::fences::acquire_fenced;
+use crate::stores::fences::{StoreKind, acquire_fenced};
 use crate::stores::host::Holder;
 use crate::stores::notes::learn_origin;
 use crate::{
@@ -34,6 +38,15 @@ pub(crate) const MOVE_POLL_PERIOD: Duration = Duration::from_millis(200);
 /// How many checks a starting lease spends on such a move: about ten seconds.
 pub(crate) const MOVE_POLLS_AT_START: u32 = 50;
 
+/// The state of a search for a block, across its attempts.
+struct Attempt {
+    wanted: Wanted,
+    /// How many earlier attempts other clients have won.
+    lost_races: u32,
+    /// Whether the search still probes. Otherwise it has read all the records that it needs.
+    is_probing: bool,
+}
+
 impl Client {
     /// Frees a block of node ids, and returns whether a process held it. This is safe even if that
     /// process is still running: it moves to another block, and no id is issued twice.
@@ -45,21 +58,17 @@ impl Client {
         if self.read(realm, Some(block))?.reading.namespace.is_none() {
             return Ok(false);
         }
+
         for _ in 0..TRIES {
             let opened = self.open(realm, Some(block))?;
-            let own = opened.node(block).map(|node| node.record).filter(|it| it.stamp != 0);
+            let own = opened.node(block).map(|node| node.record).filter(Record::has_holder);
             let Some(Record { stamp, mark, .. }) = own else {
-                return self.holder(&opened, block).map_or(Ok(false), |other| {
-                    let (first, last) = (other.first, other.last());
-                    let why = format!(
-                        "{} holds the node ids {first}..={last} as one block; name exactly that \
-                         block: `idgen node release {} --yes`",
-                        other.holder,
-                        realm.release_arguments(other.block(), &flag(self))
-                    );
-                    Err(self.namespaces.failed("release a node id", why))
-                });
+                return match self.holder(&opened, block) {
+                    Some(other) => Err(self.held_as_other_block(realm, other)),
+                    None => Ok(false),
+                };
             };
+
             let update = Update {
                 incarnation: opened.incarnation.token,
                 block,
@@ -75,7 +84,20 @@ impl Client {
         Err(self.namespaces.failed("release a node id", "its holder keeps renewing; try again"))
     }
 
-    /// See `Records::resume`.
+    /// The error for a release of node ids that are held as part of the block `held`.
+    fn held_as_other_block(&self, realm: &Realm, held: &Node) -> StoreError {
+        let Node { holder, first, .. } = held;
+        let last = held.last();
+        let arguments = realm.release_arguments(held.block(), &flag(self));
+
+        let why = format!(
+            "{holder} holds the node ids {first}..={last} as one block; name exactly that block: \
+             `idgen node release {arguments} --yes`"
+        );
+        self.namespaces.failed("release a node id", why)
+    }
+
+    /// Takes the block that this process held before the fleet moved here: see `Records::resume`.
     pub(super) fn take_again(
         &self,
         realm: &Realm,
@@ -84,6 +106,7 @@ impl Client {
         // The node ids and the margins depend on the configuration.
         learn_origin(self, realm.namespace())?;
         let here = Holder::here();
+
         for _ in 0..TRIES {
             let opened = self.open(realm, Some(block))?;
             let holder = self.holder(&opened, block).map(|node| Holder::read(&node.holder));
@@ -91,9 +114,12 @@ impl Client {
             if is_taken || !opened.granted.contains(block) {
                 return Ok(None);
             }
+
             if let Some(hold) = self.take(realm, &opened, block)? {
-                return acquire_fenced(self.clone(), realm, realm.namespace(), false, || Ok(hold))
-                    .map(Some);
+                let namespace = realm.namespace();
+                let fenced =
+                    acquire_fenced(self.clone(), realm, namespace, StoreKind::Server, || Ok(hold))?;
+                return Ok(Some(fenced));
             }
         }
         Err(self.namespaces.contended())
@@ -107,44 +133,68 @@ impl Client {
     ) -> Result<Box<dyn Hold>, StoreError> {
         let clock = self.server().clock();
         let begun = clock.monotonic();
-        let mut is_probing = is_probed(realm, wanted);
-        let only = match wanted {
+
+        let mut attempt = Attempt { wanted, lost_races: 0, is_probing: is_probed(realm, wanted) };
+        let block_to_read = match wanted {
             Wanted::This(block) => Some(block),
-            Wanted::Any { .. } => {
-                is_probing.then(|| self.likely_home(realm).unwrap_or(Block::FIRST))
+            Wanted::Any { .. } if attempt.is_probing => {
+                Some(self.likely_home(realm).unwrap_or(Block::FIRST))
             }
+            Wanted::Any { .. } => None, // all records
         };
-        let mut opened = self.open_after_move(realm, only)?;
+        let mut opened = self.open_after_move(realm, block_to_read)?;
         self.check_reserve_is_named()?;
-        for lost_races in 0..ATTEMPTS {
-            let begins = opened.incarnation.begins(realm, &opened.margins);
-            if realm.tick_at(opened.now).is_some_and(|now| now < begins) {
-                let begins = realm.dated(begins).time;
-                let fence = self.origin(realm).map(|it| it.at);
-                if let Some(begins) = begins.filter(|_| self.leases.is_some() && begins > fence) {
-                    let why = format!(
-                        "is new or may have lost writes, so its reserve begins at {begins}"
-                    );
-                    return Err(Remedy::Wait.error(self.server().place(), why));
-                }
-                events(Event::NewStore { begins });
-            }
-            let block = self.choose(realm, &mut opened, (wanted, lost_races), &mut is_probing)?;
+
+        while attempt.lost_races < ATTEMPTS {
+            self.announce_wait(realm, &opened, events)?;
+
+            let block = self.choose(realm, &mut opened, &mut attempt)?;
             if let Some(hold) = self.take(realm, &opened, block)? {
                 events(Event::Acquired { block, term: hold.term() });
                 return Ok(hold);
             }
+
+            attempt.lost_races += 1;
             if clock.monotonic().saturating_sub(begun) > TAKE_WITHIN {
                 break;
             }
+
             // Read only the records that overlap the block again. Reading them all would overload
             // the server when many clients start at once. Stale records are harmless: the server
             // refuses an acquisition if a record has changed since it was read.
-            let known = core::mem::replace(&mut opened, self.open(realm, Some(block))?).nodes;
-            opened.nodes.extend(known.into_iter().filter(|node| !node.block().overlaps(block)));
+            let stale = opened.nodes;
+            opened = self.open(realm, Some(block))?;
+            opened.nodes.extend(stale.into_iter().filter(|node| !node.block().overlaps(block)));
         }
+
         let why = "other clients took every free node id first; try again later";
         Err(self.namespaces.failed("take a node id", why))
+    }
+
+    /// Reports it if windows begin only in the future, because the server is new or may have lost
+    /// writes. For a reserve that wait is long, so the call fails instead.
+    fn announce_wait(
+        &self,
+        realm: &Realm,
+        opened: &OpenNamespace,
+        events: &dyn Fn(Event),
+    ) -> Result<(), StoreError> {
+        let Some(base) = realm.scheme().timebase else { return Ok(()) };
+        let first_tick = opened.incarnation.begins(realm, &opened.margins);
+        if base.nearest_tick(opened.now) >= first_tick {
+            return Ok(());
+        }
+
+        // The reserve of a voted configuration is not needed before that takes effect.
+        let begins = base.time_of(first_tick);
+        let is_in_time = self.origin(realm).is_some_and(|voted| begins <= voted.at);
+        if self.is_for_reserve() && !is_in_time {
+            let why = format!("is new or may have lost writes, so its reserve begins at {begins}");
+            return Err(Remedy::Wait.error(self.server().place(), why));
+        }
+
+        events(Event::NewStore { begins: Some(begins) });
+        Ok(())
     }
 
     /// Like `open`, but waits for the end of a move to this server.
@@ -183,48 +233,49 @@ impl Client {
         let namespace = realm.namespace();
         let place = self.server().place();
         opened.granted.check(block)?;
+
         let takes_over = self.terms.takes_over && !self.memory().replaced_in.contains(&namespace);
-        let Some(node) = self.holder(opened, block).filter(|_| !takes_over) else { return Ok(()) };
+        if takes_over {
+            return Ok(());
+        }
+        let Some(node) = self.holder(opened, block) else { return Ok(()) };
+
         let Holder { host, process } = Holder::read(&node.holder);
         let what = block.to_string();
         let place = format!("{place} of {host}");
         Err(StoreError::Held { what, namespace, process, place })
     }
 
-    /// Chooses the block to take, after `lost_races` attempts that other clients have won. If
-    /// probes find none, the call clears `is_probing`, and reads all records into `opened`.
+    /// Chooses the block to take. If probes find none, the call ends the probing, and reads all records
+    /// into `opened`.
     fn choose(
         &self,
         realm: &Realm,
         opened: &mut OpenNamespace,
-        (wanted, lost_races): (Wanted, u32),
-        is_probing: &mut bool,
+        attempt: &mut Attempt,
     ) -> Result<Block, StoreError> {
-        let bits = match wanted {
+        let lost_races = attempt.lost_races;
+        let bits = match attempt.wanted {
             Wanted::This(block) => {
-                return self.check_available(realm, opened, block).map(|()| block);
+                self.check_available(realm, opened, block)?;
+                return Ok(block);
             }
             Wanted::Any { bits } => bits,
         };
-        if *is_probing {
+
+        if attempt.is_probing {
             if let Some(block) = self.probe(realm, opened, bits, lost_races)? {
                 return Ok(block);
             }
             *opened = self.open(realm, None)?;
-            *is_probing = false;
+            attempt.is_probing = false;
         }
+
         let random = self.server().random()?;
+        let request = BlockRequest { taker: self.taker(), bits, lost_races, random };
         // A window of the reserve is too long to wait for.
-        let may_wait = self.leases.is_none();
-        let occupancy = self.occupancy(opened);
-        self.choose_any(
-            realm,
-            opened,
-            (&occupancy, self.taker()),
-            (bits, lost_races),
-            random,
-            may_wait,
-        )
+        let wait = if self.is_for_reserve() { Wait::Forbidden } else { Wait::Allowed };
+        self.choose_any(realm, opened, &self.occupancy(opened), request, wait)
     }
 
     fn taker(&self) -> Taker {
@@ -246,6 +297,7 @@ impl Client {
         let acquisition = Acquisition::new(realm, &margins, &incarnation, block, stamp, records);
         let holding = Holding::new(*realm, margins, incarnation, &acquisition);
         let term = acquisition.term;
+
         let holder = match self.taker() {
             Taker::Lender => Holder::here().as_lender(),
             _ => Holder::here().to_string(),
@@ -255,6 +307,7 @@ impl Client {
             Ok(None) => return Ok(None),
             Err(fault) => {
                 // The request may have succeeded although its answer was lost. Check the record.
+                // If that fails too, the first error names the cause best.
                 let Ok(again) = self.open(realm, Some(block)) else { return Err(fault) };
                 if again.node(block).is_none_or(|node| node.record.stamp != stamp) {
                     return Err(fault);
@@ -262,12 +315,13 @@ impl Client {
                 again.now
             }
         };
+
         // Give the holder the margins from the namespace's record, and not this client's own, which
         // can differ. If the server loses the record, the holder will recreate it with the same
         // margins.
         let mut client = self.clone();
         client.terms.margins = margins;
-        let mut hold = RemoteHold::new(client, *realm, (block, term), holding, now);
+        let mut hold = RemoteHold::new(client, *realm, block, term, holding, now);
         hold.was_taken_over = self.holder(opened, block).is_some();
         Ok(Some(Box::new(hold)))
     }
@@ -281,28 +335,15 @@ impl Store for Client {
         events: &dyn Fn(Event),
     ) -> Result<Box<dyn Hold>, StoreError> {
         let take = || self.take_wanted(realm, wanted, events);
-        acquire_fenced(self.clone(), realm, self.usual_namespace(realm), false, take)
+        acquire_fenced(self.clone(), realm, self.usual_namespace(realm), StoreKind::Server, take)
     }
 
     fn nodes(&self, realm: &Realm) -> Result<Vec<NodeState>, StoreError> {
         let reading = self.read(realm, None)?.reading;
         let is_held = |node: &&Node| !node.record.is_free(reading.now, self.terms.time_to_live);
-        let state = |node: &Node| {
-            let block = node.block();
-            let held = reading.nodes.iter().filter(is_held).filter(|it| it.block().overlaps(block));
-            let mut state = NodeState::new(block);
-            state.term = node.record.term;
-            state.mark = node.record.mark;
-            state.written = Some(node.record.written);
-            if let Some(held) = held.min_by_key(|it| (it.block() != block, it.block())) {
-                let Holder { host, process } = Holder::read(&held.holder);
-                state.holder = Some(held.block());
-                state.process = process;
-                state.host = Some(host);
-            }
-            state
-        };
-        let mut nodes: Vec<_> = reading.nodes.iter().map(state).collect();
+        let held: Vec<_> = reading.nodes.iter().filter(is_held).collect();
+
+        let mut nodes: Vec<_> = reading.nodes.iter().map(|node| state_of(node, &held)).collect();
         nodes.sort_unstable_by_key(|node| (node.block.first(), node.block.bits()));
         Ok(nodes)
     }
@@ -327,9 +368,15 @@ impl Store for Client {
     /// The reserve of `realm`, if the fleet's record had an open one when it was last read.
     fn reserve(&self, realm: &Realm) -> Option<ReserveStore> {
         let fleet = self.memory().fleet.clone();
-        let (reserve, from) = fleet.open_reserve().filter(|_| self.leases.is_none())?;
+        let (reserve, from) = fleet.open_reserve()?;
+        if self.is_for_reserve() {
+            return None;
+        }
+
+        // An error means that the reserve has no node id for this scheme or configuration.
         let client = self.leasing(reserve, realm.namespace());
         client.granted(realm, &fleet).ok()?;
+
         let realm = realm.named(reserve.namespace(realm.namespace()));
         Some(ReserveStore { store: Arc::new(client), realm, outage: reserve.outage(), from })
     }
@@ -337,4 +384,23 @@ impl Store for Client {
     fn changes(&self) -> Option<&dyn Changes> {
         Some(self)
     }
+}
+
+/// The state of one block. `held` are the records of all blocks with a live holder.
+fn state_of(node: &Node, held: &[&Node]) -> NodeState {
+    let block = node.block();
+    let mut state = NodeState::new(block);
+    state.term = node.record.term;
+    state.mark = node.record.mark;
+    state.written = Some(node.record.written);
+
+    // Name the holder of exactly this block, if there is one.
+    let overlapping = held.iter().filter(|other| other.block().overlaps(block));
+    if let Some(held) = overlapping.min_by_key(|other| (other.block() != block, other.block())) {
+        let Holder { host, process } = Holder::read(&held.holder);
+        state.holder = Some(held.block());
+        state.process = process;
+        state.host = Some(host);
+    }
+    state
 }

@@ -47,20 +47,26 @@ impl Client {
             self.memory().visited = Some(identity.into());
             is_new_run |= is_first;
         }
+
+        // A server that has restarted or failed over may have other settings.
         if is_new_run && self.terms.is_durable {
             let _ = self.server().review_settings(identity);
         }
     }
 
-    /// Call this before a loss is recorded in the namespace. Earlier releases recorded no visits, so
-    /// the identity in its record can be the only sign of a copy.
+    /// Records a visit, from the reading of a namespace.
+    ///
+    /// Call this before a loss is recorded there. Earlier releases recorded no visits, so the identity
+    /// in the namespace's record can be the only sign of a copy.
     pub(super) fn visit_namespace(&self, reading: &Reading) {
         let Some(known) = &reading.namespace else { return };
         if self.is_at_printed_place() == Some(false) {
+            // As in `visit`, no grant depends on this write.
             let _ = self.server().presume_visit(&known.incarnation.server);
         }
         if let Some(identity) = &reading.server {
-            self.visit(identity, reading.current().is_none());
+            let has_changed = reading.current().is_none();
+            self.visit(identity, has_changed);
         }
     }
 }

@@ -44,11 +44,15 @@ fn window(LentWindow { node, from, until }: &LentWindow) -> Value {
     json!({ "node": node.to_string(), "from": from.to_string(), "until": until.to_string() })
 }
 
+/// Describes a layout by bit masks, so that a borrower can build ids without parsing it.
 fn layout(Scheme { layout, timebase, .. }: &Scheme) -> Value {
+    // A field's mask is the id that has the field's greatest value and zeros elsewhere, without the
+    // constant bits. Packing cannot fail, because zero and those values fit their fields.
     let zero = Parts::default();
     let constant = layout.pack(zero).unwrap_or(0);
     let mask = |parts| format!("{:x}", layout.pack(parts).unwrap_or(0) ^ constant);
     let Parts { tick, node, sequence, .. } = layout.unpack(u128::MAX);
+
     json!({
         "bits": layout.width(),
         "fields": layout.to_string(),

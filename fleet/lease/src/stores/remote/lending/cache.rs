@@ -4,6 +4,9 @@
 //! write if the cache is outdated. A [`Loan`] is a borrower's copy of its record. A record's *mark*
 //! is the end of its last window, and its *stamp* identifies its holder, or is 0. The *fence* is
 //! the time at which a voted [change](crate::change) takes effect.
+//!
+//! A *lender* is a server that leases node ids on behalf of other processes, its *borrowers*. The
+//! *cap* is the most node ids that a group of borrowers may have.
 
 use core::time::Duration;
 use std::sync::{Arc, Mutex};
@@ -12,7 +15,7 @@ use idgen_core::{UnixTime, Window};
 
 use super::loan::{LendError, Loan};
 use crate::process::lock;
-use crate::rules::configuration::{Ballot, Changes, Configuration, Stage};
+use crate::rules::configuration::{Ballot, Changes, Configuration};
 use crate::rules::grant::Reach;
 use crate::stores::fences::Fences;
 use crate::stores::remote::client::OpenNamespace;
@@ -27,10 +30,10 @@ pub(super) struct Caches(Mutex<Vec<NamespaceCache>>);
 pub(super) struct NamespaceCache {
     pub(super) client: Arc<Client>,
     pub(super) realm: Realm,
-    /// Has no records of node ids.
+    /// The namespace's own record. Its list of node ids is left empty.
     pub(super) opened: OpenNamespace,
     pub(super) fences: Fences,
-    /// The store's clock as it is, with its jumps.
+    /// The store's reported clock. Unlike [`now`](Self::now), it follows every jump.
     clock: ServerClock,
 }
 
@@ -57,20 +60,25 @@ impl Caches {
     ) -> Result<(NamespaceCache, Vec<Node>), StoreError> {
         let kept = self.get(client, realm);
         let token = kept.as_ref().map(|cache| cache.opened.incarnation.token);
+
         // An emptied store gets back the margins that running holders have, not the address's.
         let mut opener = Client::clone(client);
         if let Some(cache) = &kept {
             opener.terms.margins = cache.opened.margins;
             opener.terms.requires_window = false;
         }
-        let new = || Fences::new(Arc::clone(client) as _, realm, realm.namespace());
-        let mut fences = kept.map_or_else(new, |cache| cache.fences);
+        let mut fences = match kept {
+            Some(cache) => cache.fences,
+            None => Fences::new(Arc::clone(client) as _, realm, realm.namespace()),
+        };
+
         // The node ids and the margins depend on the configuration, so the fences are read first.
         fences.refresh()?;
         let mut opened = opener.open(realm, block)?;
         if token != Some(opened.incarnation.token) {
             fences.recheck_at_next_refresh();
         }
+
         let clock = ServerClock::new(opened.now, client.server().clock());
         let nodes = core::mem::take(&mut opened.nodes);
         let cache =
@@ -133,7 +141,9 @@ impl NamespaceCache {
 
     /// Whether a window that is granted now would reach a fence.
     pub(super) fn is_near_fence(&self) -> bool {
-        self.fences.end().is_some_and(|it| after(self.now(), self.window()) >= it.configuration.at)
+        self.fences
+            .end()
+            .is_some_and(|end| after(self.now(), self.window()) >= end.configuration.at)
     }
 
     /// Whether a borrower with this mark has been silent for so long that the cap no longer counts
@@ -164,27 +174,40 @@ impl NamespaceCache {
     ) -> Result<Option<Loan>, StoreError> {
         let mut holding = self.holding(loan);
         let from = from.max(holding.begins());
-        let reach = Reach::of(self.realm.scheme().timebase, self.window());
-        let layout_end = 1_u64.checked_shl(self.realm.scheme().layout.tick_bits());
-        let until = reach.end(self.now_tick()).min(layout_end.unwrap_or(u64::MAX));
-        let length = until.saturating_sub(from).min(self.fences.ticks_left(from).unwrap_or(0));
+        let length = self.grantable_ticks(from);
+
+        // Without ticks to grant, the write only keeps the node id.
         let update = match length {
             0 => holding.stay(),
             _ => self.ask(&mut holding, Ask { from, length }, loan.block())?,
         };
-        let mark = update.write.1;
+        let (_, mark) = update.write;
         if !self.write(Update { write: (stamp, mark), ..update })? {
             return Ok(None);
         }
+
         self.with_window(Loan { stamp, mark, ..loan.clone() }, from).map(Some)
     }
 
-    /// The write that asks for a window. The store's clock as it is limits the window.
+    /// How many ticks from `from` on lie within one window of the clock, within the layout, and before
+    /// the fence.
+    fn grantable_ticks(&self, from: u64) -> u64 {
+        let reach = Reach::of(self.realm.scheme().timebase, self.window());
+        let layout_end = 1_u64.checked_shl(self.realm.scheme().layout.tick_bits());
+        let until = reach.end(self.now_tick()).min(layout_end.unwrap_or(u64::MAX));
+
+        // The error only says that no tick is left.
+        let before_fence = self.fences.ticks_left(from).unwrap_or(0);
+        until.saturating_sub(from).min(before_fence)
+    }
+
+    /// The write that asks for a window. The store's reported clock limits the window.
     fn ask(&mut self, holding: &mut Holding, ask: Ask, block: Block) -> Result<Update, StoreError> {
         if let Ok(update) = holding.ask(ask, self.clock.now(self.client.server().clock())) {
             return Ok(update);
         }
-        // That clock may have been corrected since its last answer.
+
+        // That clock may have been corrected since its last answer, so read it before refusing.
         let now = self.client.read(&self.realm, Some(block))?.reading.now;
         self.observe(now);
         holding.ask(ask, now).map_err(|refusal| StoreError::refused(&self.realm, block, refusal))
@@ -193,6 +216,8 @@ impl NamespaceCache {
     /// Adds the ticks from `from` to the loan's mark to its windows. The store has granted them.
     fn with_window(&mut self, mut loan: Loan, from: u64) -> Result<Loan, StoreError> {
         self.fences.refresh()?;
+
+        // If no usable tick remains, the loan just keeps its earlier windows.
         if let Ok(window) = Window::new(from.max(self.begins()), loan.mark)
             && let Ok(window) = self.fences.cut(window, loan.block())
         {
@@ -211,18 +236,23 @@ impl NamespaceCache {
     pub(super) fn vote(&self, loan: &mut Loan) {
         let known = self.client.known();
         let namespace = self.realm.namespace();
-        let change = known.next(namespace).filter(|change| change.stage != Stage::Aborted);
-        let Some(about) = change.clone().or_else(|| known.origin(namespace)) else { return };
+        let pending = known.next(namespace).filter(|change| !change.is_aborted());
+        // Without a pending change, the ballot is about the one that has begun this namespace.
+        let Some(about) = pending.clone().or_else(|| known.origin(namespace)) else { return };
+
         let subject = [about.serial, about.restored, loan.term].map(u64::to_le_bytes);
         let checksum = crc32fast::hash(subject.as_flattened());
         if loan.ballot == checksum {
             return;
         }
-        let (is_yes, reason) = match change.map(|change| change.configuration.ids) {
-            Some(Some(_)) => (false, "it borrows from a server, and keeps its layout"),
-            Some(None) => (true, "it borrows from a server, and takes a free node id"),
-            None => (true, "it borrows from a server, which has the settings"),
+
+        let is_yes = pending.as_ref().is_none_or(|change| change.configuration.keeps_ids());
+        let reason = match pending {
+            Some(_) if is_yes => "it borrows from a server, and takes a free node id",
+            Some(_) => "it borrows from a server, and keeps its layout",
+            None => "it borrows from a server, which has the settings",
         };
+
         let ballot = Ballot { is_yes, reason: reason.into(), about: (about.serial, loan.term) };
         if self.client.cast(namespace, loan.block(), &ballot).is_ok() {
             loan.ballot = checksum;

@@ -40,6 +40,7 @@ struct Load {
 
 #[derive(Clone, Copy, Debug, Default)]
 struct State {
+    /// How many requests use the connection, or wait for it.
     running: usize,
     open_until: Duration,
 }
@@ -63,11 +64,13 @@ impl Connections {
         if let Some(spare) = to_open {
             self.open(spare);
         }
+
         let answer = request(&self.clients[index]);
         let has_failed = matches!(
             &answer,
             Err(LendError::Store(cause)) if matches!(**cause, StoreError::Server { .. })
         );
+
         let state = &mut lock(&self.load).states[index];
         state.running -= 1;
         state.open_until = if has_failed { Duration::ZERO } else { clock.monotonic() + OPEN_FOR };
@@ -79,10 +82,12 @@ impl Connections {
         let client = Arc::clone(&self.clients[spare]);
         let load = Arc::clone(&self.load);
         let thread = idgen_fork::spawn("idgen-connect", move || {
-            // Any read opens the connection. This namespace need not exist.
+            // Any read opens the connection. This namespace need not exist. A failure needs no report,
+            // because requests keep using the open connections.
             let is_open = client.server().read(Name::new("check"), None).is_ok();
             lock(&load).end_opening(spare, is_open, client.server().clock().monotonic());
         });
+
         if thread.is_err() {
             lock(&self.load).end_opening(spare, false, self.first().server().clock().monotonic());
         }
@@ -103,12 +108,13 @@ impl Load {
             all.filter(is_open).min_by_key(|&index| self.states[index].running).unwrap_or(0);
         let must_queue = self.states[index].running > 0;
         self.states[index].running += 1;
-        let to_open =
-            closed.filter(|_| must_queue && self.next_opening.is_some_and(|at| at <= now));
-        if to_open.is_some() {
+
+        let may_open = self.next_opening.is_some_and(|at| at <= now);
+        if must_queue && may_open && closed.is_some() {
             self.next_opening = None;
+            return (index, closed);
         }
-        (index, to_open)
+        (index, None)
     }
 
     fn end_opening(&mut self, spare: usize, is_open: bool, now: Duration) {

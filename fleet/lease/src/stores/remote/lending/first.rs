@@ -2,6 +2,9 @@
 //!
 //! A record's *stamp* identifies its holder, and its *mark* is the end of its last window. Here the
 //! stamp is a hash of the request. So a repeated request finds the node id that it has taken.
+//!
+//! The lender keeps a [`RecordList`] of all records, so that it need not read them for each request.
+//! The list may be outdated, so it only *suggests* a node id, and the store decides.
 
 use std::sync::Arc;
 
@@ -14,9 +17,10 @@ use super::loan::{Borrower, LendError, LentWindow, Loan};
 use crate::process::lock;
 use crate::rules::configuration::Change;
 use crate::rules::records::Records;
+use crate::stores::remote::choosing::BlockRequest;
 use crate::stores::remote::client::OpenNamespace;
 use crate::stores::remote::holding::holder;
-use crate::stores::remote::occupancy::Taker;
+use crate::stores::remote::occupancy::{Taker, Wait};
 use crate::stores::remote::{Acquisition, Client, Node, Record, TRIES};
 use crate::{Block, Realm};
 
@@ -24,7 +28,15 @@ use crate::{Block, Realm};
 enum Suggestion {
     /// An earlier copy of the request may have taken this node id.
     Taken(Block),
+    /// This write should take a free node id.
     Free(Acquisition),
+}
+
+/// A node id that a request, or an earlier copy of it, has taken.
+struct Acquired {
+    cache: NamespaceCache,
+    block: Block,
+    record: Record,
 }
 
 impl Lending {
@@ -38,12 +50,12 @@ impl Lending {
         borrower: &Borrower<'_>,
         earlier: &[LentWindow],
     ) -> Result<(NamespaceCache, Loan), LendError> {
+        let must_begin_now = earlier.is_empty();
+
         for _ in 0..TRIES {
-            let Some((mut cache, block, Record { stamp, mark, term, .. })) =
-                self.acquire(client, realm, borrower, earlier.is_empty())?
-            else {
-                continue;
-            };
+            let acquired = self.acquire(client, realm, borrower, must_begin_now)?;
+            let Some(Acquired { mut cache, block, record }) = acquired else { continue };
+            let Record { stamp, mark, term, .. } = record;
             let loan = Loan {
                 fleet: cache.fleet(),
                 namespace: realm.namespace().to_string(),
@@ -54,14 +66,17 @@ impl Lending {
                 ballot: 0,
                 windows: earlier.into(),
             };
+
             // The range may have changed since an earlier copy of the request took the node id.
             if !cache.opened.granted.contains(block) {
                 cache.release(&loan)?;
                 continue;
             }
+
             let owned = first_owned(realm, term);
             let now = cache.now_tick();
-            if mark > owned {
+            let has_granted_earlier_copy = mark > owned;
+            if has_granted_earlier_copy {
                 return Ok(self.caches.repeat(&cache, loan, owned.max(now))?);
             }
             if let Some(loan) = cache.extend(&loan, stamp, now)? {
@@ -71,15 +86,14 @@ impl Lending {
         Err(client.namespaces.contended().into())
     }
 
-    /// Returns the record that this request, or an earlier copy of it, has taken. Returns `None` if
-    /// the list was wrong.
+    /// Makes one attempt to take a node id. Returns `None` if the list was wrong.
     fn acquire(
         &self,
         client: &Arc<Client>,
         realm: &Realm,
         borrower: &Borrower<'_>,
         must_begin_now: bool,
-    ) -> Result<Option<(NamespaceCache, Block, Record)>, LendError> {
+    ) -> Result<Option<Acquired>, LendError> {
         let shared = self.lists.of(realm);
         let mut list = lock(&shared);
         let decide = |cache: &NamespaceCache, list: &mut RecordList| {
@@ -87,6 +101,7 @@ impl Lending {
         };
         let (cache, suggestion) =
             self.with_record_list(&mut list, client, realm, borrower, decide)?;
+
         let block = match suggestion {
             Suggestion::Taken(block) => block,
             Suggestion::Free(acquisition) => {
@@ -94,14 +109,17 @@ impl Lending {
                 let server = client.server();
                 let name = borrower.recorded();
                 if let Some(written) = server.acquire(realm.namespace(), acquisition, name)? {
-                    return Ok(Some((cache, block, Record { stamp, mark, term, written })));
+                    let record = Record { stamp, mark, term, written };
+                    return Ok(Some(Acquired { cache, block, record }));
                 }
                 block
             }
         };
+
+        // The block seems to be taken. Its record shows whether an earlier copy of this request has it.
         let (cache, nodes) = self.caches.open(client, realm, Some(block))?;
-        if let Some(node) = own(&nodes, borrower)? {
-            return Ok(Some((cache, node.block(), node.record)));
+        if let Some(node) = own_record(&nodes, borrower)? {
+            return Ok(Some(Acquired { cache, block: node.block(), record: node.record }));
         }
         if let Some(list) = list.as_mut() {
             list.correct(borrower, block, nodes);
@@ -120,15 +138,21 @@ impl Lending {
         decide: impl Fn(&NamespaceCache, &mut RecordList) -> Result<T, LendError>,
     ) -> Result<(NamespaceCache, T), LendError> {
         if let Some(cache) = self.caches.get(client, realm)
-            && let Some(list) = list.as_mut().filter(|list| list.may_suggest(&cache, borrower))
+            && let Some(list) = list.as_mut()
+            && list.may_suggest(&cache, borrower)
         {
-            let decided = decide(&cache, list);
-            if decided.is_ok() || list.may_refuse(&cache) {
-                return decided.map(|decided| (cache, decided));
+            match decide(&cache, list) {
+                Ok(decision) => return Ok((cache, decision)),
+                Err(refusal) if list.may_refuse(&cache) => return Err(refusal),
+                // The refusal may be outdated, so decide again below.
+                Err(_) => {}
             }
         }
+
         let (cache, nodes) = self.caches.open(client, realm, None)?;
-        decide(&cache, list.insert(RecordList::new(&cache, nodes))).map(|decided| (cache, decided))
+        let list = list.insert(RecordList::new(&cache, nodes));
+        let decision = decide(&cache, list)?;
+        Ok((cache, decision))
     }
 }
 
@@ -145,24 +169,31 @@ pub(super) fn present(client: &Client, first: &Realm) -> Realm {
 }
 
 /// The record that an earlier copy of this request has taken.
-fn own<'a>(nodes: &'a [Node], borrower: &Borrower<'_>) -> Result<Option<&'a Node>, LendError> {
+fn own_record<'a>(
+    nodes: &'a [Node],
+    borrower: &Borrower<'_>,
+) -> Result<Option<&'a Node>, LendError> {
     let stamp = borrower.stamp();
     let recorded = borrower.recorded();
-    match nodes.iter().find(|it| holder(it.record.stamp) == holder(stamp) && it.holder == recorded)
-    {
+    let is_own =
+        |node: &&Node| holder(node.record.stamp) == holder(stamp) && node.holder == recorded;
+
+    match nodes.iter().find(is_own) {
         // The borrower has had its answer, and has renewed since.
         Some(node) if node.record.stamp != stamp => Err(LendError::Outdated),
         found => Ok(found),
     }
 }
 
-/// The first tick that surely lies after the windows of all earlier holders. An acquisition makes the
-/// term at least the time of the mark that it found, in whole microseconds.
+/// The first tick that surely lies after the windows of all earlier holders.
+///
+/// The record does not say where its holder's ticks begin, but its *term* gives a bound. An acquisition
+/// sets the term to at least the time of the mark that it found, in whole microseconds.
 fn first_owned(realm: &Realm, term: u64) -> u64 {
     realm.tick_at(UnixTime::from_nanos((i128::from(term) + 1) * 1_000)).unwrap_or(u64::MAX)
 }
 
-/// Adds a suggested node id to the list at once, because the answer to its write can be lost.
+/// Chooses a node id from the list, and prepares the write that takes it.
 fn suggest(
     cache: &NamespaceCache,
     list: &mut RecordList,
@@ -173,29 +204,51 @@ fn suggest(
         return Ok(Suggestion::Taken(block));
     }
     list.check_cap(cache, borrower)?;
-    let NamespaceCache { client, realm, fences, .. } = cache;
+
+    let NamespaceCache { client, realm, .. } = cache;
     let opened = OpenNamespace { now: cache.now(), ..cache.opened.clone() };
     let now = cache.now_tick();
-    let check = |is_later, why| match is_later && must_begin_now {
-        true => Err(LendError::NotYet(why)),
-        false => Ok(()),
+    if must_begin_now {
+        check_windows_have_begun(cache, now)?;
+    }
+
+    // The search begins at a number from the request. So two replicas that get the same request choose
+    // the same node id.
+    let request = BlockRequest {
+        taker: Taker::Borrower,
+        bits: 0,
+        lost_races: 0,
+        random: borrower.stamp() >> 1,
     };
-    check(cache.begins() > now, "the store is new or may have lost writes")?;
-    check(fences.begins() > now || fences.ticks_left(now).is_err(), "a vote is taking effect")?;
-    // Two replicas that get the same request then choose the same node id.
-    let random = borrower.stamp() >> 1;
-    let records = (&list.occupancy, Taker::Borrower);
-    let choose = |waits| client.choose_any(realm, &opened, records, (0, 0), random, waits);
-    // The node id of a holder that has probably ended is better than a refusal.
-    let block = choose(false).or_else(|_| choose(true))?;
+    let choose = |wait| client.choose_any(realm, &opened, &list.occupancy, request, wait);
+    // Prefer any node id that needs no wait, even that of a holder that has only probably ended.
+    let block = choose(Wait::Forbidden).or_else(|_none_free| choose(Wait::Allowed))?;
+
     let records = list.occupancy.overlapping(block).map(|node| (node.block(), node.record));
     let margins = &opened.margins;
     let incarnation = &opened.incarnation;
     let acquisition =
         Acquisition::new(realm, margins, incarnation, block, borrower.stamp(), records);
-    check(acquisition.mark > now, "the windows of earlier holders have not ended")?;
+    if must_begin_now && acquisition.mark > now {
+        return Err(LendError::NotYet("the windows of earlier holders have not ended"));
+    }
+
+    // Add the node id to the list at once, because the answer to the write can be lost.
     let Acquisition { stamp, mark, term, .. } = acquisition;
     let record = Record { stamp, mark, term, written: opened.now };
     list.add(borrower, Node { first: block.first(), bits: 0, record, holder: borrower.recorded() });
     Ok(Suggestion::Free(acquisition))
+}
+
+/// Fails if the namespace cannot grant the tick `now` to any node id.
+fn check_windows_have_begun(cache: &NamespaceCache, now: u64) -> Result<(), LendError> {
+    if cache.begins() > now {
+        return Err(LendError::NotYet("the store is new or may have lost writes"));
+    }
+
+    let has_namespace_ended = cache.fences.ticks_left(now).is_err();
+    if cache.fences.begins() > now || has_namespace_ended {
+        return Err(LendError::NotYet("a vote is taking effect"));
+    }
+    Ok(())
 }

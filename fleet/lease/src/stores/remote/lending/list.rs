@@ -1,11 +1,14 @@
 //! A lender's list of a namespace's records, and of how many node ids each account has.
 //!
-//! An *account* is a group of borrowers, and its *cap* is the most node ids that it may have.
+//! A *lender* is a server that leases node ids on behalf of other processes, its *borrowers*. An
+//! *account* is a group of borrowers, and its *cap* is the most node ids that it may have.
 //!
-//! The list saves a start the reading of all records. It only suggests a node id: the write still
-//! names the incarnation and the overlapping records, so the store refuses an outdated suggestion.
+//! The list is a cache, so that the lender need not read all records for each new borrower. It only
+//! suggests a node id: the write still names the records that it expects, so the store refuses an
+//! outdated suggestion.
 //!
-//! A longer list is kept for longer, so a start costs the same in a fleet of any size.
+//! A longer list costs more to read, and is kept for longer. So a borrower's start costs the same in a
+//! fleet of any size.
 
 use core::time::Duration;
 use std::collections::BTreeMap;
@@ -22,18 +25,20 @@ use crate::{Block, Realm};
 /// Reading this many records costs no more than reading one, so a shorter list is not used twice.
 const FEW_RECORDS: u32 = 8;
 
-/// For each further record: how long a list suggests node ids, and how long it justifies a refusal.
+/// Each record beyond `FEW_RECORDS` lets the list suggest node ids for this much longer.
 const SUGGESTS_FOR: Duration = Duration::from_millis(10);
+
+/// The same for refusing a borrower. The store does not check a refusal, so that needs a fresher list.
 const REFUSES_FOR: Duration = Duration::from_millis(1);
 
 /// An older list justifies no refusal, and gives no figure for a metric.
 pub(super) const RECENT: Duration = Duration::from_secs(1);
 
-/// A list is read again after one wrong suggestion for so many records.
+/// The list may make one wrong suggestion per this many records, before it is read again.
 const RECORDS_PER_MISS: u32 = 64;
 
-/// A replica does not see the grants of the others. So it reads the list again when an account has
-/// got this share of the room that was left below its cap.
+/// A lender does not see the grants of its replicas. So it reads the list again when an account has
+/// used an eighth of the room that was left below its cap.
 const SHARE_OF_ROOM: u64 = 8;
 
 /// The list of one namespace. Its lock is held until the store has answered an acquisition.
@@ -49,7 +54,9 @@ pub(super) struct RecordList {
     token: u64,
     /// By the monotonic clock.
     read_at: Duration,
+    /// How many records were read.
     records: u32,
+    /// How many suggestions have turned out wrong.
     misses: u32,
     /// By the [tag](Borrower::tag) of each account.
     counts: BTreeMap<String, Count>,
@@ -57,9 +64,12 @@ pub(super) struct RecordList {
     borrowers: BTreeMap<(u64, String), Block>,
 }
 
+/// The node ids of one account.
 #[derive(Clone, Copy, Debug, Default)]
 struct Count {
+    /// Those that it had when the list was read.
     read: u64,
+    /// Those that this lender has granted since.
     added: u64,
 }
 
@@ -86,16 +96,21 @@ impl RecordList {
         let mut counts = BTreeMap::<_, Count>::new();
         let mut borrowers = BTreeMap::new();
         let now = cache.now_tick();
-        for node @ Node { record, .. } in &nodes {
+
+        for node in &nodes {
+            let record = node.record;
             let Some(tag) = tag_in(&node.holder) else { continue };
-            if record.stamp != 0 {
+            if record.has_holder() {
                 borrowers.insert((holder(record.stamp), node.holder.clone()), node.block());
             }
-            // A released node id counts until its mark has passed.
-            if record.mark > now || (record.stamp != 0 && !cache.is_abandoned(record.mark)) {
+
+            // A released node id counts until its last window has ended.
+            let has_window = record.mark > now;
+            if has_window || (record.has_holder() && !cache.is_abandoned(record.mark)) {
                 counts.entry(tag.to_owned()).or_default().read += 1;
             }
         }
+
         Self {
             token: cache.opened.incarnation.token,
             read_at: cache.client.server().clock().monotonic(),
@@ -115,12 +130,15 @@ impl RecordList {
     pub(super) fn may_suggest(&self, cache: &NamespaceCache, borrower: &Borrower<'_>) -> bool {
         let Count { read, added } = self.count(borrower);
         let room = self.usage(cache, borrower).cap.saturating_sub(read);
-        self.token == cache.opened.incarnation.token
-            && self.age(cache) < SUGGESTS_FOR * self.records.saturating_sub(FEW_RECORDS)
-            && self.misses <= self.records / RECORDS_PER_MISS
-            && added < (room / SHARE_OF_ROOM).max(1)
+
+        let is_same_incarnation = self.token == cache.opened.incarnation.token;
+        let max_age = SUGGESTS_FOR * self.records.saturating_sub(FEW_RECORDS);
+        let is_accurate = self.misses <= self.records / RECORDS_PER_MISS;
+        let is_far_from_cap = added < (room / SHARE_OF_ROOM).max(1);
+        is_same_incarnation && self.age(cache) < max_age && is_accurate && is_far_from_cap
     }
 
+    /// Whether the list is fresh enough to refuse a borrower.
     pub(super) fn may_refuse(&self, cache: &NamespaceCache) -> bool {
         self.age(cache) < RECENT.min(REFUSES_FOR * self.records.saturating_sub(FEW_RECORDS))
     }
@@ -163,6 +181,7 @@ impl RecordList {
     pub(super) fn correct(&mut self, borrower: &Borrower<'_>, block: Block, nodes: Vec<Node>) {
         self.misses += 1;
         self.occupancy.replace(block, nodes);
+
         if self.borrowers.remove(&key(borrower)).is_some()
             && let Some(count) = self.counts.get_mut(&borrower.tag())
         {

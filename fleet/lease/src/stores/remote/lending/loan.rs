@@ -1,4 +1,7 @@
 //! What a borrower sends with a request, and why a request fails.
+//!
+//! A *borrower* is a process that gets its node id from a server, the *lender*, instead of from the
+//! store. It carries its own state, a [`Loan`], in a signed *ticket*.
 
 use idgen_core::Window;
 use serde::{Deserialize, Serialize};
@@ -116,13 +119,15 @@ impl Borrower<'_> {
 
     /// The digest as a stamp: 63 bits, of which those for the holder are not all zero.
     pub(super) const fn stamp(&self) -> u64 {
-        self.digest >> 1 | 1
+        (self.digest >> 1) | 1
     }
 }
 
 /// The [tag](Borrower::tag) in the holder of a record, if that is a borrower.
 pub(super) fn tag_in(holder: &str) -> Option<&str> {
-    holder.get(holder.find(TAG_START)?..=holder.rfind(')')?)
+    let start = holder.find(TAG_START)?;
+    let end = holder.rfind(')')?;
+    holder.get(start..=end)
 }
 
 impl Loan {
@@ -148,13 +153,16 @@ impl Loan {
         match self.windows.last_mut() {
             Some(last) if last.node == node && last.until == window.start() => last.until = until,
             last => {
-                // After a vote, a window of the old node id can reach past the fence.
+                // A window of the old node id can reach past the time of a voted change.
                 let from = window.start().max(last.map_or(0, |last| last.until));
-                self.windows.extend((from < until).then_some(LentWindow { node, from, until }));
+                if from < until {
+                    self.windows.push(LentWindow { node, from, until });
+                }
             }
         }
     }
 
+    /// Drops the windows that have ended, and the oldest ones if there are still too many.
     pub(super) fn forget_before(&mut self, now: u64) {
         self.windows.retain(|window| window.until > now);
         self.windows.drain(..self.windows.len().saturating_sub(MOST_WINDOWS));

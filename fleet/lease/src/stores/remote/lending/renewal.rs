@@ -1,9 +1,14 @@
-//! Extends the windows of a loan, and takes it through a vote.
+//! Renews a node id that this server has lent to another process, the *borrower*.
 //!
-//! A [`Loan`] is the borrower's copy of its record. A record's *mark* is the end of its last
-//! window, and its *stamp* identifies its holder, or is 0. The *fence* is the time at which a voted
-//! [change](crate::change) takes effect. The *cap* is the most node ids that the borrower's account
-//! may have.
+//! The borrower sends a [`Loan`]: its copy of the node id's record. A record's *mark* is the end of its
+//! last window, and its *stamp* identifies its holder and the request that wrote it. A renewal has
+//! three cases:
+//!
+//! - Usually, one write extends the window.
+//! - Shortly before a voted [change](crate::change) takes effect, which is called its *fence*, the
+//!   borrower gets a node id in the next namespace instead.
+//! - A borrower that was silent for long no longer counts against its account's *cap* on node ids, and
+//!   has to fit in again.
 
 use std::sync::Arc;
 
@@ -12,17 +17,16 @@ use super::cache::NamespaceCache;
 use super::loan::{Borrower, LendError, Loan};
 use crate::Realm;
 use crate::process::lock;
-use crate::rules::configuration::Change;
 use crate::rules::margins::before;
 use crate::stores::remote::holding::{holder, with_holder};
 use crate::stores::remote::{Client, Record, TRIES};
 
-/// What a record says about a request whose write was refused.
+/// What the store's record says about a renewal that has not been written.
 enum Finding {
-    /// The record is the borrower's, and the request has not changed it.
-    Held(Record),
-    /// An earlier copy of the request has written the record.
-    Repeated(Record),
+    /// The borrower still holds the node id. This is its loan, with the record's stamp and mark.
+    Held(Loan),
+    /// An earlier copy of the request has written the record. This is the answer to both.
+    Answered(Loan),
 }
 
 impl Lending {
@@ -34,14 +38,9 @@ impl Lending {
         borrower: &Borrower<'_>,
         loan: &Loan,
     ) -> Result<(NamespaceCache, Loan), LendError> {
-        let block = loan.block();
-        let stamp = with_holder(borrower.stamp(), loan.stamp);
-        // Near a fence, the cache is read again, because an operator may have aborted the change.
-        let mut cache = match self.caches.get(client, realm) {
-            Some(cache) if !cache.is_near_fence() && cache.check_fleet(loan).is_ok() => cache,
-            _ => self.caches.open(client, realm, Some(block))?.0,
-        };
+        let mut cache = self.cache_for(client, realm, loan)?;
         cache.check_fleet(loan)?;
+
         if let Some(next) = realm_to_follow(&cache, loan)? {
             let followed = self.take(client, &next, borrower, &loan.windows)?;
             // If this fails, the old node id becomes free after its time to live.
@@ -49,42 +48,95 @@ impl Lending {
             self.lists.forget(realm);
             return Ok(followed);
         }
+
+        // The new stamp names the same holder, and this request.
+        let stamp = with_holder(borrower.stamp(), loan.stamp);
+
         // After a long outage, the cap counts none of the borrowers, so each has to fit in again.
-        let mut refusal = None;
-        if cache.is_abandoned(loan.mark) {
-            refusal = self.count_again(client, realm, borrower).err();
+        if cache.is_abandoned(loan.mark)
+            && let Err(refusal) = self.count_again(client, realm, borrower)
+        {
+            // It may be an earlier copy of this very request that fills the cap.
+            return match self.reread_record(&mut cache, loan, stamp)? {
+                Finding::Answered(answer) => Ok((cache, answer)),
+                Finding::Held(_) => Err(refusal),
+            };
         }
+
         let mut held = loan.clone();
         for _ in 0..TRIES {
-            if refusal.is_none()
-                && cache.opened.granted.contains(block)
+            if cache.opened.granted.contains(loan.block())
                 && let Some(extended) = cache.extend(&held, stamp, 0)?
             {
                 return Ok((cache, extended));
             }
-            let (opened, nodes) = self.caches.open(client, realm, Some(block))?;
-            cache = opened;
-            let record = nodes.iter().find(|node| node.block() == block).map(|node| node.record);
-            match examine(&cache, loan, stamp, record)? {
-                Finding::Held(Record { stamp, mark, .. }) => held = Loan { stamp, mark, ..held },
-                Finding::Repeated(Record { mark, .. }) => {
-                    return Ok(self.caches.repeat(
-                        &cache,
-                        Loan { stamp, mark, ..held },
-                        loan.mark,
-                    )?);
-                }
-            }
-            if !cache.opened.granted.contains(block) {
-                cache.release(&held)?;
-                return Err(LendError::Outdated);
-            }
-            // The refusal comes only now, because an earlier copy of this request may fill the cap.
-            if let Some(refusal) = refusal {
-                return Err(refusal);
+
+            match self.reread_record(&mut cache, loan, stamp)? {
+                Finding::Answered(answer) => return Ok((cache, answer)),
+                Finding::Held(current) => held = current,
             }
         }
         Err(client.namespaces.contended().into())
+    }
+
+    /// Returns what this lender knows of the namespace.
+    ///
+    /// It reads the store again near a fence, because an operator may have aborted the change. It also
+    /// does so before it would refuse the loan as another fleet's.
+    fn cache_for(
+        &self,
+        client: &Arc<Client>,
+        realm: &Realm,
+        loan: &Loan,
+    ) -> Result<NamespaceCache, LendError> {
+        if let Some(cache) = self.caches.get(client, realm)
+            && !cache.is_near_fence()
+            && cache.check_fleet(loan).is_ok()
+        {
+            return Ok(cache);
+        }
+
+        let (cache, _records) = self.caches.open(client, realm, Some(loan.block()))?;
+        Ok(cache)
+    }
+
+    /// Refreshes `cache`, and compares the node id's record with the loan. `stamp` is the one that this
+    /// request writes. Fails if the borrower cannot keep the node id.
+    fn reread_record(
+        &self,
+        cache: &mut NamespaceCache,
+        loan: &Loan,
+        stamp: u64,
+    ) -> Result<Finding, LendError> {
+        let block = loan.block();
+        let (fresh, nodes) = self.caches.open(&cache.client, &cache.realm, Some(block))?;
+        *cache = fresh;
+
+        let found = nodes.iter().find(|node| node.block() == block).map(|node| node.record);
+        let record = own_record(cache, loan, found)?;
+        let current = Loan { stamp: record.stamp, mark: record.mark, ..loan.clone() };
+
+        let is_repeated_request = record.stamp == stamp;
+        if is_repeated_request {
+            let (fresh, answer) = self.caches.repeat(cache, current, loan.mark)?;
+            *cache = fresh;
+            return Ok(Finding::Answered(answer));
+        }
+
+        // If the store has lost writes and recorded that, it can show an earlier request of this
+        // borrower. Any other difference means that a later request has replaced the loan.
+        let is_unchanged = record.stamp == loan.stamp && record.mark == loan.mark;
+        let is_set_back = record.mark < loan.mark && loan.mark <= cache.begins();
+        if !is_unchanged && !is_set_back {
+            return Err(LendError::Outdated);
+        }
+
+        // An operator may have taken the node id out of the store's range.
+        if !cache.opened.granted.contains(block) {
+            cache.release(&current)?;
+            return Err(LendError::Outdated);
+        }
+        Ok(Finding::Held(current))
     }
 
     /// Counts the node id of an abandoned loan again. Fails if the account is at its cap.
@@ -95,54 +147,54 @@ impl Lending {
         borrower: &Borrower<'_>,
     ) -> Result<(), LendError> {
         let shared = self.lists.of(realm);
-        let counted =
-            self.with_record_list(&mut lock(&shared), client, realm, borrower, |cache, list| {
-                list.check_cap(cache, borrower).map(|()| list.count_one(borrower))
-            });
-        counted.map(drop)
+        self.with_record_list(&mut lock(&shared), client, realm, borrower, |cache, list| {
+            list.check_cap(cache, borrower)?;
+            list.count_one(borrower);
+            Ok(())
+        })?;
+        Ok(())
     }
 }
 
 /// The realm of the next configuration, if it is time for the borrower to take a node id there.
 fn realm_to_follow(cache: &NamespaceCache, loan: &Loan) -> Result<Option<Realm>, LendError> {
-    let Some(change @ Change { configuration: next, .. }) = cache.fences.end() else {
-        return Ok(None);
-    };
+    let Some(change) = cache.fences.end() else { return Ok(None) };
+    let next = &change.configuration;
     let now = cache.now();
-    let keeps_layout = next.ids.is_none();
+
+    // After the fence, the borrower has to start anew. It cannot do that with another layout.
     if now >= next.at {
-        return Err(match keeps_layout {
-            true => LendError::Outdated,
-            false => LendError::Replaced(change.replaced().into()),
+        return Err(if next.keeps_ids() {
+            LendError::Outdated
+        } else {
+            LendError::Replaced(change.replaced().into())
         });
     }
-    let is_due =
-        loan.mark >= next.fence(&cache.realm) && now >= before(next.at, cache.lead_to(next));
-    Ok((keeps_layout && is_due).then(|| next.realm(&cache.realm)))
+
+    let reaches_fence = loan.mark >= next.fence(&cache.realm);
+    let is_fence_near = now >= before(next.at, cache.lead_to(next));
+    if next.keeps_ids() && reaches_fence && is_fence_near {
+        Ok(Some(next.realm(&cache.realm)))
+    } else {
+        Ok(None)
+    }
 }
 
-/// Compares a record with the loan. `stamp` is the one that this request writes.
-fn examine(
+/// Returns the record if it still names the borrower as its holder.
+fn own_record(
     cache: &NamespaceCache,
     loan: &Loan,
-    stamp: u64,
     record: Option<Record>,
-) -> Result<Finding, LendError> {
-    // The store has lost a window without noticing. Until the lender's own lease has recorded that
-    // loss, other node ids are no safer than this one.
-    let shown = record.map_or(0, |record| record.mark).max(cache.begins());
-    if shown.max(cache.now_tick()) < loan.mark {
+) -> Result<Record, LendError> {
+    // If the store would grant the loan's ticks again, it has lost a window without noticing. Until the
+    // lender's own lease has recorded that loss, other node ids are no safer than this one.
+    let recorded_mark = record.map_or(0, |record| record.mark);
+    let next_grant = recorded_mark.max(cache.begins()).max(cache.now_tick());
+    if next_grant < loan.mark {
         return Err(LendError::NotYet("the store seems to have lost writes"));
     }
-    let is_own = |it: &Record| holder(it.stamp) == holder(loan.stamp) && it.term == loan.term;
-    let record = record.filter(is_own).ok_or(LendError::Outdated)?;
-    // After a recorded loss, the record can show an earlier request of this borrower.
-    let is_set_back = record.mark < loan.mark && loan.mark <= cache.begins();
-    if record.stamp == stamp {
-        Ok(Finding::Repeated(record))
-    } else if (record.stamp, record.mark) == (loan.stamp, loan.mark) || is_set_back {
-        Ok(Finding::Held(record))
-    } else {
-        Err(LendError::Outdated)
-    }
+
+    let is_own =
+        |record: &Record| holder(record.stamp) == holder(loan.stamp) && record.term == loan.term;
+    record.filter(is_own).ok_or(LendError::Outdated)
 }

@@ -40,10 +40,20 @@ pub struct TicketScope<'a> {
 impl TicketKeys {
     /// Returns `None` if there is no secret, or if one has fewer than 32 bytes.
     pub fn new<'a>(secrets: impl IntoIterator<Item = &'a str>) -> Option<Self> {
-        let mut keys = secrets.into_iter().map(|secret| {
-            Key::new_from_slice(secret.as_bytes()).ok().filter(|_| secret.len() >= MIN_SECRET_BYTES)
-        });
-        Some(Self { signing: keys.next()??, others: keys.collect::<Option<_>>()? })
+        let mut keys = Vec::new();
+        for secret in secrets {
+            if secret.len() < MIN_SECRET_BYTES {
+                return None;
+            }
+            // HMAC accepts a key of any length.
+            keys.push(Key::new_from_slice(secret.as_bytes()).ok()?);
+        }
+
+        if keys.is_empty() {
+            return None;
+        }
+        let signing = keys.remove(0);
+        Some(Self { signing, others: keys })
     }
 
     /// The ticket for a loan.
@@ -64,12 +74,8 @@ impl TicketKeys {
         if ticket.len() > MAX_TICKET_BYTES {
             return Err(LendError::BadTicket("the ticket has more than 1,024 characters"));
         }
-        let loan = || {
-            let (_, signed) = self.signer(scope, ticket)?;
-            let (_, loan) = signed.split_once('.').filter(|(form, _)| *form == FORM)?;
-            serde_json::from_slice(&BASE64.decode(loan).ok()?).ok()
-        };
-        loan().ok_or(LendError::BadTicket(
+
+        self.signed_loan(scope, ticket).ok_or(LendError::BadTicket(
             "the ticket was not signed for this token and namespace with this replica's key",
         ))
     }
@@ -88,15 +94,28 @@ impl TicketKeys {
     ) -> u64 {
         let signer = ticket.and_then(|ticket| self.signer(scope, ticket));
         let key = signer.map_or(&self.signing, |(key, _)| key);
+
         let parts = ["request", holder, nonce, ticket.unwrap_or_default()];
         let hash = mac(key, scope, &parts).finalize().into_bytes();
-        hash.iter().take(8).fold(0, |digest, &byte| digest << 8 | u64::from(byte))
+        hash.iter().take(8).fold(0, |digest, &byte| (digest << 8) | u64::from(byte))
     }
 
-    /// The key that has signed a ticket, and the signed part.
+    /// The loan in a genuine ticket. Any defect gives `None`, because the borrower's remedy is always
+    /// to ask without a ticket.
+    fn signed_loan(&self, scope: TicketScope<'_>, ticket: &str) -> Option<Loan> {
+        let (_, signed) = self.signer(scope, ticket)?;
+        let (form, loan) = signed.split_once('.')?;
+        if form != FORM {
+            return None;
+        }
+        serde_json::from_slice(&BASE64.decode(loan).ok()?).ok()
+    }
+
+    /// The key that has signed a ticket, and the signed part. A malformed ticket has no signer.
     fn signer<'a>(&self, scope: TicketScope<'_>, ticket: &'a str) -> Option<(&Key, &'a str)> {
         let (signed, signature) = ticket.rsplit_once('.')?;
         let signature = BASE64.decode(signature).ok()?;
+
         let has_signed =
             |key: &&Key| mac(key, scope, &["ticket", signed]).verify_slice(&signature).is_ok();
         let key = [&self.signing].into_iter().chain(&self.others).find(has_signed)?;

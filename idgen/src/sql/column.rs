@@ -15,8 +15,8 @@ pub(super) struct ColumnDefault<'a> {
     pub(super) cast_back: &'a str,
     /// A query for ids to try, with the columns `id` and `is_future`. Today's ids come first.
     pub(super) samples: &'a str,
-    /// Whether the scheme was planned to continue the ids of another layout.
-    pub(super) is_successor: bool,
+    /// The SQL arithmetic of the scheme's predecessor, or nothing.
+    pub(super) predecessor: &'a str,
 }
 
 impl ColumnDefault<'_> {
@@ -28,7 +28,7 @@ impl ColumnDefault<'_> {
             ("scheme", self.scheme.into()),
             ("function", self.function.into()),
             ("signature_literal", literal(&format!("{}()", self.function))),
-            ("is_successor", self.is_successor.to_string()),
+            ("predecessor_literal", literal(self.predecessor)),
             ("id_type", self.id_type.into()),
             ("cast_back", self.cast_back.into()),
             ("samples", self.samples.trim_end().into()),

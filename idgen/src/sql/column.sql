@@ -10,7 +10,8 @@ DECLARE
     former   text;
     differs  boolean;
     present  text := pg_catalog.replace('{{scheme}}', '-', '_');
-    is_successor boolean := {{is_successor}};
+    -- If the scheme is a successor: the arithmetic of the layout that it was planned to follow.
+    planned  text := {{predecessor_literal}};
 BEGIN
     IF EXISTS (SELECT FROM pg_catalog.pg_attribute
         WHERE attrelid = target AND attname = {{column_literal}} AND attidentity <> '')
@@ -64,6 +65,7 @@ BEGIN
     -- tick, and the second finds the layout without the node id.
     SELECT pg_catalog.substring(pg_catalog.pg_get_expr(d.adbin, d.adrelid), 'idgen_([a-z0-9_]+)_[0-9]+[(][)]$'),
         (SELECT pg_catalog.bool_or(pg_catalog.substring(was.prosrc, pattern) <> pg_catalog.substring(becomes.prosrc, pattern))
+            AND pg_catalog.bool_or(pg_catalog.substring(was.prosrc, pattern) <> coalesce(pg_catalog.substring(planned, pattern), ''))
         FROM pg_catalog.pg_depend uses
         JOIN pg_catalog.pg_proc was ON (was.tableoid, was.oid) = (uses.refclassid, uses.refobjid)
         JOIN pg_catalog.pg_proc becomes ON becomes.oid = pg_catalog.to_regprocedure({{signature_literal}}),
@@ -74,14 +76,14 @@ BEGIN
     JOIN pg_catalog.pg_attribute a ON (a.attrelid, a.attnum) = (d.adrelid, d.adnum)
     WHERE d.adrelid = target AND a.attname = {{column_literal}};
 
-    -- An unknown source shows nothing, and a successor differs on purpose. Then the names decide: if
-    -- flags set the layout, the epoch or the tick, the scheme's name ends in their hash.
-    IF differs IS NULL OR is_successor THEN
+    -- If the old source is not ours, the names decide. If flags set the layout, the epoch or the tick,
+    -- the scheme's name ends in their hash.
+    IF differs IS NULL THEN
         differs := former <> present AND (present ~ '_[0-9a-f]{8}$' OR former ~ ('^' || present || '_[0-9a-f]{8}$'));
     END IF;
     IF differs THEN
         RAISE WARNING 'idgen: the column''s ids came from %, which has another layout, epoch or tick, so the new ids can repeat them', coalesce(former, 'its old default')
-            USING HINT = 'Unless the new scheme is a successor, run the old script again, and change to one: see idgen plan --successor-of.';
+            USING HINT = 'Unless the new scheme is its successor, run the old script again, and change to one: see idgen plan --successor-of.';
     END IF;
     ALTER TABLE {{table}} ALTER COLUMN {{column}} SET DEFAULT {{function}}();
 END

@@ -84,7 +84,7 @@ pub struct Postgres {
     max_wait: Duration,
     clock: String,
     spread: bool,
-    is_successor: bool,
+    predecessor: Option<Scheme>,
 }
 
 impl Postgres {
@@ -101,7 +101,7 @@ impl Postgres {
             max_wait: DEFAULT_MAX_WAIT,
             clock: "pg_catalog.clock_timestamp()".into(),
             spread: false,
-            is_successor: false,
+            predecessor: None,
         }
     }
 
@@ -142,10 +142,10 @@ impl Postgres {
         self
     }
 
-    /// Says that the scheme is a planned successor. The script then does not warn that the column's
-    /// old default has another layout.
-    pub fn successor(mut self, is_successor: bool) -> Self {
-        self.is_successor = is_successor;
+    /// Says that the scheme was planned to follow this one. The script then does not warn if the
+    /// column's old default has that layout.
+    pub fn successor_of(mut self, predecessor: Scheme) -> Self {
+        self.predecessor = Some(predecessor);
         self
     }
 
@@ -182,7 +182,7 @@ impl Postgres {
             id_type: "bigint",
             cast_back: "bigint",
             samples: &fill(SAMPLES_TEMPLATE, &values),
-            is_successor: self.is_successor,
+            predecessor: &self.predecessor_arithmetic().unwrap_or_default(),
         };
         Ok(format!("{script}\n{}", default.statement(table, column)?))
     }
@@ -205,7 +205,7 @@ impl Postgres {
         // `date_part` computes in floating point, and so is faster than `extract`. Rounding gives
         // the exact microsecond until the year 2106, and is at most a few microseconds off later.
         let micros = format!("(pg_catalog.date_part('epoch', {}) * 1000000)::bigint", self.clock);
-        let tick_arithmetic = format!("- ({})) / {}", plan.epoch_micros, plan.tick_micros);
+        let tick_arithmetic = plan.tick_arithmetic();
 
         let texts = [self.schema.as_str(), self.clock.as_str()];
         Ok(vec![
@@ -238,6 +238,13 @@ impl Postgres {
             ("max_wait_millis", plan.max_wait_millis.to_string()),
             ("id_expression", plan.id_expression),
         ])
+    }
+
+    /// The parts of its source by which the script recognises a function of the predecessor.
+    fn predecessor_arithmetic(&self) -> Option<String> {
+        // If this fails, the predecessor cannot have had a function.
+        let plan = Arithmetic::compute(&Self::new(self.predecessor?, 0)).ok()?;
+        Some(format!("{}; {};", plan.tick_arithmetic(), plan.id_expression))
     }
 
     /// The SQL term that starts a tick at a random sequence number, unless the previous tick was nearly full.
@@ -276,6 +283,11 @@ struct Arithmetic {
 }
 
 impl Arithmetic {
+    /// The end of the SQL expression that turns microseconds since 1970 into a tick.
+    fn tick_arithmetic(&self) -> String {
+        format!("- ({})) / {}", self.epoch_micros, self.tick_micros)
+    }
+
     fn compute(function: &Postgres) -> Result<Self, SqlError> {
         let Scheme { name, layout, timebase, .. } = function.scheme;
         let base = timebase.ok_or(SqlError::NoTime { scheme: name })?;

@@ -39,7 +39,7 @@ pub fn postgres_uuid_v7(
         // The cast to text removes the spaces that pad a `char(40)`.
         cast_back: "text::uuid",
         samples: &format!("SELECT {EXPRESSION} AS id, false AS is_future"),
-        is_successor: false,
+        predecessor: "",
     };
     Ok(format!("{script}\n{}", default.statement(table, &unquoted(column.into()))?))
 }

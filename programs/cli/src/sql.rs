@@ -223,7 +223,10 @@ fn postgres(
     if let Some(wait) = settings.max_wait {
         function = function.max_wait(wait);
     }
-    let function = function.spread(settings.spread).successor(succession.is_some());
+    if let Some(succession) = succession {
+        function = function.successor_of(succession.predecessor().scheme);
+    }
+    let function = function.spread(settings.spread);
     let script = function.script().map_err(|error| unsuitable(&error))?;
     match ended_at(&scheme) {
         None => {

@@ -378,9 +378,9 @@ impl Lease {
         let seconds = lead_millis / 1_000 + 1;
         self.warn(&format!(
             "the store has a later time than the system clock, so this process's ids are \
-             {seconds} s in the future, including its UUIDs and ULIDs; correct the clock if it is \
-             wrong (date -u), or else stop all processes that use the store for {seconds} s; a \
-             restart alone keeps the gap"
+             {seconds} s in the future, including its UUIDs and ULIDs; check the clocks \
+             (date -u); if a state folder has recorded a wrong time, stop all its processes for \
+             {seconds} s, because a restart keeps the gap"
         ));
     }
 

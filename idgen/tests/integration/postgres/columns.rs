@@ -159,7 +159,10 @@ fn a_default_from_other_flags_gets_a_warning() {
         assert!(warns(sandbox.function(named("custom-0000bbbb", other), 6)));
         assert!(warns(sandbox.function(js53, 6)));
     }
-    assert!(!warns(sandbox.function(Scheme::of::<Instagram>(), 6).successor(true)));
+    assert!(!warns(sandbox.function(Scheme::of::<Instagram>(), 6).successor_of(js53)));
+    assert!(warns(
+        sandbox.function(Scheme::of::<idgen::snowflake::Snowflake>(), 6).successor_of(js53)
+    ));
 
     // Only the name of this function says anything, and a call would fail.
     sandbox.run(

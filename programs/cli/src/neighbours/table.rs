@@ -58,9 +58,10 @@ pub(super) const FLAGS: &[Row] = &[
     ("--monotonic", Near("", "the ids of one run ascend already, if their scheme has a time")),
     ("--port, -p", Near("--listen 127.0.0.1:{}", "for other machines, listen on 0.0.0.0")),
     // Sequences, as SQL names their options.
-    ("--start, --start-with, --min, --minvalue", Near("--first {}", "")),
-    ("--max, --maxvalue", Near("--limit {}", "")),
-    ("--step, --increment, --increment-by", Near("--stride 1/{}", STRIDE)),
+    ("--start, --start-with, --min, --minvalue", Near("--first {}", "the first number is --first")),
+    ("--max, --maxvalue", Near("--limit {}", "the greatest number is --limit")),
+    // Only the user knows the offset. The placeholder does not parse, so no command is suggested.
+    ("--step, --increment, --increment-by", Near("--stride OFFSET/{}", STRIDE)),
     // Times.
     ("--tz, --timezone, --time-zone", Same("--zone {}")),
     ("--tz, --timezone, --time-zone, --local, -l", Nothing(ONLY_UTC)),
@@ -112,7 +113,7 @@ const NO_NANOID: &str = "idgen makes no NanoIDs, and no ids of a free length or 
 const WHOLE_NODE: &str = "--node takes the whole node id, and a worker's number may be only a \
     part of it. In Twitter's layout, the node id is 32 times the datacenter, plus the worker";
 
-const STRIDE: &str = "a stride is OFFSET/STEP: 1/10 gives 1, 11, 21, and 10/10 gives 10, 20, 30";
+const STRIDE: &str = "give --stride OFFSET/STEP: 1/10 gives 1, 11, 21, and 10/10 gives 10, 20, 30";
 
 const ONE_EPOCH: &str = "ids with different epochs can be equal, so never change a column's epoch";
 

@@ -87,7 +87,11 @@ impl Guess {
         // Some codes fit a format by chance: A0001 is a Sqid, and 8 hex digits can all be decimal.
         let is_chance = match guess.notation {
             Some(Written::Hashed(_)) => most(ids, |id| !guess.reads(id) || damage(&id.0).is_some()),
-            None if form.is_none() => most(ids, |id| !guess.reads(id) && is_code(&id.0)),
+            // If more than a tenth fit, the others are more likely damaged ids.
+            None if form.is_none() => {
+                let fitting = ids.iter().filter(|id| guess.reads(id)).count();
+                10 * fitting <= ids.len() && most(ids, |(text, _)| is_code(text))
+            }
             _ => false,
         };
         (!is_chance).then_some(guess)

@@ -236,6 +236,9 @@ fn a_guess_that_rejects_most_rows_gives_way_to_text() {
         expect("verify", ids.repeat(2), 1, "duplicates  1,000 ids");
         expect("verify --scheme number", &ids, 1, "invalid");
     }
+
+    let partly_grouped = (100..400).map(|n| format!("100{n}\n100.{n}\n101.{n}"));
+    expect("verify", lines(partly_grouped), 1, "invalid");
 }
 
 #[test]

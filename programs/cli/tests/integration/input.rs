@@ -258,8 +258,9 @@ fn a_misplaced_argument_gets_a_tip() {
     expect("public encode 42", "", 2, "idgen public encode order 42");
 
     if cfg!(feature = "stores") {
-        let ours = "sequence create orders --first 1000 --stride 1/10 --limit 9999";
-        expect("sequence create orders --start 1000 --step 10 --max 9999", "", 2, ours);
+        let ours = "sequence create orders --first 1000 --limit 9999";
+        expect("sequence create orders --start 1000 --max 9999", "", 2, ours);
         expect(ours, "", 0, "");
+        expect("sequence create orders --step 10", "", 2, "--stride OFFSET/STEP");
     }
 }

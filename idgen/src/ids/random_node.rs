@@ -67,10 +67,10 @@ impl RandomNode {
         let ticks =
             Ticker::global().ticks(base).map_err(|_| BuildError::Ticker { scheme: scheme.name })?;
         let builder = Hlc::builder().ticks(HybridTicks::new(ticks)).settings(settings).node(0);
-        let clock = builder.window(Window::from_start(0)).shared()?;
-
         let node = ForkCell::new(0);
         node.reset_on(Restore::Reported);
+
+        let clock = builder.window(Window::from_start(0)).shared()?;
         Ok(Some(Self { clock: HybridLine(clock.into()), node }))
     }
 

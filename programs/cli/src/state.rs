@@ -217,7 +217,7 @@ fn failure_or(error: &StoreError, alternative: &str) -> Failure {
         // The folder could not be created, so it has no records, and it is safe to use another one.
         StoreError::Io { doing: StoreError::MAKING_FOLDER, .. } => {
             format!(
-                "{error}; set IDGEN_STATE or give --state DIR with a writable folder{alternative}"
+                "{error}; give --state DIR with a writable folder (or set IDGEN_STATE){alternative}"
             )
         }
         // The unreadable notes may hold a seal or a range, which another folder would ignore.

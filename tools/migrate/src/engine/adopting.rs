@@ -1,4 +1,7 @@
 //! What an engine must do to take in a reference or an index during a migration.
+//!
+//! The app may add one after the plan was made. The `Backlog` lists these additions. A *twin* is
+//! the copy of an index or a constraint on the new columns.
 
 use super::step::Step;
 use crate::schema::{Backlog, Index, Plan};

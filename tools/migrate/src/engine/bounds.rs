@@ -23,37 +23,47 @@ pub(crate) fn between(
     let mut conditions = Vec::new();
     let mut parameters = Vec::new();
     for (bound, operator) in [(low, ">"), (high, "<=")] {
-        let Some(bound) = bound.filter(|_| !columns.is_empty()) else { continue };
-        if sql.facts().compares_rows {
-            let names: Vec<_> =
-                columns.iter().map(|c| format!("{alias}.{}", sql.quote(&c.name))).collect();
-            let (values, bound): (Vec<_>, Vec<_>) =
-                columns.iter().zip(bound).map(|(c, value)| sql.write_bound(value, c)).unzip();
-            // Help PostgreSQL's planner with a redundant condition on the first column: for
-            // `(a, b) > (1, 2)`, add `a >= 1`. Without it, the planner estimates that a tenth of
-            // the rows match. If the chunk is joined with another table, the planner then chooses a
-            // full scan of that table.
-            if let ([first, _, ..], [name, ..], [value, ..]) = (&*bound, &*names, &*values) {
-                conditions.push(format!("{name} {}= {value}", &operator[..1]));
-                parameters.push(Value::from(*first));
-            }
-            conditions.push(format!("({}) {operator} ({})", names.join(", "), values.join(", ")));
-            parameters.extend(bound.into_iter().map(Value::from));
-        } else {
-            conditions.push(expand_comparison(
-                sql,
-                alias,
-                columns,
-                bound,
-                operator,
-                &mut parameters,
-            ));
+        let Some(bound) = bound else { continue };
+        if columns.is_empty() {
+            continue;
         }
+
+        let compare = if sql.facts().compares_rows { row_comparison } else { expand_comparison };
+        conditions.push(compare(sql, alias, columns, bound, operator, &mut parameters));
     }
+
     if conditions.is_empty() {
         conditions.push("1 = 1".into());
     }
     (conditions.join(" AND "), parameters)
+}
+
+/// Writes a comparison of row values, such as `(a, b) > (1, 2)`, and appends its parameters.
+fn row_comparison(
+    sql: &dyn Dialect,
+    alias: &str,
+    columns: &[&Column],
+    bound: &[String],
+    operator: &str,
+    parameters: &mut Vec<Value>,
+) -> String {
+    let names: Vec<_> =
+        columns.iter().map(|column| format!("{alias}.{}", sql.quote(&column.name))).collect();
+    let (values, texts): (Vec<_>, Vec<_>) =
+        columns.iter().zip(bound).map(|(column, value)| sql.write_bound(value, column)).unzip();
+    let mut condition = format!("({}) {operator} ({})", names.join(", "), values.join(", "));
+
+    // Help PostgreSQL's planner with a redundant condition on the first column: for
+    // `(a, b) > (1, 2)`, add `a >= 1`. Without it, the planner estimates that a tenth of the rows
+    // match. If the chunk is joined with another table, the planner then scans that whole table.
+    if values.len() > 1 {
+        let strict = &operator[..1];
+        condition = format!("{} {strict}= {} AND {condition}", names[0], values[0]);
+        parameters.push(Value::from(texts[0]));
+    }
+
+    parameters.extend(texts.into_iter().map(Value::from));
+    condition
 }
 
 /// Writes a comparison of several columns without the syntax for row values. For example,
@@ -72,16 +82,19 @@ fn expand_comparison(
         parameters.push(Value::from(parameter));
         format!("{alias}.{} {operator} {value}", sql.quote(&columns[i].name))
     };
-    let or_equal = format!("{strict}=");
-    let mut expanded = compare(0, if columns.len() == 1 { operator } else { &or_equal });
-    if columns.len() > 1 {
-        let mut cases = Vec::new();
-        for i in 0..columns.len() {
-            let mut case: Vec<_> = (0..i).map(|j| compare(j, "=")).collect();
-            case.push(compare(i, if i + 1 == columns.len() { operator } else { strict }));
-            cases.push(format!("({})", case.join(" AND ")));
-        }
-        expanded = format!("{expanded} AND ({})", cases.join(" OR "));
+
+    if columns.len() == 1 {
+        return compare(0, operator);
     }
-    expanded
+
+    // Each case lets one column decide, after the columns before it were equal.
+    let first_column = compare(0, &format!("{strict}="));
+    let mut cases = Vec::new();
+    for deciding in 0..columns.len() {
+        let is_last = deciding + 1 == columns.len();
+        let mut case: Vec<_> = (0..deciding).map(|earlier| compare(earlier, "=")).collect();
+        case.push(compare(deciding, if is_last { operator } else { strict }));
+        cases.push(format!("({})", case.join(" AND ")));
+    }
+    format!("{first_column} AND ({})", cases.join(" OR "))
 }

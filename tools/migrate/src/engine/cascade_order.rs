@@ -1,4 +1,8 @@
 //! Finds the foreign keys on whose order a DELETE can depend, for engines that cannot keep that order.
+//!
+//! Suppose that orders and invoices both refer to customers with ON DELETE CASCADE, and that
+//! invoices also refer to orders, without a cascade. A customer can then be deleted only if the
+//! invoices go first.
 
 use crate::schema::{Catalog, Finding, Plan, Reference};
 
@@ -10,22 +14,29 @@ pub(super) fn findings(
     refuses_at_once: fn(&Reference) -> bool,
 ) -> Vec<Finding> {
     let planned =
-        catalog.references.iter().filter(|it| plan.place(&catalog.tables[it.table]).is_some());
+        catalog.references.iter().filter(|key| plan.place(&catalog.tables[key.table]).is_some());
+
     let mut findings = Vec::new();
-    for first in planned.clone().filter(|it| deletes_rows(it)) {
-        for second in planned.clone().filter(|it| it.to == first.to && it.table != first.table) {
-            let [from, to] = [first, second].map(|it| emptied_tables(catalog, it.table));
-            let blocks = |it: &&Reference| {
-                let is_reached = *it == second || deletes_rows(second) && to.contains(&it.to);
-                is_reached && refuses_at_once(it) && from.contains(&it.table)
+    for first in planned.clone().filter(|key| deletes_rows(key)) {
+        let siblings = planned.clone().filter(|key| key.to == first.to && key.table != first.table);
+        for second in siblings {
+            let emptied_by_first = emptied_tables(catalog, first.table);
+            let emptied_by_second = emptied_tables(catalog, second.table);
+
+            // Look for a foreign key that would refuse `second`, because of rows that `first` deletes.
+            let blocks = |key: &&Reference| {
+                let loses_parents = deletes_rows(second) && emptied_by_second.contains(&key.to);
+                let is_checked = *key == second || loses_parents;
+                is_checked && refuses_at_once(key) && emptied_by_first.contains(&key.table)
             };
             let Some(blocking) = catalog.references.iter().find(blocks) else { continue };
+
             let [first, second, blocking] = [first, second, blocking]
-                .map(|it| format!("{} of {}", it.name, catalog.tables[it.table].name));
+                .map(|key| format!("{} of {}", key.name, catalog.tables[key.table].name));
             findings.push(Finding::care(format!(
                 "{blocking} can refuse a DELETE unless {first} acts before {second}, and the migration \
                  may change their order for good: give it another ON DELETE action, or delete its rows first"
-)));
+            )));
         }
     }
     findings
@@ -38,10 +49,10 @@ fn deletes_rows(reference: &Reference) -> bool {
 /// Lists `table`, and the tables from which a DELETE in it removes rows through cascades.
 fn emptied_tables(catalog: &Catalog, table: usize) -> Vec<usize> {
     let mut tables = vec![table];
-    let leads_on = |it: &Reference, tables: &[usize]| {
-        deletes_rows(it) && tables.contains(&it.to) && !tables.contains(&it.table)
+    let leads_on = |key: &Reference, tables: &[usize]| {
+        deletes_rows(key) && tables.contains(&key.to) && !tables.contains(&key.table)
     };
-    while let Some(next) = catalog.references.iter().find(|it| leads_on(it, &tables)) {
+    while let Some(next) = catalog.references.iter().find(|key| leads_on(key, &tables)) {
         tables.push(next.table);
     }
     tables

@@ -1,4 +1,9 @@
 //! Builds the SQL conditions that the triggers of all engines share.
+//!
+//! A *carrier* is a column that holds migrated ids: the key (`plan.carriers[0]`), or a reference to
+//! it. A *declared* reference has no foreign key: the operator has named it, and it may also hold
+//! values that are not ids. A *widening* is a migration that keeps the ids, and only makes their
+//! columns 64 bits wide.
 
 use super::{Dialect, Side};
 use crate::schema::{Carrier, Column, Declared, Kind, Plan, Reference};
@@ -42,21 +47,27 @@ impl Stage {
 /// The result is empty if no condition is needed, for example if the foreign key has only one
 /// column. The callback `cell` returns the SQL for a column of the row.
 pub(crate) fn and_refers(plan: &Plan, carrier: &Carrier, cell: &dyn Fn(&str) -> String) -> String {
+    if !carrier.column.nullable || plan.widens() {
+        return String::new();
+    }
+
     let mut cases = Vec::new();
     for reference in plan.references_through(carrier) {
         let others = reference.columns.iter().filter(|other| **other != carrier.column.name);
         let others: Vec<_> = others.map(|other| format!("{} IS NOT NULL", cell(other))).collect();
-        if others.is_empty() || !carrier.column.nullable || plan.widens() {
+        if others.is_empty() {
             return String::new();
         }
         cases.push(format!("({})", others.join(" AND ")));
     }
+
     if cases.is_empty() { String::new() } else { format!(" AND ({})", cases.join(" OR ")) }
 }
 
-/// Returns an SQL condition for a declared reference. It is true if the value in the column `known`
-/// is no id of the migrated table, so that the old and the new column must be equal. It is never
-/// NULL. The result is `None` if every value is such an id. In a widening, every value passes.
+/// Returns an SQL condition that is true if the value in the column `known` passes through
+/// unchanged, so that the old and the new column must be equal. That holds for the values of a
+/// declared reference that are not ids of the migrated table, and for all values in a widening. The
+/// condition is never NULL. Returns `None` if no value passes through.
 pub(crate) fn passes(
     plan: &Plan,
     carrier: &Carrier,
@@ -67,17 +78,20 @@ pub(crate) fn passes(
         return Some("(1 = 1)".into());
     }
     let Declared { when, zero } = plan.declared(carrier)?;
+
     let mut cases = Vec::new();
     if let Some((column, values)) = when {
-        let values: Vec<_> = values.iter().map(|it| type_constant(plan, &column, it)).collect();
-        cases.push(format!(
-            "{0} IS NULL OR {0} NOT IN ({1})",
-            cell(&column.name),
-            values.join(", ")
-        ));
+        let values: Vec<_> =
+            values.iter().map(|value| type_constant(plan, &column, value)).collect();
+        let type_cell = cell(&column.name);
+        cases.push(format!("{type_cell} IS NULL OR {type_cell} NOT IN ({})", values.join(", ")));
     }
-    cases.extend(zero.then(|| format!("{0} IS NOT NULL AND {0} = 0", cell(known))));
-    (!cases.is_empty()).then(|| format!("({})", cases.join(" OR ")))
+    if zero {
+        let id = cell(known);
+        cases.push(format!("{id} IS NOT NULL AND {id} = 0"));
+    }
+
+    if cases.is_empty() { None } else { Some(format!("({})", cases.join(" OR "))) }
 }
 
 /// Returns a value of a polymorphic reference's type column as an SQL constant.
@@ -102,15 +116,18 @@ pub(crate) struct Lookup {
 }
 
 impl Lookup {
+    /// Prepares a lookup that starts from the id on the side `given`.
     pub(crate) fn new(sql: &dyn Dialect, plan: &Plan, carrier: &Carrier, given: Side) -> Self {
-        let [mut own, mut keys] = [carrier, plan.key()].map(|it| [&it.column.name, &it.new]);
-        if given == Side::New {
-            own.reverse();
-            keys.reverse();
+        let known = given.column(carrier);
+        let cell = |column: &str| format!("NEW.{}", sql.quote(column));
+        Self {
+            known: sql.quote(known),
+            other: sql.quote(given.other().column(carrier)),
+            root: sql.table(plan, 0),
+            key: sql.quote(given.column(plan.key())),
+            other_key: sql.quote(given.other().column(plan.key())),
+            passes: passes(plan, carrier, &cell, known),
         }
-        let passes = passes(plan, carrier, &|column| format!("NEW.{}", sql.quote(column)), own[0]);
-        let [[known, other], [key, other_key]] = [own, keys].map(|it| it.map(|it| sql.quote(it)));
-        Self { known, other, root: sql.table(plan, 0), key, other_key, passes }
     }
 }
 
@@ -125,7 +142,9 @@ pub(crate) fn old_changed(
     match plan.declared(carrier).and_then(|declared| declared.when) {
         None => old,
         Some((column, _)) => {
-            format!("({old} OR {} AND NOT ({}))", changed(&column.name), changed(&carrier.new))
+            let type_changed = changed(&column.name);
+            let new_changed = changed(&carrier.new);
+            format!("({old} OR {type_changed} AND NOT ({new_changed}))")
         }
     }
 }
@@ -133,8 +152,8 @@ pub(crate) fn old_changed(
 /// Returns `AND` and an SQL condition: the inserted old id is not the column's default. An INSERT
 /// that leaves the reference to its default does not show that the app still writes old ids.
 pub(crate) fn and_not_default(sql: &dyn Dialect, carrier: &Carrier) -> String {
-    let (old, default) = (sql.quote(&carrier.column.name), carrier.column.constant_default());
-    default.map(|default| format!(" AND NEW.{old} <> {default}")).unwrap_or_default()
+    let Some(default) = carrier.column.constant_default() else { return String::new() };
+    format!(" AND NEW.{} <> {default}", sql.quote(&carrier.column.name))
 }
 
 /// Returns an SQL condition for a foreign key column in an inserted row. It is true if the trigger
@@ -143,9 +162,10 @@ pub(crate) fn and_not_default(sql: &dyn Dialect, carrier: &Carrier) -> String {
 /// - The INSERT gave no new id.
 /// - The INSERT gave an explicit old id, which is neither NULL nor the column's default.
 pub(crate) fn old_is_given(sql: &dyn Dialect, carrier: &Carrier) -> String {
-    let (old, new) = (sql.quote(&carrier.column.name), sql.quote(&carrier.new));
-    let other = and_not_default(sql, carrier);
-    format!("(NEW.{new} IS NULL OR NEW.{old} IS NOT NULL{other})")
+    let old = sql.quote(&carrier.column.name);
+    let new = sql.quote(&carrier.new);
+    let and_not_default = and_not_default(sql, carrier);
+    format!("(NEW.{new} IS NULL OR NEW.{old} IS NOT NULL{and_not_default})")
 }
 
 /// Returns an SQL condition that is true if, after an update, the trigger must look up the
@@ -155,8 +175,8 @@ pub(crate) fn old_is_given(sql: &dyn Dialect, carrier: &Carrier) -> String {
 /// - The new id was reset to NULL. This happens when an app reads a row before the backfill has
 ///   filled it, and saves the row afterwards.
 pub(crate) fn old_wins(plan: &Plan, carrier: &Carrier, changed: impl Fn(&str) -> String) -> String {
-    let (old_changed, new) =
-        (old_changed(plan, carrier, changed), super::dialect(plan.engine).quote(&carrier.new));
+    let old_changed = old_changed(plan, carrier, changed);
+    let new = super::dialect(plan.engine).quote(&carrier.new);
     format!("{old_changed} OR (NEW.{new} IS NULL AND OLD.{new} IS NOT NULL)")
 }
 
@@ -166,7 +186,8 @@ pub(crate) fn old_wins(plan: &Plan, carrier: &Carrier, changed: impl Fn(&str) ->
 /// The backfill only updates rows that have an old id and no new id. The condition is true for
 /// every other row.
 pub(crate) fn is_not_backfill(sql: &dyn Dialect, carrier: &Carrier) -> String {
-    let (old, new) = (sql.quote(&carrier.column.name), sql.quote(&carrier.new));
+    let old = sql.quote(&carrier.column.name);
+    let new = sql.quote(&carrier.new);
     format!("(OLD.{new} IS NOT NULL OR OLD.{old} IS NULL)")
 }
 
@@ -186,7 +207,8 @@ pub(crate) fn changes_order(plan: &Plan, changed: impl Fn(&str) -> String) -> St
 pub(crate) fn record_edited(sql: &dyn Dialect, plan: &Plan, begin: &str) -> String {
     let new = sql.new_column(&plan.target, &plan.key().new);
     let id = sql.read(&format!("OLD.{}", sql.quote(&new.name)), new.kind);
-    let (table, name) = (sql.own_name("edited"), sql.literal(&plan.name));
+    let table = sql.own_name("edited");
+    let name = sql.literal(&plan.name);
     format!("{begin} {table} (name, id) SELECT {name}, {id}")
 }
 

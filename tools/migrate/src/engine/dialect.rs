@@ -1,4 +1,11 @@
 //! The trait that hides the differences between the SQL of the database engines.
+//!
+//! A *chunk* is a range of rows that the backfill fills in one transaction. A *carrier* is a column
+//! that holds migrated ids: the key (`plan.carriers[0]`), or a reference to it. `Lanes` holds the
+//! layout of the new ids, and the node ids of the backfill and the triggers. A *declared* reference
+//! has no foreign key: the operator has named it, and it may also hold values that are not ids.
+
+use serde::Deserialize;
 
 use super::method::Method;
 use super::numbers::Numbers;
@@ -29,8 +36,8 @@ pub(crate) trait Dialect: Reader + Numbers + Sync {
         None
     }
 
-    /// Returns a query for the GRANTs that the migrated table's owner lacks to dump its database. A
-    /// second field is 1 if the statement exposes no other migration.
+    /// Returns a query for the GRANTs that the migrated table's owner lacks to dump its database.
+    /// Each row is a [`DumpGrant`].
     fn grants_for_dump(&self, _plan: &Plan) -> Option<String> {
         None
     }
@@ -134,6 +141,7 @@ pub(crate) trait Dialect: Reader + Numbers + Sync {
                 "UPDATE {child} AS c SET {new} = {value} WHERE {is_ready} AND {condition}"
             );
         }
+
         format!(
             "UPDATE {child} AS c SET {new} = r.{root_new} FROM {root} AS r \
              WHERE r.{root_old} = c.{reference} AND c.{new} IS NULL AND r.{root_new} IS NOT NULL \
@@ -214,7 +222,8 @@ pub(crate) trait Dialect: Reader + Numbers + Sync {
 
     /// Returns the clause of ALTER TABLE that gives a new column the name of the old one.
     fn rename_column(&self, carrier: &Carrier) -> String {
-        let (old, new) = (self.quote(&carrier.column.name), self.quote(&carrier.new));
+        let old = self.quote(&carrier.column.name);
+        let new = self.quote(&carrier.new);
         format!("RENAME COLUMN {new} TO {old}")
     }
 
@@ -230,25 +239,38 @@ pub(crate) trait Dialect: Reader + Numbers + Sync {
 
     /// Returns the definition of a foreign key, without its name and its clauses.
     fn foreign_key(&self, plan: &Plan, reference: &Reference) -> String {
-        let [from, to] = [&reference.columns, &reference.to_columns].map(|it| self.quote_all(it));
+        let from = self.quote_all(&reference.columns);
+        let to = self.quote_all(&reference.to_columns);
         format!("FOREIGN KEY ({from}) REFERENCES {} ({to})", self.table(plan, reference.to))
     }
 
     /// Returns SQL that counts the rows that violate a foreign key.
     fn dangling(&self, plan: &Plan, reference: &Reference) -> String {
-        let pairs = reference.columns.iter().zip(&reference.to_columns);
-        let (not_null, same): (Vec<_>, Vec<_>) = pairs
-            .map(|(from, to)| (self.quote(from), self.quote(to)))
-            .map(|(from, to)| (format!("c.{from} IS NOT NULL"), format!("p.{to} = c.{from}")))
-            .unzip();
+        let mut not_null = Vec::new();
+        let mut same = Vec::new();
+        for (from, to) in reference.columns.iter().zip(&reference.to_columns) {
+            let from = self.quote(from);
+            not_null.push(format!("c.{from} IS NOT NULL"));
+            same.push(format!("p.{} = c.{from}", self.quote(to)));
+        }
+
+        let child = self.table(plan, reference.table);
+        let parent = self.table(plan, reference.to);
+        let is_checked =
+            not_null.join(if self.matches_fully(reference) { " OR " } else { " AND " });
+        let is_parent = same.join(" AND ");
         format!(
-            "SELECT count(*) FROM {} c WHERE ({}) AND NOT EXISTS (SELECT 1 FROM {} p WHERE {})",
-            self.table(plan, reference.table),
-            not_null.join(if self.matches_fully(reference) { " OR " } else { " AND " }),
-            self.table(plan, reference.to),
-            same.join(" AND ")
+            "SELECT count(*) FROM {child} c WHERE ({is_checked}) AND NOT EXISTS (SELECT 1 FROM {parent} p WHERE {is_parent})"
         )
     }
+}
+
+/// A row of [`Dialect::grants_for_dump`].
+#[derive(Deserialize)]
+pub(crate) struct DumpGrant {
+    pub(crate) statement: String,
+    /// Whether the statement exposes no other migration.
+    pub(crate) is_safe: bool,
 }
 
 /// The flags and SQL fragments that differ between engines.
@@ -341,14 +363,20 @@ pub(crate) struct OldTransactions {
 
 /// The quoted names that SQL needs to join a referring column to the migrated key.
 pub(crate) struct Link<'a> {
+    /// The referring table.
     pub(crate) child: &'a str,
+    /// Its column of old ids.
     pub(crate) reference: &'a str,
+    /// Its column of new ids.
     pub(crate) new: &'a str,
     /// The referring table's columns with ON UPDATE CURRENT_TIMESTAMP. An update changes them
     /// unless it assigns them explicitly.
     pub(crate) touched: &'a [String],
+    /// The migrated table.
     pub(crate) root: &'a str,
+    /// Its old key.
     pub(crate) root_old: &'a str,
+    /// Its new key.
     pub(crate) root_new: &'a str,
     /// Given the referring table's alias, returns the condition under which a row keeps its value.
     /// Only a declared reference has one.
@@ -360,10 +388,10 @@ impl Link<'_> {
     /// `alias`: the value of its new column, and a condition that the row is ready to be filled.
     pub(super) fn mixed(&self, alias: &str) -> Option<(String, String)> {
         let Link { reference, new, root, root_old, root_new, .. } = self;
+        let keeps_value = (self.passes)(alias)?;
         let value = format!(
-            "CASE WHEN {} THEN {alias}.{reference} \
+            "CASE WHEN {keeps_value} THEN {alias}.{reference} \
              ELSE (SELECT r.{root_new} FROM {root} r WHERE r.{root_old} = {alias}.{reference}) END",
-            (self.passes)(alias)?
         );
         let is_ready = format!("{alias}.{new} IS NULL AND {value} IS NOT NULL");
         Some((value, is_ready))
@@ -376,6 +404,7 @@ impl Link<'_> {
         if let Some((_, is_ready)) = self.mixed("o") {
             return format!("SELECT o.{column} FROM {child} AS o WHERE {is_ready} LIMIT {rows}");
         }
+
         format!(
             "SELECT o.{column} FROM {child} AS o JOIN {root} AS r ON r.{root_old} = o.{reference} \
              WHERE o.{new} IS NULL AND r.{root_new} IS NOT NULL LIMIT {rows}"

@@ -27,7 +27,7 @@ impl Expected {
         working: String,
         triggers: Vec<Vec<String>>,
     ) -> Self {
-        let carriers = (0..plan.carriers.len()).filter(|it| plan.carriers[*it].table == table);
+        let carriers = (0..plan.carriers.len()).filter(|i| plan.carriers[*i].table == table);
         Self { table, carriers: carriers.collect(), working, triggers }
     }
 }

@@ -1,8 +1,11 @@
 //! Reports which of the app's own triggers would fire when the backfill fills the new columns.
 
+use serde::Deserialize;
+
 use crate::schema::Plan;
 
 /// One of the app's triggers or rules that fires on updates of a table.
+#[derive(Deserialize)]
 pub(super) struct Fired {
     /// The number of its table in the plan.
     pub(super) table: usize,
@@ -47,6 +50,7 @@ pub(super) fn findings(plan: &Plan, found: &[Fired], how: &str, also: &str) -> V
         let table = &plan.tables[*table].name;
         let each = if *each_row { "every row" } else { "every chunk" };
         let trigger = format!("{what} of {table}");
+
         if fired.has_condition {
             let what = format!(
                 "{trigger} has a WHEN clause, which decides whether it fires for {each} that the \

@@ -1,5 +1,7 @@
 //! The SQL with which triggers compute ids.
 //!
+//! `Lanes` holds the layout of the new ids, and the node ids of the backfill and the triggers.
+//!
 //! **Invariant:** the SQL for a 64-bit id does not hard-code where the fields are. It moves each
 //! field into place by multiplying it by a factor that is derived from the id's layout.
 
@@ -53,6 +55,7 @@ pub(crate) fn of_parts(
         let sequence_weight = lanes.triggered(1)? - first;
         return Ok(format!("{first} + {tick} * {tick_weight} + {sequence} * {sequence_weight}"));
     }
+
     // Assemble the UUID from its hex digits, in this order: tick (12 digits), version (1), sequence
     // (3), variant and node id (3), random field (13).
     let digits = Form::Hex.encode(first);
@@ -77,6 +80,7 @@ pub(crate) fn made_by_trigger(
     if let Some((weight, count, node)) = lanes.trigger_digits()? {
         return Ok(format!("{} % {count} = {node}", sql.quotient(&column, weight)));
     }
+
     // Digits 17 to 19 of a UUID are its variant and node id.
     let digits = Form::Hex.encode(lanes.triggered(0)?);
     let text = format!("lower(replace({}, '-', ''))", sql.read(&column, new.kind));

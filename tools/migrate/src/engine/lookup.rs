@@ -1,5 +1,7 @@
 //! The view in which an app looks up the new id of an old one, under a name that it knows beforehand.
 //!
+//! A *widening* is a migration that keeps the ids, and only makes their columns 64 bits wide.
+//!
 //! The view reads the migrated table from `verified` on. The last phase points it to the mapping,
 //! before it drops the old ids.
 //!
@@ -29,14 +31,17 @@ pub(crate) fn is_offered(plan: &Plan) -> bool {
 /// Returns a warning if an earlier migration with this name has left its view.
 pub(crate) async fn of_earlier(session: &mut Session, plan: &Plan) -> Option<Finding> {
     let view = view(plan);
-    let exists =
-        is_offered(plan) && session.run(&format!("SELECT 1 FROM {view} LIMIT 0")).await.is_ok();
-    exists.then(|| {
-        Finding::care(format!(
-            "an earlier migration has left the view {view}, which the phase verified replaces: if \
-             an app still looks up ids there, give this migration another --name"
-        ))
-    })
+    if !is_offered(plan) {
+        return None;
+    }
+
+    // The query normally fails, because there is no such view. Any other failure costs only this
+    // warning.
+    session.run(&format!("SELECT 1 FROM {view} LIMIT 0")).await.ok()?;
+    Some(Finding::care(format!(
+        "an earlier migration has left the view {view}, which the phase verified replaces: if \
+         an app still looks up ids there, give this migration another --name"
+    )))
 }
 
 /// Returns the statements that let the view read the migrated table.
@@ -49,10 +54,15 @@ pub(super) fn of_mapping(plan: &Plan) -> Vec<String> {
     define(plan, &format!("SELECT old_id, new_id FROM {}", mapping::table(plan)))
 }
 
+/// Returns the statements that create or replace the view, with the rows of `query`.
 fn define(plan: &Plan, query: &str) -> Vec<String> {
-    let (sql, view) = (dialect(plan.engine), view(plan));
+    if !is_offered(plan) {
+        return Vec::new();
+    }
+
+    let sql = dialect(plan.engine);
+    let view = view(plan);
     match (sql.facts().replace_view, sql.pairs_function(plan, &view, query)) {
-        _ if !is_offered(plan) => Vec::new(),
         (Some(replace), Some(function)) => {
             vec![function, format!("{replace} {view} AS SELECT old_id, new_id FROM {view}()")]
         }
@@ -73,6 +83,7 @@ pub(crate) fn drop(plan: &Plan) -> String {
 /// whose columns may have other types.
 pub(super) fn creating(plan: &Plan) -> Option<Step> {
     let mut sql = [vec![drop(plan)], of_table(plan)].concat();
+    // On SQLite, `of_table` begins with the same DROP.
     sql.dedup();
     step(plan, format!("create {}, which leads from old to new ids", view(plan)), sql)
 }
@@ -82,6 +93,9 @@ pub(super) fn dropping(plan: &Plan) -> Option<Step> {
 }
 
 fn step(plan: &Plan, title: String, sql: Vec<String>) -> Option<Step> {
+    if !is_offered(plan) {
+        return None;
+    }
     let transaction = dialect(plan.engine).facts().ddl_in_transactions;
-    is_offered(plan).then(|| Step { transaction, ..Step::unlocked(title, sql) })
+    Some(Step { transaction, ..Step::unlocked(title, sql) })
 }

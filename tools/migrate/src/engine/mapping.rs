@@ -1,8 +1,13 @@
 //! The table that keeps each pair of an old and a new id after the old ids are dropped.
+//!
+//! The *fence* is the first tick for new rows. All backfilled ids lie before it.
+
+use serde::Deserialize;
 
 use super::dialect;
-use crate::fnv;
 use crate::schema::Plan;
+use crate::session::Session;
+use crate::{Error, fnv};
 
 /// The title of the step that fills the table.
 pub(super) const TITLE: &str = "keep the mapping from old to new ids";
@@ -31,18 +36,30 @@ pub(super) fn name(plan: &Plan) -> String {
 /// Returns SQL that selects the table's rows from the migrated table.
 pub(super) fn select(plan: &Plan) -> String {
     let sql = dialect(plan.engine);
-    let (old, new) = (sql.quote(&plan.key().column.name), sql.quote(&plan.key().new));
+    let old = sql.quote(&plan.key().column.name);
+    let new = sql.quote(&plan.key().new);
     format!(
-        "SELECT {} AS old_id, {new} AS new_id FROM {} WHERE {old} IS NOT NULL",
-        sql.without_domain(&old, &plan.key().column),
-        sql.table(plan, 0)
+        "SELECT {old_id} AS old_id, {new} AS new_id FROM {root} WHERE {old} IS NOT NULL",
+        old_id = sql.without_domain(&old, &plan.key().column),
+        root = sql.table(plan, 0)
     )
 }
 
-/// Returns SQL that reads all pairs as text.
-pub(crate) fn pairs(plan: &Plan) -> String {
+/// Calls `each` with the old and the new id of every pair, as text.
+pub(crate) async fn pairs(
+    session: &mut Session,
+    plan: &Plan,
+    each: &mut (dyn FnMut(String, String) -> Result<(), Error> + Send),
+) -> Result<(), Error> {
+    #[derive(Deserialize)]
+    struct Pair {
+        old_id: String,
+        new_id: String,
+    }
+
     let sql = dialect(plan.engine);
     let old = sql.read("old_id", plan.key().column.kind);
     let new = sql.read("new_id", sql.new_column(&plan.target, "").kind);
-    format!("SELECT {old}, {new} FROM {}", table(plan))
+    let query = format!("SELECT {old} AS old_id, {new} AS new_id FROM {}", table(plan));
+    session.stream_as(&query, &[], &mut |pair: Pair| each(pair.old_id, pair.new_id)).await
 }

@@ -1,4 +1,10 @@
 //! How one engine carries out one kind of migration: new ids, or a wider key.
+//!
+//! A *carrier* is a column that holds migrated ids: the key (`plan.carriers[0]`), or a reference to
+//! it. A *twin* is the copy of an index or a constraint on the new columns. A *breakage* warns of a
+//! kind of statement that stops working from some phase on. A *widening* is a migration that keeps
+//! the ids, and only makes their columns 64 bits wide. A *gate* is the set of checks that must pass
+//! before a phase. The *swap* is the step that moves the keys to the new ids.
 
 use super::adopting::Adopting;
 use super::expected::Expected;
@@ -96,8 +102,9 @@ pub(crate) trait Method: Sync {
         Ok(Vec::new())
     }
 
-    /// Returns the steps that make a repair. Without [`adopting`](Self::adopting), a migration needs
-    /// only the repairs that an advance makes by itself.
+    /// Returns the steps that make a repair, which repeats a change of the app's schema on the
+    /// other set of columns. An engine without [`adopting`](Self::adopting) only has to handle the
+    /// repairs that an advance makes automatically.
     fn repair(&self, _plan: &Plan, _repair: &Repair) -> Vec<Step> {
         Vec::new()
     }
@@ -107,14 +114,14 @@ pub(crate) trait Method: Sync {
         false
     }
 
-    /// If steps create tables again from their planned SQL, lists the objects whose SQL has changed,
-    /// each with its change.
+    /// Lists the objects whose SQL has changed since the plan was made, each with its change. Only
+    /// an engine that recreates tables from the plan's SQL needs this.
     fn changed_definitions(&self, _plan: &Plan, _catalog: &Catalog) -> Vec<(String, String)> {
         Vec::new()
     }
 
-    /// If steps create twins again from the SQL of their originals, lists the indexes whose twins
-    /// now have other SQL.
+    /// Lists the indexes whose twins no longer match them. Only an engine that recreates twins from
+    /// the SQL of their originals needs this.
     fn unlike_their_twins<'a>(&self, _plan: &'a Plan, _catalog: &Catalog) -> Vec<&'a Index> {
         Vec::new()
     }
@@ -138,8 +145,9 @@ pub(crate) trait Method: Sync {
         Ok(Vec::new())
     }
 
-    /// Without [`adopting`](Self::adopting), returns the one transaction that creates the missing new
-    /// columns, runs `fill`, and creates the twins and triggers of `phase`.
+    /// Returns one transaction that creates the missing new columns, runs `fill`, and creates the
+    /// twins and triggers of `phase`. Only an engine without [`adopting`](Self::adopting) needs
+    /// this.
     fn restore(
         &self,
         _plan: &Plan,

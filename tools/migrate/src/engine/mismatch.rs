@@ -1,5 +1,8 @@
 //! Builds the SQL that finds and repairs the rows whose two ids disagree, because a client has
 //! written them while no trigger fired.
+//!
+//! A *carrier* is a column that holds migrated ids: the key (`plan.carriers[0]`), or a reference to
+//! it. A *widening* is a migration that keeps the ids, and only makes their columns 64 bits wide.
 
 use super::conditions::{and_refers, passes};
 use super::{Dialect, Side, dialect};
@@ -22,15 +25,23 @@ impl<'a> Mismatch<'a> {
     /// Returns the conditions for the rows in which the right id is certain, each with that id's side.
     pub(crate) fn certain(&self, phase: Phase) -> Vec<(Side, String)> {
         let is_required = !self.carrier.column.nullable;
-        let mut all = Vec::from_iter(self.has_blank().map(|it| (Side::Old, it)));
+        let mut all = Vec::new();
+        if let Some(has_blank) = self.has_blank() {
+            all.push((Side::Old, has_blank));
+        }
+
+        // If the app writes only old ids, those are right. Otherwise a lone new id is right if the
+        // column is NOT NULL, because the app cannot have cleared the old one.
         if self.only_old_ids_are_written(phase) {
             all.push((Side::Old, format!("{} OR {}", self.has_only(Side::New), self.disagrees())));
         } else if is_required {
             all.push((Side::New, self.has_only(Side::New)));
         }
-        // Until `backfilled`, the backfill fills these rows. In that phase, it would fill any of them.
-        let fills = is_required || self.plan.widens() || phase == Phase::Backfilled;
-        if phase >= Phase::Backfilled && fills {
+
+        // A lone old id is normal while the backfill runs. Right after it, such a row was missed.
+        // In later phases, the app may have cleared the new id, if the column allows NULL.
+        let old_id_is_right = is_required || self.plan.widens() || phase == Phase::Backfilled;
+        if phase >= Phase::Backfilled && old_id_is_right {
             all.push((Side::Old, self.has_only(Side::Old)));
         }
         all
@@ -42,8 +53,11 @@ impl<'a> Mismatch<'a> {
         if self.only_old_ids_are_written(phase) {
             return None;
         }
+
         let mut cases = vec![self.disagrees(), self.has_only(Side::New)];
-        cases.extend((phase > Phase::Backfilled).then(|| self.has_only(Side::Old)));
+        if phase > Phase::Backfilled {
+            cases.push(self.has_only(Side::Old));
+        }
         Some(cases.join(" OR "))
     }
 
@@ -54,14 +68,17 @@ impl<'a> Mismatch<'a> {
 
     /// Returns the statement that keeps the id on the side `kept`, and derives the other one from it.
     pub(crate) fn repair(&self, kept: Side, condition: &str) -> String {
+        // Assign the ON UPDATE CURRENT_TIMESTAMP columns to themselves, so that they keep their
+        // values.
         let touched = self.plan.tables[self.carrier.table].touched.iter();
-        let untouched = touched.map(|it| format!(", {} = {}", self.sql.quote(it), self.cell(it)));
+        let untouched =
+            touched.map(|column| format!(", {} = {}", self.sql.quote(column), self.cell(column)));
         format!(
-            "UPDATE {} AS c SET {} = {}{} WHERE {condition}",
-            self.table(),
-            self.sql.quote(kept.other().column(self.carrier)),
-            self.derived_from(kept),
-            String::from_iter(untouched)
+            "UPDATE {table} AS c SET {column} = {id}{untouched} WHERE {condition}",
+            table = self.table(),
+            column = self.sql.quote(kept.other().column(self.carrier)),
+            id = self.derived_from(kept),
+            untouched = String::from_iter(untouched)
         )
     }
 
@@ -78,7 +95,8 @@ impl<'a> Mismatch<'a> {
     /// The row has only the id on the side `given`, and that id leads to a row.
     fn has_only(&self, given: Side) -> String {
         let refers = and_refers(self.plan, self.carrier, &|column| self.cell(column));
-        let (other, derived) = (self.id(given.other()), self.derived_from(given));
+        let other = self.id(given.other());
+        let derived = self.derived_from(given);
         format!("({other} IS NULL AND {derived} IS NOT NULL{refers})")
     }
 
@@ -92,11 +110,9 @@ impl<'a> Mismatch<'a> {
     /// The new column has the default that marks its id as left out.
     fn has_blank(&self) -> Option<String> {
         let blank = self.plan.method().blank(self.plan)?;
-        Some(format!(
-            "{} = {blank} AND {} <> {blank}",
-            self.id(Side::New),
-            self.derived_from(Side::Old)
-        ))
+        let actual = self.id(Side::New);
+        let expected = self.derived_from(Side::Old);
+        Some(format!("{actual} = {blank} AND {expected} <> {blank}"))
     }
 
     /// The id that the other side must have, by the id on the side `given`.
@@ -105,6 +121,7 @@ impl<'a> Mismatch<'a> {
         if self.plan.widens() {
             return known;
         }
+
         let [key, other_key] =
             [given, given.other()].map(|side| self.sql.quote(side.column(self.plan.key())));
         let mut root = self.sql.table(self.plan, 0);
@@ -112,8 +129,14 @@ impl<'a> Mismatch<'a> {
         if self.carrier.table == 0 && self.plan.has(Property::MySql) {
             root = format!("(SELECT DISTINCT {key}, {other_key} FROM {root})");
         }
+
         let found = format!("(SELECT r.{other_key} FROM {root} r WHERE r.{key} = {known})");
-        match passes(self.plan, self.carrier, &|it| self.cell(it), given.column(self.carrier)) {
+        match passes(
+            self.plan,
+            self.carrier,
+            &|column| self.cell(column),
+            given.column(self.carrier),
+        ) {
             Some(passes) => format!("CASE WHEN {passes} THEN {known} ELSE {found} END"),
             None => found,
         }

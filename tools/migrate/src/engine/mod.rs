@@ -41,7 +41,7 @@ pub(crate) mod viewing;
 
 pub(crate) use bounds::{NUMBERED, between};
 pub(crate) use conditions::{and_refers, passes, type_constant};
-pub(crate) use dialect::{Dialect, Facts, Link};
+pub(crate) use dialect::{Dialect, DumpGrant, Facts, Link};
 pub(crate) use ids::made_by_trigger;
 use method::Method;
 pub(crate) use mismatch::Mismatch;
@@ -64,26 +64,34 @@ impl Plan {
     /// Returns the code for this plan's kind of migration on its engine.
     pub(crate) fn method(&self) -> &'static dyn Method {
         let sql = dialect(self.engine);
-        sql.wider_key().filter(|_| self.widens()).unwrap_or(sql.new_ids())
+        match sql.wider_key() {
+            Some(wider_key) if self.widens() => wider_key,
+            _ => sql.new_ids(),
+        }
     }
 
     /// Returns the steps that prepare the phase `to`, and the steps that enter it.
     pub(crate) fn steps_into(&self, to: Phase) -> Result<[Vec<Step>; 2], Error> {
-        let (method, lanes) = (self.method(), self.target.lanes()?);
+        let method = self.method();
+        let lanes = self.target.lanes()?;
         let preparing =
             if to.is_destructive() { method.prepare_end(self, &lanes)? } else { Vec::new() };
+
         let mut entering = method.enter(self, &lanes, to)?;
-        entering.extend(lookup::creating(self).filter(|_| to == Phase::Verified));
+        if to == Phase::Verified {
+            entering.extend(lookup::creating(self));
+        }
         Ok([preparing, entering])
     }
 
     /// Returns the steps that roll the phase `from` back.
     pub(crate) fn steps_out_of(&self, from: Phase) -> Result<Vec<Step>, Error> {
-        let lookup = lookup::dropping(self).filter(|_| from == Phase::Verified);
-        Ok(lookup
-            .into_iter()
-            .chain(self.method().leave(self, &self.target.lanes()?, from)?)
-            .collect())
+        let mut steps = Vec::new();
+        if from == Phase::Verified {
+            steps.extend(lookup::dropping(self));
+        }
+        steps.extend(self.method().leave(self, &self.target.lanes()?, from)?);
+        Ok(steps)
     }
 
     /// Returns the steps that make these repairs.

@@ -19,8 +19,11 @@ pub(crate) enum OnUpdate {
 pub(crate) fn on_update(reference: &Reference) -> OnUpdate {
     let clauses = reference.clauses.to_ascii_uppercase();
     let words: Vec<_> = clauses.split_whitespace().collect();
-    let place = words.windows(2).position(|pair| pair == ["ON", "UPDATE"]);
-    match place.map_or(&[][..], |place| &words[place + 2..]) {
+    let Some(place) = words.windows(2).position(|pair| pair == ["ON", "UPDATE"]) else {
+        return OnUpdate::Refuse;
+    };
+
+    match &words[place + 2..] {
         ["CASCADE", ..] => OnUpdate::Cascade,
         ["SET", "NULL", ..] => OnUpdate::SetNull,
         ["SET", "DEFAULT", ..] => OnUpdate::SetDefault,

@@ -1,6 +1,7 @@
 //! The trait through which an engine reads a database's schema and reports problems in it.
 
 use futures_util::future::BoxFuture;
+use serde::Deserialize;
 
 use super::Side;
 use super::fired::Firing;
@@ -27,19 +28,29 @@ pub(crate) type Dependents = Vec<(String, String)>;
 /// The future result of a query.
 pub(crate) type Answer<'a, T> = BoxFuture<'a, Result<T, Error>>;
 
+/// A row of [`Reader::programs`]: a trigger, a routine or a view of the app.
+#[derive(Deserialize)]
+pub(super) struct ProgramRow {
+    /// The program's kind and name, for messages.
+    pub(super) what: String,
+    /// Its SQL text. `None` if the operator may not read it.
+    pub(super) body: Option<String>,
+    /// For a trigger, its table.
+    pub(super) trigger_table: Option<String>,
+    /// For a view or a function, the name by which other programs select from it.
+    pub(super) source_name: Option<String>,
+    /// For a routine, the type of its result.
+    pub(super) result_type: Option<String>,
+    /// For a routine or a type that takes an integer of fewer than 64 bits, its name.
+    pub(super) narrow_name: Option<String>,
+}
+
 /// Reads a database's schema.
 pub(crate) trait Reader {
     /// Reads all tables that a session sees.
     fn catalog<'a>(&self, session: &'a mut Session) -> Answer<'a, Catalog>;
 
-    /// Returns SQL that selects one row for each of the app's programs, with these fields:
-    ///
-    /// 1. The program's kind and name, for messages.
-    /// 2. Its SQL text, or NULL if the operator may not read it.
-    /// 3. For a trigger, its table.
-    /// 4. For a view or a function, its name.
-    /// 5. For a routine, the type of its result.
-    /// 6. For a routine or a type that takes an integer of fewer than 64 bits, its name.
+    /// Returns SQL that selects a [`ProgramRow`] for each of the app's programs.
     fn programs(&self) -> String;
 
     /// Lists the app's triggers that an update of the new columns would fire.
@@ -79,12 +90,20 @@ pub(crate) trait Reader {
     }
 }
 
+/// A row of the query that [`dependents`] runs.
+#[derive(Deserialize)]
+struct DependentRow {
+    /// The name of the check that reports the object.
+    kind: String,
+    what: String,
+}
+
 /// Runs a query that lists objects for `Method::dependents`, and removes duplicates from the
 /// result.
 pub(super) async fn dependents(session: &mut Session, query: &str) -> Result<Dependents, Error> {
     let mut found = Vec::new();
-    for row in session.rows(query, &[]).await? {
-        found.push((row.text(0)?, row.text(1)?));
+    for DependentRow { kind, what } in session.rows_as(query, &[]).await? {
+        found.push((kind, what));
     }
     found.sort();
     found.dedup();

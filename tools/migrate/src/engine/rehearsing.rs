@@ -1,7 +1,12 @@
 //! What a rehearsal needs to know of an engine.
+//!
+//! A *rehearsal* runs a migration on a copy of the database, and compares the copy before and
+//! after. *Probes* are statements of the operator whose results it compares too.
+
+use serde::Deserialize;
 
 use super::reader::Answer;
-use super::tokens::{Syntax, tokens_of};
+use super::tokens::{Syntax, Token, tokens_of};
 use crate::Error;
 use crate::schema::Plan;
 use crate::session::Session;
@@ -10,17 +15,53 @@ use crate::session::Session;
 pub(crate) struct Rehearsing {
     /// Yields 1 if the database may be a replica.
     pub(crate) is_replica: &'static str,
-    /// Lists the name and the definition of each object that a `Catalog` leaves out. A third field
-    /// may give the full name of a column: the object does not outlast that column's old ids.
-    pub(crate) objects: &'static str,
-    /// Lists each view and routine, a query for its answer, and its number of arguments. The query
-    /// passes 1 for each argument. It is NULL unless the routine is declared to have no side effects.
-    pub(crate) questions: &'static str,
+    /// Statements whose rows are [`SchemaObject`]s.
+    pub(super) objects: &'static str,
+    /// Statements whose rows are [`Callable`]s.
+    pub(super) questions: &'static str,
     /// Lists the objects that may block a phase. An object comes after those that it needs.
     pub(crate) blocking: for<'a> fn(&'a mut Session, &'a Plan) -> Answer<'a, Vec<Blocking>>,
 }
 
+impl Rehearsing {
+    /// Lists the objects that a `Catalog` leaves out.
+    pub(crate) async fn read_objects(
+        &self,
+        session: &mut Session,
+    ) -> Result<Vec<SchemaObject>, Error> {
+        session.batch_as(self.objects, "").await
+    }
+
+    /// Lists the app's views and routines.
+    pub(crate) async fn read_callables(
+        &self,
+        session: &mut Session,
+    ) -> Result<Vec<Callable>, Error> {
+        session.batch_as(self.questions, "").await
+    }
+}
+
+/// An object whose definition a rehearsal compares.
+#[derive(Deserialize)]
+pub(crate) struct SchemaObject {
+    pub(crate) what: String,
+    pub(crate) definition: Option<String>,
+    /// The full name of a column, if the object does not outlast that column's old ids.
+    pub(crate) owning_column: Option<String>,
+}
+
+/// A view or a routine whose result a rehearsal compares.
+#[derive(Deserialize)]
+pub(crate) struct Callable {
+    pub(crate) what: String,
+    /// A query for the result, which passes 1 for each argument. `None` for a routine that is not
+    /// declared to be free of side effects.
+    pub(crate) call_sql: Option<String>,
+    pub(crate) argument_count: i64,
+}
+
 /// A view or a trigger that a rehearsal can set aside.
+#[derive(Deserialize)]
 pub(crate) struct Blocking {
     pub(crate) what: String,
     pub(crate) drop: String,
@@ -32,17 +73,15 @@ pub(crate) struct Blocking {
 /// # Errors
 /// If a statement would end the transaction that undoes the probes.
 pub(crate) fn statements(syntax: Syntax, script: &str) -> Result<Vec<&str>, Error> {
-    let (tokens, mut open_tag) = (tokens_of(syntax, script), None);
-    let mut found = Vec::new();
-    for statement in tokens.split(|token| {
-        let tag_end = token.text.strip_prefix('$').and_then(|rest| rest.find('$'));
-        let mut rest = token.text;
-        if let (None, Some(end)) = (open_tag, tag_end) {
-            (open_tag, rest) = (Some(&rest[..end + 2]), &rest[end + 2..]);
-        }
-        open_tag = open_tag.filter(|tag| !rest.contains(tag));
+    let tokens = tokens_of(syntax, script);
+    let mut open_tag = None;
+    let ends_statement = |token: &Token<'_>| {
+        open_tag = open_tag_after(&script[token.start..token.end()], open_tag);
         open_tag.is_none() && token.is_word(";")
-    }) {
+    };
+
+    let mut found = Vec::new();
+    for statement in tokens.split(ends_statement) {
         let Some((first, last)) = statement.first().zip(statement.last()) else { continue };
         if first.is_any(&["BEGIN", "START", "COMMIT", "END", "ROLLBACK", "ABORT", "USE", "ATTACH"])
         {
@@ -54,6 +93,19 @@ pub(crate) fn statements(syntax: Syntax, script: &str) -> Result<Vec<&str>, Erro
         found.push(&script[first.start..last.end()]);
     }
     Ok(found)
+}
+
+/// Returns the tag of the dollar quote, such as `$body$`, that is open after `token`. `before` is
+/// the one that was open before it. One token can both open and close a quote.
+fn open_tag_after<'a>(token: &'a str, before: Option<&'a str>) -> Option<&'a str> {
+    let (tag, rest) = match before {
+        Some(tag) => (tag, token),
+        None => {
+            let name_length = token.strip_prefix('$')?.find('$')?;
+            token.split_at(name_length + "$$".len())
+        }
+    };
+    if rest.contains(tag) { None } else { Some(tag) }
 }
 
 #[cfg(test)]

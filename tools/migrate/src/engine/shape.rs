@@ -1,5 +1,9 @@
 //! Copies an index to the new columns when its definition is more than a list of columns. The copy,
 //! called the *twin*, has the original's SQL with each old column replaced by its new column.
+//!
+//! An index's *shape* is its SQL after the table name, if that is more than a list of columns. A
+//! *carrier* is a column that holds migrated ids: the key (`plan.carriers[0]`), or a reference to
+//! it.
 
 use super::tokens::{Token, replaced, tokens_of};
 use super::{Dialect, dialect};
@@ -21,16 +25,23 @@ impl Twin {
     /// Rewrites an index for the new columns. `shape` is the original's SQL after the table name,
     /// as the server prints it.
     pub(crate) fn rewrite(sql: &dyn Dialect, plan: &Plan, table: usize, shape: &str) -> Self {
-        let (all, mut is_exact) = (tokens_of(sql.facts().syntax, shape), true);
+        let all = tokens_of(sql.facts().syntax, shape);
+        let mut is_exact = true;
+
         let shape = replaced(shape, &all, |i| {
             let name = all[i].name()?;
-            let (new, before, after) = (plan.twin(table, &name), &all[..i], &all[i + 1..]);
+            let new = plan.twin(table, &name);
+            let before = &all[..i];
+            let after = &all[i + 1..];
+
             // Skip a type, a function or a schema that happens to have the same name as a column.
             let is_other = is_any(before.last(), &[":", "."]) || is_any(after.first(), &["(", "."]);
-            (new != name && !is_other).then(|| {
-                is_exact &= plan.widens() || is_listed(before, after) || is_test_for_null(after);
-                sql.quote(new)
-            })
+            if new == name || is_other {
+                return None;
+            }
+
+            is_exact &= plan.widens() || is_listed(before, after) || is_test_for_null(after);
+            Some(sql.quote(new))
         });
         Self { shape, is_exact }
     }
@@ -67,14 +78,21 @@ pub(super) fn twin_of_check(
     is_same: fn(&str, &str) -> bool,
 ) -> Option<String> {
     let sql = dialect(plan.engine);
-    let (all, mut is_exact) = (tokens_of(sql.facts().syntax, check), true);
+    let all = tokens_of(sql.facts().syntax, check);
+    let mut is_exact = true;
+
     let twin = replaced(check, &all, |i| {
         let name = all[i].name()?;
-        let new = &plan.carriers_of(table).find(|it| is_same(&it.column.name, &name))?.new;
-        let (before, after) = (&all[..i], &all[i + 1..]);
-        let begins = is_any(before.last(), &["(", ",", "AND", "OR", "NOT", "WHEN", "THEN", "ELSE"]);
+        let new =
+            &plan.carriers_of(table).find(|carrier| is_same(&carrier.column.name, &name))?.new;
+        let before = &all[..i];
+        let after = &all[i + 1..];
+
+        // In `a + id IS NULL`, the test is not about the id alone.
+        let begins_operand =
+            is_any(before.last(), &["(", ",", "AND", "OR", "NOT", "WHEN", "THEN", "ELSE"]);
         let is_tested = is_test_for_null(after) || is_any(after.first(), &["ISNULL", "NOTNULL"]);
-        is_exact &= begins && is_tested;
+        is_exact &= begins_operand && is_tested;
         Some(sql.quote(new))
     });
     is_exact.then_some(twin)

@@ -139,16 +139,23 @@ impl Step {
 
     /// Returns the statements of these steps in one line, for the operator to run.
     pub(crate) fn script(steps: &[Self]) -> String {
-        let statements = steps.iter().flat_map(|step| {
-            let (before, after) = step.frame.clone().unzip();
-            before.into_iter().chain(step.sql.clone()).chain(after)
-        });
-        Vec::from_iter(statements).join("; ")
+        let mut statements: Vec<&str> = Vec::new();
+        for step in steps {
+            if let Some((setup, _)) = &step.frame {
+                statements.push(setup);
+            }
+            statements.extend(step.sql.iter().map(String::as_str));
+            if let Some((_, restore)) = &step.frame {
+                statements.push(restore);
+            }
+        }
+        statements.join("; ")
     }
 
     /// Whether the step is atomic, so that a failure changes nothing.
     pub(crate) fn is_atomic(&self) -> bool {
-        self.transaction || self.sql.len() <= 1 && self.none.is_none()
+        let is_lone_statement = self.sql.len() <= 1 && self.none.is_none();
+        self.transaction || is_lone_statement
     }
 
     /// Skips the step if the query `done` yields 1.
@@ -177,6 +184,7 @@ pub(super) fn none_of(query: &str) -> String {
     format!("SELECT 1 WHERE NOT EXISTS ({query})")
 }
 
+/// Escapes line breaks and other control characters.
 fn one_line(text: &str) -> String {
     let shown = |c: char| if c.is_control() { c.escape_default().to_string() } else { c.into() };
     text.chars().map(shown).collect()

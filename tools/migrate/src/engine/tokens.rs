@@ -50,6 +50,7 @@ impl<'a> Token<'a> {
         if self.text.starts_with('\'') { self.inner('\'') } else { self.name() }
     }
 
+    /// The text between the token's quotes, in which each doubled quote stands for one.
     fn inner(&self, quote: char) -> Option<String> {
         let inner = self.text.get(1..self.text.len() - 1)?;
         Some(inner.replace(&format!("{quote}{quote}"), &quote.to_string()))
@@ -86,7 +87,8 @@ pub(super) fn replaced(
     tokens: &[Token<'_>],
     mut with: impl FnMut(usize) -> Option<String>,
 ) -> String {
-    let (mut text, mut at) = (String::new(), 0);
+    let mut text = String::new();
+    let mut at = 0;
     for (i, token) in tokens.iter().enumerate() {
         if let Some(other) = with(i) {
             text += &sql[at..token.start];
@@ -97,6 +99,7 @@ pub(super) fn replaced(
     text + &sql[at..]
 }
 
+/// The length in bytes of the token at the start of `rest`, whose first character is `first`.
 fn length_of(first: char, rest: &str) -> usize {
     let word = |text: &str| text.find(|c| !is_of_word(c)).unwrap_or(text.len());
     let next = rest[first.len_utf8()..].chars().next();
@@ -122,9 +125,11 @@ fn is_of_word(c: char) -> bool {
 fn number(rest: &str) -> usize {
     let digits = |text: &str| text.find(|c| !is_of_word(c) && c != '.').unwrap_or(text.len());
     let length = digits(rest);
-    let exponent = rest[..length].ends_with(['e', 'E']) && !rest.starts_with("0x");
+
+    let is_hex = rest.starts_with("0x") || rest.starts_with("0X");
+    let has_exponent = rest[..length].ends_with(['e', 'E']) && !is_hex;
     match rest[length..].strip_prefix(['+', '-']) {
-        Some(power) if exponent && !rest.starts_with("0X") => length + 1 + digits(power),
+        Some(power) if has_exponent => length + 1 + digits(power),
         _ => length,
     }
 }

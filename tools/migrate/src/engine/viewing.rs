@@ -1,4 +1,8 @@
 //! What an engine must do to offer a schema of views.
+//!
+//! In these views, the new ids have the names of the old columns. So the app's next version can use
+//! them before the migration ends. A migration is *shown* if the views have its new ids. The
+//! *fence* is the first tick for new rows. All backfilled ids lie before it.
 
 use std::collections::BTreeMap;
 
@@ -66,7 +70,9 @@ pub(crate) struct Scope {
 impl Scope {
     /// The shown migrations whose tables still have old ids.
     pub(crate) fn unfinished(&self) -> impl Iterator<Item = &Running> {
-        self.migrations.iter().filter(|it| it.is_shown && it.phase < Phase::Contracted)
+        self.migrations
+            .iter()
+            .filter(|running| running.is_shown && running.phase < Phase::Contracted)
     }
 }
 

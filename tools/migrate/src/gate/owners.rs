@@ -2,6 +2,7 @@
 
 use crate::Error;
 use crate::check::{Check, RIGHTS};
+use crate::engine::DumpGrant;
 use crate::schema::Plan;
 use crate::session::Session;
 
@@ -11,14 +12,14 @@ use crate::session::Session;
 /// This never fails, because the migration itself needs none of these privileges.
 pub(crate) async fn let_owner_dump(session: &mut Session, plan: &Plan) -> Option<Check> {
     let query = session.sql().grants_for_dump(plan)?;
-    let lacking = session.rows(&query, &[]).await.ok()?;
+    let lacking = session.rows_as::<DumpGrant>(&query, &[]).await.ok()?;
     if lacking.is_empty() {
         return None;
     }
 
-    for grant in lacking.iter().filter(|grant| matches!(grant.integer(1), Ok(1))) {
+    for grant in lacking.iter().filter(|grant| grant.is_safe) {
         // A GRANT can also fail with a mere warning, so only the next query tells the result.
-        let _ = session.run(&grant.optional(0)?).await;
+        let _ = session.run(&grant.statement).await;
     }
 
     let left = session.texts(&query).await.ok()?;

@@ -5,7 +5,6 @@ use idgen_input::escaped;
 
 use super::Migration;
 use crate::engine::{Step, dialect, lookup, mapping};
-use crate::session::Row;
 use crate::{Done, Error, Phase, gate, runner, store, survey, verify};
 
 impl Migration {
@@ -74,12 +73,8 @@ impl Migration {
             _ if plan.widens() => "a widening changes no id, so it has no mapping",
             Phase::Planned => "it has no new ids yet; export once it is backfilled",
             _ if is_kept => {
-                let mut each = |row: Row| each(row.text(0)?, row.text(1)?);
-                return self
-                    .session
-                    .stream(&mapping::pairs(plan), &[], &mut each)
-                    .await
-                    .map(|()| 0);
+                mapping::pairs(&mut self.session, plan, each).await?;
+                return Ok(0);
             }
             Phase::Contracted => "its old ids are gone, and so is the mapping from old to new ids",
             _ => {

@@ -149,12 +149,13 @@ impl Rehearsal {
         plan: &Plan,
     ) -> Result<Vec<Question>, Error> {
         let mut questions = Vec::new();
-        for row in session.batch(dialect(plan.engine).facts().rehearsing.questions, "").await? {
+        for callable in dialect(plan.engine).facts().rehearsing.read_callables(session).await? {
             // An argument may be an id, so it means the same afterwards only if the ids stay.
-            let (object, is_comparable) = (row.text(0)?, row.integer(2)? == 0 || plan.widens());
-            match row.optional(1).filter(|_| is_comparable) {
-                Some(sql) => questions.push(Question { object, sql }),
-                None => self.unchecked.push(format!(
+            let is_comparable = callable.argument_count == 0 || plan.widens();
+            let object = callable.what;
+            match callable.call_sql {
+                Some(sql) if is_comparable => questions.push(Question { object, sql }),
+                _ => self.unchecked.push(format!(
                     "{object} may have side effects, or needs arguments: call it in a probe"
                 )),
             }

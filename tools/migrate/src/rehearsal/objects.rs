@@ -50,9 +50,9 @@ pub(super) async fn read(session: &mut Session, plan: &Plan) -> Result<Objects, 
         );
         objects.insert(object, (format!("({}){}", it.to_columns.join(", "), it.clauses), false));
     }
-    for row in session.batch(sql.facts().rehearsing.objects, "").await? {
-        if !row.optional(2).is_some_and(|column| gets_new_ids(plan, &column)) {
-            objects.insert(row.text(0)?, (row.optional(1).unwrap_or_default(), false));
+    for object in sql.facts().rehearsing.read_objects(session).await? {
+        if !object.owning_column.is_some_and(|column| gets_new_ids(plan, &column)) {
+            objects.insert(object.what, (object.definition.unwrap_or_default(), false));
         }
     }
     Ok(objects)

@@ -29,8 +29,14 @@ pub fn engine_of(address: &str) -> Option<Engine> {
 /// ```
 #[must_use]
 pub fn warnings_about(address: &str) -> Vec<String> {
-    let address = engine_of(address).and_then(|_| idgen_connect::Address::of_app(address).ok());
-    address.map(|address| address.warnings()).unwrap_or_default()
+    if engine_of(address).is_none() {
+        return Vec::new();
+    }
+    match idgen_connect::Address::of_app(address) {
+        Ok(address) => address.warnings(),
+        // `Session::connect` reports this error.
+        Err(_) => Vec::new(),
+    }
 }
 
 /// What can be shown of a text in an unknown form, where a password could be anywhere. A single word
@@ -50,6 +56,7 @@ pub(crate) fn file_of(address: &str) -> Option<std::path::PathBuf> {
     match engine_of(address)? {
         #[cfg(feature = "sqlite")]
         Engine::Sqlite => {
+            // An invalid address names no file. `Session::connect` reports its error.
             let address = idgen_connect::Address::of_app(address).ok()?;
             let options: sqlx::sqlite::SqliteConnectOptions = address.url().parse().ok()?;
             Some(options.get_filename().into())

@@ -9,8 +9,8 @@ use sqlx::error::DatabaseError;
 use super::{Engine, Row, Value};
 use crate::Error;
 
-/// Takes each row of a result as it arrives.
-pub(super) type Each<'a> = dyn FnMut(Row) -> Result<(), Error> + Send + 'a;
+/// Takes the names of the columns, and each row of a result as it arrives.
+pub(super) type Each<'a> = dyn FnMut(&[String], Row) -> Result<(), Error> + Send + 'a;
 
 /// A connection to a database of one engine.
 pub(super) trait Driver: fmt::Debug + Send + Sync {
@@ -106,8 +106,9 @@ pub(super) async fn take_lock(
     parameters: &[Value],
 ) -> Result<Option<String>, Error> {
     let query = format!("SELECT CASE WHEN {take} THEN NULL ELSE coalesce({holder}, 'unknown') END");
+
     let mut found = None;
-    let mut keep = |row: Row| {
+    let mut keep = |_: &[String], row: Row| {
         found = row.optional(0);
         Ok(())
     };
@@ -155,14 +156,15 @@ macro_rules! driver {
                 each: &'a mut super::driver::Each<'a>,
             ) -> BoxFuture<'a, Result<(), Error>> {
                 Box::pin(async move {
-                    let (text, connection) = (statement(sql), &mut self.connection);
-                    match parameters {
-                        Some(it) => drain(sql, bound(&text, it).fetch(connection), value, each),
-                        None => {
-                            drain(sql, sqlx::raw_sql(sql).fetch(connection), value_or_hex, each)
-                        }
-                    }
-                    .await
+                    let connection = &mut self.connection;
+                    let Some(parameters) = parameters else {
+                        let rows = sqlx::raw_sql(sql).fetch(connection);
+                        return drain(sql, rows, value_or_hex, each).await;
+                    };
+
+                    let text = statement(sql);
+                    let rows = bound(&text, parameters).fetch(connection);
+                    drain(sql, rows, value, each).await
                 })
             }
 
@@ -176,7 +178,8 @@ macro_rules! driver {
 
         type Fetched = <$database as sqlx::Database>::Row;
 
-        /// Reads bytes that are no text as hexadecimal digits.
+        /// Like `value`. If that fails because the bytes are not UTF-8, returns them in
+        /// hexadecimal.
         fn value_or_hex(row: &Fetched, index: usize, kind: &str) -> sqlx::Result<Value> {
             value(row, index, kind).or_else(|_| {
                 let bytes: Vec<u8> = row.try_get_unchecked(index)?;
@@ -184,6 +187,7 @@ macro_rules! driver {
             })
         }
 
+        /// Decodes each row with `value`, and passes it to `each`.
         async fn drain(
             sql: &str,
             mut rows: futures_util::stream::BoxStream<'_, sqlx::Result<Fetched>>,
@@ -191,10 +195,18 @@ macro_rules! driver {
             each: &mut super::driver::Each<'_>,
         ) -> Result<(), Error> {
             use futures_util::TryStreamExt as _;
+            use sqlx::Column as _;
 
             let failed = |error| Error::database(super::shortened(sql))(error);
+            let mut names: Vec<String> = Vec::new();
             while let Some(row) = rows.try_next().await.map_err(failed)? {
-                each(decoded(&row, value).map_err(failed)?)?;
+                // Copy the names only when they change, as between the statements of a batch.
+                let current_names = row.columns().iter().map(|column| column.name());
+                if !current_names.clone().eq(&names) {
+                    names = current_names.map(String::from).collect();
+                }
+
+                each(&names, decoded(&row, value).map_err(failed)?)?;
             }
             Ok(())
         }
@@ -216,6 +228,7 @@ macro_rules! driver {
             Ok(Row(fields))
         }
 
+        /// Returns the query with its parameters bound.
         fn bound<'q>(
             sql: &'q str,
             parameters: &[Value],

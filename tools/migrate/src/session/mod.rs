@@ -8,6 +8,7 @@ mod codes;
 mod driver;
 #[cfg(feature = "mysql")]
 mod mysql;
+mod named;
 #[cfg(feature = "postgres")]
 mod pooler;
 #[cfg(feature = "postgres")]
@@ -20,6 +21,7 @@ mod sqlite;
 use std::sync::Arc;
 use std::time::Duration;
 
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 pub(crate) use address::{Address, file_of};
@@ -28,7 +30,7 @@ pub use idgen_lease::password::without_password;
 pub use row::{Row, Value};
 
 use crate::Error;
-use driver::{Driver, WriteBehind};
+use driver::{Driver, Each, WriteBehind};
 use silent::{Patience, Watched, in_time};
 
 /// A kind of database.
@@ -63,10 +65,18 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 /// so that a wait for a lock is not mistaken for a lost connection.
 pub(crate) const ANSWER_WITHIN: Duration = Duration::from_secs(7);
 
+/// A row of the query [`Facts::replica_lag`](driver::Facts::replica_lag).
+#[derive(Deserialize)]
+struct ReplicaLag {
+    millis: i64,
+    replica: String,
+}
+
 /// A connection to a database.
 #[derive(Debug)]
 pub struct Session {
     connection: Box<dyn Driver>,
+    /// How long a statement waits for its answer.
     patience: Patience,
     is_mysql: bool,
     /// If a pooler may share the server's session, the SQL that begins a transaction for reading.
@@ -97,6 +107,7 @@ impl Session {
             let (connection, begin) = in_time(Patience::Within(CONNECT_TIMEOUT), open).await?;
             return Ok(Self { begin_reading: Some(begin), ..Self::new(connection) });
         }
+
         Self::connect(address).await
     }
 
@@ -111,6 +122,7 @@ impl Session {
         if self.begin_reading.is_none() {
             return read;
         }
+
         let ended = self.run("ROLLBACK").await;
         read.and_then(|found| ended.map(|()| found))
     }
@@ -145,6 +157,7 @@ impl Session {
     pub(crate) async fn connect_for_long(address: &str) -> Result<Self, Error> {
         let mut session = Self::connect(address).await?;
         let Some(queries) = &session.connection.facts().connection else { return Ok(session) };
+
         let id = session.number(queries.id, &[]).await?;
         let watched = Watched { address: address.into(), id };
         Ok(Self { patience: Patience::While(Arc::new(watched)), ..session })
@@ -178,6 +191,7 @@ impl Session {
             Ok(found) => self.run("COMMIT").await.map(|()| found),
             Err(error) => Err(error),
         };
+
         if ended.is_err() {
             // If SQLite is busy, a COMMIT fails and leaves the transaction open too. Report the
             // original error, even if the ROLLBACK fails.
@@ -193,7 +207,8 @@ impl Session {
     pub(crate) async fn write_behind(&mut self) -> Result<(), Error> {
         let Some(behind) = &self.connection.facts().write_behind else { return Ok(()) };
         let WriteBehind { sql, query, value } = behind;
-        let mode = self.row(query, &[]).await?.and_then(|row| row.optional(0));
+
+        let mode = self.text(query, &[]).await?;
         if mode.as_deref() == Some(*value) { self.run(sql).await } else { Ok(()) }
     }
 
@@ -222,8 +237,8 @@ impl Session {
     /// replica lags, or if the engine does not know.
     pub(crate) async fn replica_lag(&mut self) -> Result<Option<(i64, String)>, Error> {
         let Some(query) = self.connection.facts().replica_lag else { return Ok(None) };
-        let Some(row) = self.row(query, &[]).await? else { return Ok(None) };
-        Ok(Some((row.integer(0)?, row.text(1)?)))
+        let lag = self.row_as::<ReplicaLag>(query, &[]).await?;
+        Ok(lag.map(|lag| (lag.millis, lag.replica)))
     }
 
     /// Runs one statement and returns the number of rows that it changed.
@@ -245,21 +260,50 @@ impl Session {
         parameters: &[Value],
         each: &mut (dyn FnMut(Row) -> Result<(), Error> + Send),
     ) -> Result<(), Error> {
-        in_time(self.patience.clone(), self.connection.stream(sql, Some(parameters), each)).await
+        self.fetch(sql, Some(parameters), &mut |_, row| each(row)).await
+    }
+
+    /// Calls `each` for every row. If `parameters` is `None`, `sql` may contain several statements.
+    async fn fetch(
+        &mut self,
+        sql: &str,
+        parameters: Option<&[Value]>,
+        each: &mut Each<'_>,
+    ) -> Result<(), Error> {
+        in_time(self.patience.clone(), self.connection.stream(sql, parameters, each)).await
     }
 
     /// Runs several statements without parameters in one round trip, and returns their rows. If a
-    /// statement fails, runs the SQL `after` to clean up.
-    pub(crate) async fn batch(&mut self, sql: &str, after: &str) -> Result<Vec<Row>, Error> {
+    /// statement fails, runs the SQL `cleanup`, unless that is empty.
+    pub(crate) async fn batch(&mut self, sql: &str, cleanup: &str) -> Result<Vec<Row>, Error> {
+        self.collect_batch(sql, cleanup, |_, row| Ok(row)).await
+    }
+
+    /// Like `batch`, but reads each row as `rows_as` does.
+    pub(crate) async fn batch_as<T: DeserializeOwned + Send>(
+        &mut self,
+        sql: &str,
+        cleanup: &str,
+    ) -> Result<Vec<T>, Error> {
+        self.collect_batch(sql, cleanup, |names, row| read_by_name(sql, names, row)).await
+    }
+
+    async fn collect_batch<T: Send>(
+        &mut self,
+        sql: &str,
+        cleanup: &str,
+        read: impl Fn(&[String], Row) -> Result<T, Error> + Sync,
+    ) -> Result<Vec<T>, Error> {
         let mut rows = Vec::new();
-        let mut keep = |row| {
-            rows.push(row);
+        let mut keep = |names: &[String], row| {
+            rows.push(read(names, row)?);
             Ok(())
         };
-        let ended = self.stream_batch(sql, &mut keep).await;
-        if ended.is_err() && !after.is_empty() {
+        let ended = self.fetch(sql, None, &mut keep).await;
+
+        if ended.is_err() && !cleanup.is_empty() {
             // Report the original error, even if the cleanup fails too.
-            let _ = self.run(after).await;
+            let _ = self.run(cleanup).await;
         }
         ended.map(|()| rows)
     }
@@ -270,7 +314,7 @@ impl Session {
         sql: &str,
         each: &mut (dyn FnMut(Row) -> Result<(), Error> + Send),
     ) -> Result<(), Error> {
-        in_time(self.patience.clone(), self.connection.stream(sql, None, each)).await
+        self.fetch(sql, None, &mut |_, row| each(row)).await
     }
 
     /// The rows of a query.
@@ -295,6 +339,51 @@ impl Session {
         Ok(self.rows(sql, parameters).await?.into_iter().next())
     }
 
+    /// Like `stream`, but reads each row as `rows_as` does.
+    pub(crate) async fn stream_as<T: DeserializeOwned>(
+        &mut self,
+        sql: &str,
+        parameters: &[Value],
+        each: &mut (dyn FnMut(T) -> Result<(), Error> + Send),
+    ) -> Result<(), Error> {
+        let mut read = |names: &[String], row| each(read_by_name(sql, names, row)?);
+        self.fetch(sql, Some(parameters), &mut read).await
+    }
+
+    /// Reads each row of a query into a struct whose fields are named after the columns. The module
+    /// [`named`] lists the types that a field can have.
+    pub(crate) async fn rows_as<T: DeserializeOwned + Send>(
+        &mut self,
+        sql: &str,
+        parameters: &[Value],
+    ) -> Result<Vec<T>, Error> {
+        let mut rows = Vec::new();
+        let mut keep = |row| {
+            rows.push(row);
+            Ok(())
+        };
+        self.stream_as(sql, parameters, &mut keep).await?;
+        Ok(rows)
+    }
+
+    /// The first of `rows_as`, if there is one.
+    pub(crate) async fn row_as<T: DeserializeOwned + Send>(
+        &mut self,
+        sql: &str,
+        parameters: &[Value],
+    ) -> Result<Option<T>, Error> {
+        Ok(self.rows_as(sql, parameters).await?.into_iter().next())
+    }
+
+    /// Runs a query for a single value. Returns `None` if there is no row, or the value is NULL.
+    pub(crate) async fn text(
+        &mut self,
+        sql: &str,
+        parameters: &[Value],
+    ) -> Result<Option<String>, Error> {
+        Ok(self.row(sql, parameters).await?.and_then(|row| row.optional(0)))
+    }
+
     /// The first field of each row of a query.
     pub(crate) async fn texts(&mut self, sql: &str) -> Result<Vec<String>, Error> {
         self.rows(sql, &[]).await?.iter().map(|row| row.text(0)).collect()
@@ -311,6 +400,12 @@ impl Session {
             _ => Ok(0),
         }
     }
+}
+
+/// Reads a row of the query `sql` into a struct.
+fn read_by_name<T: DeserializeOwned>(sql: &str, names: &[String], row: Row) -> Result<T, Error> {
+    named::read(names, row)
+        .map_err(|mismatch| Error::Kept(format!("{}: {mismatch}", shortened(sql))))
 }
 
 fn parsed(address: &str) -> Result<idgen_connect::Address, Error> {

@@ -54,12 +54,14 @@ pub(super) async fn connect(address: &Address) -> Result<Session, Error> {
     let failed = || unconnected(address);
     let options = idgen_connect::mysql::options(address).map_err(unusable)?;
     let mut connection = idgen_connect::mysql::connect(&options).await.map_err(failed())?;
+
     let version = sqlx::query_scalar("SELECT CAST(VERSION() AS CHAR)");
     let version: String = version.fetch_one(&mut connection).await.map_err(failed())?;
     let is_mysql = !is_mariadb(&version);
     if is_mysql && !is_recent_mysql(&version) {
         return Err(Error::Server { version });
     }
+
     // These settings:
     //
     // - limit how long a statement waits for a lock;
@@ -70,7 +72,7 @@ pub(super) async fn connect(address: &Address) -> Result<Session, Error> {
     // - remove the SQL modes that change the meaning of string literals, or that refuse to alter a
     //   table with zero dates;
     // - on MySQL, read current counters from the catalog, and never cut a list of names short.
-    let own = if is_mysql {
+    let server_specific = if is_mysql {
         "max_execution_time = 0, transaction_isolation = 'READ-COMMITTED', \
         information_schema_stats_expiry = 0, group_concat_max_len = 1048576"
     } else {
@@ -80,11 +82,12 @@ pub(super) async fn connect(address: &Address) -> Result<Session, Error> {
     let settings = format!(
         "SET lock_wait_timeout = 5, innodb_lock_wait_timeout = 5, time_zone = '+00:00', \
         wait_timeout = 31536000, net_read_timeout = 3600, net_write_timeout = 3600, \
-        {own}, sql_mode = CONCAT(REGEXP_REPLACE(@@sql_mode, \
+        {server_specific}, sql_mode = CONCAT(REGEXP_REPLACE(@@sql_mode, \
         'NO_BACKSLASH_ESCAPES|EMPTY_STRING_IS_NULL|NO_ZERO_DATE|NO_ZERO_IN_DATE|TRADITIONAL', \
          'STRICT_ALL_TABLES'), ',STRICT_ALL_TABLES')"
     );
     connection.execute(settings.as_str()).await.map_err(failed())?;
+
     Ok(Session { is_mysql, ..Session::new(Box::new(Connected { connection, is_mysql })) })
 }
 
@@ -97,6 +100,7 @@ async fn try_lock(connected: &mut Connected, name: &str) -> Result<Option<String
         true => "concat('idgen migrate ', left(sha2(concat(DATABASE(), '/', ?), 256), 40))",
         false => "concat('idgen migrate ', sha1(concat(DATABASE(), '/', ?)))",
     };
+
     let take = format!("GET_LOCK({lock}, 0) = 1");
     let holder = format!("CONCAT('connection ', IS_USED_LOCK({lock}))");
     take_lock(connected, &take, &holder, &[name.into(), name.into()]).await
@@ -109,18 +113,22 @@ fn is_mariadb(version: &str) -> bool {
 
 /// Whether a version string of MySQL, such as `8.4.3-commercial`, is 8.4 or later.
 fn is_recent_mysql(version: &str) -> bool {
+    // A part that is not a number becomes `None`, which compares as too old.
     let mut numbers = version.split('.').map(|number| number.parse::<u32>().ok());
     (numbers.next().flatten(), numbers.next().flatten()) >= (Some(8), Some(4))
 }
 
+/// The server takes `?` as it is.
 fn statement(sql: &str) -> Cow<'_, str> {
     Cow::Borrowed(sql)
 }
 
+/// Reads a field that is not NULL. `kind` is the name of its SQL type.
 fn value(row: &MySqlRow, index: usize, kind: &str) -> sqlx::Result<Value> {
     Ok(match kind {
         "TINYINT UNSIGNED" | "SMALLINT UNSIGNED" | "INT UNSIGNED" | "BIGINT UNSIGNED" => {
             let number: u64 = row.try_get_unchecked(index)?;
+            // A number of 2^63 or more is passed on as its digits.
             i64::try_from(number).map_or_else(|_| Value::Text(number.to_string()), Value::Integer)
         }
         "BOOLEAN" | "TINYINT" | "SMALLINT" | "MEDIUMINT" | "INT" | "BIGINT" => {

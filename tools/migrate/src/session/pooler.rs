@@ -30,6 +30,7 @@ pub(super) async fn connect_alone(connector: &Connector) -> sqlx::Result<PgConne
     let begun = Instant::now();
     let mut connection = connector.connect_as(&name).await?;
     let login_time = begun.elapsed();
+
     // A backend has this random name from its start only if the server has received our login.
     let login = "SELECT reset_val FROM pg_settings WHERE name = 'application_name'";
     let is_direct = connection.fetch_one(login).await?.try_get::<&str, _>(0)? == name;
@@ -38,6 +39,8 @@ pub(super) async fn connect_alone(connector: &Connector) -> sqlx::Result<PgConne
                     connect to the server itself, or use PgBouncer's session mode";
         return Err(sqlx::Error::Configuration(what.into()));
     }
+
+    // Replace the random name with the one that the address asks for.
     let wanted = connector.application_name().unwrap_or_default();
     sqlx::query("SELECT set_config('application_name', $1, false)")
         .bind(wanted)
@@ -54,28 +57,36 @@ async fn is_shared(
     login_time: Duration,
 ) -> sqlx::Result<bool> {
     let own = backend(connection).await?;
+
+    // Let further clients look for our backend.
     let mut others = pin!(others_reach(own, connector));
     let found = timeout(QUEUE_TIMEOUT + login_time * OTHER_CLIENTS, &mut others).await;
     if found == Ok(true) {
         return Ok(true);
     }
+
+    // Check that our own queries stay on that backend.
     for _ in 0..OWN_QUERIES {
         if backend(connection).await? != own {
             return Ok(true);
         }
     }
+
     // A full pool lets the other client wait. In transaction mode, our queries have waited behind
     // it, so it has its answer now. Only a session of our own lets them pass.
-    Ok(found.is_err() && timeout(LAST_LOOK, others).await == Ok(true))
+    let others_were_waiting = found.is_err();
+    Ok(others_were_waiting && timeout(LAST_LOOK, others).await == Ok(true))
 }
 
-/// Whether a further client gets this backend. A full pool of sessions may refuse such a client.
+/// Whether a further client gets this backend. A full pool of sessions may refuse such a client or
+/// its query, so an error only means that the client did not get the backend.
 async fn others_reach(own: i32, connector: &Connector) -> bool {
     for _ in 0..OTHER_CLIENTS {
         let Ok(mut other) = connector.connect().await else { return false };
-        if backend(&mut other).await.is_ok_and(|it| it == own) {
+        if backend(&mut other).await.is_ok_and(|reached| reached == own) {
             return true;
         }
+        // The connection is dropped even if the goodbye fails.
         _ = other.close().await;
     }
     false

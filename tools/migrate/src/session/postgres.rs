@@ -24,8 +24,8 @@ pub(super) static FACTS: Facts = Facts {
     }),
     // An archiver such as pg_receivewal replays nothing, so its `replay_lag` only grows.
     replica_lag: Some(
-        "SELECT (extract(epoch FROM replay_lag) * 1000)::bigint, \
-         coalesce(nullif(application_name, ''), 'process ' || pid) || coalesce(' at ' || host(client_addr), '') \
+        "SELECT (extract(epoch FROM replay_lag) * 1000)::bigint AS millis, \
+         coalesce(nullif(application_name, ''), 'process ' || pid) || coalesce(' at ' || host(client_addr), '') AS replica \
          FROM pg_stat_replication WHERE replay_lag IS NOT NULL AND replay_lsn IS NOT NULL \
          ORDER BY replay_lag DESC, pid LIMIT 1",
     ),
@@ -95,6 +95,7 @@ async fn open_connection(connector: &Connector, address: &Address) -> sqlx::Resu
     let mut connection = connect_alone(connector).await?;
     let settings = format!("{}; {}", settings("SET"), set_search_path(address, false));
     connection.execute(settings.as_str()).await?;
+
     // Keep an idle session alive, because the operator's lock would be lost with it. Turn off the
     // server's timeouts, and send keepalive packets so that routers do not drop the connection.
     // Older servers lack some of these settings, so change only those that `pg_settings` lists.
@@ -116,16 +117,19 @@ async fn try_lock(connected: &mut Connected, name: &str) -> Result<Option<String
     let holder = format!(
         "(SELECT string_agg('pid ' || a.pid || ', since ' || a.backend_start::text, '; ') \
          FROM pg_locks l JOIN pg_stat_activity a USING (pid) WHERE l.locktype = 'advisory' AND l.granted \
-         AND l.classid::bigint = {} AND l.objid::bigint = {})",
-        key >> 32,
-        key & 0xffff_ffff
+         AND l.classid::bigint = {high_half} AND l.objid::bigint = {low_half})",
+        high_half = key >> 32,
+        low_half = key & 0xffff_ffff
     );
+
     take_lock(connected, &take, &holder, &[]).await
 }
 
 /// Writes `$1`, `$2`, … for each `?` outside of quoted names and texts.
 fn statement(sql: &str) -> Cow<'_, str> {
-    let (mut text, mut quote, mut number) = (String::with_capacity(sql.len()), None, 0);
+    let mut text = String::with_capacity(sql.len());
+    let mut quote = None;
+    let mut number = 0;
     for c in sql.chars() {
         match quote {
             None if c == '?' => {
@@ -143,6 +147,7 @@ fn statement(sql: &str) -> Cow<'_, str> {
     Cow::Owned(text)
 }
 
+/// Reads a field that is not NULL. `kind` is the name of its SQL type.
 fn value(row: &PgRow, index: usize, kind: &str) -> sqlx::Result<Value> {
     Ok(match kind {
         "BOOL" => Value::Integer(row.try_get::<bool, _>(index)?.into()),

@@ -71,14 +71,11 @@ impl Row {
     /// The text in this column, or `None` if it is NULL. Columns count from 0.
     #[must_use]
     pub fn optional(&self, column: usize) -> Option<String> {
-        self.text(column).ok()
-    }
-
-    /// Parses the JSON list of strings in this column. Columns count from 0. NULL gives an empty
-    /// list.
-    pub(crate) fn texts(&self, column: usize) -> Result<Vec<String>, Error> {
-        let Some(json) = self.optional(column) else { return Ok(Vec::new()) };
-        serde_json::from_str(&json).map_err(|error| Error::Kept(error.to_string()))
+        match self.0.get(column)? {
+            Value::Null => None,
+            Value::Integer(number) => Some(number.to_string()),
+            Value::Text(text) => Some(text.clone()),
+        }
     }
 
     /// Calls `each` for the rows in the first column, which is a JSON list of lists of fields. NULL
@@ -90,6 +87,7 @@ impl Row {
         let Some(json) = self.optional(0) else { return Ok(()) };
         let malformed = || Error::Kept("the database sent no JSON list of rows".into());
         let Ok(Json::Array(rows)) = json.parse() else { return Err(malformed()) };
+
         for row in rows {
             let Json::Array(mut fields) = row else { return Err(malformed()) };
             let mut values = Vec::with_capacity(fields.len());

@@ -79,6 +79,7 @@ async fn open(address: &str) -> sqlx::Result<Connected> {
         .pragma("cache_size", format!("-{CACHE_KIB}"))
         // sqlx reads the rows on a separate thread, and buffers this many.
         .row_buffer_size(ROWS_AHEAD);
+
     let file = options.get_filename().to_owned();
     let connection = SqliteConnection::connect_with(&options).await?;
     Ok(Connected { connection, file, held: None })
@@ -93,6 +94,7 @@ async fn try_lock(connected: &mut Connected, _name: &str) -> Result<Option<Strin
     if connected.held.is_some() {
         return Ok(None);
     }
+
     let mut path = connected.file.clone().into_os_string();
     path.push("-idgen-migrate.lock");
     let failed = |error| {
@@ -101,6 +103,7 @@ async fn try_lock(connected: &mut Connected, _name: &str) -> Result<Option<Strin
     };
     let open = File::options().read(true).write(true).create(true).truncate(false).open(&path);
     let mut file = open.map_err(failed)?;
+
     match file.try_lock() {
         Ok(()) => {}
         Err(TryLockError::WouldBlock) => {
@@ -110,6 +113,7 @@ async fn try_lock(connected: &mut Connected, _name: &str) -> Result<Option<Strin
         }
         Err(TryLockError::Error(error)) => return Err(failed(error)),
     }
+
     let me = format!("process {}", std::process::id());
     file.set_len(0).and_then(|()| file.write_all(me.as_bytes())).map_err(failed)?;
     connected.held = Some(file);

@@ -1,4 +1,7 @@
 //! Builds the steps that take in a reference or an index during a migration.
+//!
+//! A *twin* is the copy of an index or a constraint on the new columns. The *swap* is the step that
+//! moves the keys to the new ids.
 
 use super::alter::{on_mysql_unless, with_locks};
 use super::lookup::has_column;

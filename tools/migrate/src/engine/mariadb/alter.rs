@@ -50,7 +50,9 @@ pub(super) fn columns(
     mut changes: Vec<String>,
     way: &str,
 ) -> Step {
-    if plan.tables[table].rewritten || way == ONLINE && flavor(plan).copies_if_allowed {
+    let copies_table =
+        plan.tables[table].rewritten || (way == ONLINE && flavor(plan).copies_if_allowed);
+    if copies_table {
         changes.push(ONLINE.into());
         return rewritten(plan, table, title, &changes);
     }
@@ -67,11 +69,12 @@ pub(super) fn titled(what: &str, plan: &Plan, table: usize) -> String {
 /// algorithm and lock.
 pub(super) fn alter(plan: &Plan, table: usize, changes: &[String]) -> String {
     let mut changes = changes.to_vec();
-    if let Some(way) = changes.last_mut().filter(|_| plan.has(Property::Locked(table))) {
-        *way = SERVER_CHOICE.into();
-    }
-    if let Some(way) = changes.last_mut().filter(|way| *way == INSTANT) {
-        *way = flavor(plan).instant.into();
+    if let Some(way) = changes.last_mut() {
+        if plan.has(Property::Locked(table)) {
+            *way = SERVER_CHOICE.into();
+        } else if way == INSTANT {
+            *way = flavor(plan).instant.into();
+        }
     }
     format!("ALTER TABLE {} {}", MariaDb.table(plan, table), changes.join(", "))
 }
@@ -90,10 +93,11 @@ pub(super) fn on_mysql_unless(plan: &Plan, step: Step, done: String) -> Step {
 
 /// Marks the steps in which the server may copy a table under a lock.
 pub(super) fn with_locks(mut steps: Vec<Step>) -> Vec<Step> {
-    for step in
-        steps.iter_mut().filter(|step| step.sql.iter().any(|sql| sql.ends_with(SERVER_CHOICE)))
-    {
-        (step.lock, step.work) = (Lock::Writers, Work::Rewrite);
+    for step in &mut steps {
+        if step.sql.iter().any(|sql| sql.ends_with(SERVER_CHOICE)) {
+            step.lock = Lock::Writers;
+            step.work = Work::Rewrite;
+        }
     }
     steps
 }

@@ -1,5 +1,8 @@
 //! Lets an INSERT leave out a NOT NULL column of ids, so that a trigger can fill it in.
 //!
+//! A *carrier* is a column that holds migrated ids: the key (`plan.carriers[0]`), or a reference to
+//! it.
+//!
 //! MariaDB has a problem with an `INSERT … SELECT` that leaves out a NOT NULL column without a
 //! default. It refuses the statement before any trigger can fill the column. With `INSERT IGNORE`,
 //! it writes 0 to the column instead.
@@ -31,6 +34,7 @@ fn of_old(column: &Column) -> Option<String> {
     if column.nullable || column.default.is_some() {
         return None;
     }
+
     let greatest = MariaDb.greatest(column);
     Some(match column.kind {
         Kind::Integer if is_unsigned(&column.sql_type) => greatest.to_string(),
@@ -45,9 +49,11 @@ fn of_old(column: &Column) -> Option<String> {
 /// Whether `column`, the old or the new column of a carrier, has no default but its blank.
 pub(super) fn is_default_of(plan: &Plan, carrier: &Carrier, column: &Column) -> bool {
     if column.name == carrier.new {
+        // This property holds the clauses that the operator has added to the column.
         let added = plan.text_of(Property::Added(carrier.table, &carrier.new));
         return !added.is_some_and(|added| added.starts_with(" DEFAULT "));
     }
+
     let blank = of_old(&Column { nullable: false, ..carrier.column.clone() });
     // The catalog does not show the exact bytes of a binary default.
     blank.is_some_and(|blank| column.kind == Kind::Bytes || column.default.as_ref() == Some(&blank))
@@ -62,11 +68,14 @@ pub(super) fn is_default_of(plan: &Plan, carrier: &Carrier, column: &Column) -> 
 pub(super) fn clear(plan: &Plan, table: usize, stage: Stage) -> String {
     let mut sql = String::new();
     for carrier in plan.carriers_of(table).filter(|carrier| !carrier.column.nullable) {
-        let (old, new) = (MariaDb.quote(&carrier.column.name), MariaDb.quote(&carrier.new));
+        let old = MariaDb.quote(&carrier.column.name);
+        let new = MariaDb.quote(&carrier.new);
         sql += &format!("IF NEW.{new} = {} THEN SET NEW.{new} = NULL;\nEND IF;\n", of_new(plan));
+
         let Some(blank) = of_old(&carrier.column) else { continue };
         let is_left_out = if carrier != plan.key() {
-            let (root, key) = (MariaDb.table(plan, 0), MariaDb.quote(&plan.key().column.name));
+            let root = MariaDb.table(plan, 0);
+            let key = MariaDb.quote(&plan.key().column.name);
             format!(
                 "NEW.{new} IS NOT NULL OR NOT EXISTS (SELECT 1 FROM {root} r WHERE r.{key} = NEW.{old})"
             )
@@ -76,6 +85,7 @@ pub(super) fn clear(plan: &Plan, table: usize, stage: Stage) -> String {
                 MariaDb.table(plan, 0)
             )
         } else {
+            // Before the swap, the old key has no blank.
             continue;
         };
         sql += &format!(
@@ -110,19 +120,24 @@ fn set(plan: &Plan, table: usize, column: &str, blank: &str) -> Step {
 
 /// Removes the defaults that mean "left out" from old columns. A default of the app stays.
 pub(super) fn drop_old(plan: &Plan, carriers: &[Carrier]) -> Vec<Step> {
-    let step = |Carrier { table, column, .. }: &Carrier| {
-        let change =
-            [format!("ALTER {} DROP DEFAULT", MariaDb.quote(&column.name)), INSTANT.into()];
-        let title = format!("require {}.{} in INSERT again", plan.tables[*table].name, column.name);
-        let step = quick(plan, *table, title, &change);
-        let blank = of_old(column)?;
-        // MariaDB shows a default as SQL, and MySQL as its value. Neither shows exact bytes.
-        let exists = has_column(&plan.tables[*table].name, &column.name);
-        let shown = [&blank, blank.trim_matches('\'')].map(|it| MariaDb.literal(it)).join(", ");
-        Some(match column.kind {
-            Kind::Bytes => step,
-            _ => step.only_if(&format!("{exists} AND column_default IN ({shown})")),
-        })
-    };
-    carriers.iter().filter_map(step).collect()
+    carriers.iter().filter_map(|carrier| drop_blank(plan, carrier)).collect()
+}
+
+fn drop_blank(plan: &Plan, Carrier { table, column, .. }: &Carrier) -> Option<Step> {
+    let blank = of_old(column)?;
+    let table_name = &plan.tables[*table].name;
+    let change = [format!("ALTER {} DROP DEFAULT", MariaDb.quote(&column.name)), INSTANT.into()];
+    let title = format!("require {table_name}.{} in INSERT again", column.name);
+    let step = quick(plan, *table, title, &change);
+
+    // The catalog does not show the exact bytes of a binary default, so it cannot be compared.
+    if column.kind == Kind::Bytes {
+        return Some(step);
+    }
+
+    // MariaDB shows a default as SQL, and MySQL as its value.
+    let as_sql = MariaDb.literal(&blank);
+    let as_value = MariaDb.literal(blank.trim_matches('\''));
+    let exists = has_column(table_name, &column.name);
+    Some(step.only_if(&format!("{exists} AND column_default IN ({as_sql}, {as_value})")))
 }

@@ -1,4 +1,7 @@
 //! Finds foreign keys whose cascades could fail during the migration.
+//!
+//! A *twin* is the copy of an index or a constraint on the new columns. A *finding* is a message in
+//! the plan: `Finding::care` warns, and `Finding::stop` blocks the migration.
 
 use super::catalog;
 use crate::Error;
@@ -22,8 +25,10 @@ pub(super) fn findings(plan: &Plan) -> Vec<Finding> {
     };
     let cascades =
         plan.references.iter().filter(|reference| reference.clauses.contains("ON UPDATE CASCADE"));
+
     let finding = |reference: &Reference| {
-        let (name, table) = (&reference.name, &plan.tables[reference.table].name);
+        let name = &reference.name;
+        let table = &plan.tables[reference.table].name;
         let what = format!(
             "{name} of {table} is a composite foreign key with ON UPDATE CASCADE, and the server \
              cannot cascade through both it and its copy on the new ids: from the phase \
@@ -41,8 +46,11 @@ pub(super) fn findings(plan: &Plan) -> Vec<Finding> {
 /// if one name begins with another one. A DELETE may rely on the first cascade to remove the rows that
 /// would block the second foreign key.
 pub(super) fn reordered(plan: &Plan) -> Vec<Finding> {
-    let cascades =
-        plan.references.iter().filter(|it| it.clauses.contains("ON DELETE") && !plan.keep_key);
+    if plan.keep_key {
+        return Vec::new();
+    }
+
+    let cascades = plan.references.iter().filter(|key| key.clauses.contains("ON DELETE"));
     let pairs =
         cascades.flat_map(|first| plan.references.iter().map(move |second| (first, second)));
     let is_reordered = |(first, second): &(&Reference, &Reference)| {
@@ -51,9 +59,10 @@ pub(super) fn reordered(plan: &Plan) -> Vec<Finding> {
             && first.name < second.name
             && plan.twin_name(&first.name) > plan.twin_name(&second.name)
     };
+
     let finding = |(first, second): (&Reference, &Reference)| {
         let [first, second] =
-            [first, second].map(|it| format!("{} of {}", it.name, plan.tables[it.table].name));
+            [first, second].map(|key| format!("{} of {}", key.name, plan.tables[key.table].name));
         Finding::care(format!(
             "{first} acts before {second}, but their twins act in the other order until the rename: if \
              a DELETE relies on the order, give them names that differ before the end of the shorter one"
@@ -71,8 +80,9 @@ pub(super) async fn find_order_dependent(
     if !session.is_mysql() {
         return Ok(());
     }
+
     let catalog = catalog::read(session).await?;
-    let found = cascade_order::findings(plan, &catalog, |it| !it.clauses.contains("ON DELETE"));
+    let found = cascade_order::findings(plan, &catalog, |key| !key.clauses.contains("ON DELETE"));
     plan.findings.extend(found);
     Ok(())
 }

@@ -1,6 +1,12 @@
 //! Reads the schema from the information schema.
+//!
+//! An `Odd` records something that a migration cannot handle. The plan reports it only if one of
+//! its columns holds migrated ids. An index's *shape* is its SQL after the table name, if that is
+//! more than a list of columns.
 
 use std::collections::BTreeMap;
+
+use serde::Deserialize;
 
 use super::bounds::has_order;
 use super::{Dialect, MariaDb};
@@ -14,45 +20,131 @@ pub(super) const OWN_PREFIX: &str = "idgen_migrate_";
 
 /// Only MariaDB runs the text in a comment that begins with `M!`.
 const TABLES: &str = "
-SELECT table_name, coalesce(table_rows, 0), coalesce(data_length + index_length, 0),
-    row_format = 'Compressed' /*M! OR @@innodb_instant_alter_column_allowed <> 'add_drop_reorder' */
+SELECT table_name, coalesce(table_rows, 0) AS row_estimate, coalesce(data_length + index_length, 0) AS total_bytes,
+    row_format = 'Compressed' /*M! OR @@innodb_instant_alter_column_allowed <> 'add_drop_reorder' */ AS is_rewritten
 FROM information_schema.tables
 WHERE table_schema = DATABASE() AND table_type = 'BASE TABLE' AND table_name NOT LIKE 'idgen\\_migrate\\_%'
     AND create_options NOT LIKE '%partitioned%' ORDER BY table_name";
 
+#[derive(Deserialize)]
+struct TableRow {
+    table_name: String,
+    row_estimate: i64,
+    total_bytes: i64,
+    /// Whether the server must copy the table to add or drop a column.
+    is_rewritten: bool,
+}
+
 const COLUMNS: &str = "
 SELECT table_name, column_name,
     CONCAT(column_type, CASE WHEN character_set_name IS NULL THEN '' ELSE
-        CONCAT(' CHARACTER SET ', character_set_name, ' COLLATE ', collation_name) END),
-    is_nullable = 'YES', column_default, data_type, extra
+        CONCAT(' CHARACTER SET ', character_set_name, ' COLLATE ', collation_name) END) AS full_type,
+    is_nullable = 'YES' AS allows_null, column_default, data_type, extra
 FROM information_schema.columns WHERE table_schema = DATABASE() ORDER BY table_name, ordinal_position";
+
+#[derive(Deserialize)]
+struct ColumnRow {
+    table_name: String,
+    column_name: String,
+    full_type: String,
+    allows_null: bool,
+    column_default: Option<String>,
+    data_type: String,
+    extra: Option<String>,
+}
 
 /// Lists the tables that hold rows of the app, including those that cannot be migrated.
 const ALL_TABLES: &str = "
 SELECT table_name FROM information_schema.tables WHERE table_schema = DATABASE()
     AND table_type IN ('BASE TABLE', 'SYSTEM VERSIONED') AND table_name NOT LIKE 'idgen\\_migrate\\_%'";
 
+/// Lists the columns with ON UPDATE CURRENT_TIMESTAMP.
 const TOUCHED: &str = "
 SELECT table_name, column_name FROM information_schema.columns
 WHERE table_schema = DATABASE() AND extra LIKE '%on update%' ORDER BY table_name, ordinal_position";
 
+#[derive(Deserialize)]
+struct TouchedRow {
+    table_name: String,
+    column_name: String,
+}
+
 /// On MySQL, a part of an index may be an expression, which has no name. Only MySQL runs the text
 /// in a comment for its version 8.
 const INDEXES: &str = "
-SELECT table_name, index_name, max(non_unique) = 0,
-    CONCAT('[', group_concat(JSON_QUOTE(column_name) ORDER BY seq_in_index), ']'),
-    max(sub_part IS NOT NULL), max(index_type <> 'BTREE'),
-    group_concat(collation ORDER BY seq_in_index), max(column_name IS NULL), max(index_comment),
-    max(CONCAT('' /*M! , IF(ignored = 'YES', ' IGNORED', '') */ /*!80000 , IF(is_visible = 'NO', ' INVISIBLE', '') */))
+SELECT table_name, index_name, max(non_unique) = 0 AS is_unique,
+    CONCAT('[', group_concat(JSON_QUOTE(column_name) ORDER BY seq_in_index), ']') AS column_names,
+    max(sub_part IS NOT NULL) AS has_prefix, max(index_type <> 'BTREE') AS has_other_type,
+    group_concat(collation ORDER BY seq_in_index) AS directions, max(column_name IS NULL) AS has_expression, max(index_comment) AS comment_text,
+    max(CONCAT('' /*M! , IF(ignored = 'YES', ' IGNORED', '') */ /*!80000 , IF(is_visible = 'NO', ' INVISIBLE', '') */)) AS hiding_clause
 FROM information_schema.statistics WHERE table_schema = DATABASE()
 GROUP BY table_name, index_name ORDER BY table_name, index_name";
 
+#[derive(Deserialize)]
+struct IndexRow {
+    table_name: String,
+    index_name: String,
+    is_unique: bool,
+    column_names: Vec<String>,
+    /// Whether only the beginning of some column is indexed.
+    has_prefix: bool,
+    /// Whether the index is not a B-tree.
+    has_other_type: bool,
+    has_expression: bool,
+    /// `A` or `D` for each ascending or descending column, separated by commas.
+    directions: Option<String>,
+    comment_text: Option<String>,
+    /// ` IGNORED` or ` INVISIBLE` if the optimizer may not use the index, and otherwise empty.
+    hiding_clause: String,
+}
+
+impl IndexRow {
+    /// What keeps the index from being copied to the new ids: see [`FoundIndex::odd`].
+    fn oddity(&self) -> Option<&'static str> {
+        if self.has_expression {
+            Some("is of an expression")
+        } else if self.has_other_type {
+            Some("is no B-tree")
+        } else if self.has_prefix {
+            Some("is of parts of columns")
+        } else {
+            None
+        }
+    }
+
+    fn is_descending(&self) -> bool {
+        self.directions.as_ref().is_some_and(|directions| directions.contains('D'))
+    }
+
+    /// The index's SQL after its name, if it has options or a descending column.
+    fn shape(&self) -> Option<String> {
+        let mut options = match self.comment_text.as_deref() {
+            None | Some("") => String::new(),
+            Some(comment) => format!(" COMMENT {}", MariaDb.literal(comment)),
+        };
+        options += &self.hiding_clause;
+
+        if options.is_empty() && !self.is_descending() {
+            return None;
+        }
+        Some(directed(&self.column_names, self.directions.as_ref()?) + &options)
+    }
+}
+
 const OUTSIDE_REFERENCES: &str = "
-SELECT constraint_name, CONCAT(table_schema, '.', table_name), max(referenced_table_name),
-    CONCAT('[', group_concat(JSON_QUOTE(referenced_column_name) ORDER BY ordinal_position), ']')
+SELECT constraint_name, CONCAT(table_schema, '.', table_name) AS from_table, max(referenced_table_name) AS to_table,
+    CONCAT('[', group_concat(JSON_QUOTE(referenced_column_name) ORDER BY ordinal_position), ']') AS to_columns
 FROM information_schema.key_column_usage
 WHERE table_schema <> DATABASE() AND referenced_table_schema = DATABASE()
 GROUP BY table_schema, table_name, constraint_name ORDER BY table_schema, table_name, constraint_name";
+
+#[derive(Deserialize)]
+struct OutsideRow {
+    constraint_name: String,
+    from_table: String,
+    to_table: String,
+    to_columns: Vec<String>,
+}
 
 /// Maps a table's name to its index in the catalog.
 type Known = BTreeMap<String, usize>;
@@ -68,44 +160,47 @@ pub(super) async fn read(session: &mut Session) -> Result<Catalog, Error> {
 }
 
 async fn tables(session: &mut Session, catalog: &mut Catalog) -> Result<Known, Error> {
-    for row in session.rows(TABLES, &[]).await? {
+    for row in session.rows_as::<TableRow>(TABLES, &[]).await? {
         catalog.tables.push(Table {
-            rows: row.integer(1)?,
-            bytes: row.integer(2)?,
-            rewritten: row.integer(3)? == 1,
-            ..Table::new(None, row.text(0)?)
+            rows: row.row_estimate,
+            bytes: row.total_bytes,
+            rewritten: row.is_rewritten,
+            ..Table::new(None, row.table_name)
         });
     }
     find_touched(session, &mut catalog.tables).await?;
+
     let named = catalog.tables.iter().enumerate();
     Ok(named.map(|(number, table)| (table.name.clone(), number)).collect())
 }
 
 /// Whether a table's row format or a setting of the server rules out an instant change at present.
 pub(super) async fn is_rewritten(session: &mut Session, table: &Table) -> Result<bool, Error> {
-    let rows = session.rows(TABLES, &[]).await?;
-    let row = rows.iter().find(|row| row.optional(0).as_ref() == Some(&table.name));
-    row.map_or(Ok(false), |row| Ok(row.integer(3)? == 1))
+    let rows = session.rows_as::<TableRow>(TABLES, &[]).await?;
+    Ok(rows.iter().any(|row| row.table_name == table.name && row.is_rewritten))
 }
 
 async fn columns(session: &mut Session, catalog: &mut Catalog, known: &Known) -> Result<(), Error> {
     let all = session.texts(ALL_TABLES).await?;
-    for row in session.rows(COLUMNS, &[]).await? {
-        let (name, kind) = (row.text(0)?, kind(&row.text(5)?));
-        let extra = row.optional(6).unwrap_or_default();
+    for row in session.rows_as::<ColumnRow>(COLUMNS, &[]).await? {
+        let kind = kind(&row.data_type);
+        let extra = row.extra.unwrap_or_default();
         let column = Column {
-            name: row.text(1)?,
-            sql_type: row.text(2)?,
+            name: row.column_name,
+            sql_type: row.full_type,
             base: None,
             kind,
-            nullable: row.integer(3)? == 1,
-            default: default_as_sql(session, row.optional(4), &extra, kind),
+            nullable: row.allows_null,
+            default: default_as_sql(session, row.column_default, &extra, kind),
         };
+
+        let name = row.table_name;
         match known.get(&name) {
             Some(&table) => catalog.columns.push((table, column)),
             None if all.contains(&name) => {
                 catalog.unmigratable.push((Table::new(None, name), column))
             }
+            // The column belongs to a view, or to one of our own tables.
             None => {}
         }
     }
@@ -139,25 +234,24 @@ pub(super) fn default_as_sql(
 pub(super) fn unescaped(shown: &str) -> String {
     let parts: Vec<_> = shown.split("\\\\").map(|part| part.replace("\\'", "'")).collect();
     let text = parts.join("\\");
+
+    // If the characters are not the bytes of UTF-8, the server has already decoded the text.
     let bytes: Option<Vec<u8>> = text.chars().map(|c| u8::try_from(c).ok()).collect();
     bytes.and_then(|bytes| String::from_utf8(bytes).ok()).unwrap_or(text)
 }
 
 async fn indexes(session: &mut Session, catalog: &mut Catalog, known: &Known) -> Result<(), Error> {
-    for row in session.rows(INDEXES, &[]).await? {
-        let Some(&table) = known.get(&row.text(0)?) else { continue };
-        let name = row.text(1)?;
-        let columns = row.texts(3)?;
-        let odd = match (row.integer(4)?, row.integer(5)?) {
-            _ if row.integer(7)? == 1 => Some("is of an expression"),
-            (0, 0) => None,
-            (_, 0) => Some("is of parts of columns"),
-            _ => Some("is no B-tree"),
-        };
-        let primary = name == "PRIMARY";
-        let directions = row.optional(6).filter(|all| odd.is_none() && all.contains('D'));
-        let mut shape = directions.map(|directions| directed(&columns, &directions));
-        if shape.take_if(|_| primary).is_some() {
+    for row in session.rows_as::<IndexRow>(INDEXES, &[]).await? {
+        let Some(&table) = known.get(&row.table_name) else { continue };
+        let odd = row.oddity();
+        let primary = row.index_name == "PRIMARY";
+
+        // The new primary key is always a plain list of columns.
+        let shape = if odd.is_none() && !primary { row.shape() } else { None };
+        let loses_order = odd.is_none() && primary && row.is_descending();
+
+        let IndexRow { index_name: name, column_names: columns, is_unique: unique, .. } = row;
+        if loses_order {
             let what = format!(
                 "index {name} of {} is in descending order, but its copy on the new ids would be \
                  ascending",
@@ -165,16 +259,12 @@ async fn indexes(session: &mut Session, catalog: &mut Catalog, known: &Known) ->
             );
             catalog.odd.push(Odd { table, columns: columns.clone(), name: LOST, what });
         }
-        let comment = row.optional(8).filter(|it| !it.is_empty());
-        let comment = comment.map(|it| format!(" COMMENT {}", MariaDb.literal(&it)));
-        let options = comment.unwrap_or_default() + &row.text(9)?;
-        if !options.is_empty() && odd.is_none() && !primary {
-            shape = row.optional(6).map(|directions| directed(&columns, &directions) + &options);
-        }
-        let unique = row.integer(2)? == 1;
+
         // The backfill cannot divide a table by a key without an order.
-        let has_order =
-            catalog.columns_of(table).filter(|it| columns.contains(&it.name)).all(has_order);
+        let has_order = catalog
+            .columns_of(table)
+            .filter(|column| columns.contains(&column.name))
+            .all(has_order);
         let unique_by = if unique && has_order { columns.len() } else { 0 };
         let index = Index { table, name, columns, primary, unique, constraint: false };
         catalog.indexes.push(FoundIndex { index, odd, unique_by, shape });
@@ -191,13 +281,25 @@ fn directed(columns: &[String], directions: &str) -> String {
     format!("({})", each.collect::<Vec<_>>().join(", "))
 }
 
+/// A row of [`references_query`].
+#[derive(Deserialize)]
+pub(super) struct ReferenceRow {
+    pub(super) table_name: String,
+    pub(super) constraint_name: String,
+    pub(super) from_columns: Vec<String>,
+    pub(super) to_table: String,
+    pub(super) to_columns: Vec<String>,
+    pub(super) on_update: String,
+    pub(super) on_delete: String,
+}
+
 /// Returns SQL that lists the foreign keys within this database that meet `condition`.
 pub(super) fn references_query(condition: &str) -> String {
     format!(
-        "SELECT k.table_name, k.constraint_name, max(k.referenced_table_name), \
-         CONCAT('[', group_concat(JSON_QUOTE(k.column_name) ORDER BY k.ordinal_position), ']'), \
-         CONCAT('[', group_concat(JSON_QUOTE(k.referenced_column_name) ORDER BY k.ordinal_position), ']'), \
-         max(r.update_rule), max(r.delete_rule) \
+        "SELECT k.table_name, k.constraint_name, max(k.referenced_table_name) AS to_table, \
+         CONCAT('[', group_concat(JSON_QUOTE(k.column_name) ORDER BY k.ordinal_position), ']') AS from_columns, \
+         CONCAT('[', group_concat(JSON_QUOTE(k.referenced_column_name) ORDER BY k.ordinal_position), ']') AS to_columns, \
+         max(r.update_rule) AS on_update, max(r.delete_rule) AS on_delete \
          FROM information_schema.key_column_usage k JOIN information_schema.referential_constraints r \
          ON r.constraint_schema = k.constraint_schema AND r.constraint_name = k.constraint_name AND r.table_name = k.table_name \
          WHERE k.table_schema = DATABASE() AND k.referenced_table_schema = DATABASE() AND {condition} \
@@ -214,9 +316,11 @@ async fn references(
         "RESTRICT" | "NO ACTION" => String::new(),
         rule => format!(" ON {event} {rule}"),
     };
-    for row in session.rows(&references_query("TRUE"), &[]).await? {
-        let (from, name, to_columns) = (row.text(0)?, row.text(1)?, row.texts(4)?);
-        let Some(&to) = known.get(&row.text(2)?) else { continue };
+
+    for row in session.rows_as::<ReferenceRow>(&references_query("TRUE"), &[]).await? {
+        let ReferenceRow { table_name: from, constraint_name: name, to_columns, .. } = row;
+        let Some(&to) = known.get(&row.to_table) else { continue };
+
         // The copies of another migration's tables have the same foreign keys as the tables.
         if from.starts_with(OWN_PREFIX) {
             continue;
@@ -229,13 +333,14 @@ async fn references(
             catalog.odd.push(Odd { table: to, columns: to_columns, name: OUTSIDE, what });
             continue;
         };
+
         catalog.references.push(Reference {
             table,
             name,
-            columns: row.texts(3)?,
+            columns: row.from_columns,
             to,
             to_columns,
-            clauses: action("DELETE", row.text(6)?) + &action("UPDATE", row.text(5)?),
+            clauses: action("DELETE", row.on_delete) + &action("UPDATE", row.on_update),
             cleared: Vec::new(),
         });
     }
@@ -249,16 +354,14 @@ async fn outside_references(
     catalog: &mut Catalog,
     known: &Known,
 ) -> Result<(), Error> {
-    for row in session.rows(OUTSIDE_REFERENCES, &[]).await? {
-        let Some(&table) = known.get(&row.text(2)?) else { continue };
+    for row in session.rows_as::<OutsideRow>(OUTSIDE_REFERENCES, &[]).await? {
+        let Some(&table) = known.get(&row.to_table) else { continue };
         let what = format!(
             "{} of {} refers to old ids, but is in another database, so it is not migrated: drop \
              this foreign key before the last phase",
-            row.text(0)?,
-            row.text(1)?
+            row.constraint_name, row.from_table
         );
-        let columns = row.texts(3)?;
-        catalog.odd.push(Odd { table, columns, name: OUTSIDE, what });
+        catalog.odd.push(Odd { table, columns: row.to_columns, name: OUTSIDE, what });
     }
     Ok(())
 }
@@ -266,10 +369,9 @@ async fn outside_references(
 /// Finds the columns with ON UPDATE CURRENT_TIMESTAMP, and stores their names in `Table::touched`.
 pub(super) async fn find_touched(session: &mut Session, tables: &mut [Table]) -> Result<(), Error> {
     tables.iter_mut().for_each(|table| table.touched.clear());
-    for row in session.rows(TOUCHED, &[]).await? {
-        let (table, column) = (row.text(0)?, row.text(1)?);
-        if let Some(table) = tables.iter_mut().find(|known| known.name == table) {
-            table.touched.push(column);
+    for TouchedRow { table_name, column_name } in session.rows_as(TOUCHED, &[]).await? {
+        if let Some(table) = tables.iter_mut().find(|known| known.name == table_name) {
+            table.touched.push(column_name);
         }
     }
     Ok(())

@@ -1,5 +1,7 @@
 //! Moves the CHECK constraints that only test old ids for NULL to the new ids.
 //!
+//! A *twin* is the copy of an index or a constraint on the new columns.
+//!
 //! A check moves at the start of the last phase. Until then the triggers keep both ids of a
 //! reference NULL or not NULL together, so the original check protects both. The server adds a check
 //! only by copying the table.
@@ -39,15 +41,24 @@ impl Check {
     }
 
     fn names_old_ids(&self, plan: &Plan, table: usize) -> bool {
-        plan.carriers_of(table).any(|it| self.sql.contains(&MariaDb.quote(&it.column.name)))
+        plan.carriers_of(table)
+            .any(|carrier| self.sql.contains(&MariaDb.quote(&carrier.column.name)))
     }
 
+    /// Whether the check names old ids, and the last phase can replace it with its twin.
     fn moves(&self, plan: &Plan, table: usize) -> bool {
         self.is_plain && self.twin(plan, table).is_some_and(|twin| twin != self.sql)
     }
 }
 
-/// A query for the name, the condition and `is_plain` of each check of a table.
+#[derive(Deserialize)]
+struct CheckRow {
+    constraint_name: String,
+    check_clause: String,
+    is_plain: bool,
+}
+
+/// A query for a [`CheckRow`] for each check of a table.
 fn query(plan: &Plan, table: usize) -> String {
     let name = MariaDb.literal(&plan.tables[table].name);
     format!(
@@ -58,9 +69,9 @@ fn query(plan: &Plan, table: usize) -> String {
 
 async fn read(session: &mut Session, plan: &Plan, table: usize) -> Result<Vec<Check>, Error> {
     let mut checks = Vec::new();
-    for row in session.rows(&(query(plan, table) + " ORDER BY 1"), &[]).await? {
-        let sql = (flavor(plan).condition)(&row.text(1)?);
-        checks.push(Check { name: row.text(0)?, sql, is_plain: row.integer(2)? == 1 });
+    for row in session.rows_as::<CheckRow>(&(query(plan, table) + " ORDER BY 1"), &[]).await? {
+        let sql = (flavor(plan).condition)(&row.check_clause);
+        checks.push(Check { name: row.constraint_name, sql, is_plain: row.is_plain });
     }
     Ok(checks)
 }
@@ -91,18 +102,24 @@ pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<()
     Ok(())
 }
 
+/// Stores a table's `moving_checks` in the plan.
 async fn find(session: &mut Session, plan: &mut Plan, table: usize) -> Result<(), Error> {
-    let (mut known, mut checks) = (moving_checks(plan, table), Vec::new());
+    let mut known = moving_checks(plan, table);
+    let mut checks = Vec::new();
     for check in read(session, plan, table).await? {
         if check.moves(plan, table) {
             checks.push(check);
         } else if !check.names_old_ids(plan, table) {
+            // If the plan knows this check, it has already moved.
             checks.extend(known.extract_if(.., |known| known.name == check.name));
         }
     }
-    let text = serde_json::to_string(&checks).ok().filter(|_| !checks.is_empty() && !plan.keep_key);
-    plan.set_text(Property::Checks(table), text);
-    Ok(())
+
+    // If the old key stays, there is no last phase, and no check moves.
+    if plan.keep_key {
+        checks.clear();
+    }
+    plan.set_list(Property::Checks(table), &checks)
 }
 
 /// Returns a finding for each check that moves in a table with more than a few rows.
@@ -122,12 +139,12 @@ fn findings(plan: &Plan) -> Vec<Finding> {
 pub(super) async fn dependents(session: &mut Session, plan: &Plan) -> Result<Dependents, Error> {
     let mut found = Vec::new();
     for (number, table) in plan.tables.iter().enumerate() {
-        let checks = read(session, plan, number).await?.into_iter();
-        let stuck = checks.filter(|it| it.names_old_ids(plan, number) && !it.moves(plan, number));
-        found
-            .extend(stuck.map(|it| {
-                (DEPENDENTS.into(), format!("constraint {} of {}", it.name, table.name))
-            }));
+        for check in read(session, plan, number).await? {
+            if check.names_old_ids(plan, number) && !check.moves(plan, number) {
+                let what = format!("constraint {} of {}", check.name, table.name);
+                found.push((DEPENDENTS.into(), what));
+            }
+        }
     }
     Ok(found)
 }
@@ -148,10 +165,16 @@ fn any_of(plan: &Plan, table: usize, checks: &[Check]) -> String {
 
 /// Returns the step that replaces a table's checks with their twins, if it has any.
 pub(super) fn replace(plan: &Plan, table: usize) -> Option<Step> {
-    let checks = Some(moving_checks(plan, table)).filter(|checks| !checks.is_empty())?;
+    let checks = moving_checks(plan, table);
+    if checks.is_empty() {
+        return None;
+    }
+
     let twins = checks.iter().filter_map(|check| Some(add(check, &check.twin(plan, table)?)));
     let changes: Vec<_> =
         checks.iter().map(drop).chain(twins).chain([SERVER_CHOICE.into()]).collect();
+
+    // The step is done once none of these checks names an old column.
     let names_old = plan.carriers_of(table).map(|carrier| {
         format!("INSTR(check_clause, {})", MariaDb.literal(&MariaDb.quote(&carrier.column.name)))
     });
@@ -167,13 +190,16 @@ pub(super) fn around_rename(plan: &Plan, table: usize) -> (Option<Step>, Option<
     if checks.is_empty() || flavor(plan).keeps_checks {
         return (None, None);
     }
+
     let exists = any_of(plan, table, &checks);
     let dropped: Vec<_> = checks.iter().map(drop).chain([ONLINE.into()]).collect();
     let before = quick(plan, table, titled("drop the checks of", plan, table), &dropped);
+    // If the columns already have the old names, the checks are those that were added again.
     let is_dropped =
         format!("{} OR EXISTS ({})", none_of(&exists), has_ids(plan, table, Side::Old));
+
     let added: Vec<_> =
-        checks.iter().map(|it| add(it, &it.sql)).chain([SERVER_CHOICE.into()]).collect();
+        checks.iter().map(|check| add(check, &check.sql)).chain([SERVER_CHOICE.into()]).collect();
     let after = rewritten(plan, table, titled("add the checks of", plan, table), &added);
     (Some(before.unless(is_dropped)), Some(after.unless(format!("SELECT EXISTS ({exists})"))))
 }

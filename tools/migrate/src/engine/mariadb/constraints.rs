@@ -1,5 +1,9 @@
 //! Adds NOT NULL and foreign keys to the new columns. The server adds a foreign key without reading
 //! the rows, so a separate step checks the rows.
+//!
+//! A *carrier* is a column that holds migrated ids: the key (`plan.carriers[0]`), or a reference to
+//! it. A *blank* is a placeholder default, by which a trigger sees that an INSERT left a column
+//! out.
 
 use super::alter::{ONLINE, alter, on_mariadb, on_mysql_unless, quick, rewritten};
 use super::lookup::{has_column, has_reference};
@@ -16,6 +20,7 @@ use crate::schema::{Carrier, Plan, Property, Reference};
 pub(super) fn set_nullable(plan: &Plan, carrier: &Carrier, column: &str) -> Step {
     let Carrier { table, column: old, new } = carrier;
     let (null, is_nullable) = if old.nullable { ("NULL", "YES") } else { ("NOT NULL", "NO") };
+
     let definition = if column == new {
         let kind = MariaDb.new_column(&plan.target, "").sql_type;
         let blank =
@@ -23,11 +28,12 @@ pub(super) fn set_nullable(plan: &Plan, carrier: &Carrier, column: &str) -> Step
         let hidden = if plan.has(Property::Visible(*table, new)) { "" } else { " INVISIBLE" };
         format!("{kind} {null}{blank}{hidden}")
     } else {
-        let default = old.constant_default().map(|it| format!(" DEFAULT {it}"));
+        let default = old.constant_default().map(|default| format!(" DEFAULT {default}"));
         format!("{} {null}{}", old.sql_type, default.unwrap_or_default())
     };
     let comment = plan.text_of(Property::ColumnComment(*table, column)).unwrap_or_default();
     let change = [format!("MODIFY {} {definition}{comment}", MariaDb.quote(column)), ONLINE.into()];
+
     let name = &plan.tables[*table].name;
     let title = match old.nullable {
         true => format!("allow NULL in {name}.{column} again"),
@@ -36,6 +42,7 @@ pub(super) fn set_nullable(plan: &Plan, carrier: &Carrier, column: &str) -> Step
     rewritten(plan, *table, title, &change).unless(nullable(plan, *table, column, is_nullable))
 }
 
+/// A query that yields 1 if the column exists, and the catalog's `is_nullable` is `yes_or_no`.
 pub(super) fn nullable(plan: &Plan, table: usize, column: &str, yes_or_no: &str) -> String {
     format!("{} AND is_nullable = '{yes_or_no}'", has_column(&plan.tables[table].name, column))
 }
@@ -58,7 +65,8 @@ pub(super) fn rename_reference(plan: &Plan, from: &str, to: &Reference) -> Step 
 }
 
 fn add_clause(plan: &Plan, reference: &Reference) -> String {
-    let (name, key) = (MariaDb.quote(&reference.name), MariaDb.foreign_key(plan, reference));
+    let name = MariaDb.quote(&reference.name);
+    let key = MariaDb.foreign_key(plan, reference);
     format!("ADD CONSTRAINT {name} {key}{}", reference.clauses)
 }
 
@@ -77,12 +85,14 @@ pub(super) fn check_reference(plan: &Plan, reference: &Reference) -> Step {
     let child = MariaDb.table(plan, reference.table);
     let carriers = plan.carriers_in(reference).filter(|carrier| carrier.column.nullable);
     let follow = carriers.map(|carrier| {
-        let (old, new) = (MariaDb.quote(&carrier.column.name), MariaDb.quote(&carrier.new));
+        let old = MariaDb.quote(&carrier.column.name);
+        let new = MariaDb.quote(&carrier.new);
         let untouched = untouched("c", &plan.tables[reference.table].touched);
         format!(
             "UPDATE {child} c SET c.{new} = NULL{untouched} WHERE c.{old} IS NULL AND c.{new} IS NOT NULL"
         )
     });
+
     let twin = plan.twin_reference(reference);
     let step = Step::online(format!("check the rows of {}", twin.name), follow.collect());
     Step { none: Some(MariaDb.dangling(plan, &twin)), ..step.on([twin.table]).doing(Work::Read) }

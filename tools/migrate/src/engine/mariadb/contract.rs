@@ -1,5 +1,10 @@
 //! Builds the steps of the last phase, which drops the old ids.
 //!
+//! A *carrier* is a column that holds migrated ids: the key (`plan.carriers[0]`), or a reference to
+//! it. A *twin* is the copy of an index or a constraint on the new columns. A *blank* is a
+//! placeholder default, by which a trigger sees that an INSERT left a column out. Tables are given
+//! by their position in `plan.tables`, where 0 is the migrated table.
+//!
 //! **Invariant:** a table loses its triggers only after its old columns. The server cannot drop both
 //! at once, so the triggers are first replaced with ones that outlive the columns.
 
@@ -25,32 +30,41 @@ pub(super) fn last_triggers(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Err
 
 pub(super) fn contract(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
     let mut steps: Vec<_> =
-        (0..plan.tables.len()).filter_map(|it| checks::replace(plan, it)).collect();
+        (0..plan.tables.len()).filter_map(|table| checks::replace(plan, table)).collect();
     let key_default = defaults::of_new_key(plan, lanes)?;
+
     if plan.has_old_ids(0) && lookup::is_offered(plan) {
         let title = format!("let {} read the mapping", lookup::view(plan));
         steps.push(Step { transaction: false, ..Step::unlocked(title, lookup::of_mapping(plan)) });
     }
+
     // Go in reverse order, so that the migrated table loses its old ids last. The triggers of the
     // other tables look them up.
     for table in (0..plan.tables.len()).rev() {
         if plan.has_old_ids(table) {
             steps.push(make_visible(plan, table));
         }
-        let references = plan.references.iter().filter(|it| it.table.max(it.to) == table);
-        steps.extend(references.map(|it| drop_reference(plan, it.table, &it.name)));
+
+        // Drop each foreign key on old ids before the first of its two tables loses them.
+        let references = plan.references.iter().filter(|key| key.table.max(key.to) == table);
+        steps.extend(references.map(|key| drop_reference(plan, key.table, &key.name)));
+
         if plan.has(Property::Clustered(table)) {
-            // An index with a column that allows NULL cannot hold the rows, so its twin takes them.
+            // The table has no primary key, so InnoDB stores its rows in a unique index on old ids. Once
+            // that index allows NULL, the server moves the rows to its twin.
             let old = plan.carriers_of(table).filter(|carrier| !carrier.column.is_identity());
             steps.extend(old.map(|carrier| allow_null(plan, carrier)));
         }
+
         let finished = finished_columns(plan, table, &key_default);
-        steps.extend(match flavor(plan).drops_in_place {
-            false => drop_on_mysql(plan, table, finished),
-            true => drop_on_mariadb(plan, table, finished),
-        });
+        if flavor(plan).drops_in_place {
+            steps.extend(drop_on_mariadb(plan, table, finished));
+        } else {
+            steps.extend(drop_on_mysql(plan, table, finished));
+        }
         steps.push(triggers::drop_triggers(plan, table));
     }
+
     steps.push(mapping::drop_triggers(plan));
     steps.push(Step::online("drop the triggers' counters", triggers::drop_counters(plan)));
     Ok(steps)
@@ -65,7 +79,11 @@ fn old_indexes(plan: &Plan, table: usize) -> Vec<String> {
             false => names.push(index.name.clone()),
         }
     }
-    names.extend(plan.order_index().filter(|_| table == 0).map(|(name, _)| name));
+    if table == 0
+        && let Some((name, _)) = plan.order_index()
+    {
+        names.push(name);
+    }
     names
 }
 
@@ -74,8 +92,12 @@ fn drop_columns(plan: &Plan, table: usize, mut changes: Vec<String>, way: &str) 
     let old = plan.carriers_of(table).map(|carrier| MariaDb.quote(&carrier.column.name));
     changes.extend(old.map(|name| format!("DROP COLUMN {name}")));
     let title = format!("drop the old ids of {} permanently", plan.tables[table].name);
+
+    // If a trigger is missing, new ids or the mapping may be stale, so the step must fail.
     let mut needed = vec![triggers::expected(plan, table)];
-    needed.extend((table == 0).then(|| mapping::expected_triggers(plan)));
+    if table == 0 {
+        needed.push(mapping::expected_triggers(plan));
+    }
     let step = columns(plan, table, title, changes, way).relying_on(plan, &needed);
     step.only_if(&has_ids(plan, table, Side::Old))
 }
@@ -89,6 +111,7 @@ fn drop_on_mariadb(plan: &Plan, table: usize, mut finished: Vec<String>) -> Vec<
     if !plan.has(Property::Virtual(table)) {
         return vec![drop_columns(plan, table, [indexes, finished].concat(), NO_COPY)];
     }
+
     let mut steps = Vec::new();
     if !indexes.is_empty() {
         // An AUTO_INCREMENT column must have an index. `allow_null` removes the AUTO_INCREMENT.
@@ -97,6 +120,7 @@ fn drop_on_mariadb(plan: &Plan, table: usize, mut finished: Vec<String>) -> Vec<
         let title = titled("drop the old indexes of", plan, table);
         steps.push(columns(plan, table, title, indexes, NO_COPY));
     }
+
     steps.push(drop_columns(plan, table, Vec::new(), NO_COPY));
     finished.push(INSTANT.into());
     steps.push(quick(plan, table, titled("set the defaults of", plan, table), &finished));
@@ -107,27 +131,35 @@ fn drop_on_mariadb(plan: &Plan, table: usize, mut finished: Vec<String>) -> Vec<
 /// go first. But an AUTO_INCREMENT column needs one index to the end, and MySQL cannot remove the
 /// AUTO_INCREMENT in place. Such a table is copied online.
 fn drop_on_mysql(plan: &Plan, table: usize, mut finished: Vec<String>) -> Vec<Step> {
-    let counting = plan.carriers_of(table).find(|carrier| carrier.column.is_identity());
-    let serves = |index: &&Index| {
-        index.table == table
-            && counting.is_some_and(|it| index.columns.first() == Some(&it.column.name))
-    };
-    let needed =
-        plan.indexes.iter().filter(serves).max_by_key(|index| (index.primary, index.unique));
-    let needed =
-        needed.map(|it| if it.primary { plan.kept_name(&it.name) } else { it.name.clone() });
+    let needed = index_for_auto_increment(plan, table);
     let others = old_indexes(plan, table).into_iter().filter(|name| Some(name) != needed.as_ref());
     let mut steps: Vec<_> = others.map(|name| drop_named(plan, table, &name)).collect();
+
     let way = if needed.is_some() { ONLINE } else { INSTANT };
     finished.extend(needed.map(|name| format!("DROP INDEX {}", MariaDb.quote(&name))));
     steps.push(drop_columns(plan, table, finished, way));
     steps
 }
 
+/// Names the best index that begins with the table's old AUTO_INCREMENT column, if it has one.
+fn index_for_auto_increment(plan: &Plan, table: usize) -> Option<String> {
+    let counting = plan.carriers_of(table).find(|carrier| carrier.column.is_identity())?;
+    let serves = |index: &&Index| {
+        index.table == table && index.columns.first() == Some(&counting.column.name)
+    };
+    let best =
+        plan.indexes.iter().filter(serves).max_by_key(|index| (index.primary, index.unique))?;
+
+    // The primary key has moved to the new ids, and left a unique index in its place.
+    Some(if best.primary { plan.kept_name(&best.name) } else { best.name.clone() })
+}
+
 /// Allows NULL in an old column. The step is skipped if the column was already dropped.
 fn allow_null(plan: &Plan, Carrier { table, column, .. }: &Carrier) -> Step {
-    let (name, kind) = (MariaDb.quote(&column.name), &column.sql_type);
-    let default = column.constant_default().map(|it| format!(" DEFAULT {it}")).unwrap_or_default();
+    let name = MariaDb.quote(&column.name);
+    let kind = &column.sql_type;
+    let default =
+        column.constant_default().map(|default| format!(" DEFAULT {default}")).unwrap_or_default();
     let change = [format!("MODIFY {name} {kind} NULL{default}"), ONLINE.into()];
     let title = format!("allow NULL in {}.{}", plan.tables[*table].name, column.name);
     let done = none_of(&nullable(plan, *table, &column.name, "NO"));

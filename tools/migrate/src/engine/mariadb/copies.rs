@@ -1,5 +1,11 @@
 //! Finds the tables that the server must copy in order to change them, and decides whether writers
 //! must wait during the copy.
+//!
+//! A *carrier* is a column that holds migrated ids: the key (`plan.carriers[0]`), or a reference to
+//! it. A *finding* is a message in the plan: `Finding::care` warns, and `Finding::stop` blocks the
+//! migration.
+
+use serde::Deserialize;
 
 use super::lookup::is_about;
 use super::{catalog, flavor};
@@ -18,13 +24,18 @@ pub(super) async fn inspect(session: &mut Session, plan: &mut Plan) -> Result<()
             let other = other_engine(session, plan, table).await?;
             plan.findings.extend(other);
         }
+
         let mut reasons = of_storage(session, plan, table).await?;
-        reasons.extend(of_generated(session, plan, table, true).await?);
+        // The phase `constrained` is still to come, and makes columns NOT NULL.
+        let changes_nulls = true;
+        reasons.extend(of_generated(session, plan, table, changes_nulls).await?);
         plan.set(Property::Locked(table), !reasons.is_empty());
         if reasons.is_empty() {
             find_hidden_column(session, plan, table).await?;
         }
         plan.findings.extend(reasons.iter().map(|reason| locked(reason)));
+
+        // Warn now of what the rename after the last phase will need.
         if !reasons.is_empty() && !plan.keep_key {
             let later = inspect_rename(session, plan, table).await?;
             plan.findings.extend(later.into_iter().map(|finding| Finding::care(finding.what)));
@@ -44,18 +55,21 @@ pub(super) async fn inspect_again(
     if plan.has(Property::Locked(table)) {
         return Ok(Vec::new());
     }
+
     let changes_nulls = phase == Phase::Constrained || plan.has(Property::Clustered(table));
-    // The plan keeps the findings with which it began.
-    let mut copy = plan.clone();
-    let mut reasons = of_storage(session, &copy, table).await?;
-    reasons.extend(of_generated(session, &mut copy, table, changes_nulls).await?);
+
+    // The functions below change the plan, which must keep the findings with which it began.
+    let mut scratch = plan.clone();
+    let mut reasons = of_storage(session, &scratch, table).await?;
+    reasons.extend(of_generated(session, &mut scratch, table, changes_nulls).await?);
+
+    // Even without a lock, the server may now need a copy to add or drop columns.
     let changes_columns = matches!(phase, Phase::Expanded | Phase::Contracted);
     if reasons.is_empty() && changes_columns && !plan.tables[table].rewritten {
-        find_hidden_column(session, &mut copy, table).await?;
-        let now = &copy.tables[table];
-        if now.rewritten && !copy.has(Property::CopiesUnknown)
-            || catalog::is_rewritten(session, now).await?
-        {
+        find_hidden_column(session, &mut scratch, table).await?;
+        let now = &scratch.tables[table];
+        let has_hidden_column = now.rewritten && !scratch.has(Property::CopiesUnknown);
+        if has_hidden_column || catalog::is_rewritten(session, now).await? {
             let what = "is now copied online when columns are added or dropped, because of its row \
                 format, a server setting or a dropped FULLTEXT index: accept that copy";
             return Ok(vec![Finding::stop(LOCKED, format!("{} {what}", now.name))]);
@@ -81,13 +95,14 @@ pub(super) async fn inspect_rename(
     table: usize,
 ) -> Result<Vec<Finding>, Error> {
     let name = &plan.tables[table].name;
-    let has_foreign_key = plan.references.iter().any(|it| it.tables().contains(&table));
+    let has_foreign_key = plan.references.iter().any(|key| key.tables().contains(&table));
     if !has_foreign_key && plan.has(Property::Locked(table)) {
         return Ok(Vec::new());
     }
     if !has_foreign_key {
         return of_hash_indexes(session, name).await;
     }
+
     let what = "so the server cannot rename the columns of its foreign keys: drop the index just for \
         `idgen migrate rename`, and pause writes until you have created it again";
     let indexes = hash_indexes(session, name).await?.into_iter();
@@ -121,7 +136,7 @@ pub(super) async fn other_engine(
          FROM information_schema.tables WHERE {} AND engine <> 'InnoDB'",
         is_about(&plan.tables[table].name)
     );
-    let what = session.row(&query, &[]).await?.and_then(|row| row.optional(0));
+    let what = session.text(&query, &[]).await?;
     Ok(what.map(|what| Finding::stop(DEPENDENTS, what)))
 }
 
@@ -143,6 +158,14 @@ async fn of_storage(
     session.texts(&query).await
 }
 
+#[derive(Deserialize)]
+struct GeneratedColumn {
+    column_name: String,
+    is_stored: bool,
+    /// On MySQL, this is NULL instead of false if the table has an index on an expression.
+    is_indexed: Option<bool>,
+}
+
 /// Lists the generated columns that force the server to lock the table while it is altered, each
 /// with the reason.
 ///
@@ -154,36 +177,44 @@ async fn of_generated(
     table: usize,
     changes_nulls: bool,
 ) -> Result<Vec<String>, Error> {
-    let (of_table, name) = (is_about(&plan.tables[table].name), plan.tables[table].name.clone());
+    let of_table = is_about(&plan.tables[table].name);
+    let name = plan.tables[table].name.clone();
     let query = format!(
-        "SELECT column_name, extra LIKE '%STORED%', column_name IN \
-         (SELECT column_name FROM information_schema.statistics WHERE {of_table}) \
+        "SELECT column_name, extra LIKE '%STORED%' AS is_stored, column_name IN \
+         (SELECT column_name FROM information_schema.statistics WHERE {of_table}) AS is_indexed \
          FROM information_schema.columns WHERE {of_table} AND generation_expression <> '' ORDER BY ordinal_position"
     );
+
     // With a STORED generated column, only one step needs a lock: the step that makes a new id
     // column NOT NULL. That step exists only if one of the table's old id columns is NOT NULL.
     let sets_not_null =
         changes_nulls && plan.carriers_of(table).any(|carrier| !carrier.column.nullable);
+
     let mut reasons = Vec::new();
-    for row in session.rows(&query, &[]).await? {
-        let (generated, is_stored) = (row.text(0)?, row.integer(1)? == 1);
-        let orders = table == 0
+    for row in session.rows_as(&query, &[]).await? {
+        let GeneratedColumn { column_name: generated, is_stored, is_indexed } = row;
+        let is_creation_time = table == 0
             && matches!(&plan.order, Order::Time { column, .. } if column.name == generated);
         let named = format!("column {generated} of {name}");
+
         if plan.carriers_of(table).any(|carrier| carrier.column.name == generated) {
             let what = "holds ids and is generated, so triggers cannot fill it in: make it an \
                 ordinary column";
             plan.findings.push(Finding::stop(DEPENDENTS, format!("{named} {what}")));
         } else if flavor(plan).alters_generated_online {
             // MySQL needs a lock only to drop an AUTO_INCREMENT column before a virtual one.
-            let counts = plan.carriers_of(table).any(|it| it.column.is_identity());
-            let reason = format!("{named} is virtual, and the old id has AUTO_INCREMENT");
-            reasons.extend((counts && !is_stored && !plan.keep_key).then_some(reason));
+            let has_auto_increment =
+                plan.carriers_of(table).any(|carrier| carrier.column.is_identity());
+            if has_auto_increment && !is_stored && !plan.keep_key {
+                reasons.push(format!("{named} is virtual, and the old id has AUTO_INCREMENT"));
+            }
         } else if is_stored {
-            reasons.extend(sets_not_null.then(|| format!("{named} is generated and STORED")));
-        } else if row.integer(2)? == 1 {
+            if sets_not_null {
+                reasons.push(format!("{named} is generated and STORED"));
+            }
+        } else if is_indexed == Some(true) {
             reasons.push(format!("{named} is virtual and has an index"));
-        } else if orders {
+        } else if is_creation_time {
             reasons.push(format!(
                 "{named} is virtual and needs an index because it is the time of creation"
             ));

@@ -29,7 +29,8 @@ pub(super) fn findings(plan: &Plan) -> Vec<Finding> {
     let unrecognisable = references
         .filter(|(_, column)| column.constant_default().is_some() && omitted(column).is_none());
     let findings = unrecognisable.map(|(table, column)| {
-        let (table, column) = (&plan.tables[table].name, &column.name);
+        let table = &plan.tables[table].name;
+        let column = &column.name;
         Finding::stop(
             DEFAULTS,
             format!(

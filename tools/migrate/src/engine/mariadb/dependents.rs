@@ -1,4 +1,9 @@
 //! Finds the app's objects whose definitions name the old columns.
+//!
+//! A *carrier* is a column that holds migrated ids: the key (`plan.carriers[0]`), or a reference to
+//! it. A *dependent* is an object of the app that uses an old column, paired with the check that
+//! reports it. A *widening* is a migration that keeps the ids, and only makes their columns 64 bits
+//! wide.
 
 use super::lookup::{is_about, is_trigger_of};
 use super::triggers::PREFIX;
@@ -9,6 +14,9 @@ use crate::engine::fired::{self, Fired, Firing};
 use crate::engine::reader::{Answer, Dependents, Reader, SAFEGUARD};
 use crate::schema::{Catalog, Index, Plan, Reference, suffixed};
 use crate::session::Session;
+
+/// Among the dependents, an index is identified as `index NAME of TABLE`.
+const INDEX: &str = "index ";
 
 impl Reader for MariaDb {
     fn catalog<'a>(&self, session: &'a mut Session) -> Answer<'a, Catalog> {
@@ -21,10 +29,10 @@ impl Reader for MariaDb {
             for (table, planned) in plan.tables.iter().enumerate() {
                 let query = format!(
                     "SELECT CONCAT('trigger ', trigger_name) FROM information_schema.triggers \
-                     WHERE {} AND FIND_IN_SET('UPDATE', event_manipulation) > 0 \
-                     AND LEFT(trigger_name, {}) <> '{PREFIX}' ORDER BY trigger_name",
-                    is_trigger_of(&planned.name),
-                    PREFIX.len()
+                     WHERE {is_on_table} AND FIND_IN_SET('UPDATE', event_manipulation) > 0 \
+                     AND LEFT(trigger_name, {prefix_length}) <> '{PREFIX}' ORDER BY trigger_name",
+                    is_on_table = is_trigger_of(&planned.name),
+                    prefix_length = PREFIX.len()
                 );
                 for what in session.texts(&query).await? {
                     found.push(Fired {
@@ -46,7 +54,9 @@ impl Reader for MariaDb {
         Box::pin(async {
             match session.run(&format!("SHOW CREATE TRIGGER {}", MariaDb.quote(name))).await {
                 Ok(()) => Ok(false),
+                // A privilege is missing.
                 Err(error) if error.has_code(&["1142", "1227"]) => Ok(true),
+                // The trigger does not exist.
                 Err(error) if error.has_code(&["1360"]) || error.is_no_table() => Ok(false),
                 Err(error) => Err(error),
             }
@@ -56,19 +66,24 @@ impl Reader for MariaDb {
     /// Returns SQL that selects this database's views, triggers, routines and events, for
     /// [`readers`](crate::engine::programs::readers).
     fn programs(&self) -> String {
-        format!(
-            "SELECT CONCAT('view ', table_name), nullif(view_definition, ''), NULL, NULL, NULL, NULL \
-             FROM information_schema.views WHERE table_schema = DATABASE() AND LEFT(table_name, 14) <> 'idgen_migrate_' \
-             UNION ALL SELECT CONCAT('trigger ', trigger_name, ' of ', event_object_table), action_statement, event_object_table, NULL, NULL, NULL \
-             FROM information_schema.triggers WHERE event_object_schema = DATABASE() AND LEFT(trigger_name, {}) <> '{PREFIX}' \
-             UNION ALL SELECT CONCAT(lower(routine_type), ' ', routine_name), CONCAT(coalesce(narrow, ''), routine_definition), \
+        let prefix_length = PREFIX.len();
+        let views = "SELECT CONCAT('view ', table_name) AS what, nullif(view_definition, '') AS body, \
+             NULL AS trigger_table, NULL AS source_name, NULL AS result_type, NULL AS narrow_name \
+             FROM information_schema.views WHERE table_schema = DATABASE() AND LEFT(table_name, 14) <> 'idgen_migrate_'";
+        let triggers = format!(
+            "SELECT CONCAT('trigger ', trigger_name, ' of ', event_object_table), action_statement, event_object_table, NULL, NULL, NULL \
+             FROM information_schema.triggers WHERE event_object_schema = DATABASE() AND LEFT(trigger_name, {prefix_length}) <> '{PREFIX}'"
+        );
+
+        // A routine's text lacks its parameters. If one has fewer than 64 bits, `int; ` stands for it.
+        let routines = "SELECT CONCAT(lower(routine_type), ' ', routine_name), CONCAT(coalesce(narrow, ''), routine_definition), \
              NULL, NULL, NULL, IF(narrow IS NULL, NULL, routine_name) FROM information_schema.routines \
              LEFT JOIN (SELECT DISTINCT specific_name, 'int; ' AS narrow FROM information_schema.parameters \
-             WHERE specific_schema = DATABASE() AND data_type IN ('int', 'mediumint', 'smallint')) p USING (specific_name) WHERE routine_schema = DATABASE() \
-             UNION ALL SELECT CONCAT('event ', event_name), event_definition, NULL, NULL, NULL, NULL \
-             FROM information_schema.events WHERE event_schema = DATABASE()",
-            PREFIX.len()
-        )
+             WHERE specific_schema = DATABASE() AND data_type IN ('int', 'mediumint', 'smallint')) p USING (specific_name) WHERE routine_schema = DATABASE()";
+        let events = "SELECT CONCAT('event ', event_name), event_definition, NULL, NULL, NULL, NULL \
+             FROM information_schema.events WHERE event_schema = DATABASE()";
+
+        [views, &triggers, routines, events].join(" UNION ALL ")
     }
 }
 
@@ -76,18 +91,21 @@ impl Reader for MariaDb {
 /// the server from dropping an old column.
 pub(super) fn query(plan: &Plan) -> String {
     let each = plan.carriers.iter().map(|carrier| {
-        let (table, column) = (&plan.tables[carrier.table].name, &carrier.column.name);
+        let table = &plan.tables[carrier.table].name;
+        let column = &carrier.column.name;
         let named = MariaDb.literal(&MariaDb.quote(column));
         let on = MariaDb.literal(table);
         let or_computed = match flavor(plan).indexes_expressions {
             true => format!(" OR max(INSTR(expression, {named}) > 0)"),
             false => String::new(),
         };
+
+        // An index is in the way if it has the old column, and also a part that is not dropped.
         format!(
             "SELECT '{DEPENDENTS}' AS kind, CONCAT('column ', column_name, ' of ', table_name) AS what \
              FROM information_schema.columns WHERE table_schema = DATABASE() AND table_name = {on} \
              AND INSTR(generation_expression, {named}) > 0 \
-             UNION ALL SELECT '{DEPENDENTS}', CONCAT('index ', index_name, ' of ', table_name) \
+             UNION ALL SELECT '{DEPENDENTS}', CONCAT('{INDEX}', index_name, ' of ', table_name) \
              FROM information_schema.statistics WHERE table_schema = DATABASE() AND table_name = {on} \
              AND index_name NOT IN ({ours}) GROUP BY table_name, index_name \
              HAVING max(column_name = {name}) AND max(coalesce(column_name, '()') NOT IN ({going})){or_computed}",
@@ -109,27 +127,33 @@ pub(super) async fn advise_on_needed_indexes(
     if found.is_empty() {
         return Ok(());
     }
+
     let catalog = catalog::read(session).await?;
     for Reference { table, name: key, columns, .. } in &plan.references {
         let on = &plan.tables[*table];
-        let serving = catalog.indexes_of(on).map(|it| &it.index);
-        let serving = serving.filter(|it| it.columns.starts_with(columns));
-        let serving =
-            Vec::from_iter(serving.map(|it| (it, format!("index {} of {}", it.name, on.name))));
-        if !serving.iter().all(|(_, what)| found.iter().any(|it| it.1 == *what)) {
+        let indexes = catalog.indexes_of(on).map(|found| &found.index);
+        let serving: Vec<_> = indexes.filter(|index| index.columns.starts_with(columns)).collect();
+
+        // The operator can simply drop an index if another one stays to serve the foreign key.
+        let subject = |index: &Index| format!("{INDEX}{} of {}", index.name, on.name);
+        let must_go = |index: &&Index| found.iter().any(|(_, what)| *what == subject(index));
+        if !serving.iter().all(must_go) {
             continue;
         }
-        let Some((Index { name, .. }, what)) = serving.first() else { continue };
+        let Some(first) = serving.first() else { continue };
+
+        let name = &first.name;
+        let what = subject(first);
         let advice = format!(
             "{what} depends on old ids, and the foreign key {key} needs it: before the last phase, \
-             run: ALTER TABLE {} ADD INDEX {} ({}), DROP INDEX {}; if the migration has begun, \
+             run: ALTER TABLE {table} ADD INDEX {replacement} ({columns}), DROP INDEX {index}; if the migration has begun, \
              then run `idgen migrate adopt`",
-            MariaDb.table(plan, *table),
-            MariaDb.quote(&suffixed(name, "_ids")),
-            MariaDb.quote_all(columns),
-            MariaDb.quote(name)
+            table = MariaDb.table(plan, *table),
+            replacement = MariaDb.quote(&suffixed(name, "_ids")),
+            columns = MariaDb.quote_all(columns),
+            index = MariaDb.quote(name)
         );
-        found.retain(|it| it.1 != *what);
+        found.retain(|(_, other)| *other != what);
         found.push((SAFEGUARD.into(), advice));
     }
     Ok(())
@@ -140,11 +164,11 @@ pub(super) async fn advise_on_needed_indexes(
 pub(super) fn staying_narrow(plan: &Plan) -> String {
     let each = plan.carriers.iter().map(|carrier| {
         format!(
-            "SELECT '{READERS}', CONCAT('column ', column_name, ' of ', table_name, ' (stays ', data_type, ')') \
-             FROM information_schema.columns WHERE {} AND data_type IN ('int', 'mediumint', 'smallint') \
-             AND INSTR(generation_expression, {}) > 0 AND generation_expression NOT REGEXP '^[(]*`[^`]+` (MOD|is|[%&<=>])'",
-            is_about(&plan.tables[carrier.table].name),
-            MariaDb.literal(&MariaDb.quote(&carrier.column.name))
+            "SELECT '{READERS}' AS kind, CONCAT('column ', column_name, ' of ', table_name, ' (stays ', data_type, ')') AS what \
+             FROM information_schema.columns WHERE {of_table} AND data_type IN ('int', 'mediumint', 'smallint') \
+             AND INSTR(generation_expression, {column}) > 0 AND generation_expression NOT REGEXP '^[(]*`[^`]+` (MOD|is|[%&<=>])'",
+            of_table = is_about(&plan.tables[carrier.table].name),
+            column = MariaDb.literal(&MariaDb.quote(&carrier.column.name))
         )
     });
     each.collect::<Vec<_>>().join(" UNION ALL ")
@@ -157,7 +181,8 @@ fn indexes(plan: &Plan, table: usize) -> impl Iterator<Item = String> {
     let each = of_table.flat_map(|index| {
         [index.name.clone(), plan.twin_name(&index.name), plan.kept_name(&index.name)]
     });
-    each.chain(plan.order_index().filter(|_| table == 0).map(|(name, _)| name))
+    let order_index = if table == 0 { plan.order_index() } else { None };
+    each.chain(order_index.map(|(name, _)| name))
 }
 
 fn literals(names: impl Iterator<Item = String>) -> String {

@@ -31,7 +31,7 @@ pub(super) struct Flavor {
     pub(super) instant: &'static str,
     /// How the catalog shows a foreign key without an action.
     pub(super) usual_action: &'static str,
-    /// Continues a query for checks: whether one can be replaced by its name, then FROM and WHERE.
+    /// The rest of a query for checks: the column `is_plain`, and the FROM and WHERE clauses.
     pub(super) checks: &'static str,
     /// Turns a check's text in the catalog into a condition in parentheses.
     pub(super) condition: fn(&str) -> String,
@@ -40,7 +40,7 @@ pub(super) struct Flavor {
     pub(super) hidden_column: &'static str,
     /// Given a setting and the rest of a REPLACE, returns a statement that skips locked rows.
     pub(super) replace_unlocked: fn(&str, &str) -> String,
-    /// The name of the breakage of prepared statements, and its text for a table.
+    /// The name of the warning that prepared statements may fail, and its text for a table.
     pub(super) prepared: (&'static str, fn(&str) -> String),
 }
 
@@ -63,7 +63,7 @@ static MARIADB: Flavor = Flavor {
     indexes_expressions: false,
     instant: "ALGORITHM=INSTANT, LOCK=NONE",
     usual_action: "RESTRICT",
-    checks: "level = 'Table' FROM information_schema.check_constraints WHERE TRUE",
+    checks: "level = 'Table' AS is_plain FROM information_schema.check_constraints WHERE TRUE",
     condition: |shown| format!("({shown})"),
     hidden_column: "SELECT count(*) FROM information_schema.innodb_sys_tables t \
         JOIN information_schema.innodb_sys_columns c USING (table_id) WHERE c.name = 'FTS_DOC_ID' \
@@ -95,7 +95,7 @@ static MYSQL: Flavor = Flavor {
     indexes_expressions: true,
     instant: "ALGORITHM=INSTANT",
     usual_action: "NO ACTION",
-    checks: "enforced = 'YES' FROM information_schema.check_constraints \
+    checks: "enforced = 'YES' AS is_plain FROM information_schema.check_constraints \
         JOIN information_schema.table_constraints USING (constraint_schema, constraint_name) \
         WHERE constraint_type = 'CHECK'",
     condition: catalog::unescaped,

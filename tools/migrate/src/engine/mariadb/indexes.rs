@@ -6,6 +6,7 @@ use super::{Dialect, MariaDb};
 use crate::engine::{Step, Work};
 use crate::schema::{Index, Plan};
 
+/// Returns the step that creates one of the migration's indexes, unless it exists.
 pub(super) fn index(plan: &Plan, index: &Index) -> Step {
     shaped_index(plan, index, plan.shape_of_twin(index.table, &index.name))
 }
@@ -17,6 +18,7 @@ pub(super) fn shaped_index(plan: &Plan, index: &Index, shape: Option<&str>) -> S
     let listed = format!("({})", MariaDb.quote_all(columns));
     let shape = shape.unwrap_or(&listed);
     let add = format!("ADD {unique}INDEX {} {shape}", MariaDb.quote(name));
+
     let title = format!("create index {name} of {}", plan.tables[table].name);
     Step::online(title, vec![alter(plan, table, &[add, ONLINE.into()])])
         .on([table])
@@ -28,9 +30,9 @@ pub(super) fn shaped_index(plan: &Plan, index: &Index, shape: Option<&str>) -> S
 /// of this name belongs to the app and is left alone.
 fn exists_as_planned(plan: &Plan, table: usize, name: &str, columns: &[String]) -> String {
     format!(
-        "{} GROUP BY index_name HAVING group_concat(column_name ORDER BY seq_in_index) = {}",
-        has_index(&plan.tables[table].name, name),
-        MariaDb.literal(&columns.join(","))
+        "{has_index} GROUP BY index_name HAVING group_concat(column_name ORDER BY seq_in_index) = {columns}",
+        has_index = has_index(&plan.tables[table].name, name),
+        columns = MariaDb.literal(&columns.join(","))
     )
 }
 

@@ -27,7 +27,8 @@ pub(super) fn has_table(table: &str) -> String {
 }
 
 pub(super) fn has_column(table: &str, column: &str) -> String {
-    let (about, column) = (is_about(table), MariaDb.literal(column));
+    let about = is_about(table);
+    let column = MariaDb.literal(column);
     format!("SELECT 1 FROM information_schema.columns WHERE {about} AND column_name = {column}")
 }
 
@@ -39,12 +40,14 @@ pub(super) fn has_ids(plan: &Plan, table: usize, side: Side) -> String {
 }
 
 pub(super) fn has_index(table: &str, name: &str) -> String {
-    let (about, name) = (is_about(table), MariaDb.literal(name));
+    let about = is_about(table);
+    let name = MariaDb.literal(name);
     format!("SELECT 1 FROM information_schema.statistics WHERE {about} AND index_name = {name}")
 }
 
 pub(super) fn has_reference(table: &str, name: &str) -> String {
-    let [table, name] = [table, name].map(|it| MariaDb.literal(it));
+    let table = MariaDb.literal(table);
+    let name = MariaDb.literal(name);
     format!(
         "SELECT 1 FROM information_schema.referential_constraints WHERE constraint_schema = DATABASE() \
          AND table_name = {table} AND constraint_name = {name}"

@@ -31,17 +31,19 @@ pub(super) fn prepare(plan: &Plan) -> Vec<Step> {
         return Vec::new();
     }
     let copy = format!(
-        "CREATE TABLE IF NOT EXISTS {} (PRIMARY KEY (old_id)) ENGINE = InnoDB {}",
-        mapping::table(plan),
-        mapping::select(plan)
+        "CREATE TABLE IF NOT EXISTS {mapping} (PRIMARY KEY (old_id)) ENGINE = InnoDB {pairs}",
+        mapping = mapping::table(plan),
+        pairs = mapping::select(plan)
     );
     let copy = Step::online(mapping::TITLE, vec![copy]).on([0]).doing(Work::Index);
     vec![copy, create_triggers(plan), compare(plan)]
 }
 
 fn create_triggers(plan: &Plan) -> Step {
-    let (table, root) = (mapping::table(plan), MariaDb.table(plan, 0));
+    let table = mapping::table(plan);
+    let root = MariaDb.table(plan, 0);
     let [old, new] = [&plan.key().column.name, &plan.key().new].map(|name| MariaDb.quote(name));
+
     let delete = format!("DELETE FROM {table} WHERE old_id = OLD.{old};\n");
     let insert = format!(
         "IF NEW.{old} IS NOT NULL THEN INSERT INTO {table} VALUES (NEW.{old}, NEW.{new});\nEND IF;\n"
@@ -49,6 +51,7 @@ fn create_triggers(plan: &Plan) -> Step {
     let update = format!(
         "IF NOT (NEW.{old} <=> OLD.{old} AND NEW.{new} <=> OLD.{new}) THEN\n{delete}{insert}END IF;\n"
     );
+
     let each = EVENTS.iter().zip([delete, update, insert]).map(|(event, body)| {
         format!(
             "CREATE TRIGGER IF NOT EXISTS {} AFTER {event} ON {root} FOR EACH ROW BEGIN\n\
@@ -61,12 +64,16 @@ fn create_triggers(plan: &Plan) -> Step {
 
 /// Finds the differences without locks, and then writes only those pairs.
 fn compare(plan: &Plan) -> Step {
-    let (table, stale, root) = (mapping::table(plan), stale(plan), MariaDb.table(plan, 0));
+    let table = mapping::table(plan);
+    let stale = stale(plan);
+    let root = MariaDb.table(plan, 0);
     let [old, new] = [&plan.key().column.name, &plan.key().new].map(|name| MariaDb.quote(name));
+
     let drop = format!("DROP TABLE IF EXISTS {stale}");
     let sql = vec![
         drop.clone(),
         format!("CREATE TABLE {stale} LIKE {table}"),
+        // Remove the pairs that no row has any more.
         format!(
             "INSERT INTO {stale} SELECT m.old_id, m.new_id FROM {table} m \
              LEFT JOIN {root} r ON r.{new} = m.new_id AND r.{old} = m.old_id WHERE r.{new} IS NULL"
@@ -74,6 +81,7 @@ fn compare(plan: &Plan) -> Step {
         format!(
             "DELETE m FROM {stale} s STRAIGHT_JOIN {table} m ON m.old_id = s.old_id AND m.new_id = s.new_id"
         ),
+        // Add the pairs that are missing.
         format!(
             "INSERT IGNORE INTO {table} SELECT r.{old}, r.{new} FROM {root} r \
              LEFT JOIN {table} m ON m.old_id = r.{old} WHERE m.old_id IS NULL AND r.{old} IS NOT NULL"
@@ -97,7 +105,9 @@ pub(super) fn drop_triggers(plan: &Plan) -> Step {
 /// Returns the step that drops what [`prepare`] has left, if the last phase did not follow.
 pub(super) fn discard(plan: &Plan) -> Step {
     let mut sql = drop_triggers(plan).sql;
-    sql.extend([stale(plan), mapping::table(plan)].map(|it| format!("DROP TABLE IF EXISTS {it}")));
+    sql.extend(
+        [stale(plan), mapping::table(plan)].map(|table| format!("DROP TABLE IF EXISTS {table}")),
+    );
     let name = format!("idgen_migrate_{}", mapping::name(plan));
     exclusive(0, mapping::DISCARDING, sql).only_if(&has_table(&name))
 }

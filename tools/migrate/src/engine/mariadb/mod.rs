@@ -137,21 +137,7 @@ impl Dialect for MariaDb {
             Kind::Bytes => format!("unhex(replace({parameter}, '-', ''))"),
             Kind::Uuid => format!("CAST({parameter} AS UUID)"),
             Kind::Time => format!("CAST({parameter} AS DATETIME(6))"),
-            // The column's index is used only if the value has the column's character set.
-            _ => match column.sql_type.split("CHARACTER SET ").nth(1) {
-                Some(set) => {
-                    let mut words = set.split_whitespace();
-                    let set = words.next().unwrap_or("utf8mb4");
-                    // If the column has its own collation, name that too. Otherwise the converted
-                    // value gets the character set's default collation, and the server cannot
-                    // decide which of the two to use in a comparison.
-                    let collate = words.next_back().filter(|word| *word != set);
-                    let collate =
-                        collate.map(|word| format!(" COLLATE {word}")).unwrap_or_default();
-                    format!("CONVERT({parameter} USING {set}){collate}")
-                }
-                None => parameter.into(),
-            },
+            _ => in_character_set_of(column, parameter),
         }
     }
 
@@ -174,33 +160,40 @@ impl Dialect for MariaDb {
 
     fn assign(&self, plan: &Plan, new: &Column) -> String {
         let old = &plan.key().column;
-        let (old_name, new_name) = (self.quote(&old.name), self.quote(&new.name));
+        let old_name = self.quote(&old.name);
+        let new_name = self.quote(&new.name);
         format!(
             "UPDATE JSON_TABLE(?, '$[*]' COLUMNS (o VARCHAR(3072) CHARACTER SET utf8mb4 PATH '$[0]', n VARCHAR(40) PATH '$[1]')) v \
-             STRAIGHT_JOIN {} t ON t.{old_name} = {} SET t.{new_name} = {}{} WHERE t.{new_name} IS NULL",
-            self.table(plan, 0),
-            self.write("v.o", old),
-            self.write("v.n", new),
-            untouched("t", &plan.root().touched),
+             STRAIGHT_JOIN {table} t ON t.{old_name} = {old_id} SET t.{new_name} = {new_id}{untouched} WHERE t.{new_name} IS NULL",
+            table = self.table(plan, 0),
+            old_id = self.write("v.o", old),
+            new_id = self.write("v.n", new),
+            untouched = untouched("t", &plan.root().touched),
         )
     }
 
     fn follow(&self, link: &Link<'_>, condition: &str) -> String {
         let Link { child, reference, new, touched, root, root_old, root_new, .. } = link;
         let untouched = untouched("c", touched);
+
         // MySQL refuses a subquery that reads the updated table, so join the table to itself.
-        if let Some(passes) = (link.passes)("c").filter(|_| child == root) {
+        if child == root
+            && let Some(passes) = (link.passes)("c")
+        {
             let value = format!("CASE WHEN {passes} THEN c.{reference} ELSE r.{root_new} END");
             return format!(
                 "UPDATE {child} c LEFT JOIN {root} r ON r.{root_old} = c.{reference} SET c.{new} = {value}{untouched} \
                  WHERE c.{new} IS NULL AND {value} IS NOT NULL AND {condition}"
             );
         }
+
+        // The column may also hold values that are not ids of the migrated table.
         if let Some((value, is_ready)) = link.mixed("c") {
             return format!(
                 "UPDATE {child} c SET c.{new} = {value}{untouched} WHERE {is_ready} AND {condition}"
             );
         }
+
         format!(
             "UPDATE {child} c STRAIGHT_JOIN {root} r ON r.{root_old} = c.{reference} SET c.{new} = r.{root_new}{untouched} \
              WHERE c.{new} IS NULL AND r.{root_new} IS NOT NULL AND {condition}"
@@ -211,14 +204,19 @@ impl Dialect for MariaDb {
     fn sweep(&self, plan: &Plan, link: &Link<'_>, rows: i64) -> String {
         let Link { child, reference, new, touched, root, root_old, root_new, .. } = link;
         let limits_joins = flavor(plan).limits_joins;
+
+        // For a table that refers to itself, put the LIMIT into a derived table of keys.
         if !limits_joins && child == root {
             let keys = link.open_rows(root_old, rows);
             return self.follow(link, &format!("c.{root_old} IN (SELECT * FROM ({keys}) k)"));
         }
+
         if limits_joins || link.mixed("c").is_some() {
             // `follow` puts the condition at the very end of the statement.
             return self.follow(link, &format!("1 = 1 LIMIT {rows}"));
         }
+
+        // Replace the join with a subquery.
         let value =
             format!("(SELECT r.{root_new} FROM {root} r WHERE r.{root_old} = c.{reference})");
         format!(
@@ -268,6 +266,22 @@ impl Dialect for MariaDb {
 
     fn rename(&self, plan: &Plan) -> Vec<Step> {
         names::rename(plan)
+    }
+}
+
+/// Converts a value to the character set of a text column, or else its index would not be used.
+fn in_character_set_of(column: &Column, value: &str) -> String {
+    // The type ends in `CHARACTER SET name COLLATE name`.
+    let Some(ending) = column.sql_type.split("CHARACTER SET ").nth(1) else { return value.into() };
+    let mut words = ending.split_whitespace();
+    let set = words.next().unwrap_or("utf8mb4");
+    let converted = format!("CONVERT({value} USING {set})");
+
+    // If the column has its own collation, name that too. Otherwise the converted value gets the
+    // character set's default collation, and the server cannot decide which of the two to use.
+    match words.next_back() {
+        Some(collation) if collation != set => format!("{converted} COLLATE {collation}"),
+        _ => converted,
     }
 }
 

@@ -1,4 +1,6 @@
 //! Gives the new columns, indexes and foreign keys the names of the old ones.
+//!
+//! A *twin* is the copy of an index or a constraint on the new columns.
 
 use super::alter::{ONLINE, quick, titled, with_locks};
 use super::constraints::rename_reference;
@@ -9,31 +11,41 @@ use crate::engine::{Side, Step};
 use crate::schema::{Index, Plan};
 
 pub(super) fn rename(plan: &Plan) -> Vec<Step> {
-    let tables = (0..plan.tables.len()).flat_map(|table| {
+    let mut steps = Vec::new();
+    for table in 0..plan.tables.len() {
         let (before, after) = checks::around_rename(plan, table);
-        before.into_iter().chain([rename_columns(plan, table)]).chain(after)
-    });
+        steps.extend(before);
+        steps.push(rename_columns(plan, table));
+        steps.extend(after);
+    }
+
     // MySQL lacks `IF EXISTS`, so each index needs a step of its own.
-    let indexes = plan.indexes.iter().filter(|index| !flavor(plan).has_if_exists && !index.primary);
-    let indexes = indexes.map(|Index { table, name, .. }| {
-        let twin = plan.twin_name(name);
-        rename_index(plan, *table, &twin, name)
-            .only_if(&has_index(&plan.tables[*table].name, &twin))
-    });
-    let references = plan.references.iter().map(|reference| {
+    if !flavor(plan).has_if_exists {
+        for Index { table, name, .. } in plan.indexes.iter().filter(|index| !index.primary) {
+            let twin = plan.twin_name(name);
+            let exists = has_index(&plan.tables[*table].name, &twin);
+            steps.push(rename_index(plan, *table, &twin, name).only_if(&exists));
+        }
+    }
+
+    for reference in &plan.references {
         let twin = plan.twin_name(&reference.name);
-        rename_reference(plan, &twin, reference)
-            .only_if(&has_reference(&plan.tables[reference.table].name, &twin))
-    });
-    with_locks(tables.chain(indexes).chain(references).collect())
+        let exists = has_reference(&plan.tables[reference.table].name, &twin);
+        steps.push(rename_reference(plan, &twin, reference).only_if(&exists));
+    }
+    with_locks(steps)
 }
 
+/// Returns the step that renames a table's new columns, and on MariaDB also their indexes.
 fn rename_columns(plan: &Plan, table: usize) -> Step {
-    let mut changes: Vec<_> = plan.carriers_of(table).map(|it| MariaDb.rename_column(it)).collect();
-    let indexes = plan.indexes.iter().filter(|index| index.table == table && !index.primary);
-    for index in indexes.filter(|_| flavor(plan).has_if_exists) {
-        let [twin, name] = [&plan.twin_name(&index.name), &index.name].map(|it| MariaDb.quote(it));
-        changes.push(format!("RENAME INDEX IF EXISTS {twin} TO {name}"));
+    let mut changes: Vec<_> =
+        plan.carriers_of(table).map(|carrier| MariaDb.rename_column(carrier)).collect();
+    if flavor(plan).has_if_exists {
+        for index in plan.indexes.iter().filter(|index| index.table == table && !index.primary) {
+            let twin = MariaDb.quote(&plan.twin_name(&index.name));
+            let name = MariaDb.quote(&index.name);
+            changes.push(format!("RENAME INDEX IF EXISTS {twin} TO {name}"));
+        }
     }
     changes.push(ONLINE.into());
 

@@ -1,4 +1,8 @@
 //! Gives a table new ids, in new columns.
+//!
+//! A *breakage* warns of a kind of statement that stops working from some phase on. A *blank* is a
+//! placeholder default, by which a trigger sees that an INSERT left a column out. A *finding* is a
+//! message in the plan: `Finding::care` warns, and `Finding::stop` blocks the migration.
 
 use super::alter::with_locks;
 use super::contract::{contract, last_triggers};
@@ -32,20 +36,22 @@ impl Method for NewIds {
             plan.findings.extend(cascades::findings(plan));
             plan.findings.extend(cascades::reordered(plan));
             cascades::find_order_dependent(session, plan).await?;
+
             server::inspect(session, plan).await?;
             plan.findings.extend(defaults::findings(plan));
-            ids_are_uuids(plan)?;
+            check_binary_key(plan)?;
             copies::inspect(session, plan).await?;
             checks::inspect(session, plan).await?;
             let full = numbers::unsigned_runs_out(session, plan).await?;
             plan.findings.extend(full);
+
             server::refresh(session, plan).await?;
-            plan.findings.extend(plan.has(Property::LacksViewRights).then(|| {
-                Finding::care(
+            if plan.has(Property::LacksViewRights) {
+                plan.findings.push(Finding::care(
                     "this user lacks the CREATE VIEW privilege: grant it before the phase verified, \
                      or apps get no lookup from old to new ids",
-                )
-            }));
+                ));
+            }
             Ok(())
         })
     }
@@ -157,7 +163,8 @@ impl Method for NewIds {
     }
 
     fn read_triggers(&self, plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
-        // MySQL lacks that fault, and two workers must not replace a trigger there at once.
+        // Only MariaDB caches a failure to load triggers. On MySQL, replacing a trigger takes
+        // several statements, which two workers must not run at once.
         if !flavor(plan).replaces_triggers {
             return Ok(Vec::new());
         }
@@ -166,7 +173,7 @@ impl Method for NewIds {
 }
 
 /// Checks that a binary key has the type BINARY(16), the size of a UUID.
-fn ids_are_uuids(plan: &Plan) -> Result<(), Error> {
+fn check_binary_key(plan: &Plan) -> Result<(), Error> {
     let key = &plan.key().column;
     if key.kind == Kind::Bytes && !key.sql_type.eq_ignore_ascii_case("binary(16)") {
         return Err(Error::Schema(format!(
@@ -198,7 +205,7 @@ pub(super) fn locked_tables(plan: &Plan) -> Option<Breakage> {
     let what = "a write under LOCK TABLES can fail (error 1442): use a transaction instead, or run \
         FLUSH TABLES first";
     let breakage = Breakage { name: "lock-tables", from: Phase::Expanded, what: what.into() };
-    (!plan.has(Property::MySql)).then_some(breakage)
+    if plan.has(Property::MySql) { None } else { Some(breakage) }
 }
 
 #[cfg(test)]

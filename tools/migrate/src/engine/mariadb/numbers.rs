@@ -1,5 +1,7 @@
 //! Reserves ranges of numbers from MariaDB's sequences and from AUTO_INCREMENT.
 
+use serde::Deserialize;
+
 use super::lookup::next_number;
 use super::{Dialect, MariaDb};
 use crate::check::ROOM;
@@ -8,6 +10,13 @@ use crate::engine::reader::Answer;
 use crate::schema::{Column, Counter, Finding, Plan, Source, Table};
 use crate::session::Session;
 use crate::{Error, plural};
+
+/// What a sequence reports about itself.
+#[derive(Deserialize)]
+struct SequenceSettings {
+    increment: i64,
+    cycle_option: bool,
+}
 
 impl Numbers for MariaDb {
     fn counted<'a>(
@@ -20,10 +29,12 @@ impl Numbers for MariaDb {
             if !column.is_identity() {
                 return Ok(None);
             }
+
+            // Read the counter as text, because it may exceed an `i64`. Any such number parses.
             let query = "SELECT CAST(auto_increment AS CHAR) FROM information_schema.tables \
                 WHERE table_schema = DATABASE() AND table_name = ?";
-            let row = session.row(query, &[table.name.as_str().into()]).await?;
-            let next = row.and_then(|row| row.optional(0)?.parse::<i128>().ok());
+            let digits = session.text(query, &[table.name.as_str().into()]).await?;
+            let next = digits.and_then(|digits| digits.parse::<i128>().ok());
             Ok(next.map(|next| (next - 1, Self.greatest(column))))
         })
     }
@@ -31,8 +42,9 @@ impl Numbers for MariaDb {
     fn greatest(&self, column: &Column) -> i128 {
         let sizes = [("tinyint", 8), ("smallint", 16), ("mediumint", 24), ("int", 32)];
         let size = sizes.iter().find(|(name, _)| column.sql_type.starts_with(name));
-        let sign = u32::from(!super::is_unsigned(&column.sql_type));
-        (1 << (size.map_or(64, |(_, bits)| *bits) - sign)) - 1
+        let bits: u32 = size.map_or(64, |(_, bits)| *bits);
+        let value_bits = if super::is_unsigned(&column.sql_type) { bits } else { bits - 1 };
+        (1 << value_bits) - 1
     }
 
     fn counter<'a>(
@@ -48,18 +60,19 @@ impl Numbers for MariaDb {
                 check_increment("AUTO_INCREMENT", step, false)?;
                 return Ok(Some(Counter::AutoIncrement));
             }
+
             let inner = default.strip_prefix("nextval(").and_then(|rest| rest.strip_suffix(')'));
             let Some(name) = inner.map(str::to_owned) else { return Ok(None) };
             let settings = format!("SELECT increment, cycle_option FROM {name}");
-            if let Some(row) = session.row(&settings, &[]).await? {
-                check_increment(&name, row.integer(0)?, row.integer(1)? == 1)?;
+            if let Some(row) = session.row_as::<SequenceSettings>(&settings, &[]).await? {
+                check_increment(&name, row.increment, row.cycle_option)?;
             }
             Ok(Some(Counter::Sequence { name, default: default.clone() }))
         })
     }
 
     fn take(&self, source: &Source, grant: &Grant) -> Result<(String, &'static str), Error> {
-        let Grant { size, record, granting, table: kept } = grant;
+        let Grant { size, record, granting, table: grants } = grant;
         match &source.counter {
             Counter::Sequence { name, .. } => {
                 let batch = format!(
@@ -69,16 +82,19 @@ impl Numbers for MariaDb {
                 Ok((batch, "ROLLBACK"))
             }
             Counter::AutoIncrement => {
+                // Under a table lock, read the counter and move it past the range. ALTER TABLE
+                // takes no expression, so it is prepared from a string. If no grant was recorded,
+                // `DO 0` runs instead.
                 let table = &source.table;
                 let alter = MariaDb.literal(&format!("ALTER TABLE {table} AUTO_INCREMENT = "));
                 let batch = format!(
-                    "LOCK TABLES {table} WRITE, {kept} WRITE; {record}; SET @idgen_taken = ROW_COUNT(); \
-                     SET @idgen_first = ({}); \
+                    "LOCK TABLES {table} WRITE, {grants} WRITE; {record}; SET @idgen_taken = ROW_COUNT(); \
+                     SET @idgen_first = ({next_number}); \
                      SET @idgen_sql = IF(@idgen_taken = 1, CONCAT({alter}, @idgen_first + {size}), 'DO 0'); \
                      PREPARE idgen FROM @idgen_sql; EXECUTE idgen; \
                      UNLOCK TABLES; \
                      SELECT CAST(@idgen_first AS SIGNED), CAST(@idgen_first + {size} - 1 AS SIGNED) FROM DUAL WHERE @idgen_taken = 1",
-                    next_number(&source.name)
+                    next_number = next_number(&source.name)
                 );
                 Ok((batch, "UNLOCK TABLES"))
             }
@@ -110,20 +126,25 @@ pub(super) async fn unsigned_runs_out(
     session: &mut Session,
     plan: &Plan,
 ) -> Result<Option<Finding>, Error> {
-    let (root, key) = (plan.root(), &plan.key().column);
-    let counted = MariaDb.counted(session, root, key).await?;
-    let full = counted.filter(|it| super::is_unsigned(&key.sql_type) && is_nearly_full(*it));
-    let Some((before, top)) = full else { return Ok(None) };
+    let root = plan.root();
+    let key = &plan.key().column;
+    let Some((before, top)) = MariaDb.counted(session, root, key).await? else { return Ok(None) };
+    if !super::is_unsigned(&key.sql_type) || !is_nearly_full((before, top)) {
+        return Ok(None);
+    }
+
+    // Measure how fast the counter moves.
     tokio::time::sleep(std::time::Duration::from_secs(1)).await;
     let last = MariaDb.counted(session, root, key).await?.map_or(before, |(last, _)| last);
     // A second without an insert says little, so assume one a minute.
     let in_a_day = ((last - before) * 86_400).max(1_440);
+
     let left = i64::try_from(top - last).unwrap_or(i64::MAX).max(0);
     let fact = format!(
-        "the unsigned key {} of {} has {} left, and each insert needs one until the migration ends",
-        key.name,
-        root.name,
-        plural::counted_as(left, "number", "numbers")
+        "the unsigned key {key} of {table} has {numbers} left, and each insert needs one until the migration ends",
+        key = key.name,
+        table = root.name,
+        numbers = plural::counted_as(left, "number", "numbers")
     );
     let way = "widen the key first, with --to bigint";
     Ok(Some(match top - last < in_a_day {

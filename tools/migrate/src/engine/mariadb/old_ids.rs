@@ -32,6 +32,7 @@ pub(super) fn create_sequence(plan: &Plan) -> String {
             sequence(plan)
         );
     }
+
     let (top, least): (i64, i64) = match greatest_unsigned(plan) {
         Some(top) => (top, 1),
         None => (-1, -9_223_372_036_854_775_806),
@@ -51,10 +52,12 @@ pub(super) fn drop_sequence(plan: &Plan) -> String {
 
 /// Returns trigger code that gives the row the next number of the sequence as its old id.
 fn take_number(plan: &Plan) -> String {
-    let (old, sequence) = (MariaDb.quote(&plan.key().column.name), sequence(plan));
+    let old = MariaDb.quote(&plan.key().column.name);
+    let sequence = sequence(plan);
     if flavor(plan).has_sequences {
         return format!("SET NEW.{old} = NEXTVAL({sequence})");
     }
+
     // The server restores the client's `LAST_INSERT_ID()` when the trigger ends.
     format!(
         "INSERT INTO {sequence} VALUES ();\n\
@@ -91,7 +94,8 @@ fn assignment(plan: &Plan) -> Option<String> {
 /// Returns trigger code that runs `body` until the row has an unused old id. An earlier attempt at
 /// the migration may have generated the same ids.
 fn until_unused(plan: &Plan, body: &str) -> String {
-    let (old, root) = (MariaDb.quote(&plan.key().column.name), MariaDb.table(plan, 0));
+    let old = MariaDb.quote(&plan.key().column.name);
+    let root = MariaDb.table(plan, 0);
     format!(
         "REPEAT {body};\nUNTIL NOT EXISTS (SELECT 1 FROM {root} r WHERE r.{old} = NEW.{old}) END REPEAT;\n"
     )
@@ -100,7 +104,10 @@ fn until_unused(plan: &Plan, body: &str) -> String {
 /// Returns the part of a trigger that generates a missing old id.
 pub(super) fn generate_old_id(plan: &Plan) -> String {
     let Some(mut body) = assignment(plan) else { return String::new() };
-    let (key, mut declaration) = (&plan.key().column, "");
+    let key = &plan.key().column;
+    let mut declaration = "";
+
+    // The app's default might return used ids forever, so count the attempts.
     if key.default.is_some() {
         let column = suffixed(&format!("{}.{}", plan.root().name, key.name), "");
         let message = MariaDb.literal(&format!(
@@ -114,7 +121,9 @@ IF made > {ATTEMPTS} THEN SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT = {message};
 END IF"
         );
     }
-    let (old, repeat) = (MariaDb.quote(&key.name), until_unused(plan, &body));
+
+    let old = MariaDb.quote(&key.name);
+    let repeat = until_unused(plan, &body);
     format!("IF NEW.{old} IS NULL THEN\nBEGIN\n{declaration}{repeat}END;\nEND IF;\n")
 }
 
@@ -125,7 +134,9 @@ pub(super) fn spare_counter(plan: &Plan) -> String {
     if !plan.has(Property::NearlyFull) {
         return String::new();
     }
-    let (old, new) = (MariaDb.quote(&plan.key().column.name), MariaDb.quote(&plan.key().new));
+
+    let old = MariaDb.quote(&plan.key().column.name);
+    let new = MariaDb.quote(&plan.key().new);
     let repeat = until_unused(plan, &take_number(plan));
     format!("IF NEW.{new} IS NOT NULL AND coalesce(NEW.{old}, 0) = 0 THEN\n{repeat}END IF;\n")
 }

@@ -1,6 +1,9 @@
 //! Generates the SQL for the counter from which triggers make new ids. The counter counts
 //! *positions*. A position combines an id's tick and sequence in one integer.
 //!
+//! `Lanes` holds the layout of the new ids, and the node ids of the backfill and the triggers. The
+//! *fence* is the first tick for new rows. All backfilled ids lie before it.
+//!
 //! The counter is a table with several rows, called *shards*. The sequence numbers of each tick are
 //! divided among the shards. A trigger that takes a position locks one row until its transaction
 //! ends. Different connections use different rows where possible, so that they rarely wait for each
@@ -17,16 +20,19 @@ fn table(plan: &Plan) -> String {
     own_name(plan, "_position")
 }
 
-/// Returns the number of counter shards, and how many ids each shard can make per tick.
-fn shards(lanes: &Lanes) -> (i64, i64) {
-    let shards = lanes.per_tick().min(64);
-    (shards, lanes.per_tick() / shards)
+fn shard_count(lanes: &Lanes) -> i64 {
+    lanes.per_tick().min(64)
+}
+
+/// How many ids each shard can make per tick.
+fn ids_per_shard(lanes: &Lanes) -> i64 {
+    lanes.per_tick() / shard_count(lanes)
 }
 
 /// The statements that create the counter table.
 pub(super) fn create(plan: &Plan, lanes: &Lanes) -> [String; 2] {
     let table = table(plan);
-    let rows: Vec<_> = (0..shards(lanes).0).map(|shard| format!("({shard}, 0)")).collect();
+    let rows: Vec<_> = (0..shard_count(lanes)).map(|shard| format!("({shard}, 0)")).collect();
     [
         format!(
             "CREATE TABLE IF NOT EXISTS {table} (shard INT PRIMARY KEY, last BIGINT NOT NULL) ENGINE = InnoDB"
@@ -42,7 +48,7 @@ pub(super) fn drop(plan: &Plan) -> String {
 
 /// Returns SQL that selects the latest tick that the triggers' counter has reached.
 pub(super) fn last_tick(plan: &Plan, lanes: &Lanes) -> String {
-    format!("SELECT max(last) DIV {} FROM {}", shards(lanes).1, table(plan))
+    format!("SELECT max(last) DIV {} FROM {}", ids_per_shard(lanes), table(plan))
 }
 
 /// Returns an SQL block that advances the counter and gives the row the resulting id.
@@ -50,8 +56,14 @@ pub(super) fn last_tick(plan: &Plan, lanes: &Lanes) -> String {
 /// If the transaction is rolled back, so is the counter, and the same id may be generated again.
 /// That is safe, because the first use of the id was never committed.
 pub(super) fn give_id(plan: &Plan, lanes: &Lanes, new: &str) -> Result<String, Error> {
-    let (table, per_tick, each) = (table(plan), lanes.per_tick(), shards(lanes).1);
-    let (take, id) = (begin_and_take(plan, lanes), ids::of_position(&MariaDb, lanes, &Uuid)?);
+    let table = table(plan);
+    let per_tick = lanes.per_tick();
+    let each = ids_per_shard(lanes);
+    let take = begin_and_take(plan, lanes);
+    let id = ids::of_position(&MariaDb, lanes, &Uuid)?;
+
+    // The shard `s` counts only its own ids. The second SET turns that count into a position: the
+    // start of the tick, plus the start of the shard's share, plus the offset in that share.
     Ok(format!(
         "{take}\
 SET p = (SELECT last FROM {table} WHERE shard = s);
@@ -74,9 +86,14 @@ pub(super) fn take(plan: &Plan, lanes: &Lanes) -> String {
 /// Returns the start of an SQL block that advances the counter. The counter goes up by one, or
 /// jumps to the current tick if it is behind the clock. The caller must close the block with `END`.
 fn begin_and_take(plan: &Plan, lanes: &Lanes) -> String {
-    let (table, base, fence) = (table(plan), lanes.timebase(), plan.fence.unwrap_or(0));
-    let (shards, each) = shards(lanes);
-    let (epoch_micros, tick_nanos) = (base.epoch().as_nanos() / 1_000, base.tick_nanos());
+    let table = table(plan);
+    let base = lanes.timebase();
+    let fence = plan.fence.unwrap_or(0);
+    let shards = shard_count(lanes);
+    let each = ids_per_shard(lanes);
+    let epoch_micros = base.epoch().as_nanos() / 1_000;
+    let tick_nanos = base.tick_nanos();
+
     // This update runs inside the app's transaction. With `innodb_snapshot_isolation` on, the
     // server would refuse it if another connection had advanced the counter since that transaction
     // took its snapshot. So turn the setting off for this one statement.
@@ -120,7 +137,8 @@ mod tests {
     #[test]
     fn shards_divide_all_positions_of_a_tick() {
         let lanes = example().target.lanes().unwrap();
-        let (shards, each) = shards(&lanes);
+        let shards = shard_count(&lanes);
+        let each = ids_per_shard(&lanes);
         assert_eq!(shards * each, lanes.per_tick());
     }
 }

@@ -1,4 +1,8 @@
 //! Builds the steps that repeat a change of the app's schema on the other side.
+//!
+//! The two *sides* are the old and the new columns. For example, if the app drops an index, a
+//! repair drops its twin. A *twin* is the copy of an index or a constraint on the new columns. A
+//! *blank* is a placeholder default, by which a trigger sees that an INSERT left a column out.
 
 use super::blanks;
 use super::constraints::{add_reference, drop_reference, rename_reference, set_nullable};
@@ -19,10 +23,8 @@ pub(super) fn steps(plan: &Plan, repair: &Repair) -> Vec<Step> {
         }
         Repair::DropIndex { table, ref name } => vec![drop_named(plan, table, name)],
         Repair::CreateIndex { table, ref name } => {
-            let index = plan.index_named(table, name);
-            Vec::from_iter(
-                index.map(|it| shaped_index(plan, it, original_shape(plan, it).as_deref())),
-            )
+            let Some(index) = plan.index_named(table, name) else { return Vec::new() };
+            vec![shaped_index(plan, index, original_shape(plan, index).as_deref())]
         }
         Repair::RenameForeignKey { table, ref from, ref to } => {
             let Some(renamed) = planned(plan, table, to) else { return Vec::new() };
@@ -35,14 +37,17 @@ pub(super) fn steps(plan: &Plan, repair: &Repair) -> Vec<Step> {
         Repair::DropForeignKey { table, ref name } => vec![drop_reference(plan, table, name)],
         // The twin has checked the rows.
         Repair::CreateForeignKey { table, ref name } => {
-            Vec::from_iter(plan.foreign_key_named(table, name).map(|it| add_reference(plan, it)))
+            let Some(reference) = plan.foreign_key_named(table, name) else { return Vec::new() };
+            vec![add_reference(plan, reference)]
         }
         Repair::SetNullable { carrier: number, ref column } => {
             let carrier = &plan.carriers[number];
-            let blank = blanks::set_old(plan, std::slice::from_ref(carrier))
-                .into_iter()
-                .filter(|_| number > 0);
-            [set_nullable(plan, carrier, column)].into_iter().chain(blank).collect()
+            let mut steps = vec![set_nullable(plan, carrier, column)];
+            let is_reference = number > 0;
+            if is_reference {
+                steps.extend(blanks::set_old(plan, std::slice::from_ref(carrier)));
+            }
+            steps
         }
         // The server validates no foreign key later, and the last phase copies a column's comment.
         Repair::ValidateForeignKey { .. } | Repair::CopySetting { .. } => Vec::new(),
@@ -52,5 +57,5 @@ pub(super) fn steps(plan: &Plan, repair: &Repair) -> Vec<Step> {
 /// Returns the original or the twin that has this name according to the plan.
 fn planned(plan: &Plan, table: usize, name: &str) -> Option<Reference> {
     let of_table = plan.references.iter().filter(|reference| reference.table == table);
-    of_table.flat_map(|it| [it.clone(), plan.twin_reference(it)]).find(|it| it.name == name)
+    of_table.flat_map(|key| [key.clone(), plan.twin_reference(key)]).find(|key| key.name == name)
 }

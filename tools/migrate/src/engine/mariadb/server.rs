@@ -1,13 +1,19 @@
 //! Checks the server's settings and the operator's rights. Also rereads the properties of columns
 //! and triggers that may change during a migration.
+//!
+//! A *carrier* is a column that holds migrated ids: the key (`plan.carriers[0]`), or a reference to
+//! it. A *blank* is a placeholder default, by which a trigger sees that an INSERT left a column
+//! out.
+
+use serde::Deserialize;
 
 use super::lookup::{is_about, is_trigger_of};
 use super::{Dialect, MariaDb, blanks, catalog, numbers, triggers};
 use crate::Error;
 use crate::check::RIGHTS;
 use crate::engine::numbers::Numbers;
-use crate::schema::{Finding, Plan, Property};
-use crate::session::{Row, Session};
+use crate::schema::{Carrier, Finding, Plan, Property};
+use crate::session::Session;
 
 /// A statement that tests whether this user may create triggers. It always fails, because its table
 /// does not exist. But the server checks rights first, so the error code gives the answer.
@@ -21,6 +27,7 @@ const VIEW_PROBE: &str =
 /// Adds findings if the server's settings or the user's privileges would make the migration fail.
 pub(super) async fn inspect(session: &mut Session, plan: &mut Plan) -> Result<(), Error> {
     plan.set(Property::MySql, session.is_mysql());
+
     match session.run(PROBE).await {
         Err(error) if error.has_code(&["1419"]) => plan.findings.push(Finding::stop(
             RIGHTS,
@@ -36,6 +43,7 @@ pub(super) async fn inspect(session: &mut Session, plan: &mut Plan) -> Result<()
         // it.
         _ => {}
     }
+
     if session.number("SELECT @@log_bin AND @@binlog_format = 'STATEMENT'", &[]).await? == 1 {
         let what = "binlog_format is STATEMENT, so the server refuses the migration's writes \
             (error 1665): set it to ROW or MIXED";
@@ -48,31 +56,46 @@ pub(super) async fn inspect(session: &mut Session, plan: &mut Plan) -> Result<()
 pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<(), Error> {
     let setting = session.row("SHOW VARIABLES LIKE 'innodb_snapshot_isolation'", &[]).await?;
     plan.set(Property::SnapshotIsolation, setting.is_some());
+
+    // The probe always fails, and only error 1142 says that a privilege is missing.
     let is_denied = session.run(VIEW_PROBE).await.is_err_and(|error| error.has_code(&["1142"]));
     plan.set(Property::LacksViewRights, is_denied);
+
     let key = &plan.key().column;
     let counted = MariaDb.counted(session, plan.root(), key).await?;
     // The property is never cleared, because the last phase removes the counter while it is needed.
     if counted.is_some_and(numbers::is_nearly_full) && !super::is_unsigned(&key.sql_type) {
         plan.set(Property::NearlyFull, true);
     }
-    let mut others = 0;
+
+    let mut has_other_definer = false;
     for table in 0..plan.tables.len() {
         refresh_columns(session, plan, table).await?;
         find_first_trigger(session, plan, table).await?;
-        let [insert, update] =
-            ["insert", "update"].map(|event| MariaDb.literal(&triggers::name(plan, table, event)));
-        let query = format!(
-            "SELECT count(*) FROM information_schema.triggers WHERE {} \
-             AND trigger_name IN ({insert}, {update}) AND definer <> CURRENT_USER()",
-            is_trigger_of(&plan.tables[table].name)
-        );
-        others += session.number(&query, &[]).await?;
+        has_other_definer |= triggers_run_as_other_user(session, plan, table).await?;
     }
-    plan.set(Property::OtherDefiner, others > 0);
+    plan.set(Property::OtherDefiner, has_other_definer);
     Ok(())
 }
 
+/// Whether another database user has created our triggers on this table.
+async fn triggers_run_as_other_user(
+    session: &mut Session,
+    plan: &Plan,
+    table: usize,
+) -> Result<bool, Error> {
+    let [insert, update] =
+        ["insert", "update"].map(|event| MariaDb.literal(&triggers::name(plan, table, event)));
+    let query = format!(
+        "SELECT count(*) FROM information_schema.triggers WHERE {} \
+         AND trigger_name IN ({insert}, {update}) AND definer <> CURRENT_USER()",
+        is_trigger_of(&plan.tables[table].name)
+    );
+    Ok(session.number(&query, &[]).await? > 0)
+}
+
+/// Records the app's first BEFORE INSERT trigger, which our trigger that clears blanks must
+/// precede.
 async fn find_first_trigger(
     session: &mut Session,
     plan: &mut Plan,
@@ -85,65 +108,114 @@ async fn find_first_trigger(
         is_trigger_of(&plan.tables[table].name)
     );
     let names = session.texts(&query).await?;
-    let ours = names.contains(&triggers::name(plan, table, "blanks")).then(String::new);
-    let first = names.into_iter().find(|name| !name.starts_with(triggers::PREFIX));
-    plan.set_text(Property::FirstTrigger(table), first.or(ours));
+
+    let has_ours = names.contains(&triggers::name(plan, table, "blanks"));
+    let first = match names.into_iter().find(|name| !name.starts_with(triggers::PREFIX)) {
+        // The app has dropped its trigger. The empty name says that ours still exists.
+        None if has_ours => Some(String::new()),
+        first => first,
+    };
+    plan.set_text(Property::FirstTrigger(table), first);
     Ok(())
 }
 
+/// A column, as `information_schema.columns` describes it.
+#[derive(Deserialize)]
+struct ColumnRow {
+    column_name: String,
+    extra: Option<String>,
+    column_default: Option<String>,
+    comment_text: Option<String>,
+    is_nullable: String,
+    column_key: Option<String>,
+}
+
+impl ColumnRow {
+    /// The column's further attributes, such as VIRTUAL or INVISIBLE.
+    fn extra(&self) -> &str {
+        self.extra.as_deref().unwrap_or_default()
+    }
+
+    fn comment_clause(&self) -> Option<String> {
+        Some(format!(" COMMENT {}", MariaDb.literal(self.comment_text.as_ref()?)))
+    }
+}
+
+fn column_named<'a>(columns: &'a [ColumnRow], name: &str) -> Option<&'a ColumnRow> {
+    columns.iter().find(|column| column.column_name == name)
+}
+
+/// Records what the steps must know about a table's columns.
 async fn refresh_columns(
     session: &mut Session,
     plan: &mut Plan,
     table: usize,
 ) -> Result<(), Error> {
     let query = format!(
-        "SELECT column_name, extra, column_default, nullif(column_comment, ''), is_nullable, column_key \
+        "SELECT column_name, extra, column_default, nullif(column_comment, '') AS comment_text, is_nullable, column_key \
          FROM information_schema.columns WHERE {}",
         is_about(&plan.tables[table].name)
     );
-    let rows = session.rows(&query, &[]).await?;
-    let is_marked = |row: &Row, word| row.optional(1).is_some_and(|extra| extra.contains(word));
-    plan.set(Property::Virtual(table), rows.iter().any(|row| is_marked(row, "VIRTUAL")));
-    plan.set(Property::LacksBlanks(table), false);
-    let row_of = |name: &String| rows.iter().find(|row| row.optional(0).as_ref() == Some(name));
-    // The catalog marks the columns of such an index as if it were the primary key.
-    let is_marked_key = |row: &Row| row.optional(5).as_deref() == Some("PRI");
-    let is_in_key =
-        plan.carriers_of(table).any(|it| row_of(&it.column.name).is_some_and(is_marked_key));
+    let columns: Vec<ColumnRow> = session.rows_as(&query, &[]).await?;
+    let has_virtual = columns.iter().any(|column| column.extra().contains("VIRTUAL"));
+    plan.set(Property::Virtual(table), has_virtual);
+
+    // Without a primary key, InnoDB stores the rows in a unique NOT NULL index. The catalog marks
+    // the columns of that index as if it were the primary key.
+    let carriers: Vec<_> = plan.carriers_of(table).cloned().collect();
+    let is_marked_as_key = carriers
+        .iter()
+        .filter_map(|carrier| column_named(&columns, &carrier.column.name))
+        .any(|column| column.column_key.as_deref() == Some("PRI"));
     let has_key = plan.primaries().any(|primary| primary.table == table);
-    plan.set(Property::Clustered(table), is_in_key && !has_key);
-    let names = plan.carriers_of(table).map(|it| (it.column.name.clone(), it.new.clone()));
-    for (old, new) in names.collect::<Vec<_>>() {
-        let row = row_of(&new);
-        plan.set(
-            Property::Visible(table, &new),
-            row.is_some_and(|row| !is_marked(row, "INVISIBLE")),
-        );
+    plan.set(Property::Clustered(table), is_marked_as_key && !has_key);
+
+    plan.set(Property::LacksBlanks(table), false);
+    for carrier in &carriers {
+        refresh_carrier(session, plan, carrier, &columns).await?;
+    }
+    Ok(())
+}
+
+/// Records the visibility, the default and the comment of a carrier's new column. MODIFY replaces a
+/// column's whole definition, so the steps must repeat them.
+async fn refresh_carrier(
+    session: &mut Session,
+    plan: &mut Plan,
+    carrier: &Carrier,
+    columns: &[ColumnRow],
+) -> Result<(), Error> {
+    let table = carrier.table;
+    let old = &carrier.column.name;
+    let new = &carrier.new;
+    let new_column = column_named(columns, new);
+
+    let is_visible = new_column.is_some_and(|column| !column.extra().contains("INVISIBLE"));
+    plan.set(Property::Visible(table, new), is_visible);
+
+    // A default other than the blank comes from the operator.
+    let mut added = String::new();
+    if let Some(column) = new_column {
         let kind = MariaDb.new_column(&plan.target, "").kind;
-        let default = row.and_then(|row| {
-            let extra = row.optional(1).unwrap_or_default();
-            catalog::default_as_sql(session, row.optional(2), &extra, kind)
-        });
-        if default.is_none() && row.is_some_and(|row| row.optional(4).as_deref() == Some("NO")) {
-            plan.set(Property::LacksBlanks(table), true);
-        }
-        let mut added = String::new();
-        if let Some(default) = default {
-            let default = exact_default(session, plan, table, &new, default).await?;
+        let shown = column.column_default.clone();
+        if let Some(default) = catalog::default_as_sql(session, shown, column.extra(), kind) {
+            let default = exact_default(session, plan, table, new, default).await?;
             if default != blanks::of_new(plan) {
                 added += &format!(" DEFAULT {default}");
             }
+        } else if column.is_nullable == "NO" {
+            plan.set(Property::LacksBlanks(table), true);
         }
-        let comments = [&new, &old].map(|column| {
-            let comment = row_of(column).and_then(|row| row.optional(3));
-            let clause = comment.map(|comment| format!(" COMMENT {}", MariaDb.literal(&comment)));
-            plan.set_text(Property::ColumnComment(table, column), clause.clone());
-            clause
-        });
-        // A new column without a comment gets that of the old one.
-        added.extend(comments.into_iter().flatten().next());
-        plan.set_text(Property::Added(table, &new), Some(added).filter(|added| !added.is_empty()));
     }
+
+    // A new column without a comment gets that of the old one.
+    let new_comment = new_column.and_then(ColumnRow::comment_clause);
+    let old_comment = column_named(columns, old).and_then(ColumnRow::comment_clause);
+    plan.set_text(Property::ColumnComment(table, new), new_comment.clone());
+    plan.set_text(Property::ColumnComment(table, old), old_comment.clone());
+    added.extend(new_comment.or(old_comment));
+
+    plan.set_text(Property::Added(table, new), if added.is_empty() { None } else { Some(added) });
     Ok(())
 }
 
@@ -156,18 +228,21 @@ async fn exact_default(
     column: &str,
     shown: String,
 ) -> Result<String, Error> {
-    if !plan.target.is_uuid() || !shown.trim_start_matches('x').starts_with('\'') {
+    let is_literal = shown.trim_start_matches('x').starts_with('\'');
+    if !plan.target.is_uuid() || !is_literal {
         return Ok(shown);
     }
+
     // MySQL shows only the bytes before the first 0.
     if shown == format!("'{}'", "\\0".repeat(16)) || shown == "x''" {
         return Ok(blanks::of_new(plan));
     }
+
     let query = format!(
-        "SELECT lower(hex(DEFAULT(t.{}))) FROM (SELECT 1) one LEFT JOIN {} t ON TRUE LIMIT 1",
-        MariaDb.quote(column),
-        MariaDb.table(plan, table)
+        "SELECT lower(hex(DEFAULT(t.{column}))) FROM (SELECT 1) one LEFT JOIN {table} t ON TRUE LIMIT 1",
+        column = MariaDb.quote(column),
+        table = MariaDb.table(plan, table)
     );
-    let digits = session.row(&query, &[]).await?.and_then(|row| row.optional(0));
+    let digits = session.text(&query, &[]).await?;
     Ok(digits.map_or(shown, |digits| format!("x'{digits}'")))
 }

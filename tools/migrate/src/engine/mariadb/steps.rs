@@ -1,5 +1,9 @@
 //! Builds the steps that take a migration into each phase, and the steps that undo them.
 //!
+//! A *carrier* is a column that holds migrated ids: the key (`plan.carriers[0]`), or a reference to
+//! it. A *twin* is the copy of an index or a constraint on the new columns. A *blank* is a
+//! placeholder default, by which a trigger sees that an INSERT left a column out.
+//!
 //! The server commits after each change of the schema, so an interrupted step may be half done. Each
 //! statement must therefore be safe to run again.
 
@@ -32,11 +36,14 @@ pub(super) fn repair_triggers(
     if !plan.has(Property::OtherDefiner) && !lacks_blanks {
         return Ok(Vec::new());
     }
+
     let stage = Stage::of(phase);
     let mut steps = switch_triggers(plan, lanes, stage)?;
     if lacks_blanks {
-        let first = usize::from(stage != Stage::Swapped);
-        steps.extend(blanks::set_old(plan, &plan.carriers[first..]));
+        // The old key, which is the first carrier, has a blank only from the phase `swapped` on.
+        let carriers =
+            if stage == Stage::Swapped { &plan.carriers[..] } else { &plan.carriers[1..] };
+        steps.extend(blanks::set_old(plan, carriers));
         steps.extend(blanks::set_new(plan));
     }
     Ok(steps)
@@ -50,6 +57,7 @@ pub(super) fn expand(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
     for table in 0..plan.tables.len() {
         let step = add_columns(plan, table, plan.carriers_of(table));
         steps.push(on_mysql_unless(plan, step, has_ids(plan, table, Side::New)));
+
         let made = triggers::triggers(plan, lanes, table, Stage::Filling)?;
         steps.push(exclusive(table, titled("create the triggers of", plan, table), made));
     }
@@ -69,6 +77,7 @@ pub(super) fn add_columns<'a>(
     let new = carriers.into_iter().map(|carrier| MariaDb.quote(&carrier.new));
     let added =
         new.map(|new| format!("ADD COLUMN {if_not_exists}{new} {kind} NULL INVISIBLE")).collect();
+
     let title = titled("add columns to", plan, table);
     match plan.has(Property::CopiesUnknown) {
         // Without access to InnoDB's catalog, we cannot tell whether the server must copy the
@@ -83,18 +92,19 @@ pub(super) fn add_columns<'a>(
 
 /// Creates the index by which the backfill reads old rows in order.
 pub(super) fn create_order_index(plan: &Plan) -> Vec<Step> {
-    plan.backfill_index().iter().map(|it| index(plan, it)).collect()
+    plan.backfill_index().iter().map(|planned| index(plan, planned)).collect()
 }
 
 pub(super) fn drop_order_index(plan: &Plan) -> Vec<Step> {
     // The app may have renamed or dropped a column of this index.
-    plan.backfill_index().iter().map(|it| drop_named(plan, it.table, &it.name)).collect()
+    plan.backfill_index().iter().map(|index| drop_named(plan, index.table, &index.name)).collect()
 }
 
 pub(super) fn undo_expand(plan: &Plan) -> Vec<Step> {
     let mut steps = Vec::new();
     for table in (0..plan.tables.len()).rev() {
         steps.push(triggers::drop_triggers(plan, table));
+
         let if_exists = on_mariadb(plan, "IF EXISTS ");
         let dropped = plan
             .carriers_of(table)
@@ -104,6 +114,7 @@ pub(super) fn undo_expand(plan: &Plan) -> Vec<Step> {
             columns(plan, table, titled("drop the new columns of", plan, table), dropped, INSTANT);
         steps.push(on_mysql_unless(plan, step, none_of(&has_ids(plan, table, Side::New))));
     }
+
     steps.extend(drop_order_index(plan));
     steps.push(Step::online("drop the triggers' counters", triggers::drop_counters(plan)));
     steps
@@ -112,7 +123,7 @@ pub(super) fn undo_expand(plan: &Plan) -> Vec<Step> {
 // ---- constrained -------------------------------------------------------------------
 
 pub(super) fn constrain(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
-    let mut steps: Vec<_> = plan.added_indexes().map(|it| index(plan, &it)).collect();
+    let mut steps: Vec<_> = plan.added_indexes().map(|added| index(plan, &added)).collect();
     steps.extend(switch_triggers(plan, lanes, Stage::Enforced)?);
     steps.extend(add_constraints(plan, &plan.carriers, &plan.references));
     Ok(steps)
@@ -125,10 +136,12 @@ pub(super) fn add_constraints(
     carriers: &[Carrier],
     references: &[Reference],
 ) -> Vec<Step> {
-    let referring = Vec::from_iter(carriers.iter().filter(|it| *it != plan.key()).cloned());
+    let referring =
+        Vec::from_iter(carriers.iter().filter(|carrier| *carrier != plan.key()).cloned());
     let mut steps = blanks::set_old(plan, &referring);
     let required = carriers.iter().filter(|carrier| !carrier.column.nullable);
     steps.extend(required.map(|carrier| set_nullable(plan, carrier, &carrier.new)));
+
     for reference in references {
         steps.push(add_reference(plan, &plan.twin_reference(reference)));
         steps.push(check_reference(plan, reference));
@@ -136,6 +149,7 @@ pub(super) fn add_constraints(
     steps
 }
 
+/// Returns the steps that replace each table's triggers with those of `stage`.
 pub(super) fn switch_triggers(
     plan: &Plan,
     lanes: &Lanes,
@@ -151,26 +165,32 @@ pub(super) fn switch_triggers(
 pub(super) fn undo_constrain(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
     let mut steps = switch_triggers(plan, lanes, Stage::Filling)?;
     steps.extend(blanks::drop_old(plan, &plan.carriers[1..]));
+
     for reference in &plan.references {
         steps.push(drop_reference(plan, reference.table, &plan.twin_name(&reference.name)));
     }
-    steps.extend(plan.references.iter().filter_map(|it| drop_servers_index(plan, it)));
+    steps
+        .extend(plan.references.iter().filter_map(|reference| drop_servers_index(plan, reference)));
+
+    // Let the new columns allow NULL again, as if their old columns did.
     for mut carrier in plan.carriers.iter().filter(|carrier| !carrier.column.nullable).cloned() {
         carrier.column.nullable = true;
         steps.push(set_nullable(plan, &carrier, &carrier.new));
     }
-    steps.extend(plan.added_indexes().map(|it| drop_index(plan, &it)));
+    steps.extend(plan.added_indexes().map(|added| drop_index(plan, &added)));
     Ok(steps)
 }
 
-/// If no twin of an index serves the twin of a foreign key, the server has made an index with the
-/// foreign key's name. That index outlasts the foreign key.
+/// A foreign key needs an index. If the migration has added none that serves a twin, the server has
+/// made one with the twin's name, which outlasts the twin. Returns the step that drops it.
 fn drop_servers_index(plan: &Plan, reference: &Reference) -> Option<Step> {
-    let serves =
-        |it: &Index| it.table == reference.table && it.columns.starts_with(&reference.columns);
+    let serves = |index: &Index| {
+        index.table == reference.table && index.columns.starts_with(&reference.columns)
+    };
     if plan.indexes.iter().any(serves) {
         return None;
     }
+
     let Reference { table, name, columns, .. } = plan.twin_reference(reference);
     Some(drop_index(
         plan,
@@ -189,12 +209,15 @@ pub(super) fn swap(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
     let mut steps = switch_triggers(plan, lanes, Stage::Swapped)?;
     steps.extend(blanks::set_new(plan));
     steps.extend(blanks::set_old(plan, &plan.carriers));
-    steps.extend(plan.primaries().map(|it| change_primary_key(plan, &plan.twin_index(it))));
+    steps.extend(
+        plan.primaries().map(|primary| change_primary_key(plan, &plan.twin_index(primary))),
+    );
     Ok(steps)
 }
 
 pub(super) fn swap_back(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
-    let mut steps: Vec<_> = plan.primaries().map(|it| change_primary_key(plan, it)).collect();
+    let mut steps: Vec<_> =
+        plan.primaries().map(|primary| change_primary_key(plan, primary)).collect();
     steps.extend(blanks::drop_old(plan, &plan.carriers[..1]));
     steps.extend(switch_triggers(plan, lanes, Stage::Enforced)?);
     Ok(steps)

@@ -1,6 +1,11 @@
 //! Builds the triggers that keep a row's old and new ids consistent, however a client writes the
 //! row. In each table, one trigger does this for inserts, and one for updates.
 //!
+//! A `Stage` is the mode of the triggers, which decides which id wins if a row's ids disagree. A
+//! *carrier* is a column that holds migrated ids: the key (`plan.carriers[0]`), or a reference to
+//! it. The *swap* is the step that moves the keys to the new ids. A *blank* is a placeholder
+//! default, by which a trigger sees that an INSERT left a column out.
+//!
 //! A foreign key cascade changes rows without firing their triggers. The ids still stay consistent,
 //! because the foreign key on the new id has the same `ON DELETE` and `ON UPDATE` actions as the
 //! foreign key on the old id.
@@ -45,22 +50,31 @@ pub(super) fn drop_counters(plan: &Plan) -> Vec<String> {
 
 /// The step that drops a table's triggers.
 pub(super) fn drop_triggers(plan: &Plan, table: usize) -> Step {
-    let blanks = plan.has(Property::FirstTrigger(table)).then_some("blanks");
+    let mut events = vec!["insert", "update"];
+    if plan.has(Property::FirstTrigger(table)) {
+        events.push("blanks");
+    }
+
     let mut names = Vec::new();
-    for event in ["insert", "update"].into_iter().chain(blanks) {
-        names.extend((!flavor(plan).replaces_triggers).then(|| stand_in(plan, table, event)));
+    for event in events {
+        if !flavor(plan).replaces_triggers {
+            names.push(stand_in(plan, table, event));
+        }
         names.push(name(plan, table, event));
     }
     // A backfill may have been killed while it completed the keys.
-    names.extend((table == 0 && plan.has(Property::UnplannedRows)).then(|| name(plan, 0, "fill")));
+    if table == 0 && plan.has(Property::UnplannedRows) {
+        names.push(name(plan, 0, "fill"));
+    }
+
     let title = titled("drop the triggers of", plan, table);
     exclusive(table, title, names.iter().map(|name| drop(name)).collect())
 }
 
 /// The triggers of a table. They have the same names in every stage.
 pub(super) fn expected(plan: &Plan, table: usize) -> Expected {
-    let names =
-        ["insert", "update"].map(|it| vec![name(plan, table, it), stand_in(plan, table, it)]);
+    let names = ["insert", "update"]
+        .map(|event| vec![name(plan, table, event), stand_in(plan, table, event)]);
     Expected::of_table(plan, table, triggers_of(&plan.tables[table].name), names.into())
 }
 
@@ -69,25 +83,30 @@ pub(super) fn expected(plan: &Plan, table: usize) -> Expected {
 /// Only a trigger can run the code that makes an id. A reference may hold the blank too, so the foreign
 /// keys must not refuse the change.
 pub(super) fn complete_keys(plan: &Plan) -> Result<Step, Error> {
-    let (root, trigger) = (MariaDb.table(plan, 0), name(plan, 0, "fill"));
+    let root = MariaDb.table(plan, 0);
+    let trigger = name(plan, 0, "fill");
     let [old, new] = [&plan.key().column.name, &plan.key().new].map(|name| MariaDb.quote(name));
     let lacks_id =
         |row: &str| format!("{row}.{new} IS NULL OR {row}.{new} = {}", blanks::of_new(plan));
+
+    // Create a temporary trigger, and fire it with an update that changes nothing.
     let create = format!(
-        "CREATE TRIGGER {} BEFORE UPDATE ON {root} FOR EACH ROW BEGIN\n{OUTLIVES_COLUMNS}IF {} THEN\n{}END IF;\nEND",
-        MariaDb.quote(&trigger),
-        lacks_id("NEW"),
-        positions::give_id(plan, &plan.target.lanes()?, &new)?
+        "CREATE TRIGGER {trigger} BEFORE UPDATE ON {root} FOR EACH ROW BEGIN\n{OUTLIVES_COLUMNS}IF {lacks_id} THEN\n{give_id}END IF;\nEND",
+        trigger = MariaDb.quote(&trigger),
+        lacks_id = lacks_id("NEW"),
+        give_id = positions::give_id(plan, &plan.target.lanes()?, &new)?
     );
     let untouched = untouched("c", &plan.root().touched);
     let update =
         format!("UPDATE {root} c SET c.{old} = c.{old}{untouched} WHERE {}", lacks_id("c"));
     let step = exclusive(0, COMPLETING_KEYS, vec![drop(&trigger), create, update, drop(&trigger)]);
+
+    // The step must also run if an interrupted attempt has left the trigger behind.
     let is_needed = format!(
-        "SELECT 1 FROM {root} c WHERE {} UNION ALL SELECT 1 FROM ({}) t WHERE name = {}",
-        lacks_id("c"),
-        triggers_of(&plan.root().name),
-        MariaDb.literal(&trigger)
+        "SELECT 1 FROM {root} c WHERE {lacks_id} UNION ALL SELECT 1 FROM ({triggers}) t WHERE name = {trigger}",
+        lacks_id = lacks_id("c"),
+        triggers = triggers_of(&plan.root().name),
+        trigger = MariaDb.literal(&trigger)
     );
     Ok(step
         .with_session_setup("SET foreign_key_checks = 0", "SET foreign_key_checks = 1")
@@ -98,6 +117,7 @@ pub(super) fn drop(name: &str) -> String {
     format!("DROP TRIGGER IF EXISTS {}", MariaDb.quote(name))
 }
 
+/// The name of the trigger that works while another one is replaced: see [`replace`].
 fn stand_in(plan: &Plan, table: usize, event: &str) -> String {
     name(plan, table, &format!("{event}_next"))
 }
@@ -107,7 +127,8 @@ fn stand_in(plan: &Plan, table: usize, event: &str) -> String {
 /// MySQL cannot replace a trigger. A stand-in with the new definition therefore works while the
 /// trigger is dropped and created again. If both fire, the second finds the ids consistent.
 fn replace(plan: &Plan, table: usize, event: &str, definition: &str) -> Vec<String> {
-    let (name, stand_in) = (name(plan, table, event), stand_in(plan, table, event));
+    let name = name(plan, table, event);
+    let stand_in = stand_in(plan, table, event);
     let create =
         |how: &str, name: &str| format!("CREATE {how} {} {definition}", MariaDb.quote(name));
     if flavor(plan).replaces_triggers {
@@ -150,22 +171,25 @@ fn create(
     declarations: &str,
 ) -> Result<Vec<String>, Error> {
     let clear = declarations.to_owned() + &blanks::clear(plan, table, stage);
-    let (mut insert, mut update) = (clear.clone(), declarations.to_owned());
+    let mut insert = clear.clone();
+    let mut update = declarations.to_owned();
     if table == 0 {
         insert += &insert_key(plan, lanes, stage)?;
         update += &update_key(plan, lanes, stage)?;
     }
     for carrier in plan.carriers.iter().skip(1).filter(|carrier| carrier.table == table) {
-        let [on_insert, on_update] = reference(plan, lanes, carrier, stage);
-        insert += &on_insert;
-        update += &on_update;
+        let code = reference(plan, lanes, carrier, stage);
+        insert += &code.on_insert;
+        update += &code.on_update;
     }
+
     let on = MariaDb.table(plan, table);
     let create = |event: &str, body: &str| {
         let when = event.to_uppercase();
         replace(plan, table, event, &format!("BEFORE {when} ON {on} FOR EACH ROW BEGIN\n{body}END"))
     };
     let mut sql = [create("insert", &insert), create("update", &update)].concat();
+
     // If an INSERT leaves out a column of ids, the column may get one of our placeholder defaults
     // (see `blanks`). The app's own triggers must not see that placeholder. So add a trigger that
     // fires before them, and replaces the placeholder with NULL.
@@ -192,11 +216,13 @@ fn changed(column: &str) -> String {
 fn insert_key(plan: &Plan, lanes: &Lanes, stage: Stage) -> Result<String, Error> {
     let new = MariaDb.quote(&plan.key().new);
     let give_id = positions::give_id(plan, lanes, &new)?;
-    let (spare_counter, generate_old_id) = match stage {
-        Stage::Swapped => (old_ids::spare_counter(plan), old_ids::generate_old_id(plan)),
-        Stage::Filling | Stage::Enforced => Default::default(),
-    };
-    Ok(format!("{spare_counter}IF NEW.{new} IS NULL THEN\n{give_id}END IF;\n{generate_old_id}"))
+    let new_id = format!("IF NEW.{new} IS NULL THEN\n{give_id}END IF;\n");
+    if stage != Stage::Swapped {
+        return Ok(new_id);
+    }
+
+    // After the swap, a client may leave out the old id too.
+    Ok([old_ids::spare_counter(plan), new_id, old_ids::generate_old_id(plan)].concat())
 }
 
 /// Returns the trigger code for updates of the migrated table.
@@ -206,11 +232,13 @@ fn insert_key(plan: &Plan, lanes: &Lanes, stage: Stage) -> Result<String, Error>
 /// the row has no new id yet, the trigger gives it one at once.
 fn update_key(plan: &Plan, lanes: &Lanes, stage: Stage) -> Result<String, Error> {
     let key = plan.key();
-    let (old, new) = (MariaDb.quote(&key.column.name), MariaDb.quote(&key.new));
+    let old = MariaDb.quote(&key.column.name);
+    let new = MariaDb.quote(&key.new);
     let give_id = positions::give_id(plan, lanes, &new)?;
     let moved = conditions::changes_order(plan, changed);
     let backfilled = conditions::is_backfilled(&MariaDb, plan, lanes)?;
     let record = conditions::record_edited(&MariaDb, plan, "INSERT IGNORE INTO");
+
     let give_id = format!(
         "IF OLD.{new} IS NULL AND NEW.{new} IS NULL AND ({moved}) THEN\n{give_id}END IF;\n"
     );
@@ -230,46 +258,70 @@ fn update_key(plan: &Plan, lanes: &Lanes, stage: Stage) -> Result<String, Error>
     })
 }
 
+/// What one column adds to the two triggers of its table.
+struct TriggerCode {
+    on_insert: String,
+    on_update: String,
+}
+
 /// Returns the code of the insert trigger and of the update trigger for a *reference*: a column
 /// that refers to the migrated table, such as `orders.customer_id`. A client may write the old id
 /// or the new id, and the trigger fills in the other one.
 ///
 /// The old column may have a default. If an INSERT leaves that column out, the trigger sees the
 /// default there. The code must not mistake this value for an id that the client wrote.
-fn reference(plan: &Plan, lanes: &Lanes, carrier: &Carrier, stage: Stage) -> [String; 2] {
-    let Lookup { known: old, other: new, root, key: id, other_key: id_new, .. } =
-        Lookup::new(&MariaDb, plan, carrier, Side::Old);
-    let [new_from_old, old_from_new] =
-        [Side::Old, Side::New].map(|given| other_id(plan, carrier, stage, given));
-    let (default, new_changed) = (omitted(&carrier.column), changed(&carrier.new));
-    if stage == Stage::Swapped {
-        // This SQL records that a client wrote only the old id. It does so by advancing the
-        // triggers' id counter, which the check `old-writers` later reads.
-        let by_old = format!("{new_from_old}{}", positions::take(plan, lanes));
-        // If the new id is NULL and the old id is the column's default, the INSERT probably left
-        // out both columns. That does not show that the app still writes old ids.
-        let by_default =
-            default.map(|it| format!("ELSEIF NEW.{old} <=> {it} THEN\n{new_from_old}"));
-        let by_default = by_default.unwrap_or_default();
-        let old_changed = conditions::old_changed(plan, carrier, changed);
-        return [
-            format!(
-                "\
+fn reference(plan: &Plan, lanes: &Lanes, carrier: &Carrier, stage: Stage) -> TriggerCode {
+    match stage {
+        Stage::Filling | Stage::Enforced => reference_before_swap(plan, carrier, stage),
+        Stage::Swapped => reference_after_swap(plan, lanes, carrier),
+    }
+}
+
+/// After the swap, the new id wins, unless the client has written only the old one.
+fn reference_after_swap(plan: &Plan, lanes: &Lanes, carrier: &Carrier) -> TriggerCode {
+    let old = MariaDb.quote(&carrier.column.name);
+    let new = MariaDb.quote(&carrier.new);
+    let new_from_old = other_id(plan, carrier, Stage::Swapped, Side::Old);
+    let old_from_new = other_id(plan, carrier, Stage::Swapped, Side::New);
+
+    // This SQL records that a client wrote only the old id. It does so by advancing the triggers'
+    // id counter, which the check `old-writers` later reads.
+    let by_old = format!("{new_from_old}{}", positions::take(plan, lanes));
+
+    // If the new id is NULL and the old id is the column's default, the INSERT probably left out
+    // both columns. That does not show that the app still writes old ids.
+    let by_default = match omitted(&carrier.column) {
+        Some(default) => format!("ELSEIF NEW.{old} <=> {default} THEN\n{new_from_old}"),
+        None => String::new(),
+    };
+    let on_insert = format!(
+        "\
 IF NEW.{new} IS NOT NULL OR NEW.{old} IS NULL THEN
 {old_from_new}{by_default}ELSE
 {by_old}END IF;
 "
-            ),
-            format!(
-                "\
+    );
+
+    let new_changed = changed(&carrier.new);
+    let old_changed = conditions::old_changed(plan, carrier, changed);
+    let on_update = format!(
+        "\
 IF {new_changed} THEN
 {old_from_new}ELSEIF {old_changed} THEN
 {by_old}END IF;
 "
-            ),
-        ];
-    }
-    let insert = match default {
+    );
+    TriggerCode { on_insert, on_update }
+}
+
+/// Before the swap, the old id wins, unless the client has written only the new one.
+fn reference_before_swap(plan: &Plan, carrier: &Carrier, stage: Stage) -> TriggerCode {
+    let Lookup { known: old, other: new, root, key: id, other_key: id_new, .. } =
+        Lookup::new(&MariaDb, plan, carrier, Side::Old);
+    let new_from_old = other_id(plan, carrier, stage, Side::Old);
+    let old_from_new = other_id(plan, carrier, stage, Side::New);
+
+    let on_insert = match omitted(&carrier.column) {
         None => format!(
             "\
 IF NEW.{old} IS NOT NULL OR NEW.{new} IS NULL THEN
@@ -277,6 +329,7 @@ IF NEW.{old} IS NOT NULL OR NEW.{new} IS NULL THEN
 {old_from_new}END IF;
 "
         ),
+        // The default counts as left out if the client has given the new id of another row.
         Some(default) => format!(
             "\
 IF NEW.{new} IS NOT NULL AND (NEW.{old} IS NULL OR NEW.{old} <=> {default} AND NOT (NEW.{new} <=> \
@@ -286,6 +339,8 @@ IF NEW.{new} IS NOT NULL AND (NEW.{old} IS NULL OR NEW.{old} <=> {default} AND N
 "
         ),
     };
+
+    let new_changed = changed(&carrier.new);
     let old_wins = conditions::old_wins(plan, carrier, changed);
     let new_wins = match stage {
         Stage::Filling => {
@@ -293,14 +348,14 @@ IF NEW.{new} IS NOT NULL AND (NEW.{old} IS NULL OR NEW.{old} <=> {default} AND N
         }
         _ => new_changed,
     };
-    let update = format!(
+    let on_update = format!(
         "\
 IF {old_wins} THEN
 {new_from_old}ELSEIF {new_wins} THEN
 {old_from_new}END IF;
 "
     );
-    [insert, update]
+    TriggerCode { on_insert, on_update }
 }
 
 /// Returns SQL that fills in one id of a reference, given its other id. For example, the SQL finds
@@ -311,14 +366,18 @@ IF {old_wins} THEN
 fn other_id(plan: &Plan, carrier: &Carrier, stage: Stage, given: Side) -> String {
     let Lookup { known, other, root, key, other_key, passes } =
         Lookup::new(&MariaDb, plan, carrier, given);
+
     // A row that refers to itself is not in the table yet, so take the id from NEW.
     let itself = match carrier.table {
         0 => format!("ELSEIF NEW.{known} = NEW.{key} THEN SET NEW.{other} = NEW.{other_key};\n"),
         _ => String::new(),
     };
-    let passes = passes
-        .map(|passes| format!("ELSEIF {passes} THEN SET NEW.{other} = NEW.{known};\n"))
-        .unwrap_or_default();
+    // A value that is not an id of the migrated table is copied as it is.
+    let passes = match passes {
+        Some(passes) => format!("ELSEIF {passes} THEN SET NEW.{other} = NEW.{known};\n"),
+        None => String::new(),
+    };
+
     // While the backfill runs, the referenced row may not have its new id yet.
     let may_be_missing = stage == Stage::Filling && given == Side::Old;
     // In the last phase, a row may have been inserted without an old id.
@@ -332,6 +391,7 @@ fn other_id(plan: &Plan, carrier: &Carrier, stage: Stage, given: Side) -> String
     };
     let is_missing = format!("NEW.{other} IS NULL{has_no_row}");
     let refuse = if may_be_missing { String::new() } else { refuse(plan, carrier, &is_missing) };
+
     // LOCK IN SHARE MODE locks the referenced row. This causes no extra waiting, because the
     // foreign key check would take the same lock at the end of the statement.
     format!(
@@ -351,6 +411,7 @@ fn refuse(plan: &Plan, carrier: &Carrier, is_missing: &str) -> String {
     let column = suffixed(&column, "");
     let message = format!("idgen: {column} breaks its foreign key: no row has this id");
     let message = MariaDb.literal(&message);
+
     let cell = |column: &str| format!("NEW.{}", MariaDb.quote(column));
     let refers = conditions::and_refers(plan, carrier, &cell);
     format!(

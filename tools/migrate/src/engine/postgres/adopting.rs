@@ -24,7 +24,9 @@ impl Adopting for NewIds {
     ) -> Result<Vec<Step>, Error> {
         let stage = Stage::of(phase);
         let tables = backlog.tables().into_iter();
-        let mut steps: Vec<_> = tables.map(|it| steps::add_columns(plan, it, Vec::new())).collect();
+        let mut steps: Vec<_> =
+            tables.map(|table| steps::add_columns(plan, table, Vec::new())).collect();
+
         let functions = triggers::functions(plan, lanes, stage)?;
         steps.push(Step::unlocked("create the trigger functions", functions));
         steps.extend(steps::switch_triggers(plan, lanes, stage)?);
@@ -59,6 +61,7 @@ impl Adopting for NewIds {
             references: backlog.references.clone(),
             ..plan.clone()
         };
+
         let mut steps = steps::add_constraints(&part);
         if phase >= Phase::Swapped {
             steps.extend(steps::swap_part(plan, &part, lanes)?);

@@ -1,11 +1,16 @@
 //! Reads the app's triggers that have an old column in UPDATE OF or WHEN.
 //!
+//! A *carrier* is a column that holds migrated ids: the key (`plan.carriers[0]`), or a reference to
+//! it. A *widening* is a migration that keeps the ids, and only makes their columns 64 bits wide.
+//!
 //! UPDATE OF fires only if the statement itself sets a listed column. An old id that our triggers
 //! fill in does not count. So from the phase `constrained` on, such a trigger is *extended*: it also
 //! lists the new column. Its condition then skips the updates of `settle`, which complete a write
 //! that the trigger has already seen. That condition also marks the trigger as extended.
 
 use std::ops::Range;
+
+use serde::Deserialize;
 
 use super::app_object::Recreated;
 use super::meaning::Meaning;
@@ -16,20 +21,39 @@ use super::{Dialect, FACTS, Postgres};
 use crate::Error;
 use crate::engine::tokens::{Token, tokens_of};
 use crate::schema::{Carrier, Plan};
-use crate::session::{Row, Session};
+use crate::session::Session;
+
+/// A row of [`query`].
+#[derive(Deserialize)]
+struct TriggerRow {
+    /// A position in `plan.tables`.
+    table_number: usize,
+    table_oid: usize,
+    what: String,
+    digest: String,
+    create_sql: String,
+    drop_sql: String,
+    /// The statements that restore the trigger's mode and comment.
+    details: Vec<String>,
+    /// The WHEN condition, as a `pg_node_tree`.
+    condition_tree: Option<String>,
+    /// The arguments and the function's source, if the trigger fires before our BEFORE triggers.
+    early_code: Option<String>,
+    may_execute: bool,
+}
 
 /// Returns SQL that lists the triggers. In `tgtype`, the flags 1 and 2 mean FOR EACH ROW and BEFORE.
 pub(super) fn query(plan: &Plan) -> String {
     let ours = names::is_ours();
     let each = (0..plan.tables.len()).map(|table| {
         let tree = tree_of(plan, table);
-        let old = plan.carriers_of(table).map(|it| Postgres.literal(&it.column.name));
+        let old = plan.carriers_of(table).map(|carrier| Postgres.literal(&carrier.column.name));
         let old = old.collect::<Vec<_>>().join(", ");
         format!(
-            "SELECT {table}::bigint, pg_describe_object(g.tableoid, g.oid, 0), md5(concat(made, details)) AS digest, made,
-    format('DROP TRIGGER %I ON %s', tgname, tgrelid::regclass), to_json(details)::text, tgrelid::bigint, tgqual::text,
-    CASE WHEN tgtype & 3 = 3 AND tgname < '{LAST}' THEN replace(encode(tgargs, 'escape'), '\\000', ' ') || prosrc END,
-    has_function_privilege(tgfoid, 'EXECUTE')::int
+            "SELECT {table}::bigint AS table_number, pg_describe_object(g.tableoid, g.oid, 0) AS what, md5(concat(made, details)) AS digest, made AS create_sql,
+    format('DROP TRIGGER %I ON %s', tgname, tgrelid::regclass) AS drop_sql, to_json(details)::text AS details, tgrelid::bigint AS table_oid, tgqual::text AS condition_tree,
+    CASE WHEN tgtype & 3 = 3 AND tgname < '{LAST}' THEN replace(encode(tgargs, 'escape'), '\\000', ' ') || prosrc END AS early_code,
+    has_function_privilege(tgfoid, 'EXECUTE')::int AS may_execute
 FROM pg_trigger g JOIN pg_proc p ON p.oid = tgfoid, pg_get_triggerdef(g.oid) AS made,
     array_remove(ARRAY(SELECT unnest(ARRAY[
         format('ALTER TABLE ONLY %s ', tgrelid::regclass) || CASE tgenabled WHEN 'D' THEN 'DISABLE' WHEN 'R' THEN 'ENABLE REPLICA'
@@ -50,61 +74,44 @@ pub(super) async fn read(
     plan: &Plan,
     meaning: &mut Meaning,
 ) -> Result<Vec<Recreated>, Error> {
-    let rows = session.rows(&query(plan), &[]).await?;
+    let rows = session.rows_as(&query(plan), &[]).await?;
     rows.iter().map(|row| trigger(plan, meaning, row)).collect()
 }
 
-fn trigger(plan: &Plan, meaning: &mut Meaning, row: &Row) -> Result<Recreated, Error> {
-    let table = usize::try_from(row.integer(0)?).unwrap_or_default();
-    let (what, made, details) = (row.text(1)?, row.text(3)?, row.texts(5)?);
-    let found = Definition::parse(&made)
-        .ok_or_else(|| Error::Schema(format!("cannot read the definition of {what}: {made}")))?;
-    let with_details = |sql: String| [vec![sql], details.clone()].concat();
-    let condition = found.condition.unwrap_or_default();
+/// Works out how to extend a trigger, and how to create it again in the last phase.
+fn trigger(plan: &Plan, meaning: &mut Meaning, row: &TriggerRow) -> Result<Recreated, Error> {
+    let TriggerRow { what, create_sql, .. } = row;
+    let table = row.table_number;
+    let definition = Definition::parse(create_sql).ok_or_else(|| {
+        Error::Schema(format!("cannot read the definition of {what}: {create_sql}"))
+    })?;
+    let condition = definition.condition.unwrap_or_default();
 
-    // The columns of UPDATE OF, all by their old names.
-    let mut columns = Vec::new();
-    for column in &found.columns {
-        let carrier = plan.carriers_of(table).find(|it| it.new == *column);
-        let old = carrier.map_or(column, |it| &it.column.name);
-        if !columns.contains(old) {
-            columns.push(old.clone());
-        }
-    }
+    // Find the columns of ids in UPDATE OF, and one whose new column is not listed yet.
+    let columns = by_old_names(plan, table, &definition.columns);
     let listed: Vec<&Carrier> =
-        plan.carriers_of(table).filter(|it| columns.contains(&it.column.name)).collect();
-    let original = found.with(&columns, condition, None);
-    let temporary = format!("pg_temp.{}", Postgres.quote(&plan.tables[table].name));
+        plan.carriers_of(table).filter(|carrier| columns.contains(&carrier.column.name)).collect();
+    let apps_write_new_ids = !plan.widens();
+    let missed = if apps_write_new_ids {
+        listed.iter().find(|carrier| !definition.columns.contains(&carrier.new))
+    } else {
+        None
+    };
 
-    let uses_ids = plan.carriers_of(table).any(|it| names(condition, &it.column.name));
-    let obstacle = match row.optional(7) {
-        _ if row.integer(9)? == 0 => Some("has a function that this role may not execute"),
-        _ if plan.carriers_of(table).any(|it| names(condition, &it.new)) => {
-            Some("uses both old and new columns")
-        }
-        Some(tree) if uses_ids && !plan.widens() => {
-            meaning.fault_of_expression(row.integer(6)?, &tree)
+    let is_extensible = (missed.is_some() || definition.is_extended) && row.may_execute;
+    let extended = if is_extensible { Some(definition.extended(&columns, &listed)) } else { None };
+
+    // If the trigger runs before ours has filled in the old id, it must not rely on that id alone.
+    let stale = match &row.early_code {
+        Some(code) if apps_write_new_ids => {
+            let code = format!("{condition} {code}");
+            listed.iter().find(|carrier| {
+                mentions(&code, &carrier.column.name) && !mentions(&code, &carrier.new)
+            })
         }
         _ => None,
     };
 
-    let missed = listed.iter().find(|it| !plan.widens() && !found.columns.contains(&it.new));
-    let is_extensible = (missed.is_some() || found.is_extended) && row.integer(9)? == 1;
-    let extended = is_extensible.then(|| {
-        let both: Vec<_> =
-            columns.iter().cloned().chain(listed.iter().map(|it| it.new.clone())).collect();
-        let mut condition = format!(
-            "current_setting('{SETTLING}', true) IS DISTINCT FROM pg_trigger_depth()::text"
-        );
-        condition.extend(found.condition.map(|own| format!(" AND {own}")));
-        found.with(&both, &condition, None)
-    });
-    // A BEFORE trigger runs before ours has filled in the old id.
-    let early =
-        row.optional(8).filter(|_| !plan.widens()).map(|code| format!("{condition} {code}"));
-    let stale = listed.iter().find(|it| {
-        early.as_ref().is_some_and(|code| names(code, &it.column.name) && !names(code, &it.new))
-    });
     let warning = match (stale, missed) {
         (Some(Carrier { column, new, .. }), _) => Some(format!(
             "{what} sees the previous {} if an UPDATE sets only {new}: before the phase verified, \
@@ -118,22 +125,62 @@ fn trigger(plan: &Plan, meaning: &mut Meaning, row: &Row) -> Result<Recreated, E
         )),
         (None, None) => None,
     };
+
+    let with_details = |sql: String| [vec![sql], row.details.clone()].concat();
+    let temporary = format!("pg_temp.{}", Postgres.quote(&plan.tables[table].name));
     Ok(Recreated {
-        digest: row.text(2)?,
-        drop: row.text(4)?,
-        create: with_details(original),
-        trial: found.with(&columns, condition, Some(&temporary)),
-        obstacle: obstacle.map(String::from),
+        what: what.clone(),
+        digest: row.digest.clone(),
+        drop: row.drop_sql.clone(),
+        create: with_details(definition.with(&columns, condition, None)),
+        trial: definition.with(&columns, condition, Some(&temporary)),
+        obstacle: obstacle(plan, meaning, row, condition).map(String::from),
         awaits_extension: stale.is_none() && is_extensible,
         extended: extended.map(with_details),
         warning,
-        what,
         ..Recreated::default()
     })
 }
 
+/// Replaces each new column in the list with its old column, and drops the duplicates.
+fn by_old_names(plan: &Plan, table: usize, columns: &[String]) -> Vec<String> {
+    let mut old_names = Vec::new();
+    for column in columns {
+        let carrier = plan.carriers_of(table).find(|carrier| carrier.new == *column);
+        let old = carrier.map_or(column, |carrier| &carrier.column.name);
+        if !old_names.contains(old) {
+            old_names.push(old.clone());
+        }
+    }
+    old_names
+}
+
+/// Returns why the last phase cannot create the trigger again, if it cannot.
+fn obstacle(
+    plan: &Plan,
+    meaning: &mut Meaning,
+    row: &TriggerRow,
+    condition: &str,
+) -> Option<&'static str> {
+    let carriers = || plan.carriers_of(row.table_number);
+    if !row.may_execute {
+        return Some("has a function that this role may not execute");
+    }
+    if carriers().any(|carrier| mentions(condition, &carrier.new)) {
+        return Some("uses both old and new columns");
+    }
+
+    let uses_ids = carriers().any(|carrier| mentions(condition, &carrier.column.name));
+    match &row.condition_tree {
+        Some(tree) if uses_ids && !plan.widens() => {
+            meaning.fault_of_expression(row.table_oid, tree)
+        }
+        _ => None,
+    }
+}
+
 /// Whether code has a word that is this column's name.
-fn names(code: &str, column: &str) -> bool {
+fn mentions(code: &str, column: &str) -> bool {
     let tokens = tokens_of(FACTS.syntax, code);
     tokens.iter().filter_map(Token::name).any(|name| name.eq_ignore_ascii_case(column))
 }
@@ -141,10 +188,12 @@ fn names(code: &str, column: &str) -> bool {
 /// The result of `pg_get_triggerdef`, with the places of its parts.
 struct Definition<'a> {
     sql: &'a str,
+    /// The columns of UPDATE OF.
     columns: Vec<String>,
     /// The condition in its parentheses, without what an extension has added.
     condition: Option<&'a str>,
     is_extended: bool,
+    /// The byte ranges in `sql` of those columns, of the table's name, and of the WHEN clause.
     list: Range<usize>,
     table: Range<usize>,
     when: Range<usize>,
@@ -154,38 +203,61 @@ impl<'a> Definition<'a> {
     fn parse(sql: &'a str) -> Option<Self> {
         let all = tokens_of(FACTS.syntax, sql);
         let find = |words: &[&str]| {
-            let is_it =
-                |part: &[Token<'_>]| part.iter().zip(words).all(|(it, word)| it.text == *word);
-            all.windows(words.len()).position(is_it)
+            let has_words = |part: &[Token<'_>]| {
+                part.iter().zip(words).all(|(token, word)| token.text == *word)
+            };
+            all.windows(words.len()).position(has_words)
         };
+
+        // The text begins `CREATE TRIGGER … [UPDATE OF columns] [OR TRUNCATE] ON schema.table`.
         let on = find(&["ON"])?;
         let listed = match find(&["UPDATE", "OF"]) {
             Some(at) => at + 2..find(&["OR", "TRUNCATE"]).unwrap_or(on),
             None => on..on,
         };
+
+        // It ends `FOR EACH ROW [WHEN (condition)] EXECUTE FUNCTION …`.
         let when = find(&["FOR", "EACH"])? + 3;
         let execute = find(&["EXECUTE", "FUNCTION"])?;
         let marker = format!("'{SETTLING}'");
-        let is_extended = all[when..execute].iter().any(|it| it.text == marker);
-        let own = match is_extended {
+        let is_extended = all[when..execute].iter().any(|token| token.text == marker);
+        let own = if is_extended {
             // The text is `WHEN (((…) AND condition))`.
-            true => find(&["AND"]).map(|and| and + 1..execute - 2),
-            false => (when < execute).then(|| when + 2..execute - 1),
+            find(&["AND"]).map(|and| and + 1..execute - 2)
+        } else if when < execute {
+            Some(when + 2..execute - 1)
+        } else {
+            None
         };
-        let place = |tokens: Range<usize>| match tokens.is_empty() {
+
+        let bytes_of = |tokens: Range<usize>| match tokens.is_empty() {
             true => all[tokens.start].start..all[tokens.start].start,
             false => all[tokens.start].start..all[tokens.end - 1].end(),
         };
         Some(Self {
             sql,
             columns: all[listed.clone()].iter().filter_map(Token::name).collect(),
-            condition: own.map(|own| &sql[place(own)]),
+            condition: own.map(|own| &sql[bytes_of(own)]),
             is_extended,
-            list: place(listed),
+            list: bytes_of(listed),
             // The server always writes the table with its schema.
-            table: place(on + 1..on + 4),
+            table: bytes_of(on + 1..on + 4),
             when: all[when].start..all[execute].start,
         })
+    }
+
+    /// Returns the extended definition, which lists `columns` and the new columns of `carriers`.
+    fn extended(&self, columns: &[String], carriers: &[&Carrier]) -> String {
+        let mut columns = columns.to_vec();
+        columns.extend(carriers.iter().map(|carrier| carrier.new.clone()));
+
+        let mut condition = format!(
+            "current_setting('{SETTLING}', true) IS DISTINCT FROM pg_trigger_depth()::text"
+        );
+        if let Some(own) = self.condition {
+            condition += &format!(" AND {own}");
+        }
+        self.with(&columns, &condition, None)
     }
 
     /// Returns the definition with other columns and another condition, and perhaps another table.
@@ -193,6 +265,8 @@ impl<'a> Definition<'a> {
         let mut sql = self.sql.to_owned();
         let when =
             if condition.is_empty() { String::new() } else { format!("WHEN ({condition}) ") };
+
+        // Replace from the end, so that the earlier ranges stay valid.
         sql.replace_range(self.when.clone(), &when);
         if let Some(table) = table {
             sql.replace_range(self.table.clone(), table);

@@ -1,4 +1,10 @@
 //! Reads the app's views that use old columns, directly or through other views.
+//!
+//! The last phase drops these views, and creates them again on the new columns. A *carrier* is a
+//! column that holds migrated ids: the key (`plan.carriers[0]`), or a reference to it. A *widening*
+//! is a migration that keeps the ids, and only makes their columns 64 bits wide.
+
+use serde::Deserialize;
 
 use super::app_object::Recreated;
 use super::meaning::Meaning;
@@ -9,7 +15,8 @@ use crate::Error;
 use crate::schema::{Carrier, Plan, Table};
 use crate::session::Session;
 
-/// An array of the statements that follow the CREATE of the view `c`, whose name is `name`.
+/// An array of the statements that follow the CREATE of the view `c`, whose name is `name`. They
+/// restore, in this order, its privileges, column settings, triggers, indexes and comment.
 ///
 /// Of a column's options, it takes only those that a user can set. A server may keep others there.
 const DETAILS: &str = "
@@ -58,7 +65,8 @@ CASE WHEN relpersistence = 't' THEN 'is temporary'
 /// Returns a query for the rules that use these columns of the plan.
 fn rules_on(plan: &Plan, column: impl Fn(&Carrier) -> &str) -> String {
     let each = plan.carriers.iter().map(|carrier| {
-        let (tree, name) = (tree_of(plan, carrier.table), Postgres.literal(column(carrier)));
+        let tree = tree_of(plan, carrier.table);
+        let name = Postgres.literal(column(carrier));
         format!("attrelid IN {tree} AND attname = {name}")
     });
     format!(
@@ -68,10 +76,47 @@ fn rules_on(plan: &Plan, column: impl Fn(&Carrier) -> &str) -> String {
     )
 }
 
+/// A row of [`query`].
+#[derive(Deserialize)]
+struct ViewRow {
+    oid: usize,
+    what: String,
+    digest: String,
+    /// `VIEW` or `MATERIALIZED VIEW`.
+    kind: String,
+    /// The quoted name, with its schema.
+    name: String,
+    schema_name: String,
+    bare_name: String,
+    /// The CREATE statement before its `AS`.
+    head: String,
+    /// The view's query.
+    body: String,
+    owner: String,
+    /// See [`DETAILS`].
+    details: Vec<String>,
+    /// See [`OBSTACLE`].
+    obstacle: Option<String>,
+    /// Whether it is a materialized view that has been filled.
+    has_rows: bool,
+    uses_new_columns: bool,
+    /// The query, as a `pg_node_tree`.
+    query_tree: String,
+    /// The expressions and conditions of the view's indexes, in the same form.
+    index_trees: Option<String>,
+    columns: Vec<String>,
+    columns_with_default: Vec<String>,
+    /// Whether it is in one of our view schemas, where no role has the CREATE privilege.
+    is_closed: bool,
+}
+
 /// Returns SQL that lists the views. Each comes after the views that it reads.
 pub(super) fn query(plan: &Plan) -> String {
-    let (on_old, on_new) = (rules_on(plan, |it| &it.column.name), rules_on(plan, |it| &it.new));
+    let on_old = rules_on(plan, |carrier| &carrier.column.name);
+    let on_new = rules_on(plan, |carrier| &carrier.new);
     let is_closed = view_schema::is_closed("c.relnamespace");
+
+    // `used` starts with the views on old columns, and adds the views that read those.
     format!(
         "WITH RECURSIVE used (oid, depth) AS (
     SELECT ev_class, 0 FROM pg_rewrite WHERE rulename = '_RETURN' AND oid IN ({on_old})
@@ -79,13 +124,13 @@ pub(super) fn query(plan: &Plan) -> String {
     UNION SELECT w.ev_class, depth + 1 FROM used JOIN pg_depend d ON d.refobjid = used.oid AND d.refclassid = 'pg_class'::regclass
         JOIN pg_rewrite w ON d.classid = 'pg_rewrite'::regclass AND w.oid = d.objid AND w.rulename = '_RETURN'
         WHERE w.ev_class <> used.oid AND depth < 100)
-SELECT c.oid::bigint, pg_describe_object(c.tableoid, c.oid, 0), md5(concat(head, body, relowner, details, relispopulated, obstacle)) AS digest,
-    kind, name, relname::text, head, body, relowner::regrole::text, to_json(details)::text, obstacle,
-    (relkind = 'm' AND relispopulated)::int, (w.oid IN ({on_new}))::int, w.ev_action::text,
-    (SELECT string_agg(concat(indexprs, ' ', indpred), ' ') FROM pg_index WHERE indrelid = c.oid),
-    (SELECT json_agg(attname ORDER BY attnum) FROM pg_attribute WHERE attrelid = c.oid AND attnum > 0)::text,
-    (SELECT json_agg(attname) FROM pg_attribute WHERE attrelid = c.oid AND atthasdef)::text,
-    (SELECT nspname::text FROM pg_namespace n WHERE n.oid = relnamespace), is_closed::int
+SELECT c.oid::bigint, pg_describe_object(c.tableoid, c.oid, 0) AS what, md5(concat(head, body, relowner, details, relispopulated, obstacle)) AS digest,
+    kind, name, relname::text AS bare_name, head, body, relowner::regrole::text AS owner, to_json(details)::text AS details, obstacle,
+    (relkind = 'm' AND relispopulated)::int AS has_rows, (w.oid IN ({on_new}))::int AS uses_new_columns, w.ev_action::text AS query_tree,
+    (SELECT string_agg(concat(indexprs, ' ', indpred), ' ') FROM pg_index WHERE indrelid = c.oid) AS index_trees,
+    (SELECT json_agg(attname ORDER BY attnum) FROM pg_attribute WHERE attrelid = c.oid AND attnum > 0)::text AS columns,
+    (SELECT json_agg(attname) FROM pg_attribute WHERE attrelid = c.oid AND atthasdef)::text AS columns_with_default,
+    (SELECT nspname::text FROM pg_namespace n WHERE n.oid = relnamespace) AS schema_name, is_closed::int
 FROM (SELECT oid, max(depth) AS depth FROM used GROUP BY oid) AS deepest JOIN pg_class c USING (oid)
     JOIN pg_rewrite w ON w.ev_class = c.oid AND w.rulename = '_RETURN',
     concat(CASE relkind WHEN 'm' THEN 'MATERIALIZED ' END, 'VIEW') AS kind, format('%s.%I', relnamespace::regnamespace, relname) AS name,
@@ -105,50 +150,76 @@ pub(super) async fn read(
     meaning: &mut Meaning,
 ) -> Result<Vec<Recreated>, Error> {
     let mut found = Vec::new();
-    for row in session.rows(&query(plan), &[]).await? {
-        let oid = row.integer(0)?;
-        let (kind, name, bare_name) = (row.text(3)?, row.text(4)?, row.text(5)?);
-        let (head, body) = (row.text(6)?, row.text(7)?);
+    for view in session.rows_as::<ViewRow>(&query(plan), &[]).await? {
+        // This comes first, because it also tells `meaning` which of the view's columns have ids.
+        let query_fault = meaning.fault_of_view(view.oid, &view.query_tree);
+        let with_ids =
+            (1..).zip(&view.columns).filter(|(number, _)| meaning.has_ids(view.oid, *number));
+        let id_columns: Vec<_> = with_ids.map(|(_, column)| column.clone()).collect();
 
-        let of_query = meaning.fault_of_view(oid, &row.text(13)?);
-        let indexes = format!("({})", row.optional(14).unwrap_or_default());
-        let of_indexes = meaning.fault_of_expression(oid, &indexes);
-        let columns = (1..).zip(row.texts(15)?).filter(|(at, _)| meaning.has_ids(oid, *at));
-        let ids: Vec<_> = columns.map(|(_, column)| column).collect();
-        let has_default = row.texts(16)?.iter().any(|column| ids.contains(column));
-        let fault = of_query
-            .or(of_indexes.and(Some("has an index that uses the values of ids")))
-            .or(has_default.then_some("has a default for a column of ids"))
-            .filter(|_| !plan.widens())
-            .or((row.integer(12)? == 1).then_some("uses both old and new columns"));
+        // A widening keeps the values of the ids, so a view may depend on them.
+        let value_fault = query_fault.or_else(|| fault_of_details(meaning, &view, &id_columns));
+        let obstacle = match value_fault {
+            Some(fault) if !plan.widens() => Some(fault.into()),
+            _ if view.uses_new_columns => Some("uses both old and new columns".into()),
+            _ => view.obstacle.clone(),
+        };
 
-        let no_data = if kind == "VIEW" { "" } else { " WITH NO DATA" };
-        let mut create = vec![
-            format!("{head} AS{body}{no_data}"),
-            format!("ALTER {kind} {name} OWNER TO {}", row.text(8)?),
-            revoke_all(&name),
-        ];
-        create.extend(row.texts(9)?);
-        let has_rows = row.integer(11)? == 1;
-        // The gate stays closed for such a view, so only a rehearsal runs this statement.
-        create.extend(has_rows.then(|| format!("REFRESH {kind} {name}")));
-        if row.integer(18)? == 1 {
-            let roles = format!("CURRENT_USER, {}", row.text(8)?);
-            create = view_schema::opened(&row.text(17)?, &roles, create);
-        }
         found.push(Recreated {
-            what: row.text(1)?,
-            digest: row.text(2)?,
-            drop: format!("DROP {kind} {name}"),
-            create,
-            trial: format!("CREATE TEMPORARY VIEW {} AS{body}", Postgres.quote(&bare_name)),
-            obstacle: fault.map(String::from).or(row.optional(10)),
-            view: Some((Table::new(row.optional(17), bare_name), ids)),
-            has_rows,
+            drop: format!("DROP {} {}", view.kind, view.name),
+            create: create_statements(&view),
+            trial: format!(
+                "CREATE TEMPORARY VIEW {} AS{}",
+                Postgres.quote(&view.bare_name),
+                view.body
+            ),
+            what: view.what,
+            digest: view.digest,
+            obstacle,
+            view: Some((Table::new(Some(view.schema_name), view.bare_name), id_columns)),
+            has_rows: view.has_rows,
             ..Recreated::default()
         });
     }
     Ok(found)
+}
+
+/// Returns why an index or a default of the view would mean something else on the new ids.
+fn fault_of_details(
+    meaning: &mut Meaning,
+    view: &ViewRow,
+    id_columns: &[String],
+) -> Option<&'static str> {
+    let indexes = format!("({})", view.index_trees.as_deref().unwrap_or_default());
+    if meaning.fault_of_expression(view.oid, &indexes).is_some() {
+        Some("has an index that uses the values of ids")
+    } else if view.columns_with_default.iter().any(|column| id_columns.contains(column)) {
+        Some("has a default for a column of ids")
+    } else {
+        None
+    }
+}
+
+/// Returns the statements that create the view as it is now.
+fn create_statements(view: &ViewRow) -> Vec<String> {
+    let ViewRow { kind, name, head, body, owner, .. } = view;
+    let no_data = if kind == "VIEW" { "" } else { " WITH NO DATA" };
+    let mut sql = vec![
+        format!("{head} AS{body}{no_data}"),
+        format!("ALTER {kind} {name} OWNER TO {owner}"),
+        revoke_all(name),
+    ];
+    sql.extend_from_slice(&view.details);
+
+    // The last phase refuses to run with such a view, so only a rehearsal runs this statement.
+    if view.has_rows {
+        sql.push(format!("REFRESH {kind} {name}"));
+    }
+
+    if view.is_closed {
+        return view_schema::opened(&view.schema_name, &format!("CURRENT_USER, {owner}"), sql);
+    }
+    sql
 }
 
 /// Returns SQL that takes back the rights that a new view has by default.

@@ -1,55 +1,81 @@
 //! Reads the schema from PostgreSQL's catalog.
 //!
+//! An `Odd` records something that a migration cannot handle. The plan reports it only if one of
+//! its columns holds migrated ids. An index's *shape* is its SQL after the table name, if that is
+//! more than a list of columns.
+//!
 //! The queries skip the server's own tables, whose object ids are below 16384.
 
-use super::rights;
+use serde::Deserialize;
+
+use super::rights::{self, SettingRow};
 use crate::Error;
 use crate::check::{DEPENDENTS, LOST, OPERATORS, OUTSIDE};
 use crate::engine::tokens::tokens_of;
 use crate::schema::{Catalog, Column, FoundIndex, Index, Kind, Odd, Reference, Table};
-use crate::session::{Row, Session};
+use crate::session::Session;
 
 const TABLES: &str = "
-SELECT c.oid::bigint, n.nspname::text, c.relname::text, CASE c.relkind WHEN 'r' THEN greatest(c.reltuples, 0) ELSE 0 END::bigint,
-    pg_total_relation_size(c.oid)::bigint
+SELECT c.oid::bigint, n.nspname::text AS schema_name, c.relname::text AS name, CASE c.relkind WHEN 'r' THEN greatest(c.reltuples, 0) ELSE 0 END::bigint AS row_count,
+    pg_total_relation_size(c.oid)::bigint AS bytes
 FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
 WHERE c.relkind IN ('r', 'p') AND n.nspname NOT LIKE 'pg\\_%' AND n.nspname NOT IN ('information_schema', 'idgen_migrate')
 ORDER BY 2, 3";
 
-/// Lists all columns. The last two fields of a result row are usually NULL:
-///
-/// - If the column's type is a domain, the second-to-last field is the type that underlies it.
-/// - If the type is a base type from outside `pg_catalog`, the last field is its name. Our triggers
-///   search only `pg_catalog`, so they would not find that type's operators.
+#[derive(Deserialize)]
+struct TableRow {
+    oid: i64,
+    schema_name: String,
+    name: String,
+    row_count: i64,
+    bytes: i64,
+}
+
+/// Lists all columns. `base` follows each domain down to its underlying type.
 const COLUMNS: &str = "
 WITH RECURSIVE base (of, oid, mod) AS (SELECT oid, oid, -1 FROM pg_type
     UNION ALL SELECT base.of, d.typbasetype, d.typtypmod FROM base JOIN pg_type d ON d.oid = base.oid WHERE d.typtype = 'd')
-SELECT a.attrelid::bigint, a.attname::text, format_type(a.atttypid, a.atttypmod), (NOT a.attnotnull)::int,
+SELECT a.attrelid::bigint AS table_oid, a.attname::text AS name, format_type(a.atttypid, a.atttypmod) AS sql_type, (NOT a.attnotnull)::int AS nullable,
     CASE WHEN a.attidentity <> '' THEN 'identity' ELSE coalesce(pg_get_expr(d.adbin, d.adrelid),
-        (SELECT pg_get_expr(own.typdefaultbin, 0) FROM pg_type own WHERE own.oid = a.atttypid)) END,
+        (SELECT pg_get_expr(own.typdefaultbin, 0) FROM pg_type own WHERE own.oid = a.atttypid)) END AS default_sql,
     CASE WHEN t.typname IN ('int2', 'int4', 'int8') THEN 'integer' WHEN t.typname = 'uuid' THEN 'uuid'
         WHEN t.typname = 'bytea' THEN 'bytes' WHEN t.typcategory = 'S' THEN 'text'
-        WHEN t.typname IN ('timestamp', 'timestamptz', 'date') THEN 'time' ELSE 'other' END,
-    CASE WHEN t.oid <> a.atttypid THEN format_type(t.oid, base.mod) END,
-    CASE WHEN t.typtype = 'b' AND t.typnamespace <> 'pg_catalog'::regnamespace THEN format_type(t.oid, NULL) END
+        WHEN t.typname IN ('timestamp', 'timestamptz', 'date') THEN 'time' ELSE 'other' END AS kind,
+    CASE WHEN t.oid <> a.atttypid THEN format_type(t.oid, base.mod) END AS base_type,
+    CASE WHEN t.typtype = 'b' AND t.typnamespace <> 'pg_catalog'::regnamespace THEN format_type(t.oid, NULL) END AS foreign_type
 FROM pg_attribute a JOIN base ON base.of = a.atttypid JOIN pg_type t ON t.oid = base.oid AND t.typtype <> 'd'
 LEFT JOIN pg_attrdef d ON d.adrelid = a.attrelid AND d.adnum = a.attnum
 WHERE a.attrelid >= 16384 AND a.attnum > 0 AND NOT a.attisdropped ORDER BY a.attrelid, a.attnum";
 
+#[derive(Deserialize)]
+struct ColumnRow {
+    table_oid: i64,
+    name: String,
+    sql_type: String,
+    nullable: bool,
+    default_sql: Option<String>,
+    kind: Kind,
+    /// The underlying type, if the column's type is a domain.
+    base_type: Option<String>,
+    /// The type's name, if it is a base type from outside `pg_catalog`. Our triggers search only
+    /// `pg_catalog`, so they would not find its operators.
+    foreign_type: Option<String>,
+}
+
 /// Lists all valid indexes. For each index, the list of columns starts with the indexed columns. It
 /// continues with the columns that the index uses in expressions or in its WHERE clause.
 const INDEXES: &str = "
-SELECT i.indrelid::bigint, c.relname::text, i.indisprimary::int, i.indisunique::int,
-    EXISTS (SELECT FROM pg_constraint k WHERE k.conindid = i.indexrelid AND k.contype IN ('p', 'u', 'x'))::int,
+SELECT i.indrelid::bigint AS table_oid, c.relname::text AS name, i.indisprimary::int AS is_primary, i.indisunique::int AS is_unique,
+    EXISTS (SELECT FROM pg_constraint k WHERE k.conindid = i.indexrelid AND k.contype IN ('p', 'u', 'x'))::int AS is_constraint,
     (SELECT json_agg(a.attname ORDER BY k.n) FROM (
             SELECT attnum::integer, n FROM unnest(i.indkey::smallint[]) WITH ORDINALITY AS of (attnum, n)
             UNION ALL SELECT DISTINCT d.refobjsubid, 1000 + d.refobjsubid FROM pg_depend d
             WHERE num_nonnulls(i.indpred, i.indexprs) > 0 AND d.refobjsubid <> ALL (i.indkey::smallint[])
                 AND d.classid = 'pg_class'::regclass AND d.objid = i.indexrelid
                 AND d.refclassid = 'pg_class'::regclass AND d.refobjid = i.indrelid) AS k (attnum, n)
-        JOIN pg_attribute a ON a.attrelid = i.indrelid AND a.attnum = k.attnum)::text,
+        JOIN pg_attribute a ON a.attrelid = i.indrelid AND a.attnum = k.attnum)::text AS columns,
     CASE WHEN i.indisexclusion THEN 'exclusion' WHEN i.indpred IS NOT NULL THEN 'partial' WHEN i.indexprs IS NOT NULL THEN 'expression'
-        WHEN i.indnatts <> i.indnkeyatts THEN 'covering' WHEN m.amname <> 'btree' THEN 'method' END,
+        WHEN i.indnatts <> i.indnkeyatts THEN 'covering' WHEN m.amname <> 'btree' THEN 'method' END AS special_kind,
     concat_ws(', ', CASE WHEN NOT i.indimmediate THEN 'is deferrable' END,
         CASE WHEN (to_jsonb(i) ->> 'indnullsnotdistinct')::boolean THEN 'has NULLS NOT DISTINCT' END,
         CASE WHEN EXISTS (SELECT FROM unnest(i.indoption::smallint[]) AS o (option) WHERE o.option <> 0)
@@ -59,18 +85,37 @@ SELECT i.indrelid::bigint, c.relname::text, i.indisprimary::int, i.indisunique::
         CASE WHEN EXISTS (SELECT FROM unnest(i.indcollation::oid[]) WITH ORDINALITY AS o (collation_of, n)
             JOIN unnest(i.indkey::smallint[]) WITH ORDINALITY AS k (attnum, n) USING (n)
             JOIN pg_attribute a ON a.attrelid = i.indrelid AND a.attnum = k.attnum
-            WHERE o.collation_of <> a.attcollation) THEN 'has a collation' END),
-    CASE WHEN i.indisunique AND num_nonnulls(i.indpred, i.indexprs) = 0 THEN i.indnkeyatts ELSE 0 END::bigint,
-    CASE WHEN i.indimmediate AND NOT i.indisexclusion AND NOT i.indisprimary THEN pg_get_indexdef(i.indexrelid) END
+            WHERE o.collation_of <> a.attcollation) THEN 'has a collation' END) AS properties,
+    CASE WHEN i.indisunique AND num_nonnulls(i.indpred, i.indexprs) = 0 THEN i.indnkeyatts ELSE 0 END::bigint AS unique_by,
+    CASE WHEN i.indimmediate AND NOT i.indisexclusion AND NOT i.indisprimary THEN pg_get_indexdef(i.indexrelid) END AS definition
 FROM pg_index i JOIN pg_class c ON c.oid = i.indexrelid JOIN pg_am m ON m.oid = c.relam
 WHERE i.indrelid >= 16384 AND i.indisvalid ORDER BY i.indrelid, c.relname";
 
+#[derive(Deserialize)]
+struct IndexRow {
+    table_oid: i64,
+    name: String,
+    is_primary: bool,
+    is_unique: bool,
+    is_constraint: bool,
+    columns: Vec<String>,
+    /// `None` for a B-tree on a plain list of columns.
+    special_kind: Option<String>,
+    /// Further properties in words, such as "is deferrable". Empty if there are none.
+    properties: String,
+    /// See [`FoundIndex::unique_by`].
+    unique_by: usize,
+    /// The CREATE INDEX statement, if that alone can reproduce the index.
+    definition: Option<String>,
+}
+
+/// Lists the foreign keys. `to_jsonb` reads the catalog columns that older servers lack.
 const REFERENCES: &str = "
-SELECT k.conrelid::bigint, k.conname::text, k.confrelid::bigint,
+SELECT k.conrelid::bigint AS table_oid, k.conname::text AS name, k.confrelid::bigint AS to_oid,
     (SELECT json_agg(a.attname ORDER BY u.n) FROM unnest(k.conkey) WITH ORDINALITY AS u (attnum, n)
-        JOIN pg_attribute a ON a.attrelid = k.conrelid AND a.attnum = u.attnum)::text,
+        JOIN pg_attribute a ON a.attrelid = k.conrelid AND a.attnum = u.attnum)::text AS columns,
     (SELECT json_agg(a.attname ORDER BY u.n) FROM unnest(k.confkey) WITH ORDINALITY AS u (attnum, n)
-        JOIN pg_attribute a ON a.attrelid = k.confrelid AND a.attnum = u.attnum)::text,
+        JOIN pg_attribute a ON a.attrelid = k.confrelid AND a.attnum = u.attnum)::text AS to_columns,
     CASE k.confmatchtype WHEN 'f' THEN ' MATCH FULL' ELSE '' END
     || CASE k.confupdtype WHEN 'c' THEN ' ON UPDATE CASCADE' WHEN 'n' THEN ' ON UPDATE SET NULL'
         WHEN 'd' THEN ' ON UPDATE SET DEFAULT' WHEN 'r' THEN ' ON UPDATE RESTRICT' ELSE '' END
@@ -78,34 +123,69 @@ SELECT k.conrelid::bigint, k.conname::text, k.confrelid::bigint,
         WHEN 'd' THEN ' ON DELETE SET DEFAULT' WHEN 'r' THEN ' ON DELETE RESTRICT' ELSE '' END
     || CASE WHEN k.condeferrable THEN ' DEFERRABLE' ELSE '' END
     || CASE WHEN k.condeferred THEN ' INITIALLY DEFERRED' ELSE '' END
-    || CASE to_jsonb(k) ->> 'conenforced' WHEN 'false' THEN ' NOT ENFORCED' ELSE '' END,
+    || CASE to_jsonb(k) ->> 'conenforced' WHEN 'false' THEN ' NOT ENFORCED' ELSE '' END AS clauses,
     (SELECT json_agg(a.attname ORDER BY u.n) FROM jsonb_array_elements_text(CASE jsonb_typeof(to_jsonb(k) -> 'confdelsetcols')
             WHEN 'array' THEN to_jsonb(k) -> 'confdelsetcols' END) WITH ORDINALITY AS u (attnum, n)
-        JOIN pg_attribute a ON a.attrelid = k.conrelid AND a.attnum = u.attnum::int)::text,
-    k.convalidated::int
+        JOIN pg_attribute a ON a.attrelid = k.conrelid AND a.attnum = u.attnum::int)::text AS cleared,
+    k.convalidated::int AS is_valid
 FROM pg_constraint k WHERE k.contype = 'f' AND k.conparentid = 0 ORDER BY k.conrelid, k.conname";
+
+#[derive(Deserialize)]
+struct ReferenceRow {
+    table_oid: i64,
+    name: String,
+    to_oid: i64,
+    columns: Vec<String>,
+    to_columns: Vec<String>,
+    clauses: String,
+    cleared: Vec<String>,
+    is_valid: bool,
+}
 
 /// Lists the partitioned tables and partitions of all levels. Each comes with the table at the top,
 /// and with the columns that its own partition key uses.
 const PARTITIONS: &str = "
-SELECT c.oid::bigint, pg_partition_root(c.oid)::oid::bigint, c.oid::regclass::text,
+SELECT c.oid::bigint AS table_oid, pg_partition_root(c.oid)::oid::bigint AS root_oid, c.oid::regclass::text AS name,
     (SELECT json_agg(a.attname) FROM pg_depend d JOIN pg_attribute a ON a.attrelid = d.objid AND a.attnum = d.objsubid
-        WHERE d.classid = 'pg_class'::regclass AND d.objid = c.oid AND d.refobjid = c.oid AND d.refobjsubid = 0)::text
+        WHERE d.classid = 'pg_class'::regclass AND d.objid = c.oid AND d.refobjid = c.oid AND d.refobjsubid = 0)::text AS key_columns
 FROM pg_class c WHERE c.relkind = 'p' OR c.relispartition AND c.relkind IN ('r', 'f') ORDER BY 3";
+
+#[derive(Deserialize)]
+struct PartitionRow {
+    table_oid: i64,
+    root_oid: i64,
+    name: String,
+    key_columns: Vec<String>,
+}
 
 /// Lists the foreign keys that have a PERIOD.
 const PERIODS: &str = "
-SELECT k.conrelid::bigint, k.conname::text,
-    (SELECT json_agg(a.attname) FROM pg_attribute a WHERE a.attrelid = k.conrelid AND a.attnum = ANY (k.conkey))::text
+SELECT k.conrelid::bigint AS table_oid, k.conname::text AS name,
+    (SELECT json_agg(a.attname) FROM pg_attribute a WHERE a.attrelid = k.conrelid AND a.attnum = ANY (k.conkey))::text AS columns
 FROM pg_constraint k WHERE k.contype = 'f' AND k.conparentid = 0 AND to_jsonb(k) ->> 'conperiod' = 'true'";
+
+#[derive(Deserialize)]
+struct PeriodRow {
+    table_oid: i64,
+    name: String,
+    columns: Vec<String>,
+}
 
 /// Lists the tables that take part in inheritance, as a child or as a parent, with all their
 /// columns.
 const INHERITANCE: &str = "
-SELECT c.oid::bigint, o.oid::regclass::text, (i.inhrelid = c.oid)::int,
-    (SELECT json_agg(a.attname) FROM pg_attribute a WHERE a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped)::text
+SELECT c.oid::bigint AS table_oid, o.oid::regclass::text AS other_table, (i.inhrelid = c.oid)::int AS is_child,
+    (SELECT json_agg(a.attname) FROM pg_attribute a WHERE a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped)::text AS columns
 FROM pg_inherits i JOIN pg_class c ON c.oid IN (i.inhrelid, i.inhparent) AND c.relkind = 'r' AND NOT c.relispartition
 JOIN pg_class o ON o.oid IN (i.inhrelid, i.inhparent) AND o.oid <> c.oid ORDER BY 1, 2";
+
+#[derive(Deserialize)]
+struct InheritanceRow {
+    table_oid: i64,
+    other_table: String,
+    is_child: bool,
+    columns: Vec<String>,
+}
 
 /// Reads the catalog, with the search path temporarily set to `pg_catalog` alone.
 ///
@@ -118,9 +198,12 @@ pub(super) async fn read(session: &mut Session) -> Result<Catalog, Error> {
     let search = "SELECT set_config('search_path', $1, false)";
     session.rows(search, &["pg_catalog".into()]).await?;
     let found = read_with_present_path(session).await;
-    let back = session.rows(search, &[path.into()]).await;
-    let found = found?;
-    back.map(|_| found)
+
+    // Restore the path even if the reading has failed, but report the earlier error.
+    let restored = session.rows(search, &[path.into()]).await;
+    let catalog = found?;
+    restored?;
+    Ok(catalog)
 }
 
 async fn read_with_present_path(session: &mut Session) -> Result<Catalog, Error> {
@@ -130,59 +213,84 @@ async fn read_with_present_path(session: &mut Session) -> Result<Catalog, Error>
     indexes(session, &mut catalog, &known).await?;
     references(session, &mut catalog, &known).await?;
     partitions(session, &mut catalog, &known).await?;
-    for row in session.rows(rights::SETTINGS, &[]).await? {
-        let Some(table) = known.number(&row, 0)? else { continue };
-        let (setting, value) = rights::setting(&row)?;
-        catalog.settings.entry((table, row.text(1)?)).or_default().insert(setting, value);
+    settings(session, &mut catalog, &known).await?;
+    periods(session, &mut catalog, &known).await?;
+    inheritance(session, &mut catalog, &known).await?;
+    Ok(catalog)
+}
+
+async fn settings(
+    session: &mut Session,
+    catalog: &mut Catalog,
+    known: &TableOids,
+) -> Result<(), Error> {
+    for row in session.rows_as::<SettingRow>(rights::SETTINGS, &[]).await? {
+        let Some(table) = known.number(row.table_oid) else { continue };
+        let setting = row.setting();
+        catalog.settings.entry((table, row.column_name)).or_default().insert(setting, row.value);
     }
-    for row in session.rows(PERIODS, &[]).await? {
-        let Some(table) = known.number(&row, 0)? else { continue };
-        let columns = row.texts(2)?;
+    Ok(())
+}
+
+async fn periods(
+    session: &mut Session,
+    catalog: &mut Catalog,
+    known: &TableOids,
+) -> Result<(), Error> {
+    for PeriodRow { table_oid, name, columns } in session.rows_as(PERIODS, &[]).await? {
+        let Some(table) = known.number(table_oid) else { continue };
         let what = format!(
-            "{} of {} has a PERIOD, so it cannot be copied to the new ids: drop it until the \
+            "{name} of {} has a PERIOD, so it cannot be copied to the new ids: drop it until the \
              migration has ended",
-            row.text(1)?,
             catalog.tables[table].name
         );
         catalog.odd.push(Odd { table, columns, name: DEPENDENTS, what });
     }
-    for row in session.rows(INHERITANCE, &[]).await? {
-        let Some(table) = known.number(&row, 0)? else { continue };
-        let (name, other) = (&catalog.tables[table].name, row.text(1)?);
-        let what = match row.integer(2)? {
-            1 => format!(
+    Ok(())
+}
+
+async fn inheritance(
+    session: &mut Session,
+    catalog: &mut Catalog,
+    known: &TableOids,
+) -> Result<(), Error> {
+    for row in session.rows_as::<InheritanceRow>(INHERITANCE, &[]).await? {
+        let Some(table) = known.number(row.table_oid) else { continue };
+        let name = &catalog.tables[table].name;
+        let other = row.other_table;
+
+        let what = if row.is_child {
+            format!(
                 "{name} is a child table of {other}, so it cannot have columns of its own: detach \
                  it first"
-            ),
-            _ => format!(
+            )
+        } else {
+            format!(
                 "{other} inherits from {name}, but triggers and foreign keys are not inherited: \
                  detach it first"
-            ),
+            )
         };
-        let columns = row.texts(3)?;
-        catalog.odd.push(Odd { table, columns, name: DEPENDENTS, what });
+        catalog.odd.push(Odd { table, columns: row.columns, name: DEPENDENTS, what });
     }
-    Ok(catalog)
+    Ok(())
 }
 
 /// The object ids of the catalog's tables.
 struct TableOids(Vec<i64>);
 
 impl TableOids {
-    /// Reads a table's object id from this column of `row`, and returns the table's number in the
-    /// catalog. `None` if the catalog does not include the table.
-    fn number(&self, row: &Row, column: usize) -> Result<Option<usize>, Error> {
-        let oid = row.integer(column)?;
-        Ok(self.0.iter().position(|known| *known == oid))
+    /// The table's position in the catalog. `None` if the catalog does not include the table.
+    fn number(&self, oid: i64) -> Option<usize> {
+        self.0.iter().position(|known| *known == oid)
     }
 }
 
 async fn tables(session: &mut Session, catalog: &mut Catalog) -> Result<TableOids, Error> {
     let mut oids = Vec::new();
-    for row in session.rows(TABLES, &[]).await? {
-        oids.push(row.integer(0)?);
-        let table = Table::new(Some(row.text(1)?), row.text(2)?);
-        catalog.tables.push(Table { rows: row.integer(3)?, bytes: row.integer(4)?, ..table });
+    for row in session.rows_as::<TableRow>(TABLES, &[]).await? {
+        oids.push(row.oid);
+        let table = Table::new(Some(row.schema_name), row.name);
+        catalog.tables.push(Table { rows: row.row_count, bytes: row.bytes, ..table });
     }
     Ok(TableOids(oids))
 }
@@ -192,18 +300,20 @@ async fn columns(
     catalog: &mut Catalog,
     known: &TableOids,
 ) -> Result<(), Error> {
-    for row in session.rows(COLUMNS, &[]).await? {
-        let Some(table) = known.number(&row, 0)? else { continue };
+    for row in session.rows_as::<ColumnRow>(COLUMNS, &[]).await? {
+        let Some(table) = known.number(row.table_oid) else { continue };
         let column = Column {
-            name: row.text(1)?,
-            sql_type: row.text(2)?,
-            base: row.optional(6),
-            kind: kind(&row.text(5)?),
-            nullable: row.integer(3)? == 1,
-            default: row.optional(4).filter(|default| !is_null(default)),
+            name: row.name,
+            sql_type: row.sql_type,
+            base: row.base_type,
+            kind: row.kind,
+            nullable: row.nullable,
+            default: row.default_sql.filter(|default| !is_null(default)),
         };
-        if let Some(foreign) = row.optional(7) {
-            let (name, table_name) = (&column.name, &catalog.tables[table].name);
+
+        if let Some(foreign) = row.foreign_type {
+            let name = &column.name;
+            let table_name = &catalog.tables[table].name;
             let what = format!(
                 "{name} of {table_name} is of type {foreign}, whose operators are not in the \
                  search path of the migration's triggers: change the column to a built-in type \
@@ -222,17 +332,18 @@ async fn indexes(
     catalog: &mut Catalog,
     known: &TableOids,
 ) -> Result<(), Error> {
-    for row in session.rows(INDEXES, &[]).await? {
-        let Some(table) = known.number(&row, 0)? else { continue };
+    for row in session.rows_as::<IndexRow>(INDEXES, &[]).await? {
+        let Some(table) = known.number(row.table_oid) else { continue };
         let index = Index {
             table,
-            name: row.text(1)?,
-            columns: row.texts(5)?,
-            primary: row.integer(2)? == 1,
-            unique: row.integer(3)? == 1,
-            constraint: row.integer(4)? == 1,
+            name: row.name,
+            columns: row.columns,
+            primary: row.is_primary,
+            unique: row.is_unique,
+            constraint: row.is_constraint,
         };
-        let odd = match row.optional(6).as_deref() {
+
+        let odd = match row.special_kind.as_deref() {
             None => None,
             Some("exclusion") => Some("is of an exclusion constraint"),
             Some("partial") => Some("covers some rows only"),
@@ -240,23 +351,23 @@ async fn indexes(
             Some("covering") => Some("includes further columns"),
             Some(_) => Some("is no B-tree"),
         };
-        let how = row.text(7)?;
-        let definition = row.optional(9).filter(|_| odd.is_some() || !how.is_empty());
-        let shape = definition.as_deref().and_then(shape_of);
-        // `how` lists special properties of the index, such as "is deferrable". To keep them, the
-        // copy on the new ids needs the index's definition (`shape`). If that is missing, report
-        // that the properties would be lost.
-        if shape.is_none() && odd.is_none() && !how.is_empty() {
+        let properties = row.properties;
+        let is_plain = odd.is_none() && properties.is_empty();
+        let shape = if is_plain { None } else { row.definition.as_deref().and_then(shape_of) };
+
+        // Without a shape, the copy on the new ids is a plain list of columns.
+        let loses_properties = shape.is_none() && odd.is_none() && !properties.is_empty();
+        if loses_properties {
             let name = &index.name;
             let what = format!(
-                "index {name} of {} {how}, which its copy on the new ids would not preserve",
+                "index {name} of {} {properties}, which its copy on the new ids would not preserve",
                 catalog.tables[table].name
             );
             let columns = index.columns.clone();
             catalog.odd.push(Odd { table, columns, name: LOST, what });
         }
-        let unique_by = usize::try_from(row.integer(8)?).unwrap_or(0);
-        catalog.indexes.push(FoundIndex { index, odd, unique_by, shape });
+
+        catalog.indexes.push(FoundIndex { index, odd, unique_by: row.unique_by, shape });
     }
     Ok(())
 }
@@ -273,21 +384,21 @@ async fn references(
     catalog: &mut Catalog,
     known: &TableOids,
 ) -> Result<(), Error> {
-    for row in session.rows(REFERENCES, &[]).await? {
-        let (Some(table), Some(to)) = (known.number(&row, 0)?, known.number(&row, 2)?) else {
-            continue;
-        };
-        if row.integer(7)? == 0 {
-            catalog.unvalidated.push((table, row.text(1)?));
+    for row in session.rows_as::<ReferenceRow>(REFERENCES, &[]).await? {
+        let Some(table) = known.number(row.table_oid) else { continue };
+        let Some(to) = known.number(row.to_oid) else { continue };
+
+        if !row.is_valid {
+            catalog.unvalidated.push((table, row.name.clone()));
         }
         catalog.references.push(Reference {
             table,
-            name: row.text(1)?,
-            columns: row.texts(3)?,
+            name: row.name,
+            columns: row.columns,
             to,
-            to_columns: row.texts(4)?,
-            clauses: row.text(5)?,
-            cleared: row.texts(6)?,
+            to_columns: row.to_columns,
+            clauses: row.clauses,
+            cleared: row.cleared,
         });
     }
     Ok(())
@@ -299,68 +410,69 @@ async fn partitions(
     catalog: &mut Catalog,
     known: &TableOids,
 ) -> Result<(), Error> {
-    for row in session.rows(PARTITIONS, &[]).await? {
-        let Some(root) = known.number(&row, 1)? else { continue };
-        let (name, whole, key) = (row.text(2)?, catalog.tables[root].name.clone(), row.texts(3)?);
-        let mut refuse = |table: usize, columns: Option<Vec<String>>, what: String| {
-            let all = catalog.columns.iter().filter(|(of, _)| *of == table);
-            let columns = columns.unwrap_or_else(|| all.map(|(_, it)| it.name.clone()).collect());
-            catalog.odd.push(Odd { table, columns, name: DEPENDENTS, what });
-        };
-        let Some(table) = known.number(&row, 0)? else {
+    for row in session.rows_as::<PartitionRow>(PARTITIONS, &[]).await? {
+        let Some(root) = known.number(row.root_oid) else { continue };
+        let name = row.name;
+        let whole = catalog.tables[root].name.clone();
+
+        let Some(table) = known.number(row.table_oid) else {
             let what = "is a foreign table, which cannot get the new columns: detach it first";
-            refuse(root, None, format!("the partition {name} of {whole} {what}"));
+            refuse_table(catalog, root, format!("the partition {name} of {whole} {what}"));
             continue;
         };
+
         if table != root {
             let what = format!(
                 "{name} is a partition of {whole}, so it cannot have columns of its own: move its \
                  keys and foreign keys to {whole}, and name that table instead"
             );
-            refuse(table, None, what);
+            refuse_table(catalog, table, what);
             catalog.partitions.push((table, root));
+            catalog.tables[root].rows += catalog.tables[table].rows;
+            catalog.tables[root].bytes += catalog.tables[table].bytes;
         }
-        for column in &key {
+
+        for column in row.key_columns {
             let what = format!(
                 "{name} is partitioned by {column}, which the server can neither replace nor drop: \
                  copy the rows to a table that is partitioned by another column first"
             );
-            refuse(root, Some(vec![column.clone()]), what);
+            let columns = vec![column.clone()];
+            catalog.odd.push(Odd { table: root, columns, name: DEPENDENTS, what });
+            catalog.partition_keys.push((root, column));
         }
-        if table != root {
-            catalog.tables[root].rows += catalog.tables[table].rows;
-            catalog.tables[root].bytes += catalog.tables[table].bytes;
-        }
-        catalog.partition_keys.extend(key.into_iter().map(|column| (root, column)));
     }
+
+    refuse_references_to_partitions(catalog);
+    Ok(())
+}
+
+/// Records that no column of a table can be migrated.
+fn refuse_table(catalog: &mut Catalog, table: usize, what: String) {
+    let columns = catalog.columns_of(table).map(|column| column.name.clone()).collect();
+    catalog.odd.push(Odd { table, columns, name: DEPENDENTS, what });
+}
+
+fn refuse_references_to_partitions(catalog: &mut Catalog) {
     for reference in &catalog.references {
-        let (table, from) = (catalog.whole(reference.to), &catalog.tables[reference.table].name);
+        let table = catalog.whole(reference.to);
+        let from = &catalog.tables[reference.table].name;
         if table != reference.to {
             let what = format!(
-                "{} of {from} refers to the partition {}: make it refer to {} before you start, or \
+                "{name} of {from} refers to the partition {partition}: make it refer to {whole} before you start, or \
                  drop it before the phase swapped",
-                reference.name, catalog.tables[reference.to].name, catalog.tables[table].name
+                name = reference.name,
+                partition = catalog.tables[reference.to].name,
+                whole = catalog.tables[table].name
             );
             let columns = reference.to_columns.clone();
             catalog.odd.push(Odd { table, columns, name: OUTSIDE, what });
         }
     }
-    Ok(())
 }
 
 /// Whether a default is an explicit NULL. PostgreSQL stores such a default if it overrides the
 /// default of the column's domain.
 fn is_null(default: &str) -> bool {
     default == "NULL" || default.starts_with("NULL::")
-}
-
-fn kind(name: &str) -> Kind {
-    match name {
-        "integer" => Kind::Integer,
-        "uuid" => Kind::Uuid,
-        "bytes" => Kind::Bytes,
-        "text" => Kind::Text,
-        "time" => Kind::Time,
-        _ => Kind::Other,
-    }
 }

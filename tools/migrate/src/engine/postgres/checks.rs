@@ -24,10 +24,22 @@ pub(super) struct Twin {
     comment: Option<String>,
 }
 
-const CHECKS: &str = "SELECT conname::text, pg_get_constraintdef(oid), convalidated::int, \
-    obj_description(oid, 'pg_constraint'), conrelid::bigint, conbin::text FROM pg_constraint \
+const CHECKS: &str = "SELECT conname::text AS name, pg_get_constraintdef(oid) AS definition, convalidated::int AS is_valid, \
+    obj_description(oid, 'pg_constraint') AS comment, conrelid::bigint AS table_oid, conbin::text AS tree FROM pg_constraint \
     WHERE conrelid = to_regclass(?::text) AND contype = 'c' ORDER BY 1";
 
+#[derive(Deserialize)]
+struct CheckRow {
+    name: String,
+    definition: String,
+    is_valid: bool,
+    comment: Option<String>,
+    table_oid: usize,
+    /// The condition, as a `pg_node_tree`.
+    tree: String,
+}
+
+/// The twins that [`refresh`] has stored for a table.
 pub(super) fn of(plan: &Plan, table: usize) -> Vec<Twin> {
     plan.json_of(Property::Checks(table)).unwrap_or_default()
 }
@@ -37,28 +49,32 @@ pub(super) fn of(plan: &Plan, table: usize) -> Vec<Twin> {
 pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<(), Error> {
     let mut meaning = Meaning::read(session, plan).await?;
     for table in 0..plan.tables.len() {
-        let (mut known, mut twins) = (of(plan, table), Vec::new());
-        for row in session.rows(CHECKS, &[Postgres.table(plan, table).into()]).await? {
-            let (name, sql) = (row.text(0)?, row.text(1)?);
-            let sql = sql.strip_suffix(" NOT VALID").unwrap_or(&sql);
-            let was_valid = known.iter().any(|known| known.name == name && known.is_valid);
-            let (is_valid, comment) = (row.integer(2)? == 1, row.optional(3));
-            let fault = meaning.fault_of_expression(row.integer(4)?, &row.text(5)?);
-            match shape::Twin::rewrite(&Postgres, plan, table, sql).shape {
-                twin if twin == sql => {
-                    twins.extend(known.extract_if(.., |known| known.name == name));
-                }
+        let mut known = of(plan, table);
+        let mut twins = Vec::new();
+        let parameters = [Postgres.table(plan, table).into()];
+        for row in session.rows_as(CHECKS, &parameters).await? {
+            let CheckRow { name, definition, is_valid, comment, table_oid, tree } = row;
+            let sql = definition.strip_suffix(" NOT VALID").unwrap_or(&definition);
+            let on_new_ids = shape::Twin::rewrite(&Postgres, plan, table, sql).shape;
+
+            let uses_old_ids = on_new_ids != sql;
+            if !uses_old_ids {
+                // If the plan knows this check, it has already moved.
+                twins.extend(known.extract_if(.., |known| known.name == name));
+            } else if plan.widens() {
                 // A widening keeps the values and the names, so every check keeps its text.
-                _ if plan.widens() => {
-                    let (sql, is_valid) = (sql.to_owned(), is_valid || was_valid);
-                    twins.push(Twin { name, sql, is_valid, comment });
-                }
-                sql if fault.is_none() => twins.push(Twin { name, sql, is_valid, comment }),
-                _ => {}
+                let was_valid = known.iter().any(|known| known.name == name && known.is_valid);
+                twins.push(Twin {
+                    name,
+                    sql: sql.into(),
+                    is_valid: is_valid || was_valid,
+                    comment,
+                });
+            } else if meaning.fault_of_expression(table_oid, &tree).is_none() {
+                twins.push(Twin { name, sql: on_new_ids, is_valid, comment });
             }
         }
-        let text = serde_json::to_string(&twins).ok().filter(|_| !twins.is_empty());
-        plan.set_text(Property::Checks(table), text);
+        plan.set_list(Property::Checks(table), &twins)?;
     }
     Ok(())
 }
@@ -66,15 +82,24 @@ pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<()
 /// Adds a finding for each NOT VALID check or NOT NULL that a row violates. The backfill cannot update
 /// that row.
 pub(super) async fn find_violated(session: &mut Session, plan: &mut Plan) -> Result<(), Error> {
-    let unvalidated = "SELECT conname::text, coalesce(pg_get_expr(conbin, conrelid), \
-        (SELECT format('num_nulls(%I) = 0', attname) FROM pg_attribute WHERE attrelid = conrelid AND attnum = conkey[1])) \
+    #[derive(Deserialize)]
+    struct Unvalidated {
+        check_name: String,
+        condition: String,
+    }
+
+    let unvalidated = "SELECT conname::text AS check_name, coalesce(pg_get_expr(conbin, conrelid), \
+        (SELECT format('num_nulls(%I) = 0', attname) FROM pg_attribute WHERE attrelid = conrelid AND attnum = conkey[1])) AS condition \
         FROM pg_constraint WHERE conrelid = to_regclass(?::text) AND contype IN ('c', 'n') AND NOT convalidated \
         AND to_jsonb(pg_constraint) ->> 'conenforced' IS DISTINCT FROM 'false' ORDER BY 1";
+
     for table in 0..plan.tables.len() {
         let on = Postgres.table(plan, table);
-        for row in session.rows(unvalidated, &[on.as_str().into()]).await? {
-            let violating = format!("SELECT 1 FROM {on} WHERE NOT ({}) LIMIT 1", row.text(1)?);
-            let (name, check) = (&plan.tables[table].name, row.text(0)?);
+        for row in session.rows_as::<Unvalidated>(unvalidated, &[on.as_str().into()]).await? {
+            let violating = format!("SELECT 1 FROM {on} WHERE NOT ({}) LIMIT 1", row.condition);
+            let name = &plan.tables[table].name;
+            let check = row.check_name;
+
             let what = match session.batch(&violating, "").await {
                 Ok(rows) if rows.is_empty() => continue,
                 Ok(_) => format!(
@@ -102,9 +127,10 @@ pub(super) fn replace(plan: &Plan, table: usize) -> Vec<String> {
         statements.push(format!(
             "ALTER TABLE {on} DROP CONSTRAINT IF EXISTS {name}, ADD CONSTRAINT {name} {sql} NOT VALID"
         ));
-        statements.extend(comment.map(|comment| {
-            format!("COMMENT ON CONSTRAINT {name} ON {on} IS {}", Postgres.literal(&comment))
-        }));
+        if let Some(comment) = comment {
+            let comment = Postgres.literal(&comment);
+            statements.push(format!("COMMENT ON CONSTRAINT {name} ON {on} IS {comment}"));
+        }
     }
     statements
 }

@@ -1,5 +1,8 @@
 //! Lets a client clear a reference by its new id alone, before the swap.
 //!
+//! A *carrier* is a column that holds migrated ids: the key (`plan.carriers[0]`), or a reference to
+//! it. The *swap* is the step that moves the keys to the new ids.
+//!
 //! The other triggers take such a NULL for a stale copy of the row, which the client has read before
 //! the backfill, and restore the new id. But a client of the views cannot name the old column. So
 //! while views exist, a NULL counts as stale only if the statement also sets the old column.
@@ -20,34 +23,46 @@ pub(super) fn function(plan: &Plan, carrier: usize) -> String {
 
 /// Returns the statements that create the triggers of `plan.carriers[i]`, if it needs them.
 pub(super) fn triggers(plan: &Plan, i: usize, stage: Stage) -> Vec<String> {
-    let Some(schema) = plan.text_of(Property::Views).filter(|_| stage == Stage::Enforced) else {
+    let Some(schema) = plan.text_of(Property::Views) else { return Vec::new() };
+    if stage != Stage::Enforced {
         return Vec::new();
-    };
+    }
     if i == 0 {
         return refuse_other_key(plan, schema);
     }
-    let (carrier, function) = (&plan.carriers[i], function(plan, i));
+
+    let carrier = &plan.carriers[i];
+    let function = function(plan, i);
     let [old, new] = [&carrier.column.name, &carrier.new].map(|name| Postgres.quote(name));
+
+    // The trigger `both` fires if the UPDATE also sets the old column, and restores the new id.
+    // Otherwise the new id is still NULL when `cleared` fires, which clears the old id too.
     let body = format!(
         "    IF TG_ARGV[0] = 'both' THEN NEW.{new} := OLD.{new}; ELSE NEW.{old} := NULL; END IF;\n"
     );
-    let create = |(event, columns): (&str, String)| {
+    let create = |event: &str, columns: &str| {
         format!(
-            "CREATE TRIGGER {} BEFORE UPDATE{columns} ON {} FOR EACH ROW \
+            "CREATE TRIGGER {name} BEFORE UPDATE{columns} ON {table} FOR EACH ROW \
              WHEN (NEW.{new} IS NULL AND OLD.{new} IS NOT NULL AND NEW.{old} = OLD.{old}) \
              EXECUTE FUNCTION {function}('{event}')",
-            Postgres.quote(&trigger(plan, i, event)),
-            Postgres.table(plan, carrier.table)
+            name = Postgres.quote(&trigger(plan, i, event)),
+            table = Postgres.table(plan, carrier.table)
         )
     };
-    let triggers = EVENTS.into_iter().zip([format!(" OF {old}"), String::new()]).map(create);
-    [create_function(&function, "", &body)].into_iter().chain(triggers).collect()
+
+    let [both, cleared] = EVENTS;
+    vec![
+        create_function(&function, "", &body),
+        create(both, &format!(" OF {old}")),
+        create(cleared, ""),
+    ]
 }
 
 /// Returns the statements that create the trigger of the key. It knows a client of the views by its
 /// search path.
 fn refuse_other_key(plan: &Plan, schema: &str) -> Vec<String> {
-    let (function, key) = (function(plan, 0), plan.key());
+    let function = function(plan, 0);
+    let key = plan.key();
     let message = format!(
         "{} of {} cannot change before the phase swapped",
         key.column.name,
@@ -57,14 +72,15 @@ fn refuse_other_key(plan: &Plan, schema: &str) -> Vec<String> {
         "    RAISE feature_not_supported USING MESSAGE = {};\n",
         Postgres.literal(&message)
     );
+
     let trigger = format!(
-        "CREATE TRIGGER {} BEFORE UPDATE OF {} ON {} FOR EACH ROW \
-         WHEN ({} AND {} = ANY (current_schemas(false))) EXECUTE FUNCTION {function}()",
-        Postgres.quote(&trigger(plan, 0, EVENTS[0])),
-        Postgres.quote(&key.new),
-        Postgres.table(plan, 0),
-        changed(&key.new),
-        Postgres.literal(schema)
+        "CREATE TRIGGER {name} BEFORE UPDATE OF {new} ON {table} FOR EACH ROW \
+         WHEN ({new_changed} AND {schema} = ANY (current_schemas(false))) EXECUTE FUNCTION {function}()",
+        name = Postgres.quote(&trigger(plan, 0, EVENTS[0])),
+        new = Postgres.quote(&key.new),
+        table = Postgres.table(plan, 0),
+        new_changed = changed(&key.new),
+        schema = Postgres.literal(schema)
     );
     vec![create_function(&function, "", &body), trigger]
 }

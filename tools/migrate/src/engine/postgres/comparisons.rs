@@ -19,12 +19,16 @@ pub(super) fn operands(all: &[Token<'_>], at: usize) -> Vec<Range<usize>> {
     if !all[side.start].is_any(&["ANY", "ALL"]) {
         return vec![side];
     }
+
+    // The other side is `ANY (array)`. Unless it lists its elements, the array is one operand.
     let array = side.start + 2..side.end - 1;
     let first = array.clone().find(|at| !all[*at].is_word("("));
     let Some(first) = first.filter(|at| spells(all, *at, &["ARRAY", "["])) else {
         return vec![array];
     };
-    let (mut elements, mut start) = (Vec::new(), first + 2);
+
+    let mut elements = Vec::new();
+    let mut start = first + 2;
     while let Some(end) = end_of_value(all, start) {
         elements.push(start..end);
         if !all[end].is_word(",") {
@@ -37,10 +41,14 @@ pub(super) fn operands(all: &[Token<'_>], at: usize) -> Vec<Range<usize>> {
 
 /// If an operand is a constant, with any casts, returns its value.
 pub(super) fn constant(operand: &[Token<'_>]) -> Option<String> {
+    // Leave out brackets and casts. The type `character varying` has two words.
     let is_type = |i: usize| i > 0 && operand[i - 1].is_any(&[":", "character"]);
-    let mut rest = (0..operand.len())
-        .filter(|i| !is_type(*i) && !operand[*i].is_any(&["(", ")", "[", "]", ":"]));
-    let token = operand[rest.next().filter(|_| rest.next().is_none())?];
+    let is_punctuation = |i: usize| operand[i].is_any(&["(", ")", "[", "]", ":"]);
+    let rest: Vec<_> = (0..operand.len()).filter(|i| !is_type(*i) && !is_punctuation(*i)).collect();
+    let [only] = rest[..] else { return None };
+
+    // A token that is neither a string nor an integer is not a constant id.
+    let token = operand[only];
     match token.text.starts_with('\'') {
         true => token.label(),
         false => Some(token.text.parse::<i64>().ok()?.to_string()),
@@ -50,25 +58,32 @@ pub(super) fn constant(operand: &[Token<'_>]) -> Option<String> {
 /// If an operand ends in a cast to a type of ids, or to an array of them, returns the place of the
 /// type. The cast may be the result of a subquery: `( SELECT (expression)::type AS name)`.
 pub(super) fn cast(operand: &[Token<'_>]) -> Option<usize> {
+    // Count the tokens after the type: `AS name )`, or `[ ]`.
     let after = match operand {
         [.., word, _, _] if word.is_word("AS") => 3,
         [.., last] if last.is_word("]") => 2,
         _ => 0,
     };
     let at = operand.len().checked_sub(after + 1)?;
+
     let is_cast = spells(operand, at.checked_sub(3)?, &[")", ":", ":"]);
-    (is_cast && operand[at].is_any(&["uuid", "integer", "smallint", "bigint"])).then_some(at)
+    let is_id_type = operand[at].is_any(&["uuid", "integer", "smallint", "bigint"]);
+    if is_cast && is_id_type { Some(at) } else { None }
 }
 
 /// Returns the place of everything on the other side of `=` or `<>`.
 fn other_side(all: &[Token<'_>], at: usize) -> Option<Range<usize>> {
+    // Find all tokens of the column, which may be written `(table.column)::text`.
     let first = if at >= 2 && all[at - 1].is_word(".") { at - 2 } else { at };
     let column = if is_as_text(all, at) { first.checked_sub(1)?..at + 5 } else { first..at + 1 };
     let end = end_of_value(all, column.end)?;
+
     [&["="][..], &["<", ">"]].into_iter().find_map(|operator| {
         if spells(all, column.end, operator) {
             return Some(column.end + operator.len()..end);
         }
+
+        // The column may be on the right. The other side then begins after the comparison's `(`.
         let before =
             column.start.checked_sub(operator.len()).filter(|at| spells(all, *at, operator))?;
         let opens = |at: &usize| all[*at].is_word("(") && end_of_value(all, at + 1) == Some(end);
@@ -80,8 +95,12 @@ fn other_side(all: &[Token<'_>], at: usize) -> Option<Range<usize>> {
 fn end_of_value(all: &[Token<'_>], start: usize) -> Option<usize> {
     let mut depth = 0;
     (start..all.len()).find(|at| {
-        depth += i32::from(all[*at].is_any(&["(", "["])) - i32::from(all[*at].is_any(&[")", "]"]));
-        depth < 0 || depth == 0 && all[*at].is_word(",")
+        if all[*at].is_any(&["(", "["]) {
+            depth += 1;
+        } else if all[*at].is_any(&[")", "]"]) {
+            depth -= 1;
+        }
+        depth < 0 || (depth == 0 && all[*at].is_word(","))
     })
 }
 

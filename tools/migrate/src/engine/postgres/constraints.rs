@@ -1,52 +1,65 @@
 //! Adds NOT NULL to the new columns, and keeps the comments of constraints. A constraint is added
 //! without reading the rows, and validated later without blocking other clients.
+//!
+//! A *carrier* is a column that holds migrated ids: the key (`plan.carriers[0]`), or a reference to
+//! it. The *swap* is the step that moves the keys to the new ids.
 
 use super::names::{block, for_each, literals, table_literal};
 use super::partitions::tree_of;
+use super::template::fill;
 use super::{Dialect, Postgres};
 use crate::engine::{Side, Step, Work};
 use crate::schema::{Carrier, Plan, suffixed};
 
+/// A query that yields 1 if the table has this constraint. `and` is appended to its WHERE clause.
 pub(super) fn constraint_exists(plan: &Plan, table: usize, name: &str, and: &str) -> String {
     format!(
-        "SELECT 1 FROM pg_constraint WHERE conrelid = {}::regclass AND conname = {} {and}",
-        table_literal(plan, table),
-        Postgres.literal(name)
+        "SELECT 1 FROM pg_constraint WHERE conrelid = {table}::regclass AND conname = {name} {and}",
+        table = table_literal(plan, table),
+        name = Postgres.literal(name)
     )
 }
 
-/// Lists the foreign keys and primary keys that are recreated in the *swap*, the step that makes
-/// the new id the primary key. Each item has three parts:
-///
-/// - the item's index in this list;
-/// - the index of the constraint's table in `plan.tables`;
-/// - the constraint's names before and after the swap.
-///
-/// The foreign keys of partitioned tables are left out, because the plan keeps their comments.
-fn replaced_constraints(plan: &Plan) -> impl Iterator<Item = (usize, usize, [String; 2])> {
-    let references = plan.references.iter().filter(|it| !plan.is_partitioned(it.table));
-    let references = references.map(|reference| {
-        (reference.table, [reference.name.clone(), plan.twin_name(&reference.name)])
+/// A foreign key or a primary key that the swap creates again.
+struct Replaced {
+    /// A position in `plan.tables`.
+    table: usize,
+    /// The name before the swap.
+    old: String,
+    /// The name after it.
+    twin: String,
+}
+
+/// Lists those constraints. The foreign keys of partitioned tables are left out, because the plan
+/// keeps their comments.
+fn replaced_constraints(plan: &Plan) -> impl Iterator<Item = Replaced> {
+    let references = plan.references.iter().filter(|key| !plan.is_partitioned(key.table));
+    let references = references.map(|key| Replaced {
+        table: key.table,
+        old: key.name.clone(),
+        twin: plan.twin_name(&key.name),
     });
-    let primaries = plan
-        .primaries()
-        .map(|primary| (primary.table, [primary.name.clone(), primary.name.clone()]));
-    let all = references.chain(primaries);
-    all.enumerate().map(|(number, (table, names))| (number, table, names))
+    let primaries = plan.primaries().map(|key| Replaced {
+        table: key.table,
+        old: key.name.clone(),
+        twin: key.name.clone(),
+    });
+    references.chain(primaries)
 }
 
 /// Returns statements that save the constraints' comments, which would be lost when the constraints
 /// are recreated. Each comment is stored in a custom setting (`set_config`) that lasts until the
 /// transaction ends.
 pub(super) fn keep_comments(plan: &Plan) -> Vec<String> {
-    let kept = replaced_constraints(plan).map(|(number, table, [old, twin])| {
+    let numbered = replaced_constraints(plan).enumerate();
+    let kept = numbered.map(|(number, Replaced { table, old, twin })| {
         format!(
             "SELECT set_config('idgen_migrate.comment_{number}', coalesce((SELECT obj_description(oid, 'pg_constraint') \
-             FROM pg_constraint WHERE conrelid = {}::regclass AND conname IN ({}, {}) \
+             FROM pg_constraint WHERE conrelid = {table}::regclass AND conname IN ({old}, {twin}) \
              ORDER BY obj_description(oid, 'pg_constraint') LIMIT 1), ''), true)",
-            table_literal(plan, table),
-            Postgres.literal(&old),
-            Postgres.literal(&twin)
+            table = table_literal(plan, table),
+            old = Postgres.literal(&old),
+            twin = Postgres.literal(&twin)
         )
     });
     kept.collect()
@@ -54,14 +67,15 @@ pub(super) fn keep_comments(plan: &Plan) -> Vec<String> {
 
 /// Returns statements that put the saved comments back on the constraints of this side.
 pub(super) fn restore_comments(plan: &Plan, side: Side) -> Vec<String> {
-    let given = replaced_constraints(plan).map(|(number, table, [old, twin])| {
+    let numbered = replaced_constraints(plan).enumerate();
+    let given = numbered.map(|(number, Replaced { table, old, twin })| {
         let name = if side == Side::New { twin } else { old };
         block(&format!(
             "BEGIN IF current_setting('idgen_migrate.comment_{number}') <> '' THEN \
-             EXECUTE format('COMMENT ON CONSTRAINT %I ON %s IS %L', {}, {}, current_setting('idgen_migrate.comment_{number}')); \
+             EXECUTE format('COMMENT ON CONSTRAINT %I ON %s IS %L', {name}, {table}, current_setting('idgen_migrate.comment_{number}')); \
              END IF; END",
-            Postgres.literal(&name),
-            table_literal(plan, table)
+            name = Postgres.literal(&name),
+            table = table_literal(plan, table)
         ))
     });
     given.collect()
@@ -86,15 +100,21 @@ pub(super) fn check_name(carrier: &Carrier) -> String {
     suffixed(&format!("idgen_migrate_{}", carrier.new), "")
 }
 
+/// Returns the steps that make a new column NOT NULL. SET NOT NULL would read all rows under its
+/// lock, unless a valid check already proves that none is NULL. So such a check comes first.
 pub(super) fn not_null(plan: &Plan, carrier: &Carrier) -> [Step; 3] {
-    let (table, new) = (Postgres.table(plan, carrier.table), Postgres.quote(&carrier.new));
+    let table = Postgres.table(plan, carrier.table);
+    let new = Postgres.quote(&carrier.new);
     let name = check_name(carrier);
-    let (quoted, [on, _, column]) = (Postgres.quote(&name), literals(plan, carrier));
+    let quoted = Postgres.quote(&name);
+    let [on, _, column] = literals(plan, carrier);
+
     let is_set = format!(
         "SELECT 1 WHERE EXISTS (SELECT FROM pg_attribute WHERE attrelid = {on}::regclass AND attname = {column} AND attnotnull)"
     );
     let exists = |and| constraint_exists(plan, carrier.table, &name, and);
     let column = format!("{}.{}", plan.tables[carrier.table].name, carrier.new);
+
     let add =
         format!("ALTER TABLE {table} ADD CONSTRAINT {quoted} CHECK ({new} IS NOT NULL) NOT VALID");
     let validate = format!("ALTER TABLE {table} VALIDATE CONSTRAINT {quoted}");
@@ -102,6 +122,7 @@ pub(super) fn not_null(plan: &Plan, carrier: &Carrier) -> [Step; 3] {
         format!("ALTER TABLE {table} ALTER COLUMN {new} SET NOT NULL"),
         format!("ALTER TABLE {table} DROP CONSTRAINT IF EXISTS {quoted}"),
     ];
+
     let steps = [
         Step::exclusive(format!("refuse NULL in {column} from now on"), vec![add])
             .unless(format!("{is_set} OR EXISTS ({})", exists(""))),
@@ -117,13 +138,12 @@ pub(super) fn not_null(plan: &Plan, carrier: &Carrier) -> [Step; 3] {
 /// Returns SQL that allows NULL in a column. In PostgreSQL 18, a partition can have a NOT NULL
 /// constraint of its own, which outlasts that of the whole table.
 fn drop_not_null(plan: &Plan, table: usize, column: &str) -> String {
-    let (on, clause) = (
-        Postgres.table(plan, table),
-        format!("ALTER COLUMN {} DROP NOT NULL", Postgres.quote(column)),
-    );
+    let on = Postgres.table(plan, table);
+    let clause = format!("ALTER COLUMN {} DROP NOT NULL", Postgres.quote(column));
     if !plan.is_partitioned(table) {
         return format!("ALTER TABLE {on} {clause}");
     }
+
     let parts =
         format!("SELECT relid FROM pg_partition_tree({}) ORDER BY level", Postgres.literal(&on));
     for_each(
@@ -134,7 +154,8 @@ fn drop_not_null(plan: &Plan, table: usize, column: &str) -> String {
 
 /// Undoes `not_null`, however far it got.
 pub(super) fn allow_null(plan: &Plan, carrier: &Carrier) -> Step {
-    let (on, check) = (Postgres.table(plan, carrier.table), Postgres.quote(&check_name(carrier)));
+    let on = Postgres.table(plan, carrier.table);
+    let check = Postgres.quote(&check_name(carrier));
     let sql = vec![
         drop_not_null(plan, carrier.table, &carrier.new),
         format!("ALTER TABLE {on} DROP CONSTRAINT IF EXISTS {check}"),
@@ -148,9 +169,9 @@ pub(super) fn allow_null(plan: &Plan, carrier: &Carrier) -> Step {
 fn not_null_name(plan: &Plan, carrier: &Carrier, side: Side) -> String {
     format!(
         "(SELECT conname::text FROM pg_constraint JOIN pg_attribute ON attrelid = conrelid AND attnum = conkey[1] \
-         WHERE contype = 'n' AND conrelid = {}::regclass AND attname = {})",
-        table_literal(plan, carrier.table),
-        Postgres.literal(side.column(carrier))
+         WHERE contype = 'n' AND conrelid = {table}::regclass AND attname = {column})",
+        table = table_literal(plan, carrier.table),
+        column = Postgres.literal(side.column(carrier))
     )
 }
 
@@ -158,20 +179,15 @@ fn not_null_name(plan: &Plan, carrier: &Carrier, side: Side) -> String {
 /// until the transaction ends. It also copies the constraint's comment to the new column's constraint.
 pub(super) fn keep_not_null_name(plan: &Plan, number: usize) -> String {
     let carrier = &plan.carriers[number];
-    let [old, new] = [Side::Old, Side::New].map(|side| not_null_name(plan, carrier, side));
-    let table = table_literal(plan, carrier.table);
-    block(&format!(
-        "DECLARE
-    original text := {old};
-    twin text := {new};
-    said text := (SELECT obj_description(oid, 'pg_constraint') FROM pg_constraint WHERE conrelid = {table}::regclass AND conname = original);
-BEGIN
-    PERFORM set_config('idgen_migrate.not_null_{number}', coalesce(original, ''), true);
-    IF said IS NOT NULL AND twin IS NOT NULL THEN
-        EXECUTE format('COMMENT ON CONSTRAINT %I ON %s IS %L', twin, {table}, said);
-    END IF;
-END"
-))
+    block(&fill(
+        include_str!("sql/keep_not_null_name.sql"),
+        &[
+            ("old_constraint", &not_null_name(plan, carrier, Side::Old)),
+            ("new_constraint", &not_null_name(plan, carrier, Side::New)),
+            ("table_literal", &table_literal(plan, carrier.table)),
+            ("number", &number.to_string()),
+        ],
+    ))
 }
 
 /// Returns SQL that names the NOT NULL constraint of a new column, which now has the name of `side`.
@@ -181,23 +197,19 @@ END"
 /// constraint only if every partition uses the same name.
 pub(super) fn rename_not_null(plan: &Plan, number: usize, side: Side) -> String {
     let carrier = &plan.carriers[number];
-    let table = table_literal(plan, carrier.table);
-    let [old, new] = [&carrier.column.name, &carrier.new].map(|column| {
-        Postgres.literal(&format!("{}_{column}_not_null", plan.tables[carrier.table].name))
-    });
-    block(&format!(
-        "DECLARE
-    present text := {};
-    wanted text := coalesce(nullif(current_setting('idgen_migrate.not_null_{number}', true), ''),
-        CASE present WHEN {new} THEN {old} END);
-BEGIN
-    IF wanted IS NOT NULL AND NOT EXISTS (SELECT FROM pg_constraint WHERE conrelid IN {tree} AND conname = wanted)
-        AND NOT EXISTS ({tree} EXCEPT SELECT conrelid::regclass FROM pg_constraint WHERE conname = present AND contype = 'n') THEN
-        EXECUTE format('ALTER TABLE %s RENAME CONSTRAINT %I TO %I', {table}, present, wanted);
-    END IF;
-END",
-        not_null_name(plan, carrier, side),
-        tree = tree_of(plan, carrier.table)
+    let table = &plan.tables[carrier.table].name;
+    let derived_from = |column: &str| Postgres.literal(&format!("{table}_{column}_not_null"));
+
+    block(&fill(
+        include_str!("sql/rename_not_null.sql"),
+        &[
+            ("present_name", &not_null_name(plan, carrier, side)),
+            ("derived_from_old", &derived_from(&carrier.column.name)),
+            ("derived_from_new", &derived_from(&carrier.new)),
+            ("table_literal", &table_literal(plan, carrier.table)),
+            ("tree", &tree_of(plan, carrier.table)),
+            ("number", &number.to_string()),
+        ],
     ))
 }
 

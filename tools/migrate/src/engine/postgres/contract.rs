@@ -1,5 +1,9 @@
 //! Builds the steps of the last phase, which drops the old ids.
 //!
+//! A *carrier* is a column that holds migrated ids: the key (`plan.carriers[0]`), or a reference to
+//! it. A *twin* is the copy of an index or a constraint on the new columns. The *swap* is the step
+//! that moves the keys to the new ids.
+//!
 //! **Invariant:** one transaction drops the triggers and the old columns. So a write by an old id
 //! either passes the triggers, or fails because its column is gone.
 
@@ -20,56 +24,75 @@ use crate::schema::{Index, Plan, Property};
 use crate::target::Lanes;
 
 pub(super) fn contract(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
-    let mut sql = partitions::check_latecomers(plan);
-    sql.extend(mapping::complete(plan));
-    let indexes = plan.indexes.iter().filter(|index| plan.has_old_ids(index.table));
-    sql.extend(indexes.filter_map(|index| logical::move_identity(plan, index)));
-    sql.extend((0..plan.tables.len()).flat_map(|table| triggers::drop_triggers(plan, table)));
-    sql.extend((0..plan.tables.len()).flat_map(|table| checks::replace(plan, table)));
-    sql.extend(key_default::zeros(plan));
-    sql.extend(key_default::statements(plan, lanes)?);
-    // The swap has dropped the original foreign keys, but the app may have added one again.
-    let originals = plan.references.iter().filter(|reference| plan.has_old_ids(reference.table));
-    sql.extend(keep_comments(plan));
-    sql.extend(originals.map(|reference| drop_reference(plan, reference, Side::Old)));
-    sql.extend(plan.tables_with_old_ids().rev().flat_map(|table| drop_old_ids(plan, table)));
-    sql.extend(restore_comments(plan, Side::Old));
-    let title = "drop the triggers, and drop the old ids permanently";
-    let step = Step::exclusive(title, sql).on(0..plan.tables.len()).unless(is_contracted(plan));
-    let mut needed = expected::of_new_ids(plan, [Stage::Swapped; 2]);
-    needed.push(mapping::expected_triggers(plan));
-    let mut step = recreated::locked_around(plan, &needed, step);
-    // A client locks the lookup before the table, so the same order avoids a deadlock.
-    step.sql.splice(..0, lookup::of_mapping(plan));
-    let mut steps = vec![step];
+    let mut steps = vec![final_transaction(plan, lanes)?];
     steps.extend((0..plan.tables.len()).flat_map(|table| checks::validations(plan, table)));
     steps.extend(drop_order_index(plan));
     steps.push(Step::unlocked("drop the trigger functions", triggers::drop_functions(plan)));
     Ok(steps)
 }
 
+/// Returns the one step that drops the triggers and the old columns.
+fn final_transaction(plan: &Plan, lanes: &Lanes) -> Result<Step, Error> {
+    // Finish all that needs the old ids.
+    let mut sql = partitions::check_latecomers(plan);
+    sql.extend(mapping::complete(plan));
+    let indexes = plan.indexes.iter().filter(|index| plan.has_old_ids(index.table));
+    sql.extend(indexes.filter_map(|index| logical::move_identity(plan, index)));
+
+    // Checks and defaults on the new columns take over from the triggers.
+    sql.extend((0..plan.tables.len()).flat_map(|table| triggers::drop_triggers(plan, table)));
+    sql.extend((0..plan.tables.len()).flat_map(|table| checks::replace(plan, table)));
+    sql.extend(key_default::zeros(plan));
+    sql.extend(key_default::statements(plan, lanes)?);
+
+    // The swap has dropped the original foreign keys, but the app may have added one again.
+    let originals = plan.references.iter().filter(|reference| plan.has_old_ids(reference.table));
+    sql.extend(keep_comments(plan));
+    sql.extend(originals.map(|reference| drop_reference(plan, reference, Side::Old)));
+    sql.extend(plan.tables_with_old_ids().rev().flat_map(|table| drop_old_ids(plan, table)));
+    sql.extend(restore_comments(plan, Side::Old));
+
+    let title = "drop the triggers, and drop the old ids permanently";
+    let step = Step::exclusive(title, sql).on(0..plan.tables.len()).unless(is_contracted(plan));
+
+    // The step must fail if a trigger is missing, because new ids or the mapping could be stale.
+    let mut needed = expected::of_new_ids(plan, [Stage::Swapped; 2]);
+    needed.push(mapping::expected_triggers(plan));
+    let mut step = recreated::locked_around(plan, &needed, step);
+
+    // A client locks the lookup before the table, so the same order avoids a deadlock.
+    step.sql.splice(..0, lookup::of_mapping(plan));
+    Ok(step)
+}
+
 /// The statements that drop a table's old columns, and give the twins the names of their originals.
 fn drop_old_ids(plan: &Plan, table: usize) -> Vec<String> {
+    // Save what would be lost with the old columns.
     let mut sql = partition_indexes::swap_index_names(plan, table);
-    let twins = plan.indexes.iter().filter(|index| index.table == table && !index.primary);
-    sql.extend(twins.clone().map(|it| copy_index_settings(plan, it, &plan.twin_name(&it.name))));
+    let originals = plan.indexes.iter().filter(|index| index.table == table && !index.primary);
+    sql.extend(
+        originals
+            .clone()
+            .map(|index| copy_index_settings(plan, index, &plan.twin_name(&index.name))),
+    );
     let carriers = (0..plan.carriers.len()).filter(|number| plan.carriers[*number].table == table);
     sql.extend(carriers.clone().map(|number| keep_not_null_name(plan, number)));
+
     sql.push(alter_each(plan, table, |carrier| drop_column(&carrier.column.name)));
+
+    // The old names are free now.
     sql.extend(carriers.map(|number| rename_not_null(plan, number, Side::New)));
-    sql.extend(twins.filter_map(|original| take_over_name(plan, original)));
-    sql.extend(
-        plan.primaries()
-            .filter(|it| it.table == table)
-            .filter_map(|it| rename_spare_index(plan, it)),
-    );
+    sql.extend(originals.filter_map(|original| take_over_name(plan, original)));
+    let primaries = plan.primaries().filter(|primary| primary.table == table);
+    sql.extend(primaries.filter_map(|primary| rename_spare_index(plan, primary)));
     let references = plan.references.iter().filter(|reference| reference.table == table);
     sql.extend(references.map(|reference| rename_twin(plan, reference)));
     sql
 }
 
-/// Another migration that shares a primary key keeps a spare index on the key's columns, for its own
-/// swap. That index has the name of our twin, and takes the name of our dropped index on old ids.
+/// If another migration shares this primary key, it keeps a spare index on the key's columns for
+/// its own swap. The spare on our old columns has just been dropped. Returns the statement that
+/// passes its name on to the spare on our new columns.
 fn rename_spare_index(plan: &Plan, primary: &Index) -> Option<String> {
     let kept = Postgres.quote(plan.text_of(Property::KeptName(&primary.name))?);
     let spare = partition_indexes::full_name(plan, primary.table, &plan.twin_name(&primary.name));
@@ -79,9 +102,11 @@ fn rename_spare_index(plan: &Plan, primary: &Index) -> Option<String> {
 /// Returns the step that creates the triggers again, if the app or an earlier release has dropped
 /// one and left the old columns.
 pub(super) fn restore_triggers(plan: &Plan, lanes: &Lanes) -> Result<Step, Error> {
-    let (root, old) = (Postgres.table(plan, 0), Postgres.quote(&plan.key().column.name));
+    let root = Postgres.table(plan, 0);
+    let old = Postgres.quote(&plan.key().column.name);
     let mut sql = lock_all(plan);
     sql.extend(triggers::functions(plan, lanes, Stage::Swapped)?);
+
     // The triggers refuse a reference to a row that lacks an old id.
     if !plan.key().column.is_identity() {
         sql.push(format!(
@@ -90,8 +115,11 @@ pub(super) fn restore_triggers(plan: &Plan, lanes: &Lanes) -> Result<Step, Error
         ));
         sql.push("SET CONSTRAINTS ALL IMMEDIATE".into());
     }
+
     let tables = plan.tables_with_old_ids();
     sql.extend(tables.flat_map(|table| triggers::triggers(plan, table, Stage::Swapped)));
+
+    // Skip the step if the old ids are gone, or no trigger is missing.
     let mut done = is_contracted(plan);
     if plan.has_old_ids(0) {
         let expected = expected::of_new_ids(plan, [Stage::Swapped; 2]);

@@ -1,5 +1,9 @@
 //! Finds the sequences that make a column's values, and what would keep those values narrow.
 //!
+//! A value is *narrow* if it has fewer than 64 bits. A *widening* is a migration that keeps the
+//! ids, and only makes their columns 64 bits wide. A *dependent* is an object of the app that uses
+//! an old column, paired with the check that reports it.
+//!
 //! In this SQL, `a` is the column's row of `pg_attribute`.
 
 use super::names::literals;
@@ -19,6 +23,8 @@ const RECORDED: &str = "\
 /// not record a sequence that is named in a text. So the query also searches the default, the
 /// default's functions, and the triggers that assign the column.
 pub(super) fn feeding() -> String {
+    // The first pattern finds assignments to `NEW.column`. The second finds
+    // `nextval('schema.name')`.
     format!(
         r#"({RECORDED} UNION ALL SELECT c.oid FROM (
     SELECT pg_get_expr(adbin, adrelid) FROM pg_attrdef WHERE adrelid = a.attrelid AND adnum = a.attnum
@@ -45,6 +51,7 @@ pub(super) async fn owned(session: &mut Session, plan: &Plan) -> Result<Vec<Stri
     among(session, plan, owned).await
 }
 
+/// Names the sequences among `objects`, a subquery for object ids that may refer to the key as `a`.
 async fn among(session: &mut Session, plan: &Plan, objects: &str) -> Result<Vec<String>, Error> {
     let query = format!(
         "SELECT s.relname::text FROM pg_attribute a, pg_class s WHERE {} AND s.relkind = 'S' AND s.oid IN {objects}",
@@ -56,17 +63,23 @@ async fn among(session: &mut Session, plan: &Plan, objects: &str) -> Result<Vec<
 /// Returns a query for the sequences and defaults that a widening leaves narrow, as dependents.
 pub(super) fn staying_narrow(plan: &Plan) -> String {
     let each = (0..plan.carriers.len()).map(|carrier| {
-        let (is_column, feeding) = (is_column(plan, carrier), feeding());
-        format!(
-            "SELECT '{READERS}', format('sequence %s (ends at %s until you run `ALTER SEQUENCE %1$s AS bigint NO MAXVALUE`)', \
-             seqrelid::regclass, seqmax) FROM pg_attribute a, pg_sequence WHERE {is_column} AND seqrelid IN {feeding} \
-             AND seqincrement > 0 AND seqmax <= 2147483647 AND NOT (seqmax IN (32767, 2147483647) AND seqrelid IN ({RECORDED})) \
-             UNION ALL SELECT '{READERS}', format('the default %s of %s.%I (makes a narrow integer)', \
+        let is_column = is_column(plan, carrier);
+        let feeding = feeding();
+
+        // The widening lifts a maximum only if it is that of a type, and the sequence is recorded.
+        let sequences = format!(
+            "SELECT '{READERS}' AS kind, format('sequence %s (ends at %s until you run `ALTER SEQUENCE %1$s AS bigint NO MAXVALUE`)', \
+             seqrelid::regclass, seqmax) AS what FROM pg_attribute a, pg_sequence WHERE {is_column} AND seqrelid IN {feeding} \
+             AND seqincrement > 0 AND seqmax <= 2147483647 AND NOT (seqmax IN (32767, 2147483647) AND seqrelid IN ({RECORDED}))"
+        );
+        let defaults = format!(
+            "SELECT '{READERS}', format('the default %s of %s.%I (makes a narrow integer)', \
              pg_get_expr(adbin, adrelid), adrelid::regclass, attname) \
              FROM pg_attribute a JOIN pg_attrdef ON adrelid = attrelid AND adnum = attnum WHERE {is_column} \
              AND (pg_get_expr(adbin, adrelid) ~ '[)]::(integer|smallint)|^int[24][(]' OR EXISTS (SELECT FROM pg_proc \
              WHERE oid IN ({RECORDED}) AND prorettype IN ('int2'::regtype, 'int4'::regtype)))"
-        )
+        );
+        format!("{sequences} UNION ALL {defaults}")
     });
     each.collect::<Vec<_>>().join(" UNION ALL ")
 }

@@ -1,4 +1,8 @@
 //! Finds the app's database objects that depend on the old columns.
+//!
+//! A *carrier* is a column that holds migrated ids: the key (`plan.carriers[0]`), or a reference to
+//! it. A *twin* is the copy of an index or a constraint on the new columns. A *dependent* is an
+//! object of the app that uses an old column, paired with the check that reports it.
 
 use super::partitions::tree_of;
 use super::{
@@ -30,14 +34,20 @@ impl Reader for Postgres {
     /// Trigger arguments and parameter types are added to the text, because they can also name
     /// tables and columns. Transition tables are added as common table expressions.
     fn programs(&self) -> String {
-        format!(
-            "SELECT 'trigger ' || g.tgname || ' on table ' || g.tgrelid::regclass::text, \
+        let is_ours = names::is_ours();
+        let triggers = format!(
+            "SELECT 'trigger ' || g.tgname || ' on table ' || g.tgrelid::regclass::text AS what, \
              array_to_string(ARRAY(SELECT format('%I AS (SELECT * FROM %I);', it, c.relname) \
              FROM unnest(ARRAY[g.tgoldtable, g.tgnewtable]) it WHERE it IS NOT NULL), '') \
-             || replace(encode(g.tgargs, 'escape'), '\\000', ' ') || p.prosrc, c.relname::text, NULL, NULL, NULL \
+             || replace(encode(g.tgargs, 'escape'), '\\000', ' ') || p.prosrc AS body, c.relname::text AS trigger_table, \
+             NULL AS source_name, NULL AS result_type, NULL AS narrow_name \
              FROM pg_trigger g JOIN pg_proc p ON p.oid = g.tgfoid JOIN pg_class c ON c.oid = coalesce(pg_partition_root(g.tgrelid), g.tgrelid) \
-             WHERE NOT g.tgisinternal AND g.tgparentid = 0 AND NOT {} \
-             UNION ALL SELECT CASE p.prokind WHEN 'p' THEN 'procedure ' ELSE 'function ' END || p.oid::regprocedure::text, \
+             WHERE NOT g.tgisinternal AND g.tgparentid = 0 AND NOT {is_ours}"
+        );
+
+        // This leaves out trigger functions, our own functions, and those of extensions.
+        let routines = format!(
+            "SELECT CASE p.prokind WHEN 'p' THEN 'procedure ' ELSE 'function ' END || p.oid::regprocedure::text, \
              oidvectortypes(p.proargtypes) || ' ' || p.prosrc, NULL, p.proname::text, \
              CASE WHEN p.prorettype = 'record'::regtype AND p.proallargtypes IS NOT NULL OR p.prokind = 'p' \
              THEN '(' || array_to_string(p.proallargtypes::regtype[], ', ') || ')' ELSE pg_get_function_result(p.oid) END, \
@@ -45,12 +55,16 @@ impl Reader for Postgres {
              FROM pg_proc p JOIN pg_namespace n ON n.oid = p.pronamespace \
              WHERE n.nspname NOT IN ('pg_catalog', 'information_schema') AND p.prorettype <> 'trigger'::regtype \
              AND n.nspname <> '{SCHEMA}' AND NOT EXISTS (SELECT FROM pg_depend d \
-             WHERE d.classid = 'pg_proc'::regclass AND d.objid = p.oid AND d.deptype = 'e') \
-             UNION ALL SELECT 'type ' || t.oid::regtype::text, '', NULL, NULL, NULL, t.typname::text FROM pg_type t \
+             WHERE d.classid = 'pg_proc'::regclass AND d.objid = p.oid AND d.deptype = 'e')"
+        );
+
+        // A program may also put an id into a domain or a composite type.
+        let narrow_types = format!(
+            "SELECT 'type ' || t.oid::regtype::text, '', NULL, NULL, NULL, t.typname::text FROM pg_type t \
              WHERE t.typbasetype = ANY ({NARROW}) OR t.typrelid IN (SELECT attrelid FROM pg_attribute \
              JOIN pg_class c ON c.oid = attrelid AND relkind = 'c' WHERE atttypid = ANY ({NARROW}))",
-            names::is_ours()
-        )
+        );
+        format!("{triggers} UNION ALL {routines} UNION ALL {narrow_types}")
     }
 
     fn schema_digest(&self, plan: &Plan) -> Option<String> {
@@ -62,13 +76,14 @@ impl Reader for Postgres {
     }
 
     fn unready_triggers(&self, plan: &Plan) -> Vec<String> {
-        recreated::of(plan).into_iter().filter_map(|it| it.warning).collect()
+        recreated::of(plan).into_iter().filter_map(|object| object.warning).collect()
     }
 
     /// Lists the policies, views and rules that use a new column.
     fn new_dependents(&self, plan: &Plan) -> Option<String> {
         let each = plan.carriers.iter().map(|carrier| {
-            let (tree, column) = (tree_of(plan, carrier.table), Postgres.literal(&carrier.new));
+            let tree = tree_of(plan, carrier.table);
+            let column = Postgres.literal(&carrier.new);
             format!("a.attrelid IN {tree} AND a.attname = {column}")
         });
         Some(format!(
@@ -92,13 +107,13 @@ impl Reader for Postgres {
                  WHERE d.classid = 'pg_rewrite'::regclass AND w.oid = d.objid AND w.rulename = '_RETURN'), \
                  pg_describe_object(d.classid, d.objid, d.objsubid)) || ' on ' || k.conname \
                  FROM pg_constraint k JOIN pg_depend d ON d.refclassid = 'pg_constraint'::regclass AND d.refobjid = k.oid \
-                 WHERE k.contype = 'p' AND k.conrelid IN {} AND d.deptype NOT IN ('i', 'P', 'S') AND EXISTS ({})",
-                tree_of(plan, primary.table),
-                steps::primary_has(plan, primary, side)
+                 WHERE k.contype = 'p' AND k.conrelid IN {tree} AND d.deptype NOT IN ('i', 'P', 'S') AND EXISTS ({is_on_side})",
+                tree = tree_of(plan, primary.table),
+                is_on_side = steps::primary_has(plan, primary, side)
             )
         });
         let each: Vec<_> = each.collect();
-        (!each.is_empty()).then(|| format!("{} ORDER BY 1", each.join(" UNION ")))
+        if each.is_empty() { None } else { Some(format!("{} ORDER BY 1", each.join(" UNION "))) }
     }
 }
 
@@ -122,48 +137,78 @@ pub(super) async fn of_old_columns(
 /// handled separately. Objects that use the column's sequence are included, because the sequence is
 /// dropped with the column.
 fn query(plan: &Plan) -> String {
-    let each = plan.carriers.iter().map(|carrier| {
+    let each = plan.carriers.iter().flat_map(|carrier| {
         let tree = tree_of(plan, carrier.table);
         let column = Postgres.literal(&carrier.column.name);
         let twinned = checks::of(plan, carrier.table).into_iter().map(|check| check.name);
         let twinned: Vec<_> = twinned.map(|name| Postgres.literal(&name)).collect();
         let twinned = twinned.join(", ");
-        format!(
-            "SELECT CASE WHEN k.contype = 'c' OR d.classid = 'pg_statistic_ext'::regclass THEN '{LOST}' \
-             ELSE '{DEPENDENTS}' END AS kind, pg_describe_object(d.classid, d.objid, d.objsubid) AS what \
-             FROM pg_depend d JOIN pg_attribute a ON a.attrelid = d.refobjid AND a.attnum = d.refobjsubid \
-             LEFT JOIN pg_constraint k ON d.classid = 'pg_constraint'::regclass AND k.oid = d.objid \
-             LEFT JOIN pg_rewrite w ON d.classid = 'pg_rewrite'::regclass AND w.oid = d.objid \
-             LEFT JOIN pg_attrdef f ON d.classid = 'pg_attrdef'::regclass AND f.oid = d.objid \
-             WHERE d.refclassid = 'pg_class'::regclass AND d.refobjid IN {tree} AND a.attname = {column} \
-             AND (d.classid <> 'pg_class'::regclass OR d.objsubid > 0) AND (k.oid IS NULL OR k.contype = 'c' AND k.coninhcount = 0) \
-             AND w.rulename IS DISTINCT FROM '_RETURN' AND d.classid NOT IN ('pg_trigger'::regclass, 'pg_policy'::regclass) \
-             AND (k.oid IS NULL OR k.conname <> ALL (ARRAY[{twinned}]::name[])) \
-             AND (f.oid IS NULL OR f.adrelid <> d.refobjid OR f.adnum <> d.refobjsubid) \
-             UNION ALL SELECT '{DEPENDENTS}', pg_describe_object(d.classid, d.objid, d.objsubid) || ' (' || CASE own.deptype \
-             WHEN 'a' THEN 'ALTER SEQUENCE ' || s.oid::regclass::text || ' OWNED BY NONE lets you keep it' \
-             ELSE 'which uses ' || s.oid::regclass::text END || ')' \
-             FROM pg_depend own JOIN pg_attribute a ON a.attrelid = own.refobjid AND a.attnum = own.refobjsubid \
-             JOIN pg_class s ON own.classid = 'pg_class'::regclass AND s.oid = own.objid AND s.relkind = 'S' \
-             JOIN pg_depend d ON d.refclassid = 'pg_class'::regclass AND d.refobjid = s.oid AND d.deptype = 'n' \
-             LEFT JOIN pg_attrdef f ON d.classid = 'pg_attrdef'::regclass AND f.oid = d.objid \
-             WHERE own.refclassid = 'pg_class'::regclass AND own.refobjid IN {tree} AND a.attname = {column} \
-             AND own.deptype IN ('a', 'i') \
-             AND NOT EXISTS (SELECT FROM pg_attribute WHERE attrelid = f.adrelid AND attnum = f.adnum \
-             AND attrelid IN {tree} AND attname = {column}) \
-             UNION ALL SELECT '{SAFEGUARD}', 'primary key ' || i.indexrelid::regclass::text \
-             || CASE WHEN i.indisexclusion THEN ' WITHOUT OVERLAPS' ELSE ' with INCLUDE' END \
-             || ' depends on old ids: before the last phase, replace it in one ALTER TABLE with the same \
-             key on the new columns' \
-             FROM pg_index i JOIN pg_attribute a ON a.attrelid = i.indrelid AND a.attnum = ANY (i.indkey) \
-             WHERE i.indrelid IN {tree} AND a.attname = {column} AND i.indisprimary \
-             AND (i.indnatts > i.indnkeyatts OR i.indisexclusion) \
-             UNION ALL SELECT '{DEPENDENTS}', 'subscription ' || s.subname FROM pg_subscription_rel r \
-             JOIN pg_stat_subscription s ON s.subid = r.srsubid WHERE r.srrelid IN {tree} UNION ALL {}",
-            of_partitions(&tree, &column)
-        )
+
+        [
+            of_column(&tree, &column, &twinned),
+            of_owned_sequences(&tree, &column),
+            special_primary_keys(&tree, &column),
+            subscriptions(&tree),
+            of_partitions(&tree, &column),
+        ]
     });
     each.collect::<Vec<_>>().join(" UNION ALL ")
+}
+
+/// The part of `query` for the objects that use the column itself. `tree` lists a table with its
+/// partitions, `column` is a literal, and `twinned` lists the checks that have a twin.
+fn of_column(tree: &str, column: &str, twinned: &str) -> String {
+    format!(
+        "SELECT CASE WHEN k.contype = 'c' OR d.classid = 'pg_statistic_ext'::regclass THEN '{LOST}' \
+         ELSE '{DEPENDENTS}' END AS kind, pg_describe_object(d.classid, d.objid, d.objsubid) AS what \
+         FROM pg_depend d JOIN pg_attribute a ON a.attrelid = d.refobjid AND a.attnum = d.refobjsubid \
+         LEFT JOIN pg_constraint k ON d.classid = 'pg_constraint'::regclass AND k.oid = d.objid \
+         LEFT JOIN pg_rewrite w ON d.classid = 'pg_rewrite'::regclass AND w.oid = d.objid \
+         LEFT JOIN pg_attrdef f ON d.classid = 'pg_attrdef'::regclass AND f.oid = d.objid \
+         WHERE d.refclassid = 'pg_class'::regclass AND d.refobjid IN {tree} AND a.attname = {column} \
+         AND (d.classid <> 'pg_class'::regclass OR d.objsubid > 0) AND (k.oid IS NULL OR k.contype = 'c' AND k.coninhcount = 0) \
+         AND w.rulename IS DISTINCT FROM '_RETURN' AND d.classid NOT IN ('pg_trigger'::regclass, 'pg_policy'::regclass) \
+         AND (k.oid IS NULL OR k.conname <> ALL (ARRAY[{twinned}]::name[])) \
+         AND (f.oid IS NULL OR f.adrelid <> d.refobjid OR f.adnum <> d.refobjsubid)"
+    )
+}
+
+/// The part of `query` for the other users of a sequence that the column owns.
+fn of_owned_sequences(tree: &str, column: &str) -> String {
+    format!(
+        "SELECT '{DEPENDENTS}', pg_describe_object(d.classid, d.objid, d.objsubid) || ' (' || CASE own.deptype \
+         WHEN 'a' THEN 'ALTER SEQUENCE ' || s.oid::regclass::text || ' OWNED BY NONE lets you keep it' \
+         ELSE 'which uses ' || s.oid::regclass::text END || ')' \
+         FROM pg_depend own JOIN pg_attribute a ON a.attrelid = own.refobjid AND a.attnum = own.refobjsubid \
+         JOIN pg_class s ON own.classid = 'pg_class'::regclass AND s.oid = own.objid AND s.relkind = 'S' \
+         JOIN pg_depend d ON d.refclassid = 'pg_class'::regclass AND d.refobjid = s.oid AND d.deptype = 'n' \
+         LEFT JOIN pg_attrdef f ON d.classid = 'pg_attrdef'::regclass AND f.oid = d.objid \
+         WHERE own.refclassid = 'pg_class'::regclass AND own.refobjid IN {tree} AND a.attname = {column} \
+         AND own.deptype IN ('a', 'i') \
+         AND NOT EXISTS (SELECT FROM pg_attribute WHERE attrelid = f.adrelid AND attnum = f.adnum \
+         AND attrelid IN {tree} AND attname = {column})"
+    )
+}
+
+/// The part of `query` for the primary keys that are more than a list of columns.
+fn special_primary_keys(tree: &str, column: &str) -> String {
+    format!(
+        "SELECT '{SAFEGUARD}', 'primary key ' || i.indexrelid::regclass::text \
+         || CASE WHEN i.indisexclusion THEN ' WITHOUT OVERLAPS' ELSE ' with INCLUDE' END \
+         || ' depends on old ids: before the last phase, replace it in one ALTER TABLE with the same \
+         key on the new columns' \
+         FROM pg_index i JOIN pg_attribute a ON a.attrelid = i.indrelid AND a.attnum = ANY (i.indkey) \
+         WHERE i.indrelid IN {tree} AND a.attname = {column} AND i.indisprimary \
+         AND (i.indnatts > i.indnkeyatts OR i.indisexclusion)"
+    )
+}
+
+/// The part of `query` for the subscriptions that write the table.
+fn subscriptions(tree: &str) -> String {
+    format!(
+        "SELECT '{DEPENDENTS}', 'subscription ' || s.subname FROM pg_subscription_rel r \
+         JOIN pg_stat_subscription s ON s.subid = r.srsubid WHERE r.srrelid IN {tree}"
+    )
 }
 
 /// Like `query`, for what only partitions have: their own indexes and foreign keys, and partition

@@ -1,5 +1,8 @@
 //! Detects a change of the schema or of the migration's triggers between their last comparison and the
 //! step that drops originals.
+//!
+//! The originals are the indexes and constraints on the old columns. The plan stores a digest at
+//! the time of the comparison, and the step computes it again under its locks.
 
 use super::names::{block, literals, table_literal};
 use super::{Dialect, Postgres, triggers};
@@ -50,15 +53,17 @@ pub(super) fn of_triggers(plan: &Plan) -> String {
 pub(super) fn guard(plan: &Plan, needed: &[Expected]) -> Option<String> {
     let digest = Postgres.literal(plan.text_of(Property::Digest)?);
     let trigger_digest = Postgres.literal(plan.text_of(Property::TriggerDigest)?);
+
     let mut has_changed = format!("({}) <> {trigger_digest}", of_triggers(plan));
     if !needed.is_empty() {
         has_changed += &format!(" OR EXISTS ({})", missing::lacking(plan, needed));
     }
+
     Some(block(&format!(
-        "BEGIN IF ({}) <> {digest} THEN RAISE EXCEPTION \
+        "BEGIN IF ({present_digest}) <> {digest} THEN RAISE EXCEPTION \
          'the schema has just changed, so this step has done nothing: advance again'; END IF; \
          IF {has_changed} THEN RAISE EXCEPTION \
          'a table has just lost a trigger of the migration, at least for a while: {ADVANCE_AGAIN}'; END IF; END",
-        query(plan)
+        present_digest = query(plan)
     )))
 }

@@ -1,4 +1,8 @@
 //! Checks id columns whose type is a domain, which might refuse the values that our triggers write.
+//!
+//! A *carrier* is a column that holds migrated ids: the key (`plan.carriers[0]`), or a reference to
+//! it. A *finding* is a message in the plan: `Finding::care` warns, and `Finding::stop` blocks the
+//! migration.
 
 use super::late::late;
 use super::{old_ids, settle};
@@ -16,24 +20,30 @@ use crate::session::Session;
 /// - the placeholder that a trigger writes while a referenced row does not exist yet.
 pub(super) async fn inspect(session: &mut Session, plan: &mut Plan) -> Result<(), Error> {
     let late = late(plan);
+
     // Skip the sample old id if the old key is kept. Clients then supply an old id in every row, so
     // the triggers never generate one.
-    let made = old_ids::example(plan).filter(|_| !plan.keep_key);
+    let generated_id = if plan.keep_key { None } else { old_ids::example(plan) };
+
     let mut findings = Vec::new();
     for (i, carrier) in plan.carriers.iter().enumerate() {
         let column = &carrier.column;
         if column.base.is_none() {
             continue;
         }
-        let (kind, table) = (&column.sql_type, &plan.tables[carrier.table].name);
+
+        let kind = &column.sql_type;
+        let table = &plan.tables[carrier.table].name;
         let named = format!("{} of {table} has the domain type {kind}", column.name);
+
         if !plan.keep_key && refuses(session, kind, "NULL").await? {
             let what = "the app could not write a row with only its new id; move NOT NULL from the \
                 domain to the column";
             findings.push(Finding::stop(DOMAINS, format!("{named}, which refuses NULL: {what}")));
             continue;
         }
-        if let Some(made) = &made
+
+        if let Some(made) = &generated_id
             && refuses(session, kind, made).await?
         {
             let what = "although triggers generate such old ids from the phase swapped on: remove \
@@ -41,14 +51,17 @@ pub(super) async fn inspect(session: &mut Session, plan: &mut Plan) -> Result<()
             findings.push(Finding::stop(DOMAINS, format!("{named}, which refuses {made}, {what}")));
             continue;
         }
-        let stands_in = i > 0 && !column.nullable;
-        if stands_in && refuses(session, kind, &settle::stand_in(column, "1")).await? {
+
+        let gets_placeholder = i > 0 && !column.nullable;
+        if gets_placeholder && refuses(session, kind, &settle::stand_in(column, "1")).await? {
             let what = format!(
                 "{named}, which refuses the placeholder that triggers write while the referenced \
                  row does not exist yet: from the phase constrained on, a row is refused if it has \
                  only a new id and is written before the row that it refers to; remove that check \
                  from the domain until the migration ends"
             );
+
+            // Only a deferrable reference is likely to be written first.
             findings.push(if late[i] { Finding::stop(LATE, what) } else { Finding::care(what) });
         }
     }

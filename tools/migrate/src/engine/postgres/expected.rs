@@ -1,4 +1,7 @@
 //! Lists the triggers on which a migration relies, each in the mode in which a step has created it.
+//!
+//! The mode is either the usual one, or ENABLE ALWAYS. A *carrier* is a column that holds migrated
+//! ids: the key (`plan.carriers[0]`), or a reference to it.
 
 use super::names::trigger;
 use super::triggers::for_every_write;
@@ -10,16 +13,21 @@ use crate::schema::{Plan, Property};
 /// Lists the triggers that exist in both stages, for the tables that have their old ids. The earlier
 /// stage comes first.
 pub(super) fn of_new_ids(plan: &Plan, stages: [Stage; 2]) -> Vec<Expected> {
-    let carriers = plan.carriers.iter().enumerate().filter(|(_, it)| plan.has_old_ids(it.table));
+    let carriers =
+        plan.carriers.iter().enumerate().filter(|(_, carrier)| plan.has_old_ids(carrier.table));
     let each = carriers.map(|(i, carrier)| {
-        let [mut usual, mut always] = [Vec::new(), for_every_write(plan, i, stages[0])];
+        // The writes of a subscription fire only the triggers that are enabled ALWAYS.
+        let mut usual = Vec::new();
+        let mut always = for_every_write(plan, i, stages[0]);
         if !plan.has(Property::Subscribed(carrier.table)) {
             usual.append(&mut always);
         }
+
+        let is_key = i == 0;
         match stages {
-            [Stage::Swapped, _] if i == 0 => usual.extend(rekey::created_names(plan)),
+            [Stage::Swapped, _] if is_key => usual.extend(rekey::created_names(plan)),
             // The first release with views gave the key no such trigger, so it may lack one.
-            [Stage::Enforced, Stage::Enforced] if i > 0 && plan.has(Property::Views) => {
+            [Stage::Enforced, Stage::Enforced] if !is_key && plan.has(Property::Views) => {
                 usual.extend(clearing::EVENTS.map(|event| trigger(plan, i, event)));
             }
             _ => {}
@@ -34,10 +42,10 @@ pub(super) fn of_new_ids(plan: &Plan, stages: [Stage; 2]) -> Vec<Expected> {
 pub(super) fn in_modes(plan: &Plan, i: usize, usual: Vec<String>, always: &[String]) -> Expected {
     let table = plan.carriers[i].table;
     let working = format!(
-        "SELECT tgname::text AS name FROM pg_trigger WHERE tgrelid IN {} GROUP BY tgname \
-         HAVING bool_and(tgenabled = 'A' OR tgenabled = 'O' AND tgname <> ALL (ARRAY[{}]::name[]))",
-        partitions::tree_of(plan, table),
-        Vec::from_iter(always.iter().map(|name| Postgres.literal(name))).join(", ")
+        "SELECT tgname::text AS name FROM pg_trigger WHERE tgrelid IN {tree} GROUP BY tgname \
+         HAVING bool_and(tgenabled = 'A' OR tgenabled = 'O' AND tgname <> ALL (ARRAY[{always}]::name[]))",
+        tree = partitions::tree_of(plan, table),
+        always = Vec::from_iter(always.iter().map(|name| Postgres.literal(name))).join(", ")
     );
     let triggers = usual.into_iter().chain(always.iter().cloned()).map(|name| vec![name]).collect();
     Expected { table, carriers: vec![i], working, triggers }

@@ -17,18 +17,18 @@ const SEARCH_PATH: &str = "if the migration's triggers fire this trigger, it run
     role and finds only schema-qualified tables; to fix the search path, run ALTER FUNCTION ... \
     SET search_path FROM CURRENT";
 
-/// Returns SQL that lists the enabled triggers and rules. In `tgtype`, the flag 1 means FOR EACH
-/// ROW, and the flag 16 means UPDATE.
+/// Returns SQL that lists the enabled triggers and rules, each as a [`Fired`].
+/// In `tgtype`, the flag 1 means FOR EACH ROW, and the flag 16 means UPDATE.
 fn query(plan: &Plan) -> String {
     let ours = names::is_ours();
     let each = (0..plan.tables.len()).map(|table| {
         let name = names::table_literal(plan, table);
         let tree = partitions::tree_of(plan, table);
         format!(
-            "SELECT {table}::bigint, 'trigger ' || g.tgname, \
+            "SELECT {table}::bigint AS \"table\", 'trigger ' || g.tgname AS what, \
              (SELECT json_agg(a.attname) FROM unnest(g.tgattr::smallint[]) AS k (attnum) \
-             JOIN pg_attribute a ON a.attrelid = g.tgrelid AND a.attnum = k.attnum)::text, (g.tgtype & 1)::bigint, \
-             g.tgqual IS NOT NULL \
+             JOIN pg_attribute a ON a.attrelid = g.tgrelid AND a.attnum = k.attnum)::text AS columns, (g.tgtype & 1)::bigint AS each_row, \
+             g.tgqual IS NOT NULL AS has_condition \
              FROM pg_trigger g WHERE g.tgrelid IN {tree} AND g.tgparentid = 0 AND g.tgtype & 16 <> 0 AND NOT g.tgisinternal \
              AND g.tgenabled IN ('O', 'A') AND NOT {ours} \
              UNION ALL SELECT {table}::bigint, 'rule ' || r.rulename, NULL, 0, false FROM pg_rewrite r \
@@ -39,16 +39,10 @@ fn query(plan: &Plan) -> String {
 }
 
 pub(super) async fn findings(session: &mut Session, plan: &Plan) -> Result<Vec<Firing>, Error> {
-    let mut found = Vec::new();
-    for row in session.rows(&query(plan), &[]).await? {
-        found.push(Fired {
-            table: usize::try_from(row.integer(0)?).unwrap_or_default(),
-            what: row.text(1)?,
-            columns: row.texts(2)?,
-            each_row: row.integer(3)? == 1,
-            has_condition: row.integer(4)? == 1,
-        });
+    let found: Vec<Fired> = session.rows_as(&query(plan), &[]).await?;
+    let mut findings = fired::findings(plan, &found, "UPDATE OF, or WHEN", "");
+    for finding in &mut findings {
+        finding.what += &format!("; {SEARCH_PATH}");
     }
-    let findings = fired::findings(plan, &found, "UPDATE OF, or WHEN", "").into_iter();
-    Ok(findings.map(|it| Firing { what: format!("{}; {SEARCH_PATH}", it.what), ..it }).collect())
+    Ok(findings)
 }

@@ -1,5 +1,7 @@
 //! Keeps the order in which foreign keys act.
 //!
+//! A *twin* is the copy of an index or a constraint on the new columns.
+//!
 //! PostgreSQL runs actions such as ON DELETE CASCADE as internal triggers, in the order of their
 //! names. Each name is `RI_ConstraintTrigger_a_` plus an object id, so a foreign key that is created
 //! again acts later than before. A DELETE can depend on that order: one cascade may remove the rows
@@ -75,9 +77,9 @@ pub(super) fn restore(plan: &Plan, side: Side) -> Vec<String> {
 /// Returns a FROM item with a WHERE clause, for the triggers that run the actions of a foreign key.
 fn triggers_of(plan: &Plan, reference: &Reference, side: Side) -> String {
     format!(
-        "pg_trigger JOIN pg_constraint k ON k.oid = tgconstraint WHERE conrelid = {}::regclass AND conname = {} \
+        "pg_trigger JOIN pg_constraint k ON k.oid = tgconstraint WHERE conrelid = {table}::regclass AND conname = {name} \
          AND (starts_with(tgname, '{USUAL}') OR starts_with(tgname, '{LAST}'))",
-        table_literal(plan, reference.table),
-        Postgres.literal(&name_on(plan, reference, side))
+        table = table_literal(plan, reference.table),
+        name = Postgres.literal(&name_on(plan, reference, side))
     )
 }

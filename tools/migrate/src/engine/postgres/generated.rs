@@ -27,6 +27,7 @@ pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<()
     if !columns(session, plan, "'s'").await?.contains(&column.name) {
         return Ok(());
     }
+
     let expression = tokens_of(super::FACTS.syntax, column.default.as_deref().unwrap_or_default());
     let named: Vec<_> = expression.iter().filter_map(Token::name).collect();
     let mut inputs = columns(session, plan, "''").await?;
@@ -37,12 +38,14 @@ pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<()
 
 /// Adds findings about generated columns with which the migration cannot work.
 pub(super) async fn inspect(session: &mut Session, plan: &mut Plan) -> Result<(), Error> {
-    let (key, table) = (plan.key().column.name.clone(), plan.root().name.clone());
+    let key = plan.key().column.name.clone();
+    let table = plan.root().name.clone();
     if columns(session, plan, "'s'").await?.contains(&key) {
         let what =
             "is generated, so triggers cannot read it: run ALTER COLUMN ... DROP EXPRESSION first";
         plan.findings.push(Finding::stop(DEPENDENTS, format!("the key {key} of {table} {what}")));
     }
+
     if let Order::Time { column, .. } = &plan.order
         && columns(session, plan, "'v'").await?.contains(&column.name)
     {
@@ -59,6 +62,7 @@ pub(super) fn may_move(plan: &Plan) -> String {
     let Some(inputs) = plan.json_of::<Vec<String>>(Property::TimeInputs) else {
         return conditions::changes_order(plan, changed);
     };
+
     // Compare the inputs as text, since types such as json have no equality operator.
     let inputs = inputs.iter().map(|input| Postgres.quote(input));
     let inputs =

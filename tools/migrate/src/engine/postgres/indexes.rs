@@ -1,4 +1,7 @@
 //! Steps that create and drop indexes concurrently, without blocking other clients.
+//!
+//! A *twin* is the copy of an index or a constraint on the new columns. An index's *shape* is its
+//! SQL after the table name, if that is more than a list of columns.
 
 use super::locks::lock;
 use super::names::{for_each, table_literal};
@@ -9,25 +12,28 @@ use crate::schema::{Index, Plan, Property};
 /// A query that yields 1 if the table has an index with this name on these columns. Any other index
 /// of this name belongs to the app and is left alone.
 fn exists_as_planned(plan: &Plan, index: &Index, and: &str) -> String {
-    let &Index { table, ref name, ref columns, .. } = index;
+    let Index { table, name, columns, .. } = index;
+    let table = *table;
     let schema = plan.tables[table].schema.as_deref().unwrap_or("public");
     let columns: Vec<_> = columns.iter().map(|column| Postgres.literal(column)).collect();
+
     // The query compares `columns` with `pg_index.indkey`, which omits columns that appear only in
     // an expression or in the WHERE clause. So if the index is more than a plain list of columns,
     // it is enough that `indkey` is a subset (`<@`) of `columns`.
     let has_shape =
         plan.shape_of_twin(table, name).is_some() || plan.has(Property::Shape(table, name));
-    let are = if has_shape { "<@" } else { "=" };
+    let operator = if has_shape { "<@" } else { "=" };
+
     format!(
         "SELECT 1 FROM pg_index i JOIN pg_class c ON c.oid = i.indexrelid \
          JOIN pg_namespace n ON n.oid = c.relnamespace \
-         WHERE n.nspname = {} AND c.relname = {} AND i.indrelid = {}::regclass \
+         WHERE n.nspname = {schema} AND c.relname = {name} AND i.indrelid = {table}::regclass \
          AND (SELECT coalesce(array_agg(a.attname::text ORDER BY k.n), '{{}}') FROM unnest(i.indkey::smallint[]) WITH ORDINALITY AS k (attnum, n) \
-         JOIN pg_attribute a ON a.attrelid = i.indrelid AND a.attnum = k.attnum) {are} ARRAY[{}]::text[] {and}",
-        Postgres.literal(schema),
-        Postgres.literal(name),
-        table_literal(plan, table),
-        columns.join(", ")
+         JOIN pg_attribute a ON a.attrelid = i.indrelid AND a.attnum = k.attnum) {operator} ARRAY[{columns}]::text[] {and}",
+        schema = Postgres.literal(schema),
+        name = Postgres.literal(name),
+        table = table_literal(plan, table),
+        columns = columns.join(", ")
     )
 }
 
@@ -51,22 +57,28 @@ pub(super) fn shaped_index(plan: &Plan, index: &Index, shape: Option<&str>) -> V
     let (kind, is_unique) = if unique { ("UNIQUE ", "AND i.indisunique") } else { ("", "") };
     let listed = format!("({})", Postgres.quote_all(columns));
     let shape = shape.unwrap_or(&listed);
-    let (on, title) = (Postgres.table(plan, table), format!("create index {name}"));
-    let state = |and: &str| exists_as_planned(plan, index, and);
-    let done = state(&format!("AND i.indisvalid {is_unique}"));
+
+    let on = Postgres.table(plan, table);
+    let title = format!("create index {name}");
+    let exists_and = |and: &str| exists_as_planned(plan, index, and);
+    let done = exists_and(&format!("AND i.indisvalid {is_unique}"));
+
+    // The server cannot index a partitioned table concurrently. So each partition gets its own
+    // index first, and the index of the whole table adopts those pieces.
     if plan.is_partitioned(table) {
         let mut sql = lock(plan, &[table]);
-        sql.extend(match index.constraint && !index.primary {
-            true => partition_indexes::adopt_as_constraint(plan, table, name, shape),
-            false => vec![format!("CREATE {kind}INDEX {quoted} ON {on} {shape}")],
-        });
+        if index.constraint && !index.primary {
+            sql.extend(partition_indexes::adopt_as_constraint(plan, table, name, shape));
+        } else {
+            sql.push(format!("CREATE {kind}INDEX {quoted} ON {on} {shape}"));
+        }
         let pieces = partition_indexes::create_pieces(plan, index, shape);
         return vec![pieces.unless(&done), Step::exclusive(title, sql).on([table]).unless(done)];
     }
-    let make = format!("CREATE {kind}INDEX CONCURRENTLY {quoted} ON {on} {shape}");
 
+    let make = format!("CREATE {kind}INDEX CONCURRENTLY {quoted} ON {on} {shape}");
     let mut step = Step::online(title, vec![make]).on([table]).doing(Work::Index).unless(done);
-    step.ruin = Some((state("AND NOT i.indisvalid"), drop_concurrently(plan, index)));
+    step.ruin = Some((exists_and("AND NOT i.indisvalid"), drop_concurrently(plan, index)));
     vec![step]
 }
 
@@ -95,16 +107,18 @@ pub(super) fn take_over_name(plan: &Plan, original: &Index) -> Option<String> {
     if plan.is_partitioned(original.table) {
         return None;
     }
-    let (old, new) = (Postgres.quote(&original.name), plan.twin_name(&original.name));
+
+    let old = Postgres.quote(&original.name);
+    let new = plan.twin_name(&original.name);
     if !original.constraint {
         let twin = partition_indexes::full_name(plan, original.table, &new);
         return Some(format!("ALTER INDEX {twin} RENAME TO {old}"));
     }
     Some(format!(
-        "ALTER TABLE {} ADD CONSTRAINT {old} {} USING INDEX {}",
-        Postgres.table(plan, original.table),
-        if original.primary { "PRIMARY KEY" } else { "UNIQUE" },
-        Postgres.quote(&new)
+        "ALTER TABLE {table} ADD CONSTRAINT {old} {kind} USING INDEX {twin}",
+        table = Postgres.table(plan, original.table),
+        kind = if original.primary { "PRIMARY KEY" } else { "UNIQUE" },
+        twin = Postgres.quote(&new)
     ))
 }
 

@@ -2,9 +2,10 @@
 //!
 //! The default's function and sequence are in the table's schema, because they outlive the
 //! migration. The sequence belongs to no column: tools set such a sequence to the greatest key, but
-//! this one counts positions.
+//! this one counts positions (an id's tick and sequence number, as one integer).
 
 use super::names::{block, literals, positions};
+use super::template::fill;
 use super::{Dialect, Postgres, next};
 use crate::Error;
 use crate::schema::{Plan, suffixed};
@@ -19,26 +20,26 @@ pub(super) fn statements(plan: &Plan, lanes: &Lanes) -> Result<Vec<String>, Erro
     if key.column.default.is_none() {
         return Ok(Vec::new());
     }
+
     let [function, sequence] = names(plan);
-    let (table, [on, _, column]) = (Postgres.table(plan, 0), literals(plan, key));
+    let [table_literal, _, column_literal] = literals(plan, key);
     let last = |name: &str| format!("pg_sequence_last_value({})", Postgres.literal(name));
-    Ok(vec![block(&format!(
-        "BEGIN
-    IF EXISTS (SELECT FROM pg_attribute WHERE attrelid = {on}::regclass AND attname = {column} AND (atthasdef OR attidentity <> '')) THEN
-        RETURN;
-    END IF;
-    CREATE SEQUENCE IF NOT EXISTS {sequence} AS bigint MINVALUE 0 START 0;
-    PERFORM setval({}, greatest(0, {}, {}));
-    {};
-    GRANT EXECUTE ON FUNCTION {function}() TO PUBLIC;
-    ALTER TABLE {table} ALTER COLUMN {} SET DEFAULT {function}();
-END",
-        Postgres.literal(&sequence),
-        last(&sequence),
-        last(&positions(plan)),
-        next::create_next(plan, lanes, &function, &sequence)?,
-        Postgres.quote(&key.new)
-    ))])
+    let code = fill(
+        include_str!("sql/key_default.sql"),
+        &[
+            ("table", &Postgres.table(plan, 0)),
+            ("table_literal", &table_literal),
+            ("column", &Postgres.quote(&key.new)),
+            ("column_literal", &column_literal),
+            ("sequence", &sequence),
+            ("sequence_literal", &Postgres.literal(&sequence)),
+            ("sequence_last_value", &last(&sequence)),
+            ("triggers_last_value", &last(&positions(plan))),
+            ("function", &function),
+            ("create_function", &next::create_next(plan, lanes, &function, &sequence)?),
+        ],
+    );
+    Ok(vec![block(&code)])
 }
 
 /// The qualified names of the default's function and of its sequence.
@@ -50,10 +51,12 @@ pub(super) fn names(plan: &Plan) -> [String; 2] {
         .map(|suffix| Postgres.full_name(root.schema.as_deref(), &suffixed(&stem, suffix)))
 }
 
-/// Returns the statements that keep each default of 0 that stands for no row.
+/// Some references use the default 0 to mean "no row". Returns the statements that give their new
+/// columns that default too, unless they already have one.
 pub(super) fn zeros(plan: &Plan) -> impl Iterator<Item = String> {
     plan.carriers.iter().filter(|carrier| plan.keeps_zero_default(carrier)).map(|carrier| {
-        let (table, new) = (Postgres.table(plan, carrier.table), Postgres.quote(&carrier.new));
+        let table = Postgres.table(plan, carrier.table);
+        let new = Postgres.quote(&carrier.new);
         let [on, _, column] = literals(plan, carrier);
         block(&format!(
             "BEGIN IF NOT (SELECT atthasdef FROM pg_attribute WHERE attrelid = {on}::regclass AND attname = {column}) \

@@ -1,4 +1,8 @@
 //! Handles deferred foreign keys, which let a client write a row before the row that it refers to.
+//!
+//! A *carrier* is a column that holds migrated ids: the key (`plan.carriers[0]`), or a reference to
+//! it. A *declared* reference has no foreign key: the operator has named it, and it may also hold
+//! values that are not ids.
 
 use crate::check::LATE;
 use crate::schema::{Carrier, Finding, Plan, Reference};
@@ -46,35 +50,42 @@ fn references_of<'a>(
 ///   get its new id only at commit, which is too late for the check.
 pub(super) fn findings(plan: &Plan) -> Vec<Finding> {
     let mut findings = Vec::new();
-    for reference in plan.references.iter().filter(|it| it.is_deferrable() && !it.is_deferred()) {
+    for reference in plan.references.iter().filter(|key| key.is_deferrable() && !key.is_deferred())
+    {
         findings.push(Finding::care(format!(
             "{} is deferrable: an app that defers it must use SET CONSTRAINTS ALL DEFERRED, \
              because its copy on the new ids has a different name",
             reference.name
         )));
     }
+
     let late = late(plan);
     for carrier in plan.carriers.iter().skip(1) {
         for (reference, to) in references_of(plan, carrier) {
-            let Some(to) = to.filter(|to| late[*to] && !plan.carriers[*to].column.nullable) else {
-                continue;
-            };
-            let clauses = &reference.clauses;
-            let follows = clauses.contains("ON UPDATE CASCADE")
-                || reference.is_deferrable() && !clauses.contains("ON UPDATE RESTRICT");
-            if !follows {
-                let to = &plan.carriers[to];
-                findings.push(Finding::stop(
-                    LATE,
-                    format!(
-                        "{} is checked immediately, but points to {}.{}, which is a reference that \
-                         may be written before its parent row: from the phase constrained on, such \
-                         rows are refused; make this foreign key DEFERRABLE too",
-                        reference.name, plan.tables[to.table].name, to.column.name
-                    ),
-                ));
+            let Some(to) = to else { continue };
+            let target = &plan.carriers[to];
+
+            // A late NOT NULL column holds a placeholder, which a trigger replaces at commit.
+            let target_has_placeholder = late[to] && !target.column.nullable;
+            if target_has_placeholder && !allows_late_change(reference) {
+                let what = format!(
+                    "{name} is checked immediately, but points to {table}.{column}, which is a reference that \
+                     may be written before its parent row: from the phase constrained on, such \
+                     rows are refused; make this foreign key DEFERRABLE too",
+                    name = reference.name,
+                    table = plan.tables[target.table].name,
+                    column = target.column.name
+                );
+                findings.push(Finding::stop(LATE, what));
             }
         }
     }
     findings
+}
+
+/// Whether a foreign key lets the referenced value change later in the transaction.
+fn allows_late_change(reference: &Reference) -> bool {
+    let clauses = &reference.clauses;
+    let can_wait = reference.is_deferrable() && !clauses.contains("ON UPDATE RESTRICT");
+    can_wait || clauses.contains("ON UPDATE CASCADE")
 }

@@ -5,6 +5,8 @@
 //! ids. And a publication's column lists and row filters, which may name old ids, must agree with
 //! the replica identity.
 
+use serde::Deserialize;
+
 use super::names::for_each;
 use super::partition_indexes::full_name;
 use super::partitions::{tree, tree_of};
@@ -26,7 +28,8 @@ fn refuses_updates(plan: &Plan, table: usize) -> String {
 }
 
 /// How a table takes part in logical replication.
-struct Part {
+#[derive(Deserialize)]
+struct Replication {
     publications: Option<String>,
     subscriptions: Option<String>,
     has_identity_index: bool,
@@ -34,34 +37,34 @@ struct Part {
 
 /// Reads a table's publications and subscriptions. Subscription names come from
 /// `pg_stat_subscription`, because on PostgreSQL 13 an ordinary role cannot join `pg_subscription`.
-async fn part(session: &mut Session, plan: &Plan, table: usize) -> Result<Option<Part>, Error> {
+async fn replication_of(
+    session: &mut Session,
+    plan: &Plan,
+    table: usize,
+) -> Result<Option<Replication>, Error> {
     let query = format!(
         "WITH c AS (SELECT c.oid, nspname, relname, relreplident FROM pg_class c \
          JOIN pg_namespace n ON n.oid = c.relnamespace WHERE c.oid IN {}) \
          SELECT (SELECT string_agg(DISTINCT pubname, ', ' ORDER BY pubname) FROM pg_publication_tables \
-         JOIN c ON schemaname = nspname AND tablename = relname), \
+         JOIN c ON schemaname = nspname AND tablename = relname) AS publications, \
          (SELECT string_agg(DISTINCT s.subname, ', ') FROM pg_subscription_rel r \
-         JOIN pg_stat_subscription s ON s.subid = r.srsubid JOIN c ON r.srrelid = c.oid), \
-         bool_or(relreplident = 'i') FROM c HAVING count(*) > 0",
+         JOIN pg_stat_subscription s ON s.subid = r.srsubid JOIN c ON r.srrelid = c.oid) AS subscriptions, \
+         bool_or(relreplident = 'i') AS has_identity_index FROM c HAVING count(*) > 0",
         tree_of(plan, table)
     );
-    let Some(row) = session.row(&query, &[]).await? else { return Ok(None) };
-    let has_identity_index = row.integer(2)? == 1;
-    Ok(Some(Part {
-        publications: row.optional(0),
-        subscriptions: row.optional(1),
-        has_identity_index,
-    }))
+    session.row_as(&query, &[]).await
 }
 
 /// Records in the plan which tables currently take part in logical replication.
 pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<(), Error> {
     for table in 0..plan.tables.len() {
-        let Some(part) = part(session, plan, table).await? else { continue };
-        let is_subscribed = part.subscriptions.is_some();
+        let Some(replication) = replication_of(session, plan, table).await? else { continue };
+        let is_subscribed = replication.subscriptions.is_some();
         plan.set(Property::Subscribed(table), is_subscribed);
-        plan.set(Property::Published(table), part.publications.is_some());
-        let takes_part = is_subscribed || part.publications.is_some() || part.has_identity_index;
+        plan.set(Property::Published(table), replication.publications.is_some());
+
+        let takes_part =
+            is_subscribed || replication.publications.is_some() || replication.has_identity_index;
         plan.set(Property::Replicated(table), takes_part);
     }
     Ok(())
@@ -70,14 +73,16 @@ pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<()
 /// Adds findings about what the operator has to do for published and subscribed tables.
 pub(super) async fn inspect(session: &mut Session, plan: &mut Plan) -> Result<(), Error> {
     for table in 0..plan.tables.len() {
-        let Some(part) = part(session, plan, table).await? else { continue };
-        plan.set(Property::IdentityIndex(table), part.has_identity_index);
+        let Some(replication) = replication_of(session, plan, table).await? else { continue };
+        plan.set(Property::IdentityIndex(table), replication.has_identity_index);
+
         let name = &plan.tables[table].name;
         if session.number(&refuses_updates(plan, table), &[]).await? > 0 {
             let what = "publishes updates and has no replica identity, so the server refuses the backfill: set REPLICA IDENTITY FULL first";
             plan.findings.push(Finding::stop(RIGHTS, format!("{name} {what}")));
         }
-        if let Some(publications) = part.publications {
+
+        if let Some(publications) = replication.publications {
             plan.findings.push(Finding::care(format!(
                 "{name} is published by {publications}: add the new columns on the subscribers \
                  before the phase expanded, unless a column list leaves them out; the table's \
@@ -86,7 +91,8 @@ pub(super) async fn inspect(session: &mut Session, plan: &mut Plan) -> Result<()
                  transaction"
             )));
         }
-        if let Some(subscriptions) = part.subscriptions {
+
+        if let Some(subscriptions) = replication.subscriptions {
             plan.findings.push(Finding::care(format!(
                 "{name} is written by the subscription {subscriptions}: its rows get their new ids \
                  in this database, so the publisher does not know these ids; the check before \
@@ -125,6 +131,7 @@ pub(super) fn subscriber_steps(plan: &Plan, phase: Phase) -> Option<String> {
         }
         ("the last phase", "recreate its other indexes and constraints on ids, advance here")
     };
+
     Some(format!(
         "a logical subscriber stops or silently diverges unless it follows {step}: just before it, \
          pause writes, let the subscriber catch up, and there run: {}; then {rest}, and resume writes",
@@ -139,20 +146,25 @@ pub(super) fn subscriber_steps(plan: &Plan, phase: Phase) -> Option<String> {
 /// a partition, and `i` is its current identity index. `i` is NULL if there is no such index, or it
 /// was dropped.
 fn set_identity(plan: &Plan, table: usize, condition: &str, index: Option<&str>) -> Option<String> {
+    if !plan.has(Property::Replicated(table)) {
+        return None;
+    }
+
     let tables = format!(
         "SELECT c.oid::regclass FROM pg_class c LEFT JOIN pg_index i ON i.indrelid = c.oid AND i.indisreplident \
          WHERE c.oid IN {} AND {condition}",
         tree_of(plan, table)
     );
-    let to = index.map_or("'DEFAULT'".into(), |index| {
-        format!(
+    let to = match index {
+        None => "'DEFAULT'".into(),
+        Some(index) => format!(
             "(SELECT format('USING INDEX %I', relname) FROM pg_index JOIN pg_class ON oid = indexrelid \
              WHERE indrelid = it.oid AND indexrelid IN {})",
             tree(&full_name(plan, table, index))
-        )
-    });
+        ),
+    };
     let set = format!("format('ALTER TABLE %s REPLICA IDENTITY %s', it.oid, {to})");
-    plan.has(Property::Replicated(table)).then(|| for_each(&tables, &set))
+    Some(for_each(&tables, &set))
 }
 
 /// Returns SQL that keeps the replica identity on the old ids when the primary key moves to the new
@@ -173,13 +185,17 @@ pub(super) fn restore_identity(plan: &Plan, primary: &Index) -> Option<String> {
 /// Returns SQL that moves the replica identity from `index` to the matching index on the new ids.
 /// It runs before the old ids are dropped, and does nothing unless `index` is the identity.
 pub(super) fn move_identity(plan: &Plan, index: &Index) -> Option<String> {
+    if !index.unique {
+        return None;
+    }
+
     let twin = plan.twin_name(&index.name);
     let (from, to) = match index.primary {
         true => (plan.kept_name(&index.name), key_as_identity(plan, index)),
         false => (index.name.clone(), Some(twin.as_str())),
     };
     let is_identity = format!("i.indexrelid IN {}", tree(&full_name(plan, index.table, &from)));
-    set_identity(plan, index.table, &is_identity, to).filter(|_| index.unique)
+    set_identity(plan, index.table, &is_identity, to)
 }
 
 /// Returns the name of the primary key's index if the table had REPLICA IDENTITY USING INDEX before

@@ -31,8 +31,11 @@ fn exists(table: &str) -> String {
 
 /// Returns the steps that start the log and copy the pairs.
 pub(super) fn prepare(plan: &Plan) -> Vec<Step> {
-    let (table, select, contracted) =
-        (mapping::table(plan), mapping::select(plan), is_contracted(plan));
+    let table = mapping::table(plan);
+    let select = mapping::select(plan);
+    let contracted = is_contracted(plan);
+
+    // An earlier attempt may have left the table, which is stale by now.
     let title = "bring the mapping up to date, if it exists already";
     let update = vec![
         format!(
@@ -42,6 +45,7 @@ pub(super) fn prepare(plan: &Plan) -> Vec<Step> {
         format!("INSERT INTO {table} {select} ON CONFLICT DO NOTHING"),
     ];
     let update = Step::online(title, update).on([0]);
+
     // No index keeps the ids of a partitioned table unique.
     let key = if plan.is_partitioned(0) { "old_id, new_id" } else { "old_id" };
     let create = vec![
@@ -49,6 +53,7 @@ pub(super) fn prepare(plan: &Plan) -> Vec<Step> {
         format!("ALTER TABLE {table} ADD PRIMARY KEY ({key})"),
     ];
     let create = Step { transaction: true, ..Step::online(mapping::TITLE, create) };
+
     vec![
         start_log(plan).unless(&contracted),
         update.unless(format!("{contracted} OR NOT {}", exists(&table))),
@@ -57,16 +62,22 @@ pub(super) fn prepare(plan: &Plan) -> Vec<Step> {
 }
 
 fn start_log(plan: &Plan) -> Step {
-    let (root, log, function) = (Postgres.table(plan, 0), log(plan), function(plan));
+    let root = Postgres.table(plan, 0);
+    let log = log(plan);
+    let function = function(plan);
     let key = plan.key();
     let old = Postgres.quote(&key.column.name);
+
     let mut sql = lock(plan, &[0]);
     sql.extend(end_log(plan));
     sql.push(format!("CREATE UNLOGGED TABLE {log} (old_id {})", key.column.stored_type()));
     let body = format!("    INSERT INTO {log} VALUES (OLD.{old}), (NEW.{old});\n");
     sql.push(create_function(&function, "", &body));
-    let moves = format!(" WHEN ({} OR {})", changed(&key.column.name), changed(&key.new));
-    for (event, (writes, when)) in EVENTS.iter().zip([("INSERT OR DELETE", ""), ("UPDATE", &moves)])
+
+    let [on_insert_or_delete, on_update] = EVENTS;
+    let if_ids_change = format!(" WHEN ({} OR {})", changed(&key.column.name), changed(&key.new));
+    for (event, writes, when) in
+        [(on_insert_or_delete, "INSERT OR DELETE", ""), (on_update, "UPDATE", &if_ids_change)]
     {
         let name = Postgres.quote(&trigger(plan, 0, event));
         sql.push(format!(
@@ -94,37 +105,44 @@ fn end_log(plan: &Plan) -> [String; 2] {
 /// Returns the statements that complete the mapping, and drop the log. The caller must hold the lock
 /// of the migrated table.
 pub(super) fn complete(plan: &Plan) -> Vec<String> {
-    let (table, log) = (mapping::table(plan), log(plan));
+    let table = mapping::table(plan);
+    let log = log(plan);
     let old = Postgres.quote(&plan.key().column.name);
+    let mut sql = Vec::new();
+
     // No trigger has seen the rows of a partition that was attached during the copy.
-    let attached = plan.text_of(Property::Partitioned(0)).map(|known| {
-        let (leaves, known) = (partitions::leaves(plan, 0), Postgres.literal(known));
+    if let Some(known) = plan.text_of(Property::Partitioned(0)) {
+        let leaves = partitions::leaves(plan, 0);
+        let known = Postgres.literal(known);
         let insert = Postgres.literal(&format!("INSERT INTO {log} SELECT {old} FROM "));
-        for_each(
+        sql.push(for_each(
             &format!("SELECT leaf FROM {leaves} WHERE leaf::oid <> ALL ({known}::oid[])"),
             &format!("{insert} || it.leaf::text"),
-        )
-    });
+        ));
+    }
+
     // With an array, the planner uses the indexes although the log has no statistics.
     let is_logged = format!("= ANY (ARRAY (SELECT old_id FROM {log}))");
-    let copy = [
-        format!("DELETE FROM {table} WHERE old_id {is_logged}"),
-        format!("INSERT INTO {table} {} AND {old} {is_logged}", mapping::select(plan)),
-    ];
-    attached.into_iter().chain(copy).chain([grant(plan)]).chain(end_log(plan)).collect()
+    sql.push(format!("DELETE FROM {table} WHERE old_id {is_logged}"));
+    sql.push(format!("INSERT INTO {table} {} AND {old} {is_logged}", mapping::select(plan)));
+
+    sql.push(grant(plan));
+    sql.extend(end_log(plan));
+    sql
 }
 
-/// Returns SQL that lets the readers of the lookup read the mapping, which they now need.
+/// Returns SQL that lets the readers of the lookup view read the mapping, which they now need.
 ///
 /// Different roles may have run the phases. So the owners of the lookup and of the migration's state
 /// count as readers, although they need no grant on their own objects.
 fn grant(plan: &Plan) -> String {
-    let [view, state] =
-        [lookup::view(plan), Postgres.own_name("state")].map(|it| Postgres.literal(&it));
+    let view = Postgres.literal(&lookup::view(plan));
+    let state = Postgres.literal(&Postgres.own_name("state"));
     let readers = format!(
         "SELECT grantee FROM pg_class, aclexplode(relacl) WHERE oid = to_regclass({view}) AND privilege_type = 'SELECT' \
          UNION SELECT relowner FROM pg_class WHERE oid IN (to_regclass({view}), to_regclass({state}))"
     );
+
     let grant = Postgres.literal(&format!(
         "GRANT SELECT ON {}, {} TO ",
         mapping::table(plan),

@@ -1,11 +1,17 @@
 //! Decides whether a query or an expression means the same on the new ids.
 //!
-//! The mapping keeps two things only: whether two ids are equal, and whether an id is NULL. So an id
+//! It walks the parse tree that the server stores (see `nodes`), whose kinds and fields have the
+//! names of PostgreSQL's `parsenodes.h` and `primnodes.h`. A *fault* is a reason why the meaning
+//! would change.
+//!
+//! A migration keeps two things only: whether two ids are equal, and whether an id is NULL. So an id
 //! may be selected, grouped, counted, tested for NULL, and compared with another id by `=` or `<>`.
 //!
 //! **Invariant:** any node that this file does not know is a fault if an id reaches it.
 
 use std::collections::{BTreeMap, HashMap};
+
+use serde::Deserialize;
 
 use super::Postgres;
 use super::nodes::Node;
@@ -17,11 +23,38 @@ use crate::session::Session;
 
 /// The built-in operators and functions that may take ids, by their object ids.
 const HARMLESS: &str = "
-SELECT oid::bigint, 'compares' FROM pg_operator WHERE oprname IN ('=', '<>') AND oprnamespace = 'pg_catalog'::regnamespace
+SELECT oid::bigint, 'compares' AS effect FROM pg_operator WHERE oprname IN ('=', '<>') AND oprnamespace = 'pg_catalog'::regnamespace
 UNION ALL SELECT oid::bigint, CASE WHEN proname ~ '^(count|num_)' THEN 'counts' ELSE 'packs' END FROM pg_proc
 WHERE pronamespace = 'pg_catalog'::regnamespace AND proname ~
     '^(count|num_nulls|num_nonnulls|array_agg|row_to_json|to_jsonb{0,1}|jsonb{0,1}_(agg|build_array|build_object))$'";
 
+#[derive(Deserialize)]
+struct HarmlessRow {
+    oid: usize,
+    effect: Effect,
+}
+
+/// What a harmless operator or function does with ids.
+#[derive(Clone, Copy, Deserialize)]
+#[serde(rename_all = "lowercase")]
+enum Effect {
+    Compares,
+    Counts,
+    /// It puts them into an array or a JSON value.
+    Packs,
+}
+
+// The values of `rtekind`, which says what an item of FROM is.
+const RTE_RELATION: usize = 0;
+const RTE_SUBQUERY: usize = 1;
+const RTE_JOIN: usize = 2;
+const RTE_CTE: usize = 6;
+
+// The values of `subLinkType` for `(SELECT …)` and `ARRAY(SELECT …)`.
+const EXPR_SUBLINK: usize = 4;
+const ARRAY_SUBLINK: usize = 6;
+
+// The faults.
 const COMPARES: &str = "compares an id with another value";
 const COMPUTES: &str = "passes an id to an operator, a function or a cast";
 const MIXES: &str = "mixes ids with other values in one column";
@@ -52,6 +85,7 @@ type Columns = BTreeMap<usize, Value>;
 /// What the variables of one query refer to.
 #[derive(Default)]
 struct Scope {
+    /// The items of its FROM clause.
     relations: Vec<Columns>,
     /// The queries of its WITH clause.
     named: HashMap<String, Columns>,
@@ -62,31 +96,41 @@ struct Scope {
 pub(super) struct Meaning {
     /// The tables and the views with ids, by their object ids.
     relations: HashMap<usize, Columns>,
-    harmless: HashMap<usize, String>,
+    /// The result of [`HARMLESS`].
+    harmless: HashMap<usize, Effect>,
+    /// The queries around the current node, from the outermost one inwards.
     scopes: Vec<Scope>,
     /// The columns of the subquery that the current IN or ANY compares.
     compared: Columns,
+    /// The first fault in the current tree.
     fault: Option<&'static str>,
 }
 
 impl Meaning {
+    /// Reads the harmless functions, and the columns that hold the plan's old ids.
     pub(super) async fn read(session: &mut Session, plan: &Plan) -> Result<Self, Error> {
-        let number = |found: i64| usize::try_from(found).unwrap_or_default();
-        let mut meaning = Self::default();
-        for row in session.rows(HARMLESS, &[]).await? {
-            meaning.harmless.insert(number(row.integer(0)?), row.text(1)?);
+        #[derive(Deserialize)]
+        struct Attribute {
+            attrelid: usize,
+            attnum: usize,
         }
+
+        let mut meaning = Self::default();
+        for HarmlessRow { oid, effect } in session.rows_as(HARMLESS, &[]).await? {
+            meaning.harmless.insert(oid, effect);
+        }
+
         for carrier in &plan.carriers {
-            let is_polymorphic = plan.declared(carrier).is_some_and(|it| it.when.is_some());
+            let is_polymorphic =
+                plan.declared(carrier).is_some_and(|declared| declared.when.is_some());
             let query = format!(
-                "SELECT attrelid::bigint, attnum FROM pg_attribute WHERE attrelid IN {} AND attname = {}",
-                tree_of(plan, carrier.table),
-                Postgres.literal(&carrier.column.name)
+                "SELECT attrelid::bigint, attnum FROM pg_attribute WHERE attrelid IN {tree} AND attname = {column}",
+                tree = tree_of(plan, carrier.table),
+                column = Postgres.literal(&carrier.column.name)
             );
-            for row in session.rows(&query, &[]).await? {
-                let columns = meaning.relations.entry(number(row.integer(0)?)).or_default();
-                let value = if is_polymorphic { Value::Packed } else { Value::Id };
-                columns.insert(number(row.integer(1)?), value);
+            let value = if is_polymorphic { Value::Packed } else { Value::Id };
+            for Attribute { attrelid, attnum } in session.rows_as(&query, &[]).await? {
+                meaning.relations.entry(attrelid).or_default().insert(attnum, value);
             }
         }
         Ok(meaning)
@@ -95,44 +139,48 @@ impl Meaning {
     /// Returns why expressions about the rows of one relation would change their meaning.
     pub(super) fn fault_of_expression(
         &mut self,
-        relation: i64,
+        relation: usize,
         tree: &str,
     ) -> Option<&'static str> {
-        let columns = self.columns_of(usize::try_from(relation).ok());
+        let columns = self.columns_of(Some(relation));
         // The condition of a trigger has two rows, OLD and NEW.
         self.scopes = vec![Scope { relations: vec![columns; 2], ..Scope::default() }];
-        self.plain(&Node::parse(tree));
+        self.expect_no_ids(&Node::parse(tree));
         self.scopes.clear();
         self.fault.take()
     }
 
     /// Returns why a view would change its meaning, and notes which of its columns have ids. Pass the
     /// views that it reads first.
-    pub(super) fn fault_of_view(&mut self, view: i64, tree: &str) -> Option<&'static str> {
+    pub(super) fn fault_of_view(&mut self, view: usize, tree: &str) -> Option<&'static str> {
         for query in Node::parse(tree).items() {
             let columns = self.query(query);
-            self.relations.insert(usize::try_from(view).unwrap_or_default(), columns);
+            self.relations.insert(view, columns);
         }
         self.fault.take()
     }
 
     /// Whether a column has ids. Columns count from 1.
-    pub(super) fn has_ids(&self, relation: i64, column: usize) -> bool {
-        self.columns_of(usize::try_from(relation).ok()).get(&column).is_some_and(|it| it.has_ids())
+    pub(super) fn has_ids(&self, relation: usize, column: usize) -> bool {
+        self.columns_of(Some(relation)).get(&column).is_some_and(|value| value.has_ids())
     }
 
     fn columns_of(&self, relation: Option<usize>) -> Columns {
-        relation.and_then(|it| self.relations.get(&it)).cloned().unwrap_or_default()
+        relation.and_then(|oid| self.relations.get(&oid)).cloned().unwrap_or_default()
     }
 
+    /// Records a fault. Returns a value with which the walk can go on.
     fn refuse(&mut self, fault: &'static str) -> Value {
         self.fault.get_or_insert(fault);
         Value::Packed
     }
 
+    /// Reads a query, and returns what its columns yield.
     fn query(&mut self, query: &Node<'_>) -> Columns {
         let depth = self.scopes.len();
         self.scopes.push(Scope::default());
+
+        // Read WITH and FROM first, because the rest refers to them.
         for named in query.field("cteList").items() {
             self.named_query(named, depth);
         }
@@ -140,28 +188,41 @@ impl Meaning {
             let columns = self.relation(entry);
             self.scopes[depth].relations.push(columns);
         }
+
         let targets = query.field("targetList");
         let mut columns = self.list(targets);
         if !query.field("setOperations").is_none() {
             columns = self.union(query.field("setOperations"), depth);
         }
-        let is_limited = ["limitCount", "limitOffset"].iter().any(|it| !query.field(it).is_none());
-        let sorted = query.field("sortClause").items();
-        if !is_limited && query.field("hasDistinctOn").text == "true" {
-            // The leading expressions only form the groups. The others choose a row of each.
-            let choosing = sorted.skip(query.field("distinctClause").items().count());
-            self.order(choosing, targets, &columns);
-        } else if is_limited || depth > 0 {
-            self.order(sorted, targets, &columns);
-        }
-        for window in query.field("windowClause").items() {
-            self.order(window.field("orderClause").items(), targets, &columns);
-        }
+
+        self.check_orders(query, &columns, depth);
         for part in query.except(&["cteList", "rtable", "targetList", "setOperations"]) {
-            self.plain(part);
+            self.expect_no_ids(part);
         }
         self.scopes.pop();
         columns
+    }
+
+    /// Looks for an order of ids that decides which rows or values a query yields. The mere order of
+    /// the outermost query's rows may change.
+    fn check_orders(&mut self, query: &Node<'_>, columns: &Columns, depth: usize) {
+        let targets = query.field("targetList");
+        let sorted = query.field("sortClause").items();
+        let is_limited =
+            !query.field("limitCount").is_none() || !query.field("limitOffset").is_none();
+        let is_subquery = depth > 0;
+
+        if !is_limited && query.field("hasDistinctOn").text == "true" {
+            // The leading expressions only form the groups. The others choose a row of each.
+            let choosing = sorted.skip(query.field("distinctClause").items().count());
+            self.order(choosing, targets, columns);
+        } else if is_limited || is_subquery {
+            self.order(sorted, targets, columns);
+        }
+
+        for window in query.field("windowClause").items() {
+            self.order(window.field("orderClause").items(), targets, columns);
+        }
     }
 
     /// Reads a query of a WITH clause. A recursive one is read until its columns no longer change.
@@ -178,8 +239,10 @@ impl Meaning {
             }
             columns = next;
         }
+
+        // SEARCH DEPTH FIRST and SEARCH BREADTH FIRST sort the rows.
         let is_searched = !named.field("search_clause").is_none();
-        if is_searched && columns.values().any(|it| it.has_ids()) {
+        if is_searched && columns.values().any(|value| value.has_ids()) {
             self.refuse(ORDERS);
         }
     }
@@ -187,15 +250,18 @@ impl Meaning {
     /// Reads an item of FROM.
     fn relation(&mut self, entry: &Node<'_>) -> Columns {
         for part in entry.except(&["subquery", "joinaliasvars", "groupexprs"]) {
-            self.plain(part);
+            self.expect_no_ids(part);
         }
+
         match entry.number("rtekind") {
-            Some(0) => self.columns_of(entry.number("relid")),
-            Some(1) => self.query(entry.field("subquery")),
-            Some(2) => self.list(entry.field("joinaliasvars")),
-            Some(6) => {
+            Some(RTE_RELATION) => self.columns_of(entry.number("relid")),
+            Some(RTE_SUBQUERY) => self.query(entry.field("subquery")),
+            Some(RTE_JOIN) => self.list(entry.field("joinaliasvars")),
+            Some(RTE_CTE) => {
                 let scope = self.scopes.iter().rev().nth(entry.number("ctelevelsup").unwrap_or(0));
-                let found = scope.and_then(|it| it.named.get(entry.field("ctename").text)).cloned();
+                let found =
+                    scope.and_then(|scope| scope.named.get(entry.field("ctename").text)).cloned();
+                // A query that cannot be found might yield anything, so it is a fault.
                 found.unwrap_or_else(|| [(0, self.refuse(COMPUTES))].into())
             }
             // Since PostgreSQL 18, the expressions of GROUP BY form a relation.
@@ -220,21 +286,23 @@ impl Meaning {
         columns: &Columns,
     ) {
         for clause in clauses {
-            let is_it =
-                |it: &Node<'_>| it.number("ressortgroupref") == clause.number("tleSortGroupRef");
-            let value = targets.items().position(is_it).and_then(|at| columns.get(&(at + 1)));
-            if value.is_some_and(|it| it.has_ids()) {
+            let is_sort_key = |target: &Node<'_>| {
+                target.number("ressortgroupref") == clause.number("tleSortGroupRef")
+            };
+            let Some(at) = targets.items().position(is_sort_key) else { continue };
+            if columns.get(&(at + 1)).is_some_and(|value| value.has_ids()) {
                 self.refuse(ORDERS);
             }
         }
     }
 
+    /// Reads a list of expressions as the columns of a relation.
     fn list(&mut self, list: &Node<'_>) -> Columns {
         (1..).zip(list.items().map(|item| self.value(item))).collect()
     }
 
     /// Reads a part that must not yield an id.
-    fn plain(&mut self, node: &Node<'_>) -> Value {
+    fn expect_no_ids(&mut self, node: &Node<'_>) -> Value {
         if self.value(node).has_ids() { self.refuse(COMPUTES) } else { Value::Plain }
     }
 
@@ -247,17 +315,19 @@ impl Meaning {
         }
     }
 
+    /// Applies `either` to each pair of columns.
     fn either_columns(&mut self, one: &Columns, other: &Columns) -> Columns {
         let of = |number| other.get(number).copied().unwrap_or(Value::Plain);
         one.iter().map(|(number, value)| (*number, self.either(*value, of(number)))).collect()
     }
 
+    /// Reads an expression, and returns what it yields.
     fn value(&mut self, node: &Node<'_>) -> Value {
         match node.text {
             "VAR" => self.variable(node),
             "CONST" if node.field("constisnull").text == "true" => Value::Null,
             "PARAM" => {
-                let found = node.number("paramid").and_then(|it| self.compared.get(&it));
+                let found = node.number("paramid").and_then(|number| self.compared.get(&number));
                 found.copied().unwrap_or(Value::Plain)
             }
             "TARGETENTRY" => self.value(node.field("expr")),
@@ -271,10 +341,10 @@ impl Meaning {
                 values.fold(Value::Null, |all, value| self.either(all, value))
             }
             "CASEEXPR" | "CASE" => {
-                self.plain(node.field("arg"));
+                self.expect_no_ids(node.field("arg"));
                 let mut all = self.value(node.field("defresult"));
                 for branch in node.field("args").items() {
-                    self.plain(branch.field("expr"));
+                    self.expect_no_ids(branch.field("expr"));
                     let result = self.value(branch.field("result"));
                     all = self.either(all, result);
                 }
@@ -285,37 +355,46 @@ impl Meaning {
             "FUNCEXPR" => self.call(node, "funcid"),
             "AGGREF" => self.call(node, "aggfnoid"),
             "WINDOWFUNC" => self.call(node, "winfnoid"),
+            // No id may reach any other kind of node.
             _ => {
-                let values: Vec<_> = node.items().map(|part| self.plain(part)).collect();
+                let values: Vec<_> = node.items().map(|part| self.expect_no_ids(part)).collect();
                 if values.contains(&Value::Packed) { Value::Packed } else { Value::Plain }
             }
         }
     }
 
+    /// The columns of the item of FROM that a variable refers to.
+    fn relation_of(&self, variable: &Node<'_>) -> Option<&Columns> {
+        let scope = self.scopes.iter().rev().nth(variable.number("varlevelsup")?)?;
+        scope.relations.get(variable.number("varno")?.checked_sub(1)?)
+    }
+
+    /// Reads a reference to a column.
     fn variable(&mut self, node: &Node<'_>) -> Value {
-        let scope = node.number("varlevelsup").and_then(|up| self.scopes.iter().rev().nth(up));
-        let number = node.number("varno").and_then(|it| it.checked_sub(1));
-        let Some(columns) = scope.zip(number).and_then(|(scope, at)| scope.relations.get(at))
-        else {
-            return self.refuse(COMPUTES);
-        };
+        let Some(columns) = self.relation_of(node) else { return self.refuse(COMPUTES) };
+
         match node.number("varattno") {
             // The number 0 stands for the whole row.
-            Some(0) if columns.values().any(|it| it.has_ids()) => Value::Packed,
-            number => number.and_then(|it| columns.get(&it)).copied().unwrap_or(Value::Plain),
+            Some(0) if columns.values().any(|value| value.has_ids()) => Value::Packed,
+            Some(number) => columns.get(&number).copied().unwrap_or(Value::Plain),
+            // A system column has a negative number.
+            None => Value::Plain,
         }
     }
 
     fn subquery(&mut self, node: &Node<'_>) -> Value {
         let columns = self.query(node.field("subselect"));
         let first = columns.get(&1).copied().unwrap_or(Value::Plain);
+
+        // In the comparison of IN or ANY, PARAM nodes stand for the subquery's columns.
         let outer = std::mem::replace(&mut self.compared, columns);
-        self.plain(node.field("testexpr"));
+        self.expect_no_ids(node.field("testexpr"));
         self.compared = outer;
+
         match node.number("subLinkType") {
-            // These are `(SELECT …)` and `ARRAY(SELECT …)`. The other kinds yield a boolean.
-            Some(4) => first,
-            Some(6) if first.has_ids() => Value::Packed,
+            Some(EXPR_SUBLINK) => first,
+            Some(ARRAY_SUBLINK) if first.has_ids() => Value::Packed,
+            // The other kinds yield a boolean.
             _ => Value::Plain,
         }
     }
@@ -325,18 +404,18 @@ impl Meaning {
         let arguments = self.list(node.field("args"));
         self.order(node.field("aggorder").items(), node.field("args"), &arguments);
         for part in node.except(&["args"]) {
-            self.plain(part);
+            self.expect_no_ids(part);
         }
-        if !arguments.values().any(|it| it.has_ids()) {
+
+        if !arguments.values().any(|value| value.has_ids()) {
             return Value::Plain;
         }
-        let are_ids = arguments.values().all(|it| matches!(it, Value::Id | Value::Null));
-        let kind = node.number(called).and_then(|it| self.harmless.get(&it));
-        match kind.map(String::as_str) {
-            Some("compares") if are_ids => Value::Plain,
-            Some("compares") => self.refuse(COMPARES),
-            Some("counts") => Value::Plain,
-            Some(_) => Value::Packed,
+        let are_ids = arguments.values().all(|value| matches!(value, Value::Id | Value::Null));
+        match node.number(called).and_then(|oid| self.harmless.get(&oid)) {
+            Some(Effect::Compares) if are_ids => Value::Plain,
+            Some(Effect::Compares) => self.refuse(COMPARES),
+            Some(Effect::Counts) => Value::Plain,
+            Some(Effect::Packs) => Value::Packed,
             None => self.refuse(COMPUTES),
         }
     }

@@ -47,6 +47,7 @@ mod settle;
 mod spelling;
 mod steps;
 mod stored_rows;
+mod template;
 mod trial;
 mod triggers;
 mod view_schema;
@@ -159,7 +160,7 @@ impl Dialect for Postgres {
             split_part substr substring";
         // An advisory lock takes one `bigint`, or two `integer`s.
         let is_lock = function.starts_with("pg_") && function.contains("_advisory_");
-        USUAL.split(' ').any(|it| it == function) || is_lock && arguments == 2
+        USUAL.split(' ').any(|name| name == function) || (is_lock && arguments == 2)
     }
 
     fn own_name(&self, name: &str) -> String {
@@ -193,10 +194,10 @@ impl Dialect for Postgres {
     /// the caller's query, so a lookup uses the index.
     fn pairs_function(&self, plan: &Plan, name: &str, query: &str) -> Option<String> {
         Some(format!(
-            "CREATE OR REPLACE FUNCTION {name}() RETURNS TABLE (old_id {}, new_id {}) LANGUAGE sql STABLE AS {}",
-            plan.key().column.stored_type(),
-            self.new_column(&plan.target, "").sql_type,
-            names::dollar_quoted(query)
+            "CREATE OR REPLACE FUNCTION {name}() RETURNS TABLE (old_id {old_type}, new_id {new_type}) LANGUAGE sql STABLE AS {body}",
+            old_type = plan.key().column.stored_type(),
+            new_type = self.new_column(&plan.target, "").sql_type,
+            body = names::dollar_quoted(query)
         ))
     }
 
@@ -204,9 +205,8 @@ impl Dialect for Postgres {
         match column.kind {
             // Infinite times count as the first or the last instant of the type.
             Kind::Time => format!(
-                "CASE {expression} WHEN 'infinity' THEN {} WHEN '-infinity' THEN {} \
+                "CASE {expression} WHEN 'infinity' THEN {LATEST_MILLIS} WHEN '-infinity' THEN {EARLIEST_MILLIS} \
                  ELSE floor(extract(epoch FROM {expression}) * 1000)::bigint END",
-                INSTANTS.1, INSTANTS.0
             ),
             _ => millis_of_number(&format!("{expression}::bigint")),
         }
@@ -228,14 +228,16 @@ impl Dialect for Postgres {
     }
 
     fn assign(&self, plan: &Plan, new: &Column) -> String {
-        let (to, old) = (self.table(plan, 0), &plan.key().column);
-        let (old_name, new_name) = (self.quote(&old.name), self.quote(&new.name));
+        let to = self.table(plan, 0);
+        let old = &plan.key().column;
+        let old_name = self.quote(&old.name);
+        let new_name = self.quote(&new.name);
         format!(
-            "UPDATE {to} AS t SET {new_name} = v.n FROM (SELECT {} AS o, {} AS n \
+            "UPDATE {to} AS t SET {new_name} = v.n FROM (SELECT {old_id} AS o, {new_id} AS n \
              FROM jsonb_array_elements(?::text::jsonb) AS e) AS v \
              WHERE t.{old_name} = v.o AND t.{new_name} IS NULL",
-            self.write("(e ->> 0)", old),
-            self.write("(e ->> 1)", new),
+            old_id = self.write("(e ->> 0)", old),
+            new_id = self.write("(e ->> 1)", new),
         )
     }
 
@@ -284,4 +286,5 @@ impl Dialect for Postgres {
 
 /// The earliest and the latest time that a `timestamp` can hold, in Unix milliseconds. See section
 /// 8.5 of PostgreSQL's documentation.
-const INSTANTS: (i64, i64) = (-210_866_803_200_000, 9_224_318_015_999_999);
+const EARLIEST_MILLIS: i64 = -210_866_803_200_000;
+const LATEST_MILLIS: i64 = 9_224_318_015_999_999;

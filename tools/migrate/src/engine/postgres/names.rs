@@ -1,6 +1,10 @@
 //! Names a migration's triggers, functions and sequences, and writes the SQL that all trigger
 //! functions share.
+//!
+//! A *carrier* is a column that holds migrated ids: the key (`plan.carriers[0]`), or a reference to
+//! it.
 
+use super::template::fill;
 use super::{Dialect, Postgres};
 use crate::schema::{Carrier, Plan, suffixed};
 
@@ -105,6 +109,15 @@ pub(super) fn literals(plan: &Plan, Carrier { table, column, new }: &Carrier) ->
 /// Wraps PL/pgSQL code in a `DO` statement.
 pub(super) fn block(code: &str) -> String {
     format!("DO {}", dollar_quoted(code))
+}
+
+/// Returns a `DO` statement from a template whose placeholders are the [`literals`] of a column.
+pub(super) fn column_block(template: &str, plan: &Plan, carrier: &Carrier) -> String {
+    let [table, old, new] = literals(plan, carrier);
+    block(&fill(
+        template,
+        &[("table_literal", &table), ("old_literal", &old), ("new_literal", &new)],
+    ))
 }
 
 /// Returns SQL that runs `statement`, an expression of text, for each row `it` of `query`.

@@ -1,4 +1,8 @@
 //! Gives a table new ids, in new columns.
+//!
+//! A *twin* is the copy of an index or a constraint on the new columns. A *breakage* warns of a
+//! kind of statement that stops working from some phase on. A *dependent* is an object of the app
+//! that uses an old column, paired with the check that reports it.
 
 use super::{
     Dialect, Postgres, checks, contract, counters, dependents, domains, expected, generated, late,
@@ -20,26 +24,26 @@ pub(super) struct NewIds;
 
 impl Method for NewIds {
     fn breakages(&self, plan: &Plan) -> Vec<Breakage> {
-        let (table, key) = (&plan.root().name, &plan.key().column.name);
+        let table = &plan.root().name;
+        let key = &plan.key().column.name;
         let mut all = vec![prepared_star()];
         all.extend(racing_upserts(plan));
         all.extend(disabled_triggers(plan));
-        all.push(
-            Breakage {
-                name: "group-by-key",
-                from: Phase::Swapped,
-                what: format!(
-                    "`GROUP BY {table}.{key}` fails if the query selects other columns of {table} \
-                     (error 42803), as Django's annotate() with an aggregate does: list all selected \
-                     columns in GROUP BY"
-                ),
-            });
+
+        let what = format!(
+            "`GROUP BY {table}.{key}` fails if the query selects other columns of {table} \
+             (error 42803), as Django's annotate() with an aggregate does: list all selected \
+             columns in GROUP BY"
+        );
+        all.push(Breakage { name: "group-by-key", from: Phase::Swapped, what });
+
         if plan.key().column.is_counted() {
             let what = format!(
                 "lastval() and currval() no longer give the id of a new row of {table}, and lastval() \
                  may give another number without an error: use RETURNING"
             );
             all.push(Breakage { name: "last-value", from: Phase::Contracted, what });
+
             let what = format!(
                 "an app that calls the sequence of {table} itself fails, as with Hibernate's \
                  GenerationType.SEQUENCE: in the next version, leave the key to the database"
@@ -58,8 +62,12 @@ impl Method for NewIds {
             generated::inspect(session, plan).await?;
             checks::find_violated(session, plan).await?;
             domains::inspect(session, plan).await?;
+
+            // The remaining findings need the properties that a refresh records.
             Self.refresh(session, plan).await?;
             partitions::inspect(plan);
+
+            // Say what subscribers must do for the last phase, and for the rename.
             for phase in [Phase::Planned, Phase::Contracted] {
                 plan.findings.extend(logical::subscriber_steps(plan, phase).map(Finding::care));
             }
@@ -129,7 +137,8 @@ impl Method for NewIds {
 
     /// Once the new id is the primary key, the server lets no row lack either id.
     fn complete_keys(&self, plan: &Plan, _: Phase) -> Result<Vec<Step>, Error> {
-        let (root, new) = (Postgres.table(plan, 0), Postgres.quote(&plan.key().new));
+        let root = Postgres.table(plan, 0);
+        let new = Postgres.quote(&plan.key().new);
         let next = names::next_function(plan);
         let sql = vec![format!("UPDATE {root} SET {new} = {next}() WHERE {new} IS NULL")];
         Ok(vec![Step::online(COMPLETING_KEYS, sql).on([0]).doing(Work::Read)])
@@ -156,16 +165,15 @@ impl Method for NewIds {
 ///
 /// A twin must have the action of its original, or it would refuse ordinary deletes.
 fn disabled_triggers(plan: &Plan) -> Option<Breakage> {
-    let acts = |reference: &&Reference| {
-        ["ON DELETE CASCADE", "ON DELETE SET"]
-            .iter()
-            .any(|action| reference.clauses.contains(action))
+    let acts = |key: &&Reference| {
+        key.clauses.contains("ON DELETE CASCADE") || key.clauses.contains("ON DELETE SET")
     };
+    let example = &plan.references.iter().find(acts)?.name;
+
     let what = format!(
         "an update with DISABLE TRIGGER or session_replication_role = replica leaves a stale new id, \
-         so an ON DELETE action, such as that of {}, deletes or changes the wrong rows without an \
+         so an ON DELETE action, such as that of {example}, deletes or changes the wrong rows without an \
          error: write both columns while triggers are off",
-        plan.references.iter().find(acts)?.name
     );
     Some(Breakage { name: "disabled-triggers", from: Phase::Constrained, what })
 }
@@ -177,12 +185,16 @@ fn disabled_triggers(plan: &Plan) -> Option<Breakage> {
 /// a lock on every write would prevent that.
 fn racing_upserts(plan: &Plan) -> Option<Breakage> {
     let has_reference = |index: &&Index| {
-        let mut references = plan.carriers.iter().skip(1).filter(|it| it.table == index.table);
+        let mut references =
+            plan.carriers.iter().skip(1).filter(|carrier| carrier.table == index.table);
+        // A variant is an index that another migration has added.
         index.unique
             && !plan.is_variant(index)
-            && references.any(|it| index.columns.contains(&it.column.name))
+            && references.any(|carrier| index.columns.contains(&carrier.column.name))
     };
-    let names: Vec<_> = plan.indexes.iter().filter(has_reference).map(|it| &*it.name).collect();
+    let names: Vec<_> =
+        plan.indexes.iter().filter(has_reference).map(|index| &*index.name).collect();
+
     let others = match names.len() {
         0 => return None,
         1 => String::new(),

@@ -1,5 +1,9 @@
 //! How the database makes new ids.
 //!
+//! The counter holds a *position*: an id's tick and sequence number, as one integer. `Lanes` holds
+//! the layout of the new ids, and the node ids of the backfill and the triggers. The *fence* is the
+//! first tick for new rows. All backfilled ids lie before it.
+//!
 //! Each id increments a counter, or moves it to the current tick if it is behind the clock. An
 //! advisory lock ensures that only one session changes the counter at a time.
 //!
@@ -7,6 +11,7 @@
 //! `lastval()` returns.
 
 use super::names::{dollar_quoted, next_function, positions};
+use super::template::fill;
 use super::{Dialect, Postgres};
 use crate::engine::ids::{self, Pieces};
 use crate::schema::Plan;
@@ -30,26 +35,19 @@ pub(super) fn create_next(
     function: &str,
     sequence: &str,
 ) -> Result<String, Error> {
-    let (lock, id) = (lock_key(plan), ids::of_position(&Postgres, lanes, &Uuid)?);
+    let code = fill(
+        include_str!("sql/next_id.sql"),
+        &[
+            ("declarations", DECLARATIONS),
+            ("try_advance", &try_advance(plan, lanes, sequence)),
+            ("lock", &lock_key(plan).to_string()),
+            ("advance", &advance(plan, lanes, sequence)),
+            ("id", &ids::of_position(&Postgres, lanes, &Uuid)?),
+        ],
+    );
+
+    let body = dollar_quoted(&code);
     let sql_type = Postgres.new_column(&plan.target, "").sql_type;
-    let body = dollar_quoted(&format!(
-        "{DECLARATIONS}BEGIN
-    {}
-    IF p IS NULL THEN
-        BEGIN
-            PERFORM pg_advisory_xact_lock({lock});
-            p := {};
-            -- Abort the subtransaction to release the lock. This does not undo setval.
-            RAISE EXCEPTION USING ERRCODE = 'IDG01';
-        EXCEPTION WHEN SQLSTATE 'IDG01' THEN
-            NULL;
-        END;
-    END IF;
-    RETURN {id};
-END",
-        try_advance(plan, lanes, sequence),
-        advance(plan, lanes, sequence)
-    ));
     Ok(format!(
         "CREATE OR REPLACE FUNCTION {function}() RETURNS {sql_type} LANGUAGE plpgsql VOLATILE \
          SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS {body}"
@@ -60,16 +58,17 @@ END",
 /// only if they must wait, because a call costs as much as an id.
 pub(super) fn assign(plan: &Plan, lanes: &Lanes, target: &str) -> Result<String, Error> {
     Ok(format!(
-        "{}\n    {target} := CASE WHEN p IS NULL THEN {}() ELSE {} END;",
-        try_advance(plan, lanes, &positions(plan)),
-        next_function(plan),
-        ids::of_position(&Postgres, lanes, &Uuid)?
+        "{try_advance}\n    {target} := CASE WHEN p IS NULL THEN {next}() ELSE {id} END;",
+        try_advance = try_advance(plan, lanes, &positions(plan)),
+        next = next_function(plan),
+        id = ids::of_position(&Postgres, lanes, &Uuid)?
     ))
 }
 
 /// Returns an SQL condition that is true unless the triggers' counter has advanced just now.
 pub(super) fn is_behind(plan: &Plan, lanes: &Lanes) -> String {
-    let (sequence, per_tick) = (Postgres.literal(&positions(plan)), lanes.per_tick());
+    let sequence = Postgres.literal(&positions(plan));
+    let per_tick = lanes.per_tick();
     format!(
         "coalesce(pg_sequence_last_value({sequence}), 0) / {per_tick} < {}",
         tick(lanes, RECENT_MICROS)
@@ -87,19 +86,20 @@ fn lock_key(plan: &Plan) -> i64 {
 fn tick(lanes: &Lanes, micros_ago: i128) -> String {
     let base = lanes.timebase();
     format!(
-        "((date_part('epoch', clock_timestamp()) * 1000000)::bigint - ({})) * 1000 / {}",
-        base.epoch().as_nanos() / 1_000 + micros_ago,
-        base.tick_nanos()
+        "((date_part('epoch', clock_timestamp()) * 1000000)::bigint - ({start_micros})) * 1000 / {tick_nanos}",
+        start_micros = base.epoch().as_nanos() / 1_000 + micros_ago,
+        tick_nanos = base.tick_nanos()
     )
 }
 
 /// Returns an SQL expression that advances the counter, and yields its position. It needs the lock.
 fn advance(plan: &Plan, lanes: &Lanes, sequence: &str) -> String {
-    let (sequence, per_tick) = (Postgres.literal(sequence), lanes.per_tick());
+    let sequence = Postgres.literal(sequence);
+    let per_tick = lanes.per_tick();
     let least = i128::from(plan.fence.unwrap_or(0)) * i128::from(per_tick);
     format!(
-        "setval({sequence}, greatest({least}, pg_sequence_last_value({sequence}) + 1, {} * {per_tick}))",
-        tick(lanes, 0)
+        "setval({sequence}, greatest({least}, pg_sequence_last_value({sequence}) + 1, {now} * {per_tick}))",
+        now = tick(lanes, 0)
     )
 }
 
@@ -110,18 +110,13 @@ fn advance(plan: &Plan, lanes: &Lanes, sequence: &str) -> String {
 /// no rollback releases such a lock. So one expression takes and releases it: the server cancels a
 /// function between its statements. The handler covers an error inside the expression.
 fn try_advance(plan: &Plan, lanes: &Lanes, sequence: &str) -> String {
-    let lock = lock_key(plan);
-    format!(
-        "BEGIN
-        p := CASE WHEN NOT pg_try_advisory_lock({lock}) THEN NULL
-            WHEN {} IS NULL THEN NULL
-            WHEN pg_advisory_unlock({lock}) THEN currval({}) END;
-    EXCEPTION WHEN OTHERS OR query_canceled THEN
-        PERFORM pg_advisory_unlock({lock});
-        RAISE;
-    END;",
-        advance(plan, lanes, sequence),
-        Postgres.literal(sequence)
+    fill(
+        include_str!("sql/try_advance.sql"),
+        &[
+            ("lock", &lock_key(plan).to_string()),
+            ("advance", &advance(plan, lanes, sequence)),
+            ("sequence_literal", &Postgres.literal(sequence)),
+        ],
     )
 }
 

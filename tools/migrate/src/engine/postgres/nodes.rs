@@ -24,7 +24,7 @@ impl<'a> Node<'a> {
         self.parts.iter().find(|(own, _)| *own == name).map_or(&NONE, |(_, value)| value)
     }
 
-    /// The number in a field.
+    /// The number in a field. `None` if the field is missing, negative or not a number.
     pub(super) fn number(&self, name: &str) -> Option<usize> {
         self.field(name).text.parse().ok()
     }
@@ -44,6 +44,7 @@ impl<'a> Node<'a> {
         others.map(|(_, value)| value).collect()
     }
 
+    /// Reads one node in braces, one list in parentheses, or one plain value. `<>` means no value.
     fn read(words: &mut Peekable<impl Iterator<Item = &'a str>>) -> Self {
         let mut node = Self::default();
         match words.next().unwrap_or_default() {
@@ -70,14 +71,18 @@ impl<'a> Node<'a> {
 
 /// Splits the text at spaces and brackets, unless a backslash precedes them.
 fn words(text: &str) -> Vec<&str> {
-    let (mut found, mut start, mut is_escaped) = (Vec::new(), 0, false);
+    let mut found = Vec::new();
+    let mut start = 0;
+    let mut is_escaped = false;
     for (at, c) in text.char_indices() {
         if !is_escaped && " \n\t(){}".contains(c) {
+            // Keep the word before the separator, and the separator itself if it is a bracket.
             found.extend([&text[start..at], text[at..=at].trim()]);
             start = at + 1;
         }
         is_escaped = !is_escaped && c == '\\';
     }
+
     found.push(&text[start..]);
     found.retain(|word| !word.is_empty());
     found

@@ -65,7 +65,9 @@ pub(super) fn create_sequence(plan: &Plan) -> Vec<String> {
     if !matches!(maker(plan), Maker::Downwards) {
         return Vec::new();
     }
-    let (sequence, root) = (names::old_ids(plan), Postgres.table(plan, 0));
+
+    let sequence = names::old_ids(plan);
+    let root = Postgres.table(plan, 0);
     let old = Postgres.quote(&plan.key().column.name);
     vec![
         format!("CREATE SEQUENCE IF NOT EXISTS {sequence} AS bigint INCREMENT BY -1"),

@@ -13,18 +13,20 @@ pub(super) fn grants_for_dump(plan: &Plan) -> String {
     let [_, default] = key_default::names(plan);
     let own = [default, mapping::table(plan), positions(plan), view_positions(plan), old_ids(plan)];
     let own = own.map(|name| format!("to_regclass({})", Postgres.literal(&name))).join(", ");
+
+    // `who` is the table's owner, and `is_alone` says that the database has had no other migration.
     format!(
-        "WITH o AS (SELECT relowner AS who, NOT EXISTS (SELECT FROM {} WHERE name <> {}) AS is_alone \
-            FROM pg_class WHERE oid = to_regclass({})) \
-         SELECT format('GRANT USAGE ON SCHEMA {SCHEMA} TO %s', who::regrole), is_alone FROM o \
+        "WITH o AS (SELECT relowner AS who, NOT EXISTS (SELECT FROM {audit} WHERE name <> {migration}) AS is_alone \
+            FROM pg_class WHERE oid = to_regclass({table})) \
+         SELECT format('GRANT USAGE ON SCHEMA {SCHEMA} TO %s', who::regrole) AS statement, is_alone AS is_safe FROM o \
             WHERE NOT has_schema_privilege(who, '{SCHEMA}', 'USAGE') \
          UNION ALL SELECT format('GRANT SELECT ON %s.%I TO %s', relnamespace::regnamespace, relname, who::regrole), \
             is_alone OR (c.oid IN ({own})) IS TRUE FROM o, pg_class c \
             WHERE relkind IN ('r', 'S') AND (relnamespace = '{SCHEMA}'::regnamespace OR c.oid IN ({own})) \
             AND NOT has_table_privilege(who, c.oid, 'SELECT')",
-        Postgres.own_name("audit"),
-        Postgres.literal(&plan.name),
-        table_literal(plan, 0)
+        audit = Postgres.own_name("audit"),
+        migration = Postgres.literal(&plan.name),
+        table = table_literal(plan, 0)
     )
 }
 
@@ -33,10 +35,10 @@ pub(super) fn of_functions(plan: &Plan) -> String {
     format!(
         "SELECT DISTINCT proowner::regrole::text FROM pg_proc p \
          WHERE pronamespace = '{SCHEMA}'::regnamespace AND NOT pg_has_role(proowner, 'USAGE') \
-         AND (starts_with(proname, {}) \
-         OR p.oid IN (SELECT tgfoid FROM pg_trigger g WHERE tgrelid = to_regclass({}) AND {}))",
-        Postgres.literal(&format!("{}_", plan.name)),
-        table_literal(plan, 0),
-        is_ours()
+         AND (starts_with(proname, {prefix}) \
+         OR p.oid IN (SELECT tgfoid FROM pg_trigger g WHERE tgrelid = to_regclass({table}) AND {is_ours}))",
+        prefix = Postgres.literal(&format!("{}_", plan.name)),
+        table = table_literal(plan, 0),
+        is_ours = is_ours()
     )
 }

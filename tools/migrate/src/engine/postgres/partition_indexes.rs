@@ -1,5 +1,7 @@
 //! Indexes and primary keys of partitioned tables.
 //!
+//! A *twin* is the copy of an index or a constraint on the new columns.
+//!
 //! The server can neither index a partitioned table concurrently, nor make its index a constraint.
 //! It can do both for a partition. So each partition first gets its own index, called a *piece*. The
 //! statement for the whole table then adopts the pieces, and reads only the partitions that have
@@ -8,6 +10,7 @@
 use super::locks::lock;
 use super::names::{block, for_each};
 use super::partitions::{leaves, tree, tree_of};
+use super::template::fill;
 use super::{Dialect, Postgres};
 use crate::engine::{Side, Step, Work};
 use crate::schema::{Index, Plan, suffixed};
@@ -27,10 +30,10 @@ fn piece_name(name: &str) -> String {
 /// Returns a query that lists the pieces of an index that no index has adopted yet.
 pub(super) fn pieces(plan: &Plan, table: usize, name: &str) -> String {
     format!(
-        "SELECT leaf, c.oid::regclass AS piece, c.relname, i.indisvalid FROM {} JOIN pg_index i ON i.indrelid = leaf \
-         JOIN pg_class c ON c.oid = i.indexrelid WHERE c.relname = {} AND NOT c.relispartition",
-        leaves(plan, table),
-        piece_name(name)
+        "SELECT leaf, c.oid::regclass AS piece, c.relname, i.indisvalid FROM {leaves} JOIN pg_index i ON i.indrelid = leaf \
+         JOIN pg_class c ON c.oid = i.indexrelid WHERE c.relname = {piece_name} AND NOT c.relispartition",
+        leaves = leaves(plan, table),
+        piece_name = piece_name(name)
     )
 }
 
@@ -39,14 +42,14 @@ pub(super) fn pieces(plan: &Plan, table: usize, name: &str) -> String {
 pub(super) fn create_pieces(plan: &Plan, index: &Index, shape: &str) -> Step {
     let &Index { table, ref name, unique, .. } = index;
     let query = format!(
-        "SELECT CASE WHEN piece IS NULL THEN format('CREATE {}INDEX CONCURRENTLY %I ON %s %s', {}, leaf, {}) \
+        "SELECT CASE WHEN piece IS NULL THEN format('CREATE {unique}INDEX CONCURRENTLY %I ON %s %s', {piece_name}, leaf, {shape}) \
          ELSE format('DROP INDEX CONCURRENTLY %s', piece) END \
-         FROM {} LEFT JOIN ({}) AS pieces USING (leaf) WHERE indisvalid IS NOT TRUE ORDER BY leaf",
-        if unique { "UNIQUE " } else { "" },
-        piece_name(name),
-        Postgres.literal(shape),
-        leaves(plan, table),
-        pieces(plan, table, name)
+         FROM {leaves} LEFT JOIN ({pieces}) AS pieces USING (leaf) WHERE indisvalid IS NOT TRUE ORDER BY leaf",
+        unique = if unique { "UNIQUE " } else { "" },
+        piece_name = piece_name(name),
+        shape = Postgres.literal(shape),
+        leaves = leaves(plan, table),
+        pieces = pieces(plan, table, name)
     );
     Step::generated(format!("create index {name} on each partition"), &query)
         .on([table])
@@ -66,8 +69,10 @@ pub(super) fn adopt_as_constraint(
         Some((before, after)) => format!("NULLS NOT DISTINCT {before}{after}"),
         None => columns.into(),
     };
+
     let constrain = "format('ALTER TABLE %s ADD UNIQUE USING INDEX %I', it.leaf, it.relname)";
-    let (on, quoted) = (Postgres.table(plan, table), Postgres.quote(name));
+    let on = Postgres.table(plan, table);
+    let quoted = Postgres.quote(name);
     vec![
         for_each(&pieces(plan, table, name), constrain),
         format!("ALTER TABLE {on} ADD CONSTRAINT {quoted} UNIQUE {columns}"),
@@ -77,25 +82,28 @@ pub(super) fn adopt_as_constraint(
 /// Drops an index, or the pieces of an unfinished one. `ours` is a query that yields 1 if the index
 /// exists.
 pub(super) fn drop(plan: &Plan, table: usize, name: &str, ours: &str) -> Step {
-    let (on, index) = (Postgres.table(plan, table), full_name(plan, table, name));
+    let on = Postgres.table(plan, table);
+    let index = full_name(plan, table, name);
     let pieces = pieces(plan, table, name);
+
     let mut sql = lock(plan, &[table]);
     sql.push(block(&format!(
         "BEGIN IF EXISTS ({ours}) THEN ALTER TABLE {on} DROP CONSTRAINT IF EXISTS {}; DROP INDEX IF EXISTS {index}; END IF; END",
         Postgres.quote(name)
     )));
     sql.push(for_each(&pieces, "format('DROP INDEX %s', it.piece)"));
+
     let done = format!("SELECT 1 WHERE NOT EXISTS ({ours}) AND NOT EXISTS ({pieces})");
     Step::exclusive(format!("drop index {name}"), sql).on([table]).unless(done)
 }
 
-/// Returns the name and the quoted columns of the pieces that will become a primary key on this side.
-fn key_pieces(plan: &Plan, primary: &Index, side: Side) -> (String, String) {
+/// Describes the index whose pieces will become a primary key on this side.
+fn key_pieces(plan: &Plan, primary: &Index, side: Side) -> Index {
     let index = match side {
         Side::Old => plan.kept_index(primary),
         Side::New => plan.twin_index(primary),
     };
-    (suffixed(&index.name, "_pk"), Postgres.quote_all(&index.columns))
+    Index { name: suffixed(&index.name, "_pk"), ..index }
 }
 
 /// The primary keys of partitioned tables that the migration replaces.
@@ -106,46 +114,46 @@ pub(super) fn primaries(plan: &Plan) -> impl Iterator<Item = &Index> {
 /// Creates the pieces for `replace_key`. The pieces of the twin cannot serve, because an adopted
 /// index cannot be detached.
 pub(super) fn prepare_key(plan: &Plan, primary: &Index, side: Side) -> Step {
-    let (name, columns) = key_pieces(plan, primary, side);
-    create_pieces(plan, &Index { name, ..primary.clone() }, &format!("({columns})"))
+    let key = key_pieces(plan, primary, side);
+    create_pieces(plan, &key, &format!("({})", Postgres.quote_all(&key.columns)))
 }
 
 /// Undoes `prepare_key` for the new ids.
 pub(super) fn unprepare_key(plan: &Plan, primary: &Index) -> Step {
-    drop(plan, primary.table, &key_pieces(plan, primary, Side::New).0, "SELECT WHERE false")
+    // These pieces belong to no index of the whole table.
+    let never_exists = "SELECT WHERE false";
+    drop(plan, primary.table, &key_pieces(plan, primary, Side::New).name, never_exists)
 }
 
 /// Returns SQL that replaces a primary key with the pieces from `prepare_key`. The key of each
 /// partition keeps its name.
 pub(super) fn replace_key(plan: &Plan, primary: &Index, side: Side) -> String {
-    let (name, columns) = key_pieces(plan, primary, side);
-    let (on, quoted) = (Postgres.table(plan, primary.table), Postgres.quote(&primary.name));
+    let key = key_pieces(plan, primary, side);
     let keys = format!(
         "pg_constraint WHERE contype = 'p' AND conrelid IN {}",
         tree_of(plan, primary.table)
     );
-    block(&format!(
-        "DECLARE
-    it record;
-    names jsonb := (SELECT jsonb_object_agg(conrelid::text, conname) FROM {keys});
-BEGIN
-    ALTER TABLE {on} DROP CONSTRAINT {quoted};
-    FOR it IN {} LOOP
-        EXECUTE format('ALTER TABLE %s ADD PRIMARY KEY USING INDEX %I', it.leaf, it.relname);
-    END LOOP;
-    ALTER TABLE {on} ADD CONSTRAINT {quoted} PRIMARY KEY ({columns});
-    FOR it IN SELECT conindid::regclass AS key, names ->> conrelid::text AS name FROM {keys} AND conname <> names ->> conrelid::text LOOP
-        EXECUTE format('ALTER INDEX %s RENAME TO %I', it.key, it.name);
-    END LOOP;
-END",
-        pieces(plan, primary.table, &name)
+
+    block(&fill(
+        include_str!("sql/replace_partitioned_key.sql"),
+        &[
+            ("table", &Postgres.table(plan, primary.table)),
+            ("name", &Postgres.quote(&primary.name)),
+            ("columns", &Postgres.quote_all(&key.columns)),
+            ("keys", &keys),
+            ("pieces", &pieces(plan, primary.table, &key.name)),
+        ],
     ))
 }
 
 /// Returns statements that pass the names of a table's indexes on to their twins, on the table and
 /// on each partition. They must run just before the old columns are dropped.
 pub(super) fn swap_index_names(plan: &Plan, table: usize) -> Vec<String> {
-    let originals = plan.indexes.iter().filter(|it| it.table == table && !it.primary);
+    if !plan.is_partitioned(table) {
+        return Vec::new();
+    }
+
+    let originals = plan.indexes.iter().filter(|index| index.table == table && !index.primary);
     let pass = |original: &Index| {
         let [old, new] = [&original.name, &plan.twin_name(&original.name)]
             .map(|name| tree(&full_name(plan, table, name)));
@@ -157,5 +165,5 @@ pub(super) fn swap_index_names(plan: &Plan, table: usize) -> Vec<String> {
         let rename = "format('ALTER INDEX %s RENAME TO idgen_%s; ALTER INDEX %s RENAME TO %I', it.original, it.oid, it.twin, it.relname)";
         for_each(&pairs, rename)
     };
-    originals.filter(|_| plan.is_partitioned(table)).map(pass).collect()
+    originals.map(pass).collect()
 }

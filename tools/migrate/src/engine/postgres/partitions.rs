@@ -4,6 +4,7 @@
 //! SQL lists them when it runs.
 
 use super::names::{block, table_literal};
+use super::template::fill;
 use super::{Dialect, Postgres};
 use crate::Error;
 use crate::check::DEPENDENTS;
@@ -38,15 +39,17 @@ pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<()
              WHERE partrelid = to_regclass(?::text)",
             leaves(plan, table)
         );
-        let row = session.row(&query, &[Postgres.table(plan, table).into()]).await?;
-        plan.set_text(Property::Partitioned(table), row.and_then(|row| row.optional(0)));
+        let leaf_oids = session.text(&query, &[Postgres.table(plan, table).into()]).await?;
+        plan.set_text(Property::Partitioned(table), leaf_oids);
     }
+
     let comment = "SELECT obj_description(oid, 'pg_constraint') FROM pg_constraint \
         WHERE conrelid = to_regclass(?::text) AND conname::text IN (?::text, ?::text) ORDER BY 1";
     let mut references = plan.references.clone();
     references.retain(|reference| plan.is_partitioned(reference.table));
     for reference in references {
-        let (table, name) = (reference.table, &reference.name);
+        let table = reference.table;
+        let name = &reference.name;
         let values = [Postgres.table(plan, table), name.clone(), plan.twin_name(name)];
         // While a foreign key is being recreated, only the plan has its comment.
         if let Some(row) = session.row(comment, &values.map(Into::into)).await? {
@@ -61,10 +64,10 @@ pub(super) fn inspect(plan: &mut Plan) {
     let key = &plan.key().column.name;
     let is_indexed = plan.indexes.iter().any(|index| {
         let shape = plan.text_of(Property::Shape(0, &index.name));
-        index.table == 0
-            && index.columns[0] == *key
-            && !shape.is_some_and(|it| it.contains(" WHERE "))
+        let is_partial = shape.is_some_and(|shape| shape.contains(" WHERE "));
+        index.table == 0 && index.columns[0] == *key && !is_partial
     });
+
     if plan.is_partitioned(0) && !is_indexed {
         let what = format!(
             "no index of {} begins with {key}, so the triggers would read the whole table for each \
@@ -75,30 +78,28 @@ pub(super) fn inspect(plan: &mut Plan) {
     }
 }
 
-/// Returns statements that fail if a partition has arrived since the last gate began, and lacks new
+/// Returns statements that fail if a partition has arrived since the plan's last refresh, and lacks new
 /// ids. No trigger has seen the rows of an attached partition. The caller must hold all locks.
 pub(super) fn check_latecomers(plan: &Plan) -> Vec<String> {
-    let each = plan.carriers.iter().filter(|it| plan.has_old_ids(it.table)).filter_map(|carrier| {
-        let known = Postgres.literal(plan.text_of(Property::Partitioned(carrier.table))?);
-        let (old, new) = (Postgres.quote(&carrier.column.name), Postgres.quote(&carrier.new));
+    let mut sql = Vec::new();
+    for carrier in plan.carriers.iter().filter(|carrier| plan.has_old_ids(carrier.table)) {
+        let Some(known) = plan.text_of(Property::Partitioned(carrier.table)) else { continue };
+        let old = Postgres.quote(&carrier.column.name);
+        let new = Postgres.quote(&carrier.new);
         let lacks = match plan.widens() {
             true => format!("{new} IS DISTINCT FROM {old}"),
             false => format!("{new} IS NULL AND {old} IS NOT NULL"),
         };
-        Some(block(&format!(
-            "DECLARE
-    late regclass; lacks boolean;
-BEGIN
-    FOR late IN SELECT leaf FROM {} WHERE leaf::oid <> ALL ({known}::oid[]) LOOP
-        EXECUTE format('SELECT EXISTS (SELECT FROM %s WHERE %s)', late, {}) INTO lacks;
-        IF lacks THEN
-            RAISE EXCEPTION 'the partition % has just been attached, and lacks new ids: advance again', late;
-        END IF;
-    END LOOP;
-END",
-            leaves(plan, carrier.table),
-            Postgres.literal(&lacks)
-        )))
-    });
-    each.collect()
+
+        let code = fill(
+            include_str!("sql/check_latecomers.sql"),
+            &[
+                ("leaves", &leaves(plan, carrier.table)),
+                ("known_oids", &Postgres.literal(known)),
+                ("lacks_literal", &Postgres.literal(&lacks)),
+            ],
+        );
+        sql.push(block(&code));
+    }
+    sql
 }

@@ -1,7 +1,12 @@
 //! Rewrites row-security policies for the new columns.
 //!
+//! A *carrier* is a column that holds migrated ids: the key (`plan.carriers[0]`), or a reference to
+//! it. A *widening* is a migration that keeps the ids, and only makes their columns 64 bits wide.
+//!
 //! The migration only prints the result. A policy may compare an id with a setting or a function,
 //! and only the operator knows when those give new ids.
+
+use serde::Deserialize;
 
 use super::names::table_literal;
 use super::{Dialect, FACTS, Postgres, comparisons};
@@ -18,16 +23,26 @@ struct Policy {
     table: String,
     /// The statement that changes the policy, without its clauses.
     alter: String,
-    /// The keyword of each clause, with its present expression and that for the new columns.
-    clauses: Vec<[String; 3]>,
+    clauses: Vec<Clause>,
+}
+
+/// The USING or the WITH CHECK of a policy.
+struct Clause {
+    keyword: &'static str,
+    /// The present expression.
+    old: String,
+    /// The expression for the new columns.
+    new: String,
 }
 
 impl Policy {
     /// Returns the statement that gives each clause what `expression` makes of its two expressions.
     fn statement(&self, expression: impl Fn(&str, &str) -> String) -> String {
-        let clause =
-            |[keyword, old, new]: &[String; 3]| format!(" {keyword} ({})", expression(old, new));
-        self.alter.clone() + &self.clauses.iter().map(clause).collect::<String>()
+        let mut sql = self.alter.clone();
+        for Clause { keyword, old, new } in &self.clauses {
+            sql += &format!(" {keyword} ({})", expression(old, new));
+        }
+        sql
     }
 }
 
@@ -47,7 +62,8 @@ pub(super) async fn describe(session: &mut Session, plan: &Plan) -> Result<Depen
         );
         (SAFEGUARD.to_owned(), what)
     };
-    let policies = read(session, plan, &uses(plan, |it| &it.column.name)).await?;
+
+    let policies = read(session, plan, &uses(plan, |carrier| &carrier.column.name)).await?;
     Ok(policies.into_iter().map(describe).collect())
 }
 
@@ -58,17 +74,19 @@ pub(super) async fn for_both_versions(
     plan: &Plan,
     schema: &str,
 ) -> Result<Vec<String>, Error> {
-    let is_next = format!("{} = ANY (current_schemas(false))", Postgres.literal(schema));
+    let uses_views = format!("{} = ANY (current_schemas(false))", Postgres.literal(schema));
     let describe = |policy: Policy| {
-        let statement =
-            policy.statement(|old, new| format!("CASE WHEN {is_next} THEN {new} ELSE {old} END"));
+        let statement = policy
+            .statement(|old, new| format!("CASE WHEN {uses_views} THEN {new} ELSE {old} END"));
         format!(
             "policy {} on table {} uses old ids, so it shows wrong rows if an app on the views gives \
              it new ids, as in a setting: before you deploy such an app, run `{statement}`",
             policy.name, policy.table
         )
     };
-    let (old, new) = (uses(plan, |it| &it.column.name), uses(plan, |it| &it.new));
+
+    let old = uses(plan, |carrier| &carrier.column.name);
+    let new = uses(plan, |carrier| &carrier.new);
     let policies = read(session, plan, &format!("{old} AND NOT {new}")).await?;
     Ok(policies.into_iter().map(describe).collect())
 }
@@ -76,8 +94,8 @@ pub(super) async fn for_both_versions(
 /// Returns an SQL condition: the policy `p` uses one of these columns of the plan.
 fn uses(plan: &Plan, column: impl Fn(&Carrier) -> &str) -> String {
     let columns = plan.carriers.iter().map(|carrier| {
-        let (table, column) =
-            (table_literal(plan, carrier.table), Postgres.literal(column(carrier)));
+        let table = table_literal(plan, carrier.table);
+        let column = Postgres.literal(column(carrier));
         format!("(to_regclass({table}), {column})")
     });
     format!(
@@ -88,33 +106,47 @@ fn uses(plan: &Plan, column: impl Fn(&Carrier) -> &str) -> String {
     )
 }
 
+#[derive(Deserialize)]
+struct PolicyRow {
+    name: String,
+    /// The quoted name of the table or partition that has the policy.
+    relation: String,
+    /// The schema and the name of that table, or of the partition's whole table.
+    root_schema: Option<String>,
+    root_name: String,
+    using_sql: Option<String>,
+    check_sql: Option<String>,
+}
+
 /// Reads the policies `p` that meet an SQL condition.
 async fn read(session: &mut Session, plan: &Plan, condition: &str) -> Result<Vec<Policy>, Error> {
     let query = format!(
-        "SELECT quote_ident(p.polname), format('%I.%I', n.nspname, c.relname), m.nspname::text, r.relname::text, \
-         pg_get_expr(p.polqual, p.polrelid), pg_get_expr(p.polwithcheck, p.polrelid) \
+        "SELECT quote_ident(p.polname) AS name, format('%I.%I', n.nspname, c.relname) AS relation, m.nspname::text AS root_schema, r.relname::text AS root_name, \
+         pg_get_expr(p.polqual, p.polrelid) AS using_sql, pg_get_expr(p.polwithcheck, p.polrelid) AS check_sql \
          FROM pg_policy p JOIN pg_class c ON c.oid = p.polrelid JOIN pg_namespace n ON n.oid = c.relnamespace \
          JOIN pg_class r ON r.oid = coalesce(pg_partition_root(c.oid), c.oid) JOIN pg_namespace m ON m.oid = r.relnamespace \
          WHERE {condition} ORDER BY 2, 1"
     );
+
     let mut policies = Vec::new();
-    for row in session.rows(&query, &[]).await? {
-        let (name, on, schema, table) = (row.text(0)?, row.text(1)?, row.optional(2), row.text(3)?);
-        let own = plan.tables.iter().position(|it| it.schema == schema && it.name == table);
+    for row in session.rows_as::<PolicyRow>(&query, &[]).await? {
+        let own = plan
+            .tables
+            .iter()
+            .position(|table| table.schema == row.root_schema && table.name == row.root_name);
+
         let mut clauses = Vec::new();
-        for (keyword, field) in [("USING", 4), ("WITH CHECK", 5)] {
-            let Some(expression) = row.optional(field) else { continue };
+        for (keyword, expression) in [("USING", row.using_sql), ("WITH CHECK", row.check_sql)] {
+            let Some(expression) = expression else { continue };
             let all = tokens_of(FACTS.syntax, &expression);
             let texts: Vec<_> = all.iter().map(|token| token.text.to_owned()).collect();
             let old = one_line(&all, &texts);
-            clauses.push([keyword.into(), old, rewrite(session, plan, own, &expression).await?]);
+            let new = rewrite(session, plan, own, &expression).await?;
+            clauses.push(Clause { keyword, old, new });
         }
-        policies.push(Policy {
-            alter: format!("ALTER POLICY {name} ON {on}"),
-            name,
-            table,
-            clauses,
-        });
+
+        let alter = format!("ALTER POLICY {} ON {}", row.name, row.relation);
+        policies.push(Policy { name: row.name, table: row.root_name, alter, clauses });
     }
     Ok(policies)
 }
@@ -132,13 +164,18 @@ async fn rewrite(
     for at in 0..all.len() {
         let Some(carrier) = carrier_at(plan, own, &all, at) else { continue };
         texts[at] = Postgres.quote(&carrier.new);
+
+        // Whatever is compared with the column must be a new id too, of the same type.
         let sql_type = match comparisons::is_as_text(&all, at) {
             true => "text".into(),
             false => Postgres.new_column(&plan.target, "").sql_type,
         };
         for place in comparisons::operands(&all, at) {
-            let (operand, start) = (&all[place.clone()], place.start);
-            if let Some(old) = comparisons::constant(operand).filter(|_| !plan.widens()) {
+            let operand = &all[place.clone()];
+            let start = place.start;
+            if !plan.widens()
+                && let Some(old) = comparisons::constant(operand)
+            {
                 texts[place].fill(String::new());
                 texts[start] = new_constant(session, plan, &old, &sql_type).await?;
             } else if let Some(cast) = comparisons::cast(operand) {
@@ -153,7 +190,10 @@ async fn rewrite(
 fn one_line(all: &[Token<'_>], texts: &[String]) -> String {
     let mut line = String::new();
     for (i, text) in texts.iter().enumerate().filter(|(_, text)| !text.is_empty()) {
-        line += if i > 0 && all[i - 1].end() < all[i].start { " " } else { "" };
+        let follows_space = i > 0 && all[i - 1].end() < all[i].start;
+        if follows_space {
+            line += " ";
+        }
         line += text;
     }
     line
@@ -168,29 +208,39 @@ fn carrier_at<'a>(
     at: usize,
 ) -> Option<&'a Carrier> {
     let name = all[at].name()?;
-    let is = |at: Option<usize>, words: &[&str]| {
-        at.and_then(|at| all.get(at)).is_some_and(|token| token.is_any(words))
-    };
-    if is(Some(at + 1), &["(", "."]) || is(at.checked_sub(1), &[":", "AS", "FROM", "JOIN"]) {
+    let follows = |words: &[&str]| at > 0 && all[at - 1].is_any(words);
+
+    let is_function_or_qualifier = all.get(at + 1).is_some_and(|next| next.is_any(&["(", "."]));
+    let is_type_alias_or_table = follows(&[":", "AS", "FROM", "JOIN"]);
+    if is_function_or_qualifier || is_type_alias_or_table {
         return None;
     }
-    let table = match is(at.checked_sub(1), &["."]) {
-        false => own?,
-        true => {
-            let qualifier = all[at.checked_sub(2)?].name()?;
-            // In `FROM orders o`, the alias follows the table's name.
-            let aliased = (1..all.len() - 1).find(|i| {
-                all[*i].name().as_ref() == Some(&qualifier)
-                    && !all[i + 1].is_any(&[".", "("])
-                    && all[i - 1].name().is_some()
-                    && !all[i - 1].is_any(&["FROM", "JOIN", "ONLY", "AS"])
-            });
-            let table = aliased.and_then(|i| all[i - 1].name()).unwrap_or(qualifier);
-            let is_it = |number: &usize| plan.tables[*number].name == table;
-            own.filter(is_it).or_else(|| (0..plan.tables.len()).find(is_it))?
-        }
+
+    let table = if follows(&["."]) {
+        let table_name = resolve_alias(all, all[at.checked_sub(2)?].name()?);
+        // If tables in several schemas have this name, prefer the policy's own.
+        let mut candidates = own.into_iter().chain(0..plan.tables.len());
+        candidates.find(|number| plan.tables[*number].name == table_name)?
+    } else {
+        own?
     };
     plan.carriers_of(table).find(|carrier| carrier.column.name == name)
+}
+
+/// Returns the table that a qualifier stands for: `orders` for the `o` of `FROM orders o`. A
+/// qualifier that is not an alias is returned as it is.
+fn resolve_alias(all: &[Token<'_>], qualifier: String) -> String {
+    for window in all.windows(3) {
+        if let [before, alias, after] = window
+            && alias.name().as_ref() == Some(&qualifier)
+            && !after.is_any(&[".", "("])
+            && !before.is_any(&["FROM", "JOIN", "ONLY", "AS"])
+            && let Some(table) = before.name()
+        {
+            return table;
+        }
+    }
+    qualifier
 }
 
 /// Returns SQL for the new ids of a constant: of one old id, or of an array such as `{3,4}`.
@@ -203,6 +253,7 @@ async fn new_constant(
     let Some(list) = old.strip_prefix('{').and_then(|rest| rest.strip_suffix('}')) else {
         return Ok(format!("{}::{sql_type}", new_id(session, plan, old).await?));
     };
+
     let mut ids = Vec::new();
     for old in list.split_terminator(',') {
         ids.push(new_id(session, plan, old).await?);
@@ -215,17 +266,17 @@ async fn new_constant(
 async fn new_id(session: &mut Session, plan: &Plan, old: &str) -> Result<String, Error> {
     let key = plan.key();
     let query = format!(
-        "SELECT {}::text FROM {} WHERE {} = {}",
-        Postgres.quote(&key.new),
-        Postgres.table(plan, 0),
-        Postgres.quote(&key.column.name),
-        Postgres.constant(old, &key.column)
+        "SELECT {new_key}::text FROM {table} WHERE {old_key} = {old_id}",
+        new_key = Postgres.quote(&key.new),
+        table = Postgres.table(plan, 0),
+        old_key = Postgres.quote(&key.column.name),
+        old_id = Postgres.constant(old, &key.column)
     );
-    // The query fails before the new column exists, and after the old one is dropped.
-    let new = match session.row(&query, &[]).await {
-        Ok(row) => row.and_then(|row| row.optional(0)),
-        Err(error) if error.is_connection_lost() => return Err(error),
-        Err(_) => None,
-    };
-    Ok(new.map_or_else(|| format!("<the new id of {old}>"), |new| Postgres.literal(&new)))
+
+    match session.text(&query, &[]).await {
+        Ok(Some(new)) => Ok(Postgres.literal(&new)),
+        Err(error) if error.is_connection_lost() => Err(error),
+        // The query fails before the new column exists, and after the old one is dropped.
+        Ok(None) | Err(_) => Ok(format!("<the new id of {old}>")),
+    }
 }

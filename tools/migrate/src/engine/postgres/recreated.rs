@@ -1,5 +1,11 @@
 //! The app's views and triggers that the last phase drops, and creates again on the new columns.
 //!
+//! A trigger is *extended* while its UPDATE OF also lists the new columns: see `app_triggers`. A
+//! *carrier* is a column that holds migrated ids: the key (`plan.carriers[0]`), or a reference to
+//! it. A *widening* is a migration that keeps the ids, and only makes their columns 64 bits wide. A
+//! *dependent* is an object of the app that uses an old column, paired with the check that reports
+//! it.
+//!
 //! Their SQL is never rewritten. With new ids, the new columns take the old names for a moment,
 //! inside the transaction. The server then follows the change of names by itself.
 
@@ -19,21 +25,21 @@ pub(super) fn of(plan: &Plan) -> Vec<Recreated> {
     plan.json_of(Property::Recreated).unwrap_or_default()
 }
 
+/// Reads the objects again, and stores them in the plan.
 pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<(), Error> {
     let mut meaning = Meaning::read(session, plan).await?;
     let mut found = app_triggers::read(session, plan, &mut meaning).await?;
     if !plan.keep_key {
         found.extend(app_views::read(session, plan, &mut meaning).await?);
     }
-    let text = serde_json::to_string(&found).ok().filter(|_| !found.is_empty());
-    plan.set_text(Property::Recreated, text);
-    Ok(())
+    plan.set_list(Property::Recreated, &found)
 }
 
 /// Describes each object, and lists the routines that read ids through a view.
 pub(super) async fn dependents(session: &mut Session, plan: &Plan) -> Result<Dependents, Error> {
     let objects = of(plan);
     let misfits = trial::misfits(session, plan, &objects).await?;
+
     let mut found = Dependents::new();
     for (object, misfit) in objects.iter().zip(misfits) {
         let what = &object.what;
@@ -52,21 +58,28 @@ pub(super) async fn dependents(session: &mut Session, plan: &Plan) -> Result<Dep
             }
             None => (RECREATED.into(), format!("the last phase recreates {what} on the new ids")),
         });
-        let warning = object.warning.clone().filter(|_| !object.awaits_extension);
-        found.extend(warning.map(|it| (RECREATED.into(), it)));
+
+        // The operator need not act on a warning that the phase `constrained` resolves.
+        if let Some(warning) = &object.warning
+            && !object.awaits_extension
+        {
+            found.push((RECREATED.into(), warning.clone()));
+        }
     }
+
     found.extend(readers_of_views(session, plan, objects).await?);
     Ok(found)
 }
 
-/// Searches the programs as if the views were tables of the plan.
+/// Searches the app's routines and triggers for uses of ids, as if the views were tables of the
+/// plan.
 async fn readers_of_views(
     session: &mut Session,
     plan: &Plan,
     objects: Vec<Recreated>,
 ) -> Result<Dependents, Error> {
     let mut of_views = Plan { carriers: Vec::new(), ..plan.clone() };
-    for (view, columns) in objects.into_iter().filter_map(|it| it.view) {
+    for (view, columns) in objects.into_iter().filter_map(|object| object.view) {
         let table = of_views.tables.len();
         of_views.tables.push(view);
         of_views.carriers.extend(columns.into_iter().map(|new| Carrier {
@@ -75,6 +88,7 @@ async fn readers_of_views(
             new,
         }));
     }
+
     if of_views.carriers.is_empty() {
         return Ok(Vec::new());
     }
@@ -88,37 +102,47 @@ async fn readers_of_views(
 /// and creates them again in the end. The step fails unless the triggers `needed` work.
 pub(super) fn locked_around(plan: &Plan, needed: &[Expected], mut step: Step) -> Step {
     let objects = of(plan);
-    let (views, triggers): (Vec<_>, Vec<_>) = objects.iter().partition(|it| it.view.is_some());
+    let (views, triggers): (Vec<_>, Vec<_>) =
+        objects.iter().partition(|object| object.view.is_some());
+
     // A query locks a view before its tables. The same order avoids deadlocks.
-    let mut sql = locks::lock_all_after(plan, views.iter().rev().map(|it| it.drop.clone()));
+    let mut sql = locks::lock_all_after(plan, views.iter().rev().map(|view| view.drop.clone()));
     sql.extend(digest::guard(plan, needed));
-    sql.extend(triggers.iter().map(|it| it.drop.clone()));
+    sql.extend(triggers.iter().map(|trigger| trigger.drop.clone()));
     sql.append(&mut step.sql);
     if objects.is_empty() {
         return Step { sql, ..step };
     }
-    let renamed = plan.carriers.iter().filter(|_| !plan.widens());
-    sql.extend(renamed.clone().map(|carrier| Postgres.rename_statement(plan, carrier)));
-    sql.extend(objects.iter().flat_map(|it| it.create.clone()));
-    sql.extend(renamed.map(|carrier| {
-        let (old, new) = (Postgres.quote(&carrier.column.name), Postgres.quote(&carrier.new));
-        format!("ALTER TABLE {} RENAME COLUMN {old} TO {new}", Postgres.table(plan, carrier.table))
-    }));
+
+    // The objects' SQL names the old columns. A widening has already given those names to the new ones.
+    let borrowing_old_names = if plan.widens() { &[][..] } else { &plan.carriers };
+    for carrier in borrowing_old_names {
+        sql.push(Postgres.rename_statement(plan, carrier));
+    }
+    for object in &objects {
+        sql.extend_from_slice(&object.create);
+    }
+    for carrier in borrowing_old_names {
+        let table = Postgres.table(plan, carrier.table);
+        let old = Postgres.quote(&carrier.column.name);
+        let new = Postgres.quote(&carrier.new);
+        sql.push(format!("ALTER TABLE {table} RENAME COLUMN {old} TO {new}"));
+    }
     Step { sql, guard: Some(changes(plan, &objects)), ..step }
 }
 
 /// Returns a query that lists the objects that have changed since they were read.
 fn changes(plan: &Plan, objects: &[Recreated]) -> String {
-    let known = objects
-        .iter()
-        .map(|it| format!("({}, {})", Postgres.literal(&it.what), Postgres.literal(&it.digest)));
+    let known = objects.iter().map(|object| {
+        format!("({}, {})", Postgres.literal(&object.what), Postgres.literal(&object.digest))
+    });
     format!(
         "SELECT 'a recent change of ' || what || ' (running the command again keeps it)' \
-         FROM (VALUES {}) AS known (what, digest) WHERE digest NOT IN \
-         (SELECT digest FROM ({}) AS views UNION ALL SELECT digest FROM ({}) AS triggers)",
-        known.collect::<Vec<_>>().join(", "),
-        app_views::query(plan),
-        app_triggers::query(plan)
+         FROM (VALUES {known}) AS known (what, digest) WHERE digest NOT IN \
+         (SELECT digest FROM ({views}) AS views UNION ALL SELECT digest FROM ({triggers}) AS triggers)",
+        known = known.collect::<Vec<_>>().join(", "),
+        views = app_views::query(plan),
+        triggers = app_triggers::query(plan)
     )
 }
 
@@ -142,12 +166,16 @@ fn replace_triggers(
     create: fn(&Recreated) -> Vec<String>,
 ) -> Option<Step> {
     let mut triggers = of(plan);
-    triggers.retain(|it| it.extended.is_some());
+    triggers.retain(|trigger| trigger.extended.is_some());
+    if triggers.is_empty() {
+        return None;
+    }
+
     let mut sql = locks::lock_all(plan);
     for trigger in &triggers {
         sql.push(trigger.drop.clone());
         sql.extend(create(trigger));
     }
     let step = Step::exclusive(title, sql).on(0..plan.tables.len());
-    (!triggers.is_empty()).then(|| Step { guard: Some(changes(plan, &triggers)), ..step })
+    Some(Step { guard: Some(changes(plan, &triggers)), ..step })
 }

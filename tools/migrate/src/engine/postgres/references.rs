@@ -1,6 +1,8 @@
 //! Adds and drops foreign keys. They are added without reading the rows, and validated later without
 //! blocking other clients.
 //!
+//! A *twin* is the copy of an index or a constraint on the new columns.
+//!
 //! Before version 18, a partitioned table cannot have a foreign key that is not validated. So each
 //! partition gets its own. Once these are valid, the foreign key of the whole table adopts them.
 
@@ -8,6 +10,7 @@ use super::constraints::{constraint_exists, validate};
 use super::locks::lock_both;
 use super::names::{block, for_each};
 use super::partitions::{leaves, tree_of};
+use super::template::fill;
 use super::{Dialect, Postgres};
 use crate::Error;
 use crate::engine::{Side, Step, Work};
@@ -27,8 +30,10 @@ pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<()
     for Reference { table, name, .. } in plan.references.clone().into_iter().filter(is_enforced) {
         let values = [Postgres.table(plan, table).into(), name.as_str().into()];
         let Some(row) = session.row(query, &values).await? else { continue };
+
         let is_valid = row.integer(0)? == 1;
-        if is_valid || plan.fence.is_none() {
+        let has_begun = plan.fence.is_some();
+        if is_valid || !has_begun {
             plan.set(Property::NotValid(table, &name), !is_valid);
         }
     }
@@ -50,14 +55,18 @@ pub(super) fn name_on(plan: &Plan, reference: &Reference, side: Side) -> String 
 /// Returns the clause of ALTER TABLE that adds a foreign key or its twin.
 fn add_clause(plan: &Plan, reference: &Reference, side: Side) -> String {
     let reference = if side == Side::New { &plan.twin_reference(reference) } else { reference };
-    let (mut clauses, cleared) =
-        (reference.clauses.clone(), Postgres.quote_all(&reference.cleared));
+
+    // An action may clear only some of the columns, which it then lists.
+    let mut clauses = reference.clauses.clone();
+    let cleared = Postgres.quote_all(&reference.cleared);
     if !cleared.is_empty() {
         for action in ["ON DELETE SET NULL", "ON DELETE SET DEFAULT"] {
             clauses = clauses.replace(action, &format!("{action} ({cleared})"));
         }
     }
-    let (name, key) = (Postgres.quote(&reference.name), Postgres.foreign_key(plan, reference));
+
+    let name = Postgres.quote(&reference.name);
+    let key = Postgres.foreign_key(plan, reference);
     format!("ADD CONSTRAINT {name} {key}{clauses}")
 }
 
@@ -66,11 +75,11 @@ fn add_to_whole(plan: &Plan, reference: &Reference, side: Side) -> String {
     let on = Postgres.table(plan, reference.table);
     let comment = plan.text_of(Property::Comment(reference.table, &reference.name));
     format!(
-        "ALTER TABLE {on} {}{}; COMMENT ON CONSTRAINT {} ON {on} IS {}",
-        add_clause(plan, reference, side),
-        if plan.is_not_valid(reference) { " NOT VALID" } else { "" },
-        Postgres.quote(&name_on(plan, reference, side)),
-        comment.map_or("NULL".into(), |comment| Postgres.literal(comment))
+        "ALTER TABLE {on} {add}{not_valid}; COMMENT ON CONSTRAINT {name} ON {on} IS {comment}",
+        add = add_clause(plan, reference, side),
+        not_valid = if plan.is_not_valid(reference) { " NOT VALID" } else { "" },
+        name = Postgres.quote(&name_on(plan, reference, side)),
+        comment = comment.map_or("NULL".into(), |comment| Postgres.literal(comment))
     )
 }
 
@@ -88,23 +97,20 @@ pub(super) fn add_reference(plan: &Plan, reference: &Reference, side: Side) -> S
     if !plan.is_partitioned(reference.table) {
         return format!("ALTER TABLE {} {clause}", Postgres.table(plan, reference.table));
     }
-    let (whole, leaves) = (add_to_whole(plan, reference, side), leaves(plan, reference.table));
+
+    let whole = add_to_whole(plan, reference, side);
+    let leaves = leaves(plan, reference.table);
     if !needs_validation(plan, reference) {
         return whole;
     }
-    block(&format!(
-        "DECLARE
-    it regclass;
-BEGIN
-    FOR it IN SELECT leaf FROM {leaves} WHERE NOT EXISTS ({}) LOOP
-        EXECUTE format('ALTER TABLE %s %s', it, {});
-    END LOOP;
-    IF NOT EXISTS (SELECT FROM {leaves}) THEN
-        {whole};
-    END IF;
-END",
-        key_of_partition(&name_on(plan, reference, side)),
-        Postgres.literal(&clause)
+    block(&fill(
+        include_str!("sql/add_reference_to_partitions.sql"),
+        &[
+            ("leaves", &leaves),
+            ("key_of_partition", &key_of_partition(&name_on(plan, reference, side))),
+            ("clause_literal", &Postgres.literal(&clause)),
+            ("add_to_whole", &whole),
+        ],
     ))
 }
 
@@ -116,23 +122,27 @@ pub(super) fn validation(
     side: Side,
     then: Option<String>,
 ) -> Vec<Step> {
-    let (table, name) = (reference.table, name_on(plan, reference, side));
+    let table = reference.table;
+    let name = name_on(plan, reference, side);
     if !needs_validation(plan, reference) {
         return Vec::new();
     }
     if !plan.is_partitioned(table) {
         return vec![validate(plan, table, &name)];
     }
+
     let query = format!(
-        "SELECT format('ALTER TABLE %s VALIDATE CONSTRAINT %I', leaf, {}) FROM {} \
-         WHERE EXISTS ({} AND NOT convalidated) ORDER BY leaf",
-        Postgres.literal(&name),
-        leaves(plan, table),
-        key_of_partition(&name)
+        "SELECT format('ALTER TABLE %s VALIDATE CONSTRAINT %I', leaf, {name}) FROM {leaves} \
+         WHERE EXISTS ({key} AND NOT convalidated) ORDER BY leaf",
+        name = Postgres.literal(&name),
+        leaves = leaves(plan, table),
+        key = key_of_partition(&name)
     );
+
     let mut sql = lock_both(plan, reference);
     sql.push(add_to_whole(plan, reference, side));
     sql.extend(then);
+
     let steps = [
         Step::generated(format!("validate {name} on each partition"), &query)
             .on([table])
@@ -148,15 +158,17 @@ pub(super) fn drop_reference(plan: &Plan, reference: &Reference, side: Side) -> 
 
 /// Returns SQL that drops a foreign key, and those that the partitions have in its place.
 pub(super) fn drop_named(plan: &Plan, table: usize, name: &str) -> String {
-    let (on, quoted) = (Postgres.table(plan, table), Postgres.quote(name));
+    let on = Postgres.table(plan, table);
+    let quoted = Postgres.quote(name);
     let whole = format!("ALTER TABLE {on} DROP CONSTRAINT IF EXISTS {quoted}");
     if !plan.is_partitioned(table) {
         return whole;
     }
+
     let left = format!(
-        "SELECT leaf FROM {} WHERE EXISTS ({})",
-        leaves(plan, table),
-        key_of_partition(name)
+        "SELECT leaf FROM {leaves} WHERE EXISTS ({key})",
+        leaves = leaves(plan, table),
+        key = key_of_partition(name)
     );
     let drop =
         format!("format('ALTER TABLE %s DROP CONSTRAINT %I', it.leaf, {})", Postgres.literal(name));
@@ -167,39 +179,47 @@ pub(super) fn drop_named(plan: &Plan, table: usize, name: &str) -> String {
 /// derives from it for each referring and each referenced partition.
 pub(super) fn family(plan: &Plan, reference: &Reference) -> String {
     format!(
-        "WITH RECURSIVE family (member) AS (SELECT oid FROM pg_constraint WHERE conrelid IN {} AND conname = {} \
+        "WITH RECURSIVE family (member) AS (SELECT oid FROM pg_constraint WHERE conrelid IN {tree} AND conname = {twin} \
          UNION SELECT oid FROM pg_constraint JOIN family ON conparentid = member)",
-        tree_of(plan, reference.table),
-        Postgres.literal(&plan.twin_name(&reference.name))
+        tree = tree_of(plan, reference.table),
+        twin = Postgres.literal(&plan.twin_name(&reference.name))
     )
 }
 
 /// Returns SQL that gives a twin the name of its dropped original. Errors and ORMs also name the
 /// derived constraints, so those get the names that the server would give them.
 pub(super) fn rename_twin(plan: &Plan, reference: &Reference) -> String {
-    let (old, new) = (&reference.name, plan.twin_name(&reference.name));
+    let old = &reference.name;
+    let new = plan.twin_name(&reference.name);
     if !reference.tables().iter().any(|table| plan.is_partitioned(*table)) {
-        let (on, old, new) =
-            (Postgres.table(plan, reference.table), Postgres.quote(old), Postgres.quote(&new));
+        let on = Postgres.table(plan, reference.table);
+        let old = Postgres.quote(old);
+        let new = Postgres.quote(&new);
         return format!("ALTER TABLE {on} RENAME CONSTRAINT {new} TO {old}");
     }
+
+    // The server names a derived constraint with a stem and the first free number. Before version
+    // 18, the stem is `table_columns_fkey`, and the number may be left out. Since then, it is the
+    // parent's name with `_`, and the numbers begin at 1.
     let table = &plan.tables[reference.table].name;
     let usual = format!("{table}_{}_fkey", reference.columns.join("_"));
     // Leave room for the number.
     let short = |name: &str| {
         Postgres.literal(suffixed(name, "_0000").strip_suffix("_0000").unwrap_or(name))
     };
+
     let members = format!(
-        "{} SELECT conrelid, conname, CASE WHEN conname = {new} THEN {} \
-         WHEN current_setting('server_version_num')::int < 180000 THEN {} ELSE {} || '_' END AS stem, \
+        "{family} SELECT conrelid, conname, CASE WHEN conname = {new} THEN {original} \
+         WHEN current_setting('server_version_num')::int < 180000 THEN {usual_stem} ELSE {original_stem} || '_' END AS stem, \
          (conname <> {new} AND current_setting('server_version_num')::int >= 180000)::int AS first \
          FROM pg_constraint JOIN family ON oid = member ORDER BY conname <> {new}, oid",
-        family(plan, reference),
-        Postgres.literal(old),
-        short(&usual),
-        short(old),
+        family = family(plan, reference),
+        original = Postgres.literal(old),
+        usual_stem = short(&usual),
+        original_stem = short(old),
         new = Postgres.literal(&new)
     );
+
     let rename = "(SELECT format('ALTER TABLE %s RENAME CONSTRAINT %I TO %I', it.conrelid::regclass, it.conname, free) \
         FROM generate_series(it.first, (SELECT count(*) FROM pg_constraint WHERE conrelid = it.conrelid)) AS n, \
         concat(it.stem, nullif(n, 0)) AS free \

@@ -1,5 +1,9 @@
 //! The queries of a rehearsal.
+//!
+//! A rehearsal runs a migration on a copy, and compares the results of these queries before and
+//! after. In them, `n` lists the app's schemas, and `t` its tables, views and sequences.
 
+use super::app_object::Recreated;
 use super::recreated;
 use crate::Error;
 use crate::engine::rehearsing::{Blocking, Rehearsing};
@@ -11,11 +15,11 @@ pub(super) const QUERIES: Rehearsing = Rehearsing {
     objects: "
 WITH n AS (SELECT oid FROM pg_namespace WHERE nspname !~ '^(pg_|information_schema$|idgen_migrate$)'),
 t AS (SELECT *, oid::regclass::text AS name FROM pg_class WHERE relkind IN ('r', 'p', 'v', 'm', 'S') AND relnamespace IN (TABLE n))
-SELECT 'index ' || indexrelid::regclass::text, concat_ws(', ', pg_get_indexdef(indexrelid),
+SELECT 'index ' || indexrelid::regclass::text AS what, concat_ws(', ', pg_get_indexdef(indexrelid),
     CASE WHEN indisclustered THEN 'CLUSTER ON' END, CASE WHEN indisreplident THEN 'REPLICA IDENTITY' END,
     CASE WHEN NOT indisvalid THEN 'INVALID' END, (SELECT 'TABLESPACE ' || spcname FROM pg_class i
         JOIN pg_tablespace s ON s.oid = i.reltablespace WHERE i.oid = indexrelid),
-    obj_description(indexrelid, 'pg_class')), NULL FROM pg_index JOIN t ON t.oid = indrelid
+    obj_description(indexrelid, 'pg_class')) AS definition, NULL AS owning_column FROM pg_index JOIN t ON t.oid = indrelid
 UNION ALL SELECT format('constraint %s of %s', conname, name),
     concat_ws(', ', pg_get_constraintdef(k.oid), obj_description(k.oid, 'pg_constraint')), NULL
     FROM pg_constraint k JOIN t ON t.oid = conrelid WHERE contype <> 'n' AND conparentid = 0
@@ -48,7 +52,7 @@ UNION ALL SELECT 'statistics ' || stxname, pg_get_statisticsobjdef(oid), NULL FR
     questions: "
 WITH n AS (SELECT oid FROM pg_namespace WHERE nspname !~ '^(pg_|information_schema$|idgen_migrate$)'),
 extensions AS (SELECT objid FROM pg_depend WHERE deptype = 'e')
-SELECT 'view ' || oid::regclass::text, 'SELECT * FROM ' || oid::regclass::text, 0 FROM pg_class
+SELECT 'view ' || oid::regclass::text AS what, 'SELECT * FROM ' || oid::regclass::text AS call_sql, 0 AS argument_count FROM pg_class
     WHERE relkind IN ('v', 'm') AND relnamespace IN (TABLE n) AND oid NOT IN (TABLE extensions)
 UNION ALL SELECT 'routine ' || oid::regprocedure::text,
     CASE WHEN prokind = 'f' AND provolatile <> 'v' AND proargtypes::oid[] <@ '{int2,int4,int8}'::regtype[]::oid[]
@@ -63,8 +67,10 @@ ORDER BY 1",
 async fn blocking(session: &mut Session, plan: &Plan) -> Result<Vec<Blocking>, Error> {
     let mut plan = plan.clone();
     recreated::refresh(session, &mut plan).await?;
-    let each = recreated::of(&plan).into_iter();
-    Ok(each
-        .map(|it| Blocking { what: it.what, drop: it.drop, create: it.create.join(";\n") })
-        .collect())
+    let describe = |object: Recreated| Blocking {
+        what: object.what,
+        drop: object.drop,
+        create: object.create.join(";\n"),
+    };
+    Ok(recreated::of(&plan).into_iter().map(describe).collect())
 }

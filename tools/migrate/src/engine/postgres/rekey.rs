@@ -10,37 +10,75 @@ use crate::engine::conditions::others_not_null;
 use crate::engine::on_update::{OnUpdate, on_update};
 use crate::schema::{Plan, Reference};
 
-/// The name suffixes of the two triggers. The first trigger fires at once. The second fires at
-/// commit, for deferrable foreign keys.
-const EVENTS: [&str; 2] = ["rekey", "rekey_late"];
+/// When a trigger fires.
+#[derive(Clone, Copy, PartialEq)]
+enum Timing {
+    Immediate,
+    /// At commit, for deferrable foreign keys.
+    Deferred,
+}
 
-fn function(plan: &Plan, event: &str) -> String {
-    own(plan, &format!("_{event}"))
+impl Timing {
+    const ALL: [Self; 2] = [Self::Immediate, Self::Deferred];
+
+    /// The suffix of the names of the trigger and its function.
+    fn suffix(self) -> &'static str {
+        match self {
+            Self::Immediate => "rekey",
+            Self::Deferred => "rekey_late",
+        }
+    }
+}
+
+/// One of the triggers that handle a changed old id.
+struct Trigger {
+    name: String,
+    timing: Timing,
+    /// Whether it handles the rows that also move to another partition: see [`announce`].
+    for_moved_rows: bool,
+}
+
+fn function(plan: &Plan, timing: Timing) -> String {
+    own(plan, &format!("_{}", timing.suffix()))
 }
 
 /// The setting that holds the new id of the row whose old id the transaction has changed last.
 const CHANGED: &str = "idgen_migrate.rekeyed";
 
-/// The names of the triggers that handle a changed old id.
+/// The triggers that the migrated table can have, whatever its foreign keys are.
+fn possible_triggers(plan: &Plan) -> Vec<Trigger> {
+    let mut all = Vec::new();
+    for timing in Timing::ALL {
+        let name = trigger(plan, 0, timing.suffix());
+        all.push(Trigger { name, timing, for_moved_rows: false });
+    }
+
+    if plan.is_partitioned(0) {
+        for timing in Timing::ALL {
+            let name = trigger(plan, 0, &format!("{}_moved", timing.suffix()));
+            all.push(Trigger { name, timing, for_moved_rows: true });
+        }
+    }
+    all
+}
+
+/// Those of `possible_triggers` that this plan needs.
+fn needed_triggers(plan: &Plan) -> Vec<Trigger> {
+    let mut triggers = possible_triggers(plan);
+    if !plan.references.iter().any(is_late) {
+        triggers.retain(|trigger| trigger.timing == Timing::Immediate);
+    }
+    triggers
+}
+
+/// The names of all triggers that may handle a changed old id.
 pub(super) fn trigger_names(plan: &Plan) -> Vec<String> {
-    let moved = EVENTS.iter().filter(|_| plan.is_partitioned(0)).map(|it| format!("{it}_moved"));
-    EVENTS
-        .map(String::from)
-        .into_iter()
-        .chain(moved)
-        .map(|event| trigger(plan, 0, &event))
-        .collect()
+    possible_triggers(plan).into_iter().map(|trigger| trigger.name).collect()
 }
 
 /// Those of `trigger_names` that this plan needs.
 pub(super) fn created_names(plan: &Plan) -> Vec<String> {
-    let names = trigger_names(plan);
-    names.chunks(EVENTS.len()).flat_map(|names| names[..needed_events(plan)].to_vec()).collect()
-}
-
-/// How many of the `EVENTS` need a trigger.
-fn needed_events(plan: &Plan) -> usize {
-    if plan.references.iter().any(is_late) { 2 } else { 1 }
+    needed_triggers(plan).into_iter().map(|trigger| trigger.name).collect()
 }
 
 /// Returns SQL with which the key's BEFORE trigger notes that an update changes the old id.
@@ -59,42 +97,46 @@ pub(super) fn functions(plan: &Plan) -> Vec<String> {
     // wait for the trigger that fires at commit. Updates happen at once, even if the foreign key is
     // deferred.
     let (late, now): (Vec<_>, Vec<_>) = plan.references.iter().partition(|found| is_late(found));
-    let create = |event, references: &[&Reference]| {
+
+    let create = |timing, references: &[&Reference]| {
         let mut parts: Vec<_> =
             references.iter().flat_map(|reference| parts(plan, reference)).collect();
         // Decide on refusals last, because a cascade can change the rows that they examine.
         parts.sort_by_key(|(action, _)| *action == OnUpdate::Refuse);
         let body: String = parts.into_iter().map(|(_, sql)| sql).collect();
-        create_function(&function(plan, event), "", &body)
+        create_function(&function(plan, timing), "", &body)
     };
-    vec![create(EVENTS[0], &now), create(EVENTS[1], &late)]
+    vec![create(Timing::Immediate, &now), create(Timing::Deferred, &late)]
 }
 
 /// The statements that drop the functions.
 pub(super) fn drop_functions(plan: &Plan) -> impl Iterator<Item = String> {
-    EVENTS.into_iter().map(|event| format!("DROP FUNCTION IF EXISTS {}()", function(plan, event)))
+    let names = Timing::ALL.into_iter().map(|timing| function(plan, timing));
+    names.map(|name| format!("DROP FUNCTION IF EXISTS {name}()"))
 }
 
 /// The statements that create the triggers of the migrated table.
 pub(super) fn triggers(plan: &Plan) -> Vec<String> {
     let root = Postgres.table(plan, 0);
     let new = Postgres.quote(&plan.key().new);
-    let writes = [
-        ("UPDATE", changed(&plan.key().column.name)),
-        ("INSERT", format!("NEW.{new}::text = current_setting('{CHANGED}', true)")),
-    ];
-    let kinds = [("", ""), ("CONSTRAINT ", " DEFERRABLE INITIALLY DEFERRED")];
-    let count = needed_events(plan);
+
     let mut sql = Vec::new();
-    for (names, (write, condition)) in trigger_names(plan).chunks(EVENTS.len()).zip(writes) {
-        for ((name, (kind, when)), event) in names.iter().zip(kinds).zip(EVENTS).take(count) {
-            sql.push(format!(
-                "CREATE {kind}TRIGGER {} AFTER {write} ON {root}{when} FOR EACH ROW WHEN ({condition}) \
-                 EXECUTE FUNCTION {}()",
-                Postgres.quote(name),
-                function(plan, event)
-            ));
-        }
+    for Trigger { name, timing, for_moved_rows } in needed_triggers(plan) {
+        let (write, condition) = if for_moved_rows {
+            ("INSERT", format!("NEW.{new}::text = current_setting('{CHANGED}', true)"))
+        } else {
+            ("UPDATE", changed(&plan.key().column.name))
+        };
+        let (kind, when) = match timing {
+            Timing::Immediate => ("", ""),
+            Timing::Deferred => ("CONSTRAINT ", " DEFERRABLE INITIALLY DEFERRED"),
+        };
+        sql.push(format!(
+            "CREATE {kind}TRIGGER {name} AFTER {write} ON {root}{when} FOR EACH ROW WHEN ({condition}) \
+             EXECUTE FUNCTION {function}()",
+            name = Postgres.quote(&name),
+            function = function(plan, timing)
+        ));
     }
     sql
 }
@@ -114,14 +156,19 @@ fn parts(plan: &Plan, reference: &Reference) -> Vec<(OnUpdate, String)> {
     carriers.map(|carrier| part(plan, reference, &carrier.column.name, &carrier.new)).collect()
 }
 
+/// The entry of `parts` for the referring column `old`, whose new column is `new`.
 fn part(plan: &Plan, reference: &Reference, old: &str, new: &str) -> (OnUpdate, String) {
     let action = on_update(reference);
     let key = plan.key();
-    let (id, id_new) = (Postgres.quote(&key.column.name), Postgres.quote(&key.new));
-    let (table, root) = (Postgres.table(plan, reference.table), Postgres.table(plan, 0));
+    let id = Postgres.quote(&key.column.name);
+    let id_new = Postgres.quote(&key.new);
+    let table = Postgres.table(plan, reference.table);
+    let root = Postgres.table(plan, 0);
     let not_null =
         others_not_null(reference, old, &|column| format!("t.{}", Postgres.quote(column)));
-    let (old, new) = (Postgres.quote(old), Postgres.quote(new));
+    let old = Postgres.quote(old);
+    let new = Postgres.quote(new);
+
     let set_all = |value: &str| {
         let columns = reference.columns.iter();
         let set = columns.map(|column| format!("{} = {value}", Postgres.quote(column)));
@@ -133,8 +180,10 @@ fn part(plan: &Plan, reference: &Reference, old: &str, new: &str) -> (OnUpdate, 
         OnUpdate::SetDefault => set_all("DEFAULT"),
         OnUpdate::Refuse => {
             let message = Postgres.literal(&format!(
-                "idgen: changing {} breaks the foreign key {} of {}: rows refer to it",
-                key.column.name, reference.name, plan.tables[reference.table].name
+                "idgen: changing {key} breaks the foreign key {name} of {table}: rows refer to it",
+                key = key.column.name,
+                name = reference.name,
+                table = plan.tables[reference.table].name
             ));
             let refuse = format!(
                 "    IF EXISTS (SELECT FROM {table} AS t JOIN {root} AS r ON r.{id_new} = t.{new}
@@ -146,6 +195,7 @@ fn part(plan: &Plan, reference: &Reference, old: &str, new: &str) -> (OnUpdate, 
             return (action, refuse);
         }
     };
+
     let follow = format!(
         "    UPDATE {table} AS t SET {set}
         WHERE t.{new} = NEW.{id_new} AND t.{old} IS DISTINCT FROM NEW.{id}{not_null};

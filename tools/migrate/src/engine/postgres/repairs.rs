@@ -1,4 +1,9 @@
 //! Builds the steps that repeat a change of the app's schema on the other side.
+//!
+//! The two *sides* are the old and the new columns. For example, if the app drops an index, a
+//! repair drops its twin. A *carrier* is a column that holds migrated ids: the key
+//! (`plan.carriers[0]`), or a reference to it. A *twin* is the copy of an index or a constraint on
+//! the new columns.
 
 use super::constraints::{allow_null, constraint_exists, not_null, validate};
 use super::indexes::{index_exists, shaped_index};
@@ -12,17 +17,12 @@ use crate::schema::{Carrier, Plan, Repair};
 pub(super) fn steps(plan: &Plan, repair: &Repair) -> Vec<Step> {
     match *repair {
         Repair::RenameIndex { table, ref from, ref to } => {
-            let sql = format!(
-                "ALTER INDEX {} RENAME TO {}",
-                full_name(plan, table, from),
-                Postgres.quote(to)
-            );
-            let step =
-                Step::exclusive(format!("rename index {from} to {to}"), vec![sql]).on([table]);
-            vec![step.only_if(&only_first(
-                &index_exists(plan, table, from),
-                &index_exists(plan, table, to),
-            ))]
+            let old_name = full_name(plan, table, from);
+            let sql = format!("ALTER INDEX {old_name} RENAME TO {}", Postgres.quote(to));
+
+            let [has_from, has_to] = [from, to].map(|name| index_exists(plan, table, name));
+            let step = Step::exclusive(format!("rename index {from} to {to}"), vec![sql]);
+            vec![step.on([table]).only_if(&only_first(&has_from, &has_to))]
         }
         Repair::DropIndex { table, ref name } => drop_index(plan, table, name),
         Repair::CreateIndex { table, ref name } => {
@@ -33,6 +33,7 @@ pub(super) fn steps(plan: &Plan, repair: &Repair) -> Vec<Step> {
             let [quoted_from, quoted_to] = [from, to].map(|name| Postgres.quote(name));
             let on = Postgres.table(plan, table);
             let sql = format!("ALTER TABLE {on} RENAME CONSTRAINT {quoted_from} TO {quoted_to}");
+
             let [has_from, has_to] =
                 [from, to].map(|name| constraint_exists(plan, table, name, ""));
             let step = Step::exclusive(format!("rename {from} to {to}"), vec![sql]).on([table]);
@@ -50,6 +51,7 @@ pub(super) fn steps(plan: &Plan, repair: &Repair) -> Vec<Step> {
             let mut sql = lock_both(plan, reference);
             sql.push(add_reference(plan, reference, Side::Old));
             sql.push(firing_order::act_last(plan, reference));
+
             let add = Step::exclusive(format!("add {name}, not validated yet"), sql)
                 .on(reference.tables());
             let add = add.unless(constraint_exists(plan, table, name, ""));
@@ -77,10 +79,12 @@ fn only_first(first: &str, second: &str) -> String {
 
 /// Drops an index with its constraint, if it has one.
 fn drop_index(plan: &Plan, table: usize, name: &str) -> Vec<Step> {
-    let (title, index) = (format!("drop index {name}"), full_name(plan, table, name));
+    let title = format!("drop index {name}");
+    let index = full_name(plan, table, name);
     let on = Postgres.table(plan, table);
     let constraint = vec![format!("ALTER TABLE {on} DROP CONSTRAINT {}", Postgres.quote(name))];
     let is_constraint = constraint_exists(plan, table, name, "AND contype = 'u'");
+
     let plain = match plan.is_partitioned(table) {
         true => Step::exclusive(&title, vec![format!("DROP INDEX {index}")]),
         false => Step::online(&title, vec![format!("DROP INDEX CONCURRENTLY {index}")]),

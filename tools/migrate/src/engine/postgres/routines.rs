@@ -20,6 +20,7 @@ fn rewrites(condition: &str) -> String {
     )
 }
 
+/// A condition for `rewrites`: this role may alter the routine.
 const MAY_ALTER: &str = "(pg_has_role(proowner, 'USAGE') AND has_schema_privilege(n.oid, 'USAGE'))";
 
 /// Returns SQL that makes all sessions compile the operator's routines again. It takes every
@@ -30,15 +31,20 @@ pub(super) fn recompile() -> String {
 
 /// Adds a finding for each routine on the plan's tables that the operator may not alter.
 pub(super) async fn inspect(session: &mut Session, plan: &mut Plan) -> Result<(), Error> {
-    let uses = plan.tables.iter().enumerate().map(|(number, table)| format!(
-            "strpos(lower(prosrc), lower({})) > 0 OR p.oid IN (SELECT tgfoid FROM pg_trigger WHERE tgrelid IN {})",
-            Postgres.literal(&table.name), tree_of(plan, number)));
+    let uses = plan.tables.iter().enumerate().map(|(number, table)| {
+        let name = Postgres.literal(&table.name);
+        let tree = tree_of(plan, number);
+        format!(
+            "strpos(lower(prosrc), lower({name})) > 0 \
+             OR p.oid IN (SELECT tgfoid FROM pg_trigger WHERE tgrelid IN {tree})"
+        )
+    });
     let condition = format!("NOT {MAY_ALTER} AND ({})", uses.collect::<Vec<_>>().join(" OR "));
-    for row in session.rows(&rewrites(&condition), &[]).await? {
+
+    for statement in session.texts(&rewrites(&condition)).await? {
         plan.findings.push(Finding::care(format!(
-            "this role may not run `{}`: let the owner run it right after the last phase, or open \
+            "this role may not run `{statement}`: let the owner run it right after the last phase, or open \
              sessions may fail in that routine until they reconnect",
-            row.text(0)?
         )));
     }
     Ok(())

@@ -1,4 +1,7 @@
 //! Checks the server's version and the operator's rights.
+//!
+//! A *finding* is a message in the plan: `Finding::care` warns, and `Finding::stop` blocks the
+//! migration.
 
 use super::SCHEMA;
 use super::partitions::tree_of;
@@ -15,6 +18,7 @@ const SCANS_PAGE_RANGES: i64 = 140_000;
 pub(super) async fn inspect(session: &mut Session, plan: &mut Plan) -> Result<(), Error> {
     find_hidden_replicas(session, plan).await?;
     find_lacking_schema(session, plan).await?;
+
     let version = session.number("SELECT current_setting('server_version_num')", &[]).await?;
     for (number, table) in plan.tables.iter().enumerate() {
         let name = &table.name;
@@ -29,6 +33,7 @@ pub(super) async fn inspect(session: &mut Session, plan: &mut Plan) -> Result<()
             );
             plan.findings.push(Finding::stop(RIGHTS, what));
         }
+
         let refers = plan.carriers.iter().skip(1).any(|carrier| carrier.table == number);
         if version < SCANS_PAGE_RANGES && refers && table.key.is_empty() {
             plan.findings.push(Finding::care(format!(

@@ -1,5 +1,8 @@
 //! Handles a row that is written before the row that it refers to.
 //!
+//! A *carrier* is a column that holds migrated ids: the key (`plan.carriers[0]`), or a reference to
+//! it.
+//!
 //! This happens if one statement writes both rows, or if the foreign key is deferred. During the
 //! migration, each reference has an old and a new id. If a client writes only one of them, our
 //! BEFORE trigger normally copies the other from the referenced row, but here that row does not
@@ -17,6 +20,7 @@
 
 use super::late::late;
 use super::names::{create_function, settling_function, settling_trigger};
+use super::template::fill;
 use super::{Dialect, Postgres, names};
 use crate::Error;
 use crate::engine::Side;
@@ -29,25 +33,29 @@ use crate::session::Session;
 /// extended triggers skip these updates.
 pub(super) const SETTLING: &str = "idgen_migrate.settling";
 
-/// Records the tables whose key has a column that another migration replaces, or has dropped. The
-/// update trigger of that migration depends on such a column.
+/// Records the tables whose key cannot be used to find a row, because another migration replaces or
+/// has dropped one of its columns. A column that is being replaced is recognised by the other
+/// migration's update trigger, which depends on it.
 pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<(), Error> {
     let ours =
         (0..plan.carriers.len()).map(|i| Postgres.literal(&names::trigger(plan, i, "update")));
     let ours = ours.collect::<Vec<_>>().join(", ");
+
     for table in 0..plan.tables.len() {
+        // Our own columns of ids stay as long as our triggers do.
         let key = plan.tables[table].key.iter().map(|column| &column.name);
         let key = key.filter(|name| plan.twin(table, name) == *name);
         let key: Vec<_> = key.map(|name| Postgres.literal(name)).collect();
+
         let query = format!(
-            "SELECT count(*) FROM unnest(ARRAY[{}]::name[]) AS key (name) LEFT JOIN pg_attribute a \
-             ON a.attrelid = to_regclass({}) AND a.attname = name WHERE a.attnum IS NULL OR EXISTS (\
+            "SELECT count(*) FROM unnest(ARRAY[{key}]::name[]) AS key (name) LEFT JOIN pg_attribute a \
+             ON a.attrelid = to_regclass({table}) AND a.attname = name WHERE a.attnum IS NULL OR EXISTS (\
              SELECT FROM pg_trigger g JOIN pg_depend d ON d.classid = 'pg_trigger'::regclass AND d.objid = g.oid \
-             WHERE d.refobjid = a.attrelid AND d.refobjsubid = a.attnum AND {} \
+             WHERE d.refobjid = a.attrelid AND d.refobjsubid = a.attnum AND {is_of_migration} \
              AND right(g.tgname, 7) = '_update' AND g.tgname NOT IN ({ours}))",
-            key.join(", "),
-            names::table_literal(plan, table),
-            names::is_ours()
+            key = key.join(", "),
+            table = names::table_literal(plan, table),
+            is_of_migration = names::is_ours()
         );
         let count = session.number(&query, &[]).await?;
         plan.set(Property::UnstableKey(table), count > 0);
@@ -59,7 +67,8 @@ pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<()
 /// the phase `constrained` on, every referring column needs it. Before that, only columns with a
 /// deferrable foreign key do.
 pub(super) fn is_needed(plan: &Plan, i: usize, stage: Stage) -> bool {
-    i > 0 && (stage != Stage::Filling || late(plan)[i])
+    let is_reference = i > 0;
+    is_reference && (stage != Stage::Filling || late(plan)[i])
 }
 
 /// Returns SQL that creates the function of each AFTER trigger that is needed in `stage`.
@@ -74,8 +83,11 @@ pub(super) fn trigger(plan: &Plan, i: usize, stage: Stage) -> Option<String> {
     if !is_needed(plan, i, stage) {
         return None;
     }
+
     let carrier = &plan.carriers[i];
-    let (old, new) = (Postgres.quote(&carrier.column.name), Postgres.quote(&carrier.new));
+    let old = Postgres.quote(&carrier.column.name);
+    let new = Postgres.quote(&carrier.new);
+
     let mut lacks = match stage {
         Stage::Filling => format!("NEW.{old} IS NOT NULL AND NEW.{new} IS NULL"),
         Stage::Enforced | Stage::Swapped => {
@@ -83,26 +95,27 @@ pub(super) fn trigger(plan: &Plan, i: usize, stage: Stage) -> Option<String> {
         }
     };
     if !carrier.column.nullable {
-        let [for_new, for_old] =
-            [Side::Old, Side::New].map(|it| stand_in_of(plan, carrier, "NEW", it));
+        let for_new = stand_in_of(plan, carrier, "NEW", Side::Old);
+        let for_old = stand_in_of(plan, carrier, "NEW", Side::New);
         lacks += &format!(" OR NEW.{new} = {for_new} OR NEW.{old} = {for_old}");
     }
+
     // Defer the trigger until commit if the referenced row can arrive in a later statement. That
     // happens with a deferrable foreign key. It also happens with logical replication, which
     // replays a statement's rows one at a time.
     let is_late = late(plan)[i] || plan.has(Property::Subscribed(carrier.table));
     let when = if is_late { " DEFERRABLE INITIALLY DEFERRED" } else { "" };
     Some(format!(
-        "CREATE CONSTRAINT TRIGGER {} AFTER INSERT OR UPDATE ON {}{when} FOR EACH ROW WHEN ({lacks}) \
-         EXECUTE FUNCTION {}()",
-        Postgres.quote(&settling_trigger(plan, i)),
-        Postgres.table(plan, carrier.table),
-        settling_function(plan, i)
+        "CREATE CONSTRAINT TRIGGER {name} AFTER INSERT OR UPDATE ON {table}{when} FOR EACH ROW WHEN ({lacks}) \
+         EXECUTE FUNCTION {function}()",
+        name = Postgres.quote(&settling_trigger(plan, i)),
+        table = Postgres.table(plan, carrier.table),
+        function = settling_function(plan, i)
     ))
 }
 
-/// Returns `AND` and an SQL condition: the id of an inserted reference that is not `given` is no
-/// stand-in.
+/// Returns `AND` and an SQL condition about an inserted reference: its id on the side opposite
+/// `given` is not a stand-in.
 ///
 /// Only a partitioned table needs this. A row that moves to another partition is inserted there with
 /// the ids that our triggers have given it.
@@ -110,8 +123,7 @@ pub(super) fn and_is_real(plan: &Plan, carrier: &Carrier, given: Side) -> String
     if carrier.column.nullable || !plan.is_partitioned(carrier.table) {
         return String::new();
     }
-    let other =
-        Postgres.quote(if given == Side::Old { &carrier.new } else { &carrier.column.name });
+    let other = Postgres.quote(given.other().column(carrier));
     format!(" AND (NEW.{other} = {}) IS NOT TRUE", stand_in_of(plan, carrier, "NEW", given))
 }
 
@@ -138,6 +150,7 @@ pub(super) fn stand_in(column: &Column, other: &str) -> String {
         let part = |seed| format!("lpad(to_hex({}), 16, '0')", hash(seed));
         format!("{} || {}", part(0), part(1))
     };
+
     // If the column's type is a domain, cast to the underlying type. A cast to the domain would run
     // its CHECK constraints, which the placeholder may break. Merely comparing a column with the
     // placeholder would then raise an error.
@@ -158,10 +171,14 @@ pub(super) fn stand_in(column: &Column, other: &str) -> String {
 /// triggers set the reference after our BEFORE trigger ran. From the phase `constrained` on, the
 /// function also raises an error unless the old and the new id point to the same row.
 fn complete(plan: &Plan, i: usize, carrier: &Carrier, stage: Stage) -> String {
-    let (old, new) = (Postgres.quote(&carrier.column.name), Postgres.quote(&carrier.new));
+    let old = Postgres.quote(&carrier.column.name);
+    let new = Postgres.quote(&carrier.new);
     let key = plan.key();
-    let (id, id_new) = (Postgres.quote(&key.column.name), Postgres.quote(&key.new));
-    let (table, root) = (Postgres.table(plan, carrier.table), Postgres.table(plan, 0));
+    let id = Postgres.quote(&key.column.name);
+    let id_new = Postgres.quote(&key.new);
+    let table = Postgres.table(plan, carrier.table);
+    let root = Postgres.table(plan, 0);
+
     let is_this_row = this_row(plan, carrier);
     let lacks = |column: &str, stand_in: String| match carrier.column.nullable {
         true => format!("t.{column} IS NULL"),
@@ -170,29 +187,37 @@ fn complete(plan: &Plan, i: usize, carrier: &Carrier, stage: Stage) -> String {
     let lacks_new = lacks(&new, stand_in_of(plan, carrier, "t", Side::Old));
     let lacks_old = lacks(&old, stand_in_of(plan, carrier, "t", Side::New));
     let mark = format!("PERFORM set_config('{SETTLING}', pg_trigger_depth()::text, true);");
-    let mut body = format!(
-        "    {mark}
-    UPDATE {table} AS t SET {new} = r.{id_new} FROM {root} AS r
-        WHERE {is_this_row} AND {lacks_new} AND r.{id} = t.{old} AND r.{id_new} IS NOT NULL;
-    {mark}
-    UPDATE {table} AS t SET {old} = r.{id} FROM {root} AS r
-        WHERE {is_this_row} AND {lacks_old} AND r.{id_new} = t.{new};
-    PERFORM set_config('{SETTLING}', '', true);
-"
+
+    let names: [(&str, &str); 7] = [
+        ("table", &table),
+        ("old", &old),
+        ("new", &new),
+        ("root", &root),
+        ("id", &id),
+        ("id_new", &id_new),
+        ("is_this_row", &is_this_row),
+    ];
+    let code =
+        |template, further: &[(&str, &str)]| fill(template, &[&names, further].concat()) + "\n";
+    let mut body = code(
+        include_str!("sql/settle_reference.sql"),
+        &[
+            ("mark", &mark),
+            ("setting", SETTLING),
+            ("lacks_new", &lacks_new),
+            ("lacks_old", &lacks_old),
+        ],
     );
+
     if stage != Stage::Filling {
         let cell = |column: &str| format!("t.{}", Postgres.quote(column));
         let mut refers = conditions::and_refers(plan, carrier, &cell);
         if let Some(passes) = conditions::passes(plan, carrier, &cell, &carrier.column.name) {
             refers += &format!(" AND NOT {passes}");
         }
-        let refuse = refuse(plan, carrier);
-        body += &format!(
-            "    IF EXISTS (SELECT FROM {table} AS t WHERE {is_this_row} AND (t.{old} IS NOT NULL OR t.{new} IS NOT NULL){refers}
-        AND NOT EXISTS (SELECT FROM {root} AS r WHERE r.{id} = t.{old} AND r.{id_new} = t.{new})) THEN
-    {refuse}
-    END IF;
-"
+        body += &code(
+            include_str!("sql/refuse_unsettled.sql"),
+            &[("refers", &refers), ("refuse", &refuse(plan, carrier))],
         );
     }
     create_function(&settling_function(plan, i), "", &body)
@@ -204,19 +229,19 @@ fn complete(plan: &Plan, i: usize, carrier: &Carrier, stage: Stage) -> String {
 /// column of it, the condition compares the reference's old and new id instead, and so may match
 /// several rows.
 fn this_row(plan: &Plan, carrier: &Carrier) -> String {
-    let key = plan.tables[carrier.table].key.iter().map(|column| {
-        let column = Postgres.quote(&column.name);
-        format!("t.{column} = NEW.{column}")
-    });
-    let mut same: Vec<_> = key.collect();
-    if same.is_empty() || plan.has(Property::UnstableKey(carrier.table)) {
-        same.clear();
-        // Avoid IS NOT DISTINCT FROM, which cannot use an index.
-        same.extend([&carrier.column.name, &carrier.new].map(|column| {
-            let column = Postgres.quote(column);
-            format!("(t.{column} = NEW.{column} OR t.{column} IS NULL AND NEW.{column} IS NULL)")
-        }));
+    let key = &plan.tables[carrier.table].key;
+    let has_usable_key = !key.is_empty() && !plan.has(Property::UnstableKey(carrier.table));
+    if has_usable_key {
+        let columns = key.iter().map(|column| Postgres.quote(&column.name));
+        let same: Vec<_> = columns.map(|column| format!("t.{column} = NEW.{column}")).collect();
+        return same.join(" AND ");
     }
+
+    // Avoid IS NOT DISTINCT FROM, which cannot use an index.
+    let same = [&carrier.column.name, &carrier.new].map(|column| {
+        let column = Postgres.quote(column);
+        format!("(t.{column} = NEW.{column} OR t.{column} IS NULL AND NEW.{column} IS NULL)")
+    });
     same.join(" AND ")
 }
 

@@ -1,5 +1,7 @@
 //! Brings the expressions that the server prints into one form.
 //!
+//! A *twin* is the copy of an index or a constraint on the new columns.
+//!
 //! The parser expands `IN`, `BETWEEN` and comparisons of rows into trees that it would not build from
 //! their printed text. So a twin, or an object from a dump, can print differently from its original.
 //! The rules here make the two changes that the second parsing makes. Both keep the meaning.
@@ -23,11 +25,18 @@ pub(super) fn normalized(printed: &str) -> String {
 /// Turns `((a AND b) AND c)` at the token `open` into `(a AND b AND c)`, and likewise for OR.
 fn flattened(text: &str, all: &[Token<'_>], open: usize) -> Option<String> {
     let inner = open + 1;
-    all.get(inner).filter(|it| it.is_word("("))?;
+    if !all.get(inner)?.is_word("(") {
+        return None;
+    }
+
     let (members, close) = group(all, inner)?;
-    let operator = all.get(close + 1).filter(|it| it.is_any(&["AND", "OR"]))?;
-    let is_same = members.iter().any(|i| all[*i].is_word(operator.text));
-    is_same.then(|| replaced(text, all, |i| (i == inner || i == close).then(String::new)))
+    let operator = all.get(close + 1).filter(|token| token.is_any(&["AND", "OR"]))?;
+    let has_same_operator = members.iter().any(|i| all[*i].is_word(operator.text));
+    if !has_same_operator {
+        return None;
+    }
+
+    Some(replaced(text, all, |i| if i == inner || i == close { Some(String::new()) } else { None }))
 }
 
 /// Turns `(ARRAY[a, b])::text[]` at the token `open` into `ARRAY[(a)::text, (b)::text]`.
@@ -48,6 +57,7 @@ fn with_cast_elements(text: &str, all: &[Token<'_>], open: usize) -> Option<Stri
         elements.push(format!("({element})::{element_type}{dimension}"));
         start = separator + 1;
     }
+
     let before = &text[..all[open].start];
     let after = &text[all[end - 1].end()..];
     Some(format!("{before}ARRAY[{}]{after}", elements.join(", ")))

@@ -1,4 +1,9 @@
 //! Builds the steps that take a PostgreSQL migration into each phase, and the steps that undo them.
+//!
+//! A *carrier* is a column that holds migrated ids: the key (`plan.carriers[0]`), or a reference to
+//! it. A *twin* is the copy of an index or a constraint on the new columns. The *swap* is the step
+//! that moves the keys to the new ids. Tables are given by their position in `plan.tables`, where 0
+//! is the migrated table.
 
 use super::constraints::{
     allow_null, constraint_exists, keep_comments, not_null, rename_not_null, restore_comments,
@@ -32,11 +37,17 @@ pub(super) fn expand(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
 /// Returns the step that adds the new columns to a table, and then runs `triggers`.
 pub(super) fn add_columns(plan: &Plan, table: usize, triggers: Vec<String>) -> Step {
     let kind = Postgres.new_column(&plan.target, "").sql_type;
-    let add = |it: &Carrier| format!("ADD COLUMN IF NOT EXISTS {} {kind}", Postgres.quote(&it.new));
+    let add = |carrier: &Carrier| {
+        format!("ADD COLUMN IF NOT EXISTS {} {kind}", Postgres.quote(&carrier.new))
+    };
     let mut sql = vec![alter_each(plan, table, add)];
-    sql.extend(plan.carriers_of(table).map(|it| rights::copy_privileges(plan, it)));
-    sql.extend(plan.carriers_of(table).map(|it| rights::copy_comment_and_statistics(plan, it)));
+
+    sql.extend(plan.carriers_of(table).map(|carrier| rights::copy_privileges(plan, carrier)));
+    sql.extend(
+        plan.carriers_of(table).map(|carrier| rights::copy_comment_and_statistics(plan, carrier)),
+    );
     sql.extend(triggers);
+
     Step::exclusive(format!("add columns and triggers to {}", plan.tables[table].name), sql)
         .on([table])
 }
@@ -53,15 +64,13 @@ pub(super) fn drop_column(name: &str) -> String {
 
 /// Creates the index by which the backfill reads old rows in order.
 pub(super) fn create_order_index(plan: &Plan) -> Vec<Step> {
-    plan.backfill_index().iter().flat_map(|it| index(plan, it)).collect()
+    plan.backfill_index().iter().flat_map(|planned| index(plan, planned)).collect()
 }
 
 pub(super) fn drop_order_index(plan: &Plan) -> Vec<Step> {
-    // The app may have renamed a column of this index.
-    plan.backfill_index()
-        .iter()
-        .map(|it| drop_if(plan, it, &index_exists(plan, it.table, &it.name)))
-        .collect()
+    let Some(index) = plan.backfill_index() else { return Vec::new() };
+    // Find the index by its name alone, because the app may have renamed one of its columns.
+    vec![drop_if(plan, &index, &index_exists(plan, index.table, &index.name))]
 }
 
 pub(super) fn undo_expand(plan: &Plan) -> Vec<Step> {
@@ -72,6 +81,7 @@ pub(super) fn undo_expand(plan: &Plan) -> Vec<Step> {
         let title = format!("drop columns and triggers of {}", plan.tables[table].name);
         steps.push(Step::exclusive(title, sql).on([table]));
     }
+
     steps.extend(drop_order_index(plan));
     steps.push(Step::unlocked("drop the trigger functions", triggers::drop_functions(plan)));
     steps
@@ -80,7 +90,7 @@ pub(super) fn undo_expand(plan: &Plan) -> Vec<Step> {
 // ---- constrained -------------------------------------------------------------------
 
 pub(super) fn constrain(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
-    let mut steps: Vec<_> = plan.added_indexes().flat_map(|it| index(plan, &it)).collect();
+    let mut steps: Vec<_> = plan.added_indexes().flat_map(|added| index(plan, &added)).collect();
     // A client can write a child row before its parent row. NOT NULL and the foreign keys on the
     // new ids would refuse the child row, unless the triggers are in the mode `Enforced`. So switch
     // the triggers first.
@@ -95,16 +105,19 @@ pub(super) fn add_constraints(plan: &Plan) -> Vec<Step> {
     for carrier in plan.carriers.iter().filter(|carrier| !carrier.column.nullable) {
         steps.extend(not_null(plan, carrier));
     }
+
     for reference in &plan.references {
         let mut sql = lock_both(plan, reference);
         sql.push(add_reference(plan, reference, Side::New));
         sql.push(act_last(plan, reference));
+
         let name = plan.twin_name(&reference.name);
         let step =
             Step::exclusive(format!("add {name}, not validated yet"), sql).on(reference.tables());
         steps.push(step.unless(constraint_exists(plan, reference.table, &name, "")));
         steps.extend(validation(plan, reference, Side::New, Some(act_last(plan, reference))));
     }
+
     steps.push(analyze(plan));
     steps
 }
@@ -126,10 +139,12 @@ pub(super) fn switch_triggers(
         let title = format!("replace the triggers of {}", plan.tables[table].name);
         Step::exclusive(title, triggers::triggers(plan, table, stage)).on([table])
     });
+
     let settling = settle::functions(plan, stage);
     if stage == Stage::Filling || settling.is_empty() {
         return Ok([functions].into_iter().chain(triggers).collect());
     }
+
     let settling = Step::unlocked(
         "create the functions that complete references to rows written later",
         settling,
@@ -152,10 +167,12 @@ pub(super) fn undo_constrain(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Er
         let title = format!("drop {}", plan.twin_name(&reference.name));
         steps.push(Step::exclusive(title, sql).on(reference.tables()));
     }
+
     steps.extend(plan.carriers.iter().map(|carrier| allow_null(plan, carrier)));
     // Switch back to the triggers that allow a reference to lack its new id.
     steps.extend(switch_triggers(plan, lanes, Stage::Filling)?);
-    steps.extend(plan.added_indexes().map(|it| drop_index(plan, &it)));
+
+    steps.extend(plan.added_indexes().map(|added| drop_index(plan, &added)));
     Ok(steps)
 }
 
@@ -172,32 +189,45 @@ pub(super) fn swap_part(whole: &Plan, plan: &Plan, lanes: &Lanes) -> Result<Vec<
     let recreated = plan.references.iter().filter(|reference| {
         partition_indexes::primaries(plan).any(|primary| primary.table == reference.to)
     });
+
+    // Save what would be lost with the constraints.
     let mut sql = lock_all(plan);
     sql.extend(digest::guard(plan, &[]));
     sql.extend(keep_comments(plan));
     sql.extend(firing_order::save(plan));
+
+    // A primary key can move only while no foreign key depends on it.
     sql.extend(plan.references.iter().map(|reference| drop_reference(plan, reference, Side::Old)));
     sql.extend(plan.references.iter().map(|reference| act_as_usual(plan, reference)));
     sql.extend(recreated.clone().map(|reference| drop_reference(plan, reference, Side::New)));
     sql.extend(plan.primaries().flat_map(|primary| move_primary(plan, primary, Side::New)));
     sql.extend(recreated.clone().map(|reference| add_reference(plan, reference, Side::New)));
+
+    // Give the new constraints what the old ones had.
     sql.extend(plan.primaries().filter_map(|primary| logical::keep_identity(plan, primary)));
     sql.extend(restore_comments(plan, Side::New));
     sql.extend(firing_order::restore(plan, Side::New));
     sql.extend(switch_triggers_sql(whole, lanes, Stage::Swapped)?);
+
     let title = "make the new id the primary key, and point references to it";
     let mut steps = moving_primaries(plan, Side::New, Step::exclusive(title, sql));
     steps.extend(recreated.flat_map(|reference| validation(plan, reference, Side::New, None)));
     Ok(steps)
 }
 
+/// Undoes `swap`.
 pub(super) fn swap_back(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
-    // The index on the old ids exists, unless the app has dropped it.
-    let needed = plan.primaries().flat_map(|it| [plan.twin_index(it), plan.kept_index(it)]);
-    let mut steps: Vec<_> = needed.flat_map(|it| index(plan, &it)).collect();
+    // The primary key takes over the index on the old ids, and its own index is dropped. So the new
+    // ids need another one first. That on the old ids exists, unless the app has dropped it.
+    let needed =
+        plan.primaries().flat_map(|primary| [plan.twin_index(primary), plan.kept_index(primary)]);
+    let mut steps: Vec<_> = needed.flat_map(|needed| index(plan, &needed)).collect();
+
+    // Save what would be lost with the constraints.
     let mut sql = lock_all(plan);
     sql.extend(keep_comments(plan));
     sql.extend(firing_order::save(plan));
+
     // Drop the foreign keys on both kinds of ids. Normally only the new ids have foreign keys here,
     // but an earlier run of this step may have restored those on the old ids.
     for side in [Side::Old, Side::New] {
@@ -208,13 +238,19 @@ pub(super) fn swap_back(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> 
         sql.extend(plan.references.iter().map(|reference| add_reference(plan, reference, side)));
     }
     sql.extend(plan.references.iter().map(|reference| act_last(plan, reference)));
+
+    // Give the new constraints what their predecessors had.
     sql.extend(plan.primaries().filter_map(|primary| logical::restore_identity(plan, primary)));
     sql.extend(restore_comments(plan, Side::Old));
     sql.extend(firing_order::restore(plan, Side::Old));
     sql.extend(switch_triggers_sql(plan, lanes, Stage::Enforced)?);
     sql.extend(rekey::drop_functions(plan));
+
     let step = Step::exclusive("make the old id the primary key again", sql);
     steps.extend(moving_primaries(plan, Side::Old, step));
+
+    // Without the locks, validate the foreign keys, and restore the indexes that a swap starts
+    // from.
     for reference in &plan.references {
         steps.extend(validation(plan, reference, Side::Old, None));
         steps.extend(validation(plan, reference, Side::New, Some(act_last(plan, reference))));
@@ -249,13 +285,14 @@ fn move_primary(plan: &Plan, primary: &Index, side: Side) -> Vec<String> {
             partition_indexes::replace_key(plan, primary, side),
         ];
     }
+
     let name = Postgres.quote(&primary.name);
     vec![
         copy_index_settings(plan, primary, &index),
         format!(
-            "ALTER TABLE {} DROP CONSTRAINT {name}, ADD CONSTRAINT {name} PRIMARY KEY USING INDEX {}",
-            Postgres.table(plan, primary.table),
-            Postgres.quote(&index)
+            "ALTER TABLE {table} DROP CONSTRAINT {name}, ADD CONSTRAINT {name} PRIMARY KEY USING INDEX {index}",
+            table = Postgres.table(plan, primary.table),
+            index = Postgres.quote(&index)
         ),
     ]
 }
@@ -263,13 +300,13 @@ fn move_primary(plan: &Plan, primary: &Index, side: Side) -> Vec<String> {
 /// A query that yields 1 if the primary key is on the columns of this side.
 pub(super) fn primary_has(plan: &Plan, primary: &Index, side: Side) -> String {
     let mut carriers = plan.carriers_of(primary.table);
-    let carrier = carriers.find(|c| primary.columns.contains(&c.column.name));
+    let carrier = carriers.find(|carrier| primary.columns.contains(&carrier.column.name));
     let column = carrier.map_or("", |carrier| side.column(carrier));
     format!(
         "SELECT 1 FROM pg_constraint k JOIN pg_attribute a ON a.attrelid = k.conrelid AND a.attnum = ANY(k.conkey) \
-         WHERE k.contype = 'p' AND k.conrelid = {}::regclass AND a.attname = {}",
-        names::table_literal(plan, primary.table),
-        Postgres.literal(column)
+         WHERE k.contype = 'p' AND k.conrelid = {table}::regclass AND a.attname = {column}",
+        table = names::table_literal(plan, primary.table),
+        column = Postgres.literal(column)
     )
 }
 
@@ -278,10 +315,10 @@ pub(super) fn primary_has(plan: &Plan, primary: &Index, side: Side) -> String {
 /// A query that yields 1 if a table has no such column.
 pub(super) fn lacks_column(plan: &Plan, table: usize, column: &str) -> String {
     format!(
-        "SELECT 1 WHERE NOT EXISTS (SELECT FROM pg_attribute WHERE attrelid = {}::regclass \
-         AND attname = {} AND NOT attisdropped)",
-        names::table_literal(plan, table),
-        Postgres.literal(column)
+        "SELECT 1 WHERE NOT EXISTS (SELECT FROM pg_attribute WHERE attrelid = {table}::regclass \
+         AND attname = {column} AND NOT attisdropped)",
+        table = names::table_literal(plan, table),
+        column = Postgres.literal(column)
     )
 }
 

@@ -1,5 +1,8 @@
 //! Asks the server whether indexes, checks, views and triggers fit the type of the new columns. Each
 //! is tried on empty temporary tables, in a transaction that is rolled back.
+//!
+//! A *twin* is the copy of an index or a constraint on the new columns. A *dependent* is an object
+//! of the app that uses an old column, paired with the check that reports it.
 
 use super::app_object::Recreated;
 use super::{Dialect, FACTS, Postgres, checks};
@@ -19,9 +22,8 @@ const MISFITS: [&str; 5] = ["42883", "42804", "42704", "42725", "42846"];
 pub(super) async fn indexes(session: &mut Session, plan: &mut Plan) -> Result<(), Error> {
     for index in &plan.indexes {
         let Some(shape) = plan.text_of(Property::Shape(index.table, &index.name)) else { continue };
-        if is_refused(session, plan, index.table, &format!("CREATE INDEX ON {TRIAL} {shape}"))
-            .await?
-        {
+        let create = format!("CREATE INDEX ON {TRIAL} {shape}");
+        if is_refused(session, plan, index.table, &create).await? {
             let what = format!(
                 "index {} of {} has an operator class or a function that takes no bigint: drop it \
                  until the migration has ended",
@@ -38,9 +40,8 @@ pub(super) async fn checks(session: &mut Session, plan: &Plan) -> Result<Depende
     let mut found = Vec::new();
     for (number, table) in plan.tables.iter().enumerate() {
         for check in checks::of(plan, number) {
-            if is_refused(session, plan, number, &format!("ALTER TABLE {TRIAL} ADD {}", check.sql))
-                .await?
-            {
+            let add = format!("ALTER TABLE {TRIAL} ADD {}", check.sql);
+            if is_refused(session, plan, number, &add).await? {
                 let what =
                     format!("constraint {} on table {} (takes no bigint)", check.name, table.name);
                 found.push((DEPENDENTS.to_owned(), what));
@@ -60,21 +61,29 @@ pub(super) async fn misfits(
     if objects.is_empty() {
         return Ok(found);
     }
+
     let sql_type = Postgres.new_column(&plan.target, "").sql_type;
     // A temporary table or view has the name of its original, and so hides it.
     let mut hidden = plan.tables.clone();
+
+    // A standby, or a role without the privilege, cannot create temporary tables. Nothing can be
+    // tried then. A lost connection is reported by the ROLLBACK below.
     if session.run(&stand_ins(plan, &sql_type)).await.is_ok() {
         for (object, misfit) in objects.iter().zip(&mut found) {
             let statement = on_temporary(&object.trial, &hidden);
             match session.run(&format!("SAVEPOINT trial; {statement}")).await {
                 Ok(()) => hidden.extend(object.view.iter().map(|(view, _)| view.clone())),
                 Err(error) => {
-                    *misfit = error.has_code(&MISFITS).then(|| format!("takes no {sql_type}"));
+                    // Any other error says nothing about the type.
+                    if error.has_code(&MISFITS) {
+                        *misfit = Some(format!("takes no {sql_type}"));
+                    }
                     session.run("ROLLBACK TO trial").await?;
                 }
             }
         }
     }
+
     session.run("ROLLBACK").await?;
     Ok(found)
 }
@@ -89,6 +98,7 @@ fn stand_ins(plan: &Plan, sql_type: &str) -> String {
             let old = Postgres.quote(&carrier.column.name);
             sql += &format!("ALTER TABLE {name} ALTER {old} TYPE {sql_type} USING NULL;");
         }
+
         // A view may group by the primary key alone.
         for primary in plan.primaries().filter(|index| index.table == number) {
             let columns = Postgres.quote_all(&primary.columns);
@@ -103,11 +113,14 @@ fn on_temporary(sql: &str, relations: &[Table]) -> String {
     let all = tokens_of(FACTS.syntax, sql);
     replaced(sql, &all, |at| {
         let named = Table::new(all[at].name(), all.get(at + 2)?.name()?);
-        let is_hidden = all[at + 1].is_word(".") && relations.iter().any(|it| it.is_same(&named));
-        is_hidden.then(|| "pg_temp".into())
+        let is_hidden =
+            all[at + 1].is_word(".") && relations.iter().any(|relation| relation.is_same(&named));
+        if is_hidden { Some("pg_temp".into()) } else { None }
     })
 }
 
+/// Whether `statement` fails for a type's sake on a copy of the table whose ids are `bigint`.
+///
 /// Any other error proves nothing: a standby, for example, allows no temporary table.
 async fn is_refused(
     session: &mut Session,
@@ -117,11 +130,13 @@ async fn is_refused(
 ) -> Result<bool, Error> {
     let mut sql = format!("BEGIN; CREATE TABLE {TRIAL} (LIKE {});", Postgres.table(plan, table));
     for carrier in plan.carriers_of(table) {
-        let (old, new) = (Postgres.quote(&carrier.column.name), Postgres.quote(&carrier.new));
+        let old = Postgres.quote(&carrier.column.name);
+        let new = Postgres.quote(&carrier.new);
         sql += &format!(
             "ALTER TABLE {TRIAL} ALTER {old} TYPE bigint, ADD IF NOT EXISTS {new} bigint;"
         );
     }
+
     let tried = session.run(&(sql + statement)).await;
     session.run("ROLLBACK").await?;
     Ok(tried.is_err_and(|error| error.has_code(&MISFITS)))

@@ -1,9 +1,15 @@
 //! The triggers that keep a row's old and new ids consistent, however a client writes the row.
+//!
+//! A `Stage` is the mode of the triggers, which decides which id wins if a row's ids disagree. A
+//! *carrier* is a column that holds migrated ids: the key (`plan.carriers[0]`), or a reference to
+//! it. The *swap* is the step that moves the keys to the new ids. Tables are given by their
+//! position in `plan.tables`, where 0 is the migrated table.
 
 use super::names::{
     changed, create_function, edited_function, function, next_function, old_ids as old_sequence,
     positions, settling_function, settling_trigger, trigger, view_function, view_positions,
 };
+use super::template::fill;
 use super::{Dialect, Postgres, clearing, generated, next, old_ids, rekey, settle};
 use crate::Error;
 use crate::engine::Side;
@@ -32,16 +38,18 @@ pub(super) fn functions(plan: &Plan, lanes: &Lanes, stage: Stage) -> Result<Vec<
 
 /// The statements that drop all functions and sequences.
 pub(super) fn drop_functions(plan: &Plan) -> Vec<String> {
-    let carriers = 0..plan.carriers.len();
-    let functions = carriers.clone().map(|i| function(plan, i));
-    let functions = functions.chain(carriers.clone().map(|i| settling_function(plan, i)));
-    let functions = functions.chain(carriers.map(|i| clearing::function(plan, i)));
-    let functions = functions.chain([next_function(plan), edited_function(plan)]);
+    let carriers = || 0..plan.carriers.len();
+    let mut functions: Vec<_> = carriers().map(|i| function(plan, i)).collect();
+    functions.extend(carriers().map(|i| settling_function(plan, i)));
+    functions.extend(carriers().map(|i| clearing::function(plan, i)));
+    functions.extend([next_function(plan), edited_function(plan)]);
+
     let mut sql: Vec<_> =
-        functions.map(|name| format!("DROP FUNCTION IF EXISTS {name}()")).collect();
+        functions.iter().map(|name| format!("DROP FUNCTION IF EXISTS {name}()")).collect();
     sql.extend(rekey::drop_functions(plan));
     // This also drops the default of the view, and the default of the table takes over.
     sql.push(format!("DROP FUNCTION IF EXISTS {}() CASCADE", view_function(plan)));
+
     let sequences = [positions(plan), view_positions(plan), old_sequence(plan)];
     sql.extend(sequences.map(|name| format!("DROP SEQUENCE IF EXISTS {name}")));
     sql
@@ -55,58 +63,89 @@ pub(super) fn triggers(plan: &Plan, table: usize, stage: Stage) -> Vec<String> {
         if carrier.table != table {
             continue;
         }
+
         if i == 0 {
-            // An update that moves a row to another partition fires no AFTER UPDATE trigger.
-            let (when, moves) = match plan.is_partitioned(0) {
-                true => ("BEFORE", generated::may_move(plan)),
-                false => ("AFTER", conditions::changes_order(plan, changed)),
-            };
-            sql.push(format!(
-                "CREATE TRIGGER {} {when} UPDATE ON {name} FOR EACH ROW \
-                 WHEN (OLD.{} IS NOT NULL AND ({moves})) EXECUTE FUNCTION {}()",
-                Postgres.quote(&trigger(plan, i, "edited")),
-                Postgres.quote(&carrier.new),
-                edited_function(plan)
-            ));
+            sql.push(edited_trigger(plan));
         }
-        let function = function(plan, i);
-        sql.push(format!(
-            "CREATE TRIGGER {} BEFORE INSERT ON {name} FOR EACH ROW{} EXECUTE FUNCTION {function}()",
-            Postgres.quote(&trigger(plan, i, "insert")),
-            if i == 0 { format!(" WHEN ({})", key_is_lacking(plan, stage)) } else { String::new() }
-        ));
-        sql.push(format!(
-            "CREATE TRIGGER {} BEFORE UPDATE ON {name} \
-             FOR EACH ROW WHEN ({}) EXECUTE FUNCTION {function}()",
-            Postgres.quote(&trigger(plan, i, "update")),
-            if i == 0 { key_fires(plan, stage) } else { reference_fires(plan, carrier, stage) }
-        ));
+        sql.extend(completing_triggers(plan, i, stage));
         sql.extend(settle::trigger(plan, i, stage));
         sql.extend(clearing::triggers(plan, i, stage));
+
         // The table may receive rows through logical replication (a subscription). Those writes do
         // not fire ordinary triggers, so mark our triggers as ENABLE ALWAYS.
         if plan.has(Property::Subscribed(table)) {
-            let created = for_every_write(plan, i, stage).into_iter().map(|it| Postgres.quote(&it));
-            sql.extend(created.map(|it| format!("ALTER TABLE {name} ENABLE ALWAYS TRIGGER {it}")));
+            for trigger in for_every_write(plan, i, stage) {
+                let trigger = Postgres.quote(&trigger);
+                sql.push(format!("ALTER TABLE {name} ENABLE ALWAYS TRIGGER {trigger}"));
+            }
         }
     }
+
     if table == 0 && stage == Stage::Swapped {
         sql.extend(rekey::triggers(plan));
     }
     sql
 }
 
+/// Creates the trigger that calls the function of [`create_edited`].
+fn edited_trigger(plan: &Plan) -> String {
+    // An update that moves a row to another partition fires no AFTER UPDATE trigger.
+    let (when, moves) = if plan.is_partitioned(0) {
+        ("BEFORE", generated::may_move(plan))
+    } else {
+        ("AFTER", conditions::changes_order(plan, changed))
+    };
+    format!(
+        "CREATE TRIGGER {name} {when} UPDATE ON {table} FOR EACH ROW \
+         WHEN (OLD.{new} IS NOT NULL AND ({moves})) EXECUTE FUNCTION {function}()",
+        name = Postgres.quote(&trigger(plan, 0, "edited")),
+        table = Postgres.table(plan, 0),
+        new = Postgres.quote(&plan.key().new),
+        function = edited_function(plan)
+    )
+}
+
+/// Creates the INSERT and the UPDATE trigger that fill in the missing id of `plan.carriers[i]`.
+fn completing_triggers(plan: &Plan, i: usize, stage: Stage) -> [String; 2] {
+    let carrier = &plan.carriers[i];
+    let is_key = i == 0;
+    let insert_when =
+        if is_key { format!(" WHEN ({})", key_is_lacking(plan, stage)) } else { String::new() };
+    let update_fires =
+        if is_key { key_fires(plan, stage) } else { reference_fires(plan, carrier, stage) };
+
+    let table = Postgres.table(plan, carrier.table);
+    let function = function(plan, i);
+    let [insert, update] =
+        ["insert", "update"].map(|event| Postgres.quote(&trigger(plan, i, event)));
+    [
+        format!(
+            "CREATE TRIGGER {insert} BEFORE INSERT ON {table} \
+             FOR EACH ROW{insert_when} EXECUTE FUNCTION {function}()"
+        ),
+        format!(
+            "CREATE TRIGGER {update} BEFORE UPDATE ON {table} \
+             FOR EACH ROW WHEN ({update_fires}) EXECUTE FUNCTION {function}()"
+        ),
+    ]
+}
+
 /// The triggers of `plan.carriers[i]` that must also fire for the writes of a subscription.
 pub(super) fn for_every_write(plan: &Plan, i: usize, stage: Stage) -> Vec<String> {
     let mut names = vec![trigger(plan, i, "insert"), trigger(plan, i, "update")];
-    names.extend((i == 0).then(|| trigger(plan, i, "edited")));
-    names.extend(settle::is_needed(plan, i, stage).then(|| settling_trigger(plan, i)));
+    if i == 0 {
+        names.push(trigger(plan, i, "edited"));
+    }
+    if settle::is_needed(plan, i, stage) {
+        names.push(settling_trigger(plan, i));
+    }
     names
 }
 
 /// Returns the WHEN condition of the INSERT trigger for the migrated key.
 fn key_is_lacking(plan: &Plan, stage: Stage) -> String {
-    let (old, new) = (Postgres.quote(&plan.key().column.name), Postgres.quote(&plan.key().new));
+    let old = Postgres.quote(&plan.key().column.name);
+    let new = Postgres.quote(&plan.key().new);
     match stage {
         Stage::Filling | Stage::Enforced => format!("NEW.{new} IS NULL"),
         Stage::Swapped => format!("NEW.{new} IS NULL OR NEW.{old} IS NULL"),
@@ -117,8 +156,11 @@ fn key_is_lacking(plan: &Plan, stage: Stage) -> String {
 /// each statement, so it must be short.
 fn key_fires(plan: &Plan, stage: Stage) -> String {
     let key = plan.key();
-    let (new, moved) = (Postgres.quote(&key.new), generated::may_move(plan));
-    let (old_changed, new_changed) = (changed(&key.column.name), changed(&key.new));
+    let new = Postgres.quote(&key.new);
+    let moved = generated::may_move(plan);
+    let old_changed = changed(&key.column.name);
+    let new_changed = changed(&key.new);
+
     // The backfill visits rows in the order of their key or time of creation. If an update changes
     // those values, a row without a new id could move into the part that the backfill has already
     // passed. So fire on such an update, and give the row its new id at once.
@@ -135,8 +177,8 @@ fn key_fires(plan: &Plan, stage: Stage) -> String {
 
 /// Returns the WHEN condition of the UPDATE trigger for a referring column.
 fn reference_fires(plan: &Plan, carrier: &Carrier, stage: Stage) -> String {
-    let (old_changed, new_changed) =
-        (conditions::old_changed(plan, carrier, changed), changed(&carrier.new));
+    let old_changed = conditions::old_changed(plan, carrier, changed);
+    let new_changed = changed(&carrier.new);
     match stage {
         Stage::Filling => {
             let by_client = conditions::is_not_backfill(&Postgres, carrier);
@@ -184,38 +226,33 @@ fn create_edited(plan: &Plan, lanes: &Lanes) -> Result<String, Error> {
 /// Creates the function that fills in the missing ids of a row in the migrated table.
 fn complete_key(plan: &Plan, lanes: &Lanes, stage: Stage) -> Result<String, Error> {
     let key = plan.key();
-    let (old, new) = (Postgres.quote(&key.column.name), Postgres.quote(&key.new));
-    let (next, assign) = (next_function(plan), next::assign(plan, lanes, &format!("NEW.{new}"))?);
+    let old = Postgres.quote(&key.column.name);
+    let new = Postgres.quote(&key.new);
+    let next = next_function(plan);
+    let assign = next::assign(plan, lanes, &format!("NEW.{new}"))?;
+
     let body = match stage {
-        Stage::Filling | Stage::Enforced => format!(
-            "    IF TG_OP = 'UPDATE' AND OLD.{new} IS NOT NULL THEN
-        NEW.{new} := OLD.{new};
-    END IF;
-    IF NEW.{new} IS NULL THEN
-    {assign}
-    END IF;
-"
+        Stage::Filling | Stage::Enforced => fill(
+            include_str!("sql/key_before_swap.sql"),
+            &[("new", &new), ("assign_new_id", &assign)],
         ),
         // After the swap, the trigger also fires if an update changes only the old id. Such an
         // update shows that a client still uses old ids. To record that, the trigger generates an
         // id and discards it, which advances the id counter to the current time. The check
         // `old-writers` later reads that time from the counter.
-        Stage::Swapped => format!(
-            "    IF NEW.{new} IS NULL THEN
-    {assign}
-    END IF;
-    IF TG_OP = 'UPDATE' AND OLD.{new} IS NOT NULL THEN
-        PERFORM {next}();{}
-    END IF;
-    IF TG_OP = 'INSERT' AND NEW.{old} IS NULL THEN
-        NEW.{old} := {};
-    END IF;
-",
-            rekey::announce(plan),
-            old_ids::expression(plan)
+        Stage::Swapped => fill(
+            include_str!("sql/key_after_swap.sql"),
+            &[
+                ("old", &old),
+                ("new", &new),
+                ("assign_new_id", &assign),
+                ("next_function", &next),
+                ("announce_change", &rekey::announce(plan)),
+                ("next_old_id", &old_ids::expression(plan)),
+            ],
         ),
     };
-    Ok(create_function(&function(plan, 0), next::DECLARATIONS, &body))
+    Ok(create_function(&function(plan, 0), next::DECLARATIONS, &(body + "\n")))
 }
 
 /// Returns SQL that creates the trigger function for a referring column. A reference has an old id
@@ -231,49 +268,39 @@ fn complete_reference(
     carrier: &Carrier,
     stage: Stage,
 ) -> String {
-    let new_changed = changed(&carrier.new);
-    let [new_from_old, old_from_new] =
-        [Side::Old, Side::New].map(|it| other_id(plan, carrier, stage, it));
+    let new_from_old = other_id(plan, carrier, stage, Side::Old);
+    let old_from_new = other_id(plan, carrier, stage, Side::New);
+
     let body = match stage {
-        Stage::Filling | Stage::Enforced => format!(
-            "    IF TG_OP = 'INSERT' THEN wins := {}{};
-    ELSE wins := {};
-    END IF;
-    IF wins THEN
-    {new_from_old}
-    ELSE
-    {old_from_new}
-    END IF;
-",
-            conditions::old_is_given(&Postgres, carrier),
-            settle::and_is_real(plan, carrier, Side::New),
-            conditions::old_wins(plan, carrier, changed)
+        Stage::Filling | Stage::Enforced => fill(
+            include_str!("sql/reference_before_swap.sql"),
+            &[
+                ("old_is_given", &conditions::old_is_given(&Postgres, carrier)),
+                ("and_old_is_real", &settle::and_is_real(plan, carrier, Side::New)),
+                ("old_wins_update", &conditions::old_wins(plan, carrier, changed)),
+                ("new_from_old", &new_from_old),
+                ("old_from_new", &old_from_new),
+            ],
         ),
         // If a client writes only the old id, the trigger generates an id and discards it. This
         // advances the id counter to the current time. From the counter, the check `old-writers`
         // can tell when a client last used old ids.
-        Stage::Swapped => format!(
-            "    IF TG_OP = 'INSERT' THEN wins := NEW.{new} IS NOT NULL{is_real} OR NEW.{old} IS NULL;
-    ELSE wins := {new_changed};
-    END IF;
-    IF wins THEN
-    {old_from_new}
-    ELSE
-    {new_from_old}
-    IF {new_changed} AND (TG_OP = 'UPDATE' OR TRUE{not_default}) AND {is_behind} THEN
-        PERFORM {}();
-    END IF;
-    END IF;
-",
-            next_function(plan),
-            is_real = settle::and_is_real(plan, carrier, Side::Old),
-            is_behind = next::is_behind(plan, lanes),
-            not_default = conditions::and_not_default(&Postgres, carrier),
-            old = Postgres.quote(&carrier.column.name),
-            new = Postgres.quote(&carrier.new)
+        Stage::Swapped => fill(
+            include_str!("sql/reference_after_swap.sql"),
+            &[
+                ("old", &Postgres.quote(&carrier.column.name)),
+                ("new", &Postgres.quote(&carrier.new)),
+                ("and_new_is_real", &settle::and_is_real(plan, carrier, Side::Old)),
+                ("new_changed", &changed(&carrier.new)),
+                ("old_from_new", &old_from_new),
+                ("new_from_old", &new_from_old),
+                ("and_not_default", &conditions::and_not_default(&Postgres, carrier)),
+                ("counter_is_behind", &next::is_behind(plan, lanes)),
+                ("next_function", &next_function(plan)),
+            ],
         ),
     };
-    create_function(&function(plan, i), "DECLARE\n    wins boolean;\n", &body)
+    create_function(&function(plan, i), "DECLARE\n    wins boolean;\n", &(body + "\n"))
 }
 
 /// Returns SQL that looks up one id of a reference from the other: the new id from the old, or the
@@ -281,8 +308,11 @@ fn complete_reference(
 fn other_id(plan: &Plan, carrier: &Carrier, stage: Stage, given: Side) -> String {
     let Lookup { known, other, root, key, other_key, passes } =
         Lookup::new(&Postgres, plan, carrier, given);
+
+    // Decide what happens if the lookup finds no id.
     let if_missing = |then: String| format!("\n        IF NEW.{other} IS NULL{then} END IF;");
     let missing = match (stage, given) {
+        // The backfill may not have reached the referenced row yet.
         (Stage::Filling, Side::Old) => String::new(),
         (Stage::Filling, Side::New) => {
             let cell = |column: &str| format!("NEW.{}", Postgres.quote(column));
@@ -297,14 +327,18 @@ fn other_id(plan: &Plan, carrier: &Carrier, stage: Stage, given: Side) -> String
             if_missing(format!(" THEN NEW.{other} := {stand_in};"))
         }
     };
+
     // A row that refers to itself is not in the table yet, so take the id from NEW.
     let itself = match carrier.table {
         0 => format!("ELSIF NEW.{known} = NEW.{key} THEN NEW.{other} := NEW.{other_key}; "),
         _ => String::new(),
     };
-    let passes = passes
-        .map(|passes| format!("ELSIF {passes} THEN NEW.{other} := NEW.{known}; "))
-        .unwrap_or_default();
+    // A value that is not an id of the migrated table is copied as it is.
+    let passes = match passes {
+        Some(passes) => format!("ELSIF {passes} THEN NEW.{other} := NEW.{known}; "),
+        None => String::new(),
+    };
+
     // After the swap, another transaction may be changing the old id of the referenced row, and we
     // could copy an outdated value. So lock that row, which makes us wait for the other
     // transaction. The foreign key check takes the same lock, but that does not help: it runs only

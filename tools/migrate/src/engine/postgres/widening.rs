@@ -1,5 +1,9 @@
 //! Builds the steps that widen a key and its references to `bigint`.
 //!
+//! A *carrier* is a column that holds migrated ids: the key (`plan.carriers[0]`), or a reference to
+//! it. A *twin* is the copy of an index or a constraint on the new columns. A *breakage* warns of a
+//! kind of statement that stops working from some phase on.
+//!
 //! Each column gets a 64-bit copy, which a trigger keeps equal. Clients never use the copies. One
 //! transaction then drops the originals, and gives the copies their names.
 //!
@@ -10,7 +14,7 @@ use super::constraints::{
     allow_null, keep_comments, keep_not_null_name, not_null, rename_not_null, restore_comments,
 };
 use super::indexes::{analyze, copy_index_settings, drop_index, index, take_over_name};
-use super::names::{block, create_function, function, literals, trigger};
+use super::names::{column_block, create_function, function, trigger};
 use super::new_ids::prepared_star;
 use super::partition_indexes::{
     prepare_key, primaries, replace_key, swap_index_names, unprepare_key,
@@ -88,32 +92,10 @@ impl Method for WiderKey {
     }
 
     fn enter(&self, plan: &Plan, _: &Lanes, to: Phase) -> Result<Vec<Step>, Error> {
-        let tables = 0..plan.tables.len();
-        // The last phase repeats these steps for the partitions that have arrived since
-        // `constrained`.
-        let keys = primaries(plan).map(|primary| prepare_key(plan, primary, Side::New));
         Ok(match to {
-            Phase::Expanded => tables.map(|table| expand(plan, table)).collect(),
-            Phase::Constrained => {
-                let indexes = twin_indexes(plan).flat_map(|twin| index(plan, &twin));
-                let required = plan.carriers.iter().filter(|carrier| !carrier.column.nullable);
-                indexes
-                    .chain(keys)
-                    .chain(required.flat_map(|carrier| not_null(plan, carrier)))
-                    .chain([analyze(plan)])
-                    .collect()
-            }
-            Phase::Contracted => {
-                let references =
-                    plan.references.iter().flat_map(|it| validation(plan, it, Side::Old, None));
-                let checks = tables.flat_map(|table| checks::validations(plan, table));
-                let keys = keys.map(|step| step.unless(is_replaced(plan)));
-                // An earlier release has not analyzed the copies.
-                keys.chain([replace(plan), analyze(plan).unless(has_statistics(plan))])
-                    .chain(references)
-                    .chain(checks)
-                    .collect()
-            }
+            Phase::Expanded => (0..plan.tables.len()).map(|table| expand(plan, table)).collect(),
+            Phase::Constrained => constrain(plan),
+            Phase::Contracted => contract(plan),
             _ => Vec::new(),
         })
     }
@@ -134,25 +116,16 @@ impl Method for WiderKey {
     /// The app can drop either the key's copy or its function, but the last phase drops both at once.
     fn has_dropped_nothing(&self, plan: &Plan) -> Option<String> {
         Some(format!(
-            "SELECT 1 WHERE to_regprocedure({}) IS NOT NULL OR NOT EXISTS ({})",
-            Postgres.literal(&format!("{}()", function(plan, 0))),
-            is_replaced(plan)
+            "SELECT 1 WHERE to_regprocedure({function}) IS NOT NULL OR NOT EXISTS ({is_replaced})",
+            function = Postgres.literal(&format!("{}()", function(plan, 0))),
+            is_replaced = is_replaced(plan)
         ))
     }
 
     fn leave(&self, plan: &Plan, _: &Lanes, from: Phase) -> Result<Vec<Step>, Error> {
         Ok(match from {
             Phase::Expanded => steps::undo_expand(plan),
-            Phase::Constrained => {
-                let indexes = twin_indexes(plan).map(|twin| drop_index(plan, &twin));
-                let indexes =
-                    indexes.chain(primaries(plan).map(|primary| unprepare_key(plan, primary)));
-                plan.carriers
-                    .iter()
-                    .map(|carrier| allow_null(plan, carrier))
-                    .chain(indexes)
-                    .collect()
-            }
+            Phase::Constrained => undo_constrain(plan),
             _ => Vec::new(),
         })
     }
@@ -170,7 +143,8 @@ fn findings(plan: &Plan) -> Vec<Finding> {
     tables.map(finding).collect()
 }
 
-/// The twins of the indexes. The primary key of a partitioned table only needs its pieces.
+/// The twins of the indexes. The primary key of a partitioned table gets an index on each partition
+/// instead, from `prepare_key`.
 fn twin_indexes(plan: &Plan) -> impl Iterator<Item = Index> {
     let twins = plan.indexes.iter().map(|original| plan.twin_index(original));
     twins.filter(|twin| !(twin.primary && plan.is_partitioned(twin.table)))
@@ -181,8 +155,10 @@ fn is_replaced(plan: &Plan) -> String {
     steps::lacks_column(plan, 0, &plan.key().new)
 }
 
+/// A query that yields 1 if the planner has statistics of the key.
 fn has_statistics(plan: &Plan) -> String {
-    let (root, key) = (plan.root(), &plan.key().column);
+    let root = plan.root();
+    let key = &plan.key().column;
     let names = [root.schema.as_deref().unwrap_or("public"), &root.name, &key.name];
     format!(
         "SELECT 1 FROM pg_stats WHERE (schemaname, tablename, attname) = ({})",
@@ -190,12 +166,18 @@ fn has_statistics(plan: &Plan) -> String {
     )
 }
 
+/// Returns the step that gives a table its copies, and the triggers that fill them.
 fn expand(plan: &Plan, table: usize) -> Step {
     let on = Postgres.table(plan, table);
     let mut sql = triggers::drop_triggers(plan, table);
-    for (i, carrier) in plan.carriers.iter().enumerate().filter(|(_, it)| it.table == table) {
-        let (old, new) = (Postgres.quote(&carrier.column.name), Postgres.quote(&carrier.new));
-        let (function, name) = (function(plan, i), Postgres.quote(&trigger(plan, i, "insert")));
+    for (i, carrier) in
+        plan.carriers.iter().enumerate().filter(|(_, carrier)| carrier.table == table)
+    {
+        let old = Postgres.quote(&carrier.column.name);
+        let new = Postgres.quote(&carrier.new);
+        let function = function(plan, i);
+        let name = Postgres.quote(&trigger(plan, i, "insert"));
+
         sql.push(create_function(&function, "", &format!("    NEW.{new} := NEW.{old};\n")));
         sql.push(format!(
             "CREATE TRIGGER {name} BEFORE INSERT OR UPDATE ON {on} FOR EACH ROW \
@@ -207,22 +189,72 @@ fn expand(plan: &Plan, table: usize) -> Step {
     steps::add_columns(plan, table, sql)
 }
 
+/// Returns the steps that give the copies their indexes and NOT NULL.
+fn constrain(plan: &Plan) -> Vec<Step> {
+    let mut steps: Vec<_> = twin_indexes(plan).flat_map(|twin| index(plan, &twin)).collect();
+    steps.extend(primaries(plan).map(|primary| prepare_key(plan, primary, Side::New)));
+
+    for carrier in plan.carriers.iter().filter(|carrier| !carrier.column.nullable) {
+        steps.extend(not_null(plan, carrier));
+    }
+    steps.push(analyze(plan));
+    steps
+}
+
+fn undo_constrain(plan: &Plan) -> Vec<Step> {
+    let mut steps: Vec<_> = plan.carriers.iter().map(|carrier| allow_null(plan, carrier)).collect();
+    steps.extend(twin_indexes(plan).map(|twin| drop_index(plan, &twin)));
+    steps.extend(primaries(plan).map(|primary| unprepare_key(plan, primary)));
+    steps
+}
+
+/// Returns the steps of the last phase.
+fn contract(plan: &Plan) -> Vec<Step> {
+    // Partitions may have arrived since the phase `constrained`.
+    let mut steps = Vec::new();
+    for primary in primaries(plan) {
+        steps.push(prepare_key(plan, primary, Side::New).unless(is_replaced(plan)));
+    }
+
+    steps.push(replace(plan));
+    // An earlier release has not analyzed the copies.
+    steps.push(analyze(plan).unless(has_statistics(plan)));
+
+    // `replace` has added the foreign keys and checks without reading the rows.
+    for reference in &plan.references {
+        steps.extend(validation(plan, reference, Side::Old, None));
+    }
+    for table in 0..plan.tables.len() {
+        steps.extend(checks::validations(plan, table));
+    }
+    steps
+}
+
+/// Returns the one transaction that replaces the columns with their copies.
 fn replace(plan: &Plan) -> Step {
     let tables = || 0..plan.tables.len();
     let mut sql = partitions::check_latecomers(plan);
+
+    // Save what would be lost with the original constraints and indexes.
     sql.extend(keep_comments(plan));
     sql.extend(firing_order::save(plan));
     sql.extend(
-        plan.indexes.iter().map(|it| copy_index_settings(plan, it, &plan.twin_name(&it.name))),
+        plan.indexes
+            .iter()
+            .map(|index| copy_index_settings(plan, index, &plan.twin_name(&index.name))),
     );
+
+    // Remove what depends on the original columns.
     sql.extend(tables().flat_map(|table| triggers::drop_triggers(plan, table)));
     sql.extend(triggers::drop_functions(plan));
     sql.extend(plan.references.iter().map(|reference| drop_reference(plan, reference, Side::Old)));
     sql.extend(primaries(plan).map(|primary| replace_key(plan, primary, Side::New)));
     sql.extend(tables().flat_map(|table| swap_index_names(plan, table)));
+
+    // Each copy takes the place of its column.
     for (number, carrier) in plan.carriers.iter().enumerate() {
-        let (table, old) =
-            (Postgres.table(plan, carrier.table), Postgres.quote(&carrier.column.name));
+        let table = Postgres.table(plan, carrier.table);
+        let old = Postgres.quote(&carrier.column.name);
         sql.push(rights::copy_comment_and_statistics(plan, carrier));
         sql.push(move_default(plan, carrier));
         sql.push(keep_not_null_name(plan, number));
@@ -230,12 +262,15 @@ fn replace(plan: &Plan) -> Step {
         sql.push(Postgres.rename_statement(plan, carrier));
         sql.push(rename_not_null(plan, number, Side::Old));
     }
+
+    // Restore the constraints. They use `Side::Old`, because the copies now have the old names.
     sql.extend(plan.indexes.iter().filter_map(|original| take_over_name(plan, original)));
     sql.extend(plan.references.iter().map(|reference| add_reference(plan, reference, Side::Old)));
     sql.extend(tables().flat_map(|table| checks::replace(plan, table)));
     sql.extend(restore_comments(plan, Side::Old));
     sql.extend(firing_order::restore(plan, Side::Old));
     sql.push(routines::recompile());
+
     let title = "replace the columns with their 64-bit copies";
     let step = Step::exclusive(title, sql).on(tables()).unless(is_replaced(plan));
     recreated::locked_around(plan, &expected::of_widening(plan), step)
@@ -247,42 +282,5 @@ fn replace(plan: &Plan) -> Step {
 /// same settings, the same position and the same rights. `ALTER SEQUENCE` has locked the original
 /// by then, so no client can take a number in between.
 fn move_default(plan: &Plan, carrier: &Carrier) -> String {
-    let [table, old, new] = literals(plan, carrier);
-    block(&format!(
-        "DECLARE
-    a record; s record; at record; given record;
-BEGIN
-    SELECT attrelid, attnum, attidentity, f.oid AS of, pg_get_expr(adbin, adrelid) AS made INTO a FROM pg_attribute
-        LEFT JOIN pg_attrdef f ON adrelid = attrelid AND adnum = attnum WHERE attrelid = {table}::regclass AND attname = {old};
-    FOR s IN SELECT q.*, c.relacl, format('%s.%I', c.relnamespace::regnamespace, c.relname) AS name, own.deptype,
-            obj_description(c.oid, 'pg_class') AS note
-        FROM pg_sequence q JOIN pg_class c ON c.oid = q.seqrelid
-        LEFT JOIN pg_depend own ON own.classid = 'pg_class'::regclass AND own.objid = c.oid
-            AND own.refclassid = own.classid AND own.refobjid = a.attrelid AND own.refobjsubid = a.attnum
-        WHERE own.objid IS NOT NULL OR c.oid IN (SELECT refobjid FROM pg_depend
-            WHERE classid = 'pg_attrdef'::regclass AND objid = a.of AND refclassid = 'pg_class'::regclass) LOOP
-        IF s.seqmax IN (32767, 2147483647) THEN s.seqmax := 9223372036854775807; END IF;
-        EXECUTE format('ALTER SEQUENCE %s AS bigint MINVALUE %s MAXVALUE %s', s.name, s.seqmin, s.seqmax);
-        IF s.deptype = 'a' THEN
-            EXECUTE format('ALTER SEQUENCE %s OWNED BY %s.%I', s.name, {table}, {new});
-        ELSIF s.deptype = 'i' THEN
-            EXECUTE format('SELECT last_value, is_called FROM %s', s.name) INTO at;
-            EXECUTE format('ALTER TABLE %s ALTER COLUMN %I DROP IDENTITY', {table}, {old});
-            EXECUTE format('ALTER TABLE %s ALTER COLUMN %I ADD GENERATED %s AS IDENTITY (SEQUENCE NAME %s START %s INCREMENT %s MINVALUE %s MAXVALUE %s CACHE %s %s)',
-                {table}, {new}, CASE a.attidentity WHEN 'a' THEN 'ALWAYS' ELSE 'BY DEFAULT' END, s.name, s.seqstart,
-                s.seqincrement, s.seqmin, s.seqmax, s.seqcache, CASE WHEN s.seqcycle THEN 'CYCLE' ELSE 'NO CYCLE' END);
-            EXECUTE format('COMMENT ON SEQUENCE %s IS %L', s.name, s.note);
-            PERFORM setval(s.name::regclass, at.last_value, at.is_called);
-            FOR given IN SELECT * FROM aclexplode(s.relacl) LOOP
-                EXECUTE format('GRANT %s ON SEQUENCE %s TO %s%s', given.privilege_type, s.name,
-                    CASE given.grantee WHEN 0 THEN 'PUBLIC' ELSE quote_ident(pg_get_userbyid(given.grantee)) END,
-                    CASE WHEN given.is_grantable THEN ' WITH GRANT OPTION' ELSE '' END);
-            END LOOP;
-        END IF;
-    END LOOP;
-    IF a.made IS NOT NULL THEN
-        EXECUTE format('ALTER TABLE %s ALTER COLUMN %I SET DEFAULT %s', {table}, {new}, a.made);
-    END IF;
-END"
-    ))
+    column_block(include_str!("sql/move_default.sql"), plan, carrier)
 }

@@ -3,6 +3,8 @@
 //! Every row needs an old id until the last phase, even if the app writes only new ids. So the
 //! migration lets the key's sequence continue with the negative numbers, which doubles its range.
 
+use serde::Deserialize;
+
 use super::names::block;
 use super::{Dialect, Postgres};
 use crate::engine::Step;
@@ -13,7 +15,7 @@ use crate::{Error, Phase};
 
 /// Finds the ascending sequence that a column owns, if the column's type limits it, and it has not
 /// passed that limit.
-const OWNED: &str = "SELECT format('%I.%I', n.nspname, c.relname), s.seqmin, s.seqmax, s.seqcycle::int \
+const OWNED: &str = "SELECT format('%I.%I', n.nspname, c.relname) AS name, s.seqmin, s.seqmax, s.seqcycle::int \
     FROM pg_depend d JOIN pg_attribute a ON a.attrelid = d.refobjid AND a.attnum = d.refobjsubid \
     JOIN pg_sequence s ON d.classid = 'pg_class'::regclass AND s.seqrelid = d.objid \
     JOIN pg_class c ON c.oid = s.seqrelid JOIN pg_namespace n ON n.oid = c.relnamespace \
@@ -21,30 +23,42 @@ const OWNED: &str = "SELECT format('%I.%I', n.nspname, c.relname), s.seqmin, s.s
     AND s.seqincrement > 0 AND s.seqmin >= 0 AND ?::bigint BETWEEN CASE WHEN has_sequence_privilege(s.seqrelid, 'SELECT') \
     THEN coalesce(pg_sequence_last_value(s.seqrelid), 0) END AND s.seqmax";
 
-/// The sequence's quoted name, and its original least and greatest value.
+#[derive(Deserialize)]
+struct OwnedSequence {
+    name: String,
+    seqmin: i64,
+    seqmax: i64,
+    seqcycle: bool,
+}
+
+/// The sequence's quoted name, and its original least and greatest value. Plans store this list.
 type Original = (String, i64, i64);
 
 fn original(plan: &Plan) -> Option<Original> {
     plan.json_of(Property::NarrowSequence)
 }
 
+/// The greatest value of the key's type. No integer type of PostgreSQL exceeds an `i64`.
 fn greatest(plan: &Plan) -> i64 {
     i64::try_from(Postgres.greatest(&plan.key().column)).unwrap_or(i64::MAX)
 }
 
+/// Records whether the key's sequence still has to be changed, and if so, its original bounds.
 pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<(), Error> {
     let key = &plan.key().column;
     if plan.keep_key || key.kind != Kind::Integer || greatest(plan) == i64::MAX {
         return Ok(());
     }
+
     let values = [Postgres.table(plan, 0).into(), key.name.as_str().into(), greatest(plan).into()];
     // The query misses a sequence that the migration has changed, because its minimum is negative.
-    let row = session.row(OWNED, &values).await?;
-    let row = row.filter(|row| row.integer(3).is_ok_and(|cycles| cycles == 0));
-    plan.set(Property::Wraps, row.is_none());
-    if let Some(row) = row {
-        let original: Original = (row.text(0)?, row.integer(1)?, row.integer(2)?);
-        plan.set_text(Property::NarrowSequence, serde_json::to_string(&original).ok());
+    let owned = session.row_as::<OwnedSequence>(OWNED, &values).await?;
+    let unchanged = owned.filter(|sequence| !sequence.seqcycle);
+
+    plan.set(Property::Wraps, unchanged.is_none());
+    if let Some(sequence) = unchanged {
+        let original: Original = (sequence.name, sequence.seqmin, sequence.seqmax);
+        plan.set_json(Property::NarrowSequence, &original)?;
     }
     Ok(())
 }
@@ -52,12 +66,17 @@ pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<()
 /// Returns the step that lets the sequence wrap. It belongs to `expanded`, or to the next phase of a
 /// migration that an earlier release has begun.
 pub(super) fn begin(plan: &Plan, to: Phase) -> Option<Step> {
-    let (name, ..) = original(plan).filter(|_| !plan.has(Property::Wraps))?;
-    let is_due = to == Phase::Expanded || plan.fence.is_some() && to < Phase::Contracted;
+    let (name, ..) = original(plan)?;
+    let has_begun = plan.fence.is_some();
+    let is_due = to == Phase::Expanded || (has_begun && to < Phase::Contracted);
+    if !is_due || plan.has(Property::Wraps) {
+        return None;
+    }
+
     let top = greatest(plan);
     let sql = format!("ALTER SEQUENCE {name} MINVALUE {} MAXVALUE {top} CYCLE", -top - 1);
     let title = format!("let {name} continue with negative numbers when it runs out");
-    is_due.then(|| Step::exclusive(title, vec![sql]).on([0]))
+    Some(Step::exclusive(title, vec![sql]).on([0]))
 }
 
 /// Returns the step that restores the sequence. A sequence that has wrapped stays as it is, because

@@ -3,17 +3,29 @@
 use super::{Program, Word};
 use crate::engine::Dialect;
 
-/// Computes [`Program::groups`].
-pub(super) fn of(all: &[Word]) -> Vec<(usize, Vec<Word>)> {
-    let (mut open, mut closed) = (Vec::new(), Vec::new());
+/// A pair of parentheses.
+pub(super) struct Group {
+    /// The position of the `(` among the program's words.
+    start: usize,
+    /// The words inside. An inner group is represented by its `)` alone.
+    pub(super) words: Vec<Word>,
+}
+
+/// Finds the groups among a program's words, in the order in which they end.
+pub(super) fn of(all: &[Word]) -> Vec<Group> {
+    let mut open = Vec::new();
+    let mut closed = Vec::new();
     for (at, word) in all.iter().enumerate() {
         if word.spells("(") {
-            open.push((at, Vec::new()));
+            open.push(Group { start: at, words: Vec::new() });
             continue;
         }
-        closed.extend(open.pop_if(|_| word.spells(")")));
-        if let Some((_, words)) = open.last_mut() {
-            words.push(word.clone());
+
+        if word.spells(")") {
+            closed.extend(open.pop());
+        }
+        if let Some(innermost) = open.last_mut() {
+            innermost.words.push(word.clone());
         }
     }
     closed
@@ -23,14 +35,23 @@ impl Program {
     /// These tables, and the program's common table expressions that have all their columns.
     pub(super) fn with_aliases<'a>(&'a self, tables: &[&'a str]) -> Vec<&'a str> {
         let mut tables = tables.to_vec();
-        for (at, words) in &self.groups {
-            let mut before =
-                self.words[..*at].iter().rev().filter(|it| !it.is_any(&["NOT", "MATERIALIZED"]));
-            if before.next().is_some_and(|it| it.spells("AS")) && self.selects_all(words, &tables) {
-                tables.extend(before.next().filter(|it| !it.spells(")")).map(|it| it.0.as_str()));
+        for group in &self.groups {
+            if let Some(name) = self.name_of(group)
+                && self.selects_all(&group.words, &tables)
+            {
+                tables.push(name);
             }
         }
         tables
+    }
+
+    /// Returns the name in `name AS (group)`. `None` if a list of columns follows that name.
+    fn name_of(&self, group: &Group) -> Option<&str> {
+        let backwards = self.words[..group.start].iter().rev();
+        let mut before = backwards.filter(|word| !word.is_any(&["NOT", "MATERIALIZED"]));
+        let keyword = before.next()?;
+        let name = before.next()?;
+        if keyword.spells("AS") && !name.spells(")") { Some(&name.0) } else { None }
     }
 
     /// The built-in functions that get this column without a cast, and take no `bigint`.
@@ -40,14 +61,16 @@ impl Program {
         column: &str,
     ) -> impl Iterator<Item = &str> {
         let is_id = move |argument: &[Word]| {
-            argument.iter().any(|it| it.spells(column))
-                && !argument.iter().any(|it| it.is_any(&[":", "|"]))
+            // Both `::` and `||` give the value another type.
+            let is_converted = argument.iter().any(|word| word.is_any(&[":", "|"]));
+            argument.iter().any(|word| word.spells(column)) && !is_converted
         };
-        self.groups.iter().filter_map(move |(at, words)| {
-            let name = self.words[..*at].last()?.0.as_str();
-            let mut arguments = words.split(|word| word.spells(","));
+
+        self.groups.iter().filter_map(move |group| {
+            let name = self.words[..group.start].last()?.0.as_str();
+            let mut arguments = group.words.split(|word| word.spells(","));
             let is_narrow = sql.takes_no_bigint(name, arguments.clone().count());
-            (is_narrow && arguments.any(is_id)).then_some(name)
+            if is_narrow && arguments.any(is_id) { Some(name) } else { None }
         })
     }
 }

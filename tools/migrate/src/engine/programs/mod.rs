@@ -1,5 +1,9 @@
 //! Searches the SQL text of the app's triggers, routines and views for uses of old ids.
 //!
+//! We call these objects *programs*. An integer is *narrow* if it has fewer than 64 bits. A
+//! *carrier* is a column that holds migrated ids: the key (`plan.carriers[0]`), or a reference to
+//! it. A *widening* is a migration that keeps the ids, and only makes their columns 64 bits wide.
+//!
 //! Databases do not record which columns such a program uses, so we have to guess from its text. A
 //! program is reported if it mentions both a table and an old column of that table, unless the
 //! column clearly belongs to another table. Doubtful cases are reported too, because the operator
@@ -8,7 +12,7 @@
 mod groups;
 mod positions;
 
-use super::reader::Dependents;
+use super::reader::{Dependents, ProgramRow};
 use super::tokens::{Syntax, Token, tokens_of};
 use crate::Error;
 use crate::check::READERS;
@@ -36,9 +40,8 @@ struct Program {
     /// `v.id` reads `orders.id`. So we treat `v` as another name for the table.
     exposed_as: Option<String>,
     words: Vec<Word>,
-    /// The place of each `(`, with the words within it. Of inner parentheses, only the `)` is
-    /// there.
-    groups: Vec<(usize, Vec<Word>)>,
+    /// Each pair of parentheses, with the words inside.
+    groups: Vec<groups::Group>,
     /// The type that a routine returns, or the types of its OUT parameters.
     result: Vec<Word>,
     /// The name of a routine or a type that takes an integer of fewer than 64 bits.
@@ -70,11 +73,13 @@ pub(super) async fn readers(
     plan: &Plan,
     counters: &[String],
 ) -> Result<Dependents, Error> {
-    let (programs, mut found) = read(session, plan).await?;
+    let Programs { readable: programs, hidden } = read(session, plan).await?;
+
+    let mut found = hidden;
     for carrier in &plan.carriers {
         let tables = sources(plan, carrier, &programs);
         let reads = |program: &&Program| {
-            program.reads(&tables, &carrier.column.name) || program.counts(plan, counters)
+            program.reads(&tables, &carrier.column.name) || program.uses_counter(plan, counters)
         };
         found.extend(programs.iter().filter(reads).map(|program| program.what.clone()));
     }
@@ -88,33 +93,46 @@ pub(super) async fn narrow_readers(
     plan: &Plan,
     counters: &[String],
 ) -> Result<Dependents, Error> {
-    let (programs, mut found) = (read(session, plan).await?.0, Vec::new());
-    let (sql, moves_columns) = (super::dialect(plan.engine), plan.table_copies().is_none());
+    let programs = read(session, plan).await?.readable;
+    let sql = super::dialect(plan.engine);
+    let moves_columns = plan.table_copies().is_none();
+
+    let mut found = Vec::new();
     for carrier in &plan.carriers {
         let tables = sources(plan, carrier, &programs);
+        let column = &carrier.column.name;
         for program in &programs {
-            if !program.reads(&tables, &carrier.column.name) && !program.counts(plan, counters) {
+            let handles_ids =
+                program.reads(&tables, column) || program.uses_counter(plan, counters);
+            if !handles_ids {
                 continue;
             }
+
             let what = &program.what;
             if moves_columns && program.relies_on_order(&tables) {
                 found.push(format!("{what} (relies on the order of columns)"));
             }
-            let calls = program.narrow_calls(sql, &carrier.column.name);
-            found.extend(calls.map(|name| format!("{what} (may pass an id to {name})")));
-            if program.names(&NARROW) || program.result.iter().any(|word| word.is_any(&NARROW)) {
+            if program.mentions_or_returns(&NARROW) {
                 found.push(format!("{what} (has ids and narrow integers)"));
             }
-            let is_used = |name: &str| {
-                program.names(&[name]) || program.result.iter().any(|word| word.spells(name))
-            };
-            let used = programs.iter().filter(|it| it.narrow_name.as_deref().is_some_and(is_used));
-            found.extend(used.map(|it| format!("{what} (may pass an id to {})", it.what)));
+
+            // The id may go to a built-in function, or to a routine or type of the app.
+            for function in program.narrow_calls(sql, column) {
+                found.push(format!("{what} (may pass an id to {function})"));
+            }
+            for callee in &programs {
+                if let Some(name) = &callee.narrow_name
+                    && program.mentions_or_returns(&[name])
+                {
+                    found.push(format!("{what} (may pass an id to {})", callee.what));
+                }
+            }
         }
     }
     Ok(as_readers(found))
 }
 
+/// Assigns these descriptions to the check `readers`, without duplicates.
 fn as_readers(mut found: Vec<String>) -> Dependents {
     found.sort();
     found.dedup();
@@ -131,17 +149,19 @@ pub(crate) async fn column_counts(
     if facts.hides_new_columns {
         return Ok(Vec::new());
     }
+
     let mut found = Vec::new();
-    for program in read(session, plan).await?.0 {
+    for program in read(session, plan).await?.readable {
         for table in plan.tables.iter().map(|table| table.name.as_str()) {
             let names = program.with_aliases(&[table]);
-            let does = match () {
-                () if program.copies_rows(&names) => "may insert the result of `SELECT *` from",
-                () if facts.inserts_need_names && program.inserts_unnamed(&[table]) => {
-                    "inserts without column names into"
-                }
-                () if program.fixes_width(&names) => "relies on the number of columns of",
-                () => continue,
+            let does = if program.copies_rows(&names) {
+                "may insert the result of `SELECT *` from"
+            } else if facts.inserts_need_names && program.inserts_unnamed(&[table]) {
+                "inserts without column names into"
+            } else if program.fixes_width(&names) {
+                "relies on the number of columns of"
+            } else {
+                continue;
             };
             found.push(format!(
                 "{} {does} {table}, which fails from the phase expanded on: name the columns first",
@@ -152,39 +172,54 @@ pub(crate) async fn column_counts(
     Ok(found)
 }
 
-/// Returns two lists: the programs that we can read, and descriptions of the
-/// programs whose text is hidden from this user.
-async fn read(session: &mut Session, plan: &Plan) -> Result<(Vec<Program>, Vec<String>), Error> {
-    let (sql, mut programs, mut hidden) = (super::dialect(plan.engine), Vec::new(), Vec::new());
-    for row in session.rows(&sql.programs(), &[]).await? {
-        let what = row.text(0)?;
-        let Some(text) = row.optional(1) else {
-            hidden.push(format!("{what} (possibly; this user may not read its definition)"));
+/// All programs of the app.
+#[derive(Default)]
+struct Programs {
+    readable: Vec<Program>,
+    /// Describes each program whose text is hidden from this user.
+    hidden: Vec<String>,
+}
+
+async fn read(session: &mut Session, plan: &Plan) -> Result<Programs, Error> {
+    let sql = super::dialect(plan.engine);
+    let mut programs = Programs::default();
+    for row in session.rows_as::<ProgramRow>(&sql.programs(), &[]).await? {
+        let what = row.what;
+        let Some(body) = row.body else {
+            programs
+                .hidden
+                .push(format!("{what} (possibly; this user may not read its definition)"));
             continue;
         };
+
         let program =
-            Program::parse(sql.facts().syntax, &text, &row.optional(4).unwrap_or_default());
-        let is_star = |pair: &[Word]| pair[1].spells("*") && !pair[0].spells("(");
-        let exposed_as = row.optional(3).filter(|_| program.words.windows(2).any(is_star));
-        let (table, narrow_name) = (row.optional(2), row.optional(5));
-        programs.push(Program { what, table, exposed_as, narrow_name, ..program });
+            Program::parse(sql.facts().syntax, &body, &row.result_type.unwrap_or_default());
+        let exposed_as = if program.has_star() { row.source_name } else { None };
+        programs.readable.push(Program {
+            what,
+            table: row.trigger_table,
+            exposed_as,
+            narrow_name: row.narrow_name,
+            ..program
+        });
     }
-    Ok((programs, hidden))
+    Ok(programs)
 }
 
 /// Returns the tables and views through which a program can read the migrated column `carrier`: the
 /// column's own table, and every view that selects `*` from that table.
 fn sources<'a>(plan: &'a Plan, carrier: &Carrier, programs: &'a [Program]) -> Vec<&'a str> {
     let mut tables = vec![plan.tables[carrier.table].name.as_str()];
-    while let Some(view) = programs.iter().find_map(|program| {
-        program
-            .exposed_as
-            .as_deref()
-            .filter(|view| !tables.contains(view) && program.names(&tables))
-    }) {
-        tables.push(view);
+
+    // A view may select from another view, so repeat until no further one is found.
+    loop {
+        let readers = programs.iter().filter(|program| program.mentions(&tables));
+        let mut views = readers.filter_map(|program| program.exposed_as.as_deref());
+        match views.find(|view| !tables.contains(view)) {
+            Some(view) => tables.push(view),
+            None => return tables,
+        }
     }
-    tables
 }
 
 /// Splits SQL into lower-case tokens. String literals are split into tokens too, because a program
@@ -192,11 +227,12 @@ fn sources<'a>(plan: &'a Plan, carrier: &Carrier, programs: &'a [Program]) -> Ve
 fn words(syntax: Syntax, text: &str) -> Vec<Word> {
     let word =
         |token: &Token<'_>| Word(lower(token.name().as_deref().unwrap_or(token.text)).collect());
+
     let mut words = Vec::new();
     for token in tokens_of(syntax, text) {
         words.push(word(&token));
         let may_be_sql = token.text.starts_with(syntax.quotes_of_code);
-        if let Some(inner) = token.label().filter(|_| may_be_sql) {
+        if may_be_sql && let Some(inner) = token.label() {
             words.extend(tokens_of(syntax, &inner).iter().map(word));
         }
     }
@@ -209,20 +245,37 @@ fn lower(text: &str) -> impl Iterator<Item = char> {
 
 impl Program {
     fn parse(syntax: Syntax, text: &str, result: &str) -> Self {
-        let [words, result] = [text, result].map(|it| words(syntax, it));
+        let result = words(syntax, result);
+        let words = words(syntax, text);
         Self { groups: groups::of(&words), words, result, ..Self::default() }
     }
 
+    /// Whether the word at `place` is one of `names`.
     fn is_at(&self, place: usize, names: &[&str]) -> bool {
         self.words.get(place).is_some_and(|word| word.is_any(names))
     }
 
+    /// Whether the word before `place` is one of `names`.
     fn follows(&self, place: usize, names: &[&str]) -> bool {
         place > 0 && self.is_at(place - 1, names)
     }
 
-    fn names(&self, tables: &[&str]) -> bool {
-        (0..self.words.len()).any(|place| self.is_at(place, tables))
+    fn mentions(&self, names: &[&str]) -> bool {
+        self.words.iter().any(|word| word.is_any(names))
+    }
+
+    fn mentions_or_returns(&self, names: &[&str]) -> bool {
+        self.mentions(names) || self.result.iter().any(|word| word.is_any(names))
+    }
+
+    /// Whether the program has a `*` other than that of `count(*)`.
+    fn has_star(&self) -> bool {
+        self.words.windows(2).any(|pair| pair[1].spells("*") && !pair[0].spells("("))
+    }
+
+    /// The position after `place`, skipping the word `optional` if it stands there.
+    fn next_skipping(&self, place: usize, optional: &str) -> usize {
+        if self.is_at(place + 1, &[optional]) { place + 2 } else { place + 1 }
     }
 
     fn is_trigger_of(&self, tables: &[&str]) -> bool {
@@ -230,46 +283,51 @@ impl Program {
     }
 
     /// Whether the program uses one of the key's sequences.
-    fn counts(&self, plan: &Plan, counters: &[String]) -> bool {
-        counters.iter().any(|name| {
-            self.names(&[name]) || self.names(&COUNTING) && self.names(&[&plan.root().name])
-        })
+    fn uses_counter(&self, plan: &Plan, counters: &[String]) -> bool {
+        let may_use_unnamed = || self.mentions(&COUNTING) && self.mentions(&[&plan.root().name]);
+        counters.iter().any(|name| self.mentions(&[name]) || may_use_unnamed())
     }
 
     /// Whether the program might read `column` from one of `tables`.
     fn reads(&self, tables: &[&str], column: &str) -> bool {
-        let is_own = self.is_trigger_of(tables);
-        if !is_own && !self.names(tables) && !self.returns_row(tables) {
+        let is_own_trigger = self.is_trigger_of(tables);
+        if !is_own_trigger && !self.mentions(tables) && !self.returns_row(tables) {
             return false;
         }
+
         // The order of the columns changes when the old ones are dropped.
         if self.relies_on_order(tables) {
             return true;
         }
+
         let tables = &self.with_aliases(tables);
         let mut places = (0..self.words.len()).filter(|place| self.is_at(*place, &[column]));
         places.any(|place| {
-            if self.is_at(place + 1, &["."])
-                || self.follows(place, &["AS", "INTO"])
-                || self.is_table(place)
-            {
-                false
-            } else if place < 2 || !self.follows(place, &["."]) {
-                !self.is_inserted_elsewhere(place, tables)
-            } else if self.table.is_some() && self.is_at(place - 2, &["NEW", "OLD"]) {
-                is_own
-            } else {
-                self.may_stand_for(&self.words[place - 2].0, tables)
+            let is_qualifier = self.is_at(place + 1, &["."]);
+            let is_alias_or_variable = self.follows(place, &["AS", "INTO"]);
+            if is_qualifier || is_alias_or_variable || self.is_table(place) {
+                return false;
             }
+
+            let is_qualified = place >= 2 && self.follows(place, &["."]);
+            if !is_qualified {
+                return !self.is_inserted_elsewhere(place, tables);
+            }
+
+            let qualifier = &self.words[place - 2];
+            let is_trigger_row = self.table.is_some() && qualifier.is_any(&["NEW", "OLD"]);
+            if is_trigger_row { is_own_trigger } else { self.may_stand_for(&qualifier.0, tables) }
         })
     }
 
     /// Whether the token at `place` is used as a table name, as `orders` is in `FROM orders`.
     fn is_table(&self, place: usize) -> bool {
+        // Go back over a schema and opening parentheses, as in `FROM ((shop.orders`.
         let mut start = if self.follows(place, &["."]) { place.saturating_sub(2) } else { place };
         while self.follows(start, &["("]) {
             start -= 1;
         }
+
         // FROM and UPDATE are not followed by a table name in `IS DISTINCT FROM` and
         // `ON DUPLICATE KEY UPDATE`.
         self.follows(start, &BEFORE_TABLE)
@@ -279,9 +337,12 @@ impl Program {
 
     /// Whether the token at `place` is in the column list of an INSERT into another table.
     fn is_inserted_elsewhere(&self, mut place: usize, tables: &[&str]) -> bool {
+        // Go back to the first column of the list.
         while place >= 2 && self.follows(place, &[","]) {
             place -= 2;
         }
+
+        // The words before it must be `INTO other_table (`.
         place >= 3
             && self.follows(place, &["("])
             && self.is_at(place - 3, &["INTO"])
@@ -294,15 +355,16 @@ impl Program {
     /// or alias of another table.
     fn may_stand_for(&self, qualifier: &str, tables: &[&str]) -> bool {
         let is_called = |table: usize| {
-            let alias = table + 1 + usize::from(self.is_at(table + 1, &["AS"]));
+            let alias = self.next_skipping(table, "AS");
             self.is_at(table, &[qualifier]) || self.is_at(alias, &[qualifier])
         };
         let called = || (0..self.words.len()).filter(|place| is_called(*place));
+
         // If the program uses WITH, we cannot rule the qualifier out. For example, after
         // `WITH w AS (SELECT * FROM orders)`, `w.id` reads `orders.id`.
         called().any(|place| self.is_at(place, tables))
             || !called().any(|place| self.is_table(place))
-            || self.names(&["WITH"])
+            || self.mentions(&["WITH"])
     }
 }
 

@@ -1,7 +1,8 @@
 //! Finds the programs that rely on the number or the order of a table's columns.
 //!
-//! A `*` and the table's row type both follow the table. A statement is safe if it has one of them
-//! on both sides, or on neither.
+//! A *program* is a trigger, a routine or a view, split into words. Both `*` and a variable of the
+//! table's row type change with the table. So `SELECT * INTO row` and `SELECT a, b INTO x, y` are
+//! safe, but `SELECT * INTO x, y` and `SELECT a, b INTO row` are not.
 
 use super::{Program, Word};
 
@@ -13,6 +14,7 @@ const NO_ALIAS: [&str; 9] =
     ["USING", "ON", "WHERE", "SET", "RETURNING", "LIMIT", "OFFSET", "PARTITION", "JOIN"];
 
 impl Program {
+    /// Whether the program may go wrong if the columns of one of these tables change their order.
     pub(super) fn relies_on_order(&self, tables: &[&str]) -> bool {
         let tables = &self.with_aliases(tables);
         self.inserts_unnamed(tables)
@@ -24,10 +26,12 @@ impl Program {
 
     /// Whether an alias names the columns by their position, as in `FROM orders o (a, b)`.
     fn renames_columns(&self, tables: &[&str]) -> bool {
-        (0..self.words.len()).filter(|at| self.is_at(*at, tables) && self.is_table(*at)).any(|at| {
-            let alias = at + 1 + usize::from(self.is_at(at + 1, &["AS"]));
-            self.is_at(alias + 1, &["("])
-                && self.is_at(alias + 3, &[",", ")"])
+        let mut places =
+            (0..self.words.len()).filter(|at| self.is_at(*at, tables) && self.is_table(*at));
+        places.any(|table| {
+            let alias = self.next_skipping(table, "AS");
+            let has_name_list = self.is_at(alias + 1, &["("]) && self.is_at(alias + 3, &[",", ")"]);
+            has_name_list
                 && self.words[alias].0.starts_with(char::is_alphabetic)
                 && !self.is_at(alias, &NO_ALIAS)
         })
@@ -35,21 +39,23 @@ impl Program {
 
     /// Whether the program inserts into one of these tables without a list of columns.
     pub(super) fn inserts_unnamed(&self, tables: &[&str]) -> bool {
-        (0..self.words.len()).filter(|place| self.follows(*place, &["INTO", "INSERT"])).any(
-            |place| {
-                let table = if self.is_at(place + 1, &["."]) { place + 2 } else { place };
-                let next = table + 1 + usize::from(self.is_at(table + 1, &["("]));
-                let merges = || {
-                    let mut rest =
-                        (table..self.words.len()).take_while(|at| !self.is_at(*at, &[";"]));
-                    rest.any(|at| self.is_at(at, &["VALUES"]) && self.follows(at, &["INSERT"]))
-                };
-                self.is_at(table, tables)
-                    && (merges()
-                        || self.is_at(table + 1, &["VALUES", "VALUE"])
-                        || self.is_at(next, &["SELECT", "WITH", "TABLE"]))
-            },
-        )
+        let mut targets = (0..self.words.len()).filter(|at| self.follows(*at, &["INTO", "INSERT"]));
+        targets.any(|target| {
+            let table = self.skip_schema(target);
+            if !self.is_at(table, tables) {
+                return false;
+            }
+
+            let values_follow = self.is_at(table + 1, &["VALUES", "VALUE"]);
+            let query_follows =
+                self.is_at(self.next_skipping(table, "("), &["SELECT", "WITH", "TABLE"]);
+
+            // A MERGE has its `INSERT VALUES` later in the statement.
+            let mut rest = (table..self.words.len()).take_while(|at| !self.is_at(*at, &[";"]));
+            let merges =
+                rest.any(|at| self.is_at(at, &["VALUES"]) && self.follows(at, &["INSERT"]));
+            values_follow || query_follows || merges
+        })
     }
 
     /// Whether the program has an INSERT that copies `*` from one of these tables.
@@ -59,41 +65,68 @@ impl Program {
                 return false;
             };
             let rest = without_groups(statement[start..].iter(), &["EXISTS"]);
-            let has = |names: &[&str]| rest.iter().any(|word| word.is_any(names));
-            let is_star = |pair: &[&Word]| {
-                pair[0].spells("TABLE") && pair[1].is_any(tables)
-                    || pair[1].spells("*")
-                        && ["SELECT", "DISTINCT", ".", ","].iter().any(|word| pair[0].spells(word))
+
+            let mentions = |names: &[&str]| rest.iter().any(|word| word.is_any(names));
+            let reads_trigger_row = self.is_trigger_of(tables) && mentions(&["NEW", "OLD"]);
+            if !mentions(tables) && !reads_trigger_row {
+                return false;
+            }
+
+            let takes_all_columns = |pair: &[&Word]| {
+                let is_table_query = pair[0].spells("TABLE") && pair[1].is_any(tables);
+                let is_star =
+                    pair[0].is_any(&["SELECT", "DISTINCT", ".", ","]) && pair[1].spells("*");
+                is_table_query || is_star
             };
-            without_groups(rest.iter().copied(), &ANY_WIDTH).windows(2).any(is_star)
-                && (has(tables) || self.is_trigger_of(tables) && has(&["NEW", "OLD"]))
+            without_groups(rest.iter().copied(), &ANY_WIDTH).windows(2).any(takes_all_columns)
         })
     }
 
     /// Whether the program fails as soon as one of these tables has another column.
     pub(super) fn fixes_width(&self, tables: &[&str]) -> bool {
-        let is_cast = |at: usize| {
-            self.is_at(at, &[")"]) && self.is_at(at + 1, &[":"]) && self.is_type(at + 3, tables)
-        };
         let statements = self.statements();
-        // A function in plain SQL returns the result of its last statement.
-        let last = statements.last().filter(|_| !self.names(&["BEGIN"]));
-        let mut returned =
-            statements.iter().filter(|it| has(it, &["RETURN"]) && has(it, &["QUERY"])).chain(last);
-        let has_result = self.result.last().is_some_and(|it| !it.is_any(&["void", "record"]));
-        let is_uneven = |statement: &Vec<Word>| {
-            let parts = || statement.split(|word| word.is_any(&["UNION", "EXCEPT", "INTERSECT"]));
-            let is_wide = |part| lists_columns(part) || has(part, &["*"]) && !has(part, &[")"]);
-            parts().any(|part| self.selects_all(part, tables))
-                && parts().any(|part| is_wide(part) && !self.selects_all(part, tables))
-        };
-        (0..self.words.len()).any(is_cast)
-            || statements.iter().any(is_uneven)
-            || self.groups.iter().any(|(_, words)| is_uneven(words))
-            || has_result
-                && returned.any(|it| self.is_mismatch(it, self.returns_row(tables), tables))
+        self.casts_to_row(tables)
+            || statements.iter().any(|statement| self.is_uneven_union(statement, tables))
+            || self.groups.iter().any(|group| self.is_uneven_union(&group.words, tables))
+            || self.returns_mismatch(&statements, tables)
     }
 
+    /// Whether the program casts a list to a table's row type, as in `(1, 2)::orders`.
+    fn casts_to_row(&self, tables: &[&str]) -> bool {
+        (0..self.words.len()).any(|at| {
+            self.is_at(at, &[")"]) && self.is_at(at + 1, &[":"]) && self.is_type(at + 3, tables)
+        })
+    }
+
+    /// Whether a UNION or the like combines `*` of these tables with other columns.
+    fn is_uneven_union(&self, statement: &[Word], tables: &[&str]) -> bool {
+        let parts = || statement.split(|word| word.is_any(&["UNION", "EXCEPT", "INTERSECT"]));
+        let has_own_width = |part| {
+            // A `)` may stand for a subquery, whose columns are unknown here.
+            let has_plain_star = has(part, &["*"]) && !has(part, &[")"]);
+            (lists_columns(part) || has_plain_star) && !self.selects_all(part, tables)
+        };
+        parts().any(|part| self.selects_all(part, tables)) && parts().any(has_own_width)
+    }
+
+    /// Whether only one of a function's result type and its returned query changes with the table.
+    fn returns_mismatch(&self, statements: &[Vec<Word>], tables: &[&str]) -> bool {
+        let has_result = self.result.last().is_some_and(|word| !word.is_any(&["void", "record"]));
+        if !has_result {
+            return false;
+        }
+
+        // A function in plain SQL returns the result of its last statement.
+        let implicit = if self.mentions(&["BEGIN"]) { None } else { statements.last() };
+        let explicit = statements
+            .iter()
+            .filter(|statement| has(statement, &["RETURN"]) && has(statement, &["QUERY"]));
+        explicit
+            .chain(implicit)
+            .any(|query| self.is_mismatch(query, self.returns_row(tables), tables))
+    }
+
+    /// Whether the program's result has the row type of one of these tables.
     pub(super) fn returns_row(&self, tables: &[&str]) -> bool {
         self.result.last().is_some_and(|word| word.is_any(tables))
     }
@@ -101,52 +134,63 @@ impl Program {
     /// Whether the program fills variables from `*`, or a row variable from a list.
     fn assigns_by_position(&self, tables: &[&str]) -> bool {
         let statements = self.statements();
-        let has_cursor = statements
-            .iter()
-            .any(|it| has(it, &["CURSOR", "OPEN"]) && self.selects_all(it, tables));
-        let is_row = |word: &Word| {
-            self.declares(word, tables)
-                || word.spells("NEW") && self.is_trigger_of(tables)
-                || word.is_any(&["RETURN", "NEXT"]) && self.returns_row(tables)
-        };
-        statements.iter().any(|statement| {
-            let named: Vec<_> =
-                statement.iter().filter(|it| !it.is_any(&[":", "=", "STRICT"])).collect();
-            named.windows(2).any(|pair| pair[1].spells("ROW") && is_row(pair[0]))
-                || (1..named.len()).any(|at| {
-                    let next =
-                        |words: &[&str]| named.get(at + 1).is_some_and(|it| it.is_any(words));
-                    let is_insert =
-                        at > 1 && named[at - 2].is_any(&["INSERT", "MERGE", "REPLACE", "IGNORE"]);
-                    let is_target = named[at - 1].spells("INTO") && !is_insert
-                        || named[at - 1].spells("FOR") && next(&["IN", ","]);
-                    if !is_target || self.declares(named[at], &["record"]) {
-                        return false;
-                    }
-                    let is_row = is_row(named[at]) && !next(&[".", ","]);
-                    self.is_mismatch(statement, is_row, tables)
-                        || has_cursor && !is_row && has(statement, &["FETCH"])
-                })
-        })
+        let has_star_cursor = statements.iter().any(|statement| {
+            has(statement, &["CURSOR", "OPEN"]) && self.selects_all(statement, tables)
+        });
+
+        for statement in &statements {
+            let words: Vec<_> =
+                statement.iter().filter(|word| !word.is_any(&[":", "=", "STRICT"])).collect();
+
+            // An example is `row := ROW(1, 2)`.
+            let builds_row =
+                |pair: &[&Word]| pair[1].spells("ROW") && self.takes_row(pair[0], tables);
+            if words.windows(2).any(builds_row) {
+                return true;
+            }
+
+            let fetches_star = has_star_cursor && has(statement, &["FETCH"]);
+            for at in 1..words.len() {
+                // A variable of the type `record` takes any columns.
+                if !is_query_target(&words, at) || self.declares(words[at], &["record"]) {
+                    continue;
+                }
+
+                let is_field_or_list =
+                    words.get(at + 1).is_some_and(|next| next.is_any(&[".", ","]));
+                let is_row = self.takes_row(words[at], tables) && !is_field_or_list;
+                if self.is_mismatch(statement, is_row, tables) || (fetches_star && !is_row) {
+                    return true;
+                }
+            }
+        }
+        false
     }
 
-    /// Whether only one side of an assignment follows the table. `is_row` describes the target.
+    /// Whether the value that goes to `target` must have the row type of one of these tables.
+    fn takes_row(&self, target: &Word, tables: &[&str]) -> bool {
+        let is_trigger_row = target.spells("NEW") && self.is_trigger_of(tables);
+        let is_result = target.is_any(&["RETURN", "NEXT"]) && self.returns_row(tables);
+        self.declares(target, tables) || is_trigger_row || is_result
+    }
+
+    /// Whether only one side of an assignment changes with the table. `is_row` describes the target.
     fn is_mismatch(&self, statement: &[Word], is_row: bool, tables: &[&str]) -> bool {
         if is_row { lists_columns(statement) } else { self.selects_all(statement, tables) }
     }
 
+    /// Whether a statement selects `*` or `alias.*` from one of these tables.
     pub(super) fn selects_all(&self, statement: &[Word], tables: &[&str]) -> bool {
-        has(statement, tables)
-            && (1..statement.len()).any(|at| {
-                let before = &statement[at - 1];
-                statement[at].spells("*")
-                    && (before.is_any(&["SELECT", "DISTINCT", "RETURNING", ","])
-                        || at > 1
-                            && before.spells(".")
-                            && self.may_stand_for(&statement[at - 2].0, tables))
-            })
+        let means_all_columns = |star: usize| match &statement[..star] {
+            [.., before] if before.is_any(&["SELECT", "DISTINCT", "RETURNING", ","]) => true,
+            [.., qualifier, dot] if dot.spells(".") => self.may_stand_for(&qualifier.0, tables),
+            _ => false,
+        };
+        let mut stars = (0..statement.len()).filter(|at| statement[*at].spells("*"));
+        has(statement, tables) && stars.any(means_all_columns)
     }
 
+    /// Whether the program declares `variable` with one of these types.
     fn declares(&self, variable: &Word, types: &[&str]) -> bool {
         (0..self.words.len())
             .any(|at| self.words[at].0 == variable.0 && self.is_type(at + 1, types))
@@ -154,26 +198,41 @@ impl Program {
 
     /// Whether one of these types stands at `place`, with or without a schema.
     fn is_type(&self, place: usize, types: &[&str]) -> bool {
-        let name = if self.is_at(place + 1, &["."]) { place + 2 } else { place };
+        let name = self.skip_schema(place);
         self.is_at(name, types) && !self.is_at(name + 1, &["."])
+    }
+
+    /// If `schema.name` begins at `place`, returns the position of the name, and otherwise `place`.
+    fn skip_schema(&self, place: usize) -> usize {
+        if self.is_at(place + 1, &["."]) { place + 2 } else { place }
     }
 
     /// The words of each statement that are outside all parentheses.
     fn statements(&self) -> Vec<Vec<Word>> {
-        let all = self.words.split(|word| word.is_any(&[";", "LOOP"])).filter(|it| !it.is_empty());
-        all.map(|statement| {
-            let mut depth = 0;
-            statement
-                .iter()
-                .filter(|word| {
-                    depth += i32::from(word.spells("(")) - i32::from(word.spells(")"));
-                    depth == 0
-                })
-                .cloned()
-                .collect()
-        })
-        .collect()
+        let all = self.words.split(|word| word.is_any(&[";", "LOOP"]));
+        all.filter(|statement| !statement.is_empty()).map(outside_parentheses).collect()
     }
+}
+
+/// Reduces each pair of parentheses, with its contents, to the closing `)`.
+fn outside_parentheses(statement: &[Word]) -> Vec<Word> {
+    let mut kept = Vec::new();
+    let mut depth = 0;
+    for word in statement {
+        depth += i32::from(word.spells("(")) - i32::from(word.spells(")"));
+        if depth == 0 {
+            kept.push(word.clone());
+        }
+    }
+    kept
+}
+
+/// Whether `words[at]` is a variable that a query fills, as in `INTO x` or `FOR x IN`.
+fn is_query_target(words: &[&Word], at: usize) -> bool {
+    let keyword = words[at - 1];
+    let is_insert = at > 1 && words[at - 2].is_any(&["INSERT", "MERGE", "REPLACE", "IGNORE"]);
+    let is_loop = words.get(at + 1).is_some_and(|next| next.is_any(&["IN", ","]));
+    (keyword.spells("INTO") && !is_insert) || (keyword.spells("FOR") && is_loop)
 }
 
 fn has(statement: &[Word], names: &[&str]) -> bool {
@@ -182,16 +241,19 @@ fn has(statement: &[Word], names: &[&str]) -> bool {
 
 /// Whether a statement yields a list of several values.
 fn lists_columns(statement: &[Word]) -> bool {
-    let Some(start) = statement.iter().rposition(|it| it.is_any(&["SELECT", "RETURNING"])) else {
+    let Some(start) = statement.iter().rposition(|word| word.is_any(&["SELECT", "RETURNING"]))
+    else {
         return false;
     };
-    statement[start..].iter().take_while(|it| !it.spells("FROM")).any(|it| it.spells(","))
+    statement[start..].iter().take_while(|word| !word.spells("FROM")).any(|word| word.spells(","))
 }
 
 /// Leaves out each pair of parentheses that follows one of `openers`, with its contents.
 fn without_groups<'a>(words: impl Iterator<Item = &'a Word>, openers: &[&str]) -> Vec<&'a Word> {
-    let (mut kept, mut depth) = (Vec::new(), 0);
+    let mut kept = Vec::new();
+    let mut depth = 0;
     let opens = |word: &&Word| openers.iter().any(|opener| word.spells(opener));
+
     for word in words {
         if word.spells("(") && (depth > 0 || kept.last().is_some_and(opens)) {
             depth += 1;

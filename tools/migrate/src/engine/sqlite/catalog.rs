@@ -9,7 +9,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::definition::{Definition, Rule};
+use serde::Deserialize;
+use serde::de::DeserializeOwned;
+
+use super::definition::{Clause, Definition, Rule};
 use super::parser::parse;
 use super::tokens::tokens;
 use crate::Error;
@@ -17,33 +20,85 @@ use crate::engine::tokens::Token;
 use crate::schema::{
     self, Catalog, Column, FoundIndex, Index, Kind, Made, Plan, Property, Reference, Table,
 };
-use crate::session::{Row, Session};
+use crate::session::Session;
 
 /// An SQL condition that selects the app's tables. Virtual tables are left out, because their
 /// modules may be available only inside the app.
 const OWN: &str = "s.type = 'table' AND s.name NOT LIKE 'sqlite\\_%' ESCAPE '\\' \
     AND s.name NOT LIKE 'idgen\\_migrate\\_%' ESCAPE '\\' AND s.sql NOT LIKE 'CREATE VIRTUAL%'";
 
-const TABLES: &str = "SELECT s.name, s.sql FROM sqlite_schema s";
+const TABLES: &str = "SELECT s.name AS name, s.sql AS sql FROM sqlite_schema s";
 
-const COLUMNS: &str = "SELECT s.name, x.name, x.type, x.\"notnull\", x.dflt_value, x.pk \
+#[derive(Deserialize)]
+struct TableRow {
+    name: String,
+    sql: String,
+}
+
+const COLUMNS: &str = "SELECT s.name AS table_name, x.name AS name, x.type AS sql_type, \
+    x.\"notnull\" AS is_not_null, x.dflt_value AS default_sql, x.pk AS key_position \
     FROM sqlite_schema s, pragma_table_xinfo(s.name) x";
 
+#[derive(Deserialize)]
+struct ColumnRow {
+    table_name: String,
+    name: String,
+    sql_type: String,
+    is_not_null: bool,
+    default_sql: Option<String>,
+    /// The position in the primary key, counted from 1. It is 0 for other columns.
+    key_position: i64,
+}
+
 const INDEXES: &str = "
-SELECT s.name, l.name, l.\"unique\", l.origin, l.partial, i.sql,
+SELECT s.name AS table_name, l.name AS index_name, l.\"unique\" AS is_unique, l.origin = 'pk' AS is_primary,
+    l.partial AS is_partial, i.sql AS create_sql,
     (SELECT json_group_array(name) FROM (SELECT x.name FROM pragma_index_xinfo(l.name) x WHERE x.key = 1 ORDER BY x.seqno)
-        WHERE name IS NOT NULL),
-    (SELECT count(*) FROM pragma_index_xinfo(l.name) x WHERE x.key = 1 AND x.name IS NULL)
+        WHERE name IS NOT NULL) AS columns,
+    (SELECT count(*) FROM pragma_index_xinfo(l.name) x WHERE x.key = 1 AND x.name IS NULL) AS expression_count
 FROM sqlite_schema s, pragma_index_list(s.name) l LEFT JOIN sqlite_schema i ON i.type = 'index' AND i.name = l.name";
+
+#[derive(Deserialize)]
+struct IndexRow {
+    table_name: String,
+    index_name: String,
+    is_unique: bool,
+    is_primary: bool,
+    is_partial: bool,
+    /// `None` for the index of a constraint.
+    create_sql: Option<String>,
+    columns: Vec<String>,
+    expression_count: i64,
+}
 
 /// Lists the columns of all foreign keys. The caller sorts them into the order that they have in
 /// the table's SQL.
-const REFERENCES: &str = "SELECT s.name, f.seq, f.\"table\", f.\"from\", f.\"to\" \
+const REFERENCES: &str = "SELECT s.name AS table_name, f.seq AS position, f.\"table\" AS to_table, \
+    f.\"from\" AS from_column, f.\"to\" AS to_column \
     FROM sqlite_schema s, pragma_foreign_key_list(s.name) f";
 
-const OTHERS: &str = "
-SELECT type, name, tbl_name, sql FROM sqlite_schema WHERE type IN ('trigger', 'view')
+#[derive(Deserialize)]
+struct ReferenceRow {
+    table_name: String,
+    /// The column's position in its foreign key, counted from 0.
+    position: i64,
+    to_table: String,
+    from_column: String,
+    /// `None` if the foreign key points to the primary key without naming its columns.
+    to_column: Option<String>,
+}
+
+const TRIGGERS_AND_VIEWS: &str = "
+SELECT type = 'trigger' AS is_trigger, name, tbl_name, sql FROM sqlite_schema WHERE type IN ('trigger', 'view')
     AND name NOT LIKE 'idgen\\_migrate\\_%' ESCAPE '\\' ORDER BY type, name";
+
+#[derive(Deserialize)]
+struct TriggerOrView {
+    is_trigger: bool,
+    name: String,
+    tbl_name: String,
+    sql: String,
+}
 
 /// Maps a table's name, in lower case, to its index in the catalog.
 type Known = BTreeMap<String, usize>;
@@ -51,36 +106,55 @@ type Known = BTreeMap<String, usize>;
 pub(super) async fn read(session: &mut Session) -> Result<Catalog, Error> {
     let mut catalog = Catalog::default();
     let mut texts = Vec::new();
-    for row in query_app_tables(session, TABLES, "s.name").await? {
-        catalog.tables.push(Table::new(None, row.text(0)?));
-        texts.push(row.text(1)?);
+    for TableRow { name, sql } in query_app_tables(session, TABLES, "s.name").await? {
+        catalog.tables.push(Table::new(None, name));
+        texts.push(sql);
     }
     let named = catalog.tables.iter().enumerate();
     let known: Known = named.map(|(i, table)| (table.name.to_ascii_lowercase(), i)).collect();
+
     let keys = columns(session, &mut catalog, &known).await?;
     indexes(session, &mut catalog, &known, &keys).await?;
-    let mut listed = listed(session, &known).await?;
-    for (table, sql) in texts.into_iter().enumerate() {
-        let listed = std::mem::take(&mut listed[table]);
-        let read = parse(&sql).ok().filter(|read| has_columns(read, &catalog, table));
-        let written = read.as_ref().map(written).filter(|written| same(written, &listed));
-        if written.is_some() {
-            let name = catalog.tables[table].name.clone();
-            catalog.define(table, Made::Table, &name, sql);
-        }
-        references(&mut catalog, table, written.unwrap_or(listed), &known, &keys);
+
+    let reported = reported_foreign_keys(session, &known).await?;
+    for (table, (sql, reported)) in texts.into_iter().zip(reported).enumerate() {
+        let foreign_keys = match parse_if_agreeing(&sql, &catalog, table, &reported) {
+            Some(parsed) => {
+                let name = catalog.tables[table].name.clone();
+                catalog.define(table, Made::Table, &name, sql);
+                parsed
+            }
+            None => reported,
+        };
+        references(&mut catalog, table, foreign_keys, &known, &keys);
     }
-    others(session, &mut catalog, &known).await?;
+
+    triggers_and_views(session, &mut catalog, &known).await?;
     Ok(catalog)
 }
 
+/// Returns the foreign keys in a table's SQL, if our reading of it agrees with SQLite's report.
+fn parse_if_agreeing(
+    sql: &str,
+    catalog: &Catalog,
+    table: usize,
+    reported: &[Foreign],
+) -> Option<Vec<Foreign>> {
+    // If a migration involves the table, `contents::inspect` reports this error.
+    let definition = parse(sql).ok()?;
+    let parsed = foreign_keys_in(&definition);
+
+    let agrees = has_columns(&definition, catalog, table) && same_foreign_keys(&parsed, reported);
+    if agrees { Some(parsed) } else { None }
+}
+
 /// Runs `query`, restricted to the app's own tables and sorted by `order`.
-async fn query_app_tables(
+async fn query_app_tables<T: DeserializeOwned + Send>(
     session: &mut Session,
     query: &str,
     order: &str,
-) -> Result<Vec<Row>, Error> {
-    session.rows(&format!("{query} WHERE {OWN} ORDER BY {order}"), &[]).await
+) -> Result<Vec<T>, Error> {
+    session.rows_as(&format!("{query} WHERE {OWN} ORDER BY {order}"), &[]).await
 }
 
 /// Adds the columns. Returns the columns of each table's primary key, in order.
@@ -90,41 +164,48 @@ async fn columns(
     known: &Known,
 ) -> Result<Vec<Vec<String>>, Error> {
     let mut keys = vec![BTreeMap::new(); known.len()];
-    for row in query_app_tables(session, COLUMNS, "s.name, x.cid").await? {
-        let Some(&table) = known.get(&row.text(0)?.to_ascii_lowercase()) else { continue };
-        let (name, sql_type, place) = (row.text(1)?, row.text(2)?, row.integer(5)?);
-        if place > 0 {
-            keys[table].insert(place, name.clone());
+    for row in query_app_tables::<ColumnRow>(session, COLUMNS, "s.name, x.cid").await? {
+        let Some(&table) = known.get(&row.table_name.to_ascii_lowercase()) else { continue };
+        let is_in_key = row.key_position > 0;
+        if is_in_key {
+            keys[table].insert(row.key_position, row.name.clone());
         }
-        let kind = kind(&sql_type);
+
         // Treat every column of a primary key as NOT NULL. SQLite itself allows NULL in most
         // primary keys, because of an old bug that it keeps for compatibility.
-        let nullable = row.integer(3)? == 0 && place == 0;
-        let column =
-            Column { name, sql_type, base: None, kind, nullable, default: row.optional(4) };
+        let column = Column {
+            nullable: !row.is_not_null && !is_in_key,
+            default: row.default_sql,
+            ..Column::new(&row.name, &row.sql_type, kind(&row.sql_type))
+        };
         catalog.columns.push((table, column));
     }
     Ok(keys.into_iter().map(|key| key.into_values().collect()).collect())
 }
 
+/// Adds the primary keys, whose columns are `keys`, and then the other indexes.
 async fn indexes(
     session: &mut Session,
     catalog: &mut Catalog,
     known: &Known,
     keys: &[Vec<String>],
 ) -> Result<(), Error> {
-    let mut found = Vec::new();
-    for row in query_app_tables(session, INDEXES, "s.name, l.seq DESC").await? {
-        if let Some(&table) = known.get(&row.text(0)?.to_ascii_lowercase()) {
-            found.push((table, row.text(3)? == "pk", row));
+    let mut with_key_index = BTreeSet::new();
+    let mut others = Vec::new();
+    for row in query_app_tables::<IndexRow>(session, INDEXES, "s.name, l.seq DESC").await? {
+        let Some(&table) = known.get(&row.table_name.to_ascii_lowercase()) else { continue };
+        if row.is_primary {
+            with_key_index.insert(table);
+        } else {
+            others.push((table, row));
         }
     }
-    let indexed: BTreeSet<_> = found.iter().filter(|index| index.1).map(|index| index.0).collect();
+
     for (table, key) in keys.iter().enumerate().filter(|(_, key)| !key.is_empty()) {
-        primary_key(catalog, table, key.clone(), indexed.contains(&table));
+        primary_key(catalog, table, key.clone(), with_key_index.contains(&table));
     }
-    for (table, _, row) in found.iter().filter(|index| !index.1) {
-        index(catalog, *table, row)?;
+    for (table, row) in others {
+        index(catalog, table, row);
     }
     Ok(())
 }
@@ -145,56 +226,58 @@ fn primary_key(catalog: &mut Catalog, table: usize, columns: Vec<String>, indexe
             column.default = Some("identity".into());
         }
     }
+
     let name = format!("{}_pk", catalog.tables[table].name);
     let unique_by = columns.len();
     let index = Index { table, name, columns, primary: true, unique: true, constraint: true };
     catalog.indexes.push(FoundIndex { index, odd: None, unique_by, shape: None });
 }
 
-fn index(catalog: &mut Catalog, table: usize, row: &Row) -> Result<(), Error> {
-    let mut columns = row.texts(6)?;
-    let sql = row.optional(5);
-    // An index is not `whole` if it is partial or contains an expression. It then does not make its
-    // columns unique. It can also use an old id anywhere in its SQL, so collect every column that
-    // the SQL mentions.
-    let whole = row.integer(4)? == 0 && row.integer(7)? == 0;
-    if let Some(sql) = sql.as_ref().filter(|_| !whole) {
-        let words = tokens(sql);
-        let open = words.iter().position(|word| word.is_word("(")).unwrap_or(words.len());
-        // SQLite accepts a string as the name of an indexed column, as in `ON t ('a')`. Anywhere
-        // else, a string is only a literal.
-        let name = |i: usize| match super::index::is_column(&words, i) {
-            true => words[i].label(),
-            false => words[i].name(),
-        };
-        let named: Vec<_> = (open..words.len()).filter_map(name).collect();
-        let mentioned = catalog
-            .columns_of(table)
-            .map(|column| &column.name)
-            .filter(|column| named.iter().any(|word| word.eq_ignore_ascii_case(column)));
-        columns = mentioned.cloned().collect();
-    }
-    let name = match &sql {
-        Some(_) => row.text(1)?,
-        None => format!("{}_{}_key", row.text(0)?, columns.join("_")),
+/// Adds an index other than the primary key.
+fn index(catalog: &mut Catalog, table: usize, row: IndexRow) {
+    // An index that is partial or contains an expression does not make its columns unique. It can
+    // also use an old id anywhere in its SQL.
+    let is_plain = !row.is_partial && row.expression_count == 0;
+    let unique = row.is_unique && is_plain;
+    let columns = match &row.create_sql {
+        Some(sql) if !is_plain => mentioned_columns(catalog, table, sql),
+        _ => row.columns,
     };
-    let index = Index {
-        table,
-        name: name.clone(),
-        columns,
-        primary: false,
-        unique: row.integer(2)? == 1 && whole,
-        constraint: sql.is_none(),
+
+    // SQLite only numbers the indexes of constraints, so name them after their columns.
+    let constraint = row.create_sql.is_none();
+    let name = if constraint {
+        format!("{}_{}_key", row.table_name, columns.join("_"))
+    } else {
+        row.index_name
     };
-    let unique_by = if index.unique { index.columns.len() } else { 0 };
-    catalog.indexes.push(FoundIndex { index, odd: None, unique_by, shape: None });
-    if let Some(sql) = sql {
+    if let Some(sql) = row.create_sql {
         catalog.define(table, Made::Index, &name, sql);
     }
-    Ok(())
+
+    let unique_by = if unique { columns.len() } else { 0 };
+    let index = Index { table, name, columns, primary: false, unique, constraint };
+    catalog.indexes.push(FoundIndex { index, odd: None, unique_by, shape: None });
+}
+
+/// Lists the table's columns that the SQL of an index mentions.
+fn mentioned_columns(catalog: &Catalog, table: usize, sql: &str) -> Vec<String> {
+    let words = tokens(sql);
+    let open = words.iter().position(|word| word.is_word("(")).unwrap_or(words.len());
+
+    // SQLite accepts a string as the name of an indexed column, as in `ON t ('a')`. Anywhere else,
+    // a string is only a literal.
+    let name = |i: usize| {
+        if super::index::is_column(&words, i) { words[i].label() } else { words[i].name() }
+    };
+    let named: Vec<_> = (open..words.len()).filter_map(name).collect();
+
+    let columns = catalog.columns_of(table).map(|column| column.name.clone());
+    columns.filter(|column| named.iter().any(|word| word.eq_ignore_ascii_case(column))).collect()
 }
 
 /// A foreign key. Its names are spelled as in the table's SQL.
+#[derive(Default)]
 struct Foreign {
     name: Option<String>,
     columns: Vec<String>,
@@ -206,26 +289,29 @@ struct Foreign {
 
 /// Returns the foreign keys of each table, as SQLite reports them. The report is incomplete (it
 /// lacks DEFERRABLE, for example), so `name` and `clauses` are left empty.
-async fn listed(session: &mut Session, known: &Known) -> Result<Vec<Vec<Foreign>>, Error> {
+async fn reported_foreign_keys(
+    session: &mut Session,
+    known: &Known,
+) -> Result<Vec<Vec<Foreign>>, Error> {
     let mut all: Vec<_> = known.iter().map(|_| Vec::<Foreign>::new()).collect();
-    for row in query_app_tables(session, REFERENCES, "s.name, f.id DESC, f.seq").await? {
-        let Some(&table) = known.get(&row.text(0)?.to_ascii_lowercase()) else { continue };
-        if row.integer(1)? == 0 {
-            let (columns, to_columns, clauses) = (Vec::new(), Vec::new(), String::new());
-            all[table].push(Foreign { name: None, columns, to: row.text(2)?, to_columns, clauses });
+    for row in
+        query_app_tables::<ReferenceRow>(session, REFERENCES, "s.name, f.id DESC, f.seq").await?
+    {
+        let Some(&table) = known.get(&row.table_name.to_ascii_lowercase()) else { continue };
+        if row.position == 0 {
+            all[table].push(Foreign { to: row.to_table, ..Foreign::default() });
         }
         if let Some(foreign) = all[table].last_mut() {
-            foreign.columns.push(row.text(3)?);
-            foreign.to_columns.extend(row.optional(4));
+            foreign.columns.push(row.from_column);
+            foreign.to_columns.extend(row.to_column);
         }
     }
     Ok(all)
 }
 
 /// The foreign keys in a table's definition.
-fn written(definition: &Definition) -> Vec<Foreign> {
-    let foreign = |(columns, clause): (Vec<String>, &super::definition::Clause)| match &clause.rule
-    {
+fn foreign_keys_in(definition: &Definition) -> Vec<Foreign> {
+    let foreign = |(columns, clause): (Vec<String>, &Clause)| match &clause.rule {
         Rule::References { table, columns: to_columns, clauses } => Some(Foreign {
             name: clause.name.clone(),
             columns,
@@ -238,23 +324,27 @@ fn written(definition: &Definition) -> Vec<Foreign> {
     definition.clauses().filter_map(foreign).collect()
 }
 
-/// Whether the foreign keys that we parsed (`written`) match those that SQLite reports (`listed`).
+/// Whether the foreign keys that we parsed match those that SQLite reports.
 /// Only their columns, target tables and target columns are compared.
-fn same(written: &[Foreign], listed: &[Foreign]) -> bool {
+fn same_foreign_keys(parsed: &[Foreign], reported: &[Foreign]) -> bool {
     let names = |one: &[String], others: &[String]| super::same_names(one, others);
     let are_equal = |(one, other): (&Foreign, &Foreign)| {
         names(&one.columns, &other.columns)
             && one.to.eq_ignore_ascii_case(&other.to)
             && names(&one.to_columns, &other.to_columns)
     };
-    written.len() == listed.len() && written.iter().zip(listed).all(are_equal)
+    parsed.len() == reported.len() && parsed.iter().zip(reported).all(are_equal)
 }
 
 /// Whether a definition has the same columns as the catalog.
 fn has_columns(definition: &Definition, catalog: &Catalog, table: usize) -> bool {
-    definition.columns().map(|it| &it.name).eq(catalog.columns_of(table).map(|it| &it.name))
+    definition
+        .columns()
+        .map(|column| &column.name)
+        .eq(catalog.columns_of(table).map(|column| &column.name))
 }
 
+/// Adds a table's foreign keys. `keys` has the columns of each table's primary key.
 fn references(
     catalog: &mut Catalog,
     table: usize,
@@ -269,6 +359,7 @@ fn references(
             false => to_columns.iter().map(|name| spelled(catalog, to, name)).collect(),
         };
         let columns: Vec<_> = columns.iter().map(|name| spelled(catalog, table, name)).collect();
+
         let made_up = format!("{}_{}_fkey", catalog.tables[table].name, columns.join("_"));
         let name = name.unwrap_or(made_up);
         let cleared = Vec::new();
@@ -296,25 +387,34 @@ fn spelled(catalog: &Catalog, table: usize, name: &str) -> String {
 fn kind(sql_type: &str) -> Kind {
     let upper = sql_type.to_ascii_uppercase();
     let has = |words: &[&str]| words.iter().any(|word| upper.contains(word));
-    match () {
-        () if has(&["INT"]) => Kind::Integer,
-        () if has(&["CHAR", "CLOB", "TEXT", "UID"]) => Kind::Text,
-        () if has(&["BLOB"]) || upper.is_empty() => Kind::Bytes,
-        () if has(&["DATE", "TIME"]) => Kind::Time,
-        () => Kind::Other,
+    if has(&["INT"]) {
+        Kind::Integer
+    } else if has(&["CHAR", "CLOB", "TEXT", "UID"]) {
+        Kind::Text
+    } else if has(&["BLOB"]) || upper.is_empty() {
+        Kind::Bytes
+    } else if has(&["DATE", "TIME"]) {
+        Kind::Time
+    } else {
+        Kind::Other
     }
 }
 
 /// Adds each table's triggers to the catalog. If a view, or a trigger of another table, mentions
 /// the table, that object is recorded for the table too.
-async fn others(session: &mut Session, catalog: &mut Catalog, known: &Known) -> Result<(), Error> {
-    for row in session.rows(OTHERS, &[]).await? {
-        let (kind, name, on, sql) = (row.text(0)?, row.text(1)?, row.text(2)?, row.text(3)?);
-        let is_trigger = kind == "trigger";
-        let own = known.get(&on.to_ascii_lowercase()).copied().filter(|_| is_trigger);
+async fn triggers_and_views(
+    session: &mut Session,
+    catalog: &mut Catalog,
+    known: &Known,
+) -> Result<(), Error> {
+    for row in session.rows_as(TRIGGERS_AND_VIEWS, &[]).await? {
+        let TriggerOrView { is_trigger, name, tbl_name, sql } = row;
+        let own =
+            if is_trigger { known.get(&tbl_name.to_ascii_lowercase()).copied() } else { None };
         if let Some(table) = own {
             catalog.define(table, Made::Trigger, &name, sql.clone());
         }
+
         let words = tokens(&sql);
         let named = words.iter().filter_map(Token::name);
         let named = named.filter_map(|name| known.get(&name.to_ascii_lowercase()).copied());
@@ -331,6 +431,8 @@ async fn others(session: &mut Session, catalog: &mut Catalog, known: &Known) -> 
 /// current.
 pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<(), Error> {
     let found = read(session).await?;
+
+    // Record whether an old key that was the rowid has handed the primary key to the new column.
     let key = plan.key();
     let is_new_key = |found: &FoundIndex| found.index.primary && found.index.columns == [&*key.new];
     let has_moved = found.column(plan.root(), &key.column.name).is_some()
@@ -338,17 +440,21 @@ pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<()
     plan.set(Property::RowidMoved, has_moved && key.column.is_identity());
 
     super::following::follow_tables(plan, &found);
-    let twins = plan.indexes.iter();
-    let mut ours: Vec<_> =
-        twins.flat_map(|i| [plan.twin_name(&i.name), plan.kept_name(&i.name)]).collect();
+
+    // The migration's own indexes do not belong among the app's definitions.
+    let mut ours = Vec::new();
+    for index in &plan.indexes {
+        ours.extend([plan.twin_name(&index.name), plan.kept_name(&index.name)]);
+    }
     ours.extend(plan.order_index().map(|(name, _)| name));
+
     plan.definitions.retain(|definition| definition.what == Made::Table);
-    for definition in
-        found.definitions.into_iter().filter(|definition| definition.what != Made::Table)
-    {
+    for definition in found.definitions {
+        if definition.what == Made::Table || ours.contains(&definition.name) {
+            continue;
+        }
         let name = &found.tables[definition.table].name;
-        let table = plan.tables.iter().position(|table| table.name == *name);
-        if let Some(table) = table.filter(|_| !ours.contains(&definition.name)) {
+        if let Some(table) = plan.tables.iter().position(|table| table.name == *name) {
             plan.definitions.push(schema::Definition { table, ..definition });
         }
     }

@@ -1,4 +1,8 @@
 //! Compares the SQL of tables and indexes with the SQL from which a step would create them again.
+//!
+//! An *item* is the text of a column, of a constraint, or of a table's options. A *twin* is the
+//! copy of an index or a constraint on the new columns. The *swap* is the step that moves the keys
+//! to the new ids.
 
 use super::definition::{Definition, Item};
 use super::index::{self, uses_value_of};
@@ -9,27 +13,35 @@ use crate::schema::{Catalog, Index, Made, Plan, Property};
 
 /// Lists each changed object, with its change.
 pub(super) fn find(plan: &Plan, catalog: &Catalog) -> Vec<(String, String)> {
+    if !plan.is_rebuilt() {
+        return Vec::new();
+    }
+
     // An earlier release may have run the swap.
     let mut released = plan.clone();
     released.set(Property::KeepsOldKeys, false);
 
     let mut changes = Vec::new();
-    for (number, table) in plan.tables.iter().enumerate().filter(|_| plan.is_rebuilt()) {
-        let found = sql_of(catalog, Made::Table, &table.name).and_then(|sql| parse(sql).ok());
-        let found = found.map(|it| items(plan, number, &it)).unwrap_or_default();
-        // An interrupted command leaves either form, so the one that fits better counts.
-        let forms = [(plan, Form::Original), (plan, Form::Both), (&released, Form::Both)];
-        let each = forms
-            .into_iter()
-            .filter_map(|(plan, form)| Some(compare(&expected(plan, number, form)?, &found)));
-        let fewest = each.min_by_key(Vec::len).unwrap_or_default();
-        changes.extend(
-            fewest
-                .into_iter()
-                .map(|(item, change)| (format!("`{item}` of {}", table.name), change.into())),
-        );
+    for (number, table) in plan.tables.iter().enumerate() {
+        let found = match sql_of(catalog, Made::Table, &table.name).map(parse) {
+            Some(Ok(definition)) => items(plan, number, &definition),
+            // If the table is gone or unreadable, all its items are reported as removed.
+            Some(Err(_)) | None => Vec::new(),
+        };
+
+        // An interrupted command leaves any of these forms, so the one that fits best counts.
+        let forms = [
+            expected(plan, number, Form::Original),
+            expected(plan, number, Form::Both),
+            expected(&released, number, Form::Both),
+        ];
+        let differences = forms.iter().flatten().map(|expected| compare(expected, &found));
+        for (item, change) in differences.min_by_key(Vec::len).unwrap_or_default() {
+            changes.push((format!("`{item}` of {}", table.name), change.into()));
+        }
     }
-    for planned in plan.indexes.iter().filter(|_| plan.is_rebuilt()) {
+
+    for planned in &plan.indexes {
         let original = sql_of(catalog, Made::Index, &planned.name);
         if original.is_some_and(|sql| uses_old_values(plan, planned.table, sql)) {
             let subject = format!("index {} of {}", planned.name, plan.tables[planned.table].name);
@@ -44,26 +56,31 @@ pub(super) fn unlike_their_twins<'a>(plan: &'a Plan, catalog: &Catalog) -> Vec<&
     if !plan.is_rebuilt() || !plan.has(Property::WholeDefinitions) {
         return Vec::new();
     }
+
     let differs = |planned: &&Index| {
         let original = sql_of(catalog, Made::Index, &planned.name);
-        let (twin, twin_sql) = index::twin(plan, planned);
-        original.is_some_and(|sql| !uses_old_values(plan, planned.table, sql))
-            && sql_of(catalog, Made::Index, &twin).is_some_and(|sql| words(sql) != words(&twin_sql))
+        let twin = index::twin(plan, planned);
+        let can_have_twin = original.is_some_and(|sql| !uses_old_values(plan, planned.table, sql));
+        can_have_twin
+            && sql_of(catalog, Made::Index, &twin.name)
+                .is_some_and(|sql| words(sql) != words(&twin.sql))
     };
     plan.indexes.iter().filter(differs).collect()
 }
 
 fn sql_of<'a>(catalog: &'a Catalog, what: Made, name: &str) -> Option<&'a str> {
-    let found = catalog.definitions.iter().find(|it| it.what == what && it.name == name);
+    let found = catalog.definitions.iter().find(|made| made.what == what && made.name == name);
     found.map(|definition| definition.sql.as_str())
 }
 
 fn uses_old_values(plan: &Plan, table: usize, index_sql: &str) -> bool {
-    plan.carriers_of(table).any(|it| uses_value_of(index_sql, &it.column.name))
+    plan.carriers_of(table).any(|carrier| uses_value_of(index_sql, &carrier.column.name))
 }
 
 /// The columns, constraints and options that a table has in this form.
 fn expected(plan: &Plan, number: usize, form: Form) -> Option<Vec<String>> {
+    // A form that cannot be built or parsed gives nothing to compare with. If the plan's definition
+    // is at fault, each step that recreates the table reports that error.
     let created = table::create(plan, number, form, "expected").ok()?;
     Some(items(plan, number, &parse(created.first()?).ok()?))
 }
@@ -71,14 +88,9 @@ fn expected(plan: &Plan, number: usize, form: Form) -> Option<Vec<String>> {
 /// The texts of the columns, constraints and options of `plan.tables[number]`. They leave out the new
 /// columns, unless the app has given them clauses.
 fn items(plan: &Plan, number: usize, definition: &Definition) -> Vec<String> {
+    let is_new = |name: &str| plan.carriers_of(number).any(|carrier| carrier.new == name);
     let texts = definition.items.iter().map(|item| match item {
-        Item::Column(column) if plan.carriers_of(number).any(|it| it.new == column.name) => {
-            if column.clauses.is_empty() {
-                String::new()
-            } else {
-                column.text.clone()
-            }
-        }
+        Item::Column(column) if is_new(&column.name) && column.clauses.is_empty() => String::new(),
         Item::Column(column) => column.text.clone(),
         Item::Constraint(clause) => clause.text.clone(),
     });
@@ -88,8 +100,8 @@ fn items(plan: &Plan, number: usize, definition: &Definition) -> Vec<String> {
 /// Lists the items that only one list has.
 fn compare(expected: &[String], found: &[String]) -> Vec<(String, &'static str)> {
     let only = |these: &[String], others: &[String], change| {
-        let others: Vec<_> = others.iter().map(|it| words(it)).collect();
-        let alone = these.iter().filter(|it| !others.contains(&words(it)));
+        let others: Vec<_> = others.iter().map(|item| words(item)).collect();
+        let alone = these.iter().filter(|item| !others.contains(&words(item)));
         alone.map(|item| (item.clone(), change)).collect::<Vec<_>>()
     };
     [only(expected, found, "was removed"), only(found, expected, "was added")].concat()

@@ -1,5 +1,7 @@
 //! Inspects the values stored in a plan's tables, since SQLite does not enforce declared types.
 
+use serde::Deserialize;
+
 use super::parser::parse;
 use super::{Dialect, Sqlite, table};
 use crate::Error;
@@ -17,6 +19,7 @@ pub(super) async fn inspect(session: &mut Session, plan: &mut Plan) -> Result<()
     for table in &mut plan.tables {
         read_size(session, table).await?;
     }
+
     let kind = kind_of_ids(session, plan).await?;
     for carrier in &mut plan.carriers {
         carrier.column.kind = kind;
@@ -24,6 +27,7 @@ pub(super) async fn inspect(session: &mut Session, plan: &mut Plan) -> Result<()
     read_key_kinds(session, plan).await?;
     check_times(session, plan).await?;
     check_other_references(session, plan).await?;
+
     read_encoding(session, plan).await?;
     if plan.has(Property::Utf16) && plan.target.is_uuid() {
         let what = "the database is in UTF-16, where the triggers need unhex(): upgrade every app \
@@ -33,6 +37,7 @@ pub(super) async fn inspect(session: &mut Session, plan: &mut Plan) -> Result<()
     check_journal(session, plan).await
 }
 
+/// Records whether the database stores text in UTF-16.
 pub(super) async fn read_encoding(session: &mut Session, plan: &mut Plan) -> Result<(), Error> {
     let bytes =
         session.number("SELECT length(CAST('a' AS BLOB)) FROM sqlite_schema LIMIT 1", &[]).await?;
@@ -44,10 +49,22 @@ pub(super) async fn read_encoding(session: &mut Session, plan: &mut Plan) -> Res
 /// not change these references, but they would still make it fail: the step that copies a table
 /// checks all of the table's foreign keys.
 async fn check_other_references(session: &mut Session, plan: &mut Plan) -> Result<(), Error> {
-    let query = "SELECT count(*), parent FROM pragma_foreign_key_check(?) GROUP BY parent";
-    for (number, Table { name, .. }) in plan.tables.iter().enumerate().filter(|_| !plan.keep_key) {
-        for row in session.rows(query, &[name.as_str().into()]).await? {
-            let (count, to) = (row.integer(0)?, row.text(1)?);
+    #[derive(Deserialize)]
+    struct Dangling {
+        count: i64,
+        parent: String,
+    }
+
+    // If the old key stays, no table is copied.
+    if plan.keep_key {
+        return Ok(());
+    }
+
+    let query = "SELECT count(*) AS count, parent FROM pragma_foreign_key_check(?) GROUP BY parent";
+    for (number, Table { name, .. }) in plan.tables.iter().enumerate() {
+        for Dangling { count, parent: to } in
+            session.rows_as(query, &[name.as_str().into()]).await?
+        {
             let mut planned = plan.references.iter().filter(|reference| reference.table == number);
             if !planned.any(|reference| plan.tables[reference.to].name.eq_ignore_ascii_case(&to)) {
                 plan.findings.push(Finding::care(format!(
@@ -67,10 +84,11 @@ async fn check_definition(session: &mut Session, plan: &Plan, number: usize) -> 
     if table::definition(plan, number).is_ok() {
         return Ok(());
     }
+
+    // Find out why: either the SQL does not parse, or our reading of it differs from SQLite's.
     let name = &plan.tables[number].name;
     let query = "SELECT sql FROM sqlite_schema WHERE type = 'table' AND name = ?";
-    let row = session.row(query, &[name.as_str().into()]).await?;
-    let sql = row.and_then(|row| row.optional(0)).unwrap_or_default();
+    let sql = session.text(query, &[name.as_str().into()]).await?.unwrap_or_default();
     parse(&sql)?;
     Err(Error::Schema(format!(
         "the definition of {name} is not understood: recreate the table with a simpler definition \
@@ -81,13 +99,13 @@ async fn check_definition(session: &mut Session, plan: &Plan, number: usize) -> 
 /// Checks that the table has a rowid, and no column that hides it.
 async fn check_rowid(session: &mut Session, table: &Table) -> Result<(), Error> {
     let name = Sqlite.literal(&table.name);
-    let odd = format!(
-        "SELECT count(*) FROM pragma_table_list({name}) WHERE wr = 1 \
-         UNION ALL SELECT count(*) FROM pragma_table_xinfo({name}) WHERE lower(name) IN ('rowid', '_rowid_', 'oid')"
+    let obstacles = format!(
+        "SELECT (SELECT count(*) FROM pragma_table_list({name}) WHERE wr = 1) \
+         + (SELECT count(*) FROM pragma_table_xinfo({name}) WHERE lower(name) IN ('rowid', '_rowid_', 'oid'))"
     );
-    match session.rows(&odd, &[]).await?.iter().all(|row| matches!(row.integer(0), Ok(0))) {
-        true => Ok(()),
-        false => Err(Error::Schema(format!(
+    match session.number(&obstacles, &[]).await? {
+        0 => Ok(()),
+        _ => Err(Error::Schema(format!(
             "{} has no rowid, or a column of that name hides it; the triggers need the rowid to \
              find a row",
             table.name
@@ -97,8 +115,10 @@ async fn check_rowid(session: &mut Session, table: &Table) -> Result<(), Error> 
 
 /// Reads the number of rows and the size of a table.
 async fn read_size(session: &mut Session, table: &mut Table) -> Result<(), Error> {
-    let (name, quoted) = (Sqlite.literal(&table.name), Sqlite.quote(&table.name));
+    let name = Sqlite.literal(&table.name);
+    let quoted = Sqlite.quote(&table.name);
     table.rows = session.number(&format!("SELECT count(*) FROM {quoted}"), &[]).await?;
+
     let bytes = format!(
         "SELECT sum(pgsize) FROM dbstat WHERE aggregate = TRUE AND name IN \
          (SELECT name FROM sqlite_schema WHERE tbl_name = {name})"
@@ -109,18 +129,24 @@ async fn read_size(session: &mut Session, table: &mut Table) -> Result<(), Error
 
 /// The kind of the stored ids. They must all be of one kind.
 async fn kind_of_ids(session: &mut Session, plan: &Plan) -> Result<Kind, Error> {
+    #[derive(Deserialize)]
+    struct Stored {
+        storage_class: String,
+        blob_length: Option<i64>,
+    }
+
     let key = Sqlite.quote(&plan.key().column.name);
     let root = Sqlite.table(plan, 0);
     let stored = format!(
-        "SELECT DISTINCT typeof({key}), CASE typeof({key}) WHEN 'blob' THEN length({key}) END FROM {root}"
+        "SELECT DISTINCT typeof({key}) AS storage_class, \
+         CASE typeof({key}) WHEN 'blob' THEN length({key}) END AS blob_length FROM {root}"
     );
-    let found = session.rows(&stored, &[]).await?;
-    let kinds: Vec<_> = found.iter().map(|row| (row.text(0).ok(), row.integer(1).ok())).collect();
-    Ok(match kinds.as_slice() {
+
+    Ok(match session.rows_as::<Stored>(&stored, &[]).await?.as_slice() {
         [] => plan.key().column.kind,
-        [(Some(kind), _)] if kind == "integer" => Kind::Integer,
-        [(Some(kind), _)] if kind == "text" => Kind::Text,
-        [(Some(kind), Some(16))] if kind == "blob" => Kind::Bytes,
+        [only] if only.storage_class == "integer" => Kind::Integer,
+        [only] if only.storage_class == "text" => Kind::Text,
+        [only] if only.blob_length == Some(16) => Kind::Bytes,
         _ => {
             return Err(Error::Schema(format!(
                 "ids of {} have mixed types, or NULL values, or blobs that are not 16 bytes long: \
@@ -192,22 +218,32 @@ async fn read_key_kinds(session: &mut Session, plan: &mut Plan) -> Result<(), Er
 /// - The column has mixed types and no type affinity. SQLite then converts nothing when it compares
 ///   a value with a bound, so the backfill would miss rows.
 async fn kind_of_times(session: &mut Session, plan: &mut Plan) -> Result<(), Error> {
+    #[derive(Deserialize)]
+    struct Reals {
+        real_count: i64,
+        real_example: Option<String>,
+    }
+
     let root = plan.root().name.clone();
     let Order::Time { column, .. } = &mut plan.order else { return Ok(()) };
-    let (name, quoted) = (&column.name, Sqlite.quote(&column.name));
-    let real = format!("typeof({quoted}) = 'real'");
-    let query = format!("SELECT count(*), min({quoted}) FROM {} WHERE {real}", Sqlite.quote(&root));
-    if let Some(row) = session.row(&query, &[]).await?
-        && row.integer(0)? > 0
+    let name = &column.name;
+    let quoted = Sqlite.quote(&column.name);
+
+    let query = format!(
+        "SELECT count(*) AS real_count, min({quoted}) AS real_example FROM {} WHERE typeof({quoted}) = 'real'",
+        Sqlite.quote(&root)
+    );
+    if let Some(Reals { real_count, real_example: Some(example) }) =
+        session.row_as(&query, &[]).await?
     {
         return Err(Error::Schema(format!(
-            "{name} of {root} is of type REAL in {} (for example {}), but the backfill cannot \
+            "{name} of {root} is of type REAL in {rows} (for example {example}), but the backfill cannot \
              split a table at REAL values: store whole seconds or milliseconds in a column of type \
              INTEGER, or choose another column",
-            plural::rows(row.integer(0)?),
-            row.text(1)?
+            rows = plural::rows(real_count)
         )));
     }
+
     column.kind = match stored_kind(session, &root, column).await? {
         Some(kind) => kind,
         // A BLOB or untyped column has no type affinity, so SQLite converts none of its values.
@@ -227,8 +263,11 @@ async fn kind_of_times(session: &mut Session, plan: &mut Plan) -> Result<(), Err
 async fn check_times(session: &mut Session, plan: &mut Plan) -> Result<(), Error> {
     kind_of_times(session, plan).await?;
     let Order::Time { column, .. } = &plan.order else { return Ok(()) };
-    let (name, column) = (column.name.clone(), Sqlite.quote(&column.name));
+    let name = column.name.clone();
+    let column = Sqlite.quote(&column.name);
     let root = Sqlite.table(plan, 0);
+
+    // Tell formats apart by their length, and by the character between the date and the time.
     let forms = format!(
         "SELECT count(*) FROM (SELECT DISTINCT typeof({column}), CASE typeof({column}) WHEN 'text' \
          THEN length({column}) || substr({column}, 11, 1) END FROM {root})"
@@ -240,6 +279,7 @@ async fn check_times(session: &mut Session, plan: &mut Plan) -> Result<(), Error
              one format"
         )));
     }
+
     let offsets = format!(
         "SELECT count(DISTINCT substr({column}, -6)) FROM {root} WHERE {column} GLOB '*[+-][0-9][0-9]:[0-9][0-9]'"
     );

@@ -1,5 +1,7 @@
 //! Finds the app's own triggers that the migration's updates would fire, by parsing their SQL.
 
+use serde::Deserialize;
+
 use super::tokens::tokens;
 use crate::Error;
 use crate::engine::fired::{self, Fired, Firing};
@@ -10,6 +12,13 @@ use crate::session::Session;
 const TRIGGERS: &str = "
 SELECT tbl_name, name, sql FROM sqlite_schema WHERE type = 'trigger'
     AND name NOT LIKE 'idgen\\_migrate\\_%' ESCAPE '\\' ORDER BY name";
+
+#[derive(Deserialize)]
+struct TriggerRow {
+    tbl_name: String,
+    name: String,
+    sql: String,
+}
 
 /// Returns the columns in a trigger's UPDATE OF. The list is empty if every update fires the
 /// trigger. `None` if this is not an update trigger.
@@ -23,6 +32,7 @@ fn updated(sql: &str) -> Option<Vec<String>> {
     if !event.next()?.is_word("UPDATE") {
         return None;
     }
+
     let columns =
         event.take_while(|word| !word.is_word("ON")).skip_while(|word| word.is_word("OF"));
     Some(columns.filter_map(Token::name).collect())
@@ -40,9 +50,8 @@ const ALSO: &str = ", and for every new row in which the migration's triggers fi
 
 pub(super) async fn findings(session: &mut Session, plan: &Plan) -> Result<Vec<Firing>, Error> {
     let mut found = Vec::new();
-    for row in session.rows(TRIGGERS, &[]).await? {
-        let (on, name, sql) = (row.text(0)?, row.text(1)?, row.text(2)?);
-        let table = plan.tables.iter().position(|table| table.name.eq_ignore_ascii_case(&on));
+    for TriggerRow { tbl_name, name, sql } in session.rows_as(TRIGGERS, &[]).await? {
+        let table = plan.tables.iter().position(|table| table.name.eq_ignore_ascii_case(&tbl_name));
         if let (Some(table), Some(columns)) = (table, updated(&sql)) {
             found.push(Fired {
                 table,

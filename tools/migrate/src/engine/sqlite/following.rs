@@ -1,7 +1,7 @@
 //! Keeps the plan's SQL of each table in step with the columns and constraints that involve no ids.
 //!
-//! A copy of a table has these items word for word. So their present text is also their original
-//! text, whichever form the table has.
+//! We call these items *plain*. When a step recreates a table, it copies them word for word. So if
+//! one differs from the plan, the app has changed it, and the plan can take over its present text.
 
 use super::definition::{Clause, Column, Definition, Item, Rule};
 use super::parser::parse;
@@ -13,24 +13,32 @@ pub(super) fn follow_tables(plan: &mut Plan, catalog: &Catalog) {
     if !plan.is_rebuilt() {
         return;
     }
+
     let mirrored = plan.mirrored();
-    for found in catalog.definitions.iter().filter(|it| it.what == Made::Table) {
+    for found in catalog.definitions.iter().filter(|made| made.what == Made::Table) {
         let Some(number) = plan.place(&catalog.tables[found.table]) else { continue };
+        // Without both definitions, the plan stays as it is. The step that recreates the table
+        // reports an unreadable plan, and the catalog holds only SQL that parses.
         let (Ok(planned), Ok(now)) = (table::definition(plan, number), parse(&found.sql)) else {
             continue;
         };
+
+        // In the mirrored plan, the new columns take the place of the old ones.
         let is_plain = |item: &Item| {
             !involves_ids(plan, number, item) && !involves_ids(&mirrored, number, item)
         };
         let Some(items) = merged(&planned, &now, is_plain) else { continue };
+
         let sql = format!(
-            "CREATE TABLE {} ({}) {}",
-            Sqlite.quote(&found.name),
-            items.join(", "),
-            planned.options
+            "CREATE TABLE {name} ({items}) {options}",
+            name = Sqlite.quote(&found.name),
+            items = items.join(", "),
+            options = planned.options
         );
-        if let Some(kept) =
-            plan.definitions.iter_mut().find(|it| it.what == Made::Table && it.table == number)
+        if let Some(kept) = plan
+            .definitions
+            .iter_mut()
+            .find(|made| made.what == Made::Table && made.table == number)
         {
             kept.sql = sql.trim_end().into();
         }
@@ -44,17 +52,25 @@ fn merged<'a>(
     now: &'a Definition,
     is_plain: impl Fn(&Item) -> bool,
 ) -> Option<Vec<&'a str>> {
-    let (plain, mut others): (Vec<_>, Vec<_>) = planned.items.iter().partition(|it| is_plain(it));
-    if now.items.iter().filter(|it| is_plain(it)).eq(plain) {
+    let (plain, mut others): (Vec<_>, Vec<_>) =
+        planned.items.iter().partition(|item| is_plain(item));
+    if now.items.iter().filter(|item| is_plain(item)).eq(plain) {
         return None;
     }
+
     let mut items = Vec::new();
     for item in &now.items {
-        let is_same =
-            |it: &mut &Item| column_name(it).is_some_and(|name| Some(name) == column_name(item));
-        items.extend(others.extract_if(.., is_same).next().or(is_plain(item).then_some(item)));
+        let is_same_column =
+            |other: &&Item| column_name(item).is_some() && column_name(other) == column_name(item);
+        if let Some(at) = others.iter().position(is_same_column) {
+            items.push(others.remove(at));
+        } else if is_plain(item) {
+            items.push(item);
+        }
     }
     items.extend(others);
+
+    // SQLite wants the constraints after the columns.
     items.sort_by_key(|item| matches!(item, Item::Constraint(_)));
     let text = |item: &'a Item| match item {
         Item::Column(Column { text, .. }) | Item::Constraint(Clause { text, .. }) => text.as_str(),
@@ -72,8 +88,8 @@ fn column_name(item: &Item) -> Option<&str> {
 /// Whether an item is an old column of ids, or constrains or reads one.
 fn involves_ids(plan: &Plan, table: usize, item: &Item) -> bool {
     let holds_ids = |name: &String| table::carrier(plan, table, name).is_some();
-    let reads_ids = |it: &Clause| {
-        matches!(it.rule, Rule::Check | Rule::Generated) && constrains_old(plan, table, it)
+    let reads_ids = |clause: &Clause| {
+        matches!(clause.rule, Rule::Check | Rule::Generated) && constrains_old(plan, table, clause)
     };
     match item {
         Item::Column(column) => holds_ids(&column.name) || column.clauses.iter().any(reads_ids),

@@ -7,34 +7,44 @@ use super::{Dialect, Sqlite};
 use crate::engine::tokens::{Token, replaced};
 use crate::schema::{Index, Made, Plan};
 
-/// Returns the name and the SQL of each index of a table. `form` selects the version of the table:
+/// The name of an index, and the statement that creates it.
+pub(super) struct IndexSql {
+    pub(super) name: String,
+    pub(super) sql: String,
+}
+
+/// Returns the SQL of each index of a table. `form` selects the version of the table:
 /// keyed by the old ids, keyed by the new ids with the old ones kept, or with only the new ids.
-pub(super) fn indexes(plan: &Plan, table: usize, form: Form) -> Vec<(String, String)> {
+pub(super) fn indexes(plan: &Plan, table: usize, form: Form) -> Vec<String> {
     let mut all = Vec::new();
     let of_table = plan.definitions.iter().filter(|definition| definition.table == table);
     for definition in of_table.filter(|definition| definition.what == Made::Index) {
-        let carried =
+        let has_twin =
             plan.indexes.iter().any(|index| index.table == table && index.name == definition.name);
         match form {
-            Form::New if carried => {
-                all.push((definition.name.clone(), twin_sql(plan, table, &definition.sql, None)));
+            Form::New if has_twin => {
+                all.push(twin_sql(plan, table, &definition.sql, None));
             }
             // This index uses old ids and has no copy on the new ids, so it is dropped.
             Form::New if mentions_old(plan, table, covered_text(&definition.sql)) => {}
-            _ => all.push((definition.name.clone(), definition.sql.clone())),
+            _ => all.push(definition.sql.clone()),
         }
     }
     if form == Form::New {
         return all;
     }
+
+    // While the table has both ids, it also has the migration's own indexes.
     for index in plan.indexes.iter().filter(|index| index.table == table) {
+        // In this form, the table's own constraints keep both ids unique.
         if index.primary && keeps_rowid(plan, table, form) {
             continue;
         }
         if form == Form::Both && index.primary {
-            all.push(plain(plan, &plan.kept_index(index)));
+            // The primary key is on the new ids, so the old ones need a unique index.
+            all.push(plain(plan, &plan.kept_index(index)).sql);
         } else {
-            all.push(twin(plan, index));
+            all.push(twin(plan, index).sql);
         }
     }
     all
@@ -48,36 +58,46 @@ fn covered_text(sql: &str) -> &str {
 }
 
 /// The name and the SQL of an index's copy on the new columns.
-pub(super) fn twin(plan: &Plan, index: &Index) -> (String, String) {
+pub(super) fn twin(plan: &Plan, index: &Index) -> IndexSql {
     let twin = plan.twin_index(index);
     let mut made = plan.definitions.iter().filter(|definition| definition.what == Made::Index);
-    match made.find(|it| it.table == index.table && it.name == index.name) {
-        Some(it) => (twin.name.clone(), twin_sql(plan, index.table, &it.sql, Some(&twin.name))),
+    match made.find(|original| original.table == index.table && original.name == index.name) {
+        Some(original) => {
+            let sql = twin_sql(plan, index.table, &original.sql, Some(&twin.name));
+            IndexSql { name: twin.name, sql }
+        }
         // The index of a constraint has no SQL of its own.
         None => plain(plan, &twin),
     }
 }
 
 /// The name and the SQL of an index that is a plain list of columns.
-pub(super) fn plain(plan: &Plan, index: &Index) -> (String, String) {
-    let (name, table) = (Sqlite.quote(&index.name), Sqlite.table(plan, index.table));
-    let (unique, columns) =
-        (if index.unique { "UNIQUE " } else { "" }, Sqlite.quote_all(&index.columns));
-    (index.name.clone(), format!("CREATE {unique}INDEX {name} ON {table} ({columns})"))
+pub(super) fn plain(plan: &Plan, index: &Index) -> IndexSql {
+    let name = Sqlite.quote(&index.name);
+    let table = Sqlite.table(plan, index.table);
+    let unique = if index.unique { "UNIQUE " } else { "" };
+    let columns = Sqlite.quote_all(&index.columns);
+    let sql = format!("CREATE {unique}INDEX {name} ON {table} ({columns})");
+    IndexSql { name: index.name.clone(), sql }
 }
 
 /// Rewrites the CREATE INDEX statement `sql` to use the new id columns instead of the old ones. If
 /// `name` is given, the index is also renamed.
 fn twin_sql(plan: &Plan, table: usize, sql: &str, name: Option<&str>) -> String {
     let all = tokens(sql);
-    let place = all.iter().position(|token| token.is_word("INDEX")).map_or(0, |i| i + 1);
-    replaced(sql, &all, |i| match i {
-        _ if i == place => name.map(|name| Sqlite.quote(name)),
-        _ if i > place + 2 => {
-            let old = if is_column(&all, i) { all[i].label() } else { all[i].name() };
-            carrier(plan, table, &old?).map(|carrier| Sqlite.quote(&carrier.new))
+    // The statement begins `CREATE [UNIQUE] INDEX name ON table`.
+    let name_at = all.iter().position(|token| token.is_word("INDEX")).map_or(0, |i| i + 1);
+    let table_at = name_at + 2;
+
+    replaced(sql, &all, |i| {
+        if i == name_at {
+            return name.map(|name| Sqlite.quote(name));
         }
-        _ => None,
+        if i <= table_at {
+            return None;
+        }
+        let old = if is_column(&all, i) { all[i].label() } else { all[i].name() };
+        carrier(plan, table, &old?).map(|carrier| Sqlite.quote(&carrier.new))
     })
 }
 
@@ -85,13 +105,14 @@ fn twin_sql(plan: &Plan, table: usize, sql: &str, name: Option<&str>) -> String 
 pub(super) fn is_column(all: &[Token<'_>], i: usize) -> bool {
     let before = &all[..i];
     let count = |sign: &str| before.iter().filter(|token| token.is_word(sign)).count();
-    let begins = before.last().is_some_and(|last| last.is_word("(") || last.is_word(","));
-    let inside = count("(") == count(")") + 1 && count("WHERE") == 0;
-    let ends = |at: usize| {
+    let begins_item = before.last().is_some_and(|last| last.is_word("(") || last.is_word(","));
+    let is_in_column_list = count("(") == count(")") + 1 && count("WHERE") == 0;
+
+    let ends_item = |at: usize| {
         all.get(at).is_none_or(|next| [",", ")", "ASC", "DESC"].iter().any(|end| next.is_word(end)))
     };
-    let collated = all.get(i + 1).is_some_and(|next| next.is_word("COLLATE")) && ends(i + 3);
-    begins && inside && (ends(i + 1) || collated)
+    let collated = all.get(i + 1).is_some_and(|next| next.is_word("COLLATE")) && ends_item(i + 3);
+    begins_item && is_in_column_list && (ends_item(i + 1) || collated)
 }
 
 /// Whether an index uses the value of `column` in an expression or in its WHERE clause, as in
@@ -106,6 +127,7 @@ pub(super) fn uses_value_of(sql: &str, column: &str) -> bool {
             .iter()
             .any(|test| words.starts_with(test))
     };
+
     (open..all.len()).any(|i| {
         let names_column = all[i].name().is_some_and(|name| name.eq_ignore_ascii_case(column));
         names_column && !is_column(&all, i) && !is_null_test(i)

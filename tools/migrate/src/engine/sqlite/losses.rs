@@ -1,5 +1,8 @@
 //! Findings about constraints and indexes that cannot be copied to the new ids, and about columns
 //! that would break when the old ids are dropped.
+//!
+//! A *finding* is a message in the plan: `Finding::care` warns, and `Finding::stop` blocks the
+//! migration.
 
 use super::definition::{Clause, Rule};
 use super::index::uses_value_of;
@@ -25,11 +28,14 @@ fn findings_of_table(plan: &Plan, number: usize, findings: &mut Vec<Finding>) ->
     let name = &plan.tables[number].name;
     let is_old =
         |column: &String| plan.carriers_of(number).any(|carrier| carrier.column.name == *column);
+
     for (columns, clause) in table::definition(plan, number)?.clauses() {
-        let (of_old, listed) = (columns.iter().any(is_old), columns.join(", "));
-        let names_old = of_old || table::constrains_old(plan, number, clause);
+        let is_on_old_column = columns.iter().any(is_old);
+        let listed = columns.join(", ");
+        let names_old = is_on_old_column || table::constrains_old(plan, number, clause);
+
         match (&clause.rule, &clause.conflict) {
-            (Rule::Generated, _) if of_old => {
+            (Rule::Generated, _) if is_on_old_column => {
                 let what = "holds ids and is computed, so triggers cannot fill it in: make it an \
                     ordinary column, or drop it";
                 findings.push(Finding::stop(DEPENDENTS, format!("{listed} of {name} {what}")));
@@ -39,6 +45,7 @@ fn findings_of_table(plan: &Plan, number: usize, findings: &mut Vec<Finding>) ->
                     recreate it from the new ids later";
                 findings.push(Finding::stop(DEPENDENTS, format!("{listed} of {name} {what}")));
             }
+            // A check that only tests for NULL moves to the new ids.
             (Rule::Check, _) if table::moved_check(plan, number, clause, Form::New).is_some() => {}
             (Rule::Check, _) if names_old && !plan.keep_key => {
                 let what = format!(
@@ -50,7 +57,7 @@ fn findings_of_table(plan: &Plan, number: usize, findings: &mut Vec<Finding>) ->
             // With `keep_key`, the old column keeps its NOT NULL and ON CONFLICT, so nothing is
             // lost.
             (Rule::NotNull, Some(_)) if plan.keep_key => {}
-            (_, Some(conflict)) if of_old && conflict != "ABORT" => {
+            (_, Some(conflict)) if is_on_old_column && conflict != "ABORT" => {
                 findings.push(Finding::stop(LOST, on_conflict(&listed, clause, conflict, name)));
             }
             _ => {}
@@ -61,7 +68,7 @@ fn findings_of_table(plan: &Plan, number: usize, findings: &mut Vec<Finding>) ->
 
 fn on_conflict(columns: &str, clause: &Clause, conflict: &str, table: &str) -> String {
     let rule = clause.rule.words();
-    let (since, way) = match clause.rule {
+    let (since, advice) = match clause.rule {
         Rule::NotNull => (
             "swapped",
             "the triggers then fill in a missing id; make the app always write this column",
@@ -74,7 +81,7 @@ fn on_conflict(columns: &str, clause: &Clause, conflict: &str, table: &str) -> S
     };
     format!(
         "{rule} on {columns} of {table} has ON CONFLICT {conflict}, which has no effect from the \
-         phase {since} on: {way}"
+         phase {since} on: {advice}"
     )
 }
 
@@ -88,8 +95,10 @@ fn find_value_indexes(plan: &mut Plan, findings: &mut Vec<Finding>) {
         carriers.any(|carrier| uses_value_of(&definition.sql, &carrier.column.name))
     };
     let value_indexes: Vec<_> = made.filter(uses_values).cloned().collect();
+
     for definition in &value_indexes {
-        let (name, table) = (&definition.name, &plan.tables[definition.table].name);
+        let name = &definition.name;
+        let table = &plan.tables[definition.table].name;
         let what = format!("index {name} of {table} uses the values of old ids");
         let is_unique = tokens(&definition.sql).get(1).is_some_and(|token| token.is_word("UNIQUE"));
         findings.push(match is_unique && !plan.keep_key {
@@ -106,6 +115,7 @@ fn find_value_indexes(plan: &mut Plan, findings: &mut Vec<Finding>) {
             )),
         });
     }
+
     plan.indexes.retain(|index| {
         !value_indexes
             .iter()

@@ -155,12 +155,13 @@ impl Dialect for Sqlite {
     }
 
     fn assign(&self, plan: &Plan, new: &Column) -> String {
-        let (to, new_name) = (self.table(plan, 0), self.quote(&new.name));
+        let to = self.table(plan, 0);
+        let new_name = self.quote(&new.name);
         format!(
             "UPDATE {to} AS t SET {new_name} = v.n \
-             FROM (SELECT CAST((e.value ->> 0) AS INTEGER) AS o, {} AS n FROM json_each(?) AS e) AS v \
+             FROM (SELECT CAST((e.value ->> 0) AS INTEGER) AS o, {new_id} AS n FROM json_each(?) AS e) AS v \
              WHERE t.rowid = v.o AND t.{new_name} IS NULL",
-            self.write("(e.value ->> 1)", new),
+            new_id = self.write("(e.value ->> 1)", new),
         )
     }
 

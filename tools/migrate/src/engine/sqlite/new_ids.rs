@@ -1,4 +1,7 @@
 //! Reads SQLite's schema, and gives a table new ids, in new columns.
+//!
+//! A *finding* is a message in the plan: `Finding::care` warns, and `Finding::stop` blocks the
+//! migration. A *gate* is the set of checks that must pass before a phase.
 
 use super::{
     Sqlite, breakages, catalog, changes, contents, fired, losses, search_indexes, steps, triggers,
@@ -10,14 +13,15 @@ use crate::engine::method::{COMPLETING_KEYS, Method};
 use crate::engine::missing;
 use crate::engine::reader::{Answer, Dependents, Reader};
 use crate::engine::{Lock, Step, Work, cascade_order, programs};
-use crate::schema::{Breakage, Catalog, Finding, Index, Plan, Property};
+use crate::schema::{Breakage, Catalog, Finding, Index, Plan, Property, Reference};
 use crate::session::Session;
 use crate::target::Lanes;
 use crate::{Error, Phase};
 
 /// The app's triggers and views, for [`programs::readers`].
 const PROGRAMS: &str = "
-SELECT type || ' ' || name, sql, CASE type WHEN 'trigger' THEN tbl_name END, CASE type WHEN 'view' THEN name END
+SELECT type || ' ' || name AS what, sql AS body, CASE type WHEN 'trigger' THEN tbl_name END AS trigger_table,
+    CASE type WHEN 'view' THEN name END AS source_name, NULL AS result_type, NULL AS narrow_name
 FROM sqlite_schema WHERE type IN ('trigger', 'view') AND name NOT LIKE 'idgen\\_migrate\\_%' ESCAPE '\\'";
 
 impl Reader for Sqlite {
@@ -43,13 +47,14 @@ impl Method for NewIds {
 
     fn complete<'a>(&self, session: &'a mut Session, plan: &'a mut Plan) -> Answer<'a, ()> {
         Box::pin(async {
-            for reference in plan.references.iter().filter(|it| it.is_deferrable()) {
+            for reference in plan.references.iter().filter(|key| key.is_deferrable()) {
                 plan.findings.push(Finding::care(format!(
                     "{} is deferrable: until the phase constrained, if a row is written before the \
                      row that it refers to, only the backfill gives it its new id",
                     reference.name
                 )));
             }
+
             contents::inspect(session, plan).await?;
             if plan.is_rebuilt() {
                 plan.set(Property::KeepsOldKeys, true);
@@ -57,9 +62,8 @@ impl Method for NewIds {
 
                 // The foreign keys act in the order of their tables' creation, which copying changes.
                 let catalog = catalog::read(session).await?;
-                let found = cascade_order::findings(plan, &catalog, |it| {
-                    it.clauses.contains("ON DELETE RESTRICT")
-                });
+                let refuses_at_once = |key: &Reference| key.clauses.contains("ON DELETE RESTRICT");
+                let found = cascade_order::findings(plan, &catalog, refuses_at_once);
                 plan.findings.extend(found);
             }
             losses::inspect(plan)

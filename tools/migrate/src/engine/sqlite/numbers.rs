@@ -21,10 +21,10 @@ impl Numbers for Sqlite {
     ) -> Answer<'a, Option<Counter>> {
         Box::pin(async {
             let query = "SELECT sql FROM sqlite_schema WHERE type = 'table' AND name = ?";
-            let Some(row) = session.row(query, &[table.name.as_str().into()]).await? else {
+            let Some(sql) = session.text(query, &[table.name.as_str().into()]).await? else {
                 return Ok(None);
             };
-            Ok(parse(&row.text(0)?)?.autoincrements().then_some(Counter::Rowid))
+            Ok(parse(&sql)?.autoincrements().then_some(Counter::Rowid))
         })
     }
 

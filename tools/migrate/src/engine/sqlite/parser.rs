@@ -14,35 +14,43 @@ use crate::engine::tokens::Token;
 pub(super) fn parse(sql: &str) -> Result<Definition, Error> {
     let tokens = tokens(sql);
     let mut reader = Reader { sql, tokens: &tokens, at: 0 };
-    let wrong = |at: usize| {
+    let unreadable_at = |at: usize| {
         let near: String = sql[at.min(sql.len())..].chars().take(40).collect();
         Error::Schema(format!("the definition of a table cannot be read at '{near}': {sql}"))
     };
+
     let open = tokens.iter().position(|token| token.is_word("("));
-    let open = open.ok_or_else(|| wrong(0))?;
+    let open = open.ok_or_else(|| unreadable_at(0))?;
     reader.at = open + 1;
+
     let mut items = Vec::new();
     loop {
         let begin = reader.at;
-        reader.item(&mut items).ok_or_else(|| wrong(reader.place()))?;
+        let item = reader.item().ok_or_else(|| unreadable_at(reader.place()))?;
+        items.push(item);
         if reader.take(")") {
             break;
         }
+
         // The comma between two constraints is optional.
-        let constraint = matches!(items.last(), Some(Item::Constraint(_)));
-        if !(reader.take(",") || constraint) || reader.at == begin {
-            return Err(wrong(reader.place()));
+        let follows_constraint = matches!(items.last(), Some(Item::Constraint(_)));
+        let is_separated = reader.take(",") || follows_constraint;
+        let is_stuck = reader.at == begin;
+        if !is_separated || is_stuck {
+            return Err(unreadable_at(reader.place()));
         }
     }
-    let (body, end) = (sql[tokens[open].start..].into(), tokens[reader.at - 1].end());
+
+    let body = sql[tokens[open].start..].into();
+    let end = tokens[reader.at - 1].end();
     let mut definition = Definition { items, body, options: sql[end..].trim().into() };
-    spell(&mut definition);
+    normalize_case(&mut definition);
     Ok(definition)
 }
 
 /// Gives the column names in constraints the same upper and lower case as their definitions. For
 /// example, `UNIQUE (EMAIL)` refers to a column that is defined as `email`.
-fn spell(definition: &mut Definition) {
+fn normalize_case(definition: &mut Definition) {
     let names: Vec<_> = definition.columns().map(|column| column.name.clone()).collect();
     for item in &mut definition.items {
         let Item::Constraint(clause) = item else { continue };
@@ -54,21 +62,40 @@ fn spell(definition: &mut Definition) {
     }
 }
 
+/// Where a clause stands. Only a constraint of the table lists its columns.
+#[derive(Clone, Copy, PartialEq)]
+enum Level {
+    Column,
+    Table,
+}
+
+/// A cursor in the tokens of a statement. A method that reads a required part returns `None` if the
+/// SQL is not as expected.
 struct Reader<'a> {
     sql: &'a str,
     tokens: &'a [Token<'a>],
+    /// The position of the next token.
     at: usize,
 }
 
 impl<'a> Reader<'a> {
+    /// Whether the next token is `word`.
     fn peek(&self, word: &str) -> bool {
         self.tokens.get(self.at).is_some_and(|token| token.is_word(word))
     }
 
+    /// Skips the next token if it is `word`, and returns whether it was.
     fn take(&mut self, word: &str) -> bool {
         let there = self.peek(word);
         self.at += usize::from(there);
         there
+    }
+
+    /// Skips the next token if it is one of `words`.
+    fn skip_any(&mut self, words: &[&str]) {
+        if words.iter().any(|word| self.peek(word)) {
+            self.at += 1;
+        }
     }
 
     fn next(&mut self) -> Option<&'a Token<'a>> {
@@ -76,6 +103,7 @@ impl<'a> Reader<'a> {
         self.tokens.get(self.at - 1)
     }
 
+    /// The byte offset of the next token.
     fn place(&self) -> usize {
         self.tokens.get(self.at).map_or(self.sql.len(), |token| token.start)
     }
@@ -94,7 +122,10 @@ impl<'a> Reader<'a> {
         if !self.take("(") {
             return None;
         }
-        let (mut depth, mut begin, mut parts) = (0_usize, self.at, Vec::new());
+
+        let mut depth = 0_usize;
+        let mut begin = self.at;
+        let mut parts = Vec::new();
         loop {
             let token = self.next()?;
             match token.text {
@@ -120,37 +151,41 @@ impl<'a> Reader<'a> {
         parts.iter().map(name).collect()
     }
 
-    fn ends(&self) -> bool {
+    fn at_item_end(&self) -> bool {
         self.peek(",") || self.peek(")")
     }
 
-    fn item(&mut self, items: &mut Vec<Item>) -> Option<()> {
+    /// Reads a column or a constraint of the table.
+    fn item(&mut self) -> Option<Item> {
         let constrains = ["CONSTRAINT", "PRIMARY", "UNIQUE", "CHECK", "FOREIGN"];
         if constrains.iter().any(|word| self.peek(word)) {
-            items.push(Item::Constraint(self.clause(true)?));
-            return Some(());
+            return Some(Item::Constraint(self.clause(Level::Table)?));
         }
+
+        // A column begins with its name and its type, which may have any number of words.
         let begin = self.at;
         let name = self.next()?.label()?;
-        while !self.ends() && !self.at_clause() {
+        while !self.at_item_end() && !self.at_clause() {
             // A type may have arguments in brackets, as in `DECIMAL(10, 2)`.
             if self.brackets().is_none() {
                 self.next()?;
             }
         }
         let head = self.since(begin).to_owned();
+
         let mut clauses = Vec::new();
-        while !self.ends() {
+        while !self.at_item_end() {
             match self.deferral() {
-                Some(words) => deferred(&mut clauses, &words)?,
-                None => clauses.push(self.clause(false)?),
+                Some(words) => append_deferral(&mut clauses, &words)?,
+                None => clauses.push(self.clause(Level::Column)?),
             }
         }
+
         let text = self.since(begin).to_owned();
-        items.push(Item::Column(Column { name, text, head, clauses }));
-        Some(())
+        Some(Item::Column(Column { name, text, head, clauses }))
     }
 
+    /// Whether the next token begins a clause of a column.
     fn at_clause(&self) -> bool {
         let words = [
             "CONSTRAINT",
@@ -169,7 +204,8 @@ impl<'a> Reader<'a> {
         words.iter().any(|word| self.peek(word))
     }
 
-    fn clause(&mut self, of_table: bool) -> Option<Clause> {
+    /// Reads a clause, with its name if it has one.
+    fn clause(&mut self, level: Level) -> Option<Clause> {
         let begin = self.at;
         let name = if self.take("CONSTRAINT") { Some(self.next()?.label()?) } else { None };
         let mut clause = Clause {
@@ -179,15 +215,19 @@ impl<'a> Reader<'a> {
             conflict: None,
             text: "".into(),
         };
+
         // SQLite allows `CONSTRAINT name` with no constraint after it.
-        if clause.name.is_none() || !(self.ends() || self.peek("CONSTRAINT")) {
-            self.rule(&mut clause, of_table)?;
+        let is_bare_name = clause.name.is_some() && (self.at_item_end() || self.peek("CONSTRAINT"));
+        if !is_bare_name {
+            self.rule(&mut clause, level)?;
         }
         clause.text = self.since(begin).into();
         Some(clause)
     }
 
-    fn rule(&mut self, clause: &mut Clause, of_table: bool) -> Option<()> {
+    /// Reads the part of a clause after its name, and fills in `clause`.
+    fn rule(&mut self, clause: &mut Clause, level: Level) -> Option<()> {
+        let of_table = level == Level::Table;
         let word = self.next()?.text.to_ascii_uppercase();
         clause.rule = match word.as_str() {
             "PRIMARY" => {
@@ -196,9 +236,11 @@ impl<'a> Reader<'a> {
                 if of_table {
                     clause.columns = self.columns()?;
                 }
+
+                // AUTOINCREMENT stands inside the list of columns, or at the end of the clause.
                 let inside = &self.tokens[begin..self.at];
                 let mut autoincrement = inside.iter().any(|token| token.is_word("AUTOINCREMENT"));
-                let _ = self.take("ASC") || self.take("DESC");
+                self.skip_any(&["ASC", "DESC"]);
                 clause.conflict = self.conflict();
                 autoincrement |= self.take("AUTOINCREMENT");
                 Rule::PrimaryKey { autoincrement }
@@ -230,9 +272,11 @@ impl<'a> Reader<'a> {
             }
             "REFERENCES" => self.references()?,
             "GENERATED" | "AS" => {
-                let _ = word == "AS" || (self.take("ALWAYS") && self.take("AS"));
+                if word == "GENERATED" && self.take("ALWAYS") {
+                    self.take("AS");
+                }
                 self.brackets()?;
-                let _ = self.take("STORED") || self.take("VIRTUAL");
+                self.skip_any(&["STORED", "VIRTUAL"]);
                 Rule::Generated
             }
             "NULL" => {
@@ -245,7 +289,7 @@ impl<'a> Reader<'a> {
             }
             "DEFAULT" => {
                 if self.brackets().is_none() {
-                    let _ = self.take("-") || self.take("+");
+                    self.skip_any(&["-", "+"]);
                     self.next()?;
                 }
                 Rule::Other
@@ -269,12 +313,14 @@ impl<'a> Reader<'a> {
     fn references(&mut self) -> Option<Rule> {
         let table = self.next()?.label()?;
         let columns = if self.peek("(") { self.columns()? } else { Vec::new() };
+
         let begin = self.at;
         loop {
             if self.take("ON") {
+                // DELETE or UPDATE.
                 self.next()?;
                 // SET NULL, SET DEFAULT, NO ACTION, or a single word.
-                let _ = self.take("SET") || self.take("NO");
+                self.skip_any(&["SET", "NO"]);
                 self.next()?;
             } else if self.take("MATCH") {
                 self.next()?;
@@ -296,8 +342,9 @@ impl<'a> Reader<'a> {
     /// key: `REFERENCES p NOT NULL DEFERRABLE` is valid too.
     fn deferral(&mut self) -> Option<String> {
         let begin = self.at;
-        let not = self.peek("NOT") && self.tokens.get(self.at + 1)?.is_word("DEFERRABLE");
-        self.at += usize::from(not);
+        if self.peek("NOT") && self.tokens.get(self.at + 1)?.is_word("DEFERRABLE") {
+            self.at += 1;
+        }
         if !self.take("DEFERRABLE") {
             return None;
         }
@@ -309,7 +356,7 @@ impl<'a> Reader<'a> {
 }
 
 /// Appends a DEFERRABLE clause to the last foreign key of a column.
-fn deferred(clauses: &mut [Clause], words: &str) -> Option<()> {
+fn append_deferral(clauses: &mut [Clause], words: &str) -> Option<()> {
     let is_reference = |clause: &&mut Clause| matches!(clause.rule, Rule::References { .. });
     let clause = clauses.iter_mut().rev().find(is_reference)?;
     clause.text += words;

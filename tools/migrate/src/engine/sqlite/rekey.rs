@@ -17,23 +17,33 @@ pub(super) fn statements(plan: &Plan) -> Vec<String> {
         let carriers = plan.carriers_in(reference);
         parts.extend(carriers.map(|carrier| statement(plan, reference, carrier)));
     }
-    parts.sort_by_key(|(refuses, _)| *refuses);
-    parts.into_iter().map(|(_, sql)| sql).collect()
+    parts.sort_by_key(|action| action.refuses);
+    parts.into_iter().map(|action| action.sql).collect()
 }
 
-/// Returns the statement that emulates a foreign key's ON UPDATE action. The flag is true if the
-/// statement refuses the change.
-fn statement(plan: &Plan, reference: &Reference, carrier: &Carrier) -> (bool, String) {
+/// A statement that emulates a foreign key's ON UPDATE action.
+struct Action {
+    sql: String,
+    /// Whether it refuses the change. Otherwise it updates the referring rows.
+    refuses: bool,
+}
+
+/// Returns the action for one column of a foreign key.
+fn statement(plan: &Plan, reference: &Reference, carrier: &Carrier) -> Action {
     let key = plan.key();
-    let (id, id_new) = (Sqlite.quote(&key.column.name), Sqlite.quote(&key.new));
-    let (old, new) = (Sqlite.quote(&carrier.column.name), Sqlite.quote(&carrier.new));
+    let id = Sqlite.quote(&key.column.name);
+    let id_new = Sqlite.quote(&key.new);
+    let old = Sqlite.quote(&carrier.column.name);
+    let new = Sqlite.quote(&carrier.new);
     let table = Sqlite.table(plan, reference.table);
+
     let not_null =
         conditions::others_not_null(reference, &carrier.column.name, &|name| Sqlite.quote(name));
     let referring = format!(
         "{new} = NEW.{id_new} AND {old} = OLD.{id}{not_null} AND {}",
         changed(&key.column.name)
     );
+
     let set = match on_update::on_update(reference) {
         OnUpdate::Cascade => format!("{old} = NEW.{id}"),
         // Set both the old and the new columns to NULL. It is not enough to clear the old columns
@@ -54,13 +64,16 @@ fn statement(plan: &Plan, reference: &Reference, carrier: &Carrier) -> (bool, St
         OnUpdate::Refuse if reference.is_deferred() => format!("{old} = NEW.{id}"),
         OnUpdate::Refuse | OnUpdate::SetDefault => {
             let message = format!(
-                "idgen: changing {} breaks the FOREIGN KEY {} of {}: rows refer to it",
-                key.column.name, reference.name, plan.tables[reference.table].name
+                "idgen: changing {key} breaks the FOREIGN KEY {name} of {table}: rows refer to it",
+                key = key.column.name,
+                name = reference.name,
+                table = plan.tables[reference.table].name
             );
             let message = Sqlite.literal(&message);
             let found = format!("EXISTS (SELECT 1 FROM {table} WHERE {referring})");
-            return (true, format!("SELECT RAISE(ABORT, {message}) WHERE {found}"));
+            let sql = format!("SELECT RAISE(ABORT, {message}) WHERE {found}");
+            return Action { sql, refuses: true };
         }
     };
-    (false, format!("UPDATE {table} SET {set} WHERE {referring}"))
+    Action { sql: format!("UPDATE {table} SET {set} WHERE {referring}"), refuses: false }
 }

@@ -1,7 +1,12 @@
 //! Finds the full-text indexes that read their rows from a table of the plan, and hold its old ids.
 //!
+//! A *carrier* is a column that holds migrated ids: the key (`plan.carriers[0]`), or a reference to
+//! it.
+//!
 //! # Source
 //! "External Content Tables", on SQLite's pages about FTS5 and FTS4.
+
+use serde::Deserialize;
 
 use super::tokens::tokens;
 use super::{Dialect, Sqlite};
@@ -15,9 +20,16 @@ use crate::session::Session;
 const VIRTUAL_TABLES: &str = "SELECT name, sql FROM sqlite_schema \
     WHERE type = 'table' AND sql LIKE 'CREATE VIRTUAL%' ORDER BY name";
 
+#[derive(Deserialize)]
+struct VirtualTable {
+    name: String,
+    sql: String,
+}
+
 /// What a CREATE VIRTUAL TABLE says about the table that it indexes.
 #[derive(Debug, Default, PartialEq)]
 struct SearchIndex {
+    /// The name of that table.
     content: String,
     /// The column by which the index finds a row. `None` stands for the rowid.
     rowid: Option<String>,
@@ -27,18 +39,24 @@ struct SearchIndex {
 /// Describes each such index, with the statement that rebuilds it.
 pub(super) async fn outdated(session: &mut Session, plan: &Plan) -> Result<Dependents, Error> {
     let mut found = Dependents::new();
-    for row in session.rows(VIRTUAL_TABLES, &[]).await? {
-        let Some(index) = parse(&row.text(1)?) else { continue };
-        let is_content =
-            |it: &&Carrier| plan.tables[it.table].name.eq_ignore_ascii_case(&index.content);
+    for VirtualTable { name, sql } in session.rows_as(VIRTUAL_TABLES, &[]).await? {
+        let Some(index) = parse(&sql) else { continue };
+
+        // The index holds old ids if it finds its rows by them, or has them as a column.
+        let is_content = |carrier: &&Carrier| {
+            plan.tables[carrier.table].name.eq_ignore_ascii_case(&index.content)
+        };
         let carriers = Vec::from_iter(plan.carriers.iter().filter(is_content));
-        let finds_by = carriers.iter().find(|it| index.finds_rows_by(it));
-        let Some(carrier) = finds_by.or(carriers.iter().find(|it| index.has_column(it))) else {
+        let finds_by = carriers.iter().find(|carrier| index.finds_rows_by(carrier));
+        let indexed = carriers.iter().find(|carrier| index.has_column(carrier));
+        let Some(carrier) = finds_by.or(indexed) else {
             continue;
         };
-        let (name, column) = (row.text(0)?, &carrier.column.name);
+
+        let column = &carrier.column.name;
         let rebuild = format!("INSERT INTO {0} ({0}) VALUES ('rebuild')", Sqlite.quote(&name));
-        let way = if finds_by.is_some() && index.rowid.is_some() && plan.target.is_uuid() {
+        let id_is_content_rowid = finds_by.is_some() && index.rowid.is_some();
+        let way = if id_is_content_rowid && plan.target.is_uuid() {
             "a UUID cannot be its content_rowid, so after the last phase create it again with another \
              integer column, and run"
         } else {
@@ -70,10 +88,12 @@ impl SearchIndex {
 
 /// Returns `None` unless the table is a full-text index on the rows of another table.
 fn parse(sql: &str) -> Option<SearchIndex> {
+    // The statement ends `USING module (arguments)`.
     let tokens = tokens(sql);
     let using = tokens.iter().position(|token| token.is_word("USING"))?;
     let [module, _, arguments @ .., _] = &tokens[using + 1..] else { return None };
     let module = module.label()?.to_ascii_lowercase();
+
     let mut index = SearchIndex::default();
     for argument in arguments.split(|token| token.is_word(",")) {
         match argument {
@@ -87,7 +107,9 @@ fn parse(sql: &str) -> Option<SearchIndex> {
             column => index.columns.extend(column.first().and_then(Token::label)),
         }
     }
-    (["fts4", "fts5"].contains(&&*module) && !index.content.is_empty()).then_some(index)
+
+    let is_full_text = module == "fts4" || module == "fts5";
+    if is_full_text && !index.content.is_empty() { Some(index) } else { None }
 }
 
 #[cfg(test)]

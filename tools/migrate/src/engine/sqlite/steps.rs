@@ -2,20 +2,27 @@
 //! change the schema in a transaction, and has one writer at a time. To change keys and foreign
 //! keys, a step recreates all tables in one transaction.
 //!
+//! A *carrier* is a column that holds migrated ids: the key (`plan.carriers[0]`), or a reference to
+//! it. A *twin* is the copy of an index or a constraint on the new columns. The *swap* is the step
+//! that moves the keys to the new ids. Tables are given by their position in `plan.tables`, where 0
+//! is the migrated table.
+//!
 //! # Source
 //! "Making Other Kinds Of Table Schema Changes", the twelve steps of SQLite's page on ALTER TABLE.
 
 use std::collections::BTreeSet;
 
+use super::index::IndexSql;
 use super::table::{self, Form};
 use super::{Dialect, Sqlite, index, triggers};
 use crate::engine::conditions::{Stage, and_refers};
 use crate::engine::step::none_of;
-use crate::engine::{Lock, Step, Work, lookup, mapping, missing};
+use crate::engine::{Lock, Side, Step, Work, lookup, mapping, missing};
 use crate::schema::{Catalog, Index, Made, Plan};
 use crate::target::Lanes;
 use crate::{Error, Phase};
 
+/// Creates a step that blocks all writers while it reads or writes whole tables.
 fn writers_wait(title: impl Into<String>, sql: Vec<String>) -> Step {
     Step { lock: Lock::Writers, ..Step::exclusive(title, sql) }
 }
@@ -41,10 +48,11 @@ fn is_twin(plan: &Plan, index: &Index, name: &str) -> String {
     let mut carriers = plan.carriers_of(index.table);
     let carrier = carriers.find(|carrier| index.columns.contains(&carrier.column.name));
     format!(
-        "SELECT 1 FROM sqlite_schema WHERE type = 'index' AND name = {name} AND tbl_name = {} \
-         AND instr(replace(sql, {name}, ''), {}) > 0",
-        Sqlite.literal(&plan.tables[index.table].name),
-        Sqlite.literal(&carrier.map(|carrier| Sqlite.quote(&carrier.new)).unwrap_or_default()),
+        "SELECT 1 FROM sqlite_schema WHERE type = 'index' AND name = {name} AND tbl_name = {table} \
+         AND instr(replace(sql, {name}, ''), {new_column}) > 0",
+        table = Sqlite.literal(&plan.tables[index.table].name),
+        new_column =
+            Sqlite.literal(&carrier.map(|carrier| Sqlite.quote(&carrier.new)).unwrap_or_default()),
         name = Sqlite.literal(name)
     )
 }
@@ -74,20 +82,17 @@ pub(super) fn expand(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
 }
 
 pub(super) fn create_order_index(plan: &Plan) -> Vec<Step> {
-    let made =
-        |(name, sql): (String, String)| index_step(0, &name, sql).unless(exists("index", &name));
-    order_index(plan).into_iter().map(made).collect()
+    let Some(IndexSql { name, sql }) = order_index(plan) else { return Vec::new() };
+    vec![index_step(0, &name, sql).unless(exists("index", &name))]
 }
 
 pub(super) fn drop_order_index(plan: &Plan) -> Vec<Step> {
-    let drop_step = |(name, _): (String, String)| {
-        writers_wait(format!("drop index {name}"), vec![drop_index(&name)]).on([0])
-    };
-    order_index(plan).into_iter().map(drop_step).collect()
+    let Some(IndexSql { name, .. }) = order_index(plan) else { return Vec::new() };
+    vec![writers_wait(format!("drop index {name}"), vec![drop_index(&name)]).on([0])]
 }
 
 /// The name and the SQL of the index by which the backfill reads old rows in order.
-fn order_index(plan: &Plan) -> Option<(String, String)> {
+fn order_index(plan: &Plan) -> Option<IndexSql> {
     Some(index::plain(plan, &plan.backfill_index()?))
 }
 
@@ -99,21 +104,24 @@ pub(super) fn undo_expand(plan: &Plan) -> Vec<Step> {
     // A column can be dropped only if no trigger names it.
     let off = all_tables(plan).flat_map(|table| triggers::drop_triggers(plan, table)).collect();
     let mut steps = vec![Step::exclusive("drop the triggers", off).on(all_tables(plan))];
+
     for table in all_tables(plan).rev() {
         let name = Sqlite.table(plan, table);
-        let mut columns = plan.carriers_of(table).map(|carrier| carrier.new.as_str()).peekable();
-        let exists = column_is(plan, table, columns.peek().unwrap_or(&""), "");
-        let sql =
-            columns.map(|new| format!("ALTER TABLE {name} DROP COLUMN {}", Sqlite.quote(new)));
+        let columns: Vec<_> = plan.carriers_of(table).map(|carrier| carrier.new.as_str()).collect();
+        let sql = columns
+            .iter()
+            .map(|new| format!("ALTER TABLE {name} DROP COLUMN {}", Sqlite.quote(new)));
         let title = format!("drop the new columns of {}", plan.tables[table].name);
-        steps.push(
-            writers_wait(title, sql.collect()).on([table]).doing(Work::Rewrite).only_if(&exists),
-        );
+        let step = writers_wait(title, sql.collect()).on([table]).doing(Work::Rewrite);
+
+        // The step is one transaction, so the first column stands for all.
+        steps.push(step.only_if(&column_is(plan, table, columns.first().unwrap_or(&""), "")));
     }
-    let mut sql: Vec<_> = order_index(plan).iter().map(|(name, _)| drop_index(name)).collect();
+
+    let mut sql: Vec<_> = order_index(plan).iter().map(|index| drop_index(&index.name)).collect();
     sql.extend(triggers::drop_counters(plan));
-    steps
-        .push(Step::exclusive("drop the triggers' counters and the backfill's index", sql).on([0]));
+    let title = "drop the triggers' counters and the backfill's index";
+    steps.push(Step::exclusive(title, sql).on([0]));
     steps
 }
 
@@ -122,7 +130,7 @@ pub(super) fn undo_expand(plan: &Plan) -> Vec<Step> {
 pub(super) fn constrain(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
     let mut steps = Vec::new();
     for original in &plan.indexes {
-        let (name, sql) = index::twin(plan, original);
+        let IndexSql { name, sql } = index::twin(plan, original);
         let done = is_twin(plan, original, &name);
         steps.push(index_step(original.table, &name, sql).unless(done));
     }
@@ -154,13 +162,14 @@ pub(super) fn swap(plan: &Plan, lanes: &Lanes) -> Result<Step, Error> {
     let mut sql = triggers::old_ids(plan, table::definition(plan, 0)?.autoincrements());
     sql.extend(rebuilt(plan, Form::Both)?);
     sql.extend(all_triggers(plan, lanes, Stage::Swapped)?);
-    sql.extend(compile_checks(plan, true));
+    sql.extend(compile_checks(plan, Side::Old));
+
     let mut title = "recreate all tables with the new id as primary key";
     if plan.keeps_rowid() {
         title = "recreate all tables with foreign keys on the new ids";
         sql.extend([drop_rollback_guard(plan), rollback_guard(plan)]);
     }
-    Ok(rebuild_step(plan, title, sql)?.unless(is_swapped(plan, true)))
+    Ok(rebuild_step(plan, title, sql)?.unless(keys_are_on(plan, Side::New)))
 }
 
 /// Returns a trigger that keeps a rollback from ending while the tables are still swapped.
@@ -169,14 +178,14 @@ pub(super) fn swap(plan: &Plan, lanes: &Lanes) -> Result<Step, Error> {
 /// does not stop it after an interrupted step, or if the operator accepts that check.
 fn rollback_guard(plan: &Plan) -> String {
     format!(
-        "CREATE TRIGGER {} BEFORE UPDATE ON {} \
-         WHEN NEW.name = {} AND NEW.phase = '{}' AND NEW.under_way IS NULL AND EXISTS ({}) \
+        "CREATE TRIGGER {trigger} BEFORE UPDATE ON {state} \
+         WHEN NEW.name = {migration} AND NEW.phase = '{phase}' AND NEW.under_way IS NULL AND EXISTS ({is_swapped}) \
          BEGIN SELECT RAISE(ABORT, 'this rollback needs idgen 0.1.5 or later'); END",
-        rollback_guard_name(plan),
-        Sqlite.own_name("state"),
-        Sqlite.literal(&plan.name),
-        Phase::ReadingNew,
-        is_swapped(plan, true)
+        trigger = rollback_guard_name(plan),
+        state = Sqlite.own_name("state"),
+        migration = Sqlite.literal(&plan.name),
+        phase = Phase::ReadingNew,
+        is_swapped = keys_are_on(plan, Side::New)
     )
 }
 
@@ -195,11 +204,13 @@ pub(super) fn swap_back(plan: &Plan, lanes: &Lanes) -> Result<Step, Error> {
     }
     sql.extend(rebuilt(plan, Form::Original)?);
     sql.extend(all_triggers(plan, lanes, Stage::Enforced)?);
-    sql.extend(compile_checks(plan, true));
+    sql.extend(compile_checks(plan, Side::Old));
+
     let title = "recreate all tables with the old id as primary key";
-    Ok(rebuild_step(plan, title, sql)?.unless(is_swapped(plan, false)))
+    Ok(rebuild_step(plan, title, sql)?.unless(keys_are_on(plan, Side::Old)))
 }
 
+/// Returns the step of the last phase, which saves the pairs of ids and drops the old ones.
 pub(super) fn contract(plan: &Plan) -> Result<Step, Error> {
     let kept = mapping::table(plan);
     let mut sql = vec![
@@ -207,12 +218,18 @@ pub(super) fn contract(plan: &Plan) -> Result<Step, Error> {
         format!("INSERT INTO {kept} {}", mapping::select(plan)),
     ];
     sql.extend(lookup::of_mapping(plan));
-    sql.extend(plan.keeps_rowid().then(|| drop_rollback_guard(plan)));
+
+    if plan.keeps_rowid() {
+        sql.push(drop_rollback_guard(plan));
+    }
     sql.extend(rebuilt(plan, Form::New)?);
     sql.extend(triggers::drop_counters(plan));
-    sql.extend(compile_checks(plan, false));
+    sql.extend(compile_checks(plan, Side::New));
+
     let title = "recreate all tables without the old ids";
     let old = column_is(plan, 0, &plan.key().column.name, "");
+
+    // The step must also fail if a trigger is missing. Those rows have a second field, with advice.
     let lacking = missing::guard(plan, &triggers::expected(plan));
     let guard = format!("SELECT *, NULL FROM ({}) UNION ALL {lacking}", losses_query(plan)?);
     Ok(Step { guard: Some(guard), ..rebuild_step(plan, title, sql)? }.only_if(&old))
@@ -226,26 +243,33 @@ pub(super) fn restore(
     fill: Vec<String>,
     phase: Phase,
 ) -> Result<Step, Error> {
-    let mut sql = Vec::from_iter(all_tables(plan).flat_map(|it| triggers::drop_triggers(plan, it)));
+    let mut sql =
+        Vec::from_iter(all_tables(plan).flat_map(|table| triggers::drop_triggers(plan, table)));
     for table in all_tables(plan) {
-        let each = plan.carriers_of(table).zip(table::add_columns(
-            plan,
-            table,
-            &Sqlite.table(plan, table),
-        ));
-        let missing = each.filter(|(it, _)| catalog.column(&plan.tables[table], &it.new).is_none());
-        sql.extend(missing.map(|(_, add)| add));
+        let additions = table::add_columns(plan, table, &Sqlite.table(plan, table));
+        for (carrier, add) in plan.carriers_of(table).zip(additions) {
+            if catalog.column(&plan.tables[table], &carrier.new).is_none() {
+                sql.push(add);
+            }
+        }
     }
     sql.extend(fill);
+
     let triggers = all_triggers(plan, &plan.target.lanes()?, Stage::of(phase))?;
     let title = "restore the new columns, twins and triggers";
     if phase >= Phase::Swapped {
         let step = rebuild_step(plan, title, [sql, rebuilt(plan, Form::Both)?, triggers].concat())?;
+        // The usual guard would refuse the missing new ids, which this step fills in.
         return Ok(Step { guard: Some(unknown_objects(plan)?.join(" UNION ALL ")), ..step });
     }
-    for original in plan.indexes.iter().filter(|_| phase >= Phase::Constrained) {
-        let (name, create) = index::twin(plan, original);
-        sql.extend(catalog.index(&plan.tables[original.table], &name).is_none().then_some(create));
+
+    if phase >= Phase::Constrained {
+        for original in &plan.indexes {
+            let twin = index::twin(plan, original);
+            if catalog.index(&plan.tables[original.table], &twin.name).is_none() {
+                sql.push(twin.sql);
+            }
+        }
     }
     Ok(writers_wait(title, [sql, triggers].concat()).on(all_tables(plan)).doing(Work::Fill))
 }
@@ -257,35 +281,29 @@ pub(super) fn rename(plan: &Plan) -> Vec<Step> {
     vec![step.on(all_tables(plan)).unless(column_is(plan, 0, &plan.key().column.name, ""))]
 }
 
-/// A query that yields 1 if the tables are swapped. If `new` is false, it tests the opposite.
-fn is_swapped(plan: &Plan, new: bool) -> String {
+/// A query that yields 1 if the keys are on this side: `New` after the swap, and `Old` before it.
+fn keys_are_on(plan: &Plan, side: Side) -> String {
+    // If the old key stays the rowid, the swap shows in the constraint on the new key.
     if plan.keeps_rowid() {
         let swapped = format!(
-            "SELECT 1 FROM sqlite_master WHERE type = 'table' AND name = {} AND instr(sql, '{}')",
-            Sqlite.literal(&plan.root().name),
-            table::NEW_KEY
+            "SELECT 1 FROM sqlite_master WHERE type = 'table' AND name = {table} AND instr(sql, '{new_key}')",
+            table = Sqlite.literal(&plan.root().name),
+            new_key = table::NEW_KEY
         );
-        return if new { swapped } else { none_of(&swapped) };
+        return if side == Side::New { swapped } else { none_of(&swapped) };
     }
 
-    let unique = plan.indexes.iter().any(|index| index.primary && index.table == 0);
-    let key = plan.key();
-    let (column, condition) = match (unique, new) {
-        (true, true) => (&key.new, "AND pk > 0"),
-        (true, false) => (&key.column.name, "AND pk > 0"),
-        // The migrated column is not the primary key, so only the triggers' SQL shows whether the
-        // swap has happened.
-        (false, _) => return triggers_show_swap(plan, new),
-    };
-    column_is(plan, 0, column, condition)
-}
+    if plan.primaries().any(|primary| primary.table == 0) {
+        return column_is(plan, 0, side.column(plan.key()), "AND pk > 0");
+    }
 
-fn triggers_show_swap(plan: &Plan, swapped: bool) -> String {
-    let not = if swapped { "" } else { "NOT " };
+    // The migrated column is not the primary key, so only the insert trigger shows the swap: from
+    // then on, it sets the old id.
+    let not = if side == Side::New { "" } else { "NOT " };
     format!(
-        "SELECT 1 FROM sqlite_schema WHERE type = 'trigger' AND name = {} AND {not}instr(sql, {}) > 0",
-        Sqlite.literal(&triggers::trigger_name(plan, 0, "insert")),
-        Sqlite.literal(&format!("SET {} =", Sqlite.quote(&plan.key().column.name)))
+        "SELECT 1 FROM sqlite_schema WHERE type = 'trigger' AND name = {trigger} AND {not}instr(sql, {sets_old_id}) > 0",
+        trigger = Sqlite.literal(&triggers::trigger_name(plan, 0, "insert")),
+        sets_old_id = Sqlite.literal(&format!("SET {} =", Sqlite.quote(&plan.key().column.name)))
     )
 }
 
@@ -297,6 +315,7 @@ fn rebuild_step(plan: &Plan, title: &str, sql: Vec<String>) -> Result<Step, Erro
     let dangling =
         names.map(|name| format!("(SELECT count(*) FROM pragma_foreign_key_check({name}))"));
     let none = format!("SELECT {}", Vec::from_iter(dangling).join(" + "));
+
     let step =
         writers_wait(title, sql).on(all_tables(plan)).doing(Work::Rewrite).with_session_setup(
             "PRAGMA foreign_keys = OFF; PRAGMA legacy_alter_table = ON",
@@ -310,46 +329,61 @@ fn rebuild_step(plan: &Plan, title: &str, sql: Vec<String>) -> Result<Step, Erro
 fn rebuilt(plan: &Plan, form: Form) -> Result<Vec<String>, Error> {
     let mut sql = Vec::new();
     for table in all_tables(plan) {
-        let name = &plan.tables[table].name;
-        let (old, made) = (Sqlite.table(plan, table), format!("idgen_migrate_new_{name}"));
-        let columns = table::copied_columns(plan, table, form)?.join(", ");
-        let quoted = Sqlite.quote(&made);
-        sql.extend(table::create(plan, table, form, &made)?);
-        sql.push(format!(
-            "INSERT INTO {quoted} ({columns}) SELECT {columns} FROM {old} ORDER BY rowid"
-        ));
-        let keeps_counting = form == Form::Original
-            || !plan.carriers_of(table).any(|carrier| carrier.column.is_identity());
-        let keeps_counter = keeps_counting && table::definition(plan, table)?.autoincrements();
-        if keeps_counter || table::keeps_rowid(plan, table, form) {
-            sql.extend(copy_autoincrement(plan, table, &made));
-        }
-        sql.push(format!("DROP TABLE {old}"));
-        sql.push(format!("ALTER TABLE {quoted} RENAME TO {old}"));
+        sql.extend(recreate_table(plan, table, form)?);
     }
+
     for table in all_tables(plan) {
-        sql.extend(index::indexes(plan, table, form).into_iter().map(|(_, sql)| sql));
+        sql.extend(index::indexes(plan, table, form));
     }
     if form != Form::New {
-        sql.extend(order_index(plan).map(|(_, sql)| sql));
+        sql.extend(order_index(plan).map(|index| index.sql));
     }
     let triggers = plan.definitions.iter().filter(|trigger| trigger.what == Made::Trigger);
     sql.extend(triggers.map(|trigger| trigger.sql.clone()));
     Ok(sql)
 }
 
+/// The statements that copy a table's rows into a new table of this `form`, which then replaces it.
+fn recreate_table(plan: &Plan, table: usize, form: Form) -> Result<Vec<String>, Error> {
+    let old = Sqlite.table(plan, table);
+    let made = format!("idgen_migrate_new_{}", plan.tables[table].name);
+    let quoted = Sqlite.quote(&made);
+    let columns = table::copied_columns(plan, table, form)?.join(", ");
+
+    let mut sql = table::create(plan, table, form, &made)?;
+    sql.push(format!(
+        "INSERT INTO {quoted} ({columns}) SELECT {columns} FROM {old} ORDER BY rowid"
+    ));
+
+    // AUTOINCREMENT belongs to the rowid, so a column of old ids loses it with the primary key.
+    let rowid_holds_ids = plan.carriers_of(table).any(|carrier| carrier.column.is_identity());
+    let has_original_rowid = form == Form::Original || !rowid_holds_ids;
+    let keeps_counter = has_original_rowid && table::definition(plan, table)?.autoincrements();
+    if keeps_counter || table::keeps_rowid(plan, table, form) {
+        sql.extend(copy_autoincrement(plan, table, &made));
+    }
+
+    sql.push(format!("DROP TABLE {old}"));
+    sql.push(format!("ALTER TABLE {quoted} RENAME TO {old}"));
+    Ok(sql)
+}
+
 /// Returns SQL that copies a table's AUTOINCREMENT counter to its replacement, the table `made`.
 /// Without this, the new table could reuse the ids of deleted rows.
 fn copy_autoincrement(plan: &Plan, table: usize, made: &str) -> Vec<String> {
-    let (name, made) = (Sqlite.literal(&plan.tables[table].name), Sqlite.literal(made));
-    let mut ever = vec![format!("SELECT seq FROM sqlite_sequence WHERE name IN ({name}, {made})")];
+    let name = Sqlite.literal(&plan.tables[table].name);
+    let made = Sqlite.literal(made);
+    let mut counters =
+        vec![format!("SELECT seq FROM sqlite_sequence WHERE name IN ({name}, {made})")];
     if table == 0 {
-        ever.push(triggers::last_old_id(plan));
+        counters.push(triggers::last_old_id(plan));
     }
+
+    // Add an entry with the greatest of these counters, and delete the new table's earlier entry.
     vec![
         format!(
             "INSERT INTO sqlite_sequence (name, seq) SELECT {made}, max(seq) FROM ({}) HAVING max(seq) IS NOT NULL",
-            ever.join(" UNION ALL ")
+            counters.join(" UNION ALL ")
         ),
         format!(
             "DELETE FROM sqlite_sequence WHERE name = {made} AND rowid < (SELECT max(rowid) FROM sqlite_sequence WHERE name = {made})"
@@ -359,16 +393,17 @@ fn copy_autoincrement(plan: &Plan, table: usize, made: &str) -> Vec<String> {
 
 /// Returns statements that make SQLite compile the views and triggers of the plan's tables. SQLite
 /// only notices a broken view or trigger when it is used. Without these statements, the step would
-/// succeed, and one of the app's queries would fail later.
-fn compile_checks(plan: &Plan, both: bool) -> Vec<String> {
+/// succeed, and one of the app's queries would fail later. They name a column of this `side`.
+fn compile_checks(plan: &Plan, side: Side) -> Vec<String> {
     let views = plan.definitions.iter().filter(|view| view.what == Made::View);
     let views: BTreeSet<_> = views.map(|view| view.name.as_str()).collect();
     let read = |view: &str| format!("SELECT * FROM {} LIMIT 0", Sqlite.quote(view));
     let mut sql: Vec<_> = views.into_iter().map(read).collect();
+
     for table in all_tables(plan) {
-        let (name, carrier) = (Sqlite.table(plan, table), plan.carriers_of(table).next());
-        let Some(carrier) = carrier else { continue };
-        let column = Sqlite.quote(if both { &carrier.column.name } else { &carrier.new });
+        let Some(carrier) = plan.carriers_of(table).next() else { continue };
+        let name = Sqlite.table(plan, table);
+        let column = Sqlite.quote(side.column(carrier));
         sql.push(format!("EXPLAIN INSERT INTO {name} ({column}) VALUES (NULL)"));
         sql.push(format!("EXPLAIN UPDATE {name} SET {column} = {column}"));
         sql.push(format!("EXPLAIN DELETE FROM {name}"));
@@ -378,31 +413,48 @@ fn compile_checks(plan: &Plan, both: bool) -> Vec<String> {
 
 /// Returns queries that list the columns, indexes and triggers that the plan does not know.
 fn unknown_objects(plan: &Plan) -> Result<Vec<String>, Error> {
-    let each = all_tables(plan).map(|table| {
-        let name = Sqlite.literal(&plan.tables[table].name);
-        let new = plan.carriers_of(table).map(|carrier| carrier.new.clone());
-        let definition = table::definition(plan, table)?;
-        let columns = definition.columns().map(|column| column.name.clone()).chain(new);
-        let made = plan.definitions.iter().filter(|definition| definition.table == table);
-        let made = made.filter(|definition| matches!(definition.what, Made::Index | Made::Trigger));
-        let made = made.map(|definition| format!("({}, {})", Sqlite.literal(&definition.name), Sqlite.literal(&definition.sql)));
-        let twins = plan.indexes.iter().filter(|index| index.table == table);
-        let twins = twins.flat_map(|i| [plan.twin_name(&i.name), plan.kept_name(&i.name)]);
-        let ours = ["insert", "update"].map(|event| triggers::trigger_name(plan, table, event));
-        let ours = ours.into_iter().chain(twins).chain(order_index(plan).map(|(name, _)| name));
-        let list = |names: &mut dyn Iterator<Item = String>| names.collect::<Vec<_>>().join(", ");
-        Ok(format!(
-            "SELECT 'column ' || name || ' of ' || {name} || ', which is not in the plan,' \
-             FROM pragma_table_xinfo({name}) WHERE name NOT IN ({}) \
-             UNION ALL SELECT type || ' ' || name || ', which is not in the plan,' FROM sqlite_schema \
-             WHERE tbl_name = {name} COLLATE NOCASE AND sql IS NOT NULL AND type IN ('index', 'trigger') AND name NOT IN ({}) \
-             AND (name, sql) NOT IN (VALUES {})",
-            list(&mut columns.map(|name| Sqlite.literal(&name))),
-            list(&mut ours.map(|name| Sqlite.literal(&name))),
-            list(&mut made.chain(["('', '')".into()]))
-        ))
-    });
-    each.collect()
+    all_tables(plan).map(|table| unknown_objects_of(plan, table)).collect()
+}
+
+fn unknown_objects_of(plan: &Plan, table: usize) -> Result<String, Error> {
+    let definition = table::definition(plan, table)?;
+    let mut columns: Vec<_> = definition.columns().map(|column| column.name.clone()).collect();
+    columns.extend(plan.carriers_of(table).map(|carrier| carrier.new.clone()));
+
+    // The migration's own triggers and indexes are known by their names.
+    let mut ours =
+        Vec::from(["insert", "update"].map(|event| triggers::trigger_name(plan, table, event)));
+    for index in plan.indexes.iter().filter(|index| index.table == table) {
+        ours.extend([plan.twin_name(&index.name), plan.kept_name(&index.name)]);
+    }
+    ours.extend(order_index(plan).map(|index| index.name));
+
+    // Those of the app must also have the planned SQL. VALUES needs at least one row.
+    let mut planned = Vec::new();
+    for made in &plan.definitions {
+        if made.table == table && matches!(made.what, Made::Index | Made::Trigger) {
+            planned.push(format!(
+                "({}, {})",
+                Sqlite.literal(&made.name),
+                Sqlite.literal(&made.sql)
+            ));
+        }
+    }
+    planned.push("('', '')".into());
+
+    let literals =
+        |names: &[String]| Vec::from_iter(names.iter().map(|name| Sqlite.literal(name))).join(", ");
+    Ok(format!(
+        "SELECT 'column ' || name || ' of ' || {name} || ', which is not in the plan,' \
+         FROM pragma_table_xinfo({name}) WHERE name NOT IN ({columns}) \
+         UNION ALL SELECT type || ' ' || name || ', which is not in the plan,' FROM sqlite_schema \
+         WHERE tbl_name = {name} COLLATE NOCASE AND sql IS NOT NULL AND type IN ('index', 'trigger') AND name NOT IN ({ours}) \
+         AND (name, sql) NOT IN (VALUES {planned})",
+        name = Sqlite.literal(&plan.tables[table].name),
+        columns = literals(&columns),
+        ours = literals(&ours),
+        planned = planned.join(", ")
+    ))
 }
 
 /// Returns SQL that lists what would be lost by recreating the tables: unknown objects, and references
@@ -410,8 +462,10 @@ fn unknown_objects(plan: &Plan) -> Result<Vec<String>, Error> {
 fn losses_query(plan: &Plan) -> Result<String, Error> {
     let mut each = unknown_objects(plan)?;
     each.extend(plan.carriers.iter().map(|carrier| {
-        let (old, new) = (Sqlite.quote(&carrier.column.name), Sqlite.quote(&carrier.new));
-        let (name, table) = (&plan.tables[carrier.table].name, Sqlite.table(plan, carrier.table));
+        let old = Sqlite.quote(&carrier.column.name);
+        let new = Sqlite.quote(&carrier.new);
+        let name = &plan.tables[carrier.table].name;
+        let table = Sqlite.table(plan, carrier.table);
         let what = Sqlite.literal(&format!(" of {name} without {}", carrier.new));
         let refers = and_refers(plan, carrier, &|column| Sqlite.quote(column));
         format!(

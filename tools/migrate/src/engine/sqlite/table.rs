@@ -1,4 +1,8 @@
 //! The SQL that defines a table before the swap, after the swap, and after the old ids are dropped.
+//!
+//! The *swap* is the step that moves the keys to the new ids. A *carrier* is a column that holds
+//! migrated ids: the key (`plan.carriers[0]`), or a reference to it. A *twin* is the copy of an
+//! index or a constraint on the new columns.
 
 use super::definition::{Clause, Column, Definition, Item, Rule};
 use super::parser::parse;
@@ -51,20 +55,19 @@ pub(super) fn create(
         sql.extend(add_columns(plan, table, &quoted));
         return Ok(sql);
     }
-    let (mut columns, mut constraints) = (Vec::new(), Vec::new());
+
+    let mut columns = Vec::new();
+    let mut constraints = Vec::new();
     for item in &found.items {
         match item {
             Item::Column(column) => match carrier(plan, table, &column.name) {
                 None => columns.push(other_column(plan, table, column, form)),
                 Some(carrier) => {
                     columns.push(carrier_column(plan, carrier, column, form));
-                    let owner = Some(column);
-                    constraints.extend(
-                        column
-                            .clauses
-                            .iter()
-                            .filter_map(|c| constraint(plan, table, form, owner, c)),
-                    );
+                    // The column's keys and foreign keys become constraints of the table.
+                    for clause in &column.clauses {
+                        constraints.extend(constraint(plan, table, form, Some(column), clause));
+                    }
                 }
             },
             Item::Constraint(clause) => {
@@ -76,6 +79,7 @@ pub(super) fn create(
         columns.extend(plan.carriers_of(table).map(|carrier| new_column(plan, carrier)));
         constraints.extend(old_foreign_keys(plan, table));
     }
+
     columns.extend(constraints);
     let options = if found.options.is_empty() { "" } else { &format!(" {}", found.options) };
     Ok(vec![format!("CREATE TABLE {quoted} (\n    {}\n){options}", columns.join(",\n    "))])
@@ -117,6 +121,7 @@ fn new_column(plan: &Plan, carrier: &Carrier) -> String {
     format!("{} {}", Sqlite.quote(&carrier.new), Sqlite.new_column(&plan.target, "").sql_type)
 }
 
+/// Finds the carrier whose old column has this name.
 pub(super) fn carrier<'a>(plan: &'a Plan, table: usize, column: &str) -> Option<&'a Carrier> {
     plan.carriers_of(table).find(|carrier| carrier.column.name.eq_ignore_ascii_case(column))
 }
@@ -146,6 +151,8 @@ pub(super) fn moved_check(
     if clause.rule != Rule::Check || !constrains_old(plan, table, clause) {
         return None;
     }
+
+    // The condition reaches from the token after CHECK to the last parenthesis.
     let text = without_name(clause);
     let all = tokens(text);
     let end = all.iter().rfind(|token| token.is_word(")"))?.end();
@@ -162,9 +169,12 @@ pub(super) fn moved_check(
 /// Returns the text of a clause in the recreated table. The final table omits a CHECK constraint on
 /// the values of old ids, because it cannot apply to the new ids.
 fn kept_clause(plan: &Plan, table: usize, clause: &Clause, form: Form) -> Option<String> {
-    let goes =
-        form == Form::New && clause.rule == Rule::Check && constrains_old(plan, table, clause);
-    moved_check(plan, table, clause, form).or_else(|| (!goes).then(|| clause.text.clone()))
+    if let Some(moved) = moved_check(plan, table, clause, form) {
+        return Some(moved);
+    }
+
+    let checks_old_values = clause.rule == Rule::Check && constrains_old(plan, table, clause);
+    if checks_old_values && form == Form::New { None } else { Some(clause.text.clone()) }
 }
 
 /// Returns the definition of a column that holds no ids. The definition is unchanged, except for
@@ -183,21 +193,33 @@ fn other_column(plan: &Plan, table: usize, column: &Column, form: Form) -> Strin
 /// key, foreign key and NOT NULL clauses.
 fn carrier_column(plan: &Plan, carrier: &Carrier, column: &Column, form: Form) -> String {
     if form == Form::New {
-        let mut asked = column.clauses.iter().filter(|clause| clause.rule == Rule::NotNull);
-        let null = if carrier.column.nullable { "" } else { " NOT NULL" };
-        let moved = |clause| moved_check(plan, carrier.table, clause, form);
-        return new_column(plan, carrier)
-            + null
-            + &asked.next().map(conflict_clause).unwrap_or_default()
-            + if plan.keeps_zero_default(carrier) { " DEFAULT 0" } else { "" }
-            + &spaced(column.clauses.iter().filter_map(moved));
+        return final_column(plan, carrier, column);
     }
+
     let stays =
         |clause: &&Clause| matches!(clause.rule, Rule::Check | Rule::Generated | Rule::Other);
     let kept = |clause| kept_clause(plan, carrier.table, clause, form);
     column.head.clone() + &spaced(column.clauses.iter().filter(stays).filter_map(kept))
 }
 
+/// Returns the definition of a new column in the final table, with what it takes over from `old`.
+fn final_column(plan: &Plan, carrier: &Carrier, old: &Column) -> String {
+    let mut sql = new_column(plan, carrier);
+    if !carrier.column.nullable {
+        sql += " NOT NULL";
+    }
+    if let Some(not_null) = old.clauses.iter().find(|clause| clause.rule == Rule::NotNull) {
+        sql += &conflict_clause(not_null);
+    }
+    if plan.keeps_zero_default(carrier) {
+        sql += " DEFAULT 0";
+    }
+
+    let moved = |clause| moved_check(plan, carrier.table, clause, Form::New);
+    sql + &spaced(old.clauses.iter().filter_map(moved))
+}
+
+/// Joins clauses, with a space before each.
 fn spaced(clauses: impl Iterator<Item = String>) -> String {
     clauses.map(|clause| format!(" {clause}")).collect()
 }
@@ -215,44 +237,52 @@ fn constraint(
     clause: &Clause,
 ) -> Option<String> {
     let inline = owner.is_some();
-    let columns =
-        owner.map_or(clause.columns.as_slice(), |column| std::slice::from_ref(&column.name));
-    let carried = columns.iter().any(|column| carrier(plan, table, column).is_some());
+    let columns = match owner {
+        Some(column) => std::slice::from_ref(&column.name),
+        None => clause.columns.as_slice(),
+    };
+    let has_ids = columns.iter().any(|column| carrier(plan, table, column).is_some());
+
     let name = match &clause.name {
         Some(name) => format!("CONSTRAINT {} ", Sqlite.quote(name)),
         None => String::new(),
     };
-    let (twins, tail) =
-        (Sqlite.quote_all(&plan.twin_columns(table, columns)), conflict_clause(clause));
+    let new_columns = Sqlite.quote_all(&plan.twin_columns(table, columns));
+    let on_conflict = conflict_clause(clause);
+
     match &clause.rule {
         // Without AUTOINCREMENT, the old id of a deleted row could come to mean another row.
         Rule::PrimaryKey { .. } if keeps_rowid(plan, table, form) => Some(format!(
-            "{name}PRIMARY KEY ({} AUTOINCREMENT){tail},\n    CONSTRAINT {NEW_KEY} UNIQUE ({twins})",
+            "{name}PRIMARY KEY ({} AUTOINCREMENT){on_conflict},\n    CONSTRAINT {NEW_KEY} UNIQUE ({new_columns})",
             Sqlite.quote_all(columns)
         )),
-        Rule::PrimaryKey { .. } if carried => Some(format!("{name}PRIMARY KEY ({twins}){tail}")),
-        Rule::Unique if carried && form == Form::New => {
-            Some(format!("{name}UNIQUE ({twins}){tail}"))
+        Rule::PrimaryKey { .. } if has_ids => {
+            Some(format!("{name}PRIMARY KEY ({new_columns}){on_conflict}"))
+        }
+        Rule::Unique if has_ids && form == Form::New => {
+            Some(format!("{name}UNIQUE ({new_columns}){on_conflict}"))
         }
         Rule::Unique if inline => {
-            Some(format!("{name}UNIQUE ({}){tail}", Sqlite.quote_all(columns)))
+            Some(format!("{name}UNIQUE ({}){on_conflict}", Sqlite.quote_all(columns)))
         }
-        Rule::References { .. } if carried => {
-            let Some(reference) = planned_reference(plan, table, columns, &clause.rule) else {
-                // This foreign key is on an old id column, but points to a column that is not being
-                // migrated. Keep it as long as the old column exists, and omit it from the final
-                // table.
-                let text = format!(
-                    "{name}FOREIGN KEY ({}) {}",
-                    Sqlite.quote_all(columns),
-                    without_name(clause)
-                );
-                let text = if inline { text } else { clause.text.clone() };
-                return (form == Form::Both).then_some(text);
-            };
-            let key = Sqlite.foreign_key(plan, &plan.twin_reference(reference));
-            Some(format!("{name}{key}{}", reference.clauses))
+        Rule::References { .. } if has_ids => {
+            if let Some(reference) = planned_reference(plan, table, columns, &clause.rule) {
+                let key = Sqlite.foreign_key(plan, &plan.twin_reference(reference));
+                return Some(format!("{name}{key}{}", reference.clauses));
+            }
+
+            // This foreign key is on an old id column, but points to a column that is not being
+            // migrated. It stays as long as the old column exists.
+            if form != Form::Both {
+                None
+            } else if inline {
+                let columns = Sqlite.quote_all(columns);
+                Some(format!("{name}FOREIGN KEY ({columns}) {}", without_name(clause)))
+            } else {
+                Some(clause.text.clone())
+            }
         }
+        // `carrier_column` handles the other clauses of a column.
         _ if inline => None,
         _ => kept_clause(plan, table, clause, form),
     }
@@ -265,8 +295,9 @@ fn conflict_clause(clause: &Clause) -> String {
 
 /// The text of a clause without its name.
 fn without_name(clause: &Clause) -> &str {
-    let named = usize::from(clause.name.is_some()) * 2;
-    tokens(&clause.text).get(named).map_or("", |first| &clause.text[first.start..])
+    // Skip `CONSTRAINT name`.
+    let skipped = if clause.name.is_some() { 2 } else { 0 };
+    tokens(&clause.text).get(skipped).map_or("", |first| &clause.text[first.start..])
 }
 
 /// Finds the plan's foreign key that matches a REFERENCES clause in a table's definition.
@@ -293,15 +324,21 @@ pub(super) fn copied_columns(plan: &Plan, table: usize, form: Form) -> Result<Ve
     let mut columns = Vec::new();
     for column in found.columns() {
         let computed = column.clauses.iter().any(|clause| clause.rule == Rule::Generated);
-        if !computed && (form != Form::New || carrier(plan, table, &column.name).is_none()) {
+        let is_dropped = form == Form::New && carrier(plan, table, &column.name).is_some();
+        if !computed && !is_dropped {
             columns.push(Sqlite.quote(&column.name));
         }
     }
     columns.extend(plan.carriers_of(table).map(|carrier| Sqlite.quote(&carrier.new)));
-    let key = plan.tables[table].key.as_slice();
-    let is_rowid = matches!(key, [key] if key.is_identity()
-        && (form == Form::Original || carrier(plan, table, &key.name).is_none()));
-    if !is_rowid && !keeps_rowid(plan, table, form) {
+
+    // A key that was the rowid stays so, unless it has moved to the new ids.
+    let key_is_rowid = match plan.tables[table].key.as_slice() {
+        [key] if key.is_identity() => {
+            form == Form::Original || carrier(plan, table, &key.name).is_none()
+        }
+        _ => false,
+    };
+    if !key_is_rowid && !keeps_rowid(plan, table, form) {
         columns.push("rowid".into());
     }
     Ok(columns)

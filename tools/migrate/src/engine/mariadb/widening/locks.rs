@@ -47,16 +47,17 @@ pub(super) fn lock_and_unlock(mut names: Vec<String>) -> (String, String) {
 pub(in super::super) async fn run(session: &mut Session, sql: &str) -> Result<(), Error> {
     // MySQL renames tables under a lock that the session holds already.
     let takes_locks =
-        sql.starts_with("LOCK TABLES") || sql.starts_with("RENAME TABLE") && !session.is_mysql();
+        sql.starts_with("LOCK TABLES") || (sql.starts_with("RENAME TABLE") && !session.is_mysql());
     if !takes_locks {
         return session.run(sql).await;
     }
+
     let attempt = without_waiting(session, sql);
     let began = tokio::time::Instant::now();
     while began.elapsed() < POLLING_TIME {
         let Err(error) = session.run(&attempt).await else { return Ok(()) };
         let is_in_use = error.has_code(&[SUBQUERY_HAS_SEVERAL_ROWS])
-            || error.is_lock_timeout() && !session.is_mysql();
+            || (error.is_lock_timeout() && !session.is_mysql());
         if is_in_use {
             tokio::time::sleep(POLLING_PAUSE).await;
         } else if error.has_code(&[TABLE_ACCESS_DENIED]) {
@@ -66,6 +67,7 @@ pub(in super::super) async fn run(session: &mut Session, sql: &str) -> Result<()
             return Err(error);
         }
     }
+
     // Busy tables may never be free at the same time. So wait now, at the risk of a deadlock.
     session.run(sql).await
 }

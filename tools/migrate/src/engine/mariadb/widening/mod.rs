@@ -126,8 +126,10 @@ impl Method for WiderKey {
         let widening = Widening::of(plan)?;
         let lacking = lacking(plan, &self.expected_triggers(plan, [Phase::Constrained; 2]));
         let is_done = format!("{} OR NOT EXISTS ({lacking})", is_exchanged(plan));
-        let renewal = widening.renew_strict_triggers().into_iter().map(|it| it.unless(&is_done));
-        let repairs = widening.repairs().into_iter().map(|it| it.unless(is_exchanged(plan)));
+
+        let renewal =
+            widening.renew_strict_triggers().into_iter().map(|step| step.unless(&is_done));
+        let repairs = widening.repairs().into_iter().map(|step| step.unless(is_exchanged(plan)));
         Ok(renewal.chain(repairs).collect())
     }
 

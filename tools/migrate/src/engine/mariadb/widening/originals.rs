@@ -1,5 +1,10 @@
 //! Reads the definitions from which a widening builds its copies, and finds what a copy cannot take
 //! over.
+//!
+//! On these servers, it builds a copy of each table, and then exchanges the two. A *twin* is the
+//! foreign key that a copy gets in place of the table's. A *widening* is a migration that keeps the
+//! ids, and only makes their columns 64 bits wide. A *finding* is a message in the plan:
+//! `Finding::care` warns, and `Finding::stop` blocks the migration.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -25,6 +30,7 @@ pub(super) struct Originals {
     pub(super) keys: Vec<ForeignKey>,
 }
 
+/// One table.
 #[derive(Serialize, Deserialize)]
 pub(super) struct Original {
     /// The result of SHOW CREATE TABLE, without the next AUTO_INCREMENT value.
@@ -35,6 +41,7 @@ pub(super) struct Original {
     pub(super) columns: Vec<String>,
 }
 
+/// A foreign key from `table` to the table `to`.
 #[derive(PartialEq, Serialize, Deserialize)]
 pub(super) struct ForeignKey {
     pub(super) table: String,
@@ -54,19 +61,21 @@ pub(super) struct ForeignKey {
 impl ForeignKey {
     /// Whether a change of the referenced row changes the referring rows.
     pub(super) fn cascades(&self) -> bool {
-        [&self.on_delete, &self.on_update].iter().any(|it| *it == "CASCADE" || *it == "SET NULL")
+        [&self.on_delete, &self.on_update]
+            .iter()
+            .any(|rule| *rule == "CASCADE" || *rule == "SET NULL")
     }
 
     /// The clause that adds this foreign key with another name and referenced table.
     pub(super) fn clause(&self, name: &str, to: &str) -> String {
         format!(
-            "ADD CONSTRAINT {} FOREIGN KEY ({}) REFERENCES {} ({}){}{}",
-            MariaDb.quote(name),
-            MariaDb.quote_all(&self.columns),
-            MariaDb.quote(to),
-            MariaDb.quote_all(&self.to_columns),
-            action("DELETE", &self.on_delete),
-            action("UPDATE", &self.on_update)
+            "ADD CONSTRAINT {name} FOREIGN KEY ({columns}) REFERENCES {to} ({to_columns}){on_delete}{on_update}",
+            name = MariaDb.quote(name),
+            columns = MariaDb.quote_all(&self.columns),
+            to = MariaDb.quote(to),
+            to_columns = MariaDb.quote_all(&self.to_columns),
+            on_delete = action("DELETE", &self.on_delete),
+            on_update = action("UPDATE", &self.on_update)
         )
     }
 }
@@ -77,6 +86,7 @@ fn action(event: &str, rule: &str) -> String {
 }
 
 impl Originals {
+    /// Returns the definitions that [`inspect`] has stored in the plan.
     pub(super) fn of(plan: &Plan) -> Result<Self, Error> {
         let text = plan.text_of(Property::Originals).unwrap_or_default();
         serde_json::from_str(text).map_err(|error| Error::Kept(error.to_string()))
@@ -87,14 +97,17 @@ impl Originals {
     /// whose steps into it would fail without a lock.
     fn altered(&self, plan: &Plan, table: usize, phase: Option<Phase>) -> BTreeSet<String> {
         let name = &plan.tables[table].name;
-        let is_outside = |key: &ForeignKey| plan.tables.iter().all(|it| it.name != key.table);
+        let is_outside =
+            |key: &ForeignKey| plan.tables.iter().all(|planned| planned.name != key.table);
+
         // Only the last phase alters the foreign keys of tables outside the plan.
         let alters_outside = phase.is_none_or(Phase::is_destructive);
         let keys = self.keys.iter().filter(|key| {
             let refers_from_outside = key.to == *name && is_outside(key);
-            key.table == *name || alters_outside && refers_from_outside
+            key.table == *name || (alters_outside && refers_from_outside)
         });
         let mut names = BTreeSet::from_iter(keys.map(|key| key.table.clone()));
+
         // The last phase sets the counter of the copy.
         if phase.is_none() && self.tables[table].definition.contains(" AUTO_INCREMENT") {
             names.insert(name.clone());
@@ -116,43 +129,59 @@ pub(super) async fn inspect(session: &mut Session, plan: &mut Plan) -> Result<()
     let originals = Originals::read(session, plan).await?;
     let text = serde_json::to_string(&originals).map_err(|error| Error::Kept(error.to_string()))?;
     plan.set_text(Property::Originals, Some(text));
+
     for table in 0..plan.tables.len() {
-        let other = other_engine(session, plan, table).await?;
-        plan.findings.extend(other);
-        let locks = find_locks(session, &originals.altered(plan, table, None)).await?;
-        plan.set(Property::Locked(table), !locks.is_empty());
-        plan.findings.extend(locks);
-        let name = &plan.tables[table].name;
-        if plan.tables[table].key.is_empty() {
-            let what =
-                "has no key by which triggers could find a row's copy: add a primary key first";
-            plan.findings.push(Finding::stop(DEPENDENTS, format!("{name} {what}")));
-        }
-        // MySQL calls a check without a name TABLE_chk_N, and so gives the copy's checks such
-        // names.
-        let is_named_check =
-            |line: &str| line.contains("` CHECK (") && !line.contains(&format!("`{name}_chk_"));
-        if !flavor(plan).keeps_checks
-            && originals.tables[table].definition.lines().any(is_named_check)
-        {
-            plan.findings.push(Finding::care(format!(
-                "the checks of {name} keep their conditions, but get the names {name}_chk_1 and so \
-                 on, because MySQL cannot rename a check"
-            )));
-        }
+        inspect_table(session, plan, &originals, table).await?;
     }
+
+    // The usual cause of a failure is a missing privilege. The next query reports a lost connection.
     if session.run("SELECT count(*) FROM information_schema.innodb_trx").await.is_err() {
-        plan.findings.push(Finding::care("this user cannot see open transactions, and one that is older than the phase constrained \
-             would miss rows after the last phase: grant PROCESS, or end such transactions yourself"));
+        let what = "this user cannot see open transactions, and one that is older than the phase \
+            constrained would miss rows after the last phase: grant PROCESS, or end such \
+            transactions yourself";
+        plan.findings.push(Finding::care(what));
     }
+
     for Obstacle { what, is_of_migration } in obstacles(session, plan).await? {
-        let finding = match is_of_migration {
-            true => format!("{what} belongs to another migration: finish that migration first"),
-            false => format!(
-                "{what} cannot move to the copy of a table: drop it until the migration has ended"
-            ),
+        let why = if is_of_migration {
+            "belongs to another migration: finish that migration first"
+        } else {
+            "cannot move to the copy of a table: drop it until the migration has ended"
         };
-        plan.findings.push(Finding::stop(DEPENDENTS, finding));
+        plan.findings.push(Finding::stop(DEPENDENTS, format!("{what} {why}")));
+    }
+    Ok(())
+}
+
+/// Adds the findings about one table, and records whether it needs a lock.
+async fn inspect_table(
+    session: &mut Session,
+    plan: &mut Plan,
+    originals: &Originals,
+    table: usize,
+) -> Result<(), Error> {
+    let other = other_engine(session, plan, table).await?;
+    plan.findings.extend(other);
+
+    let locks = find_locks(session, &originals.altered(plan, table, None)).await?;
+    plan.set(Property::Locked(table), !locks.is_empty());
+    plan.findings.extend(locks);
+
+    let name = &plan.tables[table].name;
+    if plan.tables[table].key.is_empty() {
+        let what = "has no key by which triggers could find a row's copy: add a primary key first";
+        plan.findings.push(Finding::stop(DEPENDENTS, format!("{name} {what}")));
+    }
+
+    // MySQL calls a check without a name TABLE_chk_N, and so gives the copy's checks such names.
+    let is_named_check =
+        |line: &str| line.contains("` CHECK (") && !line.contains(&format!("`{name}_chk_"));
+    let has_named_check = originals.tables[table].definition.lines().any(is_named_check);
+    if has_named_check && !flavor(plan).keeps_checks {
+        plan.findings.push(Finding::care(format!(
+            "the checks of {name} keep their conditions, but get the names {name}_chk_1 and so \
+             on, because MySQL cannot rename a check"
+        )));
     }
     Ok(())
 }
@@ -189,12 +218,14 @@ pub(super) async fn changes(
 ) -> Result<Vec<(String, String)>, Error> {
     let before = Originals::of(plan)?;
     let now = Originals::read(session, plan).await?;
+
     let mut found = Vec::new();
     for (table, (before, now)) in plan.tables.iter().zip(before.tables.iter().zip(&now.tables)) {
         if before.definition != now.definition {
             found.push((format!("table {}", table.name), "was altered".into()));
         }
     }
+
     let subject = |key: &ForeignKey| format!("reference {} of {}", key.name, key.table);
     for removed in before.keys.iter().filter(|key| !now.keys.contains(key)) {
         found.push((subject(removed), "was removed".into()));
@@ -202,10 +233,12 @@ pub(super) async fn changes(
     for added in now.keys.iter().filter(|key| !before.keys.contains(key)) {
         found.push((subject(added), "was added".into()));
     }
+
     // A plan with an obstacle cannot begin, so each one is new.
     for obstacle in obstacles(session, plan).await? {
         found.push((obstacle.what, "was added".into()));
     }
+
     let gone = Remains::of(plan).gone;
     for name in (0..plan.tables.len()).map(|table| copy(plan, table)) {
         if gone.contains(&name) {
@@ -220,6 +253,7 @@ fn table_names(plan: &Plan) -> String {
 }
 
 /// An object that cannot move to the copy of its table.
+#[derive(Deserialize)]
 struct Obstacle {
     /// Such as `trigger audit of orders`.
     what: String,
@@ -233,50 +267,60 @@ async fn obstacles(session: &mut Session, plan: &Plan) -> Result<Vec<Obstacle>, 
     let names = table_names(plan);
     let ours = object_prefix(plan, TRIGGER_KIND);
     let triggers = format!(
-        "SELECT CONCAT('trigger ', trigger_name, ' of ', event_object_table), LEFT(trigger_name, {}) = '{}' \
+        "SELECT CONCAT('trigger ', trigger_name, ' of ', event_object_table) AS what, LEFT(trigger_name, {prefix_length}) = '{prefix}' AS is_of_migration \
          FROM information_schema.triggers WHERE event_object_schema = DATABASE() \
-         AND event_object_table IN ({names}) AND LEFT(trigger_name, {}) <> '{ours}' ORDER BY 1",
-        triggers::PREFIX.len(),
-        triggers::PREFIX,
-        ours.len()
+         AND event_object_table IN ({names}) AND LEFT(trigger_name, {ours_length}) <> '{ours}' ORDER BY 1",
+        prefix_length = triggers::PREFIX.len(),
+        prefix = triggers::PREFIX,
+        ours_length = ours.len()
     );
     let keys = format!(
-        "SELECT CONCAT('reference ', constraint_name, ' of ', constraint_schema, '.', table_name), 0 \
+        "SELECT CONCAT('reference ', constraint_name, ' of ', constraint_schema, '.', table_name) AS what, 0 AS is_of_migration \
          FROM information_schema.referential_constraints WHERE constraint_schema <> unique_constraint_schema \
          AND (constraint_schema = DATABASE() AND table_name IN ({names}) \
          OR unique_constraint_schema = DATABASE() AND referenced_table_name IN ({names})) ORDER BY 1"
     );
-    let mut rows = session.rows(&triggers, &[]).await?;
-    rows.extend(session.rows(&keys, &[]).await?);
-    rows.iter()
-        .map(|row| Ok(Obstacle { what: row.text(0)?, is_of_migration: row.integer(1)? == 1 }))
-        .collect()
+
+    let mut found: Vec<Obstacle> = session.rows_as(&triggers, &[]).await?;
+    found.append(&mut session.rows_as(&keys, &[]).await?);
+    Ok(found)
+}
+
+/// The result of SHOW CREATE TABLE.
+#[derive(Deserialize)]
+struct ShownTable {
+    #[serde(rename = "Create Table")]
+    definition: String,
 }
 
 async fn original(session: &mut Session, plan: &Plan, table: usize) -> Result<Original, Error> {
     // The mode decides how the server quotes names, and which options it shows.
     let show = format!(
-        "{}; SHOW CREATE TABLE {}; {}",
-        super::locks::RELAX_SESSION,
-        MariaDb.table(plan, table),
-        super::locks::RESTORE_SESSION
+        "{relax}; SHOW CREATE TABLE {table}; {restore}",
+        relax = super::locks::RELAX_SESSION,
+        table = MariaDb.table(plan, table),
+        restore = super::locks::RESTORE_SESSION
     );
-    let rows = session.batch(&show, super::locks::RESTORE_SESSION).await?;
-    let shown = rows.first().and_then(|row| row.optional(1)).unwrap_or_default();
+    let rows: Vec<ShownTable> = session.batch_as(&show, super::locks::RESTORE_SESSION).await?;
+    let shown = rows.first().map_or("", |row| &row.definition);
+
     let widen = |name: &String| {
         shown.lines().find_map(|line| widened(line, name)).ok_or_else(|| {
             Error::Schema(format!("{} has no column {name}", plan.tables[table].name))
         })
     };
-    let widened =
-        plan.carriers_of(table).map(|it| widen(&it.column.name)).collect::<Result<_, _>>()?;
+    let widened = plan
+        .carriers_of(table)
+        .map(|carrier| widen(&carrier.column.name))
+        .collect::<Result<_, _>>()?;
+
     let query = format!(
         "SELECT column_name FROM information_schema.columns WHERE {} \
          AND coalesce(generation_expression, '') = '' ORDER BY ordinal_position",
         is_about(&plan.tables[table].name)
     );
     let columns = session.texts(&query).await?;
-    Ok(Original { definition: without_counter(&shown), widened, columns })
+    Ok(Original { definition: without_counter(shown), widened, columns })
 }
 
 /// If a line of SHOW CREATE TABLE defines the column `name`, returns the definition as BIGINT.
@@ -287,6 +331,7 @@ fn widened(line: &str, name: &str) -> Option<String> {
     if tokens.first()?.text != quoted {
         return None;
     }
+
     let has_width = tokens.get(2).is_some_and(|token| token.is_word("("));
     // With ZEROFILL, the display width decides how values are shown, so it stays.
     let keeps_width = tokens.iter().any(|token| token.is_word("zerofill"));
@@ -300,39 +345,37 @@ fn without_counter(shown: &str) -> String {
     words.collect::<Vec<_>>().join(" ")
 }
 
+/// Reads the foreign keys from and to the plan's tables.
 async fn foreign_keys(session: &mut Session, plan: &Plan) -> Result<Vec<ForeignKey>, Error> {
     let names = table_names(plan);
     let usual = flavor(plan).usual_action;
     let query = catalog::references_query(&format!(
         "r.constraint_schema = DATABASE() AND (k.table_name IN ({names}) OR k.referenced_table_name IN ({names}))"
     ));
+
     let widens = |table: &str, column: &String| {
-        plan.carriers
-            .iter()
-            .any(|it| plan.tables[it.table].name == table && it.column.name == *column)
+        plan.carriers.iter().any(|carrier| {
+            plan.tables[carrier.table].name == table && carrier.column.name == *column
+        })
     };
+
+    let unless_usual = |rule: String| if rule == usual { String::new() } else { rule };
+
     let mut keys = Vec::new();
-    for row in session.rows(&query, &[]).await? {
-        let table = row.text(0)?;
-        let name = row.text(1)?;
-        let to = row.text(2)?;
-        let columns = row.texts(3)?;
-        let to_columns = row.texts(4)?;
-        let rule = |field| row.optional(field).filter(|rule| rule != usual).unwrap_or_default();
-        let on_update = rule(5);
-        let on_delete = rule(6);
+    for row in session.rows_as::<catalog::ReferenceRow>(&query, &[]).await? {
+        let mut pairs = row.from_columns.iter().zip(&row.to_columns);
         let is_kept =
-            columns.iter().zip(&to_columns).all(|(a, b)| widens(&table, a) == widens(&to, b));
-        let index = index_on(session, &table, &columns).await?;
+            pairs.all(|(from, to)| widens(&row.table_name, from) == widens(&row.to_table, to));
+        let index = index_on(session, &row.table_name, &row.from_columns).await?;
         keys.push(ForeignKey {
-            table,
+            table: row.table_name,
+            name: row.constraint_name,
+            columns: row.from_columns,
+            to: row.to_table,
+            to_columns: row.to_columns,
+            on_delete: unless_usual(row.on_delete),
+            on_update: unless_usual(row.on_update),
             index,
-            name,
-            columns,
-            to,
-            to_columns,
-            on_delete,
-            on_update,
             is_kept,
         });
     }
@@ -347,8 +390,7 @@ async fn index_on(
 ) -> Result<Option<String>, Error> {
     let query = "SELECT index_name FROM information_schema.statistics WHERE table_schema = DATABASE() \
         AND table_name = ? GROUP BY index_name HAVING group_concat(column_name ORDER BY seq_in_index) = ? ORDER BY 1";
-    let row = session.row(query, &[table.into(), columns.join(",").into()]).await?;
-    Ok(row.and_then(|row| row.optional(0)))
+    session.text(query, &[table.into(), columns.join(",").into()]).await
 }
 
 /// Arranges foreign keys so that their twins act in the same order as they do. InnoDB runs foreign

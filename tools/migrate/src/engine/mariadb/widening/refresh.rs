@@ -1,5 +1,7 @@
 //! Finds out which tables and columns of a widening the app has dropped or renamed.
 
+use serde::Deserialize;
+
 use super::super::{Dialect, MariaDb};
 use super::originals::Originals;
 use super::remains::Remains;
@@ -13,7 +15,7 @@ pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<()
     let originals = Originals::of(plan)?;
     let expected = expected_tables(plan, &originals);
     let columns = writable_columns(session, &expected).await?;
-    let exists = |table: &String| columns.iter().any(|(name, _)| name == table);
+    let exists = |table: &String| columns.iter().any(|column| column.table_name == *table);
 
     let mut remains = Remains::default();
     remains.gone.extend(expected.into_iter().filter(|name| !exists(name)));
@@ -21,21 +23,27 @@ pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<()
         let table_and_copy = [plan.tables[number].name.clone(), copy(plan, number)];
         for column in &original.columns {
             let lacks_column = |table: &String| {
-                exists(table) && !columns.contains(&(table.clone(), column.clone()))
+                let wanted = ColumnName { table_name: table.clone(), column_name: column.clone() };
+                exists(table) && !columns.contains(&wanted)
             };
             if table_and_copy.iter().any(lacks_column) {
                 remains.lost_columns.push((number, column.clone()));
             }
         }
     }
+
     // A table that seems gone may have been renamed, and then still has our triggers. A rollback
     // can only drop them if it locks the table under its new name.
     if plan.tables.iter().any(|table| remains.gone.contains(&table.name)) {
         remains.watched = tables_with_our_triggers(session, plan).await?;
     }
+
     let is_complete = remains == Remains::default();
-    let text = if is_complete { None } else { serde_json::to_string(&remains).ok() };
-    plan.set_text(Property::Remains, text);
+    if is_complete {
+        plan.set_text(Property::Remains, None);
+    } else {
+        plan.set_json(Property::Remains, &remains)?;
+    }
     Ok(())
 }
 
@@ -51,18 +59,23 @@ fn expected_tables(plan: &Plan, originals: &Originals) -> Vec<String> {
     names
 }
 
+#[derive(PartialEq, Deserialize)]
+struct ColumnName {
+    table_name: String,
+    column_name: String,
+}
+
 /// The table and the name of each column of these tables that is not generated.
 async fn writable_columns(
     session: &mut Session,
     tables: &[String],
-) -> Result<Vec<(String, String)>, Error> {
+) -> Result<Vec<ColumnName>, Error> {
     let query = format!(
         "SELECT table_name, column_name FROM information_schema.columns WHERE table_schema = DATABASE() \
          AND table_name IN ({}) AND coalesce(generation_expression, '') = ''",
         Vec::from_iter(tables.iter().map(|name| MariaDb.literal(name))).join(", ")
     );
-    let rows = session.rows(&query, &[]).await?;
-    Ok(rows.iter().filter_map(|row| row.optional(0).zip(row.optional(1))).collect())
+    session.rows_as(&query, &[]).await
 }
 
 async fn tables_with_our_triggers(

@@ -43,6 +43,7 @@ impl Pair {
             // `Widening::of` reports this error, so no step runs with the empty list.
             Err(_) => Vec::new(),
         };
+
         // A trigger that named a dropped column would fail every write.
         let lost = Remains::of(plan).lost_columns;
         columns.retain(|name| !lost.contains(&(table, name.clone())));
@@ -51,7 +52,10 @@ impl Pair {
             copy: MariaDb.quote(&copy(plan, table)),
             key: plan.tables[table].key.iter().map(|column| MariaDb.quote(&column.name)).collect(),
             columns: columns.iter().map(|name| MariaDb.quote(name)).collect(),
-            ids: plan.carriers_of(table).map(|it| MariaDb.quote(&it.column.name)).collect(),
+            ids: plan
+                .carriers_of(table)
+                .map(|carrier| MariaDb.quote(&carrier.column.name))
+                .collect(),
         }
     }
 
@@ -88,12 +92,12 @@ impl Pair {
     /// value in a unique index, that row is stale, and is replaced.
     fn replace(&self, keys: &str) -> String {
         format!(
-            "REPLACE INTO {} ({}) SELECT {} FROM {keys} k STRAIGHT_JOIN {} c ON {}",
-            self.copy,
-            self.columns.join(", "),
-            qualified("c", &self.columns),
-            self.original,
-            self.same_key("c", "k")
+            "REPLACE INTO {copy} ({columns}) SELECT {values} FROM {keys} k STRAIGHT_JOIN {original} c ON {same_key}",
+            copy = self.copy,
+            columns = self.columns.join(", "),
+            values = qualified("c", &self.columns),
+            original = self.original,
+            same_key = self.same_key("c", "k")
         )
     }
 }
@@ -113,11 +117,12 @@ impl TableCopies for MariaDb {
     fn fill(&self, plan: &Plan, table: usize, condition: &str) -> String {
         let pair = Pair::new(plan, table);
         let keys = format!(
-            "(SELECT {} {} AND {condition})",
-            qualified("c", &pair.key),
-            pair.rows_without_copy()
+            "(SELECT {key} {rows_without_copy} AND {condition})",
+            key = qualified("c", &pair.key),
+            rows_without_copy = pair.rows_without_copy()
         );
         let replace = pair.replace(&keys);
+
         // In another mode, a row whose id is 0 would get a new id in the copy.
         let mode = "sql_mode = 'NO_AUTO_VALUE_ON_ZERO'";
         // MariaDB sets the mode before the word REPLACE, and MySQL in a hint after it.
@@ -131,9 +136,9 @@ impl TableCopies for MariaDb {
     fn differing(&self, plan: &Plan, table: usize) -> String {
         let pair = Pair::new(plan, table);
         format!(
-            "SELECT (SELECT count(*) {}) + (SELECT count(*) {})",
-            pair.rows_without_copy(),
-            pair.stale_copies()
+            "SELECT (SELECT count(*) {missing}) + (SELECT count(*) {stale})",
+            missing = pair.rows_without_copy(),
+            stale = pair.stale_copies()
         )
     }
 
@@ -180,7 +185,9 @@ pub(super) fn repair(plan: &Plan, table: usize) -> Step {
     let Pair { original, copy, key, .. } = &pair;
     let drop = format!("DROP TEMPORARY TABLE IF EXISTS {keys}");
     let list = key.join(", ");
+
     let sql = vec![
+        // Collect the keys of the stale rows and of the missing ones.
         format!("INSERT INTO {keys} SELECT {} {}", qualified("w", key), pair.stale_copies()),
         format!(
             "INSERT IGNORE INTO {keys} SELECT {} {}",
@@ -193,16 +200,20 @@ pub(super) fn repair(plan: &Plan, table: usize) -> Step {
             "SELECT count(*) FROM {keys} k STRAIGHT_JOIN {original} c ON {} LOCK IN SHARE MODE",
             pair.same_key("c", "k")
         ),
+        // Replace the copies of those rows.
         format!("DELETE w FROM {keys} k STRAIGHT_JOIN {copy} w ON {}", pair.same_key("w", "k")),
         pair.replace(keys) + " LOCK IN SHARE MODE",
     ];
+
     let create = format!(
         "CREATE TEMPORARY TABLE {keys} (PRIMARY KEY ({list})) SELECT {list} FROM {copy} LIMIT 0"
     );
+    let setup = format!("{drop}; {create}; {RELAX_SESSION}");
+    let restore = format!("{RESTORE_SESSION}; {drop}");
+
     let title = format!("compare {} with its copy, and repair the copy", plan.tables[table].name);
-    let frame =
-        Some((format!("{drop}; {create}; {RELAX_SESSION}"), format!("{RESTORE_SESSION}; {drop}")));
-    Step { lock: Lock::Beside, frame, ..Step::exclusive(title, sql) }.on([table]).doing(Work::Read)
+    let step = Step { lock: Lock::Beside, ..Step::exclusive(title, sql) };
+    step.with_session_setup(setup, restore).on([table]).doing(Work::Read)
 }
 
 fn trigger_name(plan: &Plan, table: usize, event: &str, mode: Mode) -> String {
@@ -214,7 +225,8 @@ fn trigger(plan: &Plan, table: usize, event: &str, mode: Mode) -> String {
     MariaDb.quote(&trigger_name(plan, table, event, mode))
 }
 
-/// The triggers of the tables that `name` names. A strict one can stand in for a lenient one.
+/// Lists the triggers that each table must have. `name` returns the table's present name. A strict
+/// trigger can stand in for a lenient one.
 pub(super) fn expected_triggers(
     plan: &Plan,
     mode: Mode,
@@ -222,7 +234,7 @@ pub(super) fn expected_triggers(
 ) -> Vec<Expected> {
     let each = (0..plan.tables.len()).map(|table| {
         let names =
-            |event| [mode, Mode::Strict].map(|it| trigger_name(plan, table, event, it)).into();
+            |event| [mode, Mode::Strict].map(|mode| trigger_name(plan, table, event, mode)).into();
         Expected::of_table(plan, table, triggers_of(&name(plan, table)), EVENTS.map(names).into())
     });
     each.collect()
@@ -237,6 +249,7 @@ pub(super) fn triggers(plan: &Plan, table: usize, mode: Mode) -> Vec<String> {
     let Pair { original, copy, columns, .. } = &pair;
     let old_row = pair.same_key(copy, "OLD");
     let assigned = joined(columns, ", ", |name| format!("{name} = NEW.{name}"));
+
     // The rest of the DELETE, the UPDATE and the INSERT that repeat a write, in the order of
     // `EVENTS`.
     let bodies = [
@@ -244,13 +257,14 @@ pub(super) fn triggers(plan: &Plan, table: usize, mode: Mode) -> Vec<String> {
         format!("{copy} SET {assigned} WHERE {old_row}"),
         format!("INTO {copy} ({}) VALUES ({})", columns.join(", "), qualified("NEW", columns)),
     ];
+
     // Replacing a trigger makes MariaDB read it again, which the backfill may need.
     let how =
         if flavor(plan).replaces_triggers { "OR REPLACE TRIGGER" } else { "TRIGGER IF NOT EXISTS" };
     let mut sql = Vec::new();
     for (event, body) in EVENTS.into_iter().zip(bodies) {
         let [lenient, strict] =
-            [Mode::Lenient, Mode::Strict].map(|it| trigger(plan, table, event, it));
+            [Mode::Lenient, Mode::Strict].map(|mode| trigger(plan, table, event, mode));
         let when = format!("AFTER {event} ON {original} FOR EACH ROW");
         // The lenient trigger is created in both modes, because PRECEDES must name an existing one.
         sql.push(format!("CREATE {how} {lenient} {when} {event} IGNORE {body}"));

@@ -1,5 +1,10 @@
 //! Builds the steps of each phase of a widening, and of their rollbacks.
 //!
+//! Each table gets a *copy* with 64-bit ids, and triggers repeat each write there. A *lenient*
+//! trigger skips a write that the copy refuses, and a *strict* one fails. Each foreign key gets a
+//! *twin* between the copies. In the end the copies take the tables' names, and the *retired*
+//! originals are dropped.
+//!
 //! **Invariant:** each statement is safe to run again, and leaves every foreign key enforced.
 
 use super::super::alter::{ONLINE, SERVER_CHOICE};
@@ -13,6 +18,9 @@ use crate::Error;
 use crate::engine::step::none_of;
 use crate::engine::{Lock, Step, Work};
 use crate::schema::Plan;
+
+/// Returns the name of a table's counterpart: this is [`copy`] or [`retired`].
+type Counterpart = fn(&Plan, usize) -> String;
 
 /// Builds the steps for one plan.
 pub(super) struct Widening<'a> {
@@ -59,6 +67,7 @@ impl<'a> Widening<'a> {
         self.foreign_keys().filter(|(key, _)| self.position_in_plan(&key.table).is_some())
     }
 
+    /// Creates the empty copies, and their triggers.
     pub(super) fn expand(&self) -> Vec<Step> {
         let create = |table: usize| {
             let name = &self.plan.tables[table].name;
@@ -75,6 +84,7 @@ impl<'a> Widening<'a> {
         self.tables().map(create).chain([self.repeat_writes()]).collect()
     }
 
+    /// Gives the tables their lenient triggers.
     pub(super) fn repeat_writes(&self) -> Step {
         let sql = self.triggers(Mode::Lenient);
         self.under_lock("create the triggers that repeat each write", copy, sql)
@@ -88,6 +98,7 @@ impl<'a> Widening<'a> {
         ]
     }
 
+    /// Makes each copy equal to its table.
     pub(super) fn repairs(&self) -> Vec<Step> {
         self.tables().map(|table| rows::repair(self.plan, table)).collect()
     }
@@ -115,6 +126,7 @@ impl<'a> Widening<'a> {
             let sql = if key.cascades() { &mut add_cascading } else { &mut add_restricting };
             sql.push(self.add_twin(key, &twin, Vec::new()));
         }
+
         let strict = self.alter_under_lock(
             "add the foreign keys that refuse writes to the copies",
             copy,
@@ -123,6 +135,7 @@ impl<'a> Widening<'a> {
         if add_cascading.is_empty() {
             return [self.repairs(), vec![strict]].concat();
         }
+
         let title = "add the foreign keys that cascade to the copies";
         let cascading = self.alter_under_lock(title, copy, add_cascading);
         [vec![cascading], self.repairs(), vec![strict], self.repairs()].concat()
@@ -134,6 +147,7 @@ impl<'a> Widening<'a> {
     pub(super) fn undo_constrain(&self) -> Step {
         let mut keys: Vec<_> = self.foreign_keys_of_copies().collect();
         keys.sort_by_key(|(key, _)| key.cascades());
+
         let mut sql = self.triggers(Mode::Lenient);
         for (key, twin) in keys {
             sql.push(self.drop_foreign_key(&self.copy_of(&key.table), &twin));
@@ -141,6 +155,7 @@ impl<'a> Widening<'a> {
         self.alter_under_lock("drop the foreign keys of the copies", copy, sql)
     }
 
+    /// Exchanges the tables with their copies, and drops the retired ones.
     pub(super) fn contract(&self) -> Vec<Step> {
         // If a trigger is missing, a copy may lack writes, and the exchange would lose them for
         // good.
@@ -169,6 +184,7 @@ impl<'a> Widening<'a> {
             sql.push(self.exchange());
             return vec![self.alter_under_lock(title, copy, sql)];
         }
+
         let preparation = self.alter_under_lock(
             "give the copies the counters and the remaining foreign keys",
             copy,
@@ -192,6 +208,7 @@ impl<'a> Widening<'a> {
                 sql.push(self.drop_foreign_key(&key.table, &key.name));
             }
         }
+
         // If the original's last rows were deleted, its AUTO_INCREMENT counter is ahead of the
         // copy's. The copy would then issue the ids of those rows again.
         for table in self.tables() {
@@ -207,7 +224,8 @@ impl<'a> Widening<'a> {
     fn exchange(&self) -> String {
         let each = self.tables().map(|table| {
             let name = MariaDb.table(self.plan, table);
-            let [copy, retired] = [copy, retired].map(|it| MariaDb.quote(&it(self.plan, table)));
+            let copy = MariaDb.quote(&copy(self.plan, table));
+            let retired = MariaDb.quote(&retired(self.plan, table));
             format!("{name} TO {retired}, {copy} TO {name}")
         });
         format!("RENAME TABLE {}", each.collect::<Vec<_>>().join(", "))
@@ -216,7 +234,7 @@ impl<'a> Widening<'a> {
     /// Frees the names of the foreign keys from the retired tables, and gives them to the twins.
     fn restore_foreign_key_names(&self) -> Vec<String> {
         let mut sql: Vec<_> =
-            self.tables().flat_map(|it| rows::drop_triggers(self.plan, it)).collect();
+            self.tables().flat_map(|table| rows::drop_triggers(self.plan, table)).collect();
         for (key, twin) in self.foreign_keys() {
             // `prepare_exchange` has left only the cascading foreign keys on the retired tables.
             if key.cascades()
@@ -224,13 +242,12 @@ impl<'a> Widening<'a> {
             {
                 // RENAME TABLE has also renamed a foreign key whose name the server had generated.
                 let retired = retired(self.plan, table);
-                let number = key.name.strip_prefix(&format!("{}_ibfk_", key.table));
-                sql.extend(
-                    number
-                        .map(|it| self.drop_foreign_key(&retired, &format!("{retired}_ibfk_{it}"))),
-                );
+                if let Some(number) = key.name.strip_prefix(&format!("{}_ibfk_", key.table)) {
+                    sql.push(self.drop_foreign_key(&retired, &format!("{retired}_ibfk_{number}")));
+                }
                 sql.push(self.drop_foreign_key(&retired, &key.name));
             }
+
             let changes = [drop_clause(&twin), key.clause(&key.name, &key.to)];
             sql.push(only_if(&has_reference(&key.table, &twin), &self.alter(&key.table, &changes)));
             sql.extend(self.restore_index_name(key));
@@ -259,30 +276,26 @@ impl<'a> Widening<'a> {
     }
 
     /// The last table goes first, so the other steps can tell from it that the drop has begun.
-    fn drop_tables(&self, title: &str, name: fn(&Plan, usize) -> String) -> Step {
+    fn drop_tables(&self, title: &str, name: Counterpart) -> Step {
         let each = self.tables().rev().map(|table| MariaDb.quote(&name(self.plan, table)));
         Step::online(title, each.map(|table| format!("DROP TABLE IF EXISTS {table}")).collect())
     }
 
     /// Returns a step that locks the tables, their counterparts that `other` names, and the tables
     /// that share a foreign key with them. Its statements then wait for nothing.
-    fn under_lock(&self, title: &str, other: fn(&Plan, usize) -> String, sql: Vec<String>) -> Step {
+    fn under_lock(&self, title: &str, other: Counterpart, sql: Vec<String>) -> Step {
         let mut names: Vec<_> = self.plan.tables.iter().map(|table| table.name.clone()).collect();
         names.extend(self.tables().map(|table| other(self.plan, table)));
         names.extend(self.foreign_keys().flat_map(|(key, _)| [key.table.clone(), key.to.clone()]));
         names.retain(|name| !self.remains.gone.contains(name));
         names.extend_from_slice(&self.remains.watched);
+
         let frame = Some(locks::lock_and_unlock(names));
         Step { transaction: false, frame, ..Step::exclusive(title, sql).on(self.tables()) }
     }
 
     /// Like `under_lock`, for statements that alter tables.
-    fn alter_under_lock(
-        &self,
-        title: &str,
-        other: fn(&Plan, usize) -> String,
-        sql: Vec<String>,
-    ) -> Step {
+    fn alter_under_lock(&self, title: &str, other: Counterpart, sql: Vec<String>) -> Step {
         let step = self.under_lock(title, other, sql);
         if may_block_writes(self.plan) {
             Step { lock: Lock::Writers, ..step.doing(Work::Rewrite) }

@@ -1,5 +1,8 @@
 //! Compares the views with their tables. The command `views`, the status and the gates all use
 //! this comparison, so they agree on what is out of date.
+//!
+//! The schema's *record* (`Contents`) lists its views and their migrations. A *gate* is the set of
+//! checks that must pass before a phase.
 
 use std::collections::BTreeSet;
 
@@ -19,14 +22,14 @@ use crate::session::Session;
 const OPERATOR: &str = "CURRENT_USER";
 
 pub(super) async fn compare(session: &mut Session, scope: &Scope) -> Result<Comparison, Error> {
-    let plans: Vec<_> = scope.unfinished().map(|it| &it.plan).collect();
+    let plans: Vec<_> = scope.unfinished().map(|running| &running.plan).collect();
     let key_functions: Vec<_> = plans.iter().map(|plan| view_function(plan)).collect();
     let snapshot = relations::read(session, scope, &key_functions).await?;
+
     let mut comparison = of_snapshot(scope, &snapshot)?;
     for plan in plans {
-        comparison
-            .warnings
-            .extend(policies::for_both_versions(session, plan, &scope.schema).await?);
+        let warnings = policies::for_both_versions(session, plan, &scope.schema).await?;
+        comparison.warnings.extend(warnings);
     }
     Ok(comparison)
 }
@@ -36,7 +39,8 @@ pub(super) async fn compare(session: &mut Session, scope: &Scope) -> Result<Comp
 struct Differences {
     /// What has changed since the last refresh, or gives a role more than its table does.
     changes: Vec<String>,
-    /// What the first release with views left out of all views. In those, it must not block a phase.
+    /// What the first release with views did not provide. If that release has made the views, these
+    /// differences must not block a phase.
     gaps: Vec<String>,
 }
 
@@ -51,12 +55,15 @@ fn of_snapshot(scope: &Scope, snapshot: &Snapshot) -> Result<Comparison, Error> 
     let mut found = of_schema(schema, snapshot);
     let mut warnings = warnings::of_references(scope, snapshot);
     let mut contents = without_tables(scope);
+
+    // Each view that differs from what its table needs gets a step.
     let mut steps = Vec::new();
     for table in &snapshot.tables {
-        let relation = snapshot.inside.iter().find(|it| it.is_view && it.name == table.name);
+        let relation = snapshot.inside.iter().find(|view| view.is_view && view.name == table.name);
         let present = relation.map(View::present);
         let wanted = View::wanted(scope, snapshot, table, present.as_ref());
         let name = format!("{schema}.{}", table.name);
+
         let before = found.count();
         match relation.zip(present.as_ref()) {
             None => found.changes.push(format!("the view {name} is missing")),
@@ -69,13 +76,15 @@ fn of_snapshot(scope: &Scope, snapshot: &Snapshot) -> Result<Comparison, Error> 
             let sql = statements::of_view(schema, &wanted, present.as_ref());
             steps.push(Step::exclusive(format!("show {} in {name}", table.name), sql));
         }
+
         warnings.extend(warnings::of_view(scope, table, &wanted));
         contents.views.push(table.name.clone());
         contents.tables.push(wanted.table);
     }
 
+    // Drop our views whose table is gone.
     let mut dropping = Vec::new();
-    for view in snapshot.inside.iter().filter(|it| it.is_view) {
+    for view in snapshot.inside.iter().filter(|relation| relation.is_view) {
         if scope.contents.views.contains(&view.name) && !contents.views.contains(&view.name) {
             found.changes.push(format!("the table of {schema}.{} was renamed or moved", view.name));
             dropping.push(statements::drop_view(&Postgres.full_name(Some(schema), &view.name)));
@@ -83,7 +92,8 @@ fn of_snapshot(scope: &Scope, snapshot: &Snapshot) -> Result<Comparison, Error> 
     }
 
     let Differences { changes: mut stale, mut gaps } = found;
-    if !scope.contents.tables.is_empty() {
+    let is_from_first_release = scope.contents.tables.is_empty();
+    if !is_from_first_release {
         stale.append(&mut gaps);
     }
     dropping.extend(with_schema(schema, snapshot, &contents, steps)?);
@@ -100,9 +110,11 @@ fn of_snapshot(scope: &Scope, snapshot: &Snapshot) -> Result<Comparison, Error> 
 /// Returns the schema's next record, still without tables.
 fn without_tables(scope: &Scope) -> Contents {
     let mut fences = scope.contents.fences.clone();
-    let shown = scope.migrations.iter().filter(|it| it.is_shown);
-    fences.extend(shown.map(|it| (it.plan.name.clone(), it.plan.fence)));
-    // No later migration may pass for one that is forgotten.
+    let shown = scope.migrations.iter().filter(|running| running.is_shown);
+    fences.extend(shown.map(|running| (running.plan.name.clone(), running.plan.fence)));
+
+    // A forgotten migration may have no recorded fence (its first tick for new rows). Give it one
+    // that no later migration with the same name can have.
     for name in &scope.contents.migrations {
         fences.entry(name.clone()).or_insert(Some(0));
     }
@@ -122,6 +134,7 @@ fn with_schema(
         let open = |step: Step| Step { sql: opened(schema, OPERATOR, step.sql), ..step };
         return Ok([first].into_iter().chain(views).map(open).collect());
     }
+
     // All views appear at once, so that no client sees old ids in one table and new ids in another.
     sql.extend(views.into_iter().flat_map(|step| step.sql));
     let create = format!("CREATE SCHEMA {}", Postgres.quote(schema));
@@ -129,6 +142,7 @@ fn with_schema(
     Ok(vec![Step::unlocked(format!("create the schema {schema} with its views"), sql)])
 }
 
+/// Compares the privileges on the schema itself.
 fn of_schema(schema: &str, Snapshot { namespace, .. }: &Snapshot) -> Differences {
     let mut found = Differences::default();
     if !namespace.is_usable {
@@ -144,24 +158,29 @@ fn compare_columns(found: &mut Differences, view: &str, wanted: &View, present: 
     let before = found.changes.len();
     for column in &wanted.columns {
         let name = &column.name;
-        match present.column(name) {
-            None => found.changes.push(format!("{view} lacks the column {name}")),
-            Some(it) if it.source != column.source => {
-                found.changes.push(format!("{view}.{name} shows the column {}", it.source));
-            }
-            Some(it)
-                if it.default.as_deref().map(normalized)
-                    == column.default.as_deref().map(normalized) => {}
-            Some(it) if it.default.is_none() => {
-                found.gaps.push(format!("{view}.{name} lacks its default"));
-            }
-            Some(_) => found.gaps.push(format!("{view}.{name} has an outdated default")),
+        let Some(existing) = present.column(name) else {
+            found.changes.push(format!("{view} lacks the column {name}"));
+            continue;
+        };
+        if existing.source != column.source {
+            found.changes.push(format!("{view}.{name} shows the column {}", existing.source));
+            continue;
+        }
+
+        let default = existing.default.as_deref().map(normalized);
+        if default != column.default.as_deref().map(normalized) {
+            let what =
+                if default.is_none() { "lacks its default" } else { "has an outdated default" };
+            found.gaps.push(format!("{view}.{name} {what}"));
         }
     }
-    for column in present.columns.iter().filter(|it| wanted.column(&it.name).is_none()) {
+
+    for column in present.columns.iter().filter(|column| wanted.column(&column.name).is_none()) {
         found.changes.push(format!("{view} still has the column {}", column.name));
     }
-    if found.changes.len() == before && !wanted.extends(present) {
+
+    let has_same_columns = found.changes.len() == before;
+    if has_same_columns && !wanted.extends(present) {
         found.changes.push(format!("{view} reads another table"));
     }
 }
@@ -178,6 +197,9 @@ fn compare_rights(
     for role in differing.filter(|role| **role != present.owner).collect::<BTreeSet<_>>() {
         found.changes.push(format!("{role} has other rights on {view} than on its table"));
     }
+
+    // A view with `security_invoker` applies the table's row security. Any other view has its
+    // owner's rights, and needs a guard that fails once the table gets row security.
     if table.has_row_security && !present.is_invoker {
         found.changes.push(format!("{view} lacks the row security of its table"));
     } else if present.is_invoker && !wanted.is_invoker {
@@ -189,6 +211,7 @@ fn compare_rights(
     }
 }
 
+/// Describes the tables that somebody has created in the schema of views.
 fn strays(schema: &str, snapshot: &Snapshot) -> Vec<String> {
     let describe = |Relation { name, .. }: &Relation| {
         format!(
@@ -196,9 +219,10 @@ fn strays(schema: &str, snapshot: &Snapshot) -> Vec<String> {
              views: copy its rows to the right table and drop it, or move it with ALTER TABLE … SET SCHEMA"
         )
     };
-    snapshot.inside.iter().filter(|it| !it.is_view).map(describe).collect()
+    snapshot.inside.iter().filter(|relation| !relation.is_view).map(describe).collect()
 }
 
+/// Lists the reasons why the views cannot be created.
 fn obstacles(scope: &Scope, snapshot: &Snapshot) -> Vec<String> {
     let mut found = Vec::new();
     for (i, table) in snapshot.tables.iter().enumerate() {
@@ -215,8 +239,9 @@ fn obstacles(scope: &Scope, snapshot: &Snapshot) -> Vec<String> {
             ));
         }
     }
-    for table in scope.unfinished().flat_map(|it| &it.plan.tables) {
-        if !snapshot.tables.iter().any(|it| it.is(table)) {
+
+    for table in scope.unfinished().flat_map(|running| &running.plan.tables) {
+        if !snapshot.tables.iter().any(|relation| relation.is_same_as(table)) {
             let name = &table.name;
             found.push(format!("the table {name} was removed or renamed, so it can have no view"));
         }

@@ -48,7 +48,8 @@ impl Viewing for Postgres {
         scope: &'a Scope,
     ) -> Answer<'a, (Vec<Step>, Vec<String>)> {
         Box::pin(async move {
-            let (mut steps, mut warnings) = (Vec::new(), Vec::new());
+            let mut steps = Vec::new();
+            let mut warnings = Vec::new();
             for shown in scope.unfinished().collect::<Vec<_>>() {
                 steps.extend(writes::prepare(shown, &scope.schema)?);
                 warnings.extend(writes::warn(session, shown, &scope.schema).await?);

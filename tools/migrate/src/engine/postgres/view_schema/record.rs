@@ -1,5 +1,7 @@
 //! The record that a schema of views keeps in its comment.
 
+use serde::Deserialize;
+
 use crate::Error;
 use crate::engine::postgres::names::view_positions;
 use crate::engine::viewing::Contents;
@@ -14,10 +16,13 @@ pub(super) fn comment(contents: &Contents) -> Result<String, Error> {
     Ok(format!("{MARK}{json}"))
 }
 
+/// Returns `None` unless the comment is a record. Anybody may comment on a schema, so one that does
+/// not parse counts as the app's. `contents` reports that before the schema is changed.
 fn parse(comment: Option<String>) -> Option<Contents> {
     serde_json::from_str(comment?.strip_prefix(MARK)?).ok()
 }
 
+/// Reads the record of a schema. Returns `None` if the schema does not exist.
 pub(super) async fn contents(
     session: &mut Session,
     schema: &str,
@@ -33,15 +38,28 @@ pub(super) async fn contents(
     parse(row.optional(0)).map(Some).ok_or_else(foreign)
 }
 
+/// Lists the schemas that show the new ids of this migration, with their records.
 pub(super) async fn schemas(
     session: &mut Session,
     plan: &Plan,
 ) -> Result<Vec<(String, Contents)>, Error> {
+    #[derive(Deserialize)]
+    struct Commented {
+        nspname: String,
+        description: Option<String>,
+    }
+
     let query = "SELECT nspname::text, description FROM pg_namespace n JOIN pg_description \
         ON objoid = n.oid AND classoid = 'pg_namespace'::regclass ORDER BY 1";
-    let rows = session.rows(query, &[]).await?;
-    let ours = rows.iter().filter_map(|row| row.optional(0).zip(parse(row.optional(1))));
-    Ok(ours.filter(|(_, contents)| contents.shows(plan)).collect())
+    let mut showing = Vec::new();
+    for Commented { nspname, description } in session.rows_as(query, &[]).await? {
+        if let Some(contents) = parse(description)
+            && contents.shows(plan)
+        {
+            showing.push((nspname, contents));
+        }
+    }
+    Ok(showing)
 }
 
 /// Records in the plan whether views show its new ids, and whether they may have made some.
@@ -51,6 +69,8 @@ pub(in crate::engine::postgres) async fn refresh(
 ) -> Result<(), Error> {
     let first = schemas(session, plan).await?.into_iter().next();
     plan.set_text(Property::Views, first.map(|(schema, _)| schema));
+
+    // Views make ids from a sequence of their own.
     let query = "SELECT count(*) FROM pg_class WHERE format('%s.\"%s\"', relnamespace::regnamespace, \
         replace(relname, '\"', '\"\"')) = ?::text AND relkind = 'S'";
     let count = session.number(query, &[view_positions(plan).into()]).await?;

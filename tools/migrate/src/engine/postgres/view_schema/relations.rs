@@ -102,7 +102,9 @@ pub(super) struct Relation {
     pub(super) owner: String,
     pub(super) is_view: bool,
     pub(super) has_row_security: bool,
+    /// Whether the view has `security_invoker`, so that the client's own rights apply to its table.
     pub(super) is_invoker: bool,
+    /// Whether the view calls our function that refuses a table with row security.
     pub(super) is_guarded: bool,
     /// The other schemas that have a table of this name.
     pub(super) namesakes: Vec<String>,
@@ -111,7 +113,7 @@ pub(super) struct Relation {
 }
 
 impl Relation {
-    pub(super) fn is(&self, table: &Table) -> bool {
+    pub(super) fn is_same_as(&self, table: &Table) -> bool {
         table.schema.as_ref() == Some(&self.schema) && table.name == self.name
     }
 
@@ -179,15 +181,17 @@ async fn read_inside(
     let schema = Value::from(scope.schema.as_str());
     let namespace = objects(session, NAMESPACE, std::slice::from_ref(&schema)).await?.pop();
     let namespace = namespace.ok_or_else(|| Error::Kept("the catalog gave no row".into()))?;
+
+    // Read the views first, because they may have to tell which tables they show.
     let inside: Vec<Relation> = objects(session, RELATIONS, &[schema, "[]".into()]).await?;
     let names = names_of_tables(scope, &inside);
     let tables = objects(session, RELATIONS, &["".into(), names.into()]).await?;
     let links = objects(session, LINKS, &[]).await?;
+
     let mut key_calls = Vec::new();
     for function in key_functions {
         let query = "SELECT to_regprocedure(?::text || '()')::text";
-        let row = session.row(query, &[function.as_str().into()]).await?;
-        key_calls.push(row.and_then(|row| row.optional(0)));
+        key_calls.push(session.text(query, &[function.as_str().into()]).await?);
     }
     Ok(Snapshot { namespace, inside, tables, links, key_calls })
 }
@@ -195,14 +199,19 @@ async fn read_inside(
 /// Returns the schema and the name of each table that is to have a view, as JSON.
 fn names_of_tables(scope: &Scope, inside: &[Relation]) -> String {
     let Scope { contents, migrations, further, .. } = scope;
-    let planned = migrations.iter().filter(|it| it.is_shown).flat_map(|it| &it.plan.tables);
+    let planned = migrations
+        .iter()
+        .filter(|running| running.is_shown)
+        .flat_map(|running| &running.plan.tables);
     let mut names: Vec<_> =
-        planned.chain(further).map(|it| (it.schema.as_ref(), &it.name)).collect();
-    names.extend(contents.tables.iter().map(|it| (Some(&it.schema), &it.name)));
+        planned.chain(further).map(|table| (table.schema.as_ref(), &table.name)).collect();
+    names.extend(contents.tables.iter().map(|table| (Some(&table.schema), &table.name)));
+
+    // The first release with views recorded no tables, so ask the views for theirs.
     if contents.tables.is_empty() {
         let ours = inside.iter().filter(|view| contents.views.contains(&view.name));
         let origins = ours.filter_map(|view| view.columns.first()?.origin.as_ref());
-        names.extend(origins.map(|it| (Some(&it.schema), &it.table)));
+        names.extend(origins.map(|origin| (Some(&origin.schema), &origin.table)));
     }
     serde_json::json!(names).to_string()
 }
@@ -214,6 +223,6 @@ async fn objects<T: DeserializeOwned>(
     parameters: &[Value],
 ) -> Result<Vec<T>, Error> {
     let parse =
-        |json: String| serde_json::from_str(&json).map_err(|it| Error::Kept(it.to_string()));
+        |json: String| serde_json::from_str(&json).map_err(|error| Error::Kept(error.to_string()));
     session.rows(query, parameters).await?.iter().map(|row| parse(row.text(0)?)).collect()
 }

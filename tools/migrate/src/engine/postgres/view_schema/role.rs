@@ -2,31 +2,56 @@
 //!
 //! A member of a role inherits its rights, but neither its settings nor its attributes.
 
+use serde::Deserialize;
+
 use crate::Error;
 use crate::engine::Dialect;
 use crate::engine::postgres::Postgres;
 use crate::engine::viewing::Scope;
 use crate::schema::suffixed;
-use crate::session::{Row, Session};
+use crate::session::Session;
 
 /// The settings that hold a list of names. SET takes each name as a value of its own.
 const LISTS: [&str; 3] =
     ["temp_tablespaces", "session_preload_libraries", "local_preload_libraries"];
 
 const ROLE: &str = "
-SELECT quote_ident(rolname), quote_ident(next), quote_ident(current_database()),
-    EXISTS (SELECT FROM pg_roles WHERE rolname = next), rolsuper, rolsuper OR rolbypassrls,
-    concat(' CONNECTION LIMIT ' || nullif(rolconnlimit, -1), ' VALID UNTIL ' || quote_literal(rolvaliduntil)),
-    EXISTS (SELECT FROM pg_namespace WHERE nspname = rolname)
+SELECT quote_ident(rolname) AS old_role, quote_ident(next) AS next_role, quote_ident(current_database()) AS database,
+    EXISTS (SELECT FROM pg_roles WHERE rolname = next) AS next_exists, rolsuper AS is_superuser, rolsuper OR rolbypassrls AS bypasses_row_security,
+    concat(' CONNECTION LIMIT ' || nullif(rolconnlimit, -1), ' VALID UNTIL ' || quote_literal(rolvaliduntil)) AS login_limits,
+    EXISTS (SELECT FROM pg_namespace WHERE nspname = rolname) AS has_own_schema
 FROM pg_roles, CAST(?::text AS name) AS next WHERE rolname = ?::text";
+
+/// The app's present role, as [`ROLE`] describes it. The names are quoted.
+#[derive(Deserialize)]
+struct Role {
+    old_role: String,
+    next_role: String,
+    database: String,
+    next_exists: bool,
+    is_superuser: bool,
+    bypasses_row_security: bool,
+    /// The clauses CONNECTION LIMIT and VALID UNTIL, if the role has them.
+    login_limits: String,
+    /// Whether a schema has the role's name, so that `$user` in a search path finds it.
+    has_own_schema: bool,
+}
 
 /// Lists the settings that apply to a role in this database. A later one overrides an earlier one.
 const SETTINGS: &str = "
-SELECT option_name, option_value, setrole <> 0, setdatabase <> 0
+SELECT option_name AS name, option_value AS value, setrole <> 0 AS is_for_role, setdatabase <> 0 AS is_for_database
 FROM pg_db_role_setting, pg_options_to_table(setconfig)
 WHERE setrole IN (0, (SELECT oid FROM pg_roles WHERE rolname = ?::text))
     AND setdatabase IN (0, (SELECT oid FROM pg_database WHERE datname = current_database()))
 ORDER BY 3, 4, 1";
+
+#[derive(Deserialize)]
+struct RoleSetting {
+    name: String,
+    value: String,
+    is_for_role: bool,
+    is_for_database: bool,
+}
 
 /// Yields the server's search path. If the operator has a path of its own, the server's is unknown,
 /// so the query yields the built-in one.
@@ -35,6 +60,7 @@ SELECT CASE WHEN EXISTS (SELECT FROM pg_db_role_setting JOIN pg_roles r ON r.oid
     WHERE rolname = session_user AND option_name = name) THEN boot_val ELSE reset_val END
 FROM pg_settings WHERE name = 'search_path'";
 
+/// Returns the statements that create a role like `role`, whose queries find the views first.
 pub(super) async fn statements(
     session: &mut Session,
     scope: &Scope,
@@ -45,39 +71,35 @@ pub(super) async fn statements(
         None => owner(session, scope).await?,
     };
     let next = suffixed(&role, &format!("_{}", scope.schema));
-    let Some(row) = session.row(ROLE, &[next.into(), role.as_str().into()]).await? else {
+    let Some(found) = session.row_as::<Role>(ROLE, &[next.into(), role.as_str().into()]).await?
+    else {
         return Err(Error::Schema(format!("there is no role {role}; name the app's with --role")));
     };
-    let (old, next, database) = (row.text(0)?, row.text(1)?, row.text(2)?);
-    let [exists, is_superuser, bypasses, has_schema] = [3, 4, 5, 7].map(|it| is_true(&row, it));
+    let Role { next_role: next, database, .. } = &found;
+    let mut sql = create_role(&found);
 
-    let mut sql = vec![match exists {
-        true => format!("GRANT {old} TO {next}"),
-        false => format!("CREATE ROLE {next} LOGIN{} IN ROLE {old}", row.text(6)?),
-    }];
-    sql.extend(bypasses.then(|| format!("ALTER ROLE {next} BYPASSRLS")));
-    // Policies and defaults may use `current_user`. But a superuser could create tables among the views.
-    sql.extend((!is_superuser).then(|| format!("ALTER ROLE {next} SET role = {old}")));
-
+    // Copy the role's own settings, and find the search path that applies to it.
     let here = format!(" IN DATABASE {database}");
     let mut path = session.texts(SERVER_PATH).await?.concat();
-    for setting in session.rows(SETTINGS, &[role.as_str().into()]).await? {
-        let (name, value) = (setting.text(0)?, setting.text(1)?);
+    for setting in session.rows_as(SETTINGS, &[role.as_str().into()]).await? {
+        let RoleSetting { name, value, is_for_role, is_for_database } = setting;
         if name == "search_path" {
             path = value;
-        } else if is_true(&setting, 2) {
+        } else if is_for_role {
             let values =
                 if LISTS.contains(&name.as_str()) { names_in(&value) } else { vec![value] };
-            let place = if is_true(&setting, 3) { here.as_str() } else { "" };
+            let place = if is_for_database { here.as_str() } else { "" };
             let name = Postgres.quote(&name);
             sql.push(format!("ALTER ROLE {next}{place} SET {name} = {}", literals(&values)));
         }
     }
 
+    // The next role gets that path, with the views in front.
     let mut schemas = vec![scope.schema.clone()];
     for schema in names_in(&path) {
         match schema.as_str() {
-            "$user" => schemas.extend(has_schema.then(|| role.clone())),
+            "$user" if found.has_own_schema => schemas.push(role.clone()),
+            "$user" => {}
             _ if schema.is_empty() || schemas.contains(&schema) => {}
             _ => schemas.push(schema),
         }
@@ -86,17 +108,33 @@ pub(super) async fn statements(
     Ok(sql)
 }
 
+/// Returns the statements that make the next role a member of the old one, with its attributes.
+fn create_role(role: &Role) -> Vec<String> {
+    let Role { old_role: old, next_role: next, login_limits, .. } = role;
+    let mut sql = Vec::new();
+    if role.next_exists {
+        sql.push(format!("GRANT {old} TO {next}"));
+    } else {
+        sql.push(format!("CREATE ROLE {next} LOGIN{login_limits} IN ROLE {old}"));
+    }
+    if role.bypasses_row_security {
+        sql.push(format!("ALTER ROLE {next} BYPASSRLS"));
+    }
+
+    // Policies and defaults may use `current_user`. But a superuser could create tables among the views.
+    if !role.is_superuser {
+        sql.push(format!("ALTER ROLE {next} SET role = {old}"));
+    }
+    sql
+}
+
 /// Returns the owner of the first migrated table, or the operator if the migrations are forgotten.
 async fn owner(session: &mut Session, scope: &Scope) -> Result<String, Error> {
-    let first = scope.migrations.iter().find(|it| it.is_shown);
-    let table = first.map(|it| Postgres.table(&it.plan, 0));
+    let first = scope.migrations.iter().find(|running| running.is_shown);
+    let table = first.map(|running| Postgres.table(&running.plan, 0));
     let query = "SELECT coalesce((SELECT pg_get_userbyid(relowner) FROM pg_class \
         WHERE oid = to_regclass(?::text)), current_user)::text";
     session.rows(query, &[table.into()]).await?.iter().map(|row| row.text(0)).collect()
-}
-
-fn is_true(row: &Row, column: usize) -> bool {
-    row.integer(column).is_ok_and(|it| it == 1)
 }
 
 fn literals(values: &[String]) -> String {

@@ -1,10 +1,12 @@
 //! The statements that create, refresh and drop the schema and its views.
 
 use super::record;
+use super::relations::Right;
 use super::view::View;
 use crate::Error;
 use crate::engine::postgres::Postgres;
 use crate::engine::postgres::names::{dollar_quoted, for_each};
+use crate::engine::postgres::template::fill;
 use crate::engine::viewing::Contents;
 use crate::engine::{Dialect, Step};
 use crate::session::Session;
@@ -41,15 +43,8 @@ fn guard(schema: &str) -> String {
 pub(super) fn of_schema(schema: &str, contents: &Contents) -> Result<Vec<String>, Error> {
     let name = Postgres.quote(schema);
     let guard = guard(schema);
-    let body = dollar_quoted(
-        "BEGIN
-    IF pg_catalog.row_security_active($1) THEN
-        RAISE insufficient_privilege USING MESSAGE =
-            pg_catalog.format('%s has row security that its view lacks: run `idgen migrate views`', $1);
-    END IF;
-    RETURN true;
-END",
-    );
+    let body = dollar_quoted(&fill(include_str!("../sql/refuse_row_security.sql"), &[]));
+
     Ok(vec![
         format!("COMMENT ON SCHEMA {name} IS {}", Postgres.literal(&record::comment(contents)?)),
         // The server skips a schema that a role may not use, and the role would get the old ids
@@ -67,9 +62,13 @@ END",
 pub(super) fn of_view(schema: &str, wanted: &View, present: Option<&View>) -> Vec<String> {
     let view = Postgres.full_name(Some(schema), &wanted.table.name);
     let table = Postgres.full_name(Some(&wanted.table.schema), &wanted.table.name);
+
+    // CREATE OR REPLACE VIEW can only append columns. Any other change needs a new view.
     let kept = present.filter(|present| wanted.extends(present));
-    let mut sql =
-        Vec::from_iter((present.is_some() && kept.is_none()).then(|| format!("DROP VIEW {view}")));
+    let mut sql = Vec::new();
+    if present.is_some() && kept.is_none() {
+        sql.push(format!("DROP VIEW {view}"));
+    }
 
     let listed = wanted.columns.iter().map(|column| {
         format!("{} AS {}", Postgres.quote(&column.source), Postgres.quote(&column.name))
@@ -80,32 +79,31 @@ pub(super) fn of_view(schema: &str, wanted: &View, present: Option<&View>) -> Ve
         // The owner's rights would bypass row security that the table gets later. The check option
         // makes an INSERT call the guard too.
         false => format!(
-            "CREATE OR REPLACE VIEW {view} AS {query} WHERE {}({}) WITH LOCAL CHECK OPTION",
-            guard(schema),
-            Postgres.literal(&table)
+            "CREATE OR REPLACE VIEW {view} AS {query} WHERE {guard}({table}) WITH LOCAL CHECK OPTION",
+            guard = guard(schema),
+            table = Postgres.literal(&table)
         ),
     });
 
     for column in &wanted.columns {
-        let had_default =
-            kept.and_then(|it| it.column(&column.name)).is_some_and(|it| it.default.is_some());
+        let existing = kept.and_then(|view| view.column(&column.name));
+        let had_default = existing.is_some_and(|existing| existing.default.is_some());
         let alter = format!("ALTER VIEW {view} ALTER COLUMN {}", Postgres.quote(&column.name));
         match &column.default {
             Some(default) => sql.push(format!("{alter} SET DEFAULT {default}")),
-            None => sql.extend(had_default.then(|| format!("{alter} DROP DEFAULT"))),
+            None if had_default => sql.push(format!("{alter} DROP DEFAULT")),
+            None => {}
         }
     }
 
     sql.push(revoke_all(&view));
-    sql.extend(wanted.rights.iter().map(|right| {
-        let column = right.column.as_ref().map(|it| format!(" ({})", Postgres.quote(it)));
-        format!(
-            "GRANT {}{} ON {view} TO {}",
-            right.privilege,
-            column.unwrap_or_default(),
-            right.role
-        )
-    }));
+    for Right { role, privilege, column } in &wanted.rights {
+        let columns = match column {
+            Some(column) => format!(" ({})", Postgres.quote(column)),
+            None => String::new(),
+        };
+        sql.push(format!("GRANT {privilege}{columns} ON {view} TO {role}"));
+    }
     sql
 }
 
@@ -133,18 +131,20 @@ pub(super) async fn remove(
     contents: &Contents,
 ) -> Result<Vec<Step>, Error> {
     let views: Vec<_> =
-        contents.views.iter().map(|it| Postgres.full_name(Some(schema), it)).collect();
+        contents.views.iter().map(|view| Postgres.full_name(Some(schema), view)).collect();
     let ours: Vec<_> =
-        views.iter().map(|it| format!("to_regclass({})", Postgres.literal(it))).collect();
+        views.iter().map(|view| format!("to_regclass({})", Postgres.literal(view))).collect();
     let function = format!("{}(regclass)", guard(schema));
+
+    // Refuse before anything is dropped, if the schema holds more than our views and function.
     let others = format!(
         "SELECT pg_describe_object(classid, objid, 0) FROM pg_depend JOIN pg_namespace n ON n.oid = refobjid \
-         WHERE refclassid = 'pg_namespace'::regclass AND deptype = 'n' AND nspname = {} \
-         AND (classid = 'pg_class'::regclass AND objid IN ({})) IS NOT TRUE \
-         AND (classid = 'pg_proc'::regclass AND objid = to_regprocedure({})) IS NOT TRUE ORDER BY 1",
-        Postgres.literal(schema),
-        ours.join(", "),
-        Postgres.literal(&function)
+         WHERE refclassid = 'pg_namespace'::regclass AND deptype = 'n' AND nspname = {schema} \
+         AND (classid = 'pg_class'::regclass AND objid IN ({ours})) IS NOT TRUE \
+         AND (classid = 'pg_proc'::regclass AND objid = to_regprocedure({function})) IS NOT TRUE ORDER BY 1",
+        schema = Postgres.literal(schema),
+        ours = ours.join(", "),
+        function = Postgres.literal(&function)
     );
     let others = session.texts(&others).await?;
     if !others.is_empty() {
@@ -153,6 +153,7 @@ pub(super) async fn remove(
             others.join(", ")
         )));
     }
+
     let last = vec![
         format!("DROP FUNCTION IF EXISTS {function}"),
         format!("DROP SCHEMA {}", Postgres.quote(schema)),

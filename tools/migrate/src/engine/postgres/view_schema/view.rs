@@ -1,4 +1,9 @@
 //! Describes a view: the one that a table should have, or the one that it has.
+//!
+//! A migration is *shown* if the views present its new ids under the names of the old columns. An
+//! *alias* is such a name. The schema's *record* (`Contents`) keeps the aliases after a migration
+//! has been forgotten. A *carrier* is a column that holds migrated ids: the key
+//! (`plan.carriers[0]`), or a reference to it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -31,14 +36,14 @@ impl View {
     /// Describes a view of the database.
     pub(super) fn present(view: &Relation) -> Self {
         let origin = view.columns.first().and_then(|column| column.origin.as_ref());
-        let table = origin.map(|it| ShownTable {
-            schema: it.schema.clone(),
-            name: it.table.clone(),
+        let table = origin.map(|origin| ShownTable {
+            schema: origin.schema.clone(),
+            name: origin.table.clone(),
             aliases: BTreeMap::new(),
         });
         let columns = view.columns.iter().map(|column| ViewColumn {
             name: column.name.clone(),
-            source: column.origin.as_ref().map(|it| it.column.clone()).unwrap_or_default(),
+            source: column.origin.as_ref().map(|origin| origin.column.clone()).unwrap_or_default(),
             default: column.default.clone(),
         });
         Self {
@@ -58,17 +63,7 @@ impl View {
     ) -> Self {
         let aliases = aliases(scope, table, present);
         let mut hidden: Vec<_> = aliases.values().collect();
-        // The view must not keep another migration from rolling back.
-        let others = carriers(scope, table)
-            .filter(|(it, _)| !it.is_shown && it.phase < Phase::Contracted && !it.plan.keep_key);
-        hidden.extend(others.map(|(_, carrier)| &carrier.new));
-        // An error is better than an old id among new ones. But an app may rely on a column that
-        // the view has already.
-        let unplanned = unplanned(scope, snapshot).map(|(_, column)| column).filter(|it| {
-            (&it.schema, &it.table) == (&table.schema, &table.name)
-                && present.is_none_or(|view| view.column(&it.column).is_none())
-        });
-        hidden.extend(unplanned.map(|it| &it.column));
+        hidden.extend(withheld_columns(scope, snapshot, table, present));
 
         let shown = table.columns.iter().filter(|column| !hidden.contains(&&column.name));
         let columns = shown.map(|column| ViewColumn {
@@ -77,19 +72,22 @@ impl View {
             default: default(scope, snapshot, table, column),
         });
         let mut columns: Vec<_> = columns.collect();
+
         // A running app may rely on the order of the columns, and a view gains columns only at its end.
         if let Some(present) = present {
             columns.sort_by_key(|column| present.position_of(column));
         }
 
         let rights = rights(table, &columns);
-        let (schema, name) = (table.schema.clone(), table.name.clone());
+        let schema = table.schema.clone();
+        let name = table.name.clone();
         let mut view = Self {
             table: ShownTable { schema, name, aliases },
             columns,
             is_invoker: false,
             rights,
         };
+
         // With `security_invoker`, a client needs the right to read all of the view's columns. But
         // only that option applies the table's policies.
         view.is_invoker = snapshot.namespace.offers_invoker
@@ -106,6 +104,7 @@ impl View {
         let is_same = |(own, other): (&ViewColumn, &ViewColumn)| {
             own.name == other.name && own.source == other.source
         };
+
         // Only its columns tell which table a view reads.
         let is_same_table = other.columns.is_empty()
             || (&self.table.schema, &self.table.name) == (&other.table.schema, &other.table.name);
@@ -120,18 +119,49 @@ impl View {
         let reads = |role: &str, column: &ViewColumn| {
             reading().any(|right| {
                 [role, "PUBLIC"].contains(&right.role.as_str())
-                    && right.column.as_ref().is_none_or(|it| *it == column.name)
+                    && right.column.as_ref().is_none_or(|name| *name == column.name)
             })
         };
+
         let roles = reading().map(|right| right.role.as_str());
         roles.filter(|role| !self.columns.iter().all(|column| reads(role, column))).collect()
     }
 
+    /// Where this view has the column. A column that it lacks sorts last.
     fn position_of(&self, column: &ViewColumn) -> usize {
-        let by_source = self.columns.iter().position(|it| it.source == column.source);
-        let by_name = || self.columns.iter().position(|it| it.name == column.name);
+        let by_source = self.columns.iter().position(|own| own.source == column.source);
+        let by_name = || self.columns.iter().position(|own| own.name == column.name);
         by_source.or_else(by_name).unwrap_or(usize::MAX)
     }
+}
+
+/// Lists the columns that the view leaves out, besides the old columns that have an alias.
+fn withheld_columns<'a>(
+    scope: &'a Scope,
+    snapshot: &'a Snapshot,
+    table: &'a Relation,
+    present: Option<&View>,
+) -> Vec<&'a String> {
+    let mut withheld = Vec::new();
+
+    // A view on the new columns of another migration would keep that one from rolling back.
+    for (running, carrier) in carriers(scope, table) {
+        let is_under_way = running.phase < Phase::Contracted && !running.plan.keep_key;
+        if is_under_way && !running.is_shown {
+            withheld.push(&carrier.new);
+        }
+    }
+
+    // A reference that is not in the plan has only old ids, and an error is better than an old id
+    // among new ones. But an app may rely on a column that the view has already.
+    for (_, name) in unplanned(scope, snapshot) {
+        let is_in_table = name.schema == table.schema && name.table == table.name;
+        let is_in_view = present.is_some_and(|view| view.column(&name.column).is_some());
+        if is_in_table && !is_in_view {
+            withheld.push(&name.column);
+        }
+    }
+    withheld
 }
 
 /// Lists the table's columns of migrated ids that have their new column, each with its migration.
@@ -139,9 +169,13 @@ pub(super) fn carriers<'a>(
     scope: &'a Scope,
     table: &'a Relation,
 ) -> impl Iterator<Item = (&'a Running, &'a Carrier)> {
-    let all = scope.migrations.iter().flat_map(|it| it.plan.carriers.iter().map(move |c| (it, c)));
-    all.filter(|(it, carrier)| {
-        table.is(&it.plan.tables[carrier.table]) && table.column(&carrier.new).is_some()
+    let all = scope
+        .migrations
+        .iter()
+        .flat_map(|running| running.plan.carriers.iter().map(move |carrier| (running, carrier)));
+    all.filter(|(running, carrier)| {
+        table.is_same_as(&running.plan.tables[carrier.table])
+            && table.column(&carrier.new).is_some()
     })
 }
 
@@ -159,9 +193,11 @@ pub(super) fn unplanned<'a>(
                 && carrier.column.name == name.column
         })
     };
+
     scope.unfinished().flat_map(move |Running { plan, .. }| {
         let links = snapshot.links.iter();
-        let added = links.filter(move |it| is_planned(plan, &it.to) && !is_planned(plan, &it.from));
+        let added =
+            links.filter(move |link| is_planned(plan, &link.to) && !is_planned(plan, &link.from));
         added.map(move |link| (plan, &link.from))
     })
 }
@@ -170,20 +206,30 @@ pub(super) fn unplanned<'a>(
 fn aliases(scope: &Scope, table: &Relation, present: Option<&View>) -> BTreeMap<String, String> {
     // A migration may have been forgotten without a rename. Only the record knows its columns then.
     let Scope { contents, migrations, .. } = scope;
-    let mut recorded = contents.tables.iter();
-    let recorded = recorded.find(|it| (&it.schema, &it.name) == (&table.schema, &table.name));
-    let mut aliases = recorded.map(|it| it.aliases.clone()).unwrap_or_default();
+    let recorded = contents
+        .tables
+        .iter()
+        .find(|shown| shown.schema == table.schema && shown.name == table.name);
+    let mut aliases = recorded.map(|shown| shown.aliases.clone()).unwrap_or_default();
+
     // The first release with views recorded no aliases. But a new column's name begins with the old one.
     let has_forgotten =
-        migrations.iter().filter(|it| it.is_shown).count() < contents.migrations.len();
-    if let Some(view) = present.filter(|_| has_forgotten && contents.tables.is_empty()) {
-        let suffixed = view.columns.iter().filter(|it| it.source.starts_with(&it.name));
-        aliases.extend(suffixed.map(|it| (it.source.clone(), it.name.clone())));
+        migrations.iter().filter(|running| running.is_shown).count() < contents.migrations.len();
+    let is_from_first_release = contents.tables.is_empty();
+    if has_forgotten
+        && is_from_first_release
+        && let Some(view) = present
+    {
+        let suffixed = view.columns.iter().filter(|column| column.source.starts_with(&column.name));
+        aliases.extend(suffixed.map(|column| (column.source.clone(), column.name.clone())));
     }
+
+    // These aliases apply only once the old column is gone, and until the new one is renamed.
     aliases.retain(|new, old| table.column(new).is_some() && table.column(old).is_none());
 
-    let shown =
-        carriers(scope, table).filter(|(it, _)| it.is_shown || it.phase == Phase::Contracted);
+    // The migrations that still exist name their columns themselves.
+    let shown = carriers(scope, table)
+        .filter(|(running, _)| running.is_shown || running.phase == Phase::Contracted);
     aliases.extend(shown.map(|(_, carrier)| (carrier.new.clone(), carrier.column.name.clone())));
     aliases
 }
@@ -199,23 +245,32 @@ fn default(
     column: &Attribute,
 ) -> Option<String> {
     let has_own = column.default.is_some() || column.is_identity;
-    for (Running { plan, .. }, call) in scope.unfinished().zip(&snapshot.key_calls) {
-        let is_column = |it: &&Carrier| table.is(&plan.tables[it.table]) && it.new == column.name;
+
+    // A column of new ids gets the default that the last phase will give it.
+    for (Running { plan, .. }, key_call) in scope.unfinished().zip(&snapshot.key_calls) {
+        let is_column = |carrier: &&Carrier| {
+            table.is_same_as(&plan.tables[carrier.table]) && carrier.new == column.name
+        };
         let Some(carrier) = plan.carriers.iter().find(is_column) else { continue };
+
         if carrier == plan.key() {
             // A default that the operator has given the new key also serves the view.
-            let call = call.clone().unwrap_or_else(|| format!("{}()", view_function(plan)));
-            return (carrier.column.default.is_some() && !has_own).then_some(call);
+            let app_supplies_ids = carrier.column.default.is_none();
+            if has_own || app_supplies_ids {
+                return None;
+            }
+            return Some(key_call.clone().unwrap_or_else(|| format!("{}()", view_function(plan))));
         }
         if plan.keeps_zero_default(carrier) && !has_own {
             return Some("0".into());
         }
     }
+
     // A copy of a key's default would keep a later migration from dropping that key. Without the
     // copy, `SET id = DEFAULT` fails, because the column refuses NULL.
     let default = column.default.clone()?;
     let is_serial = !column.is_nullable && default.starts_with("nextval(");
-    (!column.is_key && !is_serial).then_some(default)
+    if column.is_key || is_serial { None } else { Some(default) }
 }
 
 /// Returns the table's rights, with the view's names of the columns.

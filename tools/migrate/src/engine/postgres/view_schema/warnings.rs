@@ -27,6 +27,7 @@ pub(super) fn of_view(scope: &Scope, table: &Relation, view: &View) -> Vec<Strin
     let views = &scope.schema;
     let Relation { schema, name, .. } = table;
     let mut warnings = of_old_columns(scope, table);
+
     let readers = Vec::from_iter(view.partial_readers());
     if table.has_row_security && !readers.is_empty() {
         warnings.push(format!(
@@ -35,14 +36,17 @@ pub(super) fn of_view(scope: &Scope, table: &Relation, view: &View) -> Vec<Strin
             readers.join(", ")
         ));
     }
+
     for other in table.namesakes.iter().filter(|other| *other != views) {
         warnings.push(format!(
             "{views}.{name} shows {schema}.{name}, and hides {other}.{name}: an app that means the \
              latter must name its schema"
         ));
     }
+
     let shown = table.columns.iter().map(|column| &column.name);
-    let in_order = shown.filter(|source| view.columns.iter().any(|it| it.source == **source));
+    let in_order =
+        shown.filter(|source| view.columns.iter().any(|column| column.source == **source));
     if !in_order.eq(view.columns.iter().map(|column| &column.source)) {
         warnings.push(format!(
             "{views}.{name} keeps its order of columns, which differs from the table's: before you \
@@ -58,20 +62,26 @@ fn of_old_columns(scope: &Scope, table: &Relation) -> Vec<String> {
         let own = table.rights.iter().filter(|right| right.column.as_ref() == Some(column));
         own.map(|right| (&right.role, &right.privilege)).collect()
     };
+
     let mut warnings = Vec::new();
-    for (running, carrier) in carriers(scope, table).filter(|(it, _)| it.is_shown) {
+    for (running, carrier) in carriers(scope, table).filter(|(running, _)| running.is_shown) {
         let Some(old) = table.column(&carrier.column.name) else { continue };
         let name = format!("{}.{}", table.name, old.name);
+
         if rights(&old.name) != rights(&carrier.new) {
             warnings.push(format!(
-                "{name} and {0} have different rights, and the view has those of {0}: grant and \
+                "{name} and {new} have different rights, and the view has those of {new}: grant and \
                  revoke on both columns",
-                carrier.new
+                new = carrier.new
             ));
         }
-        let stays = running.plan.keeps_zero_default(carrier) && !old.is_nullable;
-        if let Some(default) =
-            old.default.as_ref().filter(|_| carrier != running.plan.key() && !stays)
+
+        // A default of 0 for "no row" means the same with new ids.
+        let default_stays = running.plan.keeps_zero_default(carrier) && !old.is_nullable;
+        let is_reference = carrier != running.plan.key();
+        if is_reference
+            && !default_stays
+            && let Some(default) = &old.default
         {
             warnings.push(format!(
                 "until the last phase, an INSERT through the view that gives {name} no id or NULL \

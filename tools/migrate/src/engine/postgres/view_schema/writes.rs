@@ -1,5 +1,7 @@
 //! Prepares a migration for writes through the views, and warns of the app's objects that would mix
 //! old and new ids.
+//!
+//! The *fence* is the first tick for new rows. All backfilled ids lie before it.
 
 use crate::check::READERS;
 use crate::engine::conditions::Stage;
@@ -20,10 +22,13 @@ pub(super) fn prepare(
 ) -> Result<Vec<Step>, Error> {
     let mut plan = plan.clone();
     plan.set_text(Property::Views, Some(schema.into()));
+
+    // Before the swap, writes through the views need further triggers: see `clearing`.
     let mut steps = match *phase < Phase::Swapped {
         true => steps::switch_triggers(&plan, &plan.target.lanes()?, Stage::Enforced)?,
         false => Vec::new(),
     };
+
     // A migration that an earlier release has verified lacks the lookup.
     let title = format!("create {}", lookup::view(&plan));
     let exists = format!(
@@ -31,6 +36,7 @@ pub(super) fn prepare(
         Postgres.literal(&lookup::view(&plan))
     );
     steps.push(Step::unlocked(title, lookup::of_table(&plan)).unless(exists));
+
     if plan.key().column.default.is_some() {
         steps.push(Step::unlocked("create the default of the view's key", key_function(&plan)?));
     }
@@ -42,7 +48,8 @@ pub(super) fn prepare(
 /// An id from the triggers marks a client that knows only old ids. So the function has its own
 /// counter, and uses the backfill's node id. The backfill's own ids all lie before the fence.
 fn key_function(plan: &Plan) -> Result<Vec<String>, Error> {
-    let (function, sequence) = (view_function(plan), view_positions(plan));
+    let function = view_function(plan);
+    let sequence = view_positions(plan);
     let target = Target { trigger_lane: plan.target.backfill_lane, ..plan.target.clone() };
     Ok(vec![
         format!("CREATE SEQUENCE IF NOT EXISTS {sequence} AS bigint MINVALUE 0 START 0"),
@@ -66,14 +73,16 @@ pub(super) async fn warn(
             plan.root().name
         ));
     }
+
     for (kind, what) in plan.method().dependents(session, plan).await? {
-        warnings.extend((kind == READERS).then(|| {
-            format!(
+        if kind == READERS {
+            warnings.push(format!(
                 "{what} uses old ids, and would find new ones under the search_path of {schema}: \
                  qualify its tables with their schema, or give its function a search_path"
-            )
-        }));
+            ));
+        }
     }
+
     let old_columns = plan.carriers.iter().map(|carrier| {
         let [_, old, _] = literals(plan, carrier);
         format!("a.attrelid IN {} AND a.attname = {old}", tree_of(plan, carrier.table))

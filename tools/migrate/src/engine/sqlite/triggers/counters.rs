@@ -16,6 +16,7 @@ pub(super) fn old_counter(plan: &Plan) -> String {
     Sqlite.own_name(&format!("{}_old", plan.name))
 }
 
+/// The statements that create a counter table, which starts at the SQL expression `last`.
 fn one_row(table: &str, last: &str) -> Vec<String> {
     vec![
         format!(
@@ -35,30 +36,40 @@ pub(in crate::engine::sqlite) fn drop_counters(plan: &Plan) -> Vec<String> {
     [position(plan), old_counter(plan)].map(|name| format!("DROP TABLE IF EXISTS {name}")).into()
 }
 
-/// Returns the direction in which the triggers count when they generate an old id for a row that
-/// was inserted without one. Returns `None` if the old ids are not integers.
-///
-/// - `true`: they count upwards, continuing the database's own counter.
-/// - `false`: they count downwards, starting below 0 and below all existing ids. No app generates
-///   ids in that range.
-pub(super) fn counts_upwards(plan: &Plan) -> Option<bool> {
-    let counts = plan.key().column.is_identity();
-    let upwards = counts && !matches!(plan.order, Order::Id { .. });
-    (plan.key().column.kind == Kind::Integer).then_some(upwards)
+/// How the triggers count when they generate an old id for a row that was inserted without one.
+pub(super) enum Direction {
+    /// They continue the database's own counter.
+    Up,
+    /// They start below 0 and below all existing ids. No app generates ids in that range.
+    Down,
+}
+
+/// Returns `None` if the old ids are not integers.
+pub(super) fn direction(plan: &Plan) -> Option<Direction> {
+    let key = &plan.key().column;
+    if key.kind != Kind::Integer {
+        return None;
+    }
+
+    // Ids that contain their time of creation come from the app, even if the key is the rowid.
+    let database_counts = key.is_identity() && !matches!(plan.order, Order::Id { .. });
+    Some(if database_counts { Direction::Up } else { Direction::Down })
 }
 
 /// The statements that create the counter of old ids. They run while the old id is still the key.
 pub(in crate::engine::sqlite) fn old_ids(plan: &Plan, autoincrements: bool) -> Vec<String> {
-    let (root, id) = (Sqlite.table(plan, 0), Sqlite.quote(&plan.key().column.name));
-    let Some(upwards) = counts_upwards(plan) else { return Vec::new() };
-    let counted = match (upwards, autoincrements) {
-        (true, true) => format!(
+    let root = Sqlite.table(plan, 0);
+    let id = Sqlite.quote(&plan.key().column.name);
+    let Some(direction) = direction(plan) else { return Vec::new() };
+
+    let counted = match direction {
+        Direction::Up if autoincrements => format!(
             "max(coalesce((SELECT max({id}) FROM {root}), 0), \
              coalesce((SELECT seq FROM sqlite_sequence WHERE name = {}), 0))",
             Sqlite.literal(&plan.root().name)
         ),
-        (true, false) => format!("coalesce((SELECT max({id}) FROM {root}), 0)"),
-        (false, _) => format!("min(coalesce((SELECT min({id}) FROM {root}), 0), 0)"),
+        Direction::Up => format!("coalesce((SELECT max({id}) FROM {root}), 0)"),
+        Direction::Down => format!("min(coalesce((SELECT min({id}) FROM {root}), 0), 0)"),
     };
     one_row(&old_counter(plan), &counted)
 }
@@ -73,9 +84,9 @@ pub(in crate::engine::sqlite) fn last_old_id(plan: &Plan) -> String {
 /// none, and the next swap must continue after it.
 pub(in crate::engine::sqlite) fn save_last_old_id(plan: &Plan) -> String {
     format!(
-        "UPDATE {} SET last = max(last, (SELECT coalesce(max(seq), 0) FROM sqlite_sequence WHERE name = {}))",
-        old_counter(plan),
-        Sqlite.literal(&plan.root().name)
+        "UPDATE {counter} SET last = max(last, (SELECT coalesce(max(seq), 0) FROM sqlite_sequence WHERE name = {table}))",
+        counter = old_counter(plan),
+        table = Sqlite.literal(&plan.root().name)
     )
 }
 
@@ -86,8 +97,11 @@ pub(in crate::engine::sqlite) fn save_last_old_id(plan: &Plan) -> String {
 /// how recently a client did so.
 pub(super) fn take_position(plan: &Plan, lanes: &Lanes, condition: &str) -> String {
     let base = lanes.timebase();
-    let (epoch, tick) = (base.epoch().as_nanos() / 1_000_000, base.tick_nanos());
-    let (fence, per_tick) = (plan.fence.unwrap_or(0), lanes.per_tick());
+    let epoch = base.epoch().as_nanos() / 1_000_000;
+    let tick = base.tick_nanos();
+    let fence = plan.fence.unwrap_or(0);
+    let per_tick = lanes.per_tick();
+
     // This reads the clock twice, for the seconds and for the milliseconds. That is safe, because
     // `'now'` does not change within a statement.
     let millis = Sqlite.facts().now;

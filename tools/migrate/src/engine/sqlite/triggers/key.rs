@@ -1,9 +1,12 @@
 //! The trigger statements that fill in the ids of the migrated table itself. They give every row a
 //! new id, and restore that id if a client changes it. After the app has stopped writing old ids,
 //! they generate the old id too.
+//!
+//! The *swap* is the step that moves the keys to the new ids. `Lanes` holds the layout of the new
+//! ids, and the node ids of the backfill and the triggers.
 
 use super::super::{Dialect, Sqlite, changed};
-use super::counters::{counts_upwards, old_counter, position, take_position};
+use super::counters::{Direction, direction, old_counter, position, take_position};
 use super::{Bodies, refuse_null};
 use crate::Error;
 use crate::engine::conditions::{self, Stage};
@@ -11,13 +14,13 @@ use crate::engine::ids::{self, Pieces};
 use crate::schema::{Kind, Plan, Property};
 use crate::target::Lanes;
 
-/// Returns the table that holds the recursion marker, and an SQL condition that selects the marker.
+/// Returns an SQL condition that selects the recursion marker in the table `edited`.
 ///
 /// If a client changes a new id, our trigger restores it with another UPDATE, which must not fire
 /// the trigger again. So the trigger first inserts a marker into the table `edited`: a row with an
 /// empty id. It deletes the marker after the UPDATE.
-fn mark(plan: &Plan) -> (String, String) {
-    (Sqlite.own_name("edited"), format!("name = {} AND id = ''", Sqlite.literal(&plan.name)))
+fn is_marker(plan: &Plan) -> String {
+    format!("name = {} AND id = ''", Sqlite.literal(&plan.name))
 }
 
 /// Returns an SQL condition that is true if an update changes a row's existing new id.
@@ -28,21 +31,26 @@ fn new_id_changes(plan: &Plan) -> String {
 
 /// Like `new_id_changes`, but the condition is false while our own trigger restores the id.
 pub(super) fn client_changes_new_id(plan: &Plan) -> String {
-    let (is_changed, (edited, mark)) = (new_id_changes(plan), mark(plan));
-    format!("{is_changed} AND NOT EXISTS (SELECT 1 FROM {edited} WHERE {mark})")
+    let is_changed = new_id_changes(plan);
+    let edited = Sqlite.own_name("edited");
+    let is_marker = is_marker(plan);
+    format!("{is_changed} AND NOT EXISTS (SELECT 1 FROM {edited} WHERE {is_marker})")
 }
 
 /// Returns statements that restore a row's new id if an update has changed it. They must be the
 /// first statements in the trigger.
 fn put_back(plan: &Plan) -> [String; 3] {
-    let (root, new, name) =
-        (Sqlite.table(plan, 0), Sqlite.quote(&plan.key().new), Sqlite.literal(&plan.name));
-    let (edited, mark) = mark(plan);
+    let root = Sqlite.table(plan, 0);
+    let new = Sqlite.quote(&plan.key().new);
+    let name = Sqlite.literal(&plan.name);
+    let edited = Sqlite.own_name("edited");
+    let is_marker = is_marker(plan);
     let is_changed = new_id_changes(plan);
+
     [
         format!("INSERT OR IGNORE INTO {edited} (name, id) SELECT {name}, '' WHERE {is_changed}"),
         format!("UPDATE {root} SET {new} = OLD.{new} WHERE {is_changed} AND rowid = NEW.rowid"),
-        format!("DELETE FROM {edited} WHERE {is_changed} AND {mark}"),
+        format!("DELETE FROM {edited} WHERE {is_changed} AND {is_marker}"),
     ]
 }
 
@@ -56,18 +64,24 @@ pub(super) fn complete(
     if stage != Stage::Swapped {
         update.extend(put_back(plan));
     }
+
     let key = plan.key();
-    let (old, new) = (Sqlite.quote(&key.column.name), Sqlite.quote(&key.new));
+    let old = Sqlite.quote(&key.column.name);
+    let new = Sqlite.quote(&key.new);
     insert.extend(give_missing_ids(plan, lanes, stage)?);
+
     let moved = conditions::changes_order(plan, changed);
     // The backfill reads rows in the order of their key or time of creation. If an update changes
     // these columns, a row that has no new id yet could move into the part that the backfill has
     // already passed. So give that row its new id at once.
     let condition = format!("OLD.{new} IS NULL AND NEW.{new} IS NULL AND ({moved})");
     update.extend(give_id(plan, lanes, &condition)?);
+
+    // After such an update, a backfilled id may look out of order. Tell the verification.
     let backfilled = conditions::is_backfilled(&Sqlite, plan, lanes)?;
     let edited = conditions::record_edited(&Sqlite, plan, "INSERT OR IGNORE INTO");
     update.push(format!("{edited} WHERE {backfilled} AND ({moved})"));
+
     if stage == Stage::Swapped {
         // The migration checks whether any client still writes only old ids, by watching the
         // triggers' id counter. So advance that counter if an update changes the old id but not the
@@ -76,6 +90,7 @@ pub(super) fn complete(
             "OLD.{old} IS NOT NULL AND NEW.{old} IS NOT OLD.{old} AND NEW.{new} IS OLD.{new}"
         );
         update.push(take_position(plan, lanes, &changed));
+
         if !key.column.nullable && !plan.keeps_rowid() {
             let is_cleared = format!("OLD.{old} IS NOT NULL AND NEW.{old} IS NULL");
             update.push(format!("{} WHERE {is_cleared}", refuse_null(plan, key)));
@@ -109,16 +124,19 @@ fn generate_old_id(plan: &Plan, old: &str) -> Vec<String> {
     let set = |value: &str| {
         format!("UPDATE {root} SET {old} = {value} WHERE {missing} AND rowid = NEW.rowid")
     };
+
+    // A text key gets a random UUID, with the version 4 and the variant 8.
     let uuid = "substr(h, 1, 12) || '4' || substr(h, 14, 3) || '8' || substr(h, 18)";
     let hex = "(SELECT lower(hex(randomblob(16))) AS h)";
-    match (counts_upwards(plan), plan.key().column.kind) {
-        (Some(upwards), _) => {
+
+    match (direction(plan), plan.key().column.kind) {
+        (Some(direction), _) => {
             let counter = old_counter(plan);
-            let step = match upwards {
-                true => format!(
+            let step = match direction {
+                Direction::Up => format!(
                     "max(last + 1, NEW.rowid, coalesce((SELECT max({old}) FROM {root}), 0) + 1)"
                 ),
-                false => "last - 1".into(),
+                Direction::Down => "last - 1".into(),
             };
             let count = format!("UPDATE {counter} SET last = {step} WHERE {missing}");
             vec![count, set(&format!("(SELECT last FROM {counter})"))]
@@ -136,13 +154,14 @@ fn generate_old_id(plan: &Plan, old: &str) -> Vec<String> {
 /// The first statement increments the triggers' counter. If the counter is behind the clock, it
 /// jumps to the current tick instead. The second statement builds the id from the counter.
 fn give_id(plan: &Plan, lanes: &Lanes, condition: &str) -> Result<[String; 2], Error> {
-    let (root, new) = (Sqlite.table(plan, 0), Sqlite.quote(&plan.key().new));
-    let dressed = ids::of_position(&Sqlite, lanes, &Hex { is_utf16: plan.has(Property::Utf16) })?;
+    let root = Sqlite.table(plan, 0);
+    let new = Sqlite.quote(&plan.key().new);
+    let id = ids::of_position(&Sqlite, lanes, &Hex { is_utf16: plan.has(Property::Utf16) })?;
     let position = position(plan);
     Ok([
         take_position(plan, lanes, condition),
         format!(
-            "UPDATE {root} SET {new} = (SELECT {dressed} FROM (SELECT last AS p FROM {position})) \
+            "UPDATE {root} SET {new} = (SELECT {id} FROM (SELECT last AS p FROM {position})) \
              WHERE {condition} AND rowid = NEW.rowid AND {new} IS NULL"
         ),
     ])
@@ -173,6 +192,8 @@ impl Pieces for Hex {
         if self.is_utf16 {
             return format!("unhex({digits})");
         }
+
+        // `d` lacks the digit 0, so `instr` returns each digit's value.
         let digit = |place: usize| format!("instr(d, substr(h, {place}, 1))");
         let byte = |i: usize| {
             format!("substr(b, {} * 16 + {} + 1, 1)", digit(2 * i + 1), digit(2 * i + 2))

@@ -1,6 +1,10 @@
 //! Builds the triggers that keep a row's old and new ids consistent, no matter how a client writes
 //! the row. There is one trigger for each table and event.
 //!
+//! A *carrier* is a column that holds migrated ids: the key (`plan.carriers[0]`), or a reference to
+//! it. The *swap* is the step that moves the keys to the new ids. Tables are given by their
+//! position in `plan.tables`, where 0 is the migrated table.
+//!
 //! In SQLite, a trigger cannot change a row before it is written. So our triggers run after the
 //! write, and then update the row. They also run when a foreign key action, such as
 //! `ON UPDATE CASCADE`, changes a row.
@@ -59,12 +63,14 @@ pub(super) fn expected(plan: &Plan) -> Vec<Expected> {
 pub(super) fn complete_keys(plan: &Plan, stage: Stage) -> Result<Vec<String>, Error> {
     let [old, new] = [&plan.key().column.name, &plan.key().new].map(|name| Sqlite.quote(name));
     let body = key::give_missing_ids(plan, &plan.target.lanes()?, stage)?;
-    let (root, trigger) = (Sqlite.table(plan, 0), name(plan, 0, "fill"));
+    let root = Sqlite.table(plan, 0);
+    let trigger = name(plan, 0, "fill");
     Ok(vec![
         format!(
             "CREATE TRIGGER {trigger} AFTER UPDATE OF {old} ON {root} BEGIN {}; END",
             body.join("; ")
         ),
+        // This update changes nothing, but fires the trigger.
         format!("UPDATE {root} SET {old} = {old} WHERE {new} IS NULL OR {old} IS NULL"),
         format!("DROP TRIGGER {trigger}"),
     ])
@@ -96,6 +102,7 @@ pub(super) fn triggers(
     if table == 0 {
         key::complete(plan, lanes, stage, &mut bodies)?;
     }
+
     // If a referring column is also the table's rowid, fill it in last. The trigger's statements
     // find the row by its rowid, so they would miss the row once the rowid has changed. The column
     // stops being the rowid in the swap.
@@ -114,17 +121,10 @@ pub(super) fn triggers(
         references::complete(plan, lanes, carrier, stage, &mut bodies);
         references::refuse(plan, carrier, stage, &mut bodies);
     }
-    let (columns, when) = fires_on(plan, table, stage);
+
     let mut sql = drop_triggers(plan, table);
-    sql.push(create(plan, table, "insert", "", "", &bodies.insert));
-    // The update trigger must fire when the row's creation time changes. If that time is a
-    // generated column, `UPDATE OF` never matches it, even if its value changes. In that case,
-    // leave out `OF` so that the trigger fires on every update.
-    let columns = match table == 0 && time_is_computed(plan)? {
-        true => String::new(),
-        false => format!(" OF {}", Sqlite.quote_all(&columns)),
-    };
-    sql.push(create(plan, table, "update", &columns, &when, &bodies.update));
+    sql.push(create(plan, table, "insert", &Filter::default(), &bodies.insert));
+    sql.push(create(plan, table, "update", &update_filter(plan, table, stage)?, &bodies.update));
     Ok(sql)
 }
 
@@ -136,6 +136,7 @@ fn refuse_null(plan: &Plan, carrier: &Carrier) -> String {
     format!("SELECT RAISE(ABORT, {})", Sqlite.literal(&message))
 }
 
+/// Whether the creation time is a generated column.
 fn time_is_computed(plan: &Plan) -> Result<bool, Error> {
     let Order::Time { column, .. } = &plan.order else { return Ok(false) };
     let found = definition(plan, 0)?;
@@ -149,8 +150,37 @@ fn references_of(plan: &Plan, table: usize) -> impl Iterator<Item = &Carrier> {
     plan.carriers.iter().skip(1).filter(move |carrier| carrier.table == table)
 }
 
-/// Returns the update trigger's UPDATE OF columns and its WHEN clause, which may be empty.
-fn fires_on(plan: &Plan, table: usize, stage: Stage) -> (Vec<String>, String) {
+/// The clauses that limit when a trigger fires. Each is empty, or begins with a space.
+#[derive(Default)]
+struct Filter {
+    of_columns: String,
+    when: String,
+}
+
+fn update_filter(plan: &Plan, table: usize, stage: Stage) -> Result<Filter, Error> {
+    let mut filter = Filter::default();
+    let mut columns = watched_columns(plan, table);
+
+    // Before the swap, the trigger also undoes a change of the new key. The backfill only fills
+    // that key in, and must not fire the trigger, so a WHEN clause excludes its updates.
+    if table == 0 && stage != Stage::Swapped {
+        let others: Vec<_> = columns.iter().map(|name| changed(name)).collect();
+        filter.when =
+            format!(" WHEN {} OR ({})", others.join(" OR "), key::client_changes_new_id(plan));
+        columns.push(plan.key().new.clone());
+    }
+
+    // The trigger must fire when the row's creation time changes. If that time is a generated
+    // column, `UPDATE OF` never matches it, even if its value changes.
+    let needs_every_update = table == 0 && time_is_computed(plan)?;
+    if !needs_every_update {
+        filter.of_columns = format!(" OF {}", Sqlite.quote_all(&columns));
+    }
+    Ok(filter)
+}
+
+/// The columns whose updates fire a table's trigger in every stage.
+fn watched_columns(plan: &Plan, table: usize) -> Vec<String> {
     let mut columns = Vec::new();
     if table == 0 {
         if let Order::Time { column, .. } = &plan.order {
@@ -162,35 +192,29 @@ fn fires_on(plan: &Plan, table: usize, stage: Stage) -> (Vec<String>, String) {
             columns.extend(["rowid", "_rowid_", "oid"].map(String::from));
         }
     }
+
     for carrier in references_of(plan, table) {
         columns.extend([carrier.column.name.clone(), carrier.new.clone()]);
-        columns
-            .extend(plan.declared(carrier).and_then(|it| it.when).map(|(column, _)| column.name));
+        // A polymorphic reference also changes its target with its type column.
+        if let Some((type_column, _)) = plan.declared(carrier).and_then(|declared| declared.when) {
+            columns.push(type_column.name);
+        }
     }
-    if table != 0 || stage == Stage::Swapped {
-        return (columns, String::new());
-    }
-    // The backfill only fills in the new id, and must not fire the trigger. The WHEN clause
-    // excludes such updates.
-    let others: Vec<_> = columns.iter().map(|name| changed(name)).collect();
-    let when = format!(" WHEN {} OR ({})", others.join(" OR "), key::client_changes_new_id(plan));
-    columns.push(plan.key().new.clone());
-    (columns, when)
+    columns
 }
 
 fn create(
     plan: &Plan,
     table: usize,
     event: &str,
-    columns: &str,
-    when: &str,
+    Filter { of_columns, when }: &Filter,
     body: &[String],
 ) -> String {
     format!(
-        "CREATE TRIGGER {} AFTER {}{columns} ON {} FOR EACH ROW{when} BEGIN\n    {};\nEND",
-        name(plan, table, event),
-        event.to_uppercase(),
-        Sqlite.table(plan, table),
-        body.join(";\n    ")
+        "CREATE TRIGGER {name} AFTER {event}{of_columns} ON {table} FOR EACH ROW{when} BEGIN\n    {body};\nEND",
+        name = name(plan, table, event),
+        event = event.to_uppercase(),
+        table = Sqlite.table(plan, table),
+        body = body.join(";\n    ")
     )
 }

@@ -1,6 +1,9 @@
 //! Trigger statements for references (foreign keys). During a migration, a reference has two
 //! columns: the old id and the new id of the row that it points to. The triggers fill in one column
 //! from the other, and refuse references to missing rows.
+//!
+//! A *carrier* is a column that holds migrated ids: the key (`plan.carriers[0]`), or a reference to
+//! it. The *swap* is the step that moves the keys to the new ids.
 
 use super::super::{Dialect, Sqlite, changed};
 use super::counters::take_position;
@@ -16,73 +19,107 @@ pub(super) fn complete(
     lanes: &Lanes,
     carrier: &Carrier,
     stage: Stage,
+    bodies: &mut Bodies,
+) {
+    match stage {
+        Stage::Filling | Stage::Enforced => complete_before_swap(plan, carrier, stage, bodies),
+        Stage::Swapped => complete_after_swap(plan, lanes, carrier, bodies),
+    }
+}
+
+/// Before the swap, the old id wins, unless the client has written only the new one.
+fn complete_before_swap(
+    plan: &Plan,
+    carrier: &Carrier,
+    stage: Stage,
     Bodies { insert, update }: &mut Bodies,
 ) {
-    let (old, new) = (Sqlite.quote(&carrier.column.name), Sqlite.quote(&carrier.new));
-    let table = Sqlite.table(plan, carrier.table);
-    let [correct_id, correct_old_id] = [Side::Old, Side::New].map(|it| other_id(plan, carrier, it));
-    // Builds an UPDATE that fills the column `set`. It writes nothing if `set` is already correct.
-    let follow = |set: &str, found: &str, condition: &str| {
-        format!(
-            "UPDATE {table} SET {set} = {found} WHERE rowid = NEW.rowid AND ({condition}) AND {set} IS NOT {found}"
-        )
-    };
-    let new_from_old = |condition: &str| follow(&new, &correct_id, condition);
-    let old_from_new = |condition: &str| follow(&old, &correct_old_id, condition);
-    let (old_changed, new_changed) =
-        (conditions::old_changed(plan, carrier, changed), changed(&carrier.new));
-    if stage == Stage::Swapped {
-        // The migration needs to know whether any client still writes only old ids. It finds out by
-        // watching the id counter, so advance the counter on each such write.
-        //
-        // Our own insert trigger also updates only the old id, when it fills that id in. To avoid
-        // counting it as a client, ignore updates in which the new id is already correct.
-        let not_default = conditions::and_not_default(&Sqlite, carrier);
-        let by_old = format!("NEW.{new} IS NULL AND NEW.{old} IS NOT NULL{not_default}");
-        insert.push(take_position(plan, lanes, &by_old));
-        let by_old =
-            format!("{old_changed} AND NEW.{new} IS OLD.{new} AND NEW.{new} IS NOT {correct_id}");
-        update.push(take_position(plan, lanes, &by_old));
-        insert.push(old_from_new(&format!("NEW.{new} IS NOT NULL OR NEW.{old} IS NULL")));
-        insert.push(new_from_old(&format!("NEW.{new} IS NULL AND NEW.{old} IS NOT NULL")));
-        // If a client writes an old id that no row has, the trigger clears the new id. With recursive
-        // triggers, that must not clear the old id too, or nothing would refuse the write. ON DELETE
-        // SET NULL looks the same, except that the earlier parent is gone.
-        let is_unmatched = format!(
-            "NEW.{new} IS NULL AND {correct_id} IS NULL AND EXISTS (SELECT 1 FROM {} r WHERE r.{} = OLD.{new})",
-            Sqlite.table(plan, 0),
-            Sqlite.quote(&plan.key().new)
-        );
-        update.push(old_from_new(&format!("{new_changed} AND NOT ({is_unmatched})")));
+    let new_from_old = |condition: &str| fill_other_id(plan, carrier, Side::Old, condition);
+    let old_from_new = |condition: &str| fill_other_id(plan, carrier, Side::New, condition);
 
-        // The same holds for a new id that no row has.
-        let is_unmatched = format!(
-            "NEW.{old} IS NULL AND {correct_old_id} IS NULL AND EXISTS (SELECT 1 FROM {} r WHERE r.{} = OLD.{old})",
-            Sqlite.table(plan, 0),
-            Sqlite.quote(&plan.key().column.name)
-        );
-        let only_old_changed = format!("NOT ({new_changed}) AND {old_changed}");
-        update.push(new_from_old(&format!("{only_old_changed} AND NOT ({is_unmatched})")));
+    let old_is_given = if carrier.column.is_identity() {
+        // The old column is the rowid. If the client writes only the new id, SQLite invents an old
+        // id, and the trigger cannot tell that it is invented. So trust the old id only if the new
+        // id is missing or points to the same row.
+        let new = Sqlite.quote(&carrier.new);
+        format!("(NEW.{new} IS NULL OR NEW.{new} IS {})", other_id(plan, carrier, Side::Old))
     } else {
-        let given = match carrier.column.is_identity() {
-            // The old column is the rowid. If the client writes only the new id, SQLite invents an
-            // old id, and the trigger cannot tell that it is invented. So trust the old id only if
-            // the new id is missing or points to the same row.
-            true => format!("(NEW.{new} IS NULL OR NEW.{new} IS {correct_id})"),
-            false => conditions::old_is_given(&Sqlite, carrier),
-        };
-        insert.push(new_from_old(&given));
-        insert.push(old_from_new(&format!("NOT {given}")));
-        // The backfill's own updates are left alone.
-        let not_backfill = if stage == Stage::Filling {
-            format!(" AND {}", conditions::is_not_backfill(&Sqlite, carrier))
-        } else {
-            String::new()
-        };
-        let old_wins = conditions::old_wins(plan, carrier, changed);
-        update.push(new_from_old(&old_wins));
-        update.push(old_from_new(&format!("NOT ({old_wins}) AND {new_changed}{not_backfill}")));
+        conditions::old_is_given(&Sqlite, carrier)
+    };
+    insert.push(new_from_old(&old_is_given));
+    insert.push(old_from_new(&format!("NOT {old_is_given}")));
+
+    let old_wins = conditions::old_wins(plan, carrier, changed);
+    let mut new_wins = format!("NOT ({old_wins}) AND {}", changed(&carrier.new));
+    // The backfill's own updates are left alone.
+    if stage == Stage::Filling {
+        new_wins += &format!(" AND {}", conditions::is_not_backfill(&Sqlite, carrier));
     }
+    update.push(new_from_old(&old_wins));
+    update.push(old_from_new(&new_wins));
+}
+
+/// After the swap, the new id wins, unless the client has written only the old one.
+///
+/// The migration needs to know whether any client still does that. It finds out by watching the id
+/// counter, so each such write advances the counter.
+fn complete_after_swap(
+    plan: &Plan,
+    lanes: &Lanes,
+    carrier: &Carrier,
+    Bodies { insert, update }: &mut Bodies,
+) {
+    let old = Sqlite.quote(&carrier.column.name);
+    let new = Sqlite.quote(&carrier.new);
+    let new_from_old = |condition: &str| fill_other_id(plan, carrier, Side::Old, condition);
+    let old_from_new = |condition: &str| fill_other_id(plan, carrier, Side::New, condition);
+
+    let has_only_old = format!("NEW.{new} IS NULL AND NEW.{old} IS NOT NULL");
+    let not_default = conditions::and_not_default(&Sqlite, carrier);
+    insert.push(take_position(plan, lanes, &format!("{has_only_old}{not_default}")));
+    insert.push(old_from_new(&format!("NEW.{new} IS NOT NULL OR NEW.{old} IS NULL")));
+    insert.push(new_from_old(&has_only_old));
+
+    // Our own insert trigger also updates only the old id, when it fills that id in. To avoid
+    // counting it as a client, ignore updates in which the new id is already correct.
+    let old_changed = conditions::old_changed(plan, carrier, changed);
+    let correct_id = other_id(plan, carrier, Side::Old);
+    let by_old =
+        format!("{old_changed} AND NEW.{new} IS OLD.{new} AND NEW.{new} IS NOT {correct_id}");
+    update.push(take_position(plan, lanes, &by_old));
+
+    let new_changed = changed(&carrier.new);
+    let only_old_changed = format!("NOT ({new_changed}) AND {old_changed}");
+    let we_cleared_new = is_cleared_by_trigger(plan, carrier, Side::New);
+    let we_cleared_old = is_cleared_by_trigger(plan, carrier, Side::Old);
+    update.push(old_from_new(&format!("{new_changed} AND NOT ({we_cleared_new})")));
+    update.push(new_from_old(&format!("{only_old_changed} AND NOT ({we_cleared_old})")));
+}
+
+/// Returns an SQL condition: our own trigger has cleared the id on this side.
+///
+/// If a client writes an id that no row has, the trigger clears the other id. With recursive
+/// triggers, that must not clear the written id too, or nothing would refuse the write. ON DELETE
+/// SET NULL looks the same, except that the earlier parent is gone.
+fn is_cleared_by_trigger(plan: &Plan, carrier: &Carrier, side: Side) -> String {
+    format!(
+        "NEW.{column} IS NULL AND {correct_id} IS NULL AND EXISTS (SELECT 1 FROM {root} r WHERE r.{key} = OLD.{column})",
+        column = Sqlite.quote(side.column(carrier)),
+        correct_id = other_id(plan, carrier, side.other()),
+        root = Sqlite.table(plan, 0),
+        key = Sqlite.quote(side.column(plan.key()))
+    )
+}
+
+/// Returns an UPDATE that derives a reference's other id from the one on the side `given`, if
+/// `condition` holds. It writes nothing if that id is already correct.
+fn fill_other_id(plan: &Plan, carrier: &Carrier, given: Side, condition: &str) -> String {
+    let table = Sqlite.table(plan, carrier.table);
+    let other = Sqlite.quote(given.other().column(carrier));
+    let found = other_id(plan, carrier, given);
+    format!(
+        "UPDATE {table} SET {other} = {found} WHERE rowid = NEW.rowid AND ({condition}) AND {other} IS NOT {found}"
+    )
 }
 
 /// Returns SQL that looks up one id of a reference from the other.
@@ -91,6 +128,7 @@ fn other_id(plan: &Plan, carrier: &Carrier, given: Side) -> String {
         Lookup::new(&Sqlite, plan, carrier, given);
     let found = format!("(SELECT r.{other_key} FROM {root} r WHERE r.{key} = NEW.{known})");
     match passes {
+        // A value that is not an id of the migrated table is copied as it is.
         Some(passes) => format!("CASE WHEN {passes} THEN NEW.{known} ELSE {found} END"),
         None => found,
     }
@@ -106,9 +144,9 @@ pub(super) fn refuse(
     if stage == Stage::Swapped && !carrier.column.nullable {
         let [old, new] = [&carrier.column.name, &carrier.new].map(|name| Sqlite.quote(name));
         let refused = format!(
-            "{} FROM {} WHERE rowid = NEW.rowid AND {old} IS NULL AND {new} IS NULL",
-            refuse_null(plan, carrier),
-            Sqlite.table(plan, carrier.table)
+            "{refuse_null} FROM {table} WHERE rowid = NEW.rowid AND {old} IS NULL AND {new} IS NULL",
+            refuse_null = refuse_null(plan, carrier),
+            table = Sqlite.table(plan, carrier.table)
         );
         insert.push(refused.clone());
         update.push(refused);
@@ -118,8 +156,9 @@ pub(super) fn refuse(
     // Check this reference only if the update changed it. If a row has several references, the
     // triggers fill them in with one UPDATE each. The first of those updates must not fail because
     // the other references are still incomplete.
-    let (old, new) = (conditions::old_changed(plan, carrier, changed), changed(&carrier.new));
-    update.push(format!("{refused} AND ({old} OR {new})"));
+    let old_changed = conditions::old_changed(plan, carrier, changed);
+    let new_changed = changed(&carrier.new);
+    update.push(format!("{refused} AND ({old_changed} OR {new_changed})"));
     insert.push(refused);
 }
 
@@ -134,13 +173,15 @@ pub(super) fn refuse(
 ///   refers to itself or the foreign key is deferred, the app can still insert the referenced row
 ///   later. Then nothing is refused, and this function returns `None`.
 fn refusal(plan: &Plan, carrier: &Carrier, stage: Stage) -> Option<String> {
-    let late = plan.references_through(carrier).any(|reference| reference.is_deferred());
-    let (old, new) = (Sqlite.quote(&carrier.column.name), Sqlite.quote(&carrier.new));
+    let is_deferred = plan.references_through(carrier).any(|reference| reference.is_deferred());
+    let old = Sqlite.quote(&carrier.column.name);
+    let new = Sqlite.quote(&carrier.new);
     let incomplete = match stage {
         Stage::Filling => format!("{old} IS NULL AND {new} IS NOT NULL"),
-        _ if late || carrier.table == 0 => return None,
+        _ if is_deferred || carrier.table == 0 => return None,
         _ => format!("({old} IS NULL) <> ({new} IS NULL)"),
     };
+
     let table = &plan.tables[carrier.table].name;
     let message = format!(
         "idgen: {table}.{} breaks its FOREIGN KEY: no row has this id, or that row lacks its old \
@@ -148,9 +189,9 @@ fn refusal(plan: &Plan, carrier: &Carrier, stage: Stage) -> Option<String> {
         carrier.column.name
     );
     Some(format!(
-        "SELECT RAISE(ABORT, {}) FROM {} WHERE rowid = NEW.rowid AND {incomplete}{}",
-        Sqlite.literal(&message),
-        Sqlite.table(plan, carrier.table),
-        conditions::and_refers(plan, carrier, &|column| Sqlite.quote(column))
+        "SELECT RAISE(ABORT, {message}) FROM {table} WHERE rowid = NEW.rowid AND {incomplete}{and_refers}",
+        message = Sqlite.literal(&message),
+        table = Sqlite.table(plan, carrier.table),
+        and_refers = conditions::and_refers(plan, carrier, &|column| Sqlite.quote(column))
     ))
 }

@@ -269,7 +269,7 @@ pub(crate) async fn missing(
     let sql = dialect(plan.engine);
     let carrier = &plan.carriers[number];
     if let Some(copies) = plan.table_copies() {
-        return session.number(&copies.missing(plan, carrier.table), &[]).await;
+        return session.number(&copies.missing(plan, carrier.table)?, &[]).await;
     }
     let mut query = format!(
         "SELECT count(*) FROM {} WHERE {} IS NULL",

@@ -1,6 +1,7 @@
 //! Builds the SQL of the backfill. Workers run these statements, and the plan displays them.
 
 use super::rows;
+use crate::Error;
 use crate::engine::{Link, Lock, NUMBERED, Step, Work, between, dialect, passes};
 use crate::schema::{Column, Plan};
 use crate::store;
@@ -62,20 +63,20 @@ pub(super) fn assigning(plan: &Plan) -> String {
 
 /// Returns SQL that fills the referring column `plan.carriers[number]` in the rows that match
 /// `condition`.
-pub(crate) fn fill_reference(plan: &Plan, number: usize, condition: &str) -> String {
+pub(crate) fn fill_reference(plan: &Plan, number: usize, condition: &str) -> Result<String, Error> {
     if let Some(copies) = plan.table_copies() {
         return copies.fill(plan, plan.carriers[number].table, condition);
     }
-    with_link(plan, number, |link| dialect(plan.engine).follow(link, condition))
+    Ok(with_link(plan, number, |link| dialect(plan.engine).follow(link, condition)))
 }
 
 /// Returns SQL that fills the referring column `plan.carriers[number]` in at most `rows` rows,
 /// anywhere in the table.
-pub(super) fn sweeping(plan: &Plan, number: usize, rows: i64) -> String {
+pub(super) fn sweeping(plan: &Plan, number: usize, rows: i64) -> Result<String, Error> {
     if plan.table_copies().is_some() {
         return fill_reference(plan, number, &format!("1 = 1 LIMIT {rows}"));
     }
-    with_link(plan, number, |link| dialect(plan.engine).sweep(plan, link, rows))
+    Ok(with_link(plan, number, |link| dialect(plan.engine).sweep(plan, link, rows)))
 }
 
 fn with_link(plan: &Plan, number: usize, statement: impl Fn(&Link<'_>) -> String) -> String {
@@ -109,7 +110,7 @@ pub(crate) fn to_plan(plan: &Plan) -> Vec<Step> {
 
 /// Returns the steps of the backfill, to be shown to the operator. For each column of ids, a step
 /// lists the statements that fill one chunk.
-pub(crate) fn to_fill(plan: &Plan) -> Vec<Step> {
+pub(crate) fn to_fill(plan: &Plan) -> Result<Vec<Step>, Error> {
     let sql = dialect(plan.engine);
     let mut steps = Vec::new();
     for number in super::passes(plan) {
@@ -121,7 +122,7 @@ pub(crate) fn to_fill(plan: &Plan) -> Vec<Step> {
         } else {
             let columns = rows::columns(plan, number);
             let condition = chunk_condition(plan, &columns.iter().collect::<Vec<_>>());
-            vec![fill_reference(plan, number, &condition)]
+            vec![fill_reference(plan, number, &condition)?]
         };
         let statements = statements.into_iter().chain([store::finish_chunk_sql(sql)]).collect();
         let title = format!("fill {} in chunks", super::title(plan, number));
@@ -132,7 +133,7 @@ pub(crate) fn to_fill(plan: &Plan) -> Vec<Step> {
             steps.push(Step::shown(title, Lock::None, vec![queries.older.into()]));
         }
     }
-    steps
+    Ok(steps)
 }
 
 /// Returns the SQL condition for a chunk with a lower and an upper bound, for display.

@@ -107,7 +107,7 @@ async fn attempt(
         Part::Chunk(chunk) => fill(pass, session, chunk).await?,
         Part::Leftovers(filled) => {
             let rows = pass.options.chunk_rows.max(1);
-            let statement = statements::sweeping(&pass.plan, pass.number, rows);
+            let statement = statements::sweeping(&pass.plan, pass.number, rows)?;
             **filled = session.execute(&statement, &[]).await?;
             pass.options.pass("some swept")?;
         }
@@ -193,7 +193,7 @@ async fn in_transaction(
         let sql = dialect(pass.plan.engine);
         let (condition, parameters) =
             between(sql, "c", &columns, chunk.low.as_deref(), chunk.high.as_deref());
-        let statement = statements::fill_reference(&pass.plan, pass.number, &condition);
+        let statement = statements::fill_reference(&pass.plan, pass.number, &condition)?;
         chunk.filled = rows(session.execute(&statement, &parameters).await?);
     }
     pass.options.pass("chunk filled")?;

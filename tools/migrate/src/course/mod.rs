@@ -76,7 +76,7 @@ impl Plan {
         };
         let leg = |phase: Phase| {
             let mut steps = self.steps_into(phase)?.concat();
-            steps.extend(work(self, phase));
+            steps.extend(work(self, phase)?);
             let on = planned(steps);
             let back = phase.previous().map(|_| self.steps_out_of(phase)).transpose()?;
             let seconds = on.iter().map(|step| step.seconds).sum();

@@ -2,6 +2,7 @@
 
 use super::expected::Expected;
 use super::reader::Answer;
+use crate::Error;
 use crate::schema::Plan;
 use crate::session::Session;
 
@@ -9,13 +10,13 @@ use crate::session::Session;
 pub(crate) trait TableCopies: Sync {
     /// Returns SQL that copies the rows of `plan.tables[table]` that its copy lacks. `condition`
     /// selects them by the alias `c`, and may end with a LIMIT.
-    fn fill(&self, plan: &Plan, table: usize, condition: &str) -> String;
+    fn fill(&self, plan: &Plan, table: usize, condition: &str) -> Result<String, Error>;
 
     /// Returns SQL that counts the rows that the copy lacks.
-    fn missing(&self, plan: &Plan, table: usize) -> String;
+    fn missing(&self, plan: &Plan, table: usize) -> Result<String, Error>;
 
     /// Returns SQL that counts the rows in which a table and its copy differ.
-    fn differing(&self, plan: &Plan, table: usize) -> String;
+    fn differing(&self, plan: &Plan, table: usize) -> Result<String, Error>;
 
     /// Returns SQL that describes each transaction whose snapshot may be older than its parameter, a
     /// time in Unix milliseconds.

@@ -127,7 +127,7 @@ pub(super) async fn copies(session: &mut Session, plan: &Plan) -> Result<Vec<Che
     let Some(copies) = plan.table_copies() else { return Ok(Vec::new()) };
     let mut checks = Vec::new();
     for (number, table) in plan.tables.iter().enumerate() {
-        let count = session.number(&copies.differing(plan, number), &[]).await?;
+        let count = session.number(&copies.differing(plan, number)?, &[]).await?;
         let mut found = format!("{} and its copy differ in {}", table.name, plural::rows(count));
         if count > 0 {
             found += ": roll back one phase, and advance: that repairs the copy";

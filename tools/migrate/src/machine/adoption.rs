@@ -44,6 +44,7 @@ impl Migration {
     /// - Another operator is at work, or the database refuses.
     pub async fn adopt(&mut self, links: &Links) -> Result<(Vec<String>, Vec<Finding>), Error> {
         self.hold().await?;
+        self.state.plan.check_json()?;
         let adopted = self.adopt_all(links).await;
         if let Err(error) = &adopted
             && error.has_code(&[INSUFFICIENT_PRIVILEGE])

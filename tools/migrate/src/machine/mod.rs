@@ -121,6 +121,7 @@ impl Migration {
     /// error. Completed work is not undone, and the next call continues after it.
     pub async fn advance(&mut self) -> Result<Evidence, Error> {
         self.hold().await?;
+        self.state.plan.check_json()?;
         let to = self.next()?;
         let from = self.state.phase;
         if self.state.is_contracting() {

@@ -119,6 +119,7 @@ impl Migration {
         let keys = self.steps_for_keys(repairs).await?.into_iter().flat_map(|step| step.sql);
         let references = repairs.restored.iter().filter(|number| **number > 0);
         let fill = references.map(|it| backfill::fill_reference(&plan, *it, "1 = 1"));
+        let fill = fill.collect::<Result<Vec<_>, _>>()?;
         let step = plan.method().restore(&plan, catalog, keys.chain(fill).collect(), phase)?;
         runner::carry_out(&mut self.session, step.as_slice(), &self.options).await?;
         note_unwatched_key(&mut plan, phase, repairs);

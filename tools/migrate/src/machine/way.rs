@@ -30,7 +30,7 @@ impl Migration {
     /// # Errors
     /// If there is no next phase.
     pub fn work_on(&self) -> Result<Vec<Step>, Error> {
-        Ok(course::work(&self.state.plan, self.next()?))
+        course::work(&self.state.plan, self.next()?)
     }
 
     /// Returns the phase that a rollback would reach, and the rollback's steps.

@@ -13,6 +13,7 @@ mod finding;
 mod fingerprint;
 mod goal;
 mod inherited;
+mod json;
 mod name;
 mod plan;
 mod property;

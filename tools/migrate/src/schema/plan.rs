@@ -3,14 +3,13 @@
 //! **Invariant:** a plan is made once and kept in the target database. The steps of all phases are
 //! derived only from the plan, so they are the same before and after a crash.
 
-use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use super::goal::{Goal, NEW_IDS, WIDER_KEY};
 use super::{Carrier, Column, Definition, Finding, Fingerprint, Index, Property, Reference, Table};
+use crate::Phase;
 use crate::session::Engine;
 use crate::target::Target;
-use crate::{Error, Phase};
 
 /// The greatest length of a suffix, in bytes. A whole name may have 63 bytes, and `suffixed` needs
 /// 9 of them for the hash that it adds when it shortens a name.
@@ -259,35 +258,6 @@ impl Plan {
 
     pub(crate) fn text_of(&self, property: Property<'_>) -> Option<&str> {
         self.fingerprint.property(&property.name())
-    }
-
-    /// Parses a property whose stored text is JSON.
-    pub(crate) fn json_of<T: DeserializeOwned>(&self, property: Property<'_>) -> Option<T> {
-        serde_json::from_str(self.text_of(property)?).ok()
-    }
-
-    /// Stores a property as JSON.
-    pub(crate) fn set_json(
-        &mut self,
-        property: Property<'_>,
-        value: &impl Serialize,
-    ) -> Result<(), Error> {
-        let text = serde_json::to_string(value).map_err(|error| Error::Kept(error.to_string()))?;
-        self.set_text(property, Some(text));
-        Ok(())
-    }
-
-    /// Like `set_json`, but removes the property if the list is empty.
-    pub(crate) fn set_list(
-        &mut self,
-        property: Property<'_>,
-        list: &[impl Serialize],
-    ) -> Result<(), Error> {
-        if list.is_empty() {
-            self.set_text(property, None);
-            return Ok(());
-        }
-        self.set_json(property, &list)
     }
 
     pub(crate) fn set(&mut self, property: Property<'_>, holds: bool) {

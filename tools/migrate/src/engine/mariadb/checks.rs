@@ -78,6 +78,8 @@ async fn read(session: &mut Session, plan: &Plan, table: usize) -> Result<Vec<Ch
 
 /// The checks of a table that move, or have moved, as they were on the old ids.
 fn moving_checks(plan: &Plan, table: usize) -> Vec<Check> {
+    // The property is absent if the list is empty. `refresh` replaces damaged text with the checks
+    // that still name old ids.
     plan.json_of(Property::Checks(table)).unwrap_or_default()
 }
 

@@ -41,6 +41,8 @@ struct CheckRow {
 
 /// The twins that [`refresh`] has stored for a table.
 pub(super) fn of(plan: &Plan, table: usize) -> Vec<Twin> {
+    // The property is absent if the list is empty. `refresh` replaces damaged text with the checks
+    // that still name old ids.
     plan.json_of(Property::Checks(table)).unwrap_or_default()
 }
 

@@ -22,6 +22,7 @@ use crate::session::Session;
 
 /// Lists the objects. Each comes after those that it needs.
 pub(super) fn of(plan: &Plan) -> Vec<Recreated> {
+    // `refresh` writes the property before each command, and leaves it out if the list is empty.
     plan.json_of(Property::Recreated).unwrap_or_default()
 }
 

@@ -34,6 +34,8 @@ struct OwnedSequence {
 /// The sequence's quoted name, and its original least and greatest value. Plans store this list.
 type Original = (String, i64, i64);
 
+/// `None` if the key has no such sequence. If the stored text is damaged, a rollback only leaves the
+/// sequence its wider bounds.
 fn original(plan: &Plan) -> Option<Original> {
     plan.json_of(Property::NarrowSequence)
 }

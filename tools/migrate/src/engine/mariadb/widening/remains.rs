@@ -22,6 +22,7 @@ pub(super) struct Remains {
 
 impl Remains {
     pub(super) fn of(plan: &Plan) -> Self {
+        // The property is never stored. `refresh` sets it, unless nothing is missing.
         plan.json_of(Property::Remains).unwrap_or_default()
     }
 

@@ -8,6 +8,7 @@ use super::locks::{RELAX_SESSION, RESTORE_SESSION};
 use super::originals::{self, Originals};
 use super::remains::Remains;
 use super::{TRIGGER_KIND, copy, is_exchanged, object_name, retired};
+use crate::Error;
 use crate::engine::expected::Expected;
 use crate::engine::reader::Answer;
 use crate::engine::table_copies::TableCopies;
@@ -37,16 +38,12 @@ struct Pair {
 }
 
 impl Pair {
-    fn new(plan: &Plan, table: usize) -> Self {
-        let mut columns = match Originals::of(plan) {
-            Ok(mut originals) => originals.tables.swap_remove(table).columns,
-            // `Widening::of` reports this error, so no step runs with the empty list.
-            Err(_) => Vec::new(),
-        };
-
+    fn new(plan: &Plan, originals: &Originals, table: usize) -> Self {
         // A trigger that named a dropped column would fail every write.
         let lost = Remains::of(plan).lost_columns;
+        let mut columns = originals.tables[table].columns.clone();
         columns.retain(|name| !lost.contains(&(table, name.clone())));
+
         Self {
             original: MariaDb.table(plan, table),
             copy: MariaDb.quote(&copy(plan, table)),
@@ -114,8 +111,8 @@ fn qualified(row: &str, names: &[String]) -> String {
 impl TableCopies for MariaDb {
     /// The statement skips the rows that clients have locked, so that it does not deadlock with
     /// them. The sweep after the last chunk copies those rows.
-    fn fill(&self, plan: &Plan, table: usize, condition: &str) -> String {
-        let pair = Pair::new(plan, table);
+    fn fill(&self, plan: &Plan, table: usize, condition: &str) -> Result<String, Error> {
+        let pair = Pair::new(plan, &Originals::of(plan)?, table);
         let keys = format!(
             "(SELECT {key} {rows_without_copy} AND {condition})",
             key = qualified("c", &pair.key),
@@ -126,20 +123,21 @@ impl TableCopies for MariaDb {
         // In another mode, a row whose id is 0 would get a new id in the copy.
         let mode = "sql_mode = 'NO_AUTO_VALUE_ON_ZERO'";
         // MariaDB sets the mode before the word REPLACE, and MySQL in a hint after it.
-        (flavor(plan).replace_unlocked)(mode, &replace["REPLACE".len()..])
+        Ok((flavor(plan).replace_unlocked)(mode, &replace["REPLACE".len()..]))
     }
 
-    fn missing(&self, plan: &Plan, table: usize) -> String {
-        format!("SELECT count(*) {}", Pair::new(plan, table).rows_without_copy())
+    fn missing(&self, plan: &Plan, table: usize) -> Result<String, Error> {
+        let pair = Pair::new(plan, &Originals::of(plan)?, table);
+        Ok(format!("SELECT count(*) {}", pair.rows_without_copy()))
     }
 
-    fn differing(&self, plan: &Plan, table: usize) -> String {
-        let pair = Pair::new(plan, table);
-        format!(
+    fn differing(&self, plan: &Plan, table: usize) -> Result<String, Error> {
+        let pair = Pair::new(plan, &Originals::of(plan)?, table);
+        Ok(format!(
             "SELECT (SELECT count(*) {missing}) + (SELECT count(*) {stale})",
             missing = pair.rows_without_copy(),
             stale = pair.stale_copies()
-        )
+        ))
     }
 
     /// InnoDB shows the start of a transaction in the system's time zone, rounded down to a second.
@@ -151,8 +149,10 @@ impl TableCopies for MariaDb {
     }
 
     fn is_linked_to(&self, plan: &Plan, table: &str) -> bool {
-        Originals::of(plan)
-            .is_ok_and(|it| it.keys.iter().any(|key| key.table == table || key.to == table))
+        // The caller asks about another migration's plan. If that is damaged, its own commands all
+        // report the error, which must not block migrations of other tables.
+        let Ok(originals) = Originals::of(plan) else { return false };
+        originals.keys.iter().any(|key| key.table == table || key.to == table)
     }
 
     fn is_exchanged(&self, plan: &Plan) -> String {
@@ -178,8 +178,8 @@ impl TableCopies for MariaDb {
 
 /// Returns the step that makes a copy equal to its original. It finds the differences without
 /// locks, and then locks only those rows.
-pub(super) fn repair(plan: &Plan, table: usize) -> Step {
-    let pair = Pair::new(plan, table);
+pub(super) fn repair(plan: &Plan, originals: &Originals, table: usize) -> Step {
+    let pair = Pair::new(plan, originals, table);
     // A temporary table for the keys of the rows that differ.
     let keys = "idgen_migrate_keys";
     let Pair { original, copy, key, .. } = &pair;
@@ -244,8 +244,13 @@ pub(super) fn expected_triggers(
 ///
 /// A successor is created before its predecessor is dropped, so a crash may leave both. The strict
 /// trigger then fires first, and the lenient one finds nothing to do.
-pub(super) fn triggers(plan: &Plan, table: usize, mode: Mode) -> Vec<String> {
-    let pair = Pair::new(plan, table);
+pub(super) fn triggers(
+    plan: &Plan,
+    originals: &Originals,
+    table: usize,
+    mode: Mode,
+) -> Vec<String> {
+    let pair = Pair::new(plan, originals, table);
     let Pair { original, copy, columns, .. } = &pair;
     let old_row = pair.same_key(copy, "OLD");
     let assigned = joined(columns, ", ", |name| format!("{name} = NEW.{name}"));
@@ -285,4 +290,18 @@ pub(super) fn drop_triggers(plan: &Plan, table: usize) -> Vec<String> {
         .flat_map(each)
         .map(|name| format!("DROP TRIGGER IF EXISTS {name}"))
         .collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::schema::{Property, example};
+
+    #[test]
+    fn damaged_definitions_give_an_error_instead_of_sql_without_columns() {
+        let mut plan = example();
+        plan.set_text(Property::Originals, Some("{".into()));
+        assert!(matches!(MariaDb.fill(&plan, 0, "1 = 1"), Err(Error::Kept(_))));
+        assert!(matches!(MariaDb.differing(&plan, 0), Err(Error::Kept(_))));
+    }
 }

@@ -100,7 +100,7 @@ impl<'a> Widening<'a> {
 
     /// Makes each copy equal to its table.
     pub(super) fn repairs(&self) -> Vec<Step> {
-        self.tables().map(|table| rows::repair(self.plan, table)).collect()
+        self.tables().map(|table| rows::repair(self.plan, &self.originals, table)).collect()
     }
 
     /// While triggers were missing, the copies have missed writes. With strict triggers, a stale
@@ -268,7 +268,7 @@ impl<'a> Widening<'a> {
     fn triggers(&self, mode: Mode) -> Vec<String> {
         let each = self.tables().flat_map(|table| {
             match self.remains.can_have_triggers(self.plan, table) {
-                true => rows::triggers(self.plan, table, mode),
+                true => rows::triggers(self.plan, &self.originals, table, mode),
                 false => rows::drop_triggers(self.plan, table),
             }
         });

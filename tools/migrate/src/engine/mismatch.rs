@@ -131,12 +131,8 @@ impl<'a> Mismatch<'a> {
         }
 
         let found = format!("(SELECT r.{other_key} FROM {root} r WHERE r.{key} = {known})");
-        match passes(
-            self.plan,
-            self.carrier,
-            &|column| self.cell(column),
-            given.column(self.carrier),
-        ) {
+        let cell = |column: &str| self.cell(column);
+        match passes(self.plan, self.carrier, &cell, given.column(self.carrier)) {
             Some(passes) => format!("CASE WHEN {passes} THEN {known} ELSE {found} END"),
             None => found,
         }

@@ -150,7 +150,8 @@ impl<'de> Deserializer<'de> for Cell {
     }
 }
 
-#[cfg(all(test, feature = "sqlite"))]
+#[cfg(test)]
+#[cfg(feature = "sqlite")]
 mod tests {
     use serde::Deserialize;
 
@@ -165,7 +166,9 @@ mod tests {
     }
 
     async fn samples(sql: &str) -> Result<Vec<Sample>, Error> {
-        Session::connect("sqlite::memory:").await?.batch_as(sql, "").await
+        let file = tempfile::NamedTempFile::new().unwrap();
+        let address = format!("sqlite:{}", file.path().display());
+        Session::connect(&address).await?.batch_as(sql, "").await
     }
 
     #[tokio::test]

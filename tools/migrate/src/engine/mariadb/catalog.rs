@@ -75,7 +75,8 @@ const INDEXES: &str = "
 SELECT table_name, index_name, max(non_unique) = 0 AS is_unique,
     CONCAT('[', group_concat(JSON_QUOTE(column_name) ORDER BY seq_in_index), ']') AS column_names,
     max(sub_part IS NOT NULL) AS has_prefix, max(index_type <> 'BTREE') AS has_other_type,
-    group_concat(collation ORDER BY seq_in_index) AS directions, max(column_name IS NULL) AS has_expression, max(index_comment) AS comment_text,
+    group_concat(collation ORDER BY seq_in_index) AS directions,
+    max(column_name IS NULL) AS has_expression, max(index_comment) AS comment_text,
     max(CONCAT('' /*M! , IF(ignored = 'YES', ' IGNORED', '') */ /*!80000 , IF(is_visible = 'NO', ' INVISIBLE', '') */)) AS hiding_clause
 FROM information_schema.statistics WHERE table_schema = DATABASE()
 GROUP BY table_name, index_name ORDER BY table_name, index_name";

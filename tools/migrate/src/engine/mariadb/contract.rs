@@ -50,8 +50,8 @@ pub(super) fn contract(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
         steps.extend(references.map(|key| drop_reference(plan, key.table, &key.name)));
 
         if plan.has(Property::Clustered(table)) {
-            // The table has no primary key, so InnoDB stores its rows in a unique index on old ids. Once
-            // that index allows NULL, the server moves the rows to its twin.
+            // The table has no primary key, so InnoDB stores its rows in a unique index on old ids.
+            // Once that index allows NULL, the server moves the rows to its twin.
             let old = plan.carriers_of(table).filter(|carrier| !carrier.column.is_identity());
             steps.extend(old.map(|carrier| allow_null(plan, carrier)));
         }

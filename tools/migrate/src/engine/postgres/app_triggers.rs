@@ -50,8 +50,10 @@ pub(super) fn query(plan: &Plan) -> String {
         let old = plan.carriers_of(table).map(|carrier| Postgres.literal(&carrier.column.name));
         let old = old.collect::<Vec<_>>().join(", ");
         format!(
-            "SELECT {table}::bigint AS table_number, pg_describe_object(g.tableoid, g.oid, 0) AS what, md5(concat(made, details)) AS digest, made AS create_sql,
-    format('DROP TRIGGER %I ON %s', tgname, tgrelid::regclass) AS drop_sql, to_json(details)::text AS details, tgrelid::bigint AS table_oid, tgqual::text AS condition_tree,
+            "SELECT {table}::bigint AS table_number, pg_describe_object(g.tableoid, g.oid, 0) AS what,
+    md5(concat(made, details)) AS digest, made AS create_sql,
+    format('DROP TRIGGER %I ON %s', tgname, tgrelid::regclass) AS drop_sql, to_json(details)::text AS details,
+    tgrelid::bigint AS table_oid, tgqual::text AS condition_tree,
     CASE WHEN tgtype & 3 = 3 AND tgname < '{LAST}' THEN replace(encode(tgargs, 'escape'), '\\000', ' ') || prosrc END AS early_code,
     has_function_privilege(tgfoid, 'EXECUTE')::int AS may_execute
 FROM pg_trigger g JOIN pg_proc p ON p.oid = tgfoid, pg_get_triggerdef(g.oid) AS made,

@@ -124,9 +124,12 @@ pub(super) fn query(plan: &Plan) -> String {
     UNION SELECT w.ev_class, depth + 1 FROM used JOIN pg_depend d ON d.refobjid = used.oid AND d.refclassid = 'pg_class'::regclass
         JOIN pg_rewrite w ON d.classid = 'pg_rewrite'::regclass AND w.oid = d.objid AND w.rulename = '_RETURN'
         WHERE w.ev_class <> used.oid AND depth < 100)
-SELECT c.oid::bigint, pg_describe_object(c.tableoid, c.oid, 0) AS what, md5(concat(head, body, relowner, details, relispopulated, obstacle)) AS digest,
-    kind, name, relname::text AS bare_name, head, body, relowner::regrole::text AS owner, to_json(details)::text AS details, obstacle,
-    (relkind = 'm' AND relispopulated)::int AS has_rows, (w.oid IN ({on_new}))::int AS uses_new_columns, w.ev_action::text AS query_tree,
+SELECT c.oid::bigint, pg_describe_object(c.tableoid, c.oid, 0) AS what,
+    md5(concat(head, body, relowner, details, relispopulated, obstacle)) AS digest,
+    kind, name, relname::text AS bare_name, head, body, relowner::regrole::text AS owner,
+    to_json(details)::text AS details, obstacle,
+    (relkind = 'm' AND relispopulated)::int AS has_rows, (w.oid IN ({on_new}))::int AS uses_new_columns,
+    w.ev_action::text AS query_tree,
     (SELECT string_agg(concat(indexprs, ' ', indpred), ' ') FROM pg_index WHERE indrelid = c.oid) AS index_trees,
     (SELECT json_agg(attname ORDER BY attnum) FROM pg_attribute WHERE attrelid = c.oid AND attnum > 0)::text AS columns,
     (SELECT json_agg(attname) FROM pg_attribute WHERE attrelid = c.oid AND atthasdef)::text AS columns_with_default,

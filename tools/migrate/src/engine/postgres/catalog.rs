@@ -16,7 +16,8 @@ use crate::schema::{Catalog, Column, FoundIndex, Index, Kind, Odd, Reference, Ta
 use crate::session::Session;
 
 const TABLES: &str = "
-SELECT c.oid::bigint, n.nspname::text AS schema_name, c.relname::text AS name, CASE c.relkind WHEN 'r' THEN greatest(c.reltuples, 0) ELSE 0 END::bigint AS row_count,
+SELECT c.oid::bigint, n.nspname::text AS schema_name, c.relname::text AS name,
+    CASE c.relkind WHEN 'r' THEN greatest(c.reltuples, 0) ELSE 0 END::bigint AS row_count,
     pg_total_relation_size(c.oid)::bigint AS bytes
 FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
 WHERE c.relkind IN ('r', 'p') AND n.nspname NOT LIKE 'pg\\_%' AND n.nspname NOT IN ('information_schema', 'idgen_migrate')
@@ -35,7 +36,8 @@ struct TableRow {
 const COLUMNS: &str = "
 WITH RECURSIVE base (of, oid, mod) AS (SELECT oid, oid, -1 FROM pg_type
     UNION ALL SELECT base.of, d.typbasetype, d.typtypmod FROM base JOIN pg_type d ON d.oid = base.oid WHERE d.typtype = 'd')
-SELECT a.attrelid::bigint AS table_oid, a.attname::text AS name, format_type(a.atttypid, a.atttypmod) AS sql_type, (NOT a.attnotnull)::int AS nullable,
+SELECT a.attrelid::bigint AS table_oid, a.attname::text AS name,
+    format_type(a.atttypid, a.atttypmod) AS sql_type, (NOT a.attnotnull)::int AS nullable,
     CASE WHEN a.attidentity <> '' THEN 'identity' ELSE coalesce(pg_get_expr(d.adbin, d.adrelid),
         (SELECT pg_get_expr(own.typdefaultbin, 0) FROM pg_type own WHERE own.oid = a.atttypid)) END AS default_sql,
     CASE WHEN t.typname IN ('int2', 'int4', 'int8') THEN 'integer' WHEN t.typname = 'uuid' THEN 'uuid'
@@ -65,7 +67,8 @@ struct ColumnRow {
 /// Lists all valid indexes. For each index, the list of columns starts with the indexed columns. It
 /// continues with the columns that the index uses in expressions or in its WHERE clause.
 const INDEXES: &str = "
-SELECT i.indrelid::bigint AS table_oid, c.relname::text AS name, i.indisprimary::int AS is_primary, i.indisunique::int AS is_unique,
+SELECT i.indrelid::bigint AS table_oid, c.relname::text AS name,
+    i.indisprimary::int AS is_primary, i.indisunique::int AS is_unique,
     EXISTS (SELECT FROM pg_constraint k WHERE k.conindid = i.indexrelid AND k.contype IN ('p', 'u', 'x'))::int AS is_constraint,
     (SELECT json_agg(a.attname ORDER BY k.n) FROM (
             SELECT attnum::integer, n FROM unnest(i.indkey::smallint[]) WITH ORDINALITY AS of (attnum, n)

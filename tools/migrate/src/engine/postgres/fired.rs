@@ -27,7 +27,8 @@ fn query(plan: &Plan) -> String {
         format!(
             "SELECT {table}::bigint AS \"table\", 'trigger ' || g.tgname AS what, \
              (SELECT json_agg(a.attname) FROM unnest(g.tgattr::smallint[]) AS k (attnum) \
-             JOIN pg_attribute a ON a.attrelid = g.tgrelid AND a.attnum = k.attnum)::text AS columns, (g.tgtype & 1)::bigint AS each_row, \
+             JOIN pg_attribute a ON a.attrelid = g.tgrelid AND a.attnum = k.attnum)::text AS columns, \
+             (g.tgtype & 1)::bigint AS each_row, \
              g.tgqual IS NOT NULL AS has_condition \
              FROM pg_trigger g WHERE g.tgrelid IN {tree} AND g.tgparentid = 0 AND g.tgtype & 16 <> 0 AND NOT g.tgisinternal \
              AND g.tgenabled IN ('O', 'A') AND NOT {ours} \

@@ -78,8 +78,8 @@ pub(super) fn inspect(plan: &mut Plan) {
     }
 }
 
-/// Returns statements that fail if a partition has arrived since the plan's last refresh, and lacks new
-/// ids. No trigger has seen the rows of an attached partition. The caller must hold all locks.
+/// Returns statements that fail if a partition has arrived since the plan's last refresh, and lacks
+/// new ids. No trigger has seen the rows of an attached partition. The caller must hold all locks.
 pub(super) fn check_latecomers(plan: &Plan) -> Vec<String> {
     let mut sql = Vec::new();
     for carrier in plan.carriers.iter().filter(|carrier| plan.has_old_ids(carrier.table)) {

@@ -121,7 +121,8 @@ struct PolicyRow {
 /// Reads the policies `p` that meet an SQL condition.
 async fn read(session: &mut Session, plan: &Plan, condition: &str) -> Result<Vec<Policy>, Error> {
     let query = format!(
-        "SELECT quote_ident(p.polname) AS name, format('%I.%I', n.nspname, c.relname) AS relation, m.nspname::text AS root_schema, r.relname::text AS root_name, \
+        "SELECT quote_ident(p.polname) AS name, format('%I.%I', n.nspname, c.relname) AS relation, \
+         m.nspname::text AS root_schema, r.relname::text AS root_name, \
          pg_get_expr(p.polqual, p.polrelid) AS using_sql, pg_get_expr(p.polwithcheck, p.polrelid) AS check_sql \
          FROM pg_policy p JOIN pg_class c ON c.oid = p.polrelid JOIN pg_namespace n ON n.oid = c.relnamespace \
          JOIN pg_class r ON r.oid = coalesce(pg_partition_root(c.oid), c.oid) JOIN pg_namespace m ON m.oid = r.relnamespace \

@@ -115,7 +115,7 @@ pub(super) fn locked_around(plan: &Plan, needed: &[Expected], mut step: Step) ->
         return Step { sql, ..step };
     }
 
-    // The objects' SQL names the old columns. A widening has already given those names to the new ones.
+    // The objects' SQL names the old columns. In a widening, the new ones have those names by now.
     let borrowing_old_names = if plan.widens() { &[][..] } else { &plan.carriers };
     for carrier in borrowing_old_names {
         sql.push(Postgres.rename_statement(plan, carrier));

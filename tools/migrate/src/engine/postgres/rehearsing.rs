@@ -52,7 +52,8 @@ UNION ALL SELECT 'statistics ' || stxname, pg_get_statisticsobjdef(oid), NULL FR
     questions: "
 WITH n AS (SELECT oid FROM pg_namespace WHERE nspname !~ '^(pg_|information_schema$|idgen_migrate$)'),
 extensions AS (SELECT objid FROM pg_depend WHERE deptype = 'e')
-SELECT 'view ' || oid::regclass::text AS what, 'SELECT * FROM ' || oid::regclass::text AS call_sql, 0 AS argument_count FROM pg_class
+SELECT 'view ' || oid::regclass::text AS what, 'SELECT * FROM ' || oid::regclass::text AS call_sql, 0 AS argument_count
+    FROM pg_class
     WHERE relkind IN ('v', 'm') AND relnamespace IN (TABLE n) AND oid NOT IN (TABLE extensions)
 UNION ALL SELECT 'routine ' || oid::regprocedure::text,
     CASE WHEN prokind = 'f' AND provolatile <> 'v' AND proargtypes::oid[] <@ '{int2,int4,int8}'::regtype[]::oid[]

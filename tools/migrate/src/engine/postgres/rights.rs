@@ -11,7 +11,8 @@ use crate::schema::{Carrier, Plan, Setting};
 /// Lists the settings of the columns of all tables, each after its table and column.
 /// Some servers keep an option `pg_attver` for themselves, which changes when a dump is restored.
 pub(super) const SETTINGS: &str = "
-SELECT a.attrelid::bigint AS table_oid, a.attname::text AS column_name, s.* FROM pg_attribute a JOIN pg_class c ON c.oid = a.attrelid, LATERAL (
+SELECT a.attrelid::bigint AS table_oid, a.attname::text AS column_name, s.*
+FROM pg_attribute a JOIN pg_class c ON c.oid = a.attrelid, LATERAL (
     SELECT 'comment', '', '', description FROM pg_description
         WHERE objoid = a.attrelid AND classoid = 'pg_class'::regclass AND objsubid = a.attnum
     UNION ALL SELECT 'statistics', '', '', a.attstattarget::text WHERE a.attstattarget >= 0

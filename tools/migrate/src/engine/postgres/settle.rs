@@ -171,54 +171,39 @@ pub(super) fn stand_in(column: &Column, other: &str) -> String {
 /// triggers set the reference after our BEFORE trigger ran. From the phase `constrained` on, the
 /// function also raises an error unless the old and the new id point to the same row.
 fn complete(plan: &Plan, i: usize, carrier: &Carrier, stage: Stage) -> String {
-    let old = Postgres.quote(&carrier.column.name);
-    let new = Postgres.quote(&carrier.new);
-    let key = plan.key();
-    let id = Postgres.quote(&key.column.name);
-    let id_new = Postgres.quote(&key.new);
-    let table = Postgres.table(plan, carrier.table);
-    let root = Postgres.table(plan, 0);
-
-    let is_this_row = this_row(plan, carrier);
-    let lacks = |column: &str, stand_in: String| match carrier.column.nullable {
-        true => format!("t.{column} IS NULL"),
-        false => format!("(t.{column} IS NULL OR t.{column} = {stand_in})"),
-    };
-    let lacks_new = lacks(&new, stand_in_of(plan, carrier, "t", Side::Old));
-    let lacks_old = lacks(&old, stand_in_of(plan, carrier, "t", Side::New));
-    let mark = format!("PERFORM set_config('{SETTLING}', pg_trigger_depth()::text, true);");
-
-    let names: [(&str, &str); 7] = [
-        ("table", &table),
-        ("old", &old),
-        ("new", &new),
-        ("root", &root),
-        ("id", &id),
-        ("id_new", &id_new),
-        ("is_this_row", &is_this_row),
-    ];
-    let code =
-        |template, further: &[(&str, &str)]| fill(template, &[&names, further].concat()) + "\n";
-    let mut body = code(
-        include_str!("sql/settle_reference.sql"),
-        &[
-            ("mark", &mark),
-            ("setting", SETTLING),
-            ("lacks_new", &lacks_new),
-            ("lacks_old", &lacks_old),
-        ],
-    );
-
-    if stage != Stage::Filling {
-        let cell = |column: &str| format!("t.{}", Postgres.quote(column));
-        let mut refers = conditions::and_refers(plan, carrier, &cell);
-        if let Some(passes) = conditions::passes(plan, carrier, &cell, &carrier.column.name) {
-            refers += &format!(" AND NOT {passes}");
+    let cell = |column: &str| format!("t.{}", Postgres.quote(column));
+    let lacks = |side: Side| {
+        let id = cell(side.column(carrier));
+        if carrier.column.nullable {
+            return format!("{id} IS NULL");
         }
-        body += &code(
-            include_str!("sql/refuse_unsettled.sql"),
-            &[("refers", &refers), ("refuse", &refuse(plan, carrier))],
-        );
+        format!("({id} IS NULL OR {id} = {})", stand_in_of(plan, carrier, "t", side.other()))
+    };
+
+    // A value needs no parent row if its foreign key is partly NULL, or if it is not an id.
+    let mut refers = conditions::and_refers(plan, carrier, &cell);
+    if let Some(passes) = conditions::passes(plan, carrier, &cell, &carrier.column.name) {
+        refers += &format!(" AND NOT {passes}");
+    }
+
+    let values: &[(&str, &str)] = &[
+        ("table", &Postgres.table(plan, carrier.table)),
+        ("old", &Postgres.quote(&carrier.column.name)),
+        ("new", &Postgres.quote(&carrier.new)),
+        ("root", &Postgres.table(plan, 0)),
+        ("id", &Postgres.quote(&plan.key().column.name)),
+        ("id_new", &Postgres.quote(&plan.key().new)),
+        ("is_this_row", &this_row(plan, carrier)),
+        ("setting", SETTLING),
+        ("lacks_new", &lacks(Side::New)),
+        ("lacks_old", &lacks(Side::Old)),
+        ("refers", &refers),
+        ("refuse", &refuse(plan, carrier)),
+    ];
+    let mut body = fill(include_str!("sql/settle_reference.sql"), values) + "\n";
+    if stage != Stage::Filling {
+        body += &fill(include_str!("sql/refuse_unsettled.sql"), values);
+        body += "\n";
     }
     create_function(&settling_function(plan, i), "", &body)
 }

@@ -213,7 +213,8 @@ fn sources<'a>(plan: &'a Plan, carrier: &Carrier, programs: &'a [Program]) -> Ve
 
     // A view may select from another view, so repeat until no further one is found.
     loop {
-        let readers = programs.iter().filter(|program| program.mentions(&tables));
+        let exposing = programs.iter().filter(|program| program.exposed_as.is_some());
+        let readers = exposing.filter(|program| program.mentions(&tables));
         let mut views = readers.filter_map(|program| program.exposed_as.as_deref());
         match views.find(|view| !tables.contains(view)) {
             Some(view) => tables.push(view),

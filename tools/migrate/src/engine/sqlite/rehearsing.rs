@@ -8,16 +8,20 @@ pub(super) const QUERIES: Rehearsing = Rehearsing {
     is_replica: "SELECT 0",
     // A renamed column comes back in quotes, so the texts are compared without them.
     objects: "
-SELECT type || ' ' || name AS what, NULL AS owning_column, replace(replace(replace(replace(sql, '\"', ''), '`', ''), '[', ''), ']', '') AS definition
+SELECT type || ' ' || name AS what, NULL AS owning_column,
+    replace(replace(replace(replace(sql, '\"', ''), '`', ''), '[', ''), ']', '') AS definition
     FROM sqlite_schema WHERE type IN ('view', 'trigger');
-SELECT 'options of ' || name AS what, NULL AS owning_column, type || iif(wr, ' WITHOUT ROWID', '') || iif(strict, ' STRICT', '') AS definition
+SELECT 'options of ' || name AS what, NULL AS owning_column,
+    type || iif(wr, ' WITHOUT ROWID', '') || iif(strict, ' STRICT', '') AS definition
     FROM pragma_table_list WHERE schema = 'main' AND name NOT GLOB 'sqlite_*';
-SELECT 'index ' || i.name AS what, NULL AS owning_column, t.name || iif(i.\"unique\", ' UNIQUE', '') || iif(partial, ' partial', '') || ' ('
+SELECT 'index ' || i.name AS what, NULL AS owning_column,
+    t.name || iif(i.\"unique\", ' UNIQUE', '') || iif(partial, ' partial', '') || ' ('
     || (SELECT group_concat(coalesce(name, 'expression') || iif(desc, ' DESC', '') || iif(coll = 'BINARY', '', ' ' || coll), ', ')
         FROM pragma_index_xinfo(i.name) WHERE key) || ')' AS definition
     FROM sqlite_schema t, pragma_index_list(t.name) i WHERE t.type = 'table' AND origin = 'c'",
     questions: "
-SELECT 'view ' || name AS what, printf('SELECT * FROM \"%w\"', name) AS call_sql, 0 AS argument_count FROM sqlite_schema WHERE type = 'view' ORDER BY 1",
+SELECT 'view ' || name AS what, printf('SELECT * FROM \"%w\"', name) AS call_sql, 0 AS argument_count
+    FROM sqlite_schema WHERE type = 'view' ORDER BY 1",
     blocking: |session, _| Box::pin(blocking(session)),
 };
 

@@ -267,7 +267,8 @@ async fn obstacles(session: &mut Session, plan: &Plan) -> Result<Vec<Obstacle>, 
     let names = table_names(plan);
     let ours = object_prefix(plan, TRIGGER_KIND);
     let triggers = format!(
-        "SELECT CONCAT('trigger ', trigger_name, ' of ', event_object_table) AS what, LEFT(trigger_name, {prefix_length}) = '{prefix}' AS is_of_migration \
+        "SELECT CONCAT('trigger ', trigger_name, ' of ', event_object_table) AS what, \
+         LEFT(trigger_name, {prefix_length}) = '{prefix}' AS is_of_migration \
          FROM information_schema.triggers WHERE event_object_schema = DATABASE() \
          AND event_object_table IN ({names}) AND LEFT(trigger_name, {ours_length}) <> '{ours}' ORDER BY 1",
         prefix_length = triggers::PREFIX.len(),

@@ -17,7 +17,8 @@ const LISTS: [&str; 3] =
 
 const ROLE: &str = "
 SELECT quote_ident(rolname) AS old_role, quote_ident(next) AS next_role, quote_ident(current_database()) AS database,
-    EXISTS (SELECT FROM pg_roles WHERE rolname = next) AS next_exists, rolsuper AS is_superuser, rolsuper OR rolbypassrls AS bypasses_row_security,
+    EXISTS (SELECT FROM pg_roles WHERE rolname = next) AS next_exists,
+    rolsuper AS is_superuser, rolsuper OR rolbypassrls AS bypasses_row_security,
     concat(' CONNECTION LIMIT ' || nullif(rolconnlimit, -1), ' VALID UNTIL ' || quote_literal(rolvaliduntil)) AS login_limits,
     EXISTS (SELECT FROM pg_namespace WHERE nspname = rolname) AS has_own_schema
 FROM pg_roles, CAST(?::text AS name) AS next WHERE rolname = ?::text";

@@ -83,6 +83,7 @@ impl Failpoints {
         if state.stop_at.is_some_and(|number| state.order.len() >= number) {
             return Err(Error::Failpoint(place));
         }
+
         let known = state.places.iter().position(|known| *known == place);
         let number = known.unwrap_or(state.places.len());
         if known.is_none() {

@@ -42,6 +42,7 @@ impl Headroom {
         session.begin_reading().await?;
         let catalog = sql.catalog(session).await;
         let catalog = session.end_reading(catalog).await?;
+
         let entry = |table: &Table, column: &Column, refers_to, last, greatest| Self {
             schema: table.schema.clone(),
             table: table.name.clone(),
@@ -52,20 +53,26 @@ impl Headroom {
             greatest,
             per_second: None,
         };
+
         let mut all = Vec::new();
-        for (table, column) in catalog.all_columns().filter(|(_, it)| it.kind == Kind::Integer) {
+        for (table, column) in
+            catalog.all_columns().filter(|(_, column)| column.kind == Kind::Integer)
+        {
             let number = catalog.tables.iter().position(|known| known == table);
-            let Some((last, greatest)) = key(session, &catalog, number, table, column).await?
+            let Some(KeyRange { last, greatest }) =
+                key(session, &catalog, number, table, column).await?
             else {
                 continue;
             };
             all.push(entry(table, column, None, last, greatest));
+
             let name = format!("{}.{}", table.name, column.name);
             let referring = number.map(|number| referring(&catalog, number, &column.name));
             for (table, column) in referring.into_iter().flatten() {
                 all.push(entry(table, column, Some(name.clone()), last, sql.greatest(column)));
             }
         }
+
         all.sort_by(|a, b| b.used().unwrap_or(0.0).total_cmp(&a.used().unwrap_or(0.0)));
         Ok(all)
     }
@@ -81,14 +88,23 @@ impl Headroom {
 
     /// Sets the rate from a reading that was taken `ago` before this one.
     pub fn compare(&mut self, earlier: &[Self], ago: Duration) {
-        let place = |it: &Self| {
-            (it.schema.clone(), it.table.clone(), it.column.clone(), it.refers_to.clone())
+        let place = |entry: &Self| {
+            (
+                entry.schema.clone(),
+                entry.table.clone(),
+                entry.column.clone(),
+                entry.refers_to.clone(),
+            )
         };
         let own = place(self);
-        let before = earlier.iter().find(|it| place(it) == own).and_then(|it| it.last);
-        let grown = self.last.zip(before).filter(|_| !ago.is_zero());
-        self.per_second =
-            grown.map(|(now, before)| (now - before).max(0) as f64 / ago.as_secs_f64());
+        let before = earlier.iter().find(|entry| place(entry) == own).and_then(|entry| entry.last);
+
+        self.per_second = match (self.last, before) {
+            (Some(now), Some(before)) if !ago.is_zero() => {
+                Some((now - before).max(0) as f64 / ago.as_secs_f64())
+            }
+            _ => None,
+        };
     }
 
     /// The part of the positive numbers that is used. It is above 1 if a key has outgrown a
@@ -108,6 +124,12 @@ impl Headroom {
     }
 }
 
+/// How far a key has come, and can go: see the same fields of [`Headroom`].
+struct KeyRange {
+    last: Option<i128>,
+    greatest: i128,
+}
+
 /// Returns the last and the greatest number of a column, or `None` if the column is no key. A
 /// primary key that has a foreign key and no counter is listed as a reference instead.
 async fn key(
@@ -116,9 +138,8 @@ async fn key(
     number: Option<usize>,
     table: &Table,
     column: &Column,
-) -> Result<Option<(Option<i128>, i128)>, Error> {
+) -> Result<Option<KeyRange>, Error> {
     let sql = session.sql();
-    let is_it = |it: &Reference| Some(it.table) == number && it.columns == [column.name.as_str()];
     let is_primary = catalog.is_primary_key(table, column);
     let counted = match is_primary || column.default.is_some() {
         true => {
@@ -128,31 +149,41 @@ async fn key(
         }
         false => None,
     };
-    if !is_primary || catalog.references.iter().any(is_it) {
-        return Ok(counted.map(|(last, greatest)| (Some(last), greatest)));
+
+    let is_on_column = |reference: &Reference| {
+        Some(reference.table) == number && reference.columns == [column.name.as_str()]
+    };
+    if !is_primary || catalog.references.iter().any(is_on_column) {
+        return Ok(counted.map(|(last, greatest)| KeyRange { last: Some(last), greatest }));
     }
+
     let name = sql.name_of(table);
     let query = format!(
         "SELECT {} FROM {name}",
         sql.read(&format!("max({})", sql.quote(&column.name)), Kind::Integer)
     );
     session.begin_reading().await?;
-    let row = session.row(&query, &[]).await;
-    let stored = match session.end_reading(row).await {
-        Ok(row) => Some(row.and_then(|row| row.optional(0)?.parse().ok()).unwrap_or(0)),
+    let maximum = session.text(&query, &[]).await;
+    let stored = match session.end_reading(maximum).await {
+        // An empty table has no maximum, and SQLite lets an integer column hold other values.
+        Ok(maximum) => Some(maximum.and_then(|digits| digits.parse().ok()).unwrap_or(0)),
         Err(error) if error.is_connection_lost() => return Err(error),
+        // One table that this user cannot read must not hide the others.
         Err(_) => None,
     };
+
     let greatest = counted.map_or(sql.greatest(column), |(_, greatest)| greatest);
-    Ok(Some((stored.max(counted.map(|(last, _)| last)), greatest)))
+    let last = stored.max(counted.map(|(last, _)| last));
+    Ok(Some(KeyRange { last, greatest }))
 }
 
 /// The integer columns that refer to a key, directly or through other foreign keys.
 fn referring<'a>(catalog: &'a Catalog, table: usize, key: &str) -> Vec<(&'a Table, &'a Column)> {
     let found = catalog.with_referring(vec![(table, key.to_owned())], &[]);
+    // The first entry of `found` is the key itself.
     let columns = catalog.columns.iter().filter(|(table, column)| {
         column.kind == Kind::Integer
-            && found[1..].iter().any(|(t, name)| t == table && *name == column.name)
+            && found[1..].iter().any(|(number, name)| number == table && *name == column.name)
     });
     columns.map(|(table, column)| (&catalog.tables[*table], column)).collect()
 }

@@ -1,5 +1,7 @@
 //! Runs the steps that change the schema. The runner skips steps that are already done, cleans up
 //! after a failed attempt, and limits how long each attempt waits for its locks.
+//!
+//! `options.pass` marks a place where a test can simulate a crash.
 
 use std::time::Duration;
 
@@ -62,11 +64,13 @@ pub(crate) async fn carry_out(
 async fn run(session: &mut Session, step: &Step, options: &Options) -> Result<Done, Error> {
     options.watch.step(&step.title);
     let done = until_done(session, step, options).await;
+
     // Restore the usual lock timeout for later statements.
     let usual = session.sql().wait_for_locks(whole_millis(USUAL_WAIT));
     let reset = session.run(&usual).await;
     let done = done?;
     reset?;
+
     if !step.transaction {
         check_no_conflicts(session, step).await?;
     }
@@ -92,19 +96,29 @@ async fn check_no_conflicts(session: &mut Session, step: &Step) -> Result<(), Er
 async fn check_nothing_lost(session: &mut Session, step: &Step) -> Result<(), Error> {
     let Some(query) = &step.guard else { return Ok(()) };
     let rows = session.rows(query, &[]).await?;
-    if let Some((what, advice)) = rows.iter().find_map(|row| row.optional(0).zip(row.optional(1))) {
-        return Err(Error::Schema(format!("{what}: {advice}")));
-    }
     if rows.is_empty() {
         return Ok(());
     }
+
+    // A guard's columns have no fixed names. The first describes the object, and an optional second
+    // one has advice of its own.
+    let mut lost = Vec::new();
+    for row in rows {
+        let Some(what) = row.optional(0) else { continue };
+        if let Some(advice) = row.optional(1) {
+            return Err(Error::Schema(format!("{what}: {advice}")));
+        }
+        lost.push(what);
+    }
+
     Err(Error::Schema(format!(
         "{} would be lost: correct or remove it, or roll back to planned and plan again, which \
          destroys any new ids",
-        Vec::from_iter(rows.iter().filter_map(|row| row.optional(0))).join(", ")
+        lost.join(", ")
     )))
 }
 
+/// Tries a step until it succeeds, with a longer lock timeout each time.
 async fn until_done(session: &mut Session, step: &Step, options: &Options) -> Result<Done, Error> {
     let mut done = Done {
         title: step.title.clone(),
@@ -117,30 +131,35 @@ async fn until_done(session: &mut Session, step: &Step, options: &Options) -> Re
     if yields_one(session, step.done.as_deref()).await? {
         return Ok(done);
     }
+
     let sql = session.sql();
     let mut in_all = Duration::ZERO;
     for attempt in 0..options.ladder.attempts.max(1) {
         let wait = wait(sql, step, options, attempt);
         session.run(&sql.wait_for_locks(wait)).await?;
-        if let Some((ruin, mend)) = &step.ruin
-            && yields_one(session, Some(ruin)).await?
+
+        // A failed attempt may have left something behind, such as an invalid index.
+        if let Some((has_leftover, clean_up)) = &step.ruin
+            && yields_one(session, Some(has_leftover)).await?
         {
-            session.run(mend).await?;
+            session.run(clean_up).await?;
         }
+
         let began = options.clock.monotonic();
         let ended = attempt_once(session, step, options).await;
         let took = options.clock.monotonic().saturating_sub(began);
         in_all += took;
         let held_up = max_blocking_millis(sql, step, wait);
         done.tried(whole_millis(took), held_up);
+
         match ended {
             Ok(()) => return Ok(done),
             // MariaDB can end up with a broken copy of a table's triggers in its cache. CREATE
             // TRIGGER then fails, but it also repairs the cache, so the next attempt can succeed.
             Err(error) if error.is_retryable() || error.is_of_broken_triggers() => {
                 if attempt + 1 < options.ladder.attempts {
-                    let others = held_up.map_or(0, |_| sql.lock_wait(wait));
-                    let rest = options.ladder.rest(Duration::from_millis(others));
+                    let blocked_millis = if held_up.is_some() { sql.lock_wait(wait) } else { 0 };
+                    let rest = options.ladder.rest(Duration::from_millis(blocked_millis));
                     let attempt = done.attempts;
                     options.watch.waits(&format!(
                         "attempt {attempt} failed, and the next one is in {rest:?}: {error}"
@@ -151,6 +170,7 @@ async fn until_done(session: &mut Session, step: &Step, options: &Options) -> Re
             Err(error) => return Err(error),
         }
     }
+
     Err(Error::Locked {
         step: step.title.clone(),
         attempts: done.attempts,
@@ -185,6 +205,8 @@ fn whole_millis(time: Duration) -> u64 {
     u64::try_from(time.as_millis()).unwrap_or(u64::MAX)
 }
 
+/// Makes one attempt, inside the step's frame: SQL that prepares the session, and SQL that restores
+/// it even after a failure.
 async fn attempt_once(session: &mut Session, step: &Step, options: &Options) -> Result<(), Error> {
     let Some((before, after)) = &step.frame else {
         return attempt_inside(session, step, options).await;
@@ -195,6 +217,7 @@ async fn attempt_once(session: &mut Session, step: &Step, options: &Options) -> 
     ended
 }
 
+/// Runs the step's checks and statements, in a transaction if the step asks for one.
 async fn attempt_inside(
     session: &mut Session,
     step: &Step,
@@ -204,6 +227,7 @@ async fn attempt_inside(
         check_nothing_lost(session, step).await?;
         return statements(session, step, options).await;
     }
+
     session.run(session.sql().facts().begin).await?;
     let done = async {
         check_nothing_lost(session, step).await?;
@@ -218,18 +242,9 @@ async fn attempt_inside(
 /// statements that already ran stay in effect.
 async fn statements(session: &mut Session, step: &Step, options: &Options) -> Result<(), Error> {
     if let Some(query) = step.generator() {
-        let mut last = None;
-        while let Some(row) = session.row(query, &[]).await? {
-            let statement = row.text(0)?;
-            if last.as_ref() == Some(&statement) {
-                return Err(Error::Schema(format!("`{statement}` had no effect; try again")));
-            }
-            session.run(&statement).await?;
-            options.pass(format!("within: {}", step.title))?;
-            last = Some(statement);
-        }
-        return Ok(());
+        return generated_statements(session, step, query, options).await;
     }
+
     for (number, statement) in step.sql.iter().enumerate() {
         let place = format!("within: {}, {number}", step.title);
         match number {
@@ -243,6 +258,27 @@ async fn statements(session: &mut Session, step: &Step, options: &Options) -> Re
     Ok(())
 }
 
+/// Runs the statement that `query` returns, again and again until it returns none.
+async fn generated_statements(
+    session: &mut Session,
+    step: &Step,
+    query: &str,
+    options: &Options,
+) -> Result<(), Error> {
+    let mut last = None;
+    while let Some(row) = session.row(query, &[]).await? {
+        let statement = row.text(0)?;
+        if last.as_ref() == Some(&statement) {
+            return Err(Error::Schema(format!("`{statement}` had no effect; try again")));
+        }
+
+        session.run(&statement).await?;
+        options.pass(format!("within: {}", step.title))?;
+        last = Some(statement);
+    }
+    Ok(())
+}
+
 async fn yields_one(session: &mut Session, query: Option<&str>) -> Result<bool, Error> {
     match query {
         Some(query) => Ok(session.number(query, &[]).await? == 1),
@@ -250,6 +286,8 @@ async fn yields_one(session: &mut Session, query: Option<&str>) -> Result<bool, 
     }
 }
 
+/// Describes who may hold the step's locks. This only adds detail to the error about the lock, so
+/// its own failure must not replace that error.
 async fn holders(session: &mut Session, step: &Step) -> String {
     let Some(query) = session.sql().lock_holders(&step.sql.join(";")) else {
         return "this database cannot show what holds the lock".into();
@@ -257,6 +295,7 @@ async fn holders(session: &mut Session, step: &Step) -> String {
     let Ok(rows) = session.rows(&query, &[]).await else {
         return "the query for the lock's holders failed".into();
     };
+
     let holders: Vec<_> = rows.iter().filter_map(|row| row.optional(0)).collect();
     match holders.is_empty() {
         true => "this role can see no holder of the lock".into(),

@@ -54,11 +54,12 @@ pub struct Unasked {
 /// The last result of a check, from the audit trail.
 fn last_found(trail: &[Entry], name: &str) -> Option<(String, i64)> {
     trail.iter().rev().find_map(|entry| {
+        // Only some entries have JSON as their detail. The others hold no checks.
         let seen: serde_json::Value = serde_json::from_str(&entry.detail).ok()?;
         let checks = seen.get("checks")?.as_array()?.iter();
         let of_name = checks.filter(|check| check["name"] == name);
         let found: Vec<_> = of_name.filter_map(|check| check["found"].as_str()).collect();
-        (!found.is_empty()).then(|| (found.join("; "), entry.at_millis))
+        if found.is_empty() { None } else { Some((found.join("; "), entry.at_millis)) }
     })
 }
 
@@ -73,6 +74,25 @@ pub struct Progress {
     pub rows: (i64, i64),
     /// Rows that one worker fills in a second.
     pub rows_per_second: Option<f64>,
+}
+
+impl Progress {
+    fn of(column: String, chunks: &[Chunk]) -> Self {
+        let done: Vec<_> = chunks.iter().filter(|chunk| chunk.done).collect();
+        let micros: i64 = done.iter().map(|chunk| chunk.micros).sum();
+        let rows: i64 = done.iter().map(|chunk| chunk.rows).sum();
+
+        Self {
+            column,
+            chunks: (done.len(), chunks.len()),
+            rows: (rows, chunks.iter().map(|chunk| chunk.rows).sum()),
+            rows_per_second: if micros > 0 {
+                Some(rows as f64 * 1e6 / micros as f64)
+            } else {
+                None
+            },
+        }
+    }
 }
 
 /// The speed and the remaining work of a backfill. The figures come from the chunks recorded in the
@@ -99,14 +119,15 @@ const RATE_WINDOW_MILLIS: i64 = 60_000;
 /// time runs from the start of the first such chunk until now, so it includes the time that workers
 /// slept.
 fn rate(chunks: &[Chunk], now_millis: i64) -> Option<f64> {
-    let late = chunks
+    let recent = chunks
         .iter()
         .filter(|chunk| chunk.done && chunk.done_millis > now_millis - RATE_WINDOW_MILLIS);
-    let began = late.clone().map(|chunk| chunk.done_millis - chunk.micros / 1_000).min()?;
-    let rows: i64 = late.map(|chunk| chunk.rows).sum();
+    let began = recent.clone().map(|chunk| chunk.done_millis - chunk.micros / 1_000).min()?;
+    let rows: i64 = recent.map(|chunk| chunk.rows).sum();
     Some(rows as f64 * 1_000.0 / (now_millis - began).max(1) as f64)
 }
 
+/// Estimates the remaining work. `all` has the chunks of each column.
 async fn filling(
     session: &mut Session,
     state: &State,
@@ -120,6 +141,7 @@ async fn filling(
             false => chunks.iter().filter(|chunk| !chunk.done).map(|chunk| chunk.rows).sum(),
         };
     }
+
     let lag = backfill::worst_lag(session).await?;
     let rows_per_second = rate(&all.concat(), store::now(session).await?);
     let seconds_left = rows_per_second.map(|rate| rows_left as f64 / rate);
@@ -135,34 +157,33 @@ pub(crate) async fn look(
 ) -> Result<Status, Error> {
     let name = &state.plan.name;
     // There is no next phase during an unfinished rollback, which must be finished first.
-    let next = state.next().filter(|_| state.goes_back().is_none());
+    let next = if state.goes_back().is_some() { None } else { state.next() };
     let gate = match next {
         Some(to) => gate::before(session, state, to, options).await?,
         // An app may stay on the views after the last phase.
         None => gate::views::checks(session, state).await?,
     };
+
     let trail = store::trail(session, name).await?;
-    let unasked = next.map_or(&[] as &[_], |to| gate::row_checks(state, state.phase, to));
-    let unasked = unasked.iter().copied();
-    let unasked = unasked.map(|name| Unasked { name, last: last_found(&trail, name) }).collect();
-    let (mut passes, mut all) = (Vec::new(), Vec::new());
+    let skipped = match next {
+        Some(to) => gate::row_checks(state, state.phase, to),
+        None => &[],
+    };
+    let unasked =
+        skipped.iter().map(|&name| Unasked { name, last: last_found(&trail, name) }).collect();
+
+    let mut passes = Vec::new();
+    let mut all = Vec::new();
     for number in backfill::passes(&state.plan) {
         let chunks = store::chunks(session, name, backfill::pass_of(number)).await?;
-        let done: Vec<_> = chunks.iter().filter(|chunk| chunk.done).collect();
-        let micros: i64 = done.iter().map(|chunk| chunk.micros).sum();
-        let rows: i64 = done.iter().map(|chunk| chunk.rows).sum();
-        passes.push(Progress {
-            column: backfill::title(&state.plan, number),
-            chunks: (done.len(), chunks.len()),
-            rows: (rows, chunks.iter().map(|chunk| chunk.rows).sum()),
-            rows_per_second: (micros > 0).then(|| rows as f64 * 1e6 / micros as f64),
-        });
+        passes.push(Progress::of(backfill::title(&state.plan, number), &chunks));
         all.push(chunks);
     }
     let filling = match state.phase {
         Phase::Backfilling => Some(filling(session, state, &all).await?),
         _ => None,
     };
+
     Ok(Status {
         phase: state.phase,
         version: state.version,

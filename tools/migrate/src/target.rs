@@ -91,22 +91,29 @@ impl Target {
     pub fn of(scheme: &Scheme) -> Result<Self, TargetError> {
         let base = scheme.timebase.ok_or(TargetError::NoTime { scheme: scheme.name })?;
         let layout = scheme.layout;
-        let enough = layout.width() == 64 && layout.node_bits() >= 2 && layout.sequence_bits() > 0;
-        if !enough || layout.payload_bits() > 0 || !layout.is_time_ordered() {
+        let has_fields =
+            layout.width() == 64 && layout.node_bits() >= 2 && layout.sequence_bits() > 0;
+        if !has_fields || layout.payload_bits() > 0 || !layout.is_time_ordered() {
             return Err(TargetError::Layout { scheme: scheme.name });
         }
-        let fits = base.epoch().as_nanos() % 1_000_000 == 0;
-        let epoch_millis = i64::try_from(base.epoch().as_millis()).ok().filter(|_| fits);
+
+        let is_whole_millis = base.epoch().as_nanos() % 1_000_000 == 0;
+        let epoch_millis = match i64::try_from(base.epoch().as_millis()) {
+            Ok(millis) if is_whole_millis => millis,
+            _ => return Err(TargetError::Epoch { epoch: base.epoch() }),
+        };
+
         let last = u64::MAX >> (64 - layout.node_bits());
         let target = Self {
             scheme: scheme.name.to_string(),
             layout: Some(layout.to_string()),
-            epoch_millis: epoch_millis.ok_or(TargetError::Epoch { epoch: base.epoch() })?,
+            epoch_millis,
             tick_nanos: base.tick_nanos(),
             backfill_lane: last,
             trigger_lane: last - 1,
         };
-        target.lanes().map(|_| target)
+        target.lanes()?;
+        Ok(target)
     }
 
     /// A target for UUIDs in the layout [`UUID`].
@@ -153,6 +160,7 @@ impl Target {
         let above = (0..=last).rev().take_while(|node| node > leased.end());
         let below = (0..*leased.start().min(&last.saturating_add(1))).rev();
         let mut free = above.chain(below);
+
         // The backfill never gets the node id 0, so no old row gets the id 0.
         let (backfill_lane, trigger_lane) = match (free.next(), free.next()) {
             (Some(greatest), Some(next)) => (greatest, next),
@@ -185,6 +193,7 @@ impl Target {
         let per_tick = 1_i64.checked_shl(layout.sequence_bits()).filter(|count| *count > 0);
         let name: Name = Name::try_new(&self.scheme)
             .map_err(|_| TargetError::Text { layout: self.scheme.clone() })?;
+
         let text = if layout.width() == 64 { Form::Decimal } else { Form::Uuid };
         let scheme = Scheme { name, layout, timebase: Some(base), text };
         let lanes = Lanes {
@@ -194,6 +203,7 @@ impl Target {
             backfill: self.backfill_lane,
             trigger: self.trigger_lane,
         };
+
         // Make one id for each reserved node id, so that an invalid target fails now and not in the
         // middle of a backfill.
         lanes.word(lanes.backfill, 0)?;
@@ -299,6 +309,7 @@ impl Lanes {
 
     /// Parses an id and returns its time in Unix milliseconds. A negative id has no time, since no
     /// generator makes such ids. It gets `i64::MIN`, and so counts as older than all other ids.
+    /// Returns `None` if the text is no id of this scheme, which the caller reports.
     pub(crate) fn made_millis(&self, text: &str) -> Option<i64> {
         if self.scheme.layout.width() == 64 && text.starts_with('-') {
             return Some(i64::MIN);
@@ -317,6 +328,7 @@ impl Lanes {
         if layout.width() != 64 {
             return Ok(None);
         }
+
         let weight_of = |node| self.scheme.pack(Parts { node, ..Parts::default() });
         let count = 1_u128 << layout.node_bits();
         Ok(Some((weight_of(1)? - weight_of(0)?, count, self.trigger)))

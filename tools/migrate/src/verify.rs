@@ -1,13 +1,18 @@
 //! Verifies the new ids after the backfill. It counts them, checks their order, compares the old
 //! and the new id of each reference, and computes digests of all pairs of ids.
+//!
+//! The *fence* is the first tick for new rows. All backfilled ids lie before it. A `number` is a
+//! position in `plan.carriers`, the list of the columns that hold migrated ids. The key has number
+//! 0. A *declared* reference has no foreign key: the operator has named it, and it may also hold
+//! values that are not ids.
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use crate::backfill::digest;
 use crate::check::{DUPLICATES, FENCE, MISSING, ORDER, REFERENCES};
 use crate::engine::{Lock, Step, Work, and_refers, dialect, passes};
 use crate::schema::{Plan, Property};
-use crate::session::{Row, Session};
+use crate::session::Session;
 use crate::target::{Lanes, Maker};
 use crate::{Error, plural, store};
 
@@ -100,12 +105,15 @@ impl Report {
                 faults.push((name, format!("{} {what}", plural::counted_as(count, one, many))));
             }
         };
-        let (have, are) = (("row has", "rows have"), ("row is", "rows are"));
+
+        let have = ("row has", "rows have");
+        let are = ("row is", "rows are");
         fault(MISSING, self.without_id, have, "no new id");
         fault(DUPLICATES, self.duplicates, have, "the same new id as another row");
         fault(ORDER, self.out_of_order, are, "not in the order of creation");
         let beyond = self.makers.beyond_fence;
         fault(FENCE, beyond, ("id is", "ids are"), "on the wrong side of the fence");
+
         for reference in &self.references {
             let with_one_id = reference.old.abs_diff(reference.new).cast_signed();
             for (count, what) in [
@@ -122,13 +130,14 @@ impl Report {
 
 /// Runs the whole verification.
 pub(crate) async fn verify(session: &mut Session, plan: &Plan) -> Result<Report, Error> {
-    let row = session.row(&counting(plan), &[]).await?.unwrap_or(Row(Vec::new()));
-    let (rows, filled, distinct) = (row.integer(0)?, row.integer(1)?, row.integer(2)?);
+    let counts = session.row_as(&counting(plan), &[]).await?;
+    let KeyCounts { row_count, filled, distinct_ids } = counts.ok_or_else(no_counts)?;
+
     let lanes = plan.target.lanes()?;
     let mut report = Report {
-        rows,
-        without_id: rows - filled,
-        duplicates: filled - distinct,
+        rows: row_count,
+        without_id: row_count - filled,
+        duplicates: filled - distinct_ids,
         out_of_order: 0,
         edited: store::edited(session, &plan.name).await?,
         makers: Makers::default(),
@@ -137,9 +146,11 @@ pub(crate) async fn verify(session: &mut Session, plan: &Plan) -> Result<Report,
         unchanged_chunks: 0,
         digest: String::new(),
     };
+
     let fence = lanes.scheme().format(lanes.least_of(plan.fence.unwrap_or(0))?).to_string();
-    report.out_of_order =
-        session.number(&ordering(plan, report.edited > 0), &[fence.into()]).await?;
+    let edited = if report.edited > 0 { EditedRows::Skip } else { EditedRows::Include };
+    report.out_of_order = session.number(&ordering(plan, edited), &[fence.into()]).await?;
+
     for number in 1..plan.carriers.len() {
         report.references.push(referring(session, plan, number).await?);
     }
@@ -153,7 +164,7 @@ pub(crate) fn to_verify(plan: &Plan) -> Vec<Step> {
     let root = &plan.root().name;
     let mut steps = vec![
         shown(format!("count the rows and ids of {root}"), counting(plan)).on([0]),
-        shown(format!("compare the order of {root}"), ordering(plan, true)).on([0]),
+        shown(format!("compare the order of {root}"), ordering(plan, EditedRows::Skip)).on([0]),
     ];
     for (number, carrier) in plan.carriers.iter().enumerate().skip(1) {
         let table = &plan.tables[carrier.table].name;
@@ -166,39 +177,64 @@ pub(crate) fn to_verify(plan: &Plan) -> Vec<Step> {
     steps
 }
 
+fn no_counts() -> Error {
+    Error::Kept("the database sent no row of counts".into())
+}
+
+/// The row of the query [`counting`].
+#[derive(Deserialize)]
+struct KeyCounts {
+    row_count: i64,
+    filled: i64,
+    distinct_ids: i64,
+}
+
 /// Returns SQL that counts the rows, the new ids, and the distinct new ids.
 fn counting(plan: &Plan) -> String {
     let sql = dialect(plan.engine);
-    let (table, new) = (sql.table(plan, 0), sql.quote(&plan.key().new));
-    format!("SELECT count(*), count({new}), count(DISTINCT {new}) FROM {table}")
+    let table = sql.table(plan, 0);
+    let new = sql.quote(&plan.key().new);
+    format!(
+        "SELECT count(*) AS row_count, count({new}) AS filled, \
+         count(DISTINCT {new}) AS distinct_ids FROM {table}"
+    )
+}
+
+/// What the check of the order does with rows whose key or time of creation has changed.
+#[derive(Clone, Copy, PartialEq)]
+enum EditedRows {
+    Skip,
+    Include,
 }
 
 /// Returns SQL that counts the backfilled rows whose new id is not greater than the previous row's.
 ///
-/// The query has one parameter: an id that is greater than all backfilled ids. If `edited` is true,
-/// the query skips rows whose key or time of creation has changed.
-fn ordering(plan: &Plan, edited: bool) -> String {
+/// The query has one parameter: an id that is greater than all backfilled ids.
+fn ordering(plan: &Plan, edited: EditedRows) -> String {
     let sql = dialect(plan.engine);
     let new = sql.new_column(&plan.target, &plan.key().new);
     let quoted = sql.quote(&new.name);
     let columns: Vec<_> =
         plan.order_columns().iter().map(|column| sql.quote(&column.name)).collect();
+
     let without = format!(
-        " AND {quoted} NOT IN (SELECT {} FROM {} e WHERE e.name = {})",
-        sql.write("e.id", &new),
-        sql.own_name("edited"),
-        sql.literal(&plan.name)
+        " AND {quoted} NOT IN (SELECT {id} FROM {edited_table} e WHERE e.name = {migration})",
+        id = sql.write("e.id", &new),
+        edited_table = sql.own_name("edited"),
+        migration = sql.literal(&plan.name)
     );
+
     format!(
-        "SELECT count(*) FROM (SELECT {quoted} AS n, lag({quoted}) OVER (ORDER BY {}) AS earlier \
-         FROM {} WHERE {quoted} < {}{}) w WHERE w.n <= w.earlier",
-        columns.join(", "),
-        sql.table(plan, 0),
-        sql.write("?", &new),
-        if edited { without } else { String::new() }
+        "SELECT count(*) FROM (SELECT {quoted} AS n, lag({quoted}) OVER (ORDER BY {order}) AS earlier \
+         FROM {table} WHERE {quoted} < {limit}{and_unedited}) w WHERE w.n <= w.earlier",
+        order = columns.join(", "),
+        table = sql.table(plan, 0),
+        limit = sql.write("?", &new),
+        and_unedited = if edited == EditedRows::Skip { without } else { String::new() }
     )
 }
 
+/// Compares the old and the new ids in a referring column.
 pub(crate) async fn referring(
     session: &mut Session,
     plan: &Plan,
@@ -206,14 +242,23 @@ pub(crate) async fn referring(
 ) -> Result<Referring, Error> {
     let carrier = &plan.carriers[number];
     let query = comparing(plan, number);
-    let row = session.row(&query, &[]).await?.unwrap_or(Row(Vec::new()));
+    let counts: ReferenceCounts = session.row_as(&query, &[]).await?.ok_or_else(no_counts)?;
     Ok(Referring {
         column: format!("{}.{}", plan.tables[carrier.table].name, carrier.column.name),
-        old: row.integer(0)?,
-        new: row.integer(1)?,
-        old_to_new: row.integer(2)?,
-        new_to_old: row.integer(3)?,
+        old: counts.old_ids,
+        new: counts.new_ids,
+        old_to_new: counts.old_to_new,
+        new_to_old: counts.new_to_old,
     })
+}
+
+/// The row of the query [`comparing`]. [`Referring`] explains the counts.
+#[derive(Deserialize)]
+struct ReferenceCounts {
+    old_ids: i64,
+    new_ids: i64,
+    old_to_new: i64,
+    new_to_old: i64,
 }
 
 /// Returns SQL that counts a column's references: those with an old id, those with a new id, and
@@ -221,13 +266,21 @@ pub(crate) async fn referring(
 fn comparing(plan: &Plan, number: usize) -> String {
     let sql = dialect(plan.engine);
     let carrier = &plan.carriers[number];
-    let (child, root) = (sql.table(plan, carrier.table), sql.table(plan, 0));
-    let (reference, new) = (sql.quote(&carrier.column.name), sql.quote(&carrier.new));
-    let (root_old, root_new) = (sql.quote(&plan.key().column.name), sql.quote(&plan.key().new));
+    let child = sql.table(plan, carrier.table);
+    let root = sql.table(plan, 0);
+    let reference = sql.quote(&carrier.column.name);
+    let new = sql.quote(&carrier.new);
+    let root_old = sql.quote(&plan.key().column.name);
+    let root_new = sql.quote(&plan.key().new);
+
+    // In the query, `c` is the referring row. `o` is the row that its old id finds, and `n` the row
+    // that its new id finds.
     let cell = |column: &str| format!("c.{}", sql.quote(column));
     let refers = and_refers(plan, carrier, &cell);
     let mut expected = format!("o.{root_new}");
     let mut is_reference = String::new();
+
+    // A value that is no id of the migrated table passes to the new column unchanged.
     if let Some(passes) = passes(plan, carrier, &cell, &carrier.column.name) {
         expected = format!("CASE WHEN {passes} THEN c.{reference} ELSE {expected} END");
         is_reference = format!(" AND NOT {passes}");
@@ -237,14 +290,22 @@ fn comparing(plan: &Plan, number: usize) -> String {
     if plan.declared(carrier).is_some() {
         is_reference += &format!(" AND (o.{root_old} IS NOT NULL OR n.{root_old} IS NOT NULL)");
     }
+
     format!(
-        "SELECT count(CASE WHEN c.{reference} IS NOT NULL{refers} THEN 1 END), \
-         count(CASE WHEN c.{new} IS NOT NULL{refers} THEN 1 END), \
-         count(CASE WHEN {expected} IS NOT NULL{refers} AND (c.{new} IS NULL OR c.{new} <> {expected}) THEN 1 END), \
+        "SELECT count(CASE WHEN c.{reference} IS NOT NULL{refers} THEN 1 END) AS old_ids, \
+         count(CASE WHEN c.{new} IS NOT NULL{refers} THEN 1 END) AS new_ids, \
+         count(CASE WHEN {expected} IS NOT NULL{refers} AND (c.{new} IS NULL OR c.{new} <> {expected}) THEN 1 END) AS old_to_new, \
          count(CASE WHEN c.{new} IS NOT NULL{is_reference} AND (n.{root_old} IS NULL OR n.{root_old} <> c.{reference} \
-         OR c.{reference} IS NULL) THEN 1 END) \
+         OR c.{reference} IS NULL) THEN 1 END) AS new_to_old \
          FROM {child} c LEFT JOIN {root} o ON o.{root_old} = c.{reference} LEFT JOIN {root} n ON n.{root_new} = c.{new}"
     )
+}
+
+/// The rows that a chunk has now, and the sum of their digests.
+#[derive(Clone, Copy, Default)]
+struct ChunkSum {
+    rows: i64,
+    sum: i64,
 }
 
 /// Reads every pair of an old and a new id, and adds these results to `report`:
@@ -261,11 +322,12 @@ async fn digests(
     let chunks = store::chunks(session, &plan.name, 0).await?;
     let ends = chunks.iter().map(|chunk| lanes.backfilled(chunk.last_slot));
     let ends: Vec<u128> = ends.collect::<Result<_, _>>()?;
-    let mut sums = vec![(0_i64, 0_i64); chunks.len()];
+    let mut sums = vec![ChunkSum::default(); chunks.len()];
     let mut whole = 0_i64;
     let fence = lanes.least_of(plan.fence.unwrap_or(0))?;
     let views_make_ids = plan.has(Property::ViewsMakeIds);
     let makers = &mut report.makers;
+
     pairs(session, plan, &mut |old, new| {
         let word = lanes.scheme().parse(&new).map_err(|_| {
             Error::Schema(format!(
@@ -273,8 +335,11 @@ async fn digests(
                 lanes.scheme().name
             ))
         })?;
+
         let sum = digest(&old, &new);
         whole = whole.wrapping_add(sum);
+
+        // An insert through a view uses the backfill's node id, but a tick after the fence.
         let maker = match lanes.maker(word) {
             Maker::Backfill if views_make_ids && word >= fence => Maker::App,
             maker => maker,
@@ -283,17 +348,21 @@ async fn digests(
             Maker::Backfill => {
                 makers.backfill += 1;
                 if let Some(chunk) = sums.get_mut(ends.partition_point(|end| *end < word)) {
-                    *chunk = (chunk.0 + 1, chunk.1.wrapping_add(sum));
+                    chunk.rows += 1;
+                    chunk.sum = chunk.sum.wrapping_add(sum);
                 }
             }
             Maker::Trigger => makers.trigger += 1,
             Maker::App => makers.app += 1,
         }
-        makers.beyond_fence += i64::from((word < fence) != (maker == Maker::Backfill));
+
+        let is_on_wrong_side = if maker == Maker::Backfill { word >= fence } else { word < fence };
+        makers.beyond_fence += i64::from(is_on_wrong_side);
         Ok(())
     })
     .await?;
-    for (chunk, (rows, sum)) in chunks.iter().zip(sums) {
+
+    for (chunk, ChunkSum { rows, sum }) in chunks.iter().zip(sums) {
         report.unchanged_chunks += i64::from(sum == chunk.digest);
         report.chunks.push(Digest { chunk: chunk.number, rows, digest: format!("{sum:016x}") });
     }
@@ -307,7 +376,9 @@ pub(crate) async fn pairs(
     plan: &Plan,
     each: &mut (dyn FnMut(String, String) -> Result<(), Error> + Send),
 ) -> Result<(), Error> {
-    session.stream(&pairing(plan), &[], &mut |row| each(row.text(0)?, row.text(1)?)).await
+    session
+        .stream_as(&pairing(plan), &[], &mut |PairRow { old_id, new_id }| each(old_id, new_id))
+        .await
 }
 
 /// The number of rows that lack one of their ids.
@@ -319,16 +390,25 @@ pub(crate) async fn unpaired(session: &mut Session, plan: &Plan) -> Result<i64, 
     session.number(&query, &[]).await
 }
 
+/// A row of the query [`pairing`].
+#[derive(Deserialize)]
+struct PairRow {
+    old_id: String,
+    new_id: String,
+}
+
 /// Returns SQL that selects both ids of every row that has both.
 fn pairing(plan: &Plan) -> String {
     let sql = dialect(plan.engine);
     let key = plan.key();
     let new = sql.new_column(&plan.target, &key.new);
-    let (old_id, new_id) = (sql.quote(&key.column.name), sql.quote(&key.new));
+    let old_id = sql.quote(&key.column.name);
+    let new_id = sql.quote(&key.new);
     format!(
-        "SELECT {}, {} FROM {} WHERE {old_id} IS NOT NULL AND {new_id} IS NOT NULL",
-        sql.read(&old_id, key.column.kind),
-        sql.read(&new_id, new.kind),
-        sql.table(plan, 0)
+        "SELECT {old_text} AS old_id, {new_text} AS new_id FROM {table} \
+         WHERE {old_id} IS NOT NULL AND {new_id} IS NOT NULL",
+        old_text = sql.read(&old_id, key.column.kind),
+        new_text = sql.read(&new_id, new.kind),
+        table = sql.table(plan, 0)
     )
 }

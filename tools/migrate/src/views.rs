@@ -1,5 +1,8 @@
 //! A schema of views in which the new ids have the old column names, so that an app with an ORM can
 //! follow a migration in one deployment.
+//!
+//! Such a schema *shows* the new ids of certain migrations. Its `Contents` are its stored record of
+//! them, and a `Scope` adds the present state of all migrations.
 
 use crate::engine::Step;
 use crate::engine::viewing::{Contents, Scope, Viewing};
@@ -61,19 +64,23 @@ impl Views {
         let present = viewing.contents(&mut session, schema).await?;
         let is_refresh = present.is_some();
         let contents = chosen(schema, migrations, present)?;
+
         for name in &contents.migrations {
             hold(&mut session, name).await?;
         }
+
         let mut scope = gate::views::scope(&mut session, schema, contents).await?;
         for name in scope.contents.migrations.clone() {
-            let running = scope.migrations.iter_mut().find(|it| it.plan.name == name);
+            let running = scope.migrations.iter_mut().find(|running| running.plan.name == name);
             match running {
+                // The migration was forgotten, but its views stay.
                 None if is_refresh => {}
                 None => return Err(Error::Unknown { name }),
                 Some(running) if running.is_shown => {
                     check_phase(&store::load(&mut session, &name).await?)?;
                     running.plan.method().refresh(&mut session, &mut running.plan).await?;
                 }
+                // A later migration has the same name. That matters only if the operator has named it.
                 Some(_) if migrations.is_empty() => {}
                 Some(_) => {
                     return Err(Error::Schema(format!(
@@ -83,11 +90,12 @@ impl Views {
                 }
             }
         }
-        let shown = scope.migrations.iter().filter(|it| it.is_shown);
+
+        let shown = scope.migrations.iter().filter(|running| running.is_shown);
         let mut views = Self {
             session,
             options,
-            migrations: shown.map(|it| it.plan.name.clone()).collect(),
+            migrations: shown.map(|running| running.plan.name.clone()).collect(),
             scope: Some(scope),
             event: format!("views in {schema}"),
             steps: Vec::new(),
@@ -118,11 +126,13 @@ impl Views {
     pub async fn add_all_tables(&mut self) -> Result<(), Error> {
         let catalog = self.session.sql().catalog(&mut self.session).await?;
         let scope = self.scope.as_ref().ok_or_else(dropped)?;
-        let shown = scope.migrations.iter().filter(|it| it.is_shown);
-        let mut schemas: Vec<_> = shown.map(|it| it.plan.root().schema.clone()).collect();
+
+        let shown = scope.migrations.iter().filter(|running| running.is_shown);
+        let mut schemas: Vec<_> = shown.map(|running| running.plan.root().schema.clone()).collect();
         if schemas.is_empty() {
-            schemas.extend(scope.contents.tables.iter().map(|it| Some(it.schema.clone())));
+            schemas.extend(scope.contents.tables.iter().map(|table| Some(table.schema.clone())));
         }
+
         let tables = whole_tables(&catalog).filter(|table| schemas.contains(&table.schema));
         let tables = tables.cloned().collect();
         self.add(tables).await
@@ -132,6 +142,7 @@ impl Views {
     async fn add(&mut self, tables: Vec<Table>) -> Result<(), Error> {
         let scope = self.scope.as_mut().ok_or_else(dropped)?;
         let viewing = viewing(&self.session, &scope.schema)?;
+
         let known = scope.further.len();
         scope.further.extend(tables);
         let comparison = viewing.compare(&mut self.session, scope).await?;
@@ -139,6 +150,7 @@ impl Views {
             scope.further.truncate(known);
             return Err(Error::Schema(comparison.obstacles.join("; ")));
         }
+
         let (steps, warnings) = viewing.prepare(&mut self.session, scope).await?;
         self.steps = [steps, comparison.steps].concat();
         self.warnings = [warnings, comparison.strays, comparison.warnings].concat();
@@ -167,25 +179,29 @@ impl Views {
         let viewing = viewing(&session, schema)?;
         let missing = || Error::Schema(format!("there is no schema {schema}"));
         let contents = viewing.contents(&mut session, schema).await?.ok_or_else(missing)?;
-        let (mut migrations, mut warnings) = (Vec::new(), Vec::new());
+
+        let mut migrations = Vec::new();
+        let mut warnings = Vec::new();
         for State { plan, .. } in store::states(&mut session).await? {
             if !contents.shows(&plan) {
                 continue;
             }
             hold(&mut session, &plan.name).await?;
+
             let catalog = session.sql().catalog(&mut session).await?;
-            let lacks_names = catalog.columns.iter().any(|(table, column)| {
+            let has_new_name = catalog.columns.iter().any(|(table, column)| {
                 catalog.tables[*table].is_same(plan.root()) && column.name == plan.key().new
             });
-            warnings.extend(lacks_names.then(|| {
-                format!(
+            if has_new_name {
+                warnings.push(format!(
                     "{} is not renamed yet, so an app on the views would get old ids or errors \
                      without them",
                     plan.name
-                )
-            }));
+                ));
+            }
             migrations.push(plan.name);
         }
+
         let steps = viewing.remove(&mut session, schema, &contents).await?;
         let event = format!("dropped the views in {schema}");
         Ok(Self { session, options, scope: None, migrations, event, steps, warnings })
@@ -212,6 +228,7 @@ impl Views {
         for migration in self.scope.iter().flat_map(|scope| &scope.migrations) {
             gate::owners::let_owner_dump(&mut self.session, &migration.plan).await;
         }
+
         let entry = Note::new(&self.options, self.event, store::json(&done)?);
         for name in &self.migrations {
             store::note(&mut self.session, name, &entry).await?;
@@ -227,6 +244,7 @@ fn viewing(session: &Session, schema: &str) -> Result<&'static dyn Viewing, Erro
             "the name of a schema has 1 to 63 bytes, not '{schema}'"
         )));
     }
+
     let refused = "only PostgreSQL has views that follow a migration; on this database, let the \
         app's model name the new columns";
     session.sql().viewing().ok_or_else(|| Error::Schema(refused.into()))
@@ -278,16 +296,20 @@ fn chosen(schema: &str, asked: &[String], present: Option<Contents>) -> Result<C
 }
 
 async fn hold(session: &mut Session, name: &str) -> Result<(), Error> {
-    let holder = session.hold(name).await?;
-    holder.map_or(Ok(()), |holder| Err(Error::Busy { name: name.into(), holder }))
+    match session.hold(name).await? {
+        Some(holder) => Err(Error::Busy { name: name.into(), holder }),
+        None => Ok(()),
+    }
 }
 
+/// Checks that apps may see the new ids of this migration.
 fn check_phase(State { plan, phase, under_way, .. }: &State) -> Result<(), Error> {
     let name = plan.name.clone();
+    if plan.widens() {
+        return Err(Error::Schema(format!("{name} keeps its ids and names, so it needs no views")));
+    }
+
     match under_way {
-        _ if plan.widens() => {
-            Err(Error::Schema(format!("{name} keeps its ids and names, so it needs no views")))
-        }
         Some(to) => Err(Error::UnderWay { name, to: *to, way: "advance or roll back" }),
         None if plan.adopting().is_some() => Err(Error::Schema(format!(
             "an adoption was interrupted, so rows of {name} may lack new ids; run `idgen migrate \

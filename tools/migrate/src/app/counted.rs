@@ -112,7 +112,8 @@ impl<S: IdScheme> Half<S> {
     /// `SELECT id FROM t WHERE id_new = …` instead.
     #[must_use]
     pub fn asks(&self) -> bool {
-        self.moment.columns().0
+        let (uses_old_column, _) = self.moment.columns();
+        uses_old_column
     }
 
     /// Returns the phase in which these ids were generated. Use this phase for the whole request.

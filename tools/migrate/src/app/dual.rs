@@ -85,7 +85,8 @@ where
     }
 
     fn with_old_id(&self, new: Option<New<Id<S>>>, moment: Moment) -> Minted<O, S> {
-        let old = (moment.phase().writes() != Writes::New).then(|| Old((self.old)()));
+        let writes_old_id = moment.phase().writes() != Writes::New;
+        let old = if writes_old_id { Some(Old((self.old)())) } else { None };
         Minted { ids: Known { old, new }, moment }
     }
 }

@@ -31,6 +31,7 @@ pub(super) fn new_id_for<G: Generator>(
     if phase.writes() == Writes::Old {
         return Ok(None);
     }
+
     let mut waited = Duration::ZERO;
     loop {
         let id = new.generate()?;
@@ -50,6 +51,7 @@ pub(super) async fn new_id_for_async<G: Generator>(
     if phase.writes() == Writes::Old {
         return Ok(None);
     }
+
     let mut waited = Duration::ZERO;
     loop {
         let id = new.generate_boxed().await?;
@@ -68,10 +70,12 @@ fn pause_after<S: IdScheme>(
     phase: Phase,
     waited: &mut Duration,
 ) -> Result<Option<Duration>, MintError> {
+    // Before the fence is chosen and after the last phase, there is nothing to check.
     let (Some(fence), Some(lanes)) = live.fence_and_lanes() else { return Ok(None) };
     if phase == Phase::Contracted {
         return Ok(None);
     }
+
     if lanes.scheme().layout != S::LAYOUT || lanes.scheme().timebase != S::TIMEBASE {
         return Err(MintError::Scheme {
             generator: S::NAME,
@@ -84,6 +88,7 @@ fn pause_after<S: IdScheme>(
     if id.tick() >= fence {
         return Ok(None);
     }
+
     let nanos = lanes.timebase().tick_nanos().saturating_mul(fence - id.tick());
     let left = Duration::from_nanos(nanos).max(MIN_PAUSE);
     *waited = waited.saturating_add(left);

@@ -1,4 +1,7 @@
 //! Lets an app instance read the migration's phase, and report that it follows this phase.
+//!
+//! The *fence* is the first tick for new rows. All backfilled ids lie before it. `Lanes` holds the
+//! layout of the new ids, and the node ids of the backfill and the triggers.
 
 use std::fmt;
 use std::sync::atomic::{AtomicI64, Ordering};
@@ -55,13 +58,24 @@ pub struct Live {
 #[derive(Default)]
 struct Connection {
     session: Option<Session>,
+    /// Whether the database has a report of this instance.
     reported: bool,
-    sent: (i64, i64),
+    /// The shadow reads that the reports have included so far.
+    sent: ShadowReads,
 }
 
+/// Counts of shadow reads: see [`Live::compare`].
+#[derive(Clone, Copy, Default)]
+struct ShadowReads {
+    compared: i64,
+    mismatches: i64,
+}
+
+/// What this instance has last read about the migration.
 #[derive(Clone, Copy, Debug)]
 struct Seen {
     phase: Phase,
+    /// The monotonic time at which the last successful refresh began.
     at: Duration,
     fence: Option<u64>,
     lanes: Option<Lanes>,
@@ -100,6 +114,7 @@ impl Live {
             compared: AtomicI64::new(0),
             mismatches: AtomicI64::new(0),
         };
+
         live.refresh().await?;
         Ok(live)
     }
@@ -115,6 +130,7 @@ impl Live {
             Some(session) => session,
             None => Session::connect(&self.address).await?.answering_within(ANSWER_WITHIN),
         };
+
         let awaited = connection.reported && self.age() <= STALE_AFTER;
         let mut seen = self.read_and_report(&mut connection, &mut session, awaited).await?;
         if !awaited {
@@ -122,6 +138,7 @@ impl Live {
             // the report is stored, the migration waits for this instance.
             seen = self.read_and_report(&mut connection, &mut session, awaited).await?;
         }
+
         *self.known.lock().unwrap_or_else(PoisonError::into_inner) = seen;
         connection.session = Some(session);
         Ok(seen.phase)
@@ -148,6 +165,7 @@ impl Live {
             Err(Error::Unknown { .. }) if phase_without_record(before.phase).is_some() => None,
             Err(error) => return Err(error),
         };
+
         let seen = match &state {
             Some(state) => Seen {
                 phase: state.phase,
@@ -159,23 +177,31 @@ impl Live {
                 Seen { phase: phase_without_record(before.phase).unwrap_or(before.phase), ..before }
             }
         };
+
         // Switch to the new phase at once, but leave `at`, the time of the last successful refresh,
         // unchanged. The report below can still fail, and a failed refresh must not postpone the
         // `Stale` error.
         *self.known.lock().unwrap_or_else(PoisonError::into_inner) = seen;
-        let compared = self.compared();
+
+        let (compared, mismatches) = self.compared();
+        let totals = ShadowReads { compared, mismatches };
         if state.is_none() || seen.phase < before.phase {
             // The migration was rolled back or is gone. Mark all shadow reads so far as reported,
             // so that they do not count in a later attempt.
-            connection.sent = compared;
+            connection.sent = totals;
         }
+
         let Some(state) = state else {
             connection.reported = false;
             return Ok(Seen { at, ..seen });
         };
-        let report = self.report(seen.phase, compared, connection.sent);
+        let report = self.report(seen.phase, totals, connection.sent);
         match store::report(session, &self.name, &report).await {
-            Ok(()) => (connection.reported, connection.sent) = (true, compared),
+            Ok(()) => {
+                connection.reported = true;
+                connection.sent = totals;
+            }
+            // The migration's own locks may block the report, which does not count as silence.
             Err(error) if awaited && state.under_way.is_some() && error.is_lock_timeout() => {}
             Err(error) => return Err(error),
         }
@@ -251,14 +277,14 @@ impl Live {
     }
 
     /// Builds this instance's report. It counts only the shadow reads that are not reported yet:
-    /// the totals in `compared` minus the totals in `sent`.
-    fn report(&self, phase: Phase, compared: (i64, i64), sent: (i64, i64)) -> Report<'_> {
+    /// the counts in `totals` minus those in `sent`.
+    fn report(&self, phase: Phase, totals: ShadowReads, sent: ShadowReads) -> Report<'_> {
         Report {
             instance: &self.instance,
             phase,
             wall_millis: millis::of_instant(self.clock.wall()),
-            compared: compared.0 - sent.0,
-            mismatches: compared.1 - sent.1,
+            compared: totals.compared - sent.compared,
+            mismatches: totals.mismatches - sent.mismatches,
         }
     }
 }

@@ -45,6 +45,7 @@ impl LagTimer {
             self.since = None;
             return Ok(None);
         };
+
         let now = options.clock.monotonic();
         let waited = now.saturating_sub(*self.since.get_or_insert(now));
         if waited >= options.lag_patience {

@@ -1,6 +1,11 @@
 //! The backfill gives existing rows their new ids. First it plans: it reads the rows in order and
 //! splits them into chunks. Then several workers fill the chunks in any order.
 //!
+//! A `number` is a position in `plan.carriers`, the list of the columns that hold migrated ids. The
+//! key has number 0. A *widening* is a migration that keeps the ids, and only makes their columns
+//! 64 bits wide. On MariaDB, a widening fills a wide *copy* of each table, and *exchanges* the two
+//! in the last phase. `options.pass` marks a place where a test can simulate a crash.
+//!
 //! **Invariant:** the number of rows without a new id never grows. This matters because planning
 //! sets ids aside for each chunk. If a chunk gained unfilled rows later, it could run out of ids.
 //!
@@ -48,6 +53,9 @@ pub(crate) const FILL_AGAIN: &str = "roll back to planned, and advance again, wh
 /// these queries, the server could close the session as idle.
 const KEEP_ALIVE: Duration = Duration::from_secs(5);
 
+/// How often a sweep is repeated while rows still lack their new id.
+const SWEEP_RETRIES: usize = 3;
+
 /// The state that workers share during a pass. A pass fills one column of new ids.
 #[derive(Debug)]
 struct Pass {
@@ -63,6 +71,7 @@ struct Pass {
     /// The number of rows that all workers have filled so far. The count only serves to show
     /// progress, so relaxed ordering is enough.
     filled: AtomicI64,
+    /// The number of rows in all chunks.
     rows: i64,
 }
 
@@ -78,6 +87,7 @@ impl Pass {
     ) -> Result<Arc<Self>, Error> {
         let (done, open): (Vec<_>, Vec<_>) = chunks.into_iter().partition(|chunk| chunk.done);
         let rows_of = |chunks: &[Chunk]| chunks.iter().map(|chunk| chunk.rows).sum::<i64>();
+
         Ok(Arc::new(Self {
             address: address.into(),
             plan: state.plan.clone(),
@@ -128,6 +138,7 @@ pub(crate) async fn fill(
         }
         options.pass("pass planned")?;
         run(session, address, state, number, options).await?;
+
         if !copies(plan, number) {
             if plan.has(Property::UnplannedRows) {
                 let steps = plan.method().complete_keys(plan, state.phase)?;
@@ -139,35 +150,43 @@ pub(crate) async fn fill(
             snapshots::wait_for_open(session, options).await?;
         }
     }
+
     let mut checks = Vec::new();
     for number in passes(plan) {
         let mut missing = sweep(session, address, state, number, options).await?;
-        for _ in 0..3 {
-            if missing > 0 {
-                snapshots::wait_for_open(session, options).await?;
-                missing = sweep(session, address, state, number, options).await?;
+        for _ in 0..SWEEP_RETRIES {
+            if missing == 0 {
+                break;
             }
+            snapshots::wait_for_open(session, options).await?;
+            missing = sweep(session, address, state, number, options).await?;
         }
         options.pass("swept")?;
-        let advice = match plan.table_copies() {
-            Some(_) => "other clients have locked these rows; advance again",
-            None if plan.declared(&plan.carriers[number]).is_some_and(|it| it.when.is_none()) => {
-                "advance again; any rows that remain refer to a missing row: clear these \
-                 references, unless the column is polymorphic (docs/guides/migration/references.md)"
-            }
-            None if plan.adopting().is_some() => {
-                "adopt again; any rows that remain refer to a missing row: clear these \
-                 references, or delete the rows"
-            }
-            None => {
-                "advance again; any rows that remain refer to a missing row: clear these \
-            references, or delete the rows"
-            }
-        };
-        checks.push(missing_ids_check(plan, number, missing, advice));
+        checks.push(missing_ids_check(plan, number, missing, advice_on_unfilled(plan, number)));
     }
+
     checks.extend(crate::survey::dangling_indirectly(session, plan).await?);
     Ok(checks)
+}
+
+/// Tells the operator what to do about rows that even the sweeps could not fill.
+fn advice_on_unfilled(plan: &Plan, number: usize) -> &'static str {
+    // The operator has named this column as a reference, without a type column.
+    let declared = plan.declared(&plan.carriers[number]);
+    let may_be_polymorphic = declared.is_some_and(|declared| declared.when.is_none());
+
+    if plan.table_copies().is_some() {
+        "other clients have locked these rows; advance again"
+    } else if may_be_polymorphic {
+        "advance again; any rows that remain refer to a missing row: clear these \
+         references, unless the column is polymorphic (docs/guides/migration/references.md)"
+    } else if plan.adopting().is_some() {
+        "adopt again; any rows that remain refer to a missing row: clear these \
+         references, or delete the rows"
+    } else {
+        "advance again; any rows that remain refer to a missing row: clear these \
+         references, or delete the rows"
+    }
 }
 
 /// Builds the check that reports how many rows lack a new id in the column `plan.carriers[number]`.
@@ -176,25 +195,27 @@ pub(crate) async fn fill(
 /// the key column (`number` 0), this function supplies the advice itself.
 pub(crate) fn missing_ids_check(plan: &Plan, number: usize, missing: i64, advice: &str) -> Check {
     let found = lacking_rows(plan, number, missing);
-    let advice = match number {
+    if missing == 0 {
+        return Check::new(MISSING, true, found);
+    }
+
+    let advice = if copies(plan, number) {
+        advice
+    } else {
         // If a row of the migrated table has no new id, it was written without firing the triggers.
         // No id was planned for it, so the backfill must be planned again.
-        _ if !copies(plan, number) => &format!("such rows bypassed the triggers; {FILL_AGAIN}"),
-        _ => advice,
+        &format!("such rows bypassed the triggers; {FILL_AGAIN}")
     };
-    match missing {
-        0 => Check::new(MISSING, true, found),
-        _ => Check::new(MISSING, false, format!("{found}: {advice}")),
-    }
+    Check::new(MISSING, false, format!("{found}: {advice}"))
 }
 
 /// Says that `missing` rows lack their value in the column `plan.carriers[number]`.
 pub(crate) fn lacking_rows(plan: &Plan, number: usize, missing: i64) -> String {
     let carrier = &plan.carriers[number];
     format!(
-        "{rows} of {} {lack} {}",
-        plan.tables[carrier.table].name,
-        if plan.table_copies().is_some() { "a copy" } else { &carrier.new },
+        "{rows} of {table} {lack} {value}",
+        table = plan.tables[carrier.table].name,
+        value = if plan.table_copies().is_some() { "a copy" } else { &carrier.new },
         rows = plural::rows(missing),
         lack = plural::form(missing, "lacks", "lack")
     )
@@ -210,6 +231,7 @@ async fn run(
 ) -> Result<(), Error> {
     let chunks = store::chunks(session, &state.plan.name, pass_of(number)).await?;
     let pass = Pass::new(address, state, number, options, chunks)?;
+
     let mut workers = JoinSet::new();
     let workers_at_once =
         if dialect(pass.plan.engine).facts().writes_alone { 1 } else { options.workers.max(1) };
@@ -271,10 +293,11 @@ pub(crate) async fn missing(
     if let Some(copies) = plan.table_copies() {
         return session.number(&copies.missing(plan, carrier.table)?, &[]).await;
     }
+
     let mut query = format!(
-        "SELECT count(*) FROM {} WHERE {} IS NULL",
-        sql.table(plan, carrier.table),
-        sql.quote(&carrier.new)
+        "SELECT count(*) FROM {table} WHERE {new} IS NULL",
+        table = sql.table(plan, carrier.table),
+        new = sql.quote(&carrier.new)
     );
     if number > 0 {
         let refers = and_refers(plan, carrier, &|column| sql.quote(column));
@@ -291,10 +314,15 @@ pub(crate) fn copies(plan: &Plan, number: usize) -> bool {
 
 /// The indexes into `plan.carriers` that have a pass. The copy of a whole table needs only one.
 pub(crate) fn passes(plan: &Plan) -> Vec<usize> {
-    let is_first = |number: usize| {
+    let numbers = 0..plan.carriers.len();
+    if plan.table_copies().is_none() {
+        return numbers.collect();
+    }
+
+    let is_first_of_table = |&number: &usize| {
         plan.carriers[..number].iter().all(|earlier| earlier.table != plan.carriers[number].table)
     };
-    (0..plan.carriers.len()).filter(|it| plan.table_copies().is_none() || is_first(*it)).collect()
+    numbers.filter(is_first_of_table).collect()
 }
 
 /// What the pass for `plan.carriers[number]` fills, in words.

@@ -1,5 +1,9 @@
 //! Plans the backfill: reads the rows once in order, splits them into chunks, and decides which new
 //! ids each chunk assigns.
+//!
+//! A *slot* or *position* is an id's tick and sequence as one integer. The *fence* is the first
+//! tick for new rows. All backfilled ids lie before it. A `number` is a position in
+//! `plan.carriers`, the list of the columns that hold migrated ids. The key has number 0.
 
 use super::rows::{begin, places, source};
 use super::{pass_of, statements};
@@ -23,6 +27,7 @@ pub(crate) async fn plan_key(
         return Ok(());
     }
     crate::survey::have_keys(session, plan).await?;
+
     let lanes = plan.target.lanes()?;
     let source = source(plan)?;
     let query = statements::planning(plan);
@@ -33,19 +38,23 @@ pub(crate) async fn plan_key(
     };
     session.stream(&query, &[], &mut each).await?;
     let chunks = planner.finish()?;
+
     let fence = i64::try_from(plan.fence.unwrap_or(0)).unwrap_or(i64::MAX);
     if let Some(last) = chunks.last().filter(|last| last.last_slot >= lanes.first_of(fence)) {
         return Err(Error::Schema(format!(
-            "the ids of the old rows would reach position {}, but the ids of new rows begin at \
-             position {}: the table has more rows or newer rows than the plan expected; roll back \
+            "the ids of the old rows would reach position {last_slot}, but the ids of new rows begin at \
+             position {first_new}: the table has more rows or newer rows than the plan expected; roll back \
              to planned, and plan again",
-            last.last_slot,
-            lanes.first_of(fence)
+            last_slot = last.last_slot,
+            first_new = lanes.first_of(fence)
         )));
     }
+
+    // Fail now if the last id does not fit the layout.
     if let Some(last) = chunks.last() {
         lanes.backfilled(last.last_slot)?;
     }
+
     store::keep_chunks(session, &plan.name, &chunks).await
 }
 
@@ -54,6 +63,7 @@ struct Planner {
     size: i64,
     slots: Slots,
     chunks: Vec<Chunk>,
+    /// The chunk that is receiving rows.
     open: Option<Chunk>,
     /// The latest row. Only the last row of a chunk is converted to text.
     last: Row,
@@ -70,11 +80,14 @@ impl Planner {
         }
     }
 
+    /// Adds a row to the open chunk. `begin` is the first position of the tick in which the row was
+    /// created.
     fn row(&mut self, begin: i64, row: Row) -> Result<(), Error> {
         // No chunk's range would cover a row with a NULL in its order. Reading it gives the error.
         if let Some(index) = row.0.iter().position(|field| matches!(field, Value::Null)) {
             row.text(index)?;
         }
+
         let open = self.open.get_or_insert_with(|| {
             let low = self.chunks.last().and_then(|chunk| chunk.high.clone());
             Chunk::new(0, pass_of(self.chunks.len()), low, self.slots.start())
@@ -85,8 +98,10 @@ impl Planner {
         if open.rows == self.size { self.close() } else { Ok(()) }
     }
 
+    /// Ends the open chunk at the latest row.
     fn close(&mut self) -> Result<(), Error> {
         if let Some(chunk) = self.open.take() {
+            // The first field is the time of creation. The others are the columns that order the rows.
             let high = (1..self.last.0.len()).map(|i| self.last.text(i));
             self.chunks.push(Chunk { high: Some(high.collect::<Result<_, _>>()?), ..chunk });
         }
@@ -110,13 +125,19 @@ pub(crate) async fn plan_reference(
     if !store::chunks(session, &plan.name, pass).await?.is_empty() {
         return Ok(());
     }
+
     let sql = dialect(plan.engine);
     let table = plan.carriers[number].table;
     let chunk_rows = options.chunk_rows.max(1);
-    let ends = match places(plan, table, chunk_rows).filter(|_| plan.tables[table].key.is_empty()) {
-        Some((_, query)) => session.texts(&query).await?.into_iter().map(|end| vec![end]).collect(),
-        None => chunk_ends(session, plan, table, chunk_rows).await?,
+    let has_key = !plan.tables[table].key.is_empty();
+    let ends = match places(plan, table, chunk_rows) {
+        // A table without a key is split by the physical locations of its rows.
+        Some((_, query)) if !has_key => {
+            session.texts(&query).await?.into_iter().map(|end| vec![end]).collect()
+        }
+        _ => chunk_ends(session, plan, table, chunk_rows).await?,
     };
+
     let count = format!("SELECT count(*) FROM {}", sql.table(plan, table));
     let mut left = session.number(&count, &[]).await?;
     let mut chunks: Vec<Chunk> = Vec::new();
@@ -149,22 +170,29 @@ async fn chunk_ends(
 ) -> Result<Vec<Vec<String>>, Error> {
     let sql = dialect(plan.engine);
     let columns: Vec<&Column> = plan.tables[table].key.iter().collect();
+    if columns.is_empty() {
+        return Ok(Vec::new());
+    }
+
     let name = sql.table(plan, table);
+    let cell = |column: &Column| format!("c.{}", sql.quote(&column.name));
+    let quoted: Vec<_> = columns.iter().map(|column| cell(column)).collect();
+    let read: Vec<_> = columns.iter().map(|column| sql.read_bound(&cell(column), column)).collect();
+
     let mut ends: Vec<Vec<String>> = Vec::new();
     let mut suspect_end = None;
-    while !columns.is_empty() {
-        let quoted: Vec<_> = columns.iter().map(|c| format!("c.{}", sql.quote(&c.name))).collect();
-        let read: Vec<_> = columns.iter().zip(&quoted).map(|(c, q)| sql.read_bound(q, c)).collect();
+    loop {
         let (condition, parameters) =
             between(sql, "c", &columns, ends.last().map(Vec::as_slice), None);
         let query = format!(
-            "SELECT {} FROM {name} c WHERE {condition} ORDER BY {} LIMIT 1 OFFSET {}",
-            read.join(", "),
-            quoted.join(", "),
-            chunk_rows - 1
+            "SELECT {fields} FROM {name} c WHERE {condition} ORDER BY {order} LIMIT 1 OFFSET {skipped}",
+            fields = read.join(", "),
+            order = quoted.join(", "),
+            skipped = chunk_rows - 1
         );
         let Some(row) = session.row(&query, &parameters).await? else { break };
         let end = (0..row.0.len()).map(|i| row.text(i)).collect::<Result<Vec<_>, _>>()?;
+
         let (condition, parameters) =
             between(sql, "c", &columns, ends.last().map(Vec::as_slice), Some(&end));
         let within = format!("SELECT 1 FROM {name} c WHERE {condition} LIMIT 1");
@@ -172,12 +200,12 @@ async fn chunk_ends(
             ends.push(end);
         } else if suspect_end.as_ref() == Some(&end) {
             return Err(Error::Schema(format!(
-                "no chunk of {} can end at {}: this key does not sort after the previous chunk \
+                "no chunk of {table} can end at {end}: this key does not sort after the previous chunk \
                  once it is converted to text and back; either the keys have changed since the \
                  plan, or their type cannot be converted: roll back to planned and plan again, or \
                  remove the key",
-                plan.tables[table].name,
-                end.join(", ")
+                table = plan.tables[table].name,
+                end = end.join(", ")
             )));
         } else {
             // The chunk is empty. That can be harmless: the row may have been deleted between the

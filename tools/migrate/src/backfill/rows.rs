@@ -1,4 +1,7 @@
 //! Decides which columns the backfill reads from old rows, in which order, and where chunks end.
+//!
+//! A `number` is a position in `plan.carriers`, the list of the columns that hold migrated ids. The
+//! key has number 0.
 
 use idgen_core::UnixTime;
 
@@ -8,6 +11,14 @@ use crate::schema::{Column, Order, Plan};
 use crate::session::Row;
 use crate::target::Lanes;
 
+/// The position of the time of creation in each row that the backfill reads. These rows are read by
+/// position, because they may arrive as JSON lists, which have no column names.
+const CREATED: usize = 0;
+
+/// The position of the old id in a worker's rows. The planner's rows have it there too, if the old id
+/// alone orders them.
+pub(super) const OLD_ID: usize = 1;
+
 /// Returns the SELECT list and the ORDER BY list for reading old rows in order of creation. The
 /// SELECT list has the time of creation first, followed by the columns that order the rows.
 pub(super) fn reading(plan: &Plan) -> (Vec<String>, String) {
@@ -16,8 +27,10 @@ pub(super) fn reading(plan: &Plan) -> (Vec<String>, String) {
     let time = match &plan.order {
         Order::Time { column, .. } => sql.millis(&quoted(column), column),
         Order::Key { millis } => millis.to_string(),
+        // The time is decoded from the old id instead.
         Order::Id { .. } => "0".into(),
     };
+
     let columns = plan.order_columns();
     let mut fields = vec![time];
     fields.extend(columns.iter().map(|column| sql.read(&quoted(column), column.kind)));
@@ -34,9 +47,11 @@ pub(super) fn begin(
     row: &Row,
 ) -> Result<i64, Error> {
     let millis = match (&plan.order, source) {
-        (Order::Time { believed, .. }, _) => row.integer(0)?.clamp(believed.0, believed.1),
-        (Order::Id { believed, .. }, Some(source)) => {
-            let text = row.text(1)?;
+        (Order::Time { believed: (earliest, latest), .. }, _) => {
+            row.integer(CREATED)?.clamp(*earliest, *latest)
+        }
+        (Order::Id { believed: (earliest, latest), .. }, Some(source)) => {
+            let text = row.text(OLD_ID)?;
             let made = source.made_millis(&text).ok_or_else(|| {
                 Error::Schema(format!(
                     "{text} is not a {} id; leave out the scheme of old ids, and name a column \
@@ -44,9 +59,9 @@ pub(super) fn begin(
                     source.scheme().name
                 ))
             })?;
-            made.clamp(believed.0, believed.1)
+            made.clamp(*earliest, *latest)
         }
-        _ => row.integer(0)?,
+        _ => row.integer(CREATED)?,
     };
     Ok(lanes.begin(UnixTime::from_millis(millis)))
 }

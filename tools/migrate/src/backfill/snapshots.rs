@@ -1,5 +1,9 @@
 //! Waits for transactions that began before the backfill's latest writes. They read from older
 //! snapshots, so they may not see the new ids.
+//!
+//! A *widening* is a migration that keeps the ids, and only makes their columns 64 bits wide. On
+//! MariaDB, a widening fills a wide *copy* of each table, and *exchanges* the two in the last
+//! phase.
 
 use std::time::Duration;
 
@@ -8,7 +12,8 @@ use crate::options::Options;
 use crate::session::{Session, Value};
 use crate::store::{self, State};
 
-/// The event in the audit trail after an adoption has repaired the copies of a widening.
+/// The event in the audit trail after `idgen migrate adopt` has repaired the copies of a widening.
+/// Releases have stored this text, so it must not change.
 pub(crate) const RENEWED: &str = "restored the triggers and the copies";
 
 /// The interval at which the open transactions are polled. InnoDB renews its list of them only
@@ -29,12 +34,17 @@ pub(crate) async fn wait_for_exchange(
     state: &State,
     options: &Options,
 ) -> Result<(), Error> {
-    let Some(copies) = state.plan.table_copies().filter(|_| !state.is_contracting()) else {
+    let Some(copies) = state.plan.table_copies() else { return Ok(()) };
+    if state.is_contracting() {
         return Ok(());
-    };
+    }
+
+    // The copies were complete after the last phase change, or after a later repair.
     let trail = store::trail(session, &state.plan.name).await?;
     let renewed = trail.iter().filter(|entry| entry.event == RENEWED).map(|entry| entry.at_millis);
-    let complete = renewed.fold(state.steps_millis.1, i64::max);
+    let (_, steps_ended) = state.steps_millis;
+    let complete = renewed.fold(steps_ended, i64::max);
+
     match wait(session, copies.older_snapshots(), complete.into(), options).await {
         // The user lacks the privilege PROCESS, and the plan has warned of that.
         Err(error) if error.has_code(&["1227"]) => Ok(()),
@@ -42,6 +52,8 @@ pub(crate) async fn wait_for_exchange(
     }
 }
 
+/// Polls until the query `older` finds no transaction that began before `mark`. Its only column
+/// describes such a transaction.
 async fn wait(
     session: &mut Session,
     older: &str,
@@ -54,6 +66,7 @@ async fn wait(
         if rows.is_empty() {
             return Ok(());
         }
+
         let described =
             rows.iter().filter_map(|row| row.optional(0)).collect::<Vec<_>>().join("; ");
         if options.clock.monotonic().saturating_sub(began) > options.patience {

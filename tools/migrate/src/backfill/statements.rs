@@ -1,13 +1,13 @@
 //! Builds the SQL of the backfill. Workers run these statements, and the plan displays them.
+//!
+//! A `number` is a position in `plan.carriers`, the list of the columns that hold migrated ids. The
+//! key has number 0.
 
-use super::rows;
+use super::rows::{self, OLD_ID};
 use crate::Error;
 use crate::engine::{Link, Lock, NUMBERED, Step, Work, between, dialect, passes};
 use crate::schema::{Column, Plan};
 use crate::store;
-
-/// The index of the old id in a row of a [`Reading`]. The time of creation comes before it.
-pub(super) const OLD: usize = 1;
 
 /// A query that selects a chunk's rows in order, and the layout of its result.
 pub(super) struct Reading {
@@ -17,7 +17,7 @@ pub(super) struct Reading {
     pub(super) is_gathered: bool,
     /// The index of the result column that locates the row for the update, such as SQLite's rowid.
     /// `None` if the update finds the row by its old id.
-    pub(super) name: Option<usize>,
+    pub(super) locator: Option<usize>,
 }
 
 /// Returns SQL that selects all rows without a new id, in the order that their new ids will have.
@@ -30,17 +30,19 @@ pub(super) fn planning(plan: &Plan) -> String {
 pub(super) fn reading(plan: &Plan, condition: &str) -> Reading {
     let (mut fields, order) = rows::reading(plan);
     let facts = dialect(plan.engine).facts();
+
     // Of the columns that order the rows, only the last is needed here: the old id.
-    fields.drain(OLD..fields.len() - 1);
+    fields.drain(OLD_ID..fields.len() - 1);
     fields.extend(facts.row_locator.map(|name| format!("c.{name}")));
-    let name = facts.row_locator.map(|_| OLD + 1);
+    let locator = facts.row_locator.is_some().then_some(OLD_ID + 1);
+
     let and = format!(" AND {condition}");
     let Some([gather, list]) = facts.json_lists else {
-        return Reading { sql: in_order(plan, &fields, &and, &order), is_gathered: false, name };
+        return Reading { sql: in_order(plan, &fields, &and, &order), is_gathered: false, locator };
     };
     let rows = format!("CAST({gather}({list}({}) ORDER BY {order}) AS TEXT)", fields.join(", "));
     let sql = unfilled(plan, &rows, &and);
-    Reading { sql, is_gathered: true, name }
+    Reading { sql, is_gathered: true, locator }
 }
 
 /// Returns SQL that selects rows without a new id, in this order.
@@ -51,7 +53,8 @@ fn in_order(plan: &Plan, fields: &[String], and: &str, order: &str) -> String {
 /// Returns SQL that selects from the rows without a new id.
 fn unfilled(plan: &Plan, fields: &str, and: &str) -> String {
     let sql = dialect(plan.engine);
-    let (table, new) = (sql.table(plan, 0), sql.quote(&plan.key().new));
+    let table = sql.table(plan, 0);
+    let new = sql.quote(&plan.key().new);
     format!("SELECT {fields} FROM {table} c WHERE c.{new} IS NULL{and}")
 }
 
@@ -79,6 +82,7 @@ pub(super) fn sweeping(plan: &Plan, number: usize, rows: i64) -> Result<String, 
     Ok(with_link(plan, number, |link| dialect(plan.engine).sweep(plan, link, rows)))
 }
 
+/// Calls `statement` with the quoted names that link a referring column to the migrated key.
 fn with_link(plan: &Plan, number: usize, statement: impl Fn(&Link<'_>) -> String) -> String {
     let sql = dialect(plan.engine);
     let carrier = &plan.carriers[number];
@@ -124,11 +128,13 @@ pub(crate) fn to_fill(plan: &Plan) -> Result<Vec<Step>, Error> {
             let condition = chunk_condition(plan, &columns.iter().collect::<Vec<_>>());
             vec![fill_reference(plan, number, &condition)?]
         };
+
         let statements = statements.into_iter().chain([store::finish_chunk_sql(sql)]).collect();
         let title = format!("fill {} in chunks", super::title(plan, number));
         let fill = Step::shown(title, Lock::Chunk, statements);
         steps.push(fill.on([carrier.table]).doing(Work::Fill));
-        if let Some(queries) = sql.facts().old_transactions.as_ref().filter(|_| makes_ids) {
+
+        if makes_ids && let Some(queries) = &sql.facts().old_transactions {
             let title = "wait for transactions that may not see all new ids";
             steps.push(Step::shown(title, Lock::None, vec![queries.older.into()]));
         }
@@ -139,5 +145,6 @@ pub(crate) fn to_fill(plan: &Plan) -> Result<Vec<Step>, Error> {
 /// Returns the SQL condition for a chunk with a lower and an upper bound, for display.
 fn chunk_condition(plan: &Plan, columns: &[&Column]) -> String {
     let bound = vec![NUMBERED.to_owned(); columns.len()];
-    between(dialect(plan.engine), "c", columns, Some(&bound), Some(&bound)).0
+    let (condition, _) = between(dialect(plan.engine), "c", columns, Some(&bound), Some(&bound));
+    condition
 }

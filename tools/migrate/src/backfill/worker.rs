@@ -1,4 +1,7 @@
 //! Runs one backfill worker, which fills each chunk and marks it as done in one transaction.
+//!
+//! A *pass* fills one column of new ids. A *slot* is an id's tick and sequence as one integer.
+//! `options.pass` marks a place where a test can simulate a crash.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -33,7 +36,7 @@ pub(super) async fn work(pass: Arc<Pass>) -> Result<(), Error> {
     let mut session = None;
     let mut pace = Pace::new(duty(&pass));
     while let Some(mut chunk) = pass.take() {
-        let took = part(&pass, &mut session, Part::Chunk(&mut chunk)).await?;
+        let took = fill_with_retries(&pass, &mut session, Part::Chunk(&mut chunk)).await?;
         pass.report_filled(chunk.rows);
         rest(&mut pace, took).await;
     }
@@ -47,7 +50,7 @@ pub(super) async fn sweep(pass: Arc<Pass>) -> Result<(), Error> {
     let mut pace = Pace::new(duty(&pass));
     loop {
         let mut filled = 0;
-        let took = part(&pass, &mut session, Part::Leftovers(&mut filled)).await?;
+        let took = fill_with_retries(&pass, &mut session, Part::Leftovers(&mut filled)).await?;
         if filled == 0 {
             return Ok(());
         }
@@ -65,7 +68,7 @@ async fn rest(pace: &mut Pace, took: Duration) {
 
 /// Fills `part`, and retries after temporary errors up to the configured limit. Returns how long
 /// the successful attempt took.
-async fn part(
+async fn fill_with_retries(
     pass: &Pass,
     session: &mut Option<Session>,
     mut part: Part<'_>,
@@ -77,12 +80,15 @@ async fn part(
             Err(error) if failed < pass.options.retries && may_retry(&error) => {
                 failed += 1;
                 pass.options.watch.waits(&format!("{error}; attempt {failed}"));
+
                 if error.is_connection_lost() {
                     *session = None;
                 }
                 if error.is_of_broken_triggers() {
                     read_triggers(pass, session).await?;
                 }
+
+                // Back off exponentially, from 40 ms to 1,280 ms.
                 tokio::time::sleep(Duration::from_millis(20 << failed.min(6))).await;
             }
             Err(error) => return Err(error),
@@ -102,6 +108,7 @@ async fn attempt(
         None => session.insert(connect(pass, part).await?),
     };
     wait_until_allowed(pass, session).await?;
+
     let began = pass.options.clock.monotonic();
     match part {
         Part::Chunk(chunk) => fill(pass, session, chunk).await?,
@@ -179,6 +186,7 @@ async fn fill(pass: &Pass, session: &mut Session, chunk: &mut Chunk) -> Result<(
     pass.options.pass("chunk committed")
 }
 
+/// The work of `fill`. The key gets new ids, and any other column gets copies of existing ones.
 async fn in_transaction(
     pass: &Pass,
     session: &mut Session,
@@ -194,16 +202,17 @@ async fn in_transaction(
         let (condition, parameters) =
             between(sql, "c", &columns, chunk.low.as_deref(), chunk.high.as_deref());
         let statement = statements::fill_reference(&pass.plan, pass.number, &condition)?;
-        chunk.filled = rows(session.execute(&statement, &parameters).await?);
+        chunk.filled = row_count(session.execute(&statement, &parameters).await?);
     }
     pass.options.pass("chunk filled")?;
+
     let took = pass.options.clock.monotonic().saturating_sub(began);
     chunk.micros = i64::try_from(took.as_micros()).unwrap_or(i64::MAX);
     store::finish_chunk(session, &pass.plan.name, pass.version, chunk).await?;
     pass.options.pass("chunk marked")
 }
 
-fn rows(count: u64) -> i64 {
+fn row_count(count: u64) -> i64 {
     i64::try_from(count).unwrap_or(i64::MAX)
 }
 
@@ -219,37 +228,48 @@ async fn assign(
         between(sql, "c", &plan.order_columns(), chunk.low.as_deref(), chunk.high.as_deref());
     let reading = statements::reading(plan, &condition);
     let source = rows::source(plan)?;
+
+    // Compute the id of each row, in the order in which the chunk was planned.
     let mut slots = Slots::from(chunk.start);
     let mut pairs = Vec::new();
     let mut sum = 0_i64;
     let mut last = None;
     let mut each = |row: Row| {
         let slot = slots.next(rows::begin(plan, lanes, source.as_ref(), &row)?);
-        let old = row.text(statements::OLD)?;
+        let old = row.text(rows::OLD_ID)?;
         let new = lanes.scheme().format(lanes.backfilled(slot)?).to_string();
         sum = sum.wrapping_add(digest(&old, &new));
         last = Some(slot);
-        let name = reading.name.map_or(Ok(old), |name| row.text(name))?;
-        pairs.push(Json::Array(vec![Json::String(name), Json::String(new)]));
+
+        let locator = match reading.locator {
+            Some(column) => row.text(column)?,
+            None => old,
+        };
+        pairs.push(Json::Array(vec![Json::String(locator), Json::String(new)]));
         Ok(())
     };
+
     let mut read =
         |row: Row| if reading.is_gathered { row.each_gathered(&mut each) } else { each(row) };
     session.stream(&reading.sql, &parameters, &mut read).await?;
+
     if let Some(slot) = last.filter(|slot| *slot > chunk.last_slot) {
         return Err(Error::Kept(format!(
-            "chunk {} would need position {slot}, but its planned positions end at {}: some rows \
+            "chunk {number} would need position {slot}, but its planned positions end at {last_slot}: some rows \
              bypassed the triggers; check that idgen's triggers are enabled",
-            chunk.number, chunk.last_slot
+            number = chunk.number,
+            last_slot = chunk.last_slot
         )));
     }
+
+    // Write all ids with one statement.
     chunk.filled = 0;
     chunk.digest = sum;
     if !pairs.is_empty() {
         let statement = statements::assigning(plan);
         // Unlike a generic serialiser, this call runs serde_json's optimised code in every profile.
         let pairs = Json::Array(pairs).to_string();
-        chunk.filled = rows(session.execute(&statement, &[pairs.into()]).await?);
+        chunk.filled = row_count(session.execute(&statement, &[pairs.into()]).await?);
     }
     Ok(())
 }

@@ -1,4 +1,7 @@
 //! Lists the queries that a migration breaks unless the app is changed.
+//!
+//! A *carrier* is a column that holds migrated ids: the key (`plan.carriers[0]`), or a reference to
+//! it. A *widening* is a migration that keeps the ids, and only makes their columns 64 bits wide.
 
 use crate::Phase;
 use crate::engine::dialect;
@@ -13,14 +16,18 @@ impl Plan {
         if self.widens() {
             return self.method().breakages(self);
         }
+
         let name = |carrier: &Carrier| {
             format!("{}.{}", self.tables[carrier.table].name, carrier.column.name)
         };
+
+        // If there are many columns, name only the first three.
         let mut columns: Vec<_> = self.carriers.iter().map(name).collect();
         if columns.len() > 5 {
             let others = columns.split_off(3).len();
             columns.push(format!("or one of {others} other columns"));
         }
+
         let mut all = self.method().breakages(self);
         let key = self.key();
         let moves_no_key = self.keeps_rowid() && self.primaries().all(|index| index.table == 0);
@@ -28,12 +35,13 @@ impl Plan {
             name: "catalog-key",
             from: if moves_no_key { Phase::Contracted } else { Phase::Swapped },
             what: format!(
-                "an ORM that reads the key from the catalog, as Rails does, takes {} for it, and can \
-                 lose updates without an error: before you advance, pin the key {} in the old \
+                "an ORM that reads the key from the catalog, as Rails does, takes {new} for it, and can \
+                 lose updates without an error: before you advance, pin the key {old} in the old \
                  version's models, and let them ignore the new columns",
-                key.new, key.column.name
+                new = key.new, old = key.column.name
             ),
         });
+
         // Where NULL asks for the next number, the database has always generated a key.
         let null_counts = key.column.is_identity() && self.engine != Engine::Postgres;
         if !null_counts {
@@ -41,8 +49,9 @@ impl Plan {
                 format!("an INSERT with NULL as {} gets a key instead of an error", name(key));
             all.push(Breakage { name: "null-key", from: Phase::Swapped, what });
         }
-        let or_views =
-            dialect(self.engine).viewing().map_or("", |_| " or to `idgen migrate views`");
+
+        let has_views = dialect(self.engine).viewing().is_some();
+        let or_views = if has_views { " or to `idgen migrate views`" } else { "" };
         all.push(Breakage {
             name: "old-columns",
             from: Phase::Contracted,
@@ -53,6 +62,7 @@ impl Plan {
                 columns.join(", ")
             ),
         });
+
         if self.key().column.default.is_some() && !dialect(self.engine).generates_keys(self) {
             all.push(Breakage {
                 name: "key-default",
@@ -64,6 +74,7 @@ impl Plan {
                 ),
             });
         }
+
         all.retain(|breakage| self.has_phase(breakage.from));
         all.sort_by_key(|breakage| breakage.from);
         all

@@ -72,16 +72,18 @@ impl Estimate {
         let of_index = |table: usize| plan.tables[table].rows;
         let indexes = plan.indexes.iter().filter(|index| step.tables.contains(&index.table));
         let indexed: i64 = indexes.map(|index| of_index(index.table)).sum();
+
         let basis = &self.basis;
-        let at = |count: i64, rate: f64| count as f64 / rate.max(1.0);
+        let seconds_for = |count: i64, rate: f64| count as f64 / rate.max(1.0);
         match step.work {
             Work::Schema if step.lock == Lock::None => 0.0,
             Work::Schema => basis.moment_seconds,
-            Work::Read | Work::Index => at(rows, basis.checked_per_second),
-            Work::Rewrite => at(rows + indexed, basis.checked_per_second),
-            Work::Fill => {
-                at(rows, basis.rows_per_second * f64::from(basis.workers.max(1)) * self.duty)
-            }
+            Work::Read | Work::Index => seconds_for(rows, basis.checked_per_second),
+            Work::Rewrite => seconds_for(rows + indexed, basis.checked_per_second),
+            Work::Fill => seconds_for(
+                rows,
+                basis.rows_per_second * f64::from(basis.workers.max(1)) * self.duty,
+            ),
         }
     }
 
@@ -112,6 +114,8 @@ impl Estimate {
                 Work::Rewrite => table.bytes,
                 Work::Fill if plan.table_copies().is_some() => table.bytes,
                 Work::Fill => {
+                    // Assume that old row versions take half of the table's size, shared among its
+                    // columns of ids.
                     let columns = plan.carriers_of(*number).count();
                     table.rows * width
                         + table.bytes / 2 / i64::try_from(columns.max(1)).unwrap_or(1)
@@ -139,6 +143,7 @@ impl fmt::Display for Estimate {
             true => " that works half of the time, since the database has one writer at a time",
             false => "",
         };
+
         writeln!(
             f,
             "{} filled at {}/s per worker ({from}), by {workers}{duty_note}",
@@ -152,6 +157,7 @@ impl fmt::Display for Estimate {
             plural::counted_as(basis.checked_per_second, "row", "rows"),
             basis.moment_seconds
         )?;
+
         let Ladder { first, longest, attempts, .. } = Ladder::default();
         writeln!(
             f,

@@ -74,11 +74,16 @@ impl Plan {
         let planned = |steps: Vec<Step>| -> Vec<Planned> {
             steps.into_iter().map(|step| Planned::new(self, &estimate, step)).collect()
         };
+
         let leg = |phase: Phase| {
             let mut steps = self.steps_into(phase)?.concat();
             steps.extend(work(self, phase)?);
             let on = planned(steps);
-            let back = phase.previous().map(|_| self.steps_out_of(phase)).transpose()?;
+            let back = match phase.previous() {
+                Some(_) => Some(self.steps_out_of(phase)?),
+                None => None,
+            };
+
             let seconds = on.iter().map(|step| step.seconds).sum();
             let bytes = on.iter().map(|step| step.bytes).sum();
             let risk = hazard(phase, sql.facts(), self);
@@ -141,6 +146,7 @@ impl fmt::Display for Planned {
             Lock::Writers => write!(f, " for {}", span(self.held_seconds))?,
             Lock::Chunk => write!(f, " for a chunk ({})", span(self.held_seconds))?,
         }
+
         if self.step.work == Work::Schema {
             return Ok(());
         }
@@ -165,6 +171,7 @@ impl fmt::Display for Leg {
             write!(f, ", {} MB", self.bytes.max(1_000_000) / 1_000_000)?;
         }
         writeln!(f)?;
+
         self.on.iter().try_for_each(|planned| listed(f, planned))?;
         writeln!(f, "  risk  {}", self.risk)?;
         match &self.back {

@@ -21,11 +21,15 @@ impl Plan {
     /// The node ids with which the database makes ids. A widening uses none.
     #[must_use]
     pub fn node_ids(&self) -> Option<NodeIds> {
+        if self.widens() {
+            return None;
+        }
+
         let has_default = !self.keep_key
             && self.key().column.default.is_some()
             && dialect(self.engine).generates_keys(self);
         let triggers = self.target.trigger_lane;
-        (!self.widens()).then_some(NodeIds {
+        Some(NodeIds {
             backfill: self.target.backfill_lane,
             triggers,
             key_default: has_default.then_some(triggers),

@@ -1,7 +1,5 @@
 //! Draws a timeline as SVG: a bar for each phase, and a line of text for each of its steps.
 
-use std::fmt::Write as _;
-
 use super::timeline::{Bar, NO_LOCKS, Timeline, length};
 
 /// The height of a phase's row (`ROW`) and of a step's line (`LINE`), in pixels.
@@ -38,25 +36,32 @@ impl Timeline {
         let notes = holds.chain(self.bars.iter().map(|bar| text_width(&note(bar)))).max();
         let width = notes_x + notes.unwrap_or(0) + GAP;
         let height = (self.bars.len() + 4) * ROW + steps().count() * LINE;
+
         let mut svg = format!(
             "<svg xmlns=\"http://www.w3.org/2000/svg\" width=\"{width}\" height=\"{height}\" \
              font-family=\"sans-serif\" font-size=\"13\" fill=\"#1f2933\">\n\
              <rect width=\"{width}\" height=\"{height}\" fill=\"#ffffff\"/>\n"
         );
         let title = format!("Migration {}", self.name);
-        let _ = writeln!(svg, "<title>{}</title>", escaped(&title));
+        svg += &format!("<title>{}</title>\n", escaped(&title));
         text(&mut svg, (LEFT, ROW), " font-size=\"18\"", &title);
+
+        // The legend.
         let mut x = LEFT;
         for (colour, meaning) in [WORKS, IDLE, DESTROYS] {
             bar(&mut svg, (x, 2 * ROW - 13), 16, colour);
             text(&mut svg, (x + 22, 2 * ROW), "", meaning);
             x += 22 + text_width(meaning) + GAP;
         }
+
+        // The headings of the columns.
         let heads =
             [(LEFT, "phase"), (BARS, "time, on a logarithmic scale"), (notes_x, "duration; locks")];
         for (x, head) in heads {
             text(&mut svg, (x, 3 * ROW), " font-weight=\"bold\"", head);
         }
+
+        // A row for each phase, with its steps below.
         let mut y = 4 * ROW;
         for (phase, start, width) in self.places(COLUMNS) {
             text(&mut svg, (LEFT, y), "", phase.phase.name());
@@ -95,14 +100,12 @@ fn text_width(text: &str) -> usize {
 }
 
 fn bar(svg: &mut String, (x, y): (usize, usize), width: usize, colour: &str) {
-    let _ = writeln!(
-        svg,
-        "<rect x=\"{x}\" y=\"{y}\" width=\"{width}\" height=\"16\" fill=\"{colour}\"/>"
-    );
+    *svg +=
+        &format!("<rect x=\"{x}\" y=\"{y}\" width=\"{width}\" height=\"16\" fill=\"{colour}\"/>\n");
 }
 
 fn text(svg: &mut String, (x, y): (usize, usize), style: &str, text: &str) {
-    let _ = writeln!(svg, "<text x=\"{x}\" y=\"{y}\"{style}>{}</text>", escaped(text));
+    *svg += &format!("<text x=\"{x}\" y=\"{y}\"{style}>{}</text>\n", escaped(text));
 }
 
 fn escaped(text: &str) -> String {

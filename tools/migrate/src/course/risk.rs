@@ -1,4 +1,8 @@
 //! What may go wrong in each phase.
+//!
+//! A *widening* is a migration that keeps the ids, and only makes their columns 64 bits wide. On
+//! MariaDB, a widening fills a wide *copy* of each table, and *exchanges* the two in the last
+//! phase.
 
 use std::fmt;
 
@@ -42,8 +46,10 @@ impl fmt::Display for Hazard {
 
 /// What may go wrong in a phase.
 pub(super) fn hazard(phase: Phase, facts: &Facts, plan: &Plan) -> Hazard {
-    let (widens, copies_tables) = (plan.widens(), plan.table_copies().is_some());
+    let widens = plan.widens();
+    let copies_tables = plan.table_copies().is_some();
     let one_writer = facts.writes_alone;
+
     let (grade, what) = match phase {
         Phase::Planned => (Grade::Low, "nothing changes"),
         Phase::Expanded if copies_tables => (

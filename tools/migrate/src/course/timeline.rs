@@ -1,5 +1,7 @@
 //! Builds a bar chart of a planned migration, which shows how long each phase takes and what it
 //! locks.
+//!
+//! A *widening* is a migration that keeps the ids, and only makes their columns 64 bits wide.
 
 use std::fmt;
 
@@ -43,14 +45,14 @@ impl Timeline {
         let leg = |phase| course.iter().find(|leg| leg.phase == phase);
         let worked = |phase| leg(phase).filter(|leg| !leg.on.is_empty());
         let facts = dialect(plan.engine).facts();
+
         let bars = plan.phases().map(|phase| Bar {
             phase,
             seconds: worked(phase).map(|leg| leg.seconds),
             bytes: leg(phase).map_or(0, |leg| leg.bytes),
-            what: what_widens(phase, plan.table_copies().is_some())
-                .filter(|_| plan.widens())
-                .unwrap_or(what(phase, plan)),
+            what: what(phase, plan),
             locks: match phase {
+                // A widening moves its keys in the last phase.
                 Phase::Contracted if plan.widens() => locks(Phase::Swapped, facts.writes_alone),
                 _ => locks(phase, facts.writes_alone),
             },
@@ -67,6 +69,7 @@ impl Timeline {
     pub(super) fn places(&self, columns: usize) -> impl Iterator<Item = (&Bar, usize, usize)> {
         let weight = |bar: &Bar| 1.0 + bar.seconds.unwrap_or(0.0).max(0.0).ln_1p();
         let sum: f64 = self.bars.iter().map(weight).sum();
+
         let mut at = 0.0;
         self.bars.iter().map(move |bar| {
             let start = rounded(at / sum * columns as f64);
@@ -90,12 +93,13 @@ impl fmt::Display for Timeline {
                 0 => String::new(),
                 bytes => format!("{} MB", bytes.max(1_000_000) / 1_000_000),
             };
+
             writeln!(
                 f,
-                "  {:<18}{drawn} {:>7} {space:>7}  {}",
-                bar.phase.name(),
-                length(bar.seconds),
-                bar.what
+                "  {phase:<18}{drawn} {duration:>7} {space:>7}  {what}",
+                phase = bar.phase.name(),
+                duration = length(bar.seconds),
+                what = bar.what
             )?;
         }
         Ok(())
@@ -113,7 +117,14 @@ fn rounded(number: f64) -> usize {
     number.round() as usize
 }
 
+/// Describes what happens in a phase.
 fn what(phase: Phase, plan: &Plan) -> &'static str {
+    if plan.widens()
+        && let Some(what) = what_widens(phase, plan.table_copies().is_some())
+    {
+        return what;
+    }
+
     match phase {
         Phase::Planned => "the plan is stored in the database",
         Phase::Expanded => "new columns; triggers give new rows ids",

@@ -25,10 +25,12 @@ pub(super) async fn instances(
         );
         return Ok(Check::new(INSTANCES, true, found));
     }
+
     let late = here.iter().filter(|instance| instance.phase != state.phase);
     let names: Vec<_> =
         late.map(|instance| format!("{} at {}", instance.instance, instance.phase)).collect();
-    let (phase, gone) = (state.phase, options.instance_gone);
+    let phase = state.phase;
+    let gone = options.instance_gone;
     let count = plural::counted_as(here.len(), "instance is", "instances are");
     Ok(Check::of_list(INSTANCES, &names, &format!("{count} at {phase}"), |names| {
         format!(
@@ -52,15 +54,17 @@ pub(super) async fn fence(
     let now = options.clock.wall();
     let now_in_millis = UnixTime::from_millis(millis::of_instant(now));
     let mut found = format!("apps may write new ids from {fence}; it is now {now_in_millis}");
+
     let mut slowest = now;
     let database_now = store::now(session).await?;
     for instance in present(session, state, options).await? {
-        let here = UnixTime::from_millis(instance.wall_at(database_now));
-        if here < fence {
-            slowest = slowest.min(here);
-            found += &format!(", and {here} by the clock of {}", instance.instance);
+        let instance_now = UnixTime::from_millis(instance.wall_at(database_now));
+        if instance_now < fence {
+            slowest = slowest.min(instance_now);
+            found += &format!(", and {instance_now} by the clock of {}", instance.instance);
         }
     }
+
     let open = slowest >= fence;
     if !open {
         let left = millis::of_instant(fence).saturating_sub(millis::of_instant(slowest));

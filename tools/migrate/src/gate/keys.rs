@@ -1,4 +1,7 @@
 //! The checks for clients and other migrations that still need the old key.
+//!
+//! The *views* show the new ids under the old column names. The *fence* is the first tick for new
+//! rows. All backfilled ids lie before it.
 
 use crate::check::{Check, DEPENDENTS, SEQUENCE};
 use crate::engine::{dialect, made_by_trigger};
@@ -18,34 +21,43 @@ pub(super) async fn own_numbers(
     session: &mut Session,
     plan: &Plan,
 ) -> Result<Option<Check>, Error> {
-    let (sql, key) = (dialect(plan.engine), plan.key());
+    let sql = dialect(plan.engine);
+    let key = plan.key();
     let new = sql.new_column(&plan.target, &key.new);
     let has_numbers = new.kind == Kind::Integer && key.column.kind == Kind::Integer;
     if !plan.has(Property::Views) || !key.column.is_counted() || !has_numbers {
         return Ok(None);
     }
+
     let table = sql.table(plan, 0);
     let greatest = sql.read(&format!("max({})", sql.quote(&key.column.name)), Kind::Integer);
     let greatest = session.number(&format!("SELECT {greatest} FROM {table}"), &[]).await?;
+
     // Real new ids lie after the fence, or have the backfill's node id.
     let fence = plan.target.lanes()?.least_of(plan.fence.unwrap_or(0))?;
     let end = greatest.saturating_add(AHEAD).min(i64::try_from(fence).unwrap_or(i64::MAX));
+    // With this target, the condition `made_by_trigger` recognises the backfill's ids.
     let backfill = Target { trigger_lane: plan.target.backfill_lane, ..plan.target.clone() };
     let query = format!(
-        "SELECT count(*) FROM {table} WHERE {} < {end} AND NOT ({})",
-        sql.quote(&key.new),
-        made_by_trigger(sql, &backfill.lanes()?, &new)?
+        "SELECT count(*) FROM {table} WHERE {column} < {end} AND NOT ({is_backfilled})",
+        column = sql.quote(&key.new),
+        is_backfilled = made_by_trigger(sql, &backfill.lanes()?, &new)?
     );
     let count = session.number(&query, &[]).await?;
+
+    if count == 0 {
+        return Ok(None);
+    }
+
     let found = format!(
-        "{} of {} {} a number of the old sequence as the new id, so a client calls that sequence \
+        "{rows} of {table} {have} a number of the old sequence as the new id, so a client calls that sequence \
          itself, and will fail when the last phase drops it: let the database make the key \
          (GenerationType.IDENTITY in Hibernate), and then accept this check; the rows keep their numbers",
-        plural::rows(count),
-        plan.root().name,
-        plural::form(count, "has", "have")
+        rows = plural::rows(count),
+        table = plan.root().name,
+        have = plural::form(count, "has", "have")
     );
-    Ok((count > 0).then(|| Check::new(SEQUENCE, false, found)))
+    Ok(Some(Check::new(SEQUENCE, false, found)))
 }
 
 /// Returns a failed check for each migration that shares an index and has not filled its rows yet.
@@ -56,6 +68,7 @@ pub(super) async fn unfilled_sharers(
 ) -> Result<Vec<Check>, Error> {
     let mut sharers = sharing::refresh(session, &mut plan.clone()).await?;
     sharers.retain(|(_, phase)| (Phase::Expanded..Phase::Backfilled).contains(phase));
+
     let each = sharers.into_iter().map(|(name, phase)| {
         let found = format!(
             "the migration {name} is at {phase}, and needs the old ids of a table that both change: \

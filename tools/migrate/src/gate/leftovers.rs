@@ -1,4 +1,7 @@
 //! Finds the keys and indexes that the app has put on new columns, and on which a rollback would fail.
+//!
+//! A *twin* is the copy of an index or a constraint on the new columns. The *mirrored* plan has the
+//! names of old and new columns exchanged, so its methods lead from new columns to old ones.
 
 use crate::Phase;
 use crate::engine::dialect;
@@ -12,18 +15,22 @@ pub(super) fn advice(State { plan, phase, .. }: &State, catalog: &Catalog) -> Op
     let has_new_ids =
         |table: usize, columns: &[String]| mirrored.holds_old_ids(&catalog.tables[table], columns);
     let mut found = Vec::new();
+
     // These rollbacks drop the index that a foreign key to new ids needs.
-    if *phase == Phase::Constrained || *phase == Phase::Swapped && facts.swap_drops_index {
-        for key in catalog.references.iter().filter(|it| has_new_ids(it.to, &it.to_columns)) {
-            if !plan.references.iter().any(|it| plan.twin_name(&it.name) == key.name) {
+    let undoes_swap = *phase == Phase::Swapped && facts.swap_drops_index;
+    if *phase == Phase::Constrained || undoes_swap {
+        for key in catalog.references.iter().filter(|key| has_new_ids(key.to, &key.to_columns)) {
+            let is_our_twin =
+                plan.references.iter().any(|planned| plan.twin_name(&planned.name) == key.name);
+            if !is_our_twin {
                 let subject = reference_fact(&key.name, &catalog.tables[key.table]);
                 found.push((subject, move_foreign_key(&mirrored, catalog, key)));
             }
         }
     }
-    for index in
-        catalog.indexes.iter().map(|it| &it.index).filter(|it| has_new_ids(it.table, &it.columns))
-    {
+
+    let indexes = catalog.indexes.iter().map(|found| &found.index);
+    for index in indexes.filter(|index| has_new_ids(index.table, &index.columns)) {
         let is_obstacle = match phase {
             Phase::Constrained => index.primary,
             Phase::Expanded => !facts.drops_indexes_with_columns,
@@ -34,6 +41,7 @@ pub(super) fn advice(State { plan, phase, .. }: &State, catalog: &Catalog) -> Op
             found.push((subject, move_primary_key(&mirrored, catalog, index)));
         }
     }
+
     let each = found.into_iter().map(|(subject, statements)| match statements {
         Some(sql) => format!(
             "{subject} needs the new ids: to move it to the old ids, run: {sql}; then try again"
@@ -45,33 +53,42 @@ pub(super) fn advice(State { plan, phase, .. }: &State, catalog: &Catalog) -> Op
     each.reduce(|all, next| format!("{all}; {next}"))
 }
 
-/// Returns `None` if the referring columns have no old ids.
+/// Returns the SQL that moves a foreign key to the old ids, or `None` if it cannot simply be moved.
 fn move_foreign_key(mirrored: &Plan, catalog: &Catalog, key: &Reference) -> Option<String> {
     let sql = dialect(mirrored.engine);
-    let [table, to] = [key.table, key.to].map(|it| mirrored.place(&catalog.tables[it]));
+    let [table, to] = [key.table, key.to].map(|table| mirrored.place(&catalog.tables[table]));
     let moved = mirrored.twin_reference(&Reference { table: table?, to: to?, ..key.clone() });
+
+    let has_old_columns = moved.columns != key.columns;
+    // SQLite, whose plans hold the definitions of tables, cannot alter a constraint.
+    let can_alter = mirrored.definitions.is_empty();
+    if !has_old_columns || !key.cleared.is_empty() || !can_alter {
+        return None;
+    }
+
     let alter = format!("ALTER TABLE {}", sql.table(mirrored, moved.table));
-    let name = sql.quote(&key.name);
-    let can_move =
-        moved.columns != key.columns && key.cleared.is_empty() && mirrored.definitions.is_empty();
-    can_move.then(|| {
-        format!(
-            "{alter} DROP CONSTRAINT {name}; {alter} ADD CONSTRAINT {name} {}{}",
-            sql.foreign_key(mirrored, &moved),
-            key.clauses
-        )
-    })
+    Some(format!(
+        "{alter} DROP CONSTRAINT {name}; {alter} ADD CONSTRAINT {name} {definition}{clauses}",
+        name = sql.quote(&key.name),
+        definition = sql.foreign_key(mirrored, &moved),
+        clauses = key.clauses
+    ))
 }
 
-/// Returns `None` for any other index.
+/// Returns the SQL that moves a primary key to the old ids, or `None` for any other index.
 fn move_primary_key(mirrored: &Plan, catalog: &Catalog, key: &Index) -> Option<String> {
-    let adopting = mirrored.method().adopting().filter(|_| key.primary)?;
+    if !key.primary {
+        return None;
+    }
+
+    let adopting = mirrored.method().adopting()?;
     let table = mirrored.place(&catalog.tables[key.table])?;
     let moved = Index { columns: mirrored.twin_columns(table, &key.columns), ..key.clone() };
+
     Some(format!(
-        "ALTER TABLE {} {}, {}",
-        dialect(mirrored.engine).table(mirrored, table),
-        adopting.drop_primary_key(&key.name),
-        adopting.add_primary_key(&moved)
+        "ALTER TABLE {table} {drop_key}, {add_key}",
+        table = dialect(mirrored.engine).table(mirrored, table),
+        drop_key = adopting.drop_primary_key(&key.name),
+        add_key = adopting.add_primary_key(&moved)
     ))
 }

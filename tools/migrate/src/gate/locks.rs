@@ -1,4 +1,7 @@
 //! The check `locked`: since the plan was made, no table has come to need a lock or a copy.
+//!
+//! Tables are given by their position in `plan.tables`, where 0 is the migrated table. A *carrier*
+//! is a column that holds migrated ids: the key (`plan.carriers[0]`), or a reference to it.
 
 use crate::check::{Check, DEPENDENTS, LOCKED};
 use crate::options::Options;
@@ -14,8 +17,8 @@ pub(crate) fn altered_tables(State { plan, under_way, .. }: &State, phase: Phase
         Phase::Expanded | Phase::Contracted => true,
         Phase::Constrained if plan.table_copies().is_some() => true,
         Phase::Constrained | Phase::Swapped if under_way.is_some() => true,
-        Phase::Constrained => plan.carriers_of(*table).any(|it| !it.column.nullable),
-        Phase::Swapped => plan.primaries().any(|it| it.table == *table),
+        Phase::Constrained => plan.carriers_of(*table).any(|carrier| !carrier.column.nullable),
+        Phase::Swapped => plan.primaries().any(|key| key.table == *table),
         _ => false,
     };
     plan.tables_with_old_ids().filter(is_altered).collect()
@@ -33,7 +36,7 @@ pub(crate) async fn checks(
     let mut checks = Vec::new();
     for &table in tables {
         let findings = plan.method().find_new_locks(session, plan, table, phase).await?;
-        checks.extend(followed(plan, table, findings, options));
+        checks.extend(record_locks(plan, table, findings, options));
     }
     Ok(checks)
 }
@@ -47,20 +50,26 @@ pub(crate) async fn to_rename(
     let mut checks = Vec::new();
     for table in 0..plan.tables.len() {
         let findings = plan.method().inspect_rename(session, plan, table).await?;
-        checks.extend(followed(plan, table, findings, options));
+        checks.extend(record_locks(plan, table, findings, options));
     }
     Ok(checks)
 }
 
-fn followed(
+/// Turns the findings about a table into failed checks, and records in the plan whether the
+/// operator has accepted its lock.
+fn record_locks(
     plan: &mut Plan,
     table: usize,
     findings: Vec<Finding>,
     options: &Options,
 ) -> Vec<Check> {
-    let check =
-        |it: Finding| Check::new(if it.is_firm() { DEPENDENTS } else { LOCKED }, false, it.what);
+    let check = |finding: Finding| {
+        // Unlike `locked`, the check `dependents` cannot be accepted.
+        let name = if finding.is_firm() { DEPENDENTS } else { LOCKED };
+        Check::new(name, false, finding.what)
+    };
     let checks = Vec::from_iter(findings.into_iter().map(check));
+
     if let Some(check) = checks.first() {
         plan.set(Property::Locked(table), !super::verdict::is_closed(check, options));
     }

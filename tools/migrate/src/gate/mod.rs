@@ -1,4 +1,11 @@
 //! Gates: the checks that must succeed before a migration changes its phase.
+//!
+//! A check is *closed* if it has failed and the operator has not accepted it. A `number` is a
+//! position in `plan.carriers`, the list of the columns that hold migrated ids. The key has number
+//! 0. A *widening* is a migration that keeps the ids, and only makes their columns 64 bits wide. On
+//! MariaDB, a widening fills a wide *copy* of each table, and *exchanges* the two in the last
+//! phase. An *adoption* (`idgen migrate adopt`) updates a running migration after the app has
+//! changed its schema.
 
 mod apps;
 mod keys;
@@ -41,28 +48,36 @@ pub(crate) async fn before(
     if let Some(check) = adopting(session, &state.plan).await? {
         return Ok(vec![check]);
     }
+
     let schema = match state.phase {
         Phase::Planned => schema::as_planned(session, &state.plan).await?,
         _ => schema::before(session, state, to).await?.0,
     };
-    joined(vec![schema], others_before(session, state, to, options).await, options)
+    append_checks(vec![schema], others_before(session, state, to, options).await, options)
 }
 
-/// Appends the `later` checks. If the check `schema` is closed, their queries may have failed on
-/// what it reports as missing, and its advice must reach the operator.
-pub(crate) fn joined(
-    earlier: Vec<Check>,
+/// Appends the `later` checks to the `earlier` ones, or passes on their error.
+///
+/// There is one exception. If the app has dropped a table or a column, the check `schema` is closed
+/// and says how to bring it back, while the later queries fail on that same object. Their error would
+/// hide the advice, so only the earlier checks are returned. The gate stays closed, and any unrelated
+/// error appears once `schema` has passed or is accepted.
+pub(crate) fn append_checks(
+    mut earlier: Vec<Check>,
     later: Result<Vec<Check>, Error>,
     options: &Options,
 ) -> Result<Vec<Check>, Error> {
-    match later {
-        Err(_) if earlier.iter().any(|it| it.name == SCHEMA && is_closed(it, options)) => {
-            Ok(earlier)
-        }
-        later => Ok([earlier, later?].concat()),
+    let is_schema_closed =
+        earlier.iter().any(|check| check.name == SCHEMA && is_closed(check, options));
+    if is_schema_closed && later.is_err() {
+        return Ok(earlier);
     }
+
+    earlier.extend(later?);
+    Ok(earlier)
 }
 
+/// The checks of `before`, apart from `schema`.
 async fn others_before(
     session: &mut Session,
     state: &State,
@@ -85,6 +100,7 @@ async fn others_before(
     if to >= Phase::ReadingNew && !state.is_contracting() {
         checks.extend(keys::own_numbers(session, &state.plan).await?);
     }
+
     match to {
         Phase::Expanded => {
             checks.push(objects::column_counts(session, &state.plan).await?);
@@ -99,27 +115,40 @@ async fn others_before(
             }
         }
         Phase::OldWritesStopped => checks.push(old_writers(session, state, options).await?),
-        Phase::Contracted => {
-            // If an interrupted `contracted` phase is being resumed, do not look for clients that
-            // write only old ids. It is too late for a rollback, and the counter that shows those
-            // clients may already have been dropped.
-            if !state.is_contracting() && state.plan.has_phase(Phase::OldWritesStopped) {
-                checks.push(old_writers(session, state, options).await?);
-                checks.extend(key_default(session, &state.plan).await?);
-            }
-            checks.extend(triggers::before_the_end(session, state, options).await?);
-            checks.extend(triggers::after_exchange(session, &state.plan).await?);
-            checks.extend(keys::unfilled_sharers(session, &state.plan).await?);
-            if !has_replaced_columns(session, state).await? {
-                checks.extend(objects::dependents(session, &state.plan).await?);
-            }
-        }
+        Phase::Contracted => checks.extend(before_last_phase(session, state, options).await?),
         _ => {}
     }
+
     let altered = locks::altered_tables(state, to);
     checks.extend(locks::checks(session, &mut state.plan.clone(), &altered, to, options).await?);
     checks.extend(views::checks(session, state).await?);
     checks.extend(state.plan.rowid_warning().map(|warning| Check::new(ROWID, true, warning)));
+    Ok(checks)
+}
+
+/// The checks that only the phase `contracted` needs, because it drops the old ids.
+async fn before_last_phase(
+    session: &mut Session,
+    state: &State,
+    options: &Options,
+) -> Result<Vec<Check>, Error> {
+    let plan = &state.plan;
+    let mut checks = Vec::new();
+
+    // If an interrupted `contracted` phase is being resumed, do not look for clients that write only
+    // old ids. It is too late for a rollback, and the counter that shows those clients may already
+    // have been dropped.
+    if !state.is_contracting() && plan.has_phase(Phase::OldWritesStopped) {
+        checks.push(old_writers(session, state, options).await?);
+        checks.extend(key_default(session, plan).await?);
+    }
+
+    checks.extend(triggers::before_the_end(session, state, options).await?);
+    checks.extend(triggers::after_exchange(session, plan).await?);
+    checks.extend(keys::unfilled_sharers(session, plan).await?);
+    if !has_replaced_columns(session, state).await? {
+        checks.extend(objects::dependents(session, plan).await?);
+    }
     Ok(checks)
 }
 
@@ -137,18 +166,19 @@ async fn has_replaced_columns(session: &mut Session, state: &State) -> Result<bo
 /// Returns the names of the checks that must read every table for this phase change. These checks
 /// are slow, so `status` does not run them.
 pub(crate) fn row_checks(state: &State, from: Phase, to: Phase) -> &'static [&'static str] {
+    // The phase `constrained` repairs the copies of tables, so only the last gate compares them.
+    if state.plan.table_copies().is_some() {
+        let begins_last_phase = to == Phase::Contracted && !state.is_contracting();
+        return if begins_last_phase { &[MISSING, UNLINKED] } else { &[] };
+    }
+
+    // A rollback needs these checks only when it leaves `swapped`, because the old id then becomes
+    // the primary key again.
+    if to < from {
+        return if from == Phase::Swapped { &[MISSING, REFERENCES] } else { &[] };
+    }
+
     match to {
-        // The phase `constrained` repairs the copies of tables, so only the last gate compares them.
-        _ if state.plan.table_copies().is_some() => match to {
-            Phase::Contracted if !state.is_contracting() => &[MISSING, UNLINKED],
-            _ => &[],
-        },
-        // A rollback needs these checks only when it leaves `swapped`, because the old id then
-        // becomes the primary key again.
-        _ if to < from => match from {
-            Phase::Swapped => &[MISSING, REFERENCES],
-            _ => &[],
-        },
         Phase::Constrained => &[MISSING],
         Phase::ReadingNew if state.plan.keep_key => &[MISSING, REFERENCES],
         Phase::Swapped => &[MISSING, REFERENCES],
@@ -175,26 +205,17 @@ pub(crate) async fn rows(
         checks.push(objects::unlinked(session, &state.plan).await?);
         return Ok(checks);
     }
+
     for (number, carrier) in state.plan.carriers.iter().enumerate() {
         if asks(MISSING) {
             checks.push(rows_have_new_ids(session, state, number).await?);
         }
-        if asks(REFERENCES) && copies(&state.plan, number) && state.plan.has_old_ids(carrier.table)
-        {
-            let found = verify::referring(session, &state.plan, number).await?;
-            let mismatched = found.mismatched();
-            let [one, many, fault] = state.plan.goal().mismatch;
-            let count = plural::counted_as(mismatched, one, many);
-            let has = plural::form(mismatched, "has", "have");
-            let mut found = format!("{count} of {} {has} {fault}", found.column);
-            if mismatched > 0 && state.is_contracting() {
-                found += &advice_in_last_phase(&state.plan, carrier);
-            } else if mismatched > 0 {
-                found += &advice_on_mismatch(&state.plan);
-            }
-            checks.push(Check::new(REFERENCES, mismatched == 0, found));
+        let is_comparable = copies(&state.plan, number) && state.plan.has_old_ids(carrier.table);
+        if asks(REFERENCES) && is_comparable {
+            checks.push(ids_agree(session, state, number).await?);
         }
     }
+
     if asks(REFERENCES) {
         let repeated = survey::repeated_keys(session, &state.plan).await?;
         checks.extend(repeated.map(|what| Check::new(DUPLICATES, false, what)));
@@ -208,6 +229,28 @@ pub(crate) async fn rows(
         checks.extend(survey::dangling_indirectly(session, &state.plan).await?);
     }
     Ok(checks)
+}
+
+/// Checks that the old and the new id in each row of a referring column mean the same row.
+async fn ids_agree(session: &mut Session, state: &State, number: usize) -> Result<Check, Error> {
+    let plan = &state.plan;
+    let counts = verify::referring(session, plan, number).await?;
+    let mismatched = counts.mismatched();
+
+    let [one, many, fault] = plan.goal().mismatch;
+    let count = plural::counted_as(mismatched, one, many);
+    let has = plural::form(mismatched, "has", "have");
+    let found = format!("{count} of {} {has} {fault}", counts.column);
+    if mismatched == 0 {
+        return Ok(Check::new(REFERENCES, true, found));
+    }
+
+    let advice = if state.is_contracting() {
+        advice_in_last_phase(plan, &plan.carriers[number])
+    } else {
+        advice_on_mismatch(plan)
+    };
+    Ok(Check::new(REFERENCES, false, found + &advice))
 }
 
 /// What the operator has to do about references that were written while no trigger watched them. No
@@ -237,9 +280,10 @@ pub(crate) async fn backfill_fires_no_trigger(
     session: &mut Session,
     plan: &Plan,
 ) -> Result<Check, Error> {
-    let fired = plan.fired(session).await?.into_iter();
-    let added: Vec<_> =
-        fired.filter(|it| !plan.stops_at(ON_UPDATE, &it.trigger)).map(|it| it.what).collect();
+    let mut fired = plan.fired(session).await?;
+    fired.retain(|firing| !plan.stops_at(ON_UPDATE, &firing.trigger));
+    let added: Vec<_> = fired.into_iter().map(|firing| firing.what).collect();
+
     let fine = "the backfill fires no trigger that was not accepted";
     Ok(Check::of_list(ON_UPDATE, &added, fine, |_| added.join("; ")))
 }
@@ -254,10 +298,12 @@ pub(crate) async fn back(
     if let Some(check) = adopting(session, &state.plan).await? {
         return Ok(vec![check]);
     }
+
     let schema = schema::back(session, state).await?;
-    joined(vec![schema], others_back(session, state, options).await, options)
+    append_checks(vec![schema], others_back(session, state, options).await, options)
 }
 
+/// The checks of `back`, apart from `schema`.
 async fn others_back(
     session: &mut Session,
     state: &State,
@@ -270,6 +316,7 @@ async fn others_back(
     if state.phase == Phase::Swapped || state.under_way == Some(Phase::Swapped) {
         checks.push(objects::key_dependents(session, &state.plan, Side::New).await?);
     }
+
     if let Some(schema) = state.plan.text_of(Property::Views)
         && state.way_back().is_some_and(|(_, to)| to < Phase::Verified)
     {
@@ -279,6 +326,7 @@ async fn others_back(
         );
         checks.push(Check::new(DEPENDENTS, false, found));
     }
+
     if state.phase <= Phase::Expanded {
         checks.extend(objects::new_dependents(session, &state.plan).await?);
     }
@@ -295,37 +343,42 @@ async fn adopting(session: &mut Session, plan: &Plan) -> Result<Option<Check>, E
     Ok(Some(Check::new(DEPENDENTS, false, found)))
 }
 
+/// Checks that a column has a new id in every row. The advice depends on how rows came to lack one.
 async fn rows_have_new_ids(
     session: &mut Session,
     state: &State,
     number: usize,
 ) -> Result<Check, Error> {
     let missing = missing(session, &state.plan, number).await?;
+
     // From `constrained` on, a client may have cleared the new id of a reference, which the backfill
     // would undo. In a partitioned table, the usual cause is an attached partition instead.
     let is_partitioned = state.plan.is_partitioned(state.plan.carriers[number].table);
     let may_be_cleared = number > 0 && state.phase >= Phase::Constrained && !is_partitioned;
-    // A rollback that lacks triggers cannot get as far as the backfill.
-    if missing > 0
-        && (may_be_cleared || !survey::triggers::lacking_now(session, state).await?.is_empty())
-    {
+    // The usual advice is a rollback to the backfill, which cannot get that far without triggers.
+    let needs_adoption = missing > 0
+        && (may_be_cleared || !survey::triggers::lacking_now(session, state).await?.is_empty());
+    if needs_adoption {
         let found = backfill::lacking_rows(&state.plan, number, missing);
         return Ok(Check::new(MISSING, false, found + &advice_on_mismatch(&state.plan)));
     }
+
     let lacks_keys = missing > 0 && !copies(&state.plan, number);
     if lacks_keys && survey::has_filled_key(session, &state.plan).await? {
         let found = format!(
-            "{}: such rows bypassed the triggers; give them ids of the present time with {}, or {}",
-            backfill::lacking_rows(&state.plan, number, missing),
-            schema::adopt_command(&state.plan),
-            backfill::FILL_AGAIN
+            "{lacking}: such rows bypassed the triggers; give them ids of the present time with {adopt}, or {fill_again}",
+            lacking = backfill::lacking_rows(&state.plan, number, missing),
+            adopt = schema::adopt_command(&state.plan),
+            fill_again = backfill::FILL_AGAIN
         );
         return Ok(Check::new(MISSING, false, found));
     }
+
     let advice = "roll back to backfilling, and advance: the backfill then fills these rows too";
     Ok(missing_ids_check(&state.plan, number, missing, advice))
 }
 
+/// Checks that apps have looked up rows by both ids, and have always found the same row.
 async fn shadow_reads(session: &mut Session, state: &State) -> Result<Check, Error> {
     let all = store::instances(session, &state.plan.name).await?;
     let compared: i64 = all.iter().map(|instance| instance.compared).sum();
@@ -335,6 +388,7 @@ async fn shadow_reads(session: &mut Session, state: &State) -> Result<Check, Err
             "no shadow read was compared: have the app make shadow reads, or accept this check";
         return Ok(Check::new(SHADOW, false, found));
     }
+
     let reads = plural::counted_as(compared, "shadow read", "shadow reads");
     let differ = plural::form(mismatches, "differs", "differ");
     Ok(Check::new(SHADOW, mismatches == 0, format!("{mismatches} of {reads} {differ}")))
@@ -358,14 +412,20 @@ async fn old_writers(
     let sql = dialect(plan.engine);
     let lanes = plan.target.lanes()?;
     let quiet = millis::of_duration(options.quiet);
+
     // Use the database's clock, because the times in the triggers' ids come from that clock.
     let since = UnixTime::from_millis(store::now(session).await?.saturating_sub(quiet));
     let tick = lanes.timebase().nearest_tick(since);
+
+    // The first trace: inserted rows.
     let count = inserted_without_new_id(session, plan, since).await?;
-    let (rows, were) = (plural::rows(count), plural::form(count, "was", "were"));
+    let rows = plural::rows(count);
+    let were = plural::form(count, "was", "were");
     let mut found =
         format!("{rows} without a new id {were} written in the last {:?}", options.quiet);
     let mut open = count == 0;
+
+    // The second trace: the tick of the id counter. A value below 1 records no write.
     let mut left_millis = 0;
     let last = session.number(&sql.trigger_tick(plan, &lanes), &[]).await?;
     let last = u64::try_from(last).unwrap_or(0);
@@ -375,11 +435,14 @@ async fn old_writers(
         left_millis = millis::of_instant(at) - millis::of_instant(since);
         found += &format!(", and a client last wrote with only old ids at {at}");
     }
+
+    // A lack of traces proves nothing until the triggers have watched for the whole period.
     let watched = watched_millis(session, plan).await?;
     if watched < quiet {
         open = false;
         found += &format!(", but references were watched for only {watched} ms");
     }
+
     if !open {
         let opens = apps::opens_in(left_millis.max(quiet - watched));
         found += &format!("; if no more writes have only old ids, {opens}");
@@ -390,7 +453,8 @@ async fn old_writers(
 /// Checks that no client relies on a default that the key loses in the last phase. Returns `None` if
 /// the old key has no default either.
 async fn key_default(session: &mut Session, plan: &Plan) -> Result<Option<Check>, Error> {
-    let (table, key) = (&plan.root().name, plan.key());
+    let table = &plan.root().name;
+    let key = plan.key();
     if key.column.default.is_none() {
         return Ok(None);
     }
@@ -398,15 +462,16 @@ async fn key_default(session: &mut Session, plan: &Plan) -> Result<Option<Check>
         let found = format!("{} of {table} gets a default that makes new ids", key.new);
         return Ok(Some(Check::new(KEY_DEFAULT, true, found)));
     }
+
     let swapped = store::now(session).await? - watched_millis(session, plan).await?;
     let count = inserted_without_new_id(session, plan, UnixTime::from_millis(swapped)).await?;
     let found = format!(
-        "the database generates {} of {table}, but cannot generate {}, so an INSERT without a key \
-         will fail; {} came without a new id since the phase swapped: make sure that every client \
+        "the database generates {old} of {table}, but cannot generate {new}, so an INSERT without a key \
+         will fail; {rows} came without a new id since the phase swapped: make sure that every client \
          writes the new id",
-        key.column.name,
-        key.new,
-        plural::rows(count)
+        old = key.column.name,
+        new = key.new,
+        rows = plural::rows(count)
     );
     Ok(Some(Check::new(KEY_DEFAULT, count == 0, found)))
 }
@@ -417,16 +482,18 @@ async fn inserted_without_new_id(
     plan: &Plan,
     since: UnixTime,
 ) -> Result<i64, Error> {
-    let (sql, lanes) = (dialect(plan.engine), plan.target.lanes()?);
+    let sql = dialect(plan.engine);
+    let lanes = plan.target.lanes()?;
     let new = sql.new_column(&plan.target, &plan.key().new);
     let least = lanes.least_of(lanes.timebase().nearest_tick(since))?;
     let least = lanes.scheme().format(least).to_string();
+
     let query = format!(
-        "SELECT count(*) FROM {} WHERE {} >= {} AND {}",
-        sql.table(plan, 0),
-        sql.quote(&new.name),
-        sql.write("?", &new),
-        made_by_trigger(sql, &lanes, &new)?
+        "SELECT count(*) FROM {table} WHERE {column} >= {least_id} AND {is_from_trigger}",
+        table = sql.table(plan, 0),
+        column = sql.quote(&new.name),
+        least_id = sql.write("?", &new),
+        is_from_trigger = made_by_trigger(sql, &lanes, &new)?
     );
     session.number(&query, &[least.into()]).await
 }

@@ -1,5 +1,10 @@
 //! Finds the dropped or renamed tables and columns that the steps need, and that only the operator can
 //! bring back.
+//!
+//! A *carrier* is a column that holds migrated ids: the key (`plan.carriers[0]`), or a reference to
+//! it. A *widening* is a migration that keeps the ids, and only makes their columns 64 bits wide.
+//! An *adoption* (`idgen migrate adopt`) updates a running migration after the app has changed its
+//! schema.
 
 use crate::Phase;
 use crate::engine::dialect;
@@ -20,6 +25,7 @@ pub(super) fn gone(
     if plan.table_copies().is_some() && state.is_contracting() {
         return None;
     }
+
     let mut gone = schema::gone(plan, catalog, &columns(state, to));
     if gone.is_empty() && state.has_new_ids() && !plan.widens() {
         let key = schema::gone(plan, catalog, &[(0, plan.key().new.clone())]);
@@ -27,6 +33,7 @@ pub(super) fn gone(
             return Some((key, state.advice_on_lost_key()));
         }
     }
+
     // Only an adoption can take a foreign key out of the plan. The rollback of a widening needs none.
     let cannot_adopt = plan.method().adopting().is_none() || state.is_contracting();
     let undoes_widening = plan.widens() && to.is_some_and(|to| to <= state.phase);
@@ -36,17 +43,21 @@ pub(super) fn gone(
     if gone.is_empty() {
         return None;
     }
+
     let rebuilds =
         (0..plan.tables.len()).filter_map(|table| unfinished_rebuild(plan, catalog, table));
-    Some((gone, rebuilds.chain([RECREATE_ADVICE.into(), advice_on_renames(plan)]).collect()))
+    let mut advice: String = rebuilds.collect();
+    advice += RECREATE_ADVICE;
+    advice += &advice_on_renames(plan);
+    Some((gone, advice))
 }
 
 /// Ends the advice about something that the migration's triggers name, and that is missing.
 pub(super) fn advice_on_renames(plan: &Plan) -> String {
-    let allow = dialect(plan.engine).facts().allow_broken_triggers;
-    allow
-        .map(|sql| format!("; if a rename fails on a trigger, repeat it after {sql}"))
-        .unwrap_or_default()
+    match dialect(plan.engine).facts().allow_broken_triggers {
+        Some(sql) => format!("; if a rename fails on a trigger, repeat it after {sql}"),
+        None => String::new(),
+    }
 }
 
 /// The columns that the steps name, each with its table.
@@ -56,40 +67,54 @@ fn columns(state: &State, to: Option<Phase>) -> Vec<(usize, String)> {
     if state.is_contracting() {
         return columns;
     }
+
     // An adoption restores new columns, but not between two phases.
     let needs_new =
         state.has_new_ids() && plan.table_copies().is_none() && state.under_way.is_some();
     for carrier in &plan.carriers {
         columns.push((carrier.table, carrier.column.name.clone()));
-        columns.extend(needs_new.then(|| (carrier.table, carrier.new.clone())));
+        if needs_new {
+            columns.push((carrier.table, carrier.new.clone()));
+        }
     }
+
+    // The triggers also name the type columns of polymorphic references, and the time of creation.
     let facts = dialect(plan.engine).facts();
-    let (needs_type, needs_time) = match to {
+    let needs_type = match to {
         // A rollback names these columns only where it replaces the triggers.
-        Some(to) if to <= state.phase => {
-            let replaces_triggers = matches!(to, Phase::Backfilled | Phase::ReadingNew);
-            (replaces_triggers, replaces_triggers)
-        }
-        // Triggers that have followed a rename can stay to the end, once no phase names the time.
-        Some(to) => {
-            let last_use = if plan.keep_key { Phase::Verified } else { Phase::Swapped };
-            (true, to <= last_use || !facts.triggers_need_columns)
-        }
-        None => (true, true),
+        Some(to) if to <= state.phase => matches!(to, Phase::Backfilled | Phase::ReadingNew),
+        _ => true,
     };
+    let needs_time = match to {
+        // Triggers that have followed a rename can stay to the end, once no phase names the time.
+        Some(to) if to > state.phase => {
+            let last_use = if plan.keep_key { Phase::Verified } else { Phase::Swapped };
+            to <= last_use || !facts.triggers_need_columns
+        }
+        _ => needs_type,
+    };
+
     if needs_type {
-        columns.extend(
-            plan.carriers.iter().filter_map(|it| Some((it.table, plan.declared(it)?.when?.0.name))),
-        );
+        for carrier in &plan.carriers {
+            if let Some((type_column, _)) =
+                plan.declared(carrier).and_then(|declared| declared.when)
+            {
+                columns.push((carrier.table, type_column.name));
+            }
+        }
     }
     if needs_time {
-        columns.extend(plan.order_columns().iter().map(|it| (0, it.name.clone())));
+        columns.extend(plan.order_columns().iter().map(|column| (0, column.name.clone())));
     }
+
+    // The backfill finds the rows of each referring table by its key.
     if to == Some(Phase::Backfilled) && state.phase < Phase::Backfilled {
         for table in plan.carriers[1..].iter().map(|carrier| carrier.table) {
-            columns.extend(plan.tables[table].key.iter().map(|it| (table, it.name.clone())));
+            columns
+                .extend(plan.tables[table].key.iter().map(|column| (table, column.name.clone())));
         }
     }
+
     columns.sort();
     columns.dedup();
     columns
@@ -99,20 +124,26 @@ fn columns(state: &State, to: Option<Phase>) -> Vec<(usize, String)> {
 /// triggers may have made the rename fail, returns the advice to finish it.
 fn unfinished_rebuild(plan: &Plan, catalog: &Catalog, number: usize) -> Option<String> {
     let table = &plan.tables[number];
-    if catalog.tables.iter().any(|it| it.is_same(table)) {
+    if catalog.tables.iter().any(|found| found.is_same(table)) {
         return None;
     }
-    let copy = catalog.tables.iter().find(|it| {
-        it.name.contains(&table.name)
-            && plan.place(it).is_none()
-            && plan
-                .carriers_of(number)
-                .all(|carrier| catalog.column(it, &carrier.column.name).is_some())
+
+    let copy = catalog.tables.iter().find(|candidate| {
+        let is_unplanned = plan.place(candidate).is_none();
+        let has_id_columns = || {
+            plan.carriers_of(number)
+                .all(|carrier| catalog.column(candidate, &carrier.column.name).is_some())
+        };
+        candidate.name.contains(&table.name) && is_unplanned && has_id_columns()
     })?;
+
     let sql = dialect(plan.engine);
     let allow = sql.facts().allow_broken_triggers?;
-    let rename =
-        format!("{allow}; ALTER TABLE {} RENAME TO {}", sql.name_of(copy), sql.name_of(table));
+    let rename = format!(
+        "{allow}; ALTER TABLE {from} RENAME TO {to}",
+        from = sql.name_of(copy),
+        to = sql.name_of(table)
+    );
     Some(format!(
         "if a failed rebuild has left its rows in {}, run: {rename}; otherwise ",
         full_name(copy)

@@ -1,4 +1,8 @@
 //! The checks for objects and columns of the app that a phase would break.
+//!
+//! `plan.stops_at` tells whether the plan has already reported an object, which the operator has
+//! then accepted. The *swap* is the step that moves the keys to the new ids. A *widening* is a
+//! migration that keeps the ids, and only makes their columns 64 bits wide.
 
 use crate::check::{COLUMNS, Check, DEPENDENTS, LOST, MISSING, READERS, UNLINKED};
 use crate::engine::{self, OUTDATED, SAFEGUARD, Side, dialect};
@@ -14,6 +18,7 @@ use crate::{Error, plural, survey};
 pub(super) async fn dependents(session: &mut Session, plan: &Plan) -> Result<Vec<Check>, Error> {
     let mut checks = Vec::new();
     let found = plan.method().dependents(session, plan).await?;
+
     for (name, none, advice) in [
         (DEPENDENTS, "no object has to be dropped", "change or drop it"),
         (LOST, &accepted_losses(plan), "recreate it on the new ids by hand, or accept the loss"),
@@ -25,6 +30,8 @@ pub(super) async fn dependents(session: &mut Session, plan: &Plan) -> Result<Vec
         let fault = |names| format!("old ids are used by {names}: {advice}");
         checks.push(Check::of_list(name, &names, none, fault));
     }
+
+    // These objects come with their own advice, so each gets a check of its own.
     let safeguards = found.iter().filter(|(kind, _)| kind == SAFEGUARD);
     checks.extend(safeguards.map(|(_, what)| Check::new(DEPENDENTS, false, what)));
     let outdated =
@@ -65,7 +72,10 @@ pub(super) async fn key_dependents(
 /// Returns a failed check if a trigger of the app is not ready for writes that have only new ids.
 pub(super) fn triggers(plan: &Plan) -> Option<Check> {
     let found = dialect(plan.engine).unready_triggers(plan);
-    (!found.is_empty() && !plan.keep_key).then(|| Check::new(READERS, false, found.join("; ")))
+    if found.is_empty() || plan.keep_key {
+        return None;
+    }
+    Some(Check::new(READERS, false, found.join("; ")))
 }
 
 /// Returns a failed check if an object of the app needs the new columns, which a rollback drops.
@@ -75,11 +85,15 @@ pub(super) async fn new_dependents(
 ) -> Result<Option<Check>, Error> {
     let Some(query) = dialect(plan.engine).new_dependents(plan) else { return Ok(None) };
     let found = session.texts(&query).await?;
+    if found.is_empty() {
+        return Ok(None);
+    }
+
     let what = format!(
         "the new columns are used by {}: change it back to the old columns",
         found.join(", ")
     );
-    Ok((!found.is_empty()).then(|| Check::new(DEPENDENTS, false, what)))
+    Ok(Some(Check::new(DEPENDENTS, false, what)))
 }
 
 /// Returns a failed check for each foreign key that the migration cannot move. The server would
@@ -101,22 +115,26 @@ pub(super) async fn column_counts(session: &mut Session, plan: &Plan) -> Result<
 /// accepted with the plan.
 pub(super) async fn unlinked(session: &mut Session, plan: &Plan) -> Result<Check, Error> {
     let catalog = dialect(plan.engine).catalog(session).await?;
-    let (mut closing, mut others) = (Vec::new(), Vec::new());
+    let mut closing = Vec::new();
+    let mut others = Vec::new();
     for suspect in survey::suspects(session, &catalog, plan).await? {
-        let start = format!("{} ", suspect.name);
-        match suspect.is_likely && !plan.stops_at(UNLINKED, &suspect.name) {
-            true => closing.push(start + &suspect.why),
-            false => others.push(start + &suspect.why),
+        let description = format!("{} {}", suspect.name, suspect.why);
+        let closes_gate = suspect.is_likely && !plan.stops_at(UNLINKED, &suspect.name);
+        if closes_gate {
+            closing.push(description);
+        } else {
+            others.push(description);
         }
     }
+
     let found = match (&closing[..], &others[..]) {
         ([], []) => "a sample of each column without a foreign key shows no reference".into(),
         ([], _) => format!("these columns keep their values: {}", others.join("; ")),
         _ => format!(
-            "{}: no foreign key leads to such a column, so it would {}; {}",
-            closing.join(", "),
-            plan.goal().unlinked_harm,
-            plan.goal().unlinked_advice
+            "{columns}: no foreign key leads to such a column, so it would {harm}; {advice}",
+            columns = closing.join(", "),
+            harm = plan.goal().unlinked_harm,
+            advice = plan.goal().unlinked_advice
         ),
     };
     Ok(Check::new(UNLINKED, closing.is_empty(), found))
@@ -146,8 +164,9 @@ pub(crate) async fn new_names(session: &mut Session, plan: &Plan) -> Result<Chec
         true => Vec::new(),
         false => plan.method().dependents(session, &renamed).await?,
     };
+
     let names: Vec<_> =
-        found.into_iter().filter(|(kind, _)| kind == READERS).map(|it| it.1).collect();
+        found.into_iter().filter(|(kind, _)| kind == READERS).map(|(_, what)| what).collect();
     let advice = "drop it, and create it again with the old names afterwards; writes in between \
         miss a dropped trigger, so pause them";
     let fault = |names| format!("the new names are used by {names}: {advice}");

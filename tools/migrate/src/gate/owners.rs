@@ -9,7 +9,8 @@ use crate::session::Session;
 /// Lets the owner of the migrated table read the migration's objects, which its dumps include.
 /// Returns a warning with the statements that have failed, or that would expose another migration.
 ///
-/// This never fails, because the migration itself needs none of these privileges.
+/// This never fails, because the migration itself needs none of these privileges, and its callers
+/// have already changed the database. If the privileges cannot be read, there is no warning either.
 pub(crate) async fn let_owner_dump(session: &mut Session, plan: &Plan) -> Option<Check> {
     let query = session.sql().grants_for_dump(plan)?;
     let lacking = session.rows_as::<DumpGrant>(&query, &[]).await.ok()?;
@@ -23,12 +24,16 @@ pub(crate) async fn let_owner_dump(session: &mut Session, plan: &Plan) -> Option
     }
 
     let left = session.texts(&query).await.ok()?;
+    if left.is_empty() {
+        return None;
+    }
+
     let warning = format!(
-        "the owner of {} cannot dump the whole database; if it may read all migrations there, run: {}",
-        plan.root().name,
-        left.join("; ")
+        "the owner of {table} cannot dump the whole database; if it may read all migrations there, run: {grants}",
+        table = plan.root().name,
+        grants = left.join("; ")
     );
-    (!left.is_empty()).then(|| Check::new(RIGHTS, true, warning))
+    Some(Check::new(RIGHTS, true, warning))
 }
 
 /// Says which role must run an adoption, if this one may not replace the trigger functions.
@@ -38,6 +43,8 @@ pub(crate) async fn advice_on_role(
 ) -> Result<Option<String>, Error> {
     let Some(query) = session.sql().other_owners(plan) else { return Ok(None) };
     let owners = session.texts(&query).await?.join(" and ");
-    let advice = format!("as the role {owners}, which owns trigger functions of this migration");
-    Ok((!owners.is_empty()).then_some(advice))
+    if owners.is_empty() {
+        return Ok(None);
+    }
+    Ok(Some(format!("as the role {owners}, which owns trigger functions of this migration")))
 }

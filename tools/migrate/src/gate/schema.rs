@@ -1,4 +1,8 @@
 //! The check `schema`: the migration must undo no change that the app has made to its schema.
+//!
+//! An *original* is an index or a constraint on the old columns, and its *twin* is its copy on the
+//! new columns. An *adoption* (`idgen migrate adopt`) updates a running migration after the app has
+//! changed its schema.
 
 use std::collections::BTreeMap;
 
@@ -18,7 +22,8 @@ pub(crate) async fn as_planned(session: &mut Session, plan: &Plan) -> Result<Che
     let others = sharing::others(session, &plan.name).await?;
     let catalog = sharing::as_defined(&catalog, plan, &others);
     let others = others.iter().map(|other| &other.plan);
-    let changes = schema::changes(plan, &catalog, others, |it| session.sql().normalized(it));
+    let changes = schema::changes(plan, &catalog, others, |sql| session.sql().normalized(sql));
+
     let name = idgen_lease::shell::quoted(&plan.name);
     let advice = format!("plan again, after `idgen migrate forget {name}`");
     Ok(Check::of_list(SCHEMA, &changes, MATCHES, |changes| advised(&changes, &advice)))
@@ -35,6 +40,7 @@ pub(crate) async fn before(
     if let Some(check) = missing(state, &catalog, Some(to)) {
         return Ok((check, Vec::new()));
     }
+
     let differences = survey::differences(session, state, &catalog).await?;
     Ok((verdict(state, to, &differences), differences))
 }
@@ -47,19 +53,24 @@ pub(super) async fn back(session: &mut Session, state: &State) -> Result<Check, 
     if let Some(check) = missing(state, &catalog, Some(to)) {
         return Ok(check);
     }
+
     // The rollback of a table's copy drops no original, and an unfinished phase may lack columns.
     if state.plan.table_copies().is_some() || !state.has_new_ids() {
         return Ok(Check::new(SCHEMA, true, "no change of the schema hinders the rollback"));
     }
+
     let mut differences = survey::differences(session, state, &catalog).await?;
-    differences.retain(|it| it.remedy != Remedy::Automatic);
+    differences.retain(|difference| difference.remedy != Remedy::Automatic);
     if state.under_way.is_none() {
-        let blocking = differences.iter().filter(|it| it.blocks_leaving.contains(&state.phase));
+        let blocking = differences
+            .iter()
+            .filter(|difference| difference.blocks_leaving.contains(&state.phase));
         let found = with_advice(state, blocking).or_else(|| leftovers::advice(state, &catalog));
         if let Some(found) = found {
             return Ok(Check::new(SCHEMA, false, found));
         }
     }
+
     let changes = Vec::from_iter(differences.iter().map(text));
     let advice = "check that the old columns have this change after the rollback";
     let found =
@@ -70,7 +81,7 @@ pub(super) async fn back(session: &mut Session, state: &State) -> Result<Check, 
 /// Builds the check for entering the phase `to` with these differences. If none of them blocks that
 /// phase, the check passes, and its text warns of them.
 pub(crate) fn verdict(state: &State, to: Phase, differences: &[Difference]) -> Check {
-    let is_open = !differences.iter().any(|it| blocks(it, to));
+    let is_open = !differences.iter().any(|difference| blocks(difference, to));
     let found = advice_before(state, to, differences).unwrap_or_else(|| MATCHES.into());
     Check::new(SCHEMA, is_open, found)
 }
@@ -82,12 +93,19 @@ pub(crate) fn advice_before(
     to: Phase,
     differences: &[Difference],
 ) -> Option<String> {
-    let is_open = !differences.iter().any(|it| blocks(it, to));
-    with_advice(state, differences.iter().filter(|it| is_open || blocks(it, to)))
+    let is_open = !differences.iter().any(|difference| blocks(difference, to));
+    with_advice(state, differences.iter().filter(|difference| is_open || blocks(difference, to)))
 }
 
 fn blocks(difference: &Difference, to: Phase) -> bool {
     difference.blocks.is_some_and(|first| first <= to)
+}
+
+/// The changes for which the operator gets the same advice.
+#[derive(Default)]
+struct ChangeGroup {
+    needs_adoption: bool,
+    changes: Vec<String>,
 }
 
 /// Lists the differences with their advice, or returns `None` if the operator has nothing to do.
@@ -95,18 +113,19 @@ fn with_advice<'a>(
     state: &State,
     differences: impl Iterator<Item = &'a Difference>,
 ) -> Option<String> {
-    let mut by_advice = BTreeMap::<_, (bool, Vec<_>)>::new();
+    let mut by_advice = BTreeMap::<_, ChangeGroup>::new();
     for difference in differences {
         if let Some(advice) = advice(state, difference) {
-            let (is_adopted, changes) = by_advice.entry(advice).or_default();
-            *is_adopted |= matches!(difference.remedy, Remedy::Adopt | Remedy::Restore);
-            changes.push(text(difference));
+            let group = by_advice.entry(advice).or_default();
+            group.needs_adoption |= matches!(difference.remedy, Remedy::Adopt | Remedy::Restore);
+            group.changes.push(text(difference));
         }
     }
+
     // An adoption waits for the other advice to be followed, so it comes last.
     let mut all = Vec::from_iter(by_advice);
-    all.sort_by_key(|(_, (is_adopted, _))| *is_adopted);
-    let each = all.iter().map(|(advice, (_, changes))| advised(&changes.join(", "), advice));
+    all.sort_by_key(|(_, group)| group.needs_adoption);
+    let each = all.iter().map(|(advice, group)| advised(&group.changes.join(", "), advice));
     each.reduce(|all, next| format!("{all}; {next}"))
 }
 
@@ -117,16 +136,29 @@ pub(super) fn adopt_command(plan: &Plan) -> String {
 
 /// Returns what the operator should do, or `None` if there is nothing to do.
 fn advice(state: &State, difference: &Difference) -> Option<String> {
+    if difference.remedy == Remedy::Automatic {
+        return None;
+    }
+    if state.is_contracting() {
+        return Some(
+            "the last phase has begun, so repeat that on the new columns afterwards".into(),
+        );
+    }
+    if let Some(advice) = &difference.advice {
+        return Some(advice.clone());
+    }
+
     let plan = &state.plan;
-    let adopts = plan.method().adopting().is_some();
+    let can_adopt = plan.method().adopting().is_some();
     let adopt = adopt_command(plan);
     let first = if state.under_way.is_some() { "roll back the unfinished phase and " } else { "" };
+
+    let blocks_rollback = difference.blocks_leaving.iter().any(|phase| *phase <= state.phase);
+    let only_changes_index = matches!(difference.edit, Some(Edit::Index { .. }))
+        && difference.drops.is_none()
+        && difference.addition.is_none();
+
     Some(match difference.remedy {
-        Remedy::Automatic => return None,
-        _ if state.is_contracting() => {
-            "the last phase has begun, so repeat that on the new columns afterwards".into()
-        }
-        _ if difference.advice.is_some() => return difference.advice.clone(),
         Remedy::Restore if difference.lacks_only_triggers => {
             format!("{first}restore them with {adopt}, which also repairs the rows")
         }
@@ -134,11 +166,12 @@ fn advice(state: &State, difference: &Difference) -> Option<String> {
             "{first}restore it with {adopt}; if you have renamed it, rename it back instead{}",
             needed::advice_on_renames(plan)
         ),
-        Remedy::Adopt if adopts => {
-            let drops = difference.drops.as_ref().map(|it| format!(", which drops {it} too"));
+        Remedy::Adopt if can_adopt => {
+            let drops =
+                difference.drops.as_ref().map(|original| format!(", which drops {original} too"));
             format!("{first}take it in with {adopt}{}, or undo it", drops.unwrap_or_default())
         }
-        Remedy::Reconcile if adopts => {
+        Remedy::Reconcile if can_adopt => {
             "make the same change on the old and on the new columns, or undo one of the changes"
                 .into()
         }
@@ -147,17 +180,9 @@ fn advice(state: &State, difference: &Difference) -> Option<String> {
             the new column after the last phase"
                 .into()
         }
-        _ if difference.blocks_leaving.iter().any(|phase| *phase <= state.phase) => {
-            "undo it until the migration has ended".into()
-        }
-        Remedy::Adopt
-            if matches!(difference.edit, Some(Edit::Index { .. }))
-                && difference.drops.is_none()
-                && difference.addition.is_none() =>
-        {
-            Difference::REBUILD_TWINS.into()
-        }
-        Remedy::Adopt | Remedy::Reconcile | Remedy::Undo => {
+        _ if blocks_rollback => "undo it until the migration has ended".into(),
+        Remedy::Adopt if only_changes_index => Difference::REBUILD_TWINS.into(),
+        _ => {
             format!("undo it until the migration has ended, or {}", plan.goal().starting_again)
         }
     })

@@ -1,5 +1,9 @@
 //! The checks that the last phase relies on no missing trigger. In the other phases, the check `schema`
 //! reports such a trigger.
+//!
+//! The narrow tables are then called *retired*. A *widening* is a migration that keeps the ids, and
+//! only makes their columns 64 bits wide. On MariaDB, a widening fills a wide *copy* of each table,
+//! and *exchanges* the two in the last phase.
 
 use super::schema::adopt_command;
 use crate::check::{Check, DEPENDENTS, SCHEMA, TRIGGERS};
@@ -19,13 +23,18 @@ pub(super) async fn before_the_end(
     if !options.accepted.iter().any(|name| name == SCHEMA) {
         return Ok(None);
     }
+
     let lacking = survey::triggers::lacking_now(session, state).await?;
+    if lacking.is_empty() {
+        return Ok(None);
+    }
+
     let found = format!(
-        "{} lost a trigger of the migration, so the last phase would lose writes: run {} first",
-        table_names(&state.plan, &lacking),
-        adopt_command(&state.plan)
+        "{tables} lost a trigger of the migration, so the last phase would lose writes: run {adopt} first",
+        tables = table_names(&state.plan, &lacking),
+        adopt = adopt_command(&state.plan)
     );
-    Ok((!lacking.is_empty()).then(|| Check::new(DEPENDENTS, false, found)))
+    Ok(Some(Check::new(DEPENDENTS, false, found)))
 }
 
 /// Checks that the retired tables still had their triggers when the copies replaced them. Returns `None`
@@ -34,15 +43,21 @@ pub(crate) async fn after_exchange(
     session: &mut Session,
     plan: &Plan,
 ) -> Result<Option<Check>, Error> {
-    let Some(copies) = plan.table_copies().filter(|_| plan.has(Property::Exchanging)) else {
+    let Some(copies) = plan.table_copies() else { return Ok(None) };
+    if !plan.has(Property::Exchanging) {
         return Ok(None);
-    };
+    }
     if session.number(&copies.is_exchanged(plan), &[]).await? == 0 {
         return Ok(None);
     }
+
     let lacking = survey::triggers::lacking(session, plan, copies.retired_triggers(plan)).await?;
-    let each = lacking.iter().map(|it| {
-        format!("{} (now {})", plan.tables[it.table].name, copies.retired_name(plan, it.table))
+    let each = lacking.iter().map(|entry| {
+        format!(
+            "{table} (now {retired})",
+            table = plan.tables[entry.table].name,
+            retired = copies.retired_name(plan, entry.table)
+        )
     });
     let fine = "each trigger was in place when the copies replaced the tables";
     Ok(Some(Check::of_list(TRIGGERS, &Vec::from_iter(each), fine, |tables| {
@@ -55,7 +70,8 @@ pub(crate) async fn after_exchange(
 }
 
 fn table_names(plan: &Plan, lacking: &[Expected]) -> String {
-    let mut names = Vec::from_iter(lacking.iter().map(|it| plan.tables[it.table].name.as_str()));
+    let mut names =
+        Vec::from_iter(lacking.iter().map(|entry| plan.tables[entry.table].name.as_str()));
     names.dedup();
     names.join(", ")
 }

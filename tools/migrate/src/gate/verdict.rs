@@ -8,14 +8,25 @@ use crate::check::{Check, FENCE, FIRM, INSTANCES, OLD_WRITERS};
 use crate::options::Options;
 use crate::schema::{Finding, Risk};
 
+/// A check or a finding that keeps a gate closed.
+struct Failure<'a> {
+    /// The name that `--accept` takes.
+    name: &'a str,
+    found: &'a str,
+}
+
 /// If the gate is closed only by checks that can pass without the operator's help, returns a
 /// description of what they are waiting for. Otherwise returns `None`.
 pub(crate) fn waits_for(checks: &[Check], options: &Options) -> Option<String> {
     let closed: Vec<_> = checks.iter().filter(|check| is_closed(check, options)).collect();
     let by_itself =
         closed.iter().all(|check| [INSTANCES, FENCE, OLD_WRITERS].contains(&check.name));
+    if closed.is_empty() || !by_itself {
+        return None;
+    }
+
     let found: Vec<_> = closed.iter().map(|check| check.found.as_str()).collect();
-    (by_itself && !closed.is_empty()).then(|| found.join("; "))
+    Some(found.join("; "))
 }
 
 /// Checks that each name in `options.accepted` belongs to an existing finding or check.
@@ -28,6 +39,7 @@ pub(crate) fn check_accepted_names(options: &Options) -> Result<(), Error> {
         known.contains(&name) || FIRM.contains(&name)
     };
     let Some(name) = options.accepted.iter().find(|name| !is_known(name)) else { return Ok(()) };
+
     known.sort_unstable();
     known.dedup();
     Err(Error::NoCheck { name: name.clone(), known: known.join(", ") })
@@ -40,12 +52,13 @@ pub(crate) fn accepted(
     findings: &[Finding],
     options: &Options,
 ) -> Result<(), Error> {
-    let open = findings
+    let blocking = findings
         .iter()
         .filter(|finding| finding.risk == Risk::Stop)
         .filter(|finding| finding.is_firm() || !options.accepted.contains(&finding.name));
-    let open: Vec<_> = open.map(|finding| (finding.what.as_str(), finding.name.as_str())).collect();
-    refuse(into, &open, &how_to_accept(&open))
+    let failures: Vec<_> =
+        blocking.map(|finding| Failure { name: &finding.name, found: &finding.what }).collect();
+    refuse(into, &failures, &how_to_accept(&failures))
 }
 
 /// Whether a check has failed and was not accepted.
@@ -71,13 +84,14 @@ pub(crate) fn require(
 }
 
 /// Returns the result text and the name of each check that failed and was not accepted.
-fn closed<'a>(checks: &'a [Check], options: &Options) -> Vec<(&'a str, &'a str)> {
+fn closed<'a>(checks: &'a [Check], options: &Options) -> Vec<Failure<'a>> {
     let closed = checks.iter().filter(|check| is_closed(check, options));
-    closed.map(|check| (check.found.as_str(), check.name)).collect()
+    closed.map(|check| Failure { name: check.name, found: &check.found }).collect()
 }
 
-fn refuse(into: &'static str, closed: &[(&str, &str)], advice: &str) -> Result<(), Error> {
-    let reasons: Vec<_> = closed.iter().map(|(found, name)| format!("{found} ({name})")).collect();
+fn refuse(into: &'static str, closed: &[Failure<'_>], advice: &str) -> Result<(), Error> {
+    let reasons: Vec<_> =
+        closed.iter().map(|Failure { name, found }| format!("{found} ({name})")).collect();
     match reasons.is_empty() {
         true => Ok(()),
         false => Err(Error::Gate { into, reasons: reasons.join("; ") + advice }),
@@ -86,11 +100,13 @@ fn refuse(into: &'static str, closed: &[(&str, &str)], advice: &str) -> Result<(
 
 /// Returns advice that names the `--accept` flags for these failures. Empty if any failure cannot
 /// be accepted.
-fn how_to_accept(closed: &[(&str, &str)]) -> String {
-    if closed.iter().any(|(_, name)| FIRM.contains(name)) {
+fn how_to_accept(closed: &[Failure<'_>]) -> String {
+    if closed.iter().any(|Failure { name, .. }| FIRM.contains(name)) {
         return String::new();
     }
-    let flags: BTreeSet<_> = closed.iter().map(|(_, name)| format!("--accept {name}")).collect();
+
+    let flags: BTreeSet<_> =
+        closed.iter().map(|Failure { name, .. }| format!("--accept {name}")).collect();
     format!("; to continue at your own risk, add `{}`", Vec::from_iter(flags).join(" "))
 }
 

@@ -1,4 +1,6 @@
 //! The check that the views of a migration still match its tables.
+//!
+//! The views show the new ids under the old column names, in a schema of their own.
 
 use crate::check::{Check, VIEWS};
 use crate::engine::viewing::{Comparison, Contents, Running, Scope};
@@ -26,24 +28,34 @@ pub(crate) async fn checks(session: &mut Session, state: &State) -> Result<Vec<C
     let is_asked = state.plan.has(Property::Views)
         && state.phase >= Phase::Verified
         && !state.is_contracting();
-    let Some(viewing) = session.sql().viewing().filter(|_| is_asked) else { return Ok(Vec::new()) };
+    if !is_asked {
+        return Ok(Vec::new());
+    }
+    let Some(viewing) = session.sql().viewing() else { return Ok(Vec::new()) };
+
     let mut checks = Vec::new();
     for (schema, contents) in viewing.schemas(session, &state.plan).await? {
         let scope = scope(session, &schema, contents).await?;
         let comparison = viewing.compare(session, &scope).await?;
         checks.push(verdict(&schema, &comparison));
-        let warnings = comparison.warnings.iter().map(|it| format!("warning: {it}"));
-        checks.extend(warnings.map(|it| Check::new(VIEWS, true, it)));
+        let warnings = comparison.warnings.iter().map(|warning| format!("warning: {warning}"));
+        checks.extend(warnings.map(|warning| Check::new(VIEWS, true, warning)));
     }
     Ok(checks)
 }
 
+/// Builds the check for one schema. What an earlier release has left out (`gaps`) only causes a
+/// warning.
 fn verdict(schema: &str, comparison: &Comparison) -> Check {
     let Comparison { stale, gaps, strays, obstacles, .. } = comparison;
     let refresh =
         format!("run `idgen migrate views --schema {}`", idgen_lease::shell::quoted(schema));
+
     let mut faults = [obstacles.as_slice(), strays].concat();
-    faults.extend((!stale.is_empty()).then(|| format!("{}: {refresh}", stale.join(", "))));
+    if !stale.is_empty() {
+        faults.push(format!("{}: {refresh}", stale.join(", ")));
+    }
+
     let found = match (faults.is_empty(), gaps.is_empty()) {
         (false, _) => faults.join("; "),
         (true, false) => {

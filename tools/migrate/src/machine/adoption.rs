@@ -1,4 +1,12 @@
 //! Takes in what the app has changed during a migration, and keeps the indexes that migrations share.
+//!
+//! It revises the plan, and then *repairs* the database: early repairs free names, and late ones
+//! run once the new twins exist. An `Extent` holds the lengths of the plan's lists before the
+//! adoption, and the *backlog* is what has to catch up with the rest. An *adoption* (`idgen migrate
+//! adopt`) updates a running migration after the app has changed its schema. An *original* is an
+//! index or a constraint on the old columns, and its *twin* is its copy on the new columns. A
+//! *carrier* is a column that holds migrated ids: the key (`plan.carriers[0]`), or a reference to
+//! it. A *gate* is the set of checks that must pass before a phase.
 
 use super::Migration;
 use super::restoration::note_unwatched_key;
@@ -8,6 +16,7 @@ use crate::schema::{Catalog, Extent, Finding, Index, Plan, Property, Repair, Rep
 use crate::session::Session;
 use crate::store::{self, State};
 use crate::survey::{self, Difference, Links, Remedy, sharing};
+use crate::target::Lanes;
 use crate::{Error, Phase, backfill, gate, runner};
 
 /// The name of the lock under which a migration changes the indexes that it shares with another.
@@ -46,6 +55,9 @@ impl Migration {
         self.hold().await?;
         self.state.plan.check_json()?;
         let adopted = self.adopt_all(links).await;
+
+        // If a privilege is missing, name the role that has it. If that query fails too, the first
+        // error is the one to report.
         if let Err(error) = &adopted
             && error.has_code(&[INSUFFICIENT_PRIVILEGE])
             && let Ok(Some(how)) =
@@ -60,23 +72,21 @@ impl Migration {
         let Some(adopting) = self.adopting()? else {
             return Ok((self.restore(links).await?, Vec::new()));
         };
-        let (mut names, mut findings) = (Vec::new(), Vec::new());
+
+        let mut names = Vec::new();
+        let mut findings = Vec::new();
         for round in 0..ROUNDS {
-            let links = (round == 0).then_some(links);
+            let links = if round == 0 { Some(links) } else { None };
             let Some((mut plan, changes)) = self.revised_plan(links).await? else { break };
+
             let found = &plan.findings[self.state.plan.findings.len()..];
             gate::accepted("adopted", found, &self.options)?;
             findings.extend_from_slice(found);
-            for (phase, tables) in altered_tables(&plan) {
-                if phase <= self.state.phase {
-                    let Self { session, options, .. } = self;
-                    let locks =
-                        gate::locks::checks(session, &mut plan, &tables, phase, options).await?;
-                    gate::pass("adopted", &locks, options)?;
-                }
-            }
+            self.check_locks(&mut plan).await?;
+
             names.extend(self.adopt_plan(adopting, plan, changes).await?);
         }
+
         self.check_nothing_is_left().await?;
         if names.is_empty() {
             names.extend(self.repair_bypassed_rows().await?);
@@ -84,12 +94,29 @@ impl Migration {
         Ok((names, findings))
     }
 
+    /// Fails if the revised `plan` needs a table lock that the operator has not accepted.
+    async fn check_locks(&mut self, plan: &mut Plan) -> Result<(), Error> {
+        for (phase, tables) in altered_tables(plan) {
+            if phase <= self.state.phase {
+                let locks =
+                    gate::locks::checks(&mut self.session, plan, &tables, phase, &self.options)
+                        .await?;
+                gate::pass("adopted", &locks, &self.options)?;
+            }
+        }
+        Ok(())
+    }
+
     /// Fails if a gate would ask for another adoption, which would change nothing either.
     async fn check_nothing_is_left(&mut self) -> Result<(), Error> {
         let catalog = self.session.sql().catalog(&mut self.session).await?;
         let mut left = survey::differences(&mut self.session, &self.state, &catalog).await?;
-        left.retain(|it| matches!(it.remedy, Remedy::Adopt | Remedy::Restore));
-        left.iter_mut().for_each(|it| it.remedy = Remedy::Undo);
+        left.retain(|difference| matches!(difference.remedy, Remedy::Adopt | Remedy::Restore));
+
+        // The adoption could not follow these changes, so the advice is to undo them.
+        for difference in &mut left {
+            difference.remedy = Remedy::Undo;
+        }
         let check = gate::schema::verdict(&self.state, Phase::Contracted, &left);
         gate::require("adopted", &[check], &self.options)
     }
@@ -103,7 +130,7 @@ impl Migration {
         let missing = Vec::from_iter(gate::schema::missing(&self.state, catalog, None));
         gate::require("adopted", &missing, &self.options)?;
         let all = survey::differences(&mut self.session, &self.state, catalog).await?;
-        Ok(all.into_iter().partition(|it| remedies.contains(&it.remedy)))
+        Ok(all.into_iter().partition(|difference| remedies.contains(&difference.remedy)))
     }
 
     /// Returns the plan with an adoption of all differences, and the names of the changes that add
@@ -125,11 +152,16 @@ impl Migration {
             let check = gate::schema::verdict(&self.state, self.state.phase, &others);
             gate::require("adopted", &[check], &self.options)?;
         }
+
         let links = &links.cloned().unwrap_or_default();
         let plan =
             survey::revised(&mut self.session, &self.state, &catalog, &followed, links).await?;
+        if plan.adopting().is_none() {
+            return Ok(None);
+        }
+
         let changes = followed.iter().filter_map(name_of_change).collect();
-        Ok(plan.adopting().map(|_| (plan, changes)))
+        Ok(Some((plan, changes)))
     }
 
     /// Stores a revised plan, and brings the database up to date with it. Returns `names`, followed by
@@ -143,9 +175,11 @@ impl Migration {
         let before = plan.adopting().unwrap_or(plan.extent());
         names.extend(names_since(&plan, before));
         self.store_under_way(None, &plan, "adopting").await?;
+
         self.free_names().await?;
         sharing::refresh(&mut self.session, &mut self.state.plan).await?;
         self.catch_up(adopting, before).await?;
+
         let mut plan = self.state.plan.clone();
         note_unwatched_key(&mut plan, self.state.phase, &self.state.plan.repairs());
         plan.set(Property::Adopting, false);
@@ -165,12 +199,15 @@ impl Migration {
         if repairs.early.is_empty() {
             return Ok(());
         }
+
         runner::carry_out(&mut self.session, &plan.steps_of(&repairs.early), &self.options).await?;
         let left = Repairs { early: Vec::new(), ..repairs };
         plan.set_text(Property::Repairs, Some(store::json(&left)?));
         self.store_under_way(None, &plan, "adopting: removed what is outdated").await
     }
 
+    /// Returns the engine's steps for an adoption, or `None` if it can only restore. Fails if the
+    /// phase allows no adoption.
     fn adopting(&self) -> Result<Option<&'static dyn Adopting>, Error> {
         let State { plan, phase, under_way, .. } = &self.state;
         let name = plan.name.clone();
@@ -186,12 +223,15 @@ impl Migration {
     /// Brings the restored columns and the part of the plan that follows `before` to the phase of the
     /// migration, and makes the late repairs.
     async fn catch_up(&mut self, adopting: &dyn Adopting, before: Extent) -> Result<(), Error> {
-        let (plan, phase) = (&self.state.plan, self.state.phase);
+        let plan = &self.state.plan;
+        let phase = self.state.phase;
         let lanes = plan.target.lanes()?;
         let repairs = plan.repairs();
         let backlog = plan.backlog(before, &repairs.restored);
         let has_references = !backlog.references.is_empty();
         let has_columns = !backlog.carriers.is_empty();
+
+        // Add the columns and triggers. The chunks of a restored reference must be filled again.
         for number in repairs.restored.iter().filter(|number| **number > 0) {
             store::forget_pass(&mut self.session, &plan.name, backfill::pass_of(*number)).await?;
         }
@@ -199,6 +239,8 @@ impl Migration {
             let steps = adopting.expand(plan, &lanes, &backlog, phase)?;
             runner::carry_out(&mut self.session, &steps, &self.options).await?;
         }
+
+        // Give the rows their new ids.
         let steps = self.steps_for_keys(&repairs).await?;
         runner::carry_out(&mut self.session, &steps, &self.options).await?;
         if has_columns && phase >= Phase::Backfilled {
@@ -209,29 +251,48 @@ impl Migration {
         if !repairs.unwatched.is_empty() {
             self.repair_rows().await?;
         }
+
         if phase < Phase::Constrained {
             let steps = self.state.plan.steps_of(&repairs.late);
             return runner::carry_out(&mut self.session, &steps, &self.options).await.map(drop);
         }
+        self.catch_up_twins(adopting, before, &repairs, &lanes).await
+    }
+
+    /// The part of `catch_up` for the phase `constrained` and later: builds the missing twins, and
+    /// makes the late repairs.
+    async fn catch_up_twins(
+        &mut self,
+        adopting: &dyn Adopting,
+        before: Extent,
+        repairs: &Repairs,
+        lanes: &Lanes,
+    ) -> Result<(), Error> {
         let _lock = self.hold_shared_indexes().await?;
         let catalog = self.session.sql().catalog(&mut self.session).await?;
         let plan = &self.state.plan;
+
         let missing = plan.missing_indexes(&catalog);
-        let mut steps = Vec::from_iter(missing.iter().flat_map(|it| adopting.add_index(plan, it)));
+        let mut steps =
+            Vec::from_iter(missing.iter().flat_map(|index| adopting.add_index(plan, index)));
         // A new twin of a foreign key must not come to depend on an outdated index.
         steps.extend(plan.steps_of(&repairs.late));
+
         let mut backlog = plan.backlog(before, &repairs.restored);
-        let has_primary = backlog.indexes.iter().any(|index| index.primary);
+        let needs_constraints = !backlog.carriers.is_empty()
+            || !backlog.references.is_empty()
+            || backlog.indexes.iter().any(|index| index.primary);
         // The primary key of a restored column may have stayed on the new ids.
         backlog.indexes.retain(|Index { table, name, .. }| {
             let table = &plan.tables[*table];
             catalog
                 .index(table, name)
-                .is_some_and(|it| plan.holds_old_ids(table, &it.index.columns))
+                .is_some_and(|found| plan.holds_old_ids(table, &found.index.columns))
         });
-        if has_columns || has_references || has_primary {
-            steps.extend(adopting.constrain(plan, &lanes, &backlog, phase)?);
+        if needs_constraints {
+            steps.extend(adopting.constrain(plan, lanes, &backlog, self.state.phase)?);
         }
+
         runner::carry_out(&mut self.session, &steps, &self.options).await.map(drop)
     }
 
@@ -244,6 +305,7 @@ impl Migration {
         {
             return Ok(None);
         }
+
         let mut lock = Session::connect_for_long(&self.address).await?;
         if let Some(holder) = lock.hold(SHARING).await? {
             return Err(Error::Busy { name: self.state.plan.name.clone(), holder });
@@ -258,9 +320,13 @@ impl Migration {
         let State { plan, phase, .. } = &self.state;
         let has_twins = *phase >= Phase::Constrained && !self.state.is_contracting();
         let is_needed = plan.keeps_index_names() || *phase == Phase::ReadingNew;
-        let Some(adopting) = plan.method().adopting().filter(|_| has_twins && is_needed) else {
+        if !has_twins || !is_needed {
+            return Ok(Vec::new());
+        }
+        let Some(adopting) = plan.method().adopting() else {
             return Ok(Vec::new());
         };
+
         let catalog = self.session.sql().catalog(&mut self.session).await?;
         let mut missing = plan.missing_indexes(&catalog);
         missing.retain(|index| index.primary || plan.keeps_index_names());
@@ -274,12 +340,13 @@ fn altered_tables(plan: &Plan) -> [(Phase, Vec<usize>); 2] {
     let repairs = plan.repairs();
     let backlog = plan.backlog(plan.adopting().unwrap_or(plan.extent()), &repairs.restored);
     let mut tables = backlog.tables();
-    tables.extend(backlog.indexes.iter().filter(|it| it.primary).map(|it| it.table));
+    tables.extend(backlog.indexes.iter().filter(|index| index.primary).map(|index| index.table));
     for repair in repairs.early.iter().chain(&repairs.late) {
         if let Repair::SetNullable { carrier, .. } = repair {
             tables.insert(plan.carriers[*carrier].table);
         }
     }
+
     [
         (Phase::Expanded, Vec::from_iter(backlog.tables())),
         (Phase::Constrained, Vec::from_iter(tables)),
@@ -293,15 +360,24 @@ fn name_of_change(
     if *remedy == Remedy::Restore {
         return Some(format!("{subject} again"));
     }
-    let dropped = drops.as_ref().map(|it| format!(" (dropped {it})")).unwrap_or_default();
-    (edit.is_some() && addition.is_none()).then(|| format!("the change of {subject}{dropped}"))
+    if edit.is_none() || addition.is_some() {
+        return None;
+    }
+
+    Some(match drops {
+        Some(original) => format!("the change of {subject} (dropped {original})"),
+        None => format!("the change of {subject}"),
+    })
 }
 
 /// Names the columns, indexes and foreign keys that a plan has gained.
 fn names_since(plan: &Plan, before: Extent) -> Vec<String> {
     let columns = plan.carriers_since(before).iter();
-    let columns = columns.map(|it| format!("{}.{}", plan.tables[it.table].name, it.column.name));
-    let references = plan.references[before.references..].iter().map(|it| it.name.clone());
-    let indexes = plan.indexes[before.indexes..].iter().map(|it| format!("index {}", it.name));
+    let columns = columns
+        .map(|carrier| format!("{}.{}", plan.tables[carrier.table].name, carrier.column.name));
+    let references =
+        plan.references[before.references..].iter().map(|reference| reference.name.clone());
+    let indexes =
+        plan.indexes[before.indexes..].iter().map(|index| format!("index {}", index.name));
     columns.chain(references).chain(indexes).collect()
 }

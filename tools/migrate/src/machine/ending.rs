@@ -1,11 +1,21 @@
 //! What an operator does around the last phase: dismiss a column, export the mapping, give the
 //! names back, and forget the migration.
+//!
+//! A *gate* is the set of checks that must pass before a phase. A *widening* is a migration that
+//! keeps the ids, and only makes their columns 64 bits wide.
 
 use idgen_input::escaped;
 
 use super::Migration;
 use crate::engine::{Step, dialect, lookup, mapping};
 use crate::{Done, Error, Phase, gate, runner, store, survey, verify};
+
+/// What becomes of the table of old and new ids when a migration is forgotten.
+#[derive(Clone, Copy, PartialEq)]
+enum MappingFate {
+    Keep,
+    Drop,
+}
 
 impl Migration {
     /// Records that a column holds no ids of the migrated table, so that it does not close the last
@@ -19,6 +29,7 @@ impl Migration {
         let mut plan = self.state.plan.clone();
         let catalog = dialect(plan.engine).catalog(&mut self.session).await?;
         survey::dismiss(&catalog, &mut plan, column)?;
+
         // The audit trail has room for 200 characters of an event.
         let event: String = format!("dismissed {}", escaped(column)).chars().take(200).collect();
         self.store_under_way(self.state.under_way, &plan, &event).await
@@ -69,6 +80,7 @@ impl Migration {
     ) -> Result<i64, Error> {
         let is_kept = self.mapping().await?.is_some();
         let plan = &self.state.plan;
+
         let what = match self.state.phase {
             _ if plan.widens() => "a widening changes no id, so it has no mapping",
             Phase::Planned => "it has no new ids yet; export once it is backfilled",
@@ -82,7 +94,11 @@ impl Migration {
                 return verify::unpaired(&mut self.session, plan).await;
             }
         };
-        Err(Error::Schema(format!("{} is {}: {what}", plan.name, self.state.phase)))
+        Err(Error::Schema(format!(
+            "{name} is {phase}: {what}",
+            name = plan.name,
+            phase = self.state.phase
+        )))
     }
 
     /// If PostgreSQL publishes one of the tables, says what each logical subscriber must do before
@@ -97,7 +113,8 @@ impl Migration {
     /// # Errors
     /// If the migration has not reached the phase `contracted`.
     pub fn steps_to_rename(&self) -> Result<Vec<Step>, Error> {
-        let (plan, phase) = (&self.state.plan, self.state.phase);
+        let plan = &self.state.plan;
+        let phase = self.state.phase;
         if plan.widens() {
             return Err(Error::Schema(
                 "a widening keeps the names, so there is nothing to rename".into(),
@@ -123,6 +140,7 @@ impl Migration {
         self.hold().await?;
         // Fail before the checks if there is nothing to rename.
         self.steps_to_rename()?;
+
         let mut checks = vec![
             gate::forget(&mut self.session, &self.state, &self.options).await?,
             gate::new_names(&mut self.session, &self.state.plan).await?,
@@ -130,6 +148,7 @@ impl Migration {
         let plan = &mut self.state.plan;
         checks.extend(gate::locks::to_rename(&mut self.session, plan, &self.options).await?);
         gate::pass("renamed", &checks, &self.options)?;
+
         let steps = self.steps_to_rename()?;
         let done = runner::carry_out(&mut self.session, &steps, &self.options).await?;
         self.note("renamed", &store::json(&(checks, &done))?).await?;
@@ -142,7 +161,7 @@ impl Migration {
     /// # Errors
     /// If the migration is in progress, or an instance of the app still polls its phase.
     pub async fn forget(self) -> Result<(), Error> {
-        self.remove(false).await
+        self.remove(MappingFate::Keep).await
     }
 
     /// Like [`forget`](Self::forget), but also drops the [mapping](Self::mapping) and the
@@ -151,23 +170,25 @@ impl Migration {
     /// # Errors
     /// As for [`forget`](Self::forget).
     pub async fn forget_with_mapping(self) -> Result<(), Error> {
-        self.remove(true).await
+        self.remove(MappingFate::Drop).await
     }
 
-    async fn remove(mut self, drops_mapping: bool) -> Result<(), Error> {
+    async fn remove(mut self, fate: MappingFate) -> Result<(), Error> {
         self.hold().await?;
         let phase = self.state.phase;
         if let Some(to) = self.state.under_way {
-            let (name, way) = (self.state.plan.name.clone(), "advance or roll back");
+            let name = self.state.plan.name.clone();
+            let way = "advance or roll back";
             return Err(Error::UnderWay { name, to, way });
         }
         if !matches!(phase, Phase::Planned | Phase::Contracted) {
             return Err(Error::Exists { name: self.state.plan.name.clone(), phase });
         }
+
         if phase == Phase::Contracted {
             let check = gate::forget(&mut self.session, &self.state, &self.options).await?;
             gate::require("forgotten", &[check], &self.options)?;
-            if drops_mapping {
+            if fate == MappingFate::Drop {
                 if lookup::is_offered(&self.state.plan) {
                     self.session.run(&lookup::drop(&self.state.plan)).await?;
                 }
@@ -175,6 +196,7 @@ impl Migration {
                 self.session.run(&format!("DROP TABLE IF EXISTS {table}")).await?;
             }
         }
+
         gate::owners::let_owner_dump(&mut self.session, &self.state.plan).await;
         self.note("forgotten", "").await?;
         store::remove(&mut self.session, &self.state.plan.name).await

@@ -1,4 +1,11 @@
 //! Keeps the plan in step with the app's schema while the phase changes.
+//!
+//! `Evidence` is the record of a phase change, with its checks and steps. An *original* is an index
+//! or a constraint on the old columns, and its *twin* is its copy on the new columns. An *adoption*
+//! (`idgen migrate adopt`) updates a running migration after the app has changed its schema. A
+//! *widening* is a migration that keeps the ids, and only makes their columns 64 bits wide. On
+//! MariaDB, a widening fills a wide *copy* of each table, and *exchanges* the two in the last
+//! phase.
 
 use super::{Migration, refresh};
 use crate::check::SCHEMA;
@@ -17,13 +24,19 @@ impl Migration {
         if self.state.phase == Phase::Planned {
             return Ok(());
         }
+
         let (check, differences) =
             gate::schema::before(&mut self.session, &self.state, evidence.to).await?;
         gate::pass(evidence.to.name(), std::slice::from_ref(&check), &self.options)?;
         evidence.add(check);
+
         let plan = &mut self.state.plan;
-        for difference in differences.iter().filter(|it| it.remedy == Remedy::Automatic) {
-            difference.edit.iter().for_each(|edit| plan.apply(edit));
+        for difference in
+            differences.iter().filter(|difference| difference.remedy == Remedy::Automatic)
+        {
+            if let Some(edit) = &difference.edit {
+                plan.apply(edit);
+            }
             let steps = plan.steps_of(&difference.repairs.late);
             evidence.record(runner::carry_out(&mut self.session, &steps, &self.options).await?);
         }
@@ -42,11 +55,14 @@ impl Migration {
         let plan = &mut self.state.plan;
         let checks =
             gate::locks::checks(&mut self.session, plan, &tables, phase, &self.options).await?;
+
         // The rollback of an unfinished advance skips the step that has failed.
         let undoes_advance = evidence.to == self.state.phase;
         if !undoes_advance {
             gate::pass(evidence.to.name(), &checks, &self.options)?;
-            checks.into_iter().for_each(|check| evidence.add(check));
+            for check in checks {
+                evidence.add(check);
+            }
         }
         Ok(())
     }
@@ -69,6 +85,7 @@ impl Migration {
         {
             return self.store_under_way(None, &plan, "nothing was dropped").await;
         }
+
         let steps = plan.method().restore_triggers(&plan, &plan.target.lanes()?)?;
         runner::carry_out(&mut self.session, &steps, &self.options).await.map(drop)
     }
@@ -86,9 +103,11 @@ impl Migration {
             Some(query) => Some(self.session.texts(&query).await?.concat()),
             None => None,
         };
+
         refresh(&mut self.session, &mut self.state).await?;
         self.follow_schema(evidence).await?;
         self.follow_locks(evidence).await?;
+
         let mut plan = self.state.plan.clone();
         plan.set_text(Property::Digest, digest);
         Ok(plan)
@@ -101,7 +120,9 @@ impl Migration {
         steps: &[Step],
         evidence: &mut Evidence,
     ) -> Result<(), Error> {
-        for steps in steps.chunk_by(|a, b| a.tables == b.tables && a.work == Work::Schema) {
+        let belong_together =
+            |step: &Step, next: &Step| step.tables == next.tables && step.work == Work::Schema;
+        for steps in steps.chunk_by(belong_together) {
             if !steps[0].tables.is_empty() {
                 let catalog = self.session.sql().catalog(&mut self.session).await?;
                 let differences =
@@ -135,6 +156,7 @@ impl Migration {
                 plan.set(Property::Exchanging, true);
                 self.store_under_way(Some(evidence.to), &plan, "exchanging the tables").await?;
             }
+
             evidence.record(runner::carry_out(&mut self.session, step, &self.options).await?);
         }
         Ok(())
@@ -146,7 +168,7 @@ impl Migration {
             let catalog = self.session.sql().catalog(&mut self.session).await?;
             let planned = &self.state.plan.tables;
             let exists =
-                |table: &usize| catalog.tables.iter().any(|it| it.is_same(&planned[*table]));
+                |table: &usize| catalog.tables.iter().any(|found| found.is_same(&planned[*table]));
             steps.retain(|step| step.tables.is_empty() || step.tables.iter().any(exists));
         }
         Ok(())
@@ -160,16 +182,19 @@ impl Migration {
         if !has_twins || self.state.plan.table_copies().is_some() {
             return Ok(false);
         }
+
         let mut key_is_unwatched = false;
         let sql = self.session.sql();
         let creates_keys = self.state.phase == Phase::Swapped && sql.facts().swap_drops_index;
         let catalog = sql.catalog(&mut self.session).await?;
         for difference in survey::differences(&mut self.session, &self.state, &catalog).await? {
+            // The key is the first of the plan's columns.
             key_is_unwatched |= difference.repairs.unwatched.contains(&0);
+
             let is_followed = |edit: &Edit| match edit {
                 // The steps find a foreign key by its planned name.
                 Edit::ForeignKey { name, now, .. } => {
-                    creates_keys && now.as_ref().is_none_or(|it| it.name == *name)
+                    creates_keys && now.as_ref().is_none_or(|now| now.name == *name)
                 }
                 Edit::Index { .. } => difference.remedy == Remedy::Automatic,
                 Edit::Nullable { .. } | Edit::Setting { .. } => false,

@@ -1,5 +1,9 @@
 //! The state machine of a migration. Each change of phase first runs a set of checks, called its
 //! *gate*. It then runs its steps, and records the results in the audit trail.
+//!
+//! `Evidence` holds those results. An *original* is an index or a constraint on the old columns,
+//! and its *twin* is its copy on the new columns. `options.pass` marks a place where a test can
+//! simulate a crash.
 
 mod adoption;
 mod ending;
@@ -58,12 +62,15 @@ impl Migration {
         plan.target.lanes()?;
         gate::check_accepted_names(&options)?;
         gate::accepted(Phase::Planned.name(), &plan.findings, &options)?;
+
         let mut session = Session::connect_for_long(address).await?;
         let check = gate::schema::as_planned(&mut session, plan).await?;
         gate::require(Phase::Planned.name(), &[check], &options)?;
+
         store::prepare(&mut session).await?;
         create(&mut session, address, plan).await?;
         gate::owners::let_owner_dump(&mut session, plan).await;
+
         let mut state = store::load(&mut session, &plan.name).await?;
         sharing::refresh(&mut session, &mut state.plan).await?;
         let mut migration = Self { address: address.into(), session, state, options };
@@ -127,6 +134,7 @@ impl Migration {
         if self.state.is_contracting() {
             self.resume_last_phase().await?;
         }
+
         // A trigger may be disabled for a while, after the gate has compared the rows.
         let trigger_digest = self.trigger_digest(to).await?;
         let checks = self.gate(from, to).await?;
@@ -134,30 +142,36 @@ impl Migration {
         if to.is_destructive() {
             backfill::wait_for_exchange(&mut self.session, &self.state, &self.options).await?;
         }
+
+        // Bring the plan up to date with the schema.
         let _lock = if to >= Phase::Constrained { self.hold_shared_indexes().await? } else { None };
         let mut evidence = Evidence::new(from, to, checks, Vec::new());
         self.follow_schema(&mut evidence).await?;
         self.follow_locks(&mut evidence).await?;
         let missing_twins = self.steps_for_missing_twins().await?;
+
         // Choose the fence (the first tick that apps may use) now. The steps depend on it, so it
         // must be stored before they run.
         self.state.plan = self.plan_with_fence(to)?;
         let [preparing, mut entering] = self.state.plan.steps_into(to)?;
         let preparing = [missing_twins, preparing].concat();
         evidence.record(runner::carry_out(&mut self.session, &preparing, &self.options).await?);
+
+        // These phases drop originals, so their steps are built from a fresh comparison.
         if matches!(to, Phase::Swapped | Phase::Contracted) {
             let mut plan = self.plan_to_drop_originals(&mut evidence).await?;
             plan.set_text(Property::TriggerDigest, trigger_digest);
             [_, entering] = plan.steps_into(to)?;
         }
+
         // The steps of `verified` show the new ids to apps, so the verification comes first.
         if to == Phase::Verified {
             self.verify_ids(&mut evidence).await?;
         }
+
         self.carry_out(&entering, &mut evidence).await?;
-        evidence
-            .checks
-            .extend(gate::owners::let_owner_dump(&mut self.session, &self.state.plan).await);
+        let dump_warning = gate::owners::let_owner_dump(&mut self.session, &self.state.plan).await;
+        evidence.checks.extend(dump_warning);
         self.backfill(to, &mut evidence).await?;
         self.store_phase(&evidence).await?;
         Ok(evidence)
@@ -175,17 +189,21 @@ impl Migration {
         let (from, to) = self.way_back()?;
         let checks = self.gate(from, to).await?;
         gate::pass(to.name(), &checks, &self.options)?;
+
         let _lock = self.hold_shared_indexes().await?;
         let mut evidence = Evidence::new(from, to, checks, Vec::new());
         self.follow_locks(&mut evidence).await?;
-        let key_was_unwatched = self.follow_schema_back().await?;
-        let mut steps = self.steps_back()?.1;
+        let key_lacked_trigger = self.follow_schema_back().await?;
+
+        let (_, mut steps) = self.steps_back()?;
         self.skip_dropped_tables(&mut steps).await?;
-        if key_was_unwatched {
-            // These steps create the triggers again, so no later command would notice.
+        if key_lacked_trigger {
+            // Rows may have come without a new id. The rollback creates the triggers again, so no later
+            // command would notice.
             steps.extend(self.state.plan.method().complete_keys(&self.state.plan, to)?);
         }
         self.carry_out(&steps, &mut evidence).await?;
+
         if from == Phase::Expanded {
             store::forget_chunks(&mut self.session, &self.state.plan.name).await?;
             self.state.plan.fence = None;
@@ -203,7 +221,7 @@ impl Migration {
     /// The checks that read every table are slow. They run last, and only if all other checks have
     /// passed or were accepted.
     async fn gate(&mut self, from: Phase, to: Phase) -> Result<Vec<Check>, Error> {
-        let (session, state, options) = (&mut self.session, &self.state, &self.options);
+        let Self { session, state, options, .. } = self;
         let began = options.clock.monotonic();
         let mut checks = loop {
             let waited = options.clock.monotonic().saturating_sub(began);
@@ -211,13 +229,15 @@ impl Migration {
                 true => gate::before(session, state, to, options).await?,
                 false => gate::back(session, state, options).await?,
             };
-            let reason = gate::waits_for(&checks, options);
-            let Some(reason) = reason.filter(|_| waited < options.gate_patience) else {
+
+            let Some(reason) = gate::waits_for(&checks, options) else { break checks };
+            if waited >= options.gate_patience {
                 break checks;
-            };
+            }
             options.watch.gate(to, &reason);
             tokio::time::sleep((waited / 10).clamp(POLL_INTERVAL, POLL_INTERVAL * 10)).await;
         };
+
         if checks.iter().all(|check| !gate::is_closed(check, options)) {
             let asked = gate::row_checks(state, from, to);
             checks.extend(gate::rows(session, state, asked).await?);
@@ -233,11 +253,13 @@ impl Migration {
     /// If there is no next phase, another operator is at work, or the database refuses.
     pub async fn check(&mut self) -> Result<Vec<Check>, Error> {
         self.hold().await?;
-        let (from, to) = (self.state.phase, self.next()?);
-        let (session, state, options) = (&mut self.session, &self.state, &self.options);
+        let from = self.state.phase;
+        let to = self.next()?;
+        let Self { session, state, options, .. } = self;
         let checks = gate::before(session, state, to, options).await?;
         let asked = gate::row_checks(state, from, to);
-        let checks = gate::joined(checks, gate::rows(session, state, asked).await, options)?;
+        let checks = gate::append_checks(checks, gate::rows(session, state, asked).await, options)?;
+
         let seen = store::json(&Evidence::new(from, to, checks.clone(), Vec::new()))?;
         self.note(&format!("the gate of {to} was checked"), &seen).await?;
         Ok(checks)
@@ -281,6 +303,7 @@ impl Migration {
         if let Some(holder) = self.session.hold(&name).await? {
             return Err(Error::Busy { name, holder });
         }
+
         let now = store::load(&mut self.session, &name).await?;
         if now.version != self.state.version {
             return Err(Error::Moved { name, version: self.state.version });
@@ -298,8 +321,9 @@ impl Migration {
                 self.options.pass("key planned")?;
             }
             Phase::Backfilled => {
-                let (session, address) = (&mut self.session, &*self.address);
-                let checks = backfill::fill(session, address, &self.state, &self.options).await?;
+                let checks =
+                    backfill::fill(&mut self.session, &self.address, &self.state, &self.options)
+                        .await?;
                 evidence.checks.extend(checks);
                 gate::pass(to.name(), &evidence.checks, &self.options)?;
                 self.state.plan.set(Property::UnplannedRows, false);
@@ -309,6 +333,7 @@ impl Migration {
         Ok(())
     }
 
+    /// Runs the verification, and fails if it finds a fault that the operator has not accepted.
     async fn verify_ids(&mut self, evidence: &mut Evidence) -> Result<(), Error> {
         let report = verify::verify(&mut self.session, &self.state.plan).await?;
         let advice = gate::advice_on_mismatch(&self.state.plan);
@@ -316,6 +341,7 @@ impl Migration {
             Check::new(name, false, if name == REFERENCES { found + &advice } else { found })
         };
         let checks: Vec<_> = report.faults().into_iter().map(fault).collect();
+
         gate::pass(Phase::Verified.name(), &checks, &self.options)?;
         evidence.checks.extend(checks);
         evidence.report = Some(report);
@@ -335,6 +361,7 @@ impl Migration {
         self.options.pass("before the state")?;
         let event = format!("{} -> {to}", evidence.from);
         let entry = Note::new(&self.options, event, store::json(evidence)?);
+
         let plan = self.state.plan.clone();
         let transition = Transition {
             phase: to,
@@ -374,13 +401,12 @@ async fn create(session: &mut Session, address: &str, plan: &Plan) -> Result<(),
     // released when `lock_session` is dropped.
     let mut lock_session = None;
     if !sql.facts().writes_alone {
-        let name = plan.name.clone();
-        if let Some(holder) =
-            lock_session.insert(Session::connect(address).await?).hold(BEGINNING).await?
-        {
-            return Err(Error::Busy { name, holder });
+        let lock = lock_session.insert(Session::connect(address).await?);
+        if let Some(holder) = lock.hold(BEGINNING).await? {
+            return Err(Error::Busy { name: plan.name.clone(), holder });
         }
     }
+
     session.run(sql.facts().begin).await?;
     let created = create_unless_shared(session, plan).await;
     session.end(created).await

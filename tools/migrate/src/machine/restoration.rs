@@ -1,6 +1,13 @@
 //! Restores the migration's own columns and triggers, and repairs the rows that clients have written
 //! while a trigger was missing.
 //!
+//! A carrier is *unwatched* if it has lacked a trigger. A row is *doubtful* if its old and its new
+//! id disagree, and either may be the right one. An *adoption* (`idgen migrate adopt`) updates a
+//! running migration after the app has changed its schema. A *carrier* is a column that holds
+//! migrated ids: the key (`plan.carriers[0]`), or a reference to it. A *twin* is the copy of an
+//! index or a constraint on the new columns. A *widening* is a migration that keeps the ids, and
+//! only makes their columns 64 bits wide.
+//!
 //! **Invariant:** the triggers come back before the rows are repaired, so no write falls in between.
 
 use super::Migration;
@@ -10,6 +17,9 @@ use crate::schema::{Carrier, Catalog, Edit, Plan, Property, Repairs};
 use crate::store;
 use crate::survey::{Links, Remedy, has_filled_key};
 use crate::{Error, Phase, backfill, gate, plural, runner};
+
+/// The position of the migrated key in `plan.carriers`.
+const KEY: usize = 0;
 
 /// How many rows a message lists for each column.
 const LISTED_ROWS: usize = 10;
@@ -28,11 +38,13 @@ impl Migration {
             self.restore_widening().await?;
             return Ok(vec!["the rest of an interrupted adoption".into()]);
         }
+
         let catalog = self.session.sql().catalog(&mut self.session).await?;
         let (followed, others) =
             self.differences_with(&catalog, &[Remedy::Automatic, Remedy::Restore]).await?;
         let check = gate::schema::verdict(&self.state, self.state.phase, &others);
         let advice = gate::schema::advice_before(&self.state, self.state.phase, &others);
+
         let mut plan = self.state.plan.clone();
         let mut repairs = Repairs::default();
         for difference in &followed {
@@ -42,9 +54,14 @@ impl Migration {
                 _ => {}
             }
         }
+
+        // Such a migration cannot take in further columns.
         if *links != Links::default() {
             return Err(nothing_to_take_in(&plan, advice));
         }
+
+        // If no column or trigger is missing, rows may still have been written while triggers were
+        // off.
         if repairs.restored.is_empty() && repairs.unwatched.is_empty() {
             let repaired = if check.open { self.repair_bypassed_rows().await? } else { None };
             if repaired.is_none() && advice.is_some() {
@@ -52,6 +69,7 @@ impl Migration {
             }
             return Ok(Vec::from_iter(repaired));
         }
+
         gate::require("adopted", &[check], &self.options)?;
         if plan.widens() {
             self.begin_restoring(plan, &repairs).await?;
@@ -59,8 +77,9 @@ impl Migration {
         } else {
             self.restore_at_once(plan, &catalog, &repairs).await?;
         }
-        let restored = followed.iter().filter(|it| it.remedy == Remedy::Restore);
-        Ok(restored.map(|it| format!("{} again", it.subject)).collect())
+
+        let restored = followed.iter().filter(|difference| difference.remedy == Remedy::Restore);
+        Ok(restored.map(|difference| format!("{} again", difference.subject)).collect())
     }
 
     /// Repairs the rows that have bypassed triggers that work again. Describes them, if there were any.
@@ -70,9 +89,11 @@ impl Migration {
         if plan.table_copies().is_some() {
             return Ok(None);
         }
+
         // References can only be repaired once the rows that they point to have their ids.
         let has_completed_keys = self.complete_bypassed_keys().await?;
         match self.repair_rows().await {
+            // A unique twin is in the way of the repair, which `repair_copies` can handle.
             Err(error) if plan.widens() && error.has_code(&[UNIQUE_VIOLATION]) => {
                 self.begin_restoring(plan, &Repairs::default()).await?;
                 self.restore_widening().await?;
@@ -90,11 +111,12 @@ impl Migration {
         if plan.widens() || self.state.phase < Phase::Backfilled {
             return Ok(false);
         }
+
         // If the column has lost all its ids, ids of the present time would lose the planned order.
-        let has_gaps = backfill::missing(&mut self.session, plan, 0).await? > 0
+        let has_gaps = backfill::missing(&mut self.session, plan, KEY).await? > 0
             && has_filled_key(&mut self.session, plan).await?;
         if has_gaps {
-            let repairs = Repairs { unwatched: vec![0], ..Repairs::default() };
+            let repairs = Repairs { unwatched: vec![KEY], ..Repairs::default() };
             let steps = self.steps_for_keys(&repairs).await?;
             runner::carry_out(&mut self.session, &steps, &self.options).await?;
         }
@@ -117,11 +139,13 @@ impl Migration {
     ) -> Result<(), Error> {
         let phase = self.state.phase;
         let keys = self.steps_for_keys(repairs).await?.into_iter().flat_map(|step| step.sql);
-        let references = repairs.restored.iter().filter(|number| **number > 0);
-        let fill = references.map(|it| backfill::fill_reference(&plan, *it, "1 = 1"));
+        let references = repairs.restored.iter().filter(|number| **number != KEY);
+        let fill = references.map(|number| backfill::fill_reference(&plan, *number, "1 = 1"));
         let fill = fill.collect::<Result<Vec<_>, _>>()?;
+
         let step = plan.method().restore(&plan, catalog, keys.chain(fill).collect(), phase)?;
         runner::carry_out(&mut self.session, step.as_slice(), &self.options).await?;
+
         note_unwatched_key(&mut plan, phase, repairs);
         self.store_under_way(None, &plan, "restored new columns").await?;
         if !repairs.unwatched.is_empty() {
@@ -132,9 +156,11 @@ impl Migration {
 
     /// Makes the repairs that the plan of a widening has stored.
     async fn restore_widening(&mut self) -> Result<(), Error> {
-        let (mut plan, phase) = (self.state.plan.clone(), self.state.phase);
+        let mut plan = self.state.plan.clone();
+        let phase = self.state.phase;
         let steps = plan.method().renew_widening(&plan, phase)?;
         runner::carry_out(&mut self.session, &steps, &self.options).await?;
+
         if plan.table_copies().is_none() {
             // The backfill locks fewer rows at a time than the repair does.
             if phase >= Phase::Backfilled {
@@ -144,6 +170,7 @@ impl Migration {
             }
             self.repair_copies().await?;
         }
+
         plan.set(Property::Adopting, false);
         plan.set(Property::Repairs, false);
         self.options.pass("before the state")?;
@@ -158,6 +185,7 @@ impl Migration {
                 [gate::backfill_fires_no_trigger(&mut self.session, &self.state.plan).await?];
             gate::pass("adopted", &checks, &self.options)?;
         }
+
         let mut repaired = self.fill_and_repair().await;
         // A stale copy has the value that another row needs, for example after two rows have exchanged
         // their ids. Only the twin of a unique index minds that.
@@ -167,6 +195,7 @@ impl Migration {
             repaired = self.fill_and_repair().await;
         }
         repaired?;
+
         if phase >= Phase::Constrained {
             let steps = self.state.plan.steps_into(Phase::Constrained)?.concat();
             runner::carry_out(&mut self.session, &steps, &self.options).await?;
@@ -185,10 +214,11 @@ impl Migration {
     /// Before `backfilled`, that is left to the backfill.
     pub(super) async fn steps_for_keys(&mut self, repairs: &Repairs) -> Result<Vec<Step>, Error> {
         let plan = &self.state.plan;
-        if !repairs.unwatched.contains(&0) || self.state.phase < Phase::Backfilled {
+        if !repairs.unwatched.contains(&KEY) || self.state.phase < Phase::Backfilled {
             return Ok(Vec::new());
         }
-        if backfill::missing(&mut self.session, plan, 0).await? > 0 {
+
+        if backfill::missing(&mut self.session, plan, KEY).await? > 0 {
             let check = gate::backfill_fires_no_trigger(&mut self.session, plan).await?;
             gate::pass("adopted", &[check], &self.options)?;
         }
@@ -200,9 +230,14 @@ impl Migration {
     /// # Errors
     /// If only the operator can tell which id of a row is right.
     pub(super) async fn repair_rows(&mut self) -> Result<Option<String>, Error> {
-        let (plan, phase) = (self.state.plan.clone(), self.state.phase);
-        let (mut repaired, mut doubts) = (0, Vec::new());
-        for carrier in &plan.carriers[usize::from(!plan.widens())..] {
+        let plan = self.state.plan.clone();
+        let phase = self.state.phase;
+        let mut repaired = 0;
+        let mut doubts = Vec::new();
+        // In a widening, the key's new column is a copy too.
+        let copying = if plan.widens() { &plan.carriers[..] } else { &plan.carriers[KEY + 1..] };
+
+        for carrier in copying {
             let mismatch = Mismatch::of(&plan, carrier);
             for (kept, condition) in mismatch.certain(phase) {
                 let count =
@@ -210,6 +245,7 @@ impl Migration {
                 if count == 0 {
                     continue;
                 }
+
                 let check = gate::backfill_fires_no_trigger(&mut self.session, &plan).await?;
                 gate::pass("adopted", &[check], &self.options)?;
                 let title = format!("repair the ids in {}", plan.tables[carrier.table].name);
@@ -220,15 +256,18 @@ impl Migration {
             }
             doubts.extend(self.doubt(&plan, carrier).await?);
         }
-        let repaired = (repaired > 0).then(|| format!("the ids of {}", plural::rows(repaired)));
-        if let Some(repaired) = &repaired {
-            self.note(&format!("repaired {repaired}"), "").await?;
+
+        let mut description = None;
+        if repaired > 0 {
+            let ids = format!("the ids of {}", plural::rows(repaired));
+            self.note(&format!("repaired {ids}"), "").await?;
+            description = Some(ids);
         }
         gate::require("adopted", &doubts, &self.options)?;
-        Ok(repaired)
+        Ok(description)
     }
 
-    /// Returns a failed check that lists the doubtful rows of a reference, with both ways on.
+    /// Returns a failed check that lists the doubtful rows of a reference, with the SQL for keeping either id.
     async fn doubt(&mut self, plan: &Plan, carrier: &Carrier) -> Result<Option<Check>, Error> {
         let mismatch = Mismatch::of(plan, carrier);
         let Some(condition) = mismatch.doubtful(self.state.phase) else { return Ok(None) };
@@ -236,40 +275,61 @@ impl Migration {
         if count == 0 {
             return Ok(None);
         }
-        let (sql, table) = (self.session.sql(), &plan.tables[carrier.table]);
-        let catalog = sql.catalog(&mut self.session).await?;
-        let mut columns = table.key.clone();
-        columns.retain(|it| *it != carrier.column && catalog.column(table, &it.name).is_some());
-        columns.extend([carrier.column.clone(), sql.new_column(&plan.target, &carrier.new)]);
-        let fields =
-            columns.iter().map(|it| sql.read_bound(&format!("c.{}", sql.quote(&it.name)), it));
-        let query = mismatch.select(&Vec::from_iter(fields).join(", "), &condition);
-        let rows = self.session.rows(&format!("{query} LIMIT {LISTED_ROWS}"), &[]).await?;
-        let listed = rows.iter().map(|row| {
-            let each = columns.iter().enumerate().map(|(i, column)| {
-                format!("{} {}", column.name, row.optional(i).unwrap_or("NULL".into()))
-            });
-            format!("({})", Vec::from_iter(each).join(", "))
-        });
-        let next = if plan.adopting().is_some() { "adopt again" } else { "go on" };
-        let choices = mismatch.choices(&condition);
+
+        let listed = self.list_rows(plan, carrier, &condition).await?;
+        let lists_all = usize::try_from(count).is_ok_and(|count| count <= LISTED_ROWS);
         let found = format!(
-            "{} and {} differ in {} of {}, and a client may have written either: {}{}; {choices}; \
-             then {next}",
-            carrier.column.name,
-            carrier.new,
-            plural::rows(count),
-            table.name,
-            Vec::from_iter(listed).join(", "),
-            if usize::try_from(count).is_ok_and(|it| it <= LISTED_ROWS) { "" } else { " and more" }
+            "{old} and {new} differ in {rows} of {table}, and a client may have written either: \
+             {listed}{more}; {choices}; then {next}",
+            old = carrier.column.name,
+            new = carrier.new,
+            rows = plural::rows(count),
+            table = plan.tables[carrier.table].name,
+            more = if lists_all { "" } else { " and more" },
+            choices = mismatch.choices(&condition),
+            next = if plan.adopting().is_some() { "adopt again" } else { "go on" }
         );
         Ok(Some(Check::new(REFERENCES, false, found)))
+    }
+
+    /// Describes the first rows that meet `condition`, each by its key and both ids of `carrier`.
+    async fn list_rows(
+        &mut self,
+        plan: &Plan,
+        carrier: &Carrier,
+        condition: &str,
+    ) -> Result<String, Error> {
+        let sql = self.session.sql();
+        let table = &plan.tables[carrier.table];
+        let catalog = sql.catalog(&mut self.session).await?;
+
+        let mut columns = table.key.clone();
+        columns.retain(|column| {
+            *column != carrier.column && catalog.column(table, &column.name).is_some()
+        });
+        columns.extend([carrier.column.clone(), sql.new_column(&plan.target, &carrier.new)]);
+
+        let fields = columns
+            .iter()
+            .map(|column| sql.read_bound(&format!("c.{}", sql.quote(&column.name)), column));
+        let query =
+            Mismatch::of(plan, carrier).select(&Vec::from_iter(fields).join(", "), condition);
+
+        let mut listed = Vec::new();
+        for row in self.session.rows(&format!("{query} LIMIT {LISTED_ROWS}"), &[]).await? {
+            let cells = columns.iter().enumerate().map(|(position, column)| {
+                let value = row.optional(position).unwrap_or("NULL".into());
+                format!("{} {value}", column.name)
+            });
+            listed.push(format!("({})", Vec::from_iter(cells).join(", ")));
+        }
+        Ok(listed.join(", "))
     }
 }
 
 /// Tells a running backfill that some rows came without a trigger. It has planned no ids for them.
 pub(super) fn note_unwatched_key(plan: &mut Plan, phase: Phase, repairs: &Repairs) {
-    if phase == Phase::Backfilling && repairs.unwatched.contains(&0) {
+    if phase == Phase::Backfilling && repairs.unwatched.contains(&KEY) {
         plan.set(Property::UnplannedRows, true);
     }
 }

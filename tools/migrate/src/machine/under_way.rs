@@ -20,6 +20,7 @@ impl Migration {
         if steps.is_empty() {
             return Ok(());
         }
+
         let to = evidence.to;
         let begins = self.state.under_way != Some(to);
         self.options.pass("before it is under way")?;
@@ -27,6 +28,7 @@ impl Migration {
             let plan = self.state.plan.clone();
             self.store_under_way(Some(to), &plan, &format!("under way to {to}")).await?;
         }
+
         // Steps that generate their statements only prepare the first real step.
         let real = steps.iter().position(|step| step.generator().is_none()).unwrap_or(0);
         let (first, others) = steps.split_at(real + 1);
@@ -40,11 +42,14 @@ impl Migration {
                 let nothing_dropped = first[real].is_atomic() && !error.is_failpoint();
                 if begins && to.is_destructive() && nothing_dropped {
                     let plan = self.state.plan.clone();
+                    // Report the step's error. If this update fails too, the migration stays in its
+                    // unfinished last phase, which the next advance resumes.
                     let _ = self.store_under_way(None, &plan, "nothing was dropped").await;
                 }
                 return Err(error);
             }
         }
+
         if to.is_destructive() && self.state.plan.table_copies().is_some() {
             return self.exchange_tables(others, evidence).await;
         }

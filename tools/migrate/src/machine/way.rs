@@ -72,19 +72,24 @@ impl Migration {
         if to != Phase::Expanded || plan.fence.is_some() {
             return Ok(plan);
         }
+
         let lanes = plan.target.lanes()?;
         let now = self.options.clock.wall();
+
         // The ids for all old rows must fit below the fence. The app may insert more rows before
         // the new columns exist, and the backfill needs ids for those rows too. So leave room for
         // twice the planned number of rows, plus as many ids as fit in 1,000 ticks.
         let rows = plan.root().rows.saturating_mul(2).saturating_add(lanes.per_tick() * 1_000);
         let last = slot::bound(rows, lanes.begin(now)) / lanes.per_tick();
         let margin = i64::try_from(lanes.timebase().ticks_in(FENCE_MARGIN)).unwrap_or(i64::MAX);
+        // The sum is never negative, so the conversion cannot fail.
         plan.fence = u64::try_from(last.saturating_add(margin)).ok();
+
         // The backfill clamps each row's creation time to the range `believed`. Move the end of
         // that range up to now, so that rows created since the plan was made keep their real times.
         if let Order::Time { believed, .. } | Order::Id { believed, .. } = &mut plan.order {
-            believed.1 = believed.1.max(millis::of_instant(now));
+            let (_, latest) = believed;
+            *latest = millis::of_instant(now).max(*latest);
         }
         Ok(plan)
     }

@@ -1,4 +1,6 @@
 //! Asks views, routines and probes for their answers, and compares the answers.
+//!
+//! A *probe* is a statement of the app that the operator has given to the rehearsal.
 
 use std::collections::HashMap;
 
@@ -12,6 +14,7 @@ pub(super) const MOST_ROWS: usize = 100_000;
 /// How much of a row a report shows, in characters.
 const SHOWN: usize = 200;
 
+/// A statement that runs before and after the migration. `object` names it in the report.
 pub(super) struct Question {
     pub(super) object: String,
     pub(super) sql: String,
@@ -29,37 +32,49 @@ impl Answer {
     /// The columns whose values differ in a second answer, such as times and generated ids.
     pub(super) fn varying(&self, again: &Self) -> Vec<usize> {
         let width = self.rows.first().map_or(0, Vec::len);
-        (0..width)
-            .filter(|at| self.sorted(&|it| it == *at) != again.sorted(&|it| it == *at))
-            .collect()
+        let varies = |&column: &usize| {
+            let only_this = |other| other == column;
+            self.sorted(&only_this) != again.sorted(&only_this)
+        };
+        (0..width).filter(varies).collect()
     }
 
     /// Describes both answers if they differ. The order of the rows does not count.
     pub(super) fn compare(&self, later: &Self, varying: &[usize]) -> Option<[String; 2]> {
-        let [own, other] = [self, later].map(|it| it.sorted(&|at| !varying.contains(&at)));
-        if self.error.is_some() == later.error.is_some()
-            && self.count == later.count
-            && own == other
-        {
+        let is_steady = |column| !varying.contains(&column);
+        let own = self.sorted(&is_steady);
+        let other = later.sorted(&is_steady);
+
+        let end_alike = self.error.is_some() == later.error.is_some();
+        if end_alike && self.count == later.count && own == other {
             return None;
         }
-        let common = own.iter().zip(&other).take_while(|(a, b)| a == b).count();
-        Some([(self, own), (later, other)].map(|(answer, rows)| {
-            let count = plural::counted_as(answer.count, "row", "rows");
-            match (&answer.error, rows.get(common).filter(|row| !row.is_empty())) {
-                (Some(error), _) => format!("fails: {error}"),
-                (None, None) => count,
-                (None, Some(row)) => {
-                    let row: Vec<_> = row.iter().map(|it| it.unwrap_or("NULL")).collect();
-                    format!("{count}, with {:.SHOWN$}", row.join("|"))
-                }
-            }
-        }))
+
+        // Show the first row that differs.
+        let common = own.iter().zip(&other).take_while(|(own, other)| own == other).count();
+        Some([self.describe(own.get(common)), later.describe(other.get(common))])
     }
 
-    fn sorted(&self, counts: &dyn Fn(usize) -> bool) -> Vec<Vec<Option<&str>>> {
+    /// Describes the answer by its error, or by its number of rows and an example.
+    fn describe(&self, example: Option<&Vec<Option<&str>>>) -> String {
+        if let Some(error) = &self.error {
+            return format!("fails: {error}");
+        }
+
+        let count = plural::counted_as(self.count, "row", "rows");
+        match example {
+            Some(row) if !row.is_empty() => {
+                let cells: Vec<_> = row.iter().map(|cell| cell.unwrap_or("NULL")).collect();
+                format!("{count}, with {:.SHOWN$}", cells.join("|"))
+            }
+            _ => count,
+        }
+    }
+
+    /// Returns the sorted rows, with only the columns whose position `is_included`.
+    fn sorted(&self, is_included: &dyn Fn(usize) -> bool) -> Vec<Vec<Option<&str>>> {
         let cut = self.rows.iter().map(|row| {
-            (0..row.len()).filter(|at| counts(*at)).map(|at| row[at].as_deref()).collect()
+            (0..row.len()).filter(|at| is_included(*at)).map(|at| row[at].as_deref()).collect()
         });
         let mut rows: Vec<_> = cut.collect();
         rows.sort();
@@ -74,6 +89,7 @@ pub(super) async fn ask(
 ) -> Result<Vec<Answer>, Error> {
     let mut answers = Vec::new();
     session.run("BEGIN").await?;
+
     for question in questions {
         session.run("SAVEPOINT idgen_probe").await?;
         let mut answer = Answer::default();
@@ -87,6 +103,7 @@ pub(super) async fn ask(
             }
             Ok(())
         };
+
         match session.stream_batch(&question.sql, &mut keep).await {
             Err(Error::Database { source: sqlx::Error::Database(error), .. }) => {
                 answer = Answer { error: Some(error.message().into()), ..Answer::default() };
@@ -96,6 +113,7 @@ pub(super) async fn ask(
         }
         answers.push(answer);
     }
+
     session.run("ROLLBACK").await?;
     Ok(answers)
 }
@@ -111,8 +129,11 @@ pub(super) async fn restore_ids(
         |c: char| if is_uuid { !c.is_ascii_hexdigit() && c != '-' } else { !c.is_ascii_digit() };
     // Binary ids arrive as digits without hyphens.
     let plain = |id: &str| id.replace('-', "");
+
+    // Any word of any cell may be a new id. Keep the old ids of only these words, because the whole
+    // mapping may not fit in memory.
     let cells: Vec<_> =
-        answers.iter_mut().flat_map(|it| &mut it.rows).flatten().flatten().collect();
+        answers.iter_mut().flat_map(|answer| &mut answer.rows).flatten().flatten().collect();
     let mut old_ids: HashMap<_, Option<String>> =
         cells.iter().flat_map(|cell| cell.split(is_gap)).map(|word| (plain(word), None)).collect();
     let mut keep = |old: String, new: String| {
@@ -122,13 +143,13 @@ pub(super) async fn restore_ids(
         Ok(())
     };
     migration.export(&mut keep).await?;
+
     for cell in cells {
         let pieces = cell.split_inclusive(is_gap).flat_map(|piece| {
             let word = piece.trim_end_matches(is_gap);
-            [
-                old_ids.get(&plain(word)).and_then(Option::as_deref).unwrap_or(word),
-                &piece[word.len()..],
-            ]
+            let gap = &piece[word.len()..];
+            let old_id = old_ids.get(&plain(word)).and_then(Option::as_deref);
+            [old_id.unwrap_or(word), gap]
         });
         *cell = pieces.collect();
     }

@@ -25,6 +25,7 @@ pub(super) struct Digest {
     columns: BTreeMap<String, Values>,
 }
 
+/// The digest of one column.
 #[derive(Default)]
 struct Values {
     sum: u64,
@@ -41,6 +42,7 @@ impl Digest {
             let mut hasher = DefaultHasher::new();
             value.hash(&mut hasher);
             let hash = hasher.finish();
+
             whole.write_u64(hash);
             values.sum = values.sum.wrapping_add(hash);
             if values.example.as_ref().is_none_or(|(least, _)| hash < *least) {
@@ -48,6 +50,7 @@ impl Digest {
                 values.example = Some((hash, shown));
             }
         }
+
         self.count += 1;
         self.rows = self.rows.wrapping_add(whole.finish());
     }
@@ -57,6 +60,7 @@ impl Digest {
 pub(super) async fn read(session: &mut Session, plan: &Plan) -> Result<Contents, Error> {
     let sql = session.sql();
     let catalog = sql.catalog(session).await?;
+
     let mut tables: BTreeMap<String, (&Table, Digest)> = BTreeMap::new();
     for (table, column) in catalog.all_columns() {
         let name = full_name(table);
@@ -66,12 +70,18 @@ pub(super) async fn read(session: &mut Session, plan: &Plan) -> Result<Contents,
             digest.columns.insert(column.name.clone(), Values::default());
         }
     }
+
     let mut contents = Contents::new();
     for (name, (table, mut digest)) in tables {
         // The constant stands in for the columns of a table that has only ids.
         let fields: Vec<_> =
             digest.columns.keys().map(|column| sql.quote(column)).chain(["1".into()]).collect();
-        let query = format!("SELECT {} FROM {}", fields.join(", "), sql.name_of(table));
+        let query = format!(
+            "SELECT {columns} FROM {table}",
+            columns = fields.join(", "),
+            table = sql.name_of(table)
+        );
+
         let mut add = |row: Row| {
             digest.add(&row);
             Ok(())
@@ -102,20 +112,26 @@ pub(super) fn compare(report: &mut Rehearsal, before: &Contents, after: &Content
 }
 
 fn compare_table(report: &mut Rehearsal, object: &str, before: &Digest, after: &Digest) {
-    let [rows, later_rows] = [before, after].map(|it| plural::counted_as(it.count, "row", "rows"));
+    let [rows, later_rows] =
+        [before, after].map(|digest| plural::counted_as(digest.count, "row", "rows"));
     if before.count != after.count {
         return report.differs(object, rows, later_rows);
     }
+
     let mut has_same_values = before.columns.keys().eq(after.columns.keys());
     for (column, values) in &before.columns {
-        let Some(later) = after.columns.get(column).filter(|it| it.sum != values.sum) else {
+        let Some(later) = after.columns.get(column).filter(|later| later.sum != values.sum) else {
             continue;
         };
         has_same_values = false;
-        let [own, other] = [values, later].map(|it| it.example.as_ref().map(|(_, text)| text));
-        let (own, other) = match own.zip(other).filter(|(own, other)| own != other) {
-            Some((own, other)) => (format!(", such as {own}"), format!(", such as {other}")),
-            None => Default::default(),
+
+        let [own, other] =
+            [values, later].map(|values| values.example.as_ref().map(|(_, text)| text));
+        let (own, other) = match (own, other) {
+            (Some(own), Some(other)) if own != other => {
+                (format!(", such as {own}"), format!(", such as {other}"))
+            }
+            _ => (String::new(), String::new()),
         };
         report.differs(
             &format!("{object}.{column}"),
@@ -123,6 +139,7 @@ fn compare_table(report: &mut Rehearsal, object: &str, before: &Digest, after: &
             format!("other values{other}"),
         );
     }
+
     if has_same_values && before.rows != after.rows {
         report.differs(object, rows, "the same values, but in other rows".into());
     }

@@ -1,5 +1,8 @@
 //! Runs a whole migration on a copy of the database, and reports what differs afterwards.
 //!
+//! A *question* is a statement that runs before and after the migration: a query of a view, a call
+//! of a routine, or a *probe*, which is a statement of the app that the operator supplies.
+//!
 //! **Invariant:** only `proof` gets a session with the real database.
 
 mod answers;
@@ -76,10 +79,12 @@ impl Rehearsal {
         let probes = statements(dialect(app.engine()).facts().syntax, probes)?;
         let mut session = Session::connect(copy).await?;
         let plan = survey_with(&mut session, wish, links, &*options.clock).await?;
-        let stops = plan.findings.iter().filter(|it| it.risk == Risk::Stop);
-        let obstacles = stops.map(|it| format!("{} ({})", it.what, it.name)).collect();
+        let stops = plan.findings.iter().filter(|finding| finding.risk == Risk::Stop);
+        let obstacles =
+            stops.map(|finding| format!("{} ({})", finding.what, finding.name)).collect();
         let mut report = Self { obstacles, ..Self::default() };
 
+        // Record the state before. Asking twice shows which answers vary by themselves.
         let mut questions = report.questions(&mut session, &plan).await?;
         let first_probe = questions.len();
         questions.extend(probes.iter().map(|sql| Question {
@@ -92,6 +97,7 @@ impl Rehearsal {
         let before = ask(&mut app, &questions).await?;
         let contents = contents::read(&mut session, &plan).await?;
 
+        // Migrate the copy, and keep the first failure of each probe on the way.
         let accepted = [Finding::ACCEPTABLE, &OF_APPS, &[READERS, COLUMNS, KEY_DEFAULT]].concat();
         options.accepted.extend(accepted.into_iter().map(String::from));
         options.gate_patience = options.gate_patience.max(options.patience);
@@ -103,26 +109,22 @@ impl Rehearsal {
             if set_aside.is_empty() && !phase.is_destructive() {
                 let answers = ask(&mut app, &questions[first_probe..]).await?;
                 for (failure, answer) in failures[first_probe..].iter_mut().zip(answers) {
-                    *failure = failure
-                        .take()
-                        .or(answer.error.map(|it| format!("fails in the phase {phase}: {it}")));
+                    if failure.is_none()
+                        && let Some(error) = answer.error
+                    {
+                        *failure = Some(format!("fails in the phase {phase}: {error}"));
+                    }
                 }
             }
         }
+
         let has_new_ids = plan.has_phase(Phase::Swapped);
         if has_new_ids {
             migration.rename().await?;
         }
-        for object in set_aside {
-            if let Err(error) = session.run(&object.create).await {
-                report.differs(
-                    &object.what,
-                    "exists".into(),
-                    format!("cannot be created again: {error}"),
-                );
-            }
-        }
+        report.create_again(&mut session, set_aside).await;
 
+        // Compare the state afterwards.
         contents::compare(&mut report, &contents, &contents::read(&mut session, &plan).await?);
         let mut after = ask(&mut app, &questions).await?;
         if has_new_ids {
@@ -131,18 +133,19 @@ impl Rehearsal {
         for (at, failure) in failures.into_iter().enumerate() {
             report.judge(&questions[at].object, [&first[at], &before[at], &after[at]], failure);
         }
-        report
-            .differences
-            .extend(objects::differences(objects, &objects::read(&mut session, &plan).await?));
+        let later_objects = objects::read(&mut session, &plan).await?;
+        report.differences.extend(objects::differences(objects, &later_objects));
         Ok(report)
     }
 
     /// Whether nothing was in the way, and every difference is planned.
     #[must_use]
     pub fn is_clean(&self) -> bool {
-        self.obstacles.is_empty() && self.differences.iter().all(|it| it.planned)
+        self.obstacles.is_empty() && self.differences.iter().all(|difference| difference.planned)
     }
 
+    /// Returns a question for each view and routine that can be called safely. Lists the others as
+    /// unchecked.
     async fn questions(
         &mut self,
         session: &mut Session,
@@ -178,19 +181,32 @@ impl Rehearsal {
                 if set_aside.is_empty() {
                     return Err(error);
                 }
+
                 for object in set_aside.iter().rev() {
                     session.run(&object.drop).await?;
                 }
-                let names: Vec<_> = set_aside.iter().map(|it| it.what.as_str()).collect();
+                let names: Vec<_> = set_aside.iter().map(|object| object.what.as_str()).collect();
                 self.obstacles
                     .push(format!("{error}; the rehearsal set aside {}", names.join(", ")));
                 migration.advance().await?
             }
             entered => entered?,
         };
-        let closed = evidence.checks.iter().filter(|it| !it.open && !OF_APPS.contains(&it.name));
-        self.obstacles.extend(closed.map(|it| format!("{} ({})", it.found, it.name)));
+
+        let closed =
+            evidence.checks.iter().filter(|check| !check.open && !OF_APPS.contains(&check.name));
+        self.obstacles.extend(closed.map(|check| format!("{} ({})", check.found, check.name)));
         Ok(())
+    }
+
+    /// Creates the objects that `enter` has dropped. A failure counts as a difference.
+    async fn create_again(&mut self, session: &mut Session, set_aside: Vec<Blocking>) {
+        for object in set_aside {
+            if let Err(error) = session.run(&object.create).await {
+                let after = format!("cannot be created again: {error}");
+                self.differs(&object.what, "exists".into(), after);
+            }
+        }
     }
 
     /// Compares an answer after the migration with two from before. `failure` happened in between.
@@ -202,10 +218,10 @@ impl Rehearsal {
     ) {
         if let Some(error) = &before.error {
             let now = if after.error.is_some() { "and after" } else { "but not after" };
-            return self
-                .unchecked
-                .push(format!("{object} fails before {now} the migration: {error}"));
+            self.unchecked.push(format!("{object} fails before {now} the migration: {error}"));
+            return;
         }
+
         let varying = before.varying(first);
         if before.count > MOST_ROWS {
             self.unchecked.push(format!(
@@ -215,6 +231,7 @@ impl Rehearsal {
             self.unchecked
                 .push(format!("{object} varies by itself: only its steady columns were compared"));
         }
+
         match before.compare(after, &varying) {
             Some([before, after]) => self.differs(object, before, after),
             None => self.same += usize::from(failure.is_none()),
@@ -231,9 +248,8 @@ impl Rehearsal {
 
 /// Whether the plan replaces the values of a column, which is given with its table's full name.
 fn gets_new_ids(plan: &Plan, column: &str) -> bool {
-    let mut names = plan
-        .carriers
-        .iter()
-        .map(|it| format!("{}.{}", full_name(&plan.tables[it.table]), it.column.name));
+    let mut names = plan.carriers.iter().map(|carrier| {
+        format!("{}.{}", full_name(&plan.tables[carrier.table]), carrier.column.name)
+    });
     plan.has_phase(Phase::Swapped) && names.any(|name| name == column)
 }

@@ -1,4 +1,7 @@
 //! Compares the catalog before and after a rehearsal.
+//!
+//! A *carrier* is a column that holds migrated ids: the key (`plan.carriers[0]`), or a reference to
+//! it.
 
 use std::collections::BTreeMap;
 
@@ -8,20 +11,35 @@ use crate::engine::dialect;
 use crate::schema::{Plan, full_name};
 use crate::session::Session;
 
-/// The definition of each object by its name, and whether the plan means to change it.
-pub(super) type Objects = BTreeMap<String, (String, bool)>;
+/// The objects of a catalog, by the names that the report gives them.
+pub(super) type Objects = BTreeMap<String, Object>;
+
+pub(super) struct Object {
+    definition: String,
+    /// Whether the plan means to change the definition.
+    is_planned: bool,
+}
+
+impl Object {
+    /// An object that the migration should leave as it is.
+    fn lasting(definition: String) -> Self {
+        Self { definition, is_planned: false }
+    }
+}
 
 pub(super) async fn read(session: &mut Session, plan: &Plan) -> Result<Objects, Error> {
     let sql = dialect(plan.engine);
-    let (catalog, mut objects) = (sql.catalog(session).await?, Objects::new());
+    let catalog = sql.catalog(session).await?;
+    let mut objects = Objects::new();
     let name = |table: usize| full_name(&catalog.tables[table]);
+
     for (table, column) in &catalog.columns {
         let whole = &catalog.tables[catalog.whole(*table)];
-        let carrier = plan
-            .carriers
-            .iter()
-            .position(|it| it.column.name == column.name && plan.tables[it.table].is_same(whole));
+        let carrier = plan.carriers.iter().position(|carrier| {
+            carrier.column.name == column.name && plan.tables[carrier.table].is_same(whole)
+        });
         let is_new_key = carrier == Some(0) && !plan.widens();
+
         for (part, text, is_planned) in [
             ("type", column.sql_type.as_str(), carrier.is_some()),
             ("default", column.default.as_deref().unwrap_or("none"), is_new_key),
@@ -29,30 +47,36 @@ pub(super) async fn read(session: &mut Session, plan: &Plan) -> Result<Objects, 
         ] {
             objects.insert(
                 format!("{part} of {}.{}", name(*table), column.name),
-                (text.into(), is_planned),
+                Object { definition: text.into(), is_planned },
             );
         }
+
+        // The order of the columns is expected to change.
         objects
             .entry(format!("columns of {}", name(*table)))
-            .and_modify(|(order, _)| *order += &format!(", {}", column.name))
-            .or_insert_with(|| (column.name.clone(), true));
+            .and_modify(|order| order.definition += &format!(", {}", column.name))
+            .or_insert_with(|| Object { definition: column.name.clone(), is_planned: true });
     }
-    for index in catalog.indexes.iter().map(|found| &found.index).filter(|it| it.unique) {
+
+    for index in catalog.indexes.iter().map(|found| &found.index).filter(|index| index.unique) {
         let object = format!("key ({}) of {}", index.columns.join(", "), name(index.table));
-        objects.insert(object, ("unique".into(), false));
+        objects.insert(object, Object::lasting("unique".into()));
     }
-    for it in &catalog.references {
+
+    for key in &catalog.references {
         let object = format!(
-            "reference ({}) of {} to {}",
-            it.columns.join(", "),
-            name(it.table),
-            name(it.to)
+            "reference ({columns}) of {from} to {to}",
+            columns = key.columns.join(", "),
+            from = name(key.table),
+            to = name(key.to)
         );
-        objects.insert(object, (format!("({}){}", it.to_columns.join(", "), it.clauses), false));
+        let definition = format!("({}){}", key.to_columns.join(", "), key.clauses);
+        objects.insert(object, Object::lasting(definition));
     }
+
     for object in sql.facts().rehearsing.read_objects(session).await? {
         if !object.owning_column.is_some_and(|column| gets_new_ids(plan, &column)) {
-            objects.insert(object.what, (object.definition.unwrap_or_default(), false));
+            objects.insert(object.what, Object::lasting(object.definition.unwrap_or_default()));
         }
     }
     Ok(objects)
@@ -60,8 +84,8 @@ pub(super) async fn read(session: &mut Session, plan: &Plan) -> Result<Objects, 
 
 /// Lists the objects that have changed or are gone.
 pub(super) fn differences(before: Objects, after: &Objects) -> impl Iterator<Item = Difference> {
-    before.into_iter().filter_map(|(object, (before, planned))| {
-        let after = after.get(&object).map_or("gone", |(text, _)| text).to_owned();
+    before.into_iter().filter_map(|(object, Object { definition: before, is_planned: planned })| {
+        let after = after.get(&object).map_or("gone", |later| &later.definition).to_owned();
         (before != after).then_some(Difference { object, before, after, planned })
     })
 }

@@ -14,14 +14,17 @@ const REPLICATION: Duration = Duration::from_secs(1);
 /// Fails unless the addresses lead to different databases. Writes nothing through `real`.
 pub(super) async fn check_apart(real: &str, copy: &str) -> Result<(), Error> {
     let refuse = |what: &str| Err(Error::Schema(what.into()));
+
     // Merely opening a file under a second name can damage its write-ahead log.
     let is_same = if let Some((real, copy)) = file_of(real).zip(file_of(copy)) {
         identity(&real)? == identity(&copy)?
     } else {
-        let (mut real, mut copy) = (Session::connect(real).await?, Session::connect(copy).await?);
+        let mut real = Session::connect(real).await?;
+        let mut copy = Session::connect(copy).await?;
         if real.engine() != copy.engine() {
             return refuse("the copy has another engine than the real database; make a copy of it");
         }
+
         let is_replica = dialect(real.engine()).facts().rehearsing.is_replica;
         if real.number(is_replica, &[]).await? + copy.number(is_replica, &[]).await? > 0 {
             return refuse(
@@ -31,6 +34,7 @@ pub(super) async fn check_apart(real: &str, copy: &str) -> Result<(), Error> {
         }
         is_same_on_servers(&mut real, &mut copy).await?
     };
+
     match is_same {
         true => {
             refuse("--on names the real database, and a rehearsal cannot be undone; make a copy")
@@ -46,10 +50,12 @@ async fn is_same_on_servers(real: &mut Session, copy: &mut Session) -> Result<bo
     if real.try_hold(&name).await?.is_some() || copy.try_hold(&name).await?.is_some() {
         return Ok(true);
     }
+
     copy.run(&format!("CREATE TABLE {name} (n INT PRIMARY KEY)")).await?;
     tokio::time::sleep(REPLICATION).await;
     let seen = real.run(&format!("SELECT n FROM {name}")).await;
     copy.run(&format!("DROP TABLE {name}")).await?;
+
     match seen {
         Err(error) if error.is_no_table() => Ok(false),
         seen => seen.map(|()| true),

@@ -1,5 +1,9 @@
 //! The part of a plan that was appended during the migration, and has not caught up yet.
 //!
+//! An *adoption* (`idgen migrate adopt`) updates a running migration after the app has changed its
+//! schema. A *carrier* is a column that holds migrated ids: the key (`plan.carriers[0]`), or a
+//! reference to it. A *twin* is the copy of an index or a constraint on the new columns.
+//!
 //! **Invariant:** a plan's lists of tables and carriers only grow, at their ends. The names of
 //! triggers and the chunks of the backfill depend on the positions in these lists.
 
@@ -57,13 +61,16 @@ impl Plan {
     pub(crate) fn backlog_of(&self, carriers: &[usize]) -> Backlog {
         let carriers = Vec::from_iter(carriers.iter().map(|number| self.carriers[*number].clone()));
         let includes = |table: usize, columns: &[String]| {
-            carriers.iter().any(|it| it.table == table && columns.contains(&it.column.name))
+            carriers
+                .iter()
+                .any(|carrier| carrier.table == table && columns.contains(&carrier.column.name))
         };
-        let indexes = self.indexes.iter().filter(|it| includes(it.table, &it.columns));
+
+        let indexes = self.indexes.iter().filter(|index| includes(index.table, &index.columns));
         let references = self
             .references
             .iter()
-            .filter(|it| includes(it.table, &it.columns) || includes(it.to, &it.to_columns));
+            .filter(|key| includes(key.table, &key.columns) || includes(key.to, &key.to_columns));
         Backlog {
             indexes: indexes.cloned().collect(),
             references: references.cloned().collect(),
@@ -76,10 +83,11 @@ impl Plan {
         let mut backlog = self.backlog_of(restored);
         let indexes = &self.indexes[before.indexes..];
         let references = &self.references[before.references..];
+
         backlog.carriers.extend_from_slice(self.carriers_since(before));
-        backlog.indexes.retain(|it| !indexes.contains(it));
+        backlog.indexes.retain(|index| !indexes.contains(index));
         backlog.indexes.extend_from_slice(indexes);
-        backlog.references.retain(|it| !references.contains(it));
+        backlog.references.retain(|key| !references.contains(key));
         backlog.references.extend_from_slice(references);
         backlog
     }

@@ -1,4 +1,6 @@
 //! A database's schema, as it was read.
+//!
+//! A `usize` is the position of a table in `Catalog::tables`.
 
 use std::collections::BTreeMap;
 
@@ -56,7 +58,7 @@ impl Catalog {
     }
 
     pub(crate) fn foreign_key(&self, table: &Table, name: &str) -> Option<&Reference> {
-        self.references.iter().find(|it| it.name == name && self.tables[it.table].is_same(table))
+        self.references.iter().find(|key| key.name == name && self.tables[key.table].is_same(table))
     }
 
     /// Appends to these columns every column that refers to one of them, directly or through other
@@ -67,6 +69,7 @@ impl Catalog {
         mut found: Vec<(usize, String)>,
         except: &[(usize, String)],
     ) -> Vec<(usize, String)> {
+        // A breadth-first search: `found` is also the queue.
         let mut i = 0;
         while i < found.len() {
             let (table, column) = found[i].clone();

@@ -1,5 +1,9 @@
 //! Checks of the schema that need no comparison of twins: before the first step, for objects that
 //! are missing, and for foreign keys that the migration cannot move.
+//!
+//! A *fact* names an object in a fingerprint, as in `column id of users`. A *carrier* is a column
+//! that holds migrated ids: the key (`plan.carriers[0]`), or a reference to it. A *twin* is the
+//! copy of an index or a constraint on the new columns.
 
 use super::fingerprint::{column_fact, full_name, index_fact, reference_fact};
 use super::{Catalog, Fingerprint, Index, Plan, Property, Reference, Table};
@@ -12,7 +16,7 @@ impl Plan {
         for table in 0..self.tables.len() {
             let has_old_ids = catalog.columns.iter().any(|(number, column)| {
                 catalog.tables[*number].is_same(&self.tables[table])
-                    && self.carriers_of(table).any(|it| it.column.name == column.name)
+                    && self.carriers_of(table).any(|carrier| carrier.column.name == column.name)
             });
             self.set(Property::Dropped(table), !has_old_ids);
         }
@@ -43,8 +47,9 @@ pub(crate) fn changes<'a>(
     others: impl Iterator<Item = &'a Plan>,
     normalized: impl Fn(&str) -> String,
 ) -> Vec<String> {
-    let mut then = plan.fingerprint.clone();
+    let mut planned = plan.fingerprint.clone();
     let mut now = Fingerprint::new(catalog, &plan.tables);
+
     for carrier in &plan.carriers {
         now.remove(&column_fact(&carrier.new, &plan.tables[carrier.table]));
     }
@@ -52,20 +57,22 @@ pub(crate) fn changes<'a>(
         now.remove(&index_fact(&name, plan.root()));
     }
     for fact in others.flat_map(own_objects) {
-        then.remove(&fact);
+        planned.remove(&fact);
         now.remove(&fact);
     }
-    then.rewritten(&normalized).until(&now.rewritten(&normalized))
+
+    planned.rewritten(&normalized).until(&now.rewritten(&normalized))
 }
 
 /// The facts about the columns and indexes that a migration adds, and the foreign keys that it replaces.
 fn own_objects(plan: &Plan) -> Vec<String> {
-    let columns = plan.carriers.iter().map(|it| column_fact(&it.new, &plan.tables[it.table]));
+    let columns =
+        plan.carriers.iter().map(|carrier| column_fact(&carrier.new, &plan.tables[carrier.table]));
     let indexes = plan.added_indexes().chain(plan.backfill_index());
-    let indexes = indexes.map(|it| index_fact(&it.name, &plan.tables[it.table]));
-    let references = plan.references.iter().flat_map(|it| {
-        [&it.name, &plan.twin_name(&it.name)]
-            .map(|name| reference_fact(name, &plan.tables[it.table]))
+    let indexes = indexes.map(|index| index_fact(&index.name, &plan.tables[index.table]));
+    let references = plan.references.iter().flat_map(|key| {
+        [&key.name, &plan.twin_name(&key.name)]
+            .map(|name| reference_fact(name, &plan.tables[key.table]))
     });
     columns.chain(indexes).chain(references).collect()
 }
@@ -85,7 +92,8 @@ fn unplanned_foreign_keys<'a>(
 
 /// Describes the foreign keys of partitioned tables that point to old ids, but are not in the plan.
 pub(crate) fn outside_partitioned(plan: &Plan, catalog: &Catalog) -> Vec<String> {
-    let found = unplanned_foreign_keys(plan, catalog).filter(|it| catalog.is_partitioned(it.table));
+    let found =
+        unplanned_foreign_keys(plan, catalog).filter(|key| catalog.is_partitioned(key.table));
     let describe = |Reference { table, name, columns, .. }: &Reference| {
         let mut keys = catalog.partition_keys.iter();
         let why = match keys.find(|(whole, key)| whole == table && columns.contains(key)) {
@@ -93,10 +101,10 @@ pub(crate) fn outside_partitioned(plan: &Plan, catalog: &Catalog) -> Vec<String>
             None => "is not in the plan".into(),
         };
         format!(
-            "{name} of the partitioned table {} refers to old ids, but {why}: drop this foreign key \
-             before the phase {}",
-            full_name(&catalog.tables[*table]),
-            if plan.widens() { Phase::Contracted } else { Phase::Swapped }
+            "{name} of the partitioned table {table} refers to old ids, but {why}: drop this foreign key \
+             before the phase {phase}",
+            table = full_name(&catalog.tables[*table]),
+            phase = if plan.widens() { Phase::Contracted } else { Phase::Swapped }
         )
     };
     found.map(describe).collect()
@@ -116,10 +124,12 @@ pub(crate) fn gone(plan: &Plan, catalog: &Catalog, columns: &[(usize, String)]) 
     let exists = |table: &Table| catalog.tables.iter().any(|found| found.is_same(table));
     let tables = plan.tables.iter().filter(|table| !exists(table));
     let tables = tables.map(|table| format!("table {}", full_name(table)));
+
     let columns = columns.iter().map(|(table, name)| (&plan.tables[*table], name));
     let columns =
         columns.filter(|(table, name)| exists(table) && catalog.column(table, name).is_none());
     let columns = columns.map(|(table, name)| column_fact(name, table));
+
     tables.chain(columns).map(|fact| format!("{fact} was removed")).collect()
 }
 
@@ -133,7 +143,8 @@ pub(crate) fn gone_foreign_keys(plan: &Plan, catalog: &Catalog) -> Vec<String> {
                 && (found.columns == planned.columns || found.columns == twins)
         })
     };
+
     let gone = plan.references.iter().filter(|reference| !exists(reference));
-    gone.map(|it| format!("{} was removed", reference_fact(&it.name, &plan.tables[it.table])))
+    gone.map(|key| format!("{} was removed", reference_fact(&key.name, &plan.tables[key.table])))
         .collect()
 }

@@ -22,11 +22,14 @@ impl Plan {
     /// whose foreign key the app has dropped counts as declared.
     pub(crate) fn declared(&self, carrier: &Carrier) -> Option<Declared> {
         let name = &carrier.column.name;
-        let is_unlinked = self.has(Property::HadForeignKey(carrier.table, name))
+        if let Some(declared) = self.json_of(Property::Declared(carrier.table, name)) {
+            return Some(declared);
+        }
+
+        let has_lost_foreign_key = self.has(Property::HadForeignKey(carrier.table, name))
             && carrier != self.key()
             && self.references_through(carrier).next().is_none();
-        self.json_of(Property::Declared(carrier.table, name))
-            .or(is_unlinked.then(Declared::default))
+        if has_lost_foreign_key { Some(Declared::default()) } else { None }
     }
 
     /// Whether a column has the default 0, which stands for no row and so stays.
@@ -37,6 +40,8 @@ impl Plan {
 
     /// Whether the operator has declared any reference.
     pub(crate) fn has_declared(&self) -> bool {
-        self.carriers.iter().any(|it| self.has(Property::Declared(it.table, &it.column.name)))
+        self.carriers
+            .iter()
+            .any(|carrier| self.has(Property::Declared(carrier.table, &carrier.column.name)))
     }
 }

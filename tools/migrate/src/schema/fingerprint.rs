@@ -1,4 +1,6 @@
 //! Takes a snapshot of the schema when a plan is made, to detect and describe later changes.
+//!
+//! A *fact* is the name under which an object's definition is stored, such as `column id of users`.
 
 use std::collections::BTreeMap;
 
@@ -23,11 +25,13 @@ impl Fingerprint {
     /// newer catalog may number them differently.
     pub(crate) fn new(catalog: &Catalog, tables: &[Table]) -> Self {
         let table = |number: usize| &catalog.tables[number];
-        let planned = |number: usize| tables.iter().any(|it| it.is_same(table(number)));
+        let planned = |number: usize| tables.iter().any(|planned| planned.is_same(table(number)));
         let mut facts = BTreeMap::new();
+
         for (number, column) in catalog.columns.iter().filter(|(table, _)| planned(*table)) {
             facts.insert(column_fact(&column.name, table(*number)), column_definition(column));
         }
+
         for found in catalog.indexes.iter().filter(|found| planned(found.index.table)) {
             let index = &found.index;
             let unique = if index.unique { "unique " } else { "" };
@@ -36,11 +40,12 @@ impl Fingerprint {
             let fact = index_fact(&index.name, table(index.table));
             facts.insert(fact, format!("{unique}({columns}){odd}"));
         }
+
         // The plans of the first release have no foreign keys from or to partitioned tables.
         let counts =
             |own, other| planned(own) && (planned(other) || !catalog.is_partitioned(other));
-        let references = catalog.references.iter();
-        for reference in references.filter(|r| counts(r.table, r.to) || counts(r.to, r.table)) {
+        let is_included = |key: &&Reference| counts(key.table, key.to) || counts(key.to, key.table);
+        for reference in catalog.references.iter().filter(is_included) {
             facts.insert(
                 reference_fact(&reference.name, table(reference.table)),
                 reference_definition(reference, table(reference.to)),
@@ -125,7 +130,11 @@ pub(crate) fn reference_definition(reference: &Reference, to: &Table) -> String 
     let columns = reference.columns.join(", ");
     let to_columns = reference.to_columns.join(", ");
     let cleared: String = reference.cleared.iter().map(|column| format!(" of {column}")).collect();
-    format!("({columns}) to {} ({to_columns}){}{cleared}", full_name(to), reference.clauses)
+    format!(
+        "({columns}) to {table} ({to_columns}){clauses}{cleared}",
+        table = full_name(to),
+        clauses = reference.clauses
+    )
 }
 
 fn column_definition(column: &Column) -> String {

@@ -1,4 +1,7 @@
 //! The two kinds of migration, as far as they differ on all engines alike.
+//!
+//! One kind gives the rows new ids. The other, a *widening*, keeps the ids and makes their columns
+//! 64 bits wide.
 
 use crate::Phase;
 

@@ -1,4 +1,7 @@
 //! Finds the settings of a column in the catalog, and records them in the plan.
+//!
+//! A *carrier* is a column that holds migrated ids: the key (`plan.carriers[0]`), or a reference to
+//! it.
 
 use super::{Carrier, Catalog, Plan, Property, Settings, Table};
 
@@ -21,11 +24,9 @@ impl Plan {
 
     pub(super) fn record_settings(&mut self, carrier: usize, settings: &Settings) {
         let Carrier { table, column, .. } = self.carriers[carrier].clone();
-        let text = serde_json::to_string(&Vec::from_iter(settings)).ok();
-        self.set_text(
-            Property::Settings(table, &column.name),
-            text.filter(|_| !settings.is_empty()),
-        );
+        let property = Property::Settings(table, &column.name);
+        // Serialising cannot fail here, because the list holds only strings and enums of strings.
+        let _ = self.set_list(property, &Vec::from_iter(settings));
     }
 
     /// Records the settings of the old columns, from `self.carriers[first]` on.

@@ -238,7 +238,8 @@ impl Plan {
 
     /// The primary keys that the migration replaces.
     pub fn replaced(&self) -> impl Iterator<Item = &Index> {
-        self.primaries().filter(|_| !self.keep_key)
+        let replaced = if self.keep_key { None } else { Some(self.primaries()) };
+        replaced.into_iter().flatten()
     }
 }
 
@@ -276,6 +277,8 @@ pub(crate) fn suffixed(name: &str, suffix: &str) -> String {
     if name.len() <= room {
         return format!("{name}{suffix}");
     }
+
+    // The hash is the 32-bit FNV-1a. With its underscore, it takes 9 bytes.
     let fold = |hash: u32, byte| (hash ^ u32::from(byte)).wrapping_mul(0x0100_0193);
     let hash = name.bytes().fold(0x811c_9dc5, fold);
     let end = (0..=room - 9).rev().find(|end| name.is_char_boundary(*end));

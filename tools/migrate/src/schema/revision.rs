@@ -1,6 +1,10 @@
 //! How a running migration follows a change of the app's schema. An [`Edit`] changes the plan, and a
 //! [`Repair`] changes the side of the schema that the app has left as it was.
 //!
+//! An *original* is an index or a constraint on the old columns, and its *twin* is its copy on the
+//! new columns. An *adoption* (`idgen migrate adopt`) updates a running migration after the app has
+//! changed its schema.
+//!
 //! In all types here, a `table` is a position in `plan.tables`, and a `carrier` in `plan.carriers`.
 
 use serde::{Deserialize, Serialize};
@@ -120,18 +124,21 @@ impl Repairs {
     }
 
     /// Whether a repair drops or renames the index with this name.
-    pub(crate) fn removes_index(&self, of: usize, index: &str) -> bool {
-        self.early.iter().chain(&self.late).any(|repair| {
-            matches!(repair, Repair::RenameIndex { table, from: name, .. }
-                | Repair::DropIndex { table, name } if *table == of && name == index)
+    pub(crate) fn removes_index(&self, of_table: usize, index: &str) -> bool {
+        self.early.iter().chain(&self.late).any(|repair| match repair {
+            Repair::RenameIndex { table, from: name, .. } | Repair::DropIndex { table, name } => {
+                *table == of_table && name == index
+            }
+            _ => false,
         })
     }
 
     /// Whether a repair drops or renames the foreign key with this name.
-    pub(crate) fn removes_foreign_key(&self, of: usize, foreign_key: &str) -> bool {
-        self.early.iter().any(|repair| {
-            matches!(repair, Repair::RenameForeignKey { table, from: name, .. }
-                | Repair::DropForeignKey { table, name } if *table == of && name == foreign_key)
+    pub(crate) fn removes_foreign_key(&self, of_table: usize, foreign_key: &str) -> bool {
+        self.early.iter().any(|repair| match repair {
+            Repair::RenameForeignKey { table, from: name, .. }
+            | Repair::DropForeignKey { table, name } => *table == of_table && name == foreign_key,
+            _ => false,
         })
     }
 }
@@ -146,8 +153,10 @@ impl Plan {
             }
             Edit::Setting { carrier, setting, value } => {
                 let mut settings = self.settings(carrier);
-                settings.remove(&setting);
-                settings.extend(value.map(|value| (setting, value)));
+                match value {
+                    Some(value) => settings.insert(setting, value),
+                    None => settings.remove(&setting),
+                };
                 self.record_settings(carrier, &settings);
             }
         }
@@ -169,13 +178,17 @@ impl Plan {
     }
 
     fn replace_index(&mut self, table: usize, name: &str, now: Option<PlannedIndex>) {
-        let found = self.indexes.iter().position(|it| it.table == table && it.name == name);
+        let found =
+            self.indexes.iter().position(|index| index.table == table && index.name == name);
         let Some(position) = found else { return };
+
         self.set(Property::Shape(table, name), false);
-        if now.as_ref().is_none_or(|now| now.index.name != name) {
+        let is_dropped_or_renamed = now.as_ref().is_none_or(|now| now.index.name != name);
+        if is_dropped_or_renamed {
             self.set(Property::Mark(table, name), false);
             self.fingerprint.remove(&index_fact(name, &self.tables[table]));
         }
+
         match now {
             Some(PlannedIndex { index, shape }) => {
                 self.set_text(Property::Shape(table, &index.name), shape);
@@ -186,8 +199,9 @@ impl Plan {
     }
 
     fn replace_foreign_key(&mut self, table: usize, name: &str, now: Option<Reference>) {
-        let found = self.references.iter().position(|it| it.table == table && it.name == name);
+        let found = self.references.iter().position(|key| key.table == table && key.name == name);
         let Some(position) = found else { return };
+
         let before = self.references.remove(position);
         let is_not_valid = self.is_not_valid(&before);
         self.set(Property::NotValid(table, name), false);
@@ -195,6 +209,7 @@ impl Plan {
             self.set(Property::NotValid(table, &now.name), is_not_valid);
             self.references.insert(position, now);
         }
+
         for column in &before.columns {
             self.set(Property::HadForeignKey(table, column), true);
         }

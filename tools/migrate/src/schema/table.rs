@@ -29,8 +29,15 @@ pub struct Table {
 impl Table {
     /// Creates a table of which only the name is known.
     pub(crate) fn new(schema: Option<String>, name: String) -> Self {
-        let (key, touched) = (Vec::new(), Vec::new());
-        Self { schema, name, rows: 0, bytes: 0, key, rewritten: false, touched }
+        Self {
+            schema,
+            name,
+            rows: 0,
+            bytes: 0,
+            key: Vec::new(),
+            rewritten: false,
+            touched: Vec::new(),
+        }
     }
 
     /// Whether both describe one table of the database, perhaps at different times.
@@ -60,8 +67,14 @@ pub struct Column {
 impl Column {
     /// Creates a nullable column without a default.
     pub(crate) fn new(name: &str, sql_type: &str, kind: Kind) -> Self {
-        let (name, sql_type) = (name.into(), sql_type.into());
-        Self { name, sql_type, base: None, kind, nullable: true, default: None }
+        Self {
+            name: name.into(),
+            sql_type: sql_type.into(),
+            base: None,
+            kind,
+            nullable: true,
+            default: None,
+        }
     }
 
     /// Whether the column is an identity, an AUTO_INCREMENT or SQLite's rowid.
@@ -71,7 +84,9 @@ impl Column {
 
     /// Whether an identity, an AUTO_INCREMENT or a sequence fills the column.
     pub(crate) fn is_counted(&self) -> bool {
-        self.default.as_ref().is_some_and(|it| it == "identity" || it.contains("nextval("))
+        self.default
+            .as_ref()
+            .is_some_and(|default| default == "identity" || default.contains("nextval("))
     }
 
     /// The type of the stored values. For a domain, this is the underlying type.
@@ -83,8 +98,14 @@ impl Column {
     /// The maximum length of a text column, in characters. `None` if there is no limit.
     #[must_use]
     pub fn room(&self) -> Option<usize> {
-        let (_, room) = self.stored_type().split_once('(').filter(|_| self.kind == Kind::Text)?;
-        room.split_once(')')?.0.trim().parse().ok()
+        if self.kind != Kind::Text {
+            return None;
+        }
+
+        // A type such as `varchar(20)`. Anything but a number in the parentheses is no limit.
+        let (_, rest) = self.stored_type().split_once('(')?;
+        let (length, _) = rest.split_once(')')?;
+        length.trim().parse().ok()
     }
 
     /// Returns the default as an SQL literal if it is a constant, and therefore the same for every
@@ -94,12 +115,15 @@ impl Column {
         let default = self.default.as_deref()?.trim();
         let inner = default.strip_prefix('(').and_then(|inner| inner.strip_suffix(')'));
         let default = inner.unwrap_or(default).trim();
+
+        // Split off a cast, as in `'a'::text` or `0::bigint`.
         let quoted =
             default.starts_with('\'') || default.starts_with("x'") || default.starts_with("X'");
         let (value, cast) = match default.rfind('\'') {
             Some(end) if quoted => default.split_at(end + 1),
             _ => default.split_at(default.find("::").unwrap_or(default.len())),
         };
+
         let is_number = || value.parse::<i128>().is_ok();
         let is_text = || quoted && one_literal(value);
         let is_cast = cast.is_empty() || cast.starts_with("::");

@@ -1,5 +1,8 @@
 //! The indexes and foreign keys that a migration adds. A *twin* is a copy of an existing one that
 //! uses the new columns.
+//!
+//! If two migrations change columns of one index, each sees the other's twin as a *variant* of that
+//! index.
 
 use super::{Catalog, Index, Plan, Property, Reference};
 
@@ -17,10 +20,12 @@ impl Plan {
         let has_moved = |twin: &Index| {
             let key = self.primaries().find(|key| twin.primary && key.table == twin.table);
             let key = key.and_then(|key| find(key.table, &key.name));
-            let is_twin = self.carriers_of(twin.table).any(|it| twin.columns.contains(&it.new));
+            let is_twin =
+                self.carriers_of(twin.table).any(|carrier| twin.columns.contains(&carrier.new));
             is_twin && key.is_some_and(|key| key.index.columns == twin.columns)
         };
-        let missing = self.added_indexes().filter(|it| find(it.table, &it.name).is_none());
+
+        let missing = self.added_indexes().filter(|index| find(index.table, &index.name).is_none());
         missing.filter(|index| !has_moved(index)).collect()
     }
 
@@ -36,7 +41,8 @@ impl Plan {
     /// Removes all that was derived from the state of other migrations.
     pub(crate) fn forget_variants(&mut self) {
         for index in std::mem::take(&mut self.indexes) {
-            let (table, name) = (index.table, &index.name);
+            let table = index.table;
+            let name = &index.name;
             self.set(Property::TwinName(name), false);
             self.set(Property::KeptName(name), false);
             if self.is_variant(&index) {

@@ -36,10 +36,17 @@ pub struct Segments {
     name: String,
     source: Source,
     size: i64,
-    /// The numbers, and the era in which they were requested.
-    buffer: PerProcess<Mutex<(Buffer, u64)>>,
+    buffer: PerProcess<Mutex<Reserved>>,
     /// The task that takes the next segment holds this lock.
     connection: PerProcess<tokio::sync::Mutex<Option<Session>>>,
+}
+
+/// The numbers that this process has not handed out yet.
+#[derive(Debug, Default)]
+struct Reserved {
+    numbers: Buffer,
+    /// The era in which they were requested. It changes if the process may be a restored snapshot.
+    era: u64,
 }
 
 impl Segments {
@@ -72,19 +79,26 @@ impl Segments {
             if let Some(number) = self.try_next() {
                 return Ok(Number::Ours(number));
             }
+
             let mut connection = self.connection.here().lock().await;
             // Another task may have taken a segment in the meantime.
             if let Some(number) = self.try_next() {
                 return Ok(Number::Ours(number));
             }
+
             let era = restore::era();
             let ranges = self.take(&mut connection).await?;
             if ranges.is_empty() {
                 return Ok(Number::Database);
             }
-            let (buffer, buffer_era) = &mut *self.buffer();
-            if *buffer_era == era {
-                ranges.into_iter().for_each(|range| buffer.push(range));
+
+            // If a snapshot was restored meanwhile, another copy of this process may have the same
+            // segment.
+            let mut reserved = self.buffer();
+            if reserved.era == era {
+                for range in ranges {
+                    reserved.numbers.push(range);
+                }
             }
         }
     }
@@ -92,15 +106,17 @@ impl Segments {
     /// A number from the current segment; `None` if the segment is used up.
     #[must_use]
     pub fn try_next(&self) -> Option<i64> {
-        self.buffer().0.take(1).and_then(|run| i64::try_from(run.first).ok())
+        let run = self.buffer().numbers.take(1)?;
+        // Each number came from the database as an `i64`, so the conversion cannot fail.
+        i64::try_from(run.first).ok()
     }
 
     /// Locks the buffer, and empties it if the process may be a restored snapshot.
-    fn buffer(&self) -> MutexGuard<'_, (Buffer, u64)> {
+    fn buffer(&self) -> MutexGuard<'_, Reserved> {
         let mut buffer = self.buffer.here().lock().unwrap_or_else(PoisonError::into_inner);
         let era = restore::era();
-        if buffer.1 != era {
-            *buffer = (Buffer::default(), era);
+        if buffer.era != era {
+            *buffer = Reserved { numbers: Buffer::default(), era };
         }
         buffer
     }
@@ -112,17 +128,20 @@ impl Segments {
             Some(session) => session,
             None => Session::connect(&self.address).await?.answering_within(ANSWER_WITHIN),
         };
+
         // Put the session back only after success. If the call fails or is cancelled, a transaction
         // may still be open, so the session must be dropped.
         let taken = self.source.take(&mut session, &self.name, self.size).await?;
         *connection = Some(session);
+
         let mut ranges = Vec::new();
         for (first, last) in taken {
-            let whole = u64::try_from(first).ok().zip(u64::try_from(last).ok());
-            let (first, last) = whole.ok_or_else(|| {
+            let (Ok(first), Ok(last)) = (u64::try_from(first), u64::try_from(last)) else {
                 let table = &self.source.name;
-                Error::Schema(format!("the counter of {table} gave the negative number {first}"))
-            })?;
+                return Err(Error::Schema(format!(
+                    "the counter of {table} gave the negative number {first}"
+                )));
+            };
             ranges.push(Run { first, count: last + 1 - first, step: 1 });
         }
         Ok(ranges)

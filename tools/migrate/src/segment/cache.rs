@@ -16,6 +16,7 @@ use crate::session::Session;
 use crate::store::{self, Note};
 use crate::{Error, runner};
 
+/// The events in the audit trail. Releases have stored these texts, so they must not change.
 const SUSPENDED: &str = "segments: cache suspended";
 const RESTORED: &str = "segments: cache restored";
 
@@ -31,6 +32,7 @@ pub(super) async fn suspend(
     if size <= 1 {
         return Ok(());
     }
+
     store::note(session, name, &Note::new(options, SUSPENDED, size.to_string())).await?;
     let step =
         Step::exclusive("switch the sequence's cache off", vec![format!("{} 1", cache.resize)]);
@@ -48,6 +50,7 @@ pub(super) async fn restore(
     let trail = store::trail(session, name).await?;
     let last = trail.iter().rfind(|entry| [SUSPENDED, RESTORED].contains(&entry.event.as_str()));
     let Some(entry) = last.filter(|entry| entry.event == SUSPENDED) else { return Ok(()) };
+
     if session.number(&cache.size, &[]).await? == 1 {
         let size: i64 = store::parsed(&entry.detail)?;
         let step = Step::exclusive(

@@ -3,8 +3,9 @@
 
 use std::time::Duration;
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
+use super::source::CounterPosition;
 use super::{Source, Stage, cache};
 use crate::check::{ABOVE, Check, OLD_WRITERS};
 use crate::engine::Step;
@@ -74,10 +75,12 @@ impl Change {
             return Err(Error::Schema(format!("the segment size {size} is not in 1..=1000000")));
         }
         gate::check_accepted_names(&options)?;
+
         let mut session = Session::connect(address).await?;
         store::prepare(&mut session).await?;
         let sql = session.sql();
-        let (kept, text) = (sql.own_name("segment"), sql.facts().long_text);
+        let kept = sql.own_name("segment");
+        let text = sql.facts().long_text;
         session
             .run(&format!(
                 "CREATE TABLE IF NOT EXISTS {kept} (name VARCHAR(120) NOT NULL PRIMARY KEY, stage VARCHAR(40) NOT NULL, \
@@ -86,16 +89,19 @@ impl Change {
                 sql.facts().table_options
             ))
             .await?;
+
         let there = format!("SELECT count(*) FROM {kept} WHERE name = ?");
         if session.number(&there, &[name.into()]).await? > 0 {
             return Err(Error::Schema(format!(
                 "'{name}' is already being switched to segments; continue that switch"
             )));
         }
+
         let insert = format!(
             "INSERT INTO {kept} (name, stage, version, size, granted, claims, source) VALUES (?, 'planned', 1, ?, 0, 0, ?)"
         );
         session.execute(&insert, &[name.into(), size.into(), store::json(source)?.into()]).await?;
+
         let kept = load(&mut session, name).await?;
         let mut change = Self { session, name: name.into(), kept, options };
         let entry = Note::new(&change.options, "segments: planned", "{}");
@@ -133,8 +139,8 @@ impl Change {
     pub fn steps_on(&self) -> Result<(Stage, Vec<Step>), Error> {
         let source = &self.kept.source;
         match self.kept.stage.next() {
-            Some(to @ Stage::Guarded) => Ok((to, source.guard(true))),
-            Some(to) => Ok((to, source.accept(true))),
+            Some(to @ Stage::Guarded) => Ok((to, source.steps_to_drop_default())),
+            Some(to) => Ok((to, source.steps_to_allow_keys())),
             None => Err(self.no_way("on")),
         }
     }
@@ -146,7 +152,7 @@ impl Change {
     pub fn steps_back(&self) -> Result<(Stage, Vec<Step>), Error> {
         let source = &self.kept.source;
         match self.kept.stage.previous() {
-            Some(to @ Stage::Granted) => Ok((to, source.guard(false))),
+            Some(to @ Stage::Granted) => Ok((to, source.steps_to_restore_default())),
             // No steps: apps must still be allowed to write their own key values, because they keep
             // using the segments that they have already taken. `forget` withdraws that permission.
             Some(to) => Ok((to, Vec::new())),
@@ -166,6 +172,7 @@ impl Change {
     pub async fn advance(&mut self) -> Result<Found, Error> {
         self.hold().await?;
         let (to, steps) = self.steps_on()?;
+
         let mut checks = vec![self.above().await?];
         if to == Stage::Guarded {
             cache::suspend(&mut self.session, &self.name, &self.kept.source, &self.options).await?;
@@ -211,20 +218,23 @@ impl Change {
                 self.name
             )));
         }
+
         // If the key was GENERATED ALWAYS before the switch, restore that, so that apps cannot
         // write their own key values. `roll_back` left this undone, because apps were still using
         // up their segments.
-        let steps = self.kept.source.accept(false);
+        let steps = self.kept.source.steps_to_forbid_keys();
         runner::carry_out(&mut self.session, &steps, &self.options).await?;
         let entry = Note::new(&self.options, "segments: forgotten", "{}");
         store::note(&mut self.session, &self.name, &entry).await?;
         store::delete(&mut self.session, &self.name, &["segment"]).await
     }
 
+    /// Takes the lock that keeps other operators out, and checks that none has changed the stage.
     async fn hold(&mut self) -> Result<(), Error> {
         if let Some(holder) = self.session.hold(&self.name).await? {
             return Err(Error::Busy { name: self.name.clone(), holder });
         }
+
         let now = load(&mut self.session, &self.name).await?;
         if now.version != self.kept.version {
             return Err(Error::Moved { name: self.name.clone(), version: self.kept.version });
@@ -236,7 +246,7 @@ impl Change {
     /// client writes numbers that did not come from the counter.
     async fn above(&mut self) -> Result<Check, Error> {
         let greatest = self.kept.source.greatest(&mut self.session).await?;
-        let (position, _) = self.kept.source.position(&mut self.session).await?;
+        let position = self.kept.source.position(&mut self.session).await?.last;
         let found =
             format!("the counter is at {position}, and the greatest number in use is {greatest}");
         Ok(Check::new(ABOVE, position >= greatest, found))
@@ -251,12 +261,17 @@ impl Change {
     async fn single_numbers(&mut self) -> Result<Check, Error> {
         let quiet = self.options.quiet;
         let begun = tokio::time::Instant::now();
-        let (before, from, mut own_reads) = self.read_counter().await?;
+        let first = self.read_counter().await?;
+        let mut own_reads = first.counter.used_by_reading;
+
         loop {
             let left = quiet.saturating_sub(begun.elapsed());
             tokio::time::sleep(left.min(POLL_INTERVAL)).await;
-            let (after, to, cost) = self.read_counter().await?;
-            let single = to - from - own_reads - (after - before);
+            let now = self.read_counter().await?;
+            let moved = now.counter.last - first.counter.last;
+            let in_segments = now.granted - first.granted;
+            let single = moved - own_reads - in_segments;
+
             let watched = begun.elapsed();
             if single > 0 || watched >= quiet {
                 let numbers =
@@ -264,35 +279,29 @@ impl Change {
                 let found = format!("{numbers} taken in {watched:.1?}");
                 return Ok(Check::new(OLD_WRITERS, single <= 0, found));
             }
-            own_reads += cost;
+            own_reads += now.counter.used_by_reading;
         }
     }
 
-    /// Reads the counter. Returns `(granted, position, cost)`:
-    ///
-    /// - `granted` is the total count of numbers in all segments so far.
-    /// - `position` is the counter's last value.
-    /// - `cost` is how many numbers this call used up. It is 1 for a sequence, which is read by
-    ///   calling `nextval`, and otherwise 0.
-    ///
-    /// The switch's record is locked meanwhile, so that no app can take a segment between the reads
-    /// of `granted` and `position`.
-    async fn read_counter(&mut self) -> Result<(i64, i64, i64), Error> {
+    /// Reads the counter and the total of all segments. The switch's record is locked meanwhile, so
+    /// that no app can take a segment between the two reads.
+    async fn read_counter(&mut self) -> Result<CounterReading, Error> {
         let sql = self.session.sql();
         self.session.run(sql.facts().begin).await?;
         let measured = self.read_counter_in_transaction().await;
         self.session.end(measured).await
     }
 
-    async fn read_counter_in_transaction(&mut self) -> Result<(i64, i64, i64), Error> {
+    async fn read_counter_in_transaction(&mut self) -> Result<CounterReading, Error> {
         let kept = self.session.sql().own_name("segment");
         let lock = format!("UPDATE {kept} SET granted = granted WHERE name = ?");
         self.session.execute(&lock, &[self.name.as_str().into()]).await?;
         let granted = load(&mut self.session, &self.name).await?.granted;
-        let (position, cost) = self.kept.source.position(&mut self.session).await?;
-        Ok((granted, position, cost))
+        let counter = self.kept.source.position(&mut self.session).await?;
+        Ok(CounterReading { granted, counter })
     }
 
+    /// If the checks allow it, runs the steps and stores the stage `to`.
     async fn shift(
         &mut self,
         to: Stage,
@@ -302,16 +311,20 @@ impl Change {
         gate::pass(to.name(), &checks, &self.options)?;
         let done = runner::carry_out(&mut self.session, &steps, &self.options).await?;
         self.options.pass("before the state")?;
+
         let found = self.found(checks, done);
         let event = format!("segments: {} -> {to}", self.kept.stage);
         let entry = Note::new(&self.options, event, store::json(&found)?);
+
         let set = format!("UPDATE {} SET stage = ?", self.session.sql().own_name("segment"));
-        let (session, version) = (&mut self.session, self.kept.version);
+        let session = &mut self.session;
+        let version = self.kept.version;
         session.run(session.sql().facts().begin).await?;
         let values = [to.name().into()];
         let done =
             store::compare_and_set(session, &set, &values, &self.name, version, &entry).await;
         session.end(done).await?;
+
         self.kept = load(&mut self.session, &self.name).await?;
         self.options.pass("after the state")?;
         Ok(Found { stage: to, ..found })
@@ -323,26 +336,46 @@ impl Change {
     }
 }
 
+/// The state of the counter and of the segments at one moment.
+struct CounterReading {
+    /// How many numbers all segments so far contain.
+    granted: i64,
+    counter: CounterPosition,
+}
+
+/// A row of the query in [`load`].
+#[derive(Deserialize)]
+struct SwitchRow {
+    stage: String,
+    version: i64,
+    size: i64,
+    granted: i64,
+    claims: i64,
+    /// The JSON of a [`Source`].
+    source: String,
+}
+
 pub(super) async fn load(session: &mut Session, name: &str) -> Result<Kept, Error> {
     let kept = session.sql().own_name("segment");
     let query =
         format!("SELECT stage, version, size, granted, claims, source FROM {kept} WHERE name = ?");
     let unknown =
         || Error::Schema(format!("there is no switch to segments named '{name}'; start one first"));
-    let row = match session.row(&query, &[name.into()]).await {
+    let row = match session.row_as::<SwitchRow>(&query, &[name.into()]).await {
         Ok(row) => row.ok_or_else(unknown)?,
         Err(error) if error.is_no_table() => return Err(unknown()),
         Err(error) => return Err(error),
     };
+
     Ok(Kept {
         stage: row
-            .text(0)?
+            .stage
             .parse()
             .map_err(|error: crate::UnknownPhase| Error::Kept(error.to_string()))?,
-        version: row.integer(1)?,
-        size: row.integer(2)?,
-        granted: row.integer(3)?,
-        claims: row.integer(4)?,
-        source: store::parsed(&row.text(5)?)?,
+        version: row.version,
+        size: row.size,
+        granted: row.granted,
+        claims: row.claims,
+        source: store::parsed(&row.source)?,
     })
 }

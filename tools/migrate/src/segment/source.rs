@@ -24,11 +24,12 @@ pub async fn find(session: &mut Session, table: &str, key: Option<&str>) -> Resu
     let counter = sql.counter(session, &found, &column).await?;
     let counter = counter.ok_or_else(|| {
         Error::Schema(format!(
-            "{}.{} has no counter from which to take ranges of numbers; use a sequence, an \
+            "{table}.{column} has no counter from which to take ranges of numbers; use a sequence, an \
              identity column, AUTO_INCREMENT or SQLite's AUTOINCREMENT",
-            found.name, column.name
+            table = found.name, column = column.name
         ))
     })?;
+
     Ok(Source {
         engine,
         table: sql.name_of(&found),
@@ -36,6 +37,14 @@ pub async fn find(session: &mut Session, table: &str, key: Option<&str>) -> Resu
         key: sql.quote(&column.name),
         counter,
     })
+}
+
+/// What reading a counter has shown.
+pub(super) struct CounterPosition {
+    /// The counter's last value.
+    pub(super) last: i64,
+    /// How many numbers the reading itself has used up. For example, `nextval` uses one.
+    pub(super) used_by_reading: i64,
 }
 
 impl Source {
@@ -54,7 +63,8 @@ impl Source {
         name: &str,
         size: i64,
     ) -> Result<Vec<(i64, i64)>, Error> {
-        let (table, name) = (self.sql().own_name("segment"), self.sql().literal(name));
+        let table = self.sql().own_name("segment");
+        let name = self.sql().literal(name);
         let grant = Grant {
             size,
             record: format!(
@@ -63,30 +73,31 @@ impl Source {
             granting: format!("(SELECT stage FROM {table} WHERE name = {name}) <> 'planned'"),
             table,
         };
+
         let (take, cleanup) = self.sql().take(self, &grant)?;
         let mut taken = Vec::new();
         for row in session.batch(&take, cleanup).await? {
+            // Depending on the engine, a row has a single number, or the two ends of a range.
             taken.push((row.integer(0)?, row.integer(row.0.len() - 1)?));
         }
         Ok(merge_ranges(taken))
     }
 
-    /// Returns the counter's last value, and how many numbers were used up by reading it. For
-    /// example, reading with `nextval` uses up one number.
-    pub(crate) async fn position(&self, session: &mut Session) -> Result<(i64, i64), Error> {
-        let (query, cost) = self.sql().position(self)?;
+    /// Reads the counter.
+    pub(super) async fn position(&self, session: &mut Session) -> Result<CounterPosition, Error> {
+        let (query, used_by_reading) = self.sql().position(self)?;
         if matches!(self.counter, Counter::AutoIncrement) {
             // MariaDB answers NULL while another client changes the table.
             for _ in 0..TRIES {
                 match session.row(&query, &[]).await? {
                     Some(row) if row.0.first() != Some(&Value::Null) => {
-                        return Ok((row.integer(0)?, cost));
+                        return Ok(CounterPosition { last: row.integer(0)?, used_by_reading });
                     }
                     _ => tokio::time::sleep(PAUSE).await,
                 }
             }
         }
-        Ok((session.number(&query, &[]).await?, cost))
+        Ok(CounterPosition { last: session.number(&query, &[]).await?, used_by_reading })
     }
 
     /// The greatest number in the table.
@@ -94,31 +105,34 @@ impl Source {
         session.number(&format!("SELECT max({}) FROM {}", self.key, self.table), &[]).await
     }
 
-    /// Returns the steps that let the app write its own key values. If `allowed` is false, the
-    /// steps forbid that again. The list is empty unless the column is GENERATED ALWAYS.
-    pub(crate) fn accept(&self, allowed: bool) -> Vec<Step> {
-        match &self.counter {
-            Counter::Identity { always: true, .. } => {
-                let how = if allowed { "BY DEFAULT" } else { "ALWAYS" };
-                let title = format!("generate the numbers of {} {how}", self.name);
-                vec![self.alter(&format!("SET GENERATED {how}"), title)]
-            }
-            Counter::Identity { always: false, .. }
-            | Counter::Sequence { .. }
-            | Counter::AutoIncrement
-            | Counter::Rowid => Vec::new(),
-        }
+    /// Returns the steps that let the app write its own key values.
+    pub(super) fn steps_to_allow_keys(&self) -> Vec<Step> {
+        self.set_generated("BY DEFAULT")
+    }
+
+    /// Returns the steps that undo `steps_to_allow_keys`.
+    pub(super) fn steps_to_forbid_keys(&self) -> Vec<Step> {
+        self.set_generated("ALWAYS")
+    }
+
+    /// Only a column that was GENERATED ALWAYS needs this step.
+    fn set_generated(&self, how: &str) -> Vec<Step> {
+        let Counter::Identity { always: true, .. } = self.counter else { return Vec::new() };
+        let title = format!("generate the numbers of {} {how}", self.name);
+        vec![self.alter(&format!("SET GENERATED {how}"), title)]
     }
 
     /// Returns the steps that drop the key's default, so that rows without a key value are refused.
-    /// If `guarded` is false, the steps restore the default.
-    pub(crate) fn guard(&self, guarded: bool) -> Vec<Step> {
+    pub(super) fn steps_to_drop_default(&self) -> Vec<Step> {
+        let Counter::Sequence { .. } = self.counter else { return Vec::new() };
+        vec![self.alter("DROP DEFAULT", format!("refuse rows without a number in {}", self.name))]
+    }
+
+    /// Returns the steps that undo `steps_to_drop_default`.
+    pub(super) fn steps_to_restore_default(&self) -> Vec<Step> {
         let Counter::Sequence { default, .. } = &self.counter else { return Vec::new() };
-        let (change, title) = match guarded {
-            true => ("DROP DEFAULT".to_owned(), "refuse rows without a number"),
-            false => (self.sql().set_default(default), "fill in missing numbers by default"),
-        };
-        vec![self.alter(&change, format!("{title} in {}", self.name))]
+        let title = format!("fill in missing numbers by default in {}", self.name);
+        vec![self.alter(&self.sql().set_default(default), title)]
     }
 
     fn alter(&self, change: &str, title: String) -> Step {
@@ -134,7 +148,7 @@ fn merge_ranges(mut taken: Vec<(i64, i64)>) -> Vec<(i64, i64)> {
     let mut joined: Vec<(i64, i64)> = Vec::new();
     for (first, last) in taken {
         match joined.last_mut() {
-            Some(before) if before.1 + 1 == first => before.1 = last,
+            Some((_, end)) if *end + 1 == first => *end = last,
             _ => joined.push((first, last)),
         }
     }

@@ -32,13 +32,18 @@ pub(super) fn write(plan: &Plan) -> Result<String, Error> {
     plan.forget_variants();
     plan.set(Property::Remains, false);
     let text = json(&plan)?;
+
     let has_partitions = (0..plan.tables.len()).any(|table| plan.is_partitioned(table));
-    let has_marks = plan.indexes.iter().any(|it| plan.has(Property::Mark(it.table, &it.name)));
-    let format = match plan.has_declared() || plan.widens() || has_partitions {
-        _ if has_marks => 3,
-        true => 2,
-        false => return Ok(text),
+    let has_marks =
+        plan.indexes.iter().any(|index| plan.has(Property::Mark(index.table, &index.name)));
+    let format = if has_marks {
+        3
+    } else if plan.has_declared() || plan.widens() || has_partitions {
+        2
+    } else {
+        return Ok(text);
     };
+
     // A release that knows only format 1 fails at `engine`, and quotes its value in the error.
     Ok(format!(
         r#"{{"format":{format},"engine":"format {format} needs a later idgen","plan":{text}}}"#

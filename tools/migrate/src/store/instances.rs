@@ -1,10 +1,10 @@
 //! Stores the reports of app instances: the phase that each follows, and the results of its shadow
 //! reads (lookups of one row by both its ids).
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use super::phase;
-use crate::session::{Row, Session};
+use crate::session::Session;
 use crate::{Error, Phase};
 
 /// An instance of the app, as it last reported.
@@ -43,22 +43,35 @@ pub(crate) struct Report<'a> {
     pub(crate) mismatches: i64,
 }
 
+/// A row of the query in [`instances`].
+#[derive(Deserialize)]
+struct InstanceRow {
+    instance: String,
+    phase: String,
+    seen_millis: i64,
+    wall_millis: i64,
+    compared: i64,
+    mismatches: i64,
+}
+
+/// Loads the last report of each instance.
 pub(crate) async fn instances(session: &mut Session, name: &str) -> Result<Vec<Instance>, Error> {
     let table = session.sql().own_name("instance");
     let query = format!(
         "SELECT instance, phase, seen_millis, wall_millis, compared, mismatches FROM {table} WHERE name = ? ORDER BY instance"
     );
-    let instance = |row: &Row| {
+
+    let instance = |row: InstanceRow| {
         Ok(Instance {
-            instance: row.text(0)?,
-            phase: phase(&row.text(1)?)?,
-            seen_millis: row.integer(2)?,
-            wall_millis: row.integer(3)?,
-            compared: row.integer(4)?,
-            mismatches: row.integer(5)?,
+            instance: row.instance,
+            phase: phase(&row.phase)?,
+            seen_millis: row.seen_millis,
+            wall_millis: row.wall_millis,
+            compared: row.compared,
+            mismatches: row.mismatches,
         })
     };
-    session.rows(&query, &[name.into()]).await?.iter().map(instance).collect()
+    session.rows_as(&query, &[name.into()]).await?.into_iter().map(instance).collect()
 }
 
 /// Stores a report with the database's current time, and adds its counts to the stored counts.
@@ -80,6 +93,7 @@ pub(crate) async fn report(
         name.into(),
         sent.instance.into(),
     ];
+
     let update = format!(
         "UPDATE {table} SET phase = ?, wall_millis = ?, compared = compared + ?, mismatches = mismatches + ?, \
          seen_millis = {now} WHERE name = ? AND instance = ?"

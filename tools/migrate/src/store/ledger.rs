@@ -1,11 +1,11 @@
 //! The *ledger*: a table that records each chunk of the backfill, and whether it is done.
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use super::{json, parsed};
 use crate::Error;
 use crate::engine::Dialect;
-use crate::session::{Row, Session, Value};
+use crate::session::{Session, Value};
 use crate::slot::Start;
 
 /// A range of rows that one transaction fills.
@@ -71,6 +71,7 @@ pub(crate) async fn keep_chunks(
 ) -> Result<(), Error> {
     let sql = session.sql();
     let insert = insert_chunk_sql(sql);
+
     session.run(sql.facts().begin).await?;
     for chunk in chunks {
         let values = [
@@ -98,6 +99,24 @@ pub(crate) async fn forget_pass(session: &mut Session, name: &str, pass: i64) ->
     session.execute(&sql, &[name.into(), pass.into()]).await.map(drop)
 }
 
+/// A row of the query in [`chunks`].
+#[derive(Deserialize)]
+struct ChunkRow {
+    chunk: i64,
+    /// The bounds, as JSON lists.
+    low: Option<String>,
+    high: Option<String>,
+    first_index: i64,
+    carry: i64,
+    rows_planned: i64,
+    last_slot: i64,
+    /// When the chunk was finished, in Unix milliseconds, or 0.
+    done: i64,
+    filled: i64,
+    digest: i64,
+    micros: i64,
+}
+
 /// Loads the chunks of the id column with the number `pass`, in order.
 pub(crate) async fn chunks(
     session: &mut Session,
@@ -109,24 +128,25 @@ pub(crate) async fn chunks(
          FROM {} WHERE name = ? AND pass = ? ORDER BY chunk",
         session.sql().own_name("ledger")
     );
-    let bound = |row: &Row, column| row.optional(column).map(|text| parsed(&text)).transpose();
-    let chunk = |row: &Row| {
+
+    let bound = |json: Option<String>| json.as_deref().map(parsed).transpose();
+    let chunk = |row: ChunkRow| {
         Ok(Chunk {
             pass,
-            number: row.integer(0)?,
-            low: bound(row, 1)?,
-            high: bound(row, 2)?,
-            start: Start { index: row.integer(3)?, carry: row.integer(4)? },
-            rows: row.integer(5)?,
-            last_slot: row.integer(6)?,
-            done: row.integer(7)? != 0,
-            done_millis: row.integer(7)?,
-            filled: row.integer(8)?,
-            digest: row.integer(9)?,
-            micros: row.integer(10)?,
+            number: row.chunk,
+            low: bound(row.low)?,
+            high: bound(row.high)?,
+            start: Start { index: row.first_index, carry: row.carry },
+            rows: row.rows_planned,
+            last_slot: row.last_slot,
+            done: row.done != 0,
+            done_millis: row.done,
+            filled: row.filled,
+            digest: row.digest,
+            micros: row.micros,
         })
     };
-    session.rows(&query, &[name.into(), pass.into()]).await?.iter().map(chunk).collect()
+    session.rows_as(&query, &[name.into(), pass.into()]).await?.into_iter().map(chunk).collect()
 }
 
 /// Returns SQL that marks a chunk as done. The statement changes nothing in these two cases:
@@ -137,7 +157,8 @@ pub(crate) async fn chunks(
 ///   operator has changed the migration's state, so this worker could be left over from an earlier
 ///   backfill.
 pub(crate) fn finish_chunk_sql(sql: &dyn Dialect) -> String {
-    let (ledger, now) = (sql.own_name("ledger"), sql.facts().now);
+    let ledger = sql.own_name("ledger");
+    let now = sql.facts().now;
     format!(
         "UPDATE {ledger} SET done = {now}, filled = ?, digest = ?, micros = ? \
          WHERE name = ? AND pass = ? AND chunk = ? AND done = 0 AND {}",
@@ -147,7 +168,8 @@ pub(crate) fn finish_chunk_sql(sql: &dyn Dialect) -> String {
 
 /// Returns an SQL condition: the migration still has the version given as parameter.
 fn version_unchanged(sql: &dyn Dialect) -> String {
-    let (ledger, state) = (sql.own_name("ledger"), sql.own_name("state"));
+    let ledger = sql.own_name("ledger");
+    let state = sql.own_name("state");
     format!("EXISTS (SELECT 1 FROM {state} s WHERE s.name = {ledger}.name AND s.version = ?)")
 }
 
@@ -176,10 +198,12 @@ pub(crate) async fn finish_chunk(
     if session.execute(&finish_chunk_sql(sql), &[found.as_slice(), &which].concat()).await? == 1 {
         return Ok(());
     }
+
+    // Nothing was marked. That is fine if an earlier attempt has committed this chunk.
     let done = format!(
-        "SELECT count(*) FROM {} WHERE name = ? AND pass = ? AND chunk = ? AND done > 0 AND {}",
-        sql.own_name("ledger"),
-        version_unchanged(sql)
+        "SELECT count(*) FROM {ledger} WHERE name = ? AND pass = ? AND chunk = ? AND done > 0 AND {is_current}",
+        ledger = sql.own_name("ledger"),
+        is_current = version_unchanged(sql)
     );
     match session.number(&done, &which).await? {
         1 => Ok(()),

@@ -18,7 +18,7 @@ pub(crate) use ledger::{
 pub use trail::Entry;
 pub(crate) use trail::{Note, note, trail};
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use crate::engine::Dialect;
 use crate::schema::Plan;
@@ -63,7 +63,10 @@ impl State {
             Some(to) if to.is_destructive() => None,
             Some(to) if to >= self.phase => Some((self.next()?, self.phase)),
             _ if self.phase.is_destructive() => None,
-            _ => Some((self.phase, self.plan.phases().take_while(|it| *it < self.phase).last()?)),
+            _ => {
+                let previous = self.plan.phases().take_while(|phase| *phase < self.phase).last()?;
+                Some((self.phase, previous))
+            }
         }
     }
 
@@ -80,7 +83,8 @@ impl State {
         self.phase > Phase::Planned && !is_removing && !self.is_contracting()
     }
 
-    /// The way on if the key has lost its new ids. New ones could differ from those that clients have.
+    /// The advice for a key that has lost its new ids. A second backfill could give the rows other
+    /// ids than those that clients have seen.
     pub(crate) fn advice_on_lost_key(&self) -> String {
         let advice = "give it its name back, or restore it with its ids from a backup";
         match self.phase < Phase::Swapped {
@@ -120,11 +124,13 @@ pub(crate) struct Transition<'a> {
 /// gap between two changes might not be enough to get a report through.
 const MERGE_GAP_MILLIS: i64 = 60_000;
 
+/// The statements that create the migrations' own tables.
 fn tables(sql: &dyn Dialect) -> Vec<String> {
     let [state, ledger, audit, instance, edited] =
         ["state", "ledger", "audit", "instance", "edited"].map(|name| sql.own_name(name));
     let text = sql.facts().long_text;
     let name = "name VARCHAR(120) NOT NULL";
+
     vec![
         format!(
             "CREATE TABLE IF NOT EXISTS {state} ({name} PRIMARY KEY, phase VARCHAR(40) NOT NULL, \
@@ -160,6 +166,7 @@ pub(crate) async fn prepare(session: &mut Session) -> Result<(), Error> {
     for statement in sql.facts().prepare.map(String::from).into_iter().chain(tables) {
         session.run(&statement).await?;
     }
+
     if let Some(query) = sql.facts().table_upgrades {
         for upgrade in session.texts(query).await? {
             session.run(&upgrade).await?;
@@ -182,15 +189,23 @@ async fn is_prepared(session: &mut Session) -> Result<bool, Error> {
     }
 }
 
+/// A row of the query in [`all`].
+#[derive(Deserialize)]
+struct PhaseRow {
+    name: String,
+    phase: String,
+}
+
 /// The names and phases of all migrations in a database.
 pub(crate) async fn all(session: &mut Session) -> Result<Vec<(String, Phase)>, Error> {
     if !is_prepared(session).await? {
         return Ok(Vec::new());
     }
+
     let query =
         format!("SELECT name, phase FROM {} ORDER BY name", session.sql().own_name("state"));
-    let rows = session.rows(&query, &[]).await?;
-    rows.iter().map(|row| Ok((row.text(0)?, phase(&row.text(1)?)?))).collect()
+    let rows = session.rows_as::<PhaseRow>(&query, &[]).await?;
+    rows.into_iter().map(|row| Ok((row.name, phase(&row.phase)?))).collect()
 }
 
 /// The states of all migrations in a database.
@@ -208,12 +223,15 @@ pub(crate) async fn now(session: &mut Session) -> Result<i64, Error> {
     session.number(&query, &[]).await
 }
 
+/// Stores a new migration in the phase `planned`.
 pub(crate) async fn create(session: &mut Session, plan: &Plan) -> Result<(), Error> {
     let sql = session.sql();
-    let (state, audit) = (sql.own_name("state"), sql.own_name("audit"));
+    let state = sql.own_name("state");
+    let audit = sql.own_name("audit");
     if let Some(found) = find(session, &plan.name).await? {
         return Err(Error::Exists { name: plan.name.clone(), phase: found.phase });
     }
+
     // A new migration can reuse the name of an earlier one, while a worker of the earlier one is
     // still running. If versions started at 1 again, that worker could see the version that it
     // expects, and carry on writing. So continue above all earlier versions. Each of them wrote an
@@ -251,19 +269,35 @@ pub(crate) async fn delete(
     Ok(())
 }
 
+/// A row of the query in [`find`].
+#[derive(Deserialize)]
+struct StateRow {
+    phase: String,
+    version: i64,
+    paused: bool,
+    plan: String,
+    under_way: Option<String>,
+    steps_began: i64,
+    steps_ended: i64,
+}
+
+/// Reads the state of a migration, if it exists. Unlike `load`, this needs our tables to exist.
 pub(crate) async fn find(session: &mut Session, name: &str) -> Result<Option<State>, Error> {
     let state = session.sql().own_name("state");
     let query = format!(
         "SELECT phase, version, paused, plan, under_way, steps_began, steps_ended FROM {state} WHERE name = ?"
     );
-    let Some(row) = session.row(&query, &[name.into()]).await? else { return Ok(None) };
+    let Some(row) = session.row_as::<StateRow>(&query, &[name.into()]).await? else {
+        return Ok(None);
+    };
+
     Ok(Some(State {
-        phase: phase(&row.text(0)?)?,
-        version: row.integer(1)?,
-        paused: row.integer(2)? != 0,
-        plan: format::read(&row.text(3)?)?,
-        under_way: row.optional(4).map(|name| phase(&name)).transpose()?,
-        steps_millis: (row.integer(5)?, row.integer(6)?),
+        phase: phase(&row.phase)?,
+        version: row.version,
+        paused: row.paused,
+        plan: format::read(&row.plan)?,
+        under_way: row.under_way.as_deref().map(phase).transpose()?,
+        steps_millis: (row.steps_began, row.steps_ended),
     }))
 }
 
@@ -283,8 +317,11 @@ pub(crate) async fn shift(
     why: &Note,
 ) -> Result<State, Error> {
     let Transition { phase, under_way, plan, resets_shadow_reads } = *to;
-    let (state, now) = (session.sql().own_name("state"), session.sql().facts().now);
+    let state = session.sql().own_name("state");
+    let now = session.sql().facts().now;
+
     let mut set = format!("UPDATE {state} SET phase = ?, under_way = ?, plan = ?");
+    // Record when the steps of a phase change begin, and when they end.
     match (seen.under_way, under_way) {
         (None, Some(_)) => {
             set += &format!(
@@ -296,12 +333,14 @@ pub(crate) async fn shift(
     }
     let values =
         [phase.name().into(), under_way.map(Phase::name).into(), format::write(plan)?.into()];
+
     session.run(session.sql().facts().begin).await?;
     let done = match compare_and_set(session, &set, &values, &plan.name, seen.version, why).await {
         Ok(()) if resets_shadow_reads => instances::forget_compared(session, &plan.name).await,
         done => done,
     };
     session.end(done).await?;
+
     Ok(State { phase, under_way, version: seen.version + 1, plan: plan.clone(), ..seen.clone() })
 }
 

@@ -1,10 +1,10 @@
 //! The audit trail records what each operator did and when, and the results of all checks.
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use crate::Error;
 use crate::options::Options;
-use crate::session::{Row, Session};
+use crate::session::Session;
 
 /// An entry of the audit trail.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -40,9 +40,11 @@ impl Note {
 
 /// Appends an entry to the audit trail.
 pub(crate) async fn note(session: &mut Session, name: &str, entry: &Note) -> Result<(), Error> {
-    let (audit, now) = (session.sql().own_name("audit"), session.sql().facts().now);
+    let audit = session.sql().own_name("audit");
+    let now = session.sql().facts().now;
     let next = format!("SELECT coalesce(max(entry), 0) + 1 FROM {audit} WHERE name = ?");
     let number = session.number(&next, &[name.into()]).await?;
+
     let sql = format!(
         "INSERT INTO {audit} (name, entry, at_millis, who, event, detail) VALUES (?, ?, {now}, ?, ?, ?)"
     );
@@ -56,18 +58,22 @@ pub(crate) async fn note(session: &mut Session, name: &str, entry: &Note) -> Res
     session.execute(&sql, &values).await.map(drop)
 }
 
+/// A row of the query in [`trail`].
+#[derive(Deserialize)]
+struct EntryRow {
+    at_millis: i64,
+    who: String,
+    event: String,
+    detail: String,
+}
+
 /// The audit trail, the oldest entry first.
 pub(crate) async fn trail(session: &mut Session, name: &str) -> Result<Vec<Entry>, Error> {
     let audit = session.sql().own_name("audit");
     let query =
         format!("SELECT at_millis, who, event, detail FROM {audit} WHERE name = ? ORDER BY entry");
-    let entry = |row: &Row| {
-        Ok(Entry {
-            at_millis: row.integer(0)?,
-            who: row.text(1)?,
-            event: row.text(2)?,
-            detail: row.text(3)?,
-        })
-    };
-    session.rows(&query, &[name.into()]).await?.iter().map(entry).collect()
+
+    let entry =
+        |EntryRow { at_millis, who, event, detail }| Entry { at_millis, who, event, detail };
+    Ok(session.rows_as(&query, &[name.into()]).await?.into_iter().map(entry).collect())
 }

@@ -1,5 +1,12 @@
 //! Revises the plan of a running migration: follows what the app has changed, and appends what it
 //! has added.
+//!
+//! An `Extent` holds the lengths of the plan's lists, so `before` marks where the appended part
+//! begins. An *adoption* (`idgen migrate adopt`) updates a running migration after the app has
+//! changed its schema. A *carrier* is a column that holds migrated ids: the key
+//! (`plan.carriers[0]`), or a reference to it. A *twin* is the copy of an index or a constraint on
+//! the new columns. A *finding* is a message in the plan: `Finding::care` warns, and
+//! `Finding::stop` blocks the migration.
 
 use super::addition::Addition;
 use super::comparison::Difference;
@@ -27,22 +34,32 @@ pub(crate) async fn revised(
     links: &Links,
 ) -> Result<Plan, Error> {
     let others = sharing::others(session, &known.name).await?;
+
+    // Follow the changes.
     let mut plan = known.clone();
     plan.forget_variants();
     let mut repairs = known.repairs();
     for difference in differences {
-        difference.edit.iter().for_each(|edit| plan.apply(edit));
+        if let Some(edit) = &difference.edit {
+            plan.apply(edit);
+        }
         repairs.extend(&difference.repairs);
     }
-    let additions = Vec::from_iter(differences.iter().filter_map(|it| it.addition.clone()));
+
+    let additions =
+        Vec::from_iter(differences.iter().filter_map(|difference| difference.addition.clone()));
     // A changed foreign key needs a new twin, just like an added one.
     let tables = plan.tables.clone();
     plan.references
-        .retain(|it| !additions.contains(&Addition::foreign_key(&tables[it.table], &it.name)));
+        .retain(|key| !additions.contains(&Addition::foreign_key(&tables[key.table], &key.name)));
+
+    // Append what the app has added, and what the operator has declared.
     let before = plan.extent();
     let declared = links.columns(catalog)?;
     check_undeclared(known, catalog, &declared)?;
     let catalog = extend(catalog, &others, &additions, declared, &mut plan)?;
+
+    // Examine the appended part as a new plan is examined.
     if *phase >= Phase::Constrained {
         check_twins_stay(&plan, before)?;
     }
@@ -53,19 +70,24 @@ pub(crate) async fn revised(
     links::record(session, &catalog, links, &mut plan).await?;
     check_rows(session, &plan, before).await?;
     check_no_nulls(session, &plan, &repairs).await?;
+
     let backlog = plan.backlog(before, &repairs.restored);
     find_fired(session, &mut plan, &backlog).await?;
     // Once the backfill has ended, no open chunk depends on the key that a table had then.
     if *phase >= Phase::Backfilled && known.adopting().is_none() {
-        backlog.tables().into_iter().for_each(|table| renew_key(&catalog, &mut plan.tables[table]));
+        for table in backlog.tables() {
+            renew_key(&catalog, &mut plan.tables[table]);
+        }
     }
+
+    // Keep only the findings that are new, and record the adoption if it has anything to do.
     let mut found = plan.findings.split_off(known.findings.len());
     found.retain(|finding| !known.findings.contains(finding));
     let has_work = !found.is_empty()
         || plan.extent() != before
         || !repairs.restored.is_empty()
         || !repairs.unwatched.is_empty()
-        || differences.iter().any(|it| it.edit.is_some());
+        || differences.iter().any(|difference| difference.edit.is_some());
     plan.findings.extend(found);
     if has_work {
         let before = known.adopting().unwrap_or(before);
@@ -79,11 +101,12 @@ pub(crate) async fn revised(
 fn repaired(catalog: &Catalog, plan: &Plan, repairs: &Repairs) -> Catalog {
     let place = |table: usize| plan.place(&catalog.tables[table]);
     let mut repaired = catalog.clone();
-    repaired.indexes.retain(|it| {
-        !place(it.index.table).is_some_and(|table| repairs.removes_index(table, &it.index.name))
+    repaired.indexes.retain(|found| {
+        !place(found.index.table)
+            .is_some_and(|table| repairs.removes_index(table, &found.index.name))
     });
-    repaired.references.retain(|it| {
-        !place(it.table).is_some_and(|table| repairs.removes_foreign_key(table, &it.name))
+    repaired.references.retain(|key| {
+        !place(key.table).is_some_and(|table| repairs.removes_foreign_key(table, &key.name))
     });
     repaired
 }
@@ -107,10 +130,10 @@ fn check_undeclared(
     let settled = &plan.carriers[..plan.adopting().unwrap_or(plan.extent()).carriers];
     for (table, column) in declared {
         let table = &catalog.tables[*table];
-        if settled
-            .iter()
-            .any(|it| plan.tables[it.table].is_same(table) && it.column.name == *column)
-        {
+        let is_this_column = |carrier: &Carrier| {
+            plan.tables[carrier.table].is_same(table) && carrier.column.name == *column
+        };
+        if settled.iter().any(is_this_column) {
             return Err(Error::Schema(format!(
                 "{}.{column} is in the plan already, and its declaration cannot change: dismiss a \
                  further type, and replace its ids from the mapping after the last phase",
@@ -123,19 +146,23 @@ fn check_undeclared(
 
 /// Checks that no added column is part of an index or a foreign key whose twin exists already.
 fn check_twins_stay(plan: &Plan, before: Extent) -> Result<(), Error> {
-    let indexes = plan.indexes[..before.indexes].iter().map(|it| (it.table, &it.name, &it.columns));
-    let references = plan.references[..before.references].iter();
-    for (table, name, columns) in
-        indexes.chain(references.map(|it| (it.table, &it.name, &it.columns)))
-    {
-        let is_part = |it: &&Carrier| it.table == table && columns.contains(&it.column.name);
-        if let Some(carrier) = plan.carriers_since(before).iter().find(is_part) {
-            return Err(Error::Schema(format!(
-                "{}.{} is part of {name}, whose twin has its old ids: roll back to backfilled, \
-                 which keeps all new ids, and adopt it there",
-                plan.tables[table].name, carrier.column.name
-            )));
-        }
+    let check = |table: usize, name: &str, columns: &[String]| {
+        let is_part =
+            |carrier: &&Carrier| carrier.table == table && columns.contains(&carrier.column.name);
+        let Some(carrier) = plan.carriers_since(before).iter().find(is_part) else { return Ok(()) };
+        Err(Error::Schema(format!(
+            "{table}.{column} is part of {name}, whose twin has its old ids: roll back to \
+             backfilled, which keeps all new ids, and adopt it there",
+            table = plan.tables[table].name,
+            column = carrier.column.name
+        )))
+    };
+
+    for index in &plan.indexes[..before.indexes] {
+        check(index.table, &index.name, &index.columns)?;
+    }
+    for key in &plan.references[..before.references] {
+        check(key.table, &key.name, &key.columns)?;
     }
     Ok(())
 }
@@ -152,7 +179,10 @@ async fn inspect(
 ) -> Result<(), Error> {
     let without = inspected(session, known).await?;
     let with = inspected(session, plan).await?;
-    plan.findings.extend(with.findings.iter().filter(|it| !without.findings.contains(it)).cloned());
+    plan.findings.extend(
+        with.findings.iter().filter(|finding| !without.findings.contains(finding)).cloned(),
+    );
+
     for table in before.tables..plan.tables.len() {
         plan.tables[table].rewritten = with.tables[table].rewritten;
         for property in [Property::Locked(table), Property::IdentityIndex(table)] {
@@ -180,17 +210,22 @@ async fn check_rows(session: &mut Session, plan: &Plan, before: Extent) -> Resul
         let count = session.number(&dialect(plan.engine).dangling(plan, reference), &[]).await?;
         counts.push((reference.table, &reference.name, count));
     }
-    for carrier in plan.carriers_since(before).iter().filter(|it| plan.declared(it).is_some()) {
+    for carrier in
+        plan.carriers_since(before).iter().filter(|carrier| plan.declared(carrier).is_some())
+    {
         let count = links::count_dangling(session, plan, carrier).await?;
         counts.push((carrier.table, &carrier.column.name, count));
     }
-    let Some((table, name, count)) = counts.into_iter().find(|it| it.2 > 0) else { return Ok(()) };
+
+    let Some((table, name, count)) = counts.into_iter().find(|&(_, _, count)| count > 0) else {
+        return Ok(());
+    };
     Err(Error::Schema(format!(
-        "{} of {} {} to no old id of {} through {name}: correct or clear these references first",
-        plural::rows(count),
-        plan.tables[table].name,
-        plural::form(count, "refers", "refer"),
-        plan.root().name
+        "{rows} of {table} {refer} to no old id of {root} through {name}: correct or clear these references first",
+        rows = plural::rows(count),
+        table = plan.tables[table].name,
+        refer = plural::form(count, "refers", "refer"),
+        root = plan.root().name
     )))
 }
 
@@ -207,18 +242,19 @@ async fn check_no_nulls(
         if repairs.restored.contains(carrier) {
             continue;
         }
+
         let table = plan.carriers[*carrier].table;
         let query = format!(
-            "SELECT count(*) FROM {} WHERE {} IS NULL",
-            sql.table(plan, table),
-            sql.quote(column)
+            "SELECT count(*) FROM {table} WHERE {column} IS NULL",
+            table = sql.table(plan, table),
+            column = sql.quote(column)
         );
         let count = session.number(&query, &[]).await?;
         if count > 0 {
             return Err(Error::Schema(format!(
-                "{column} is NULL in {} of {}, so it cannot become NOT NULL: correct that first",
-                plural::rows(count),
-                plan.tables[table].name
+                "{column} is NULL in {rows} of {table}, so it cannot become NOT NULL: correct that first",
+                rows = plural::rows(count),
+                table = plan.tables[table].name
             )));
         }
     }
@@ -232,10 +268,11 @@ async fn find_fired(
     backlog: &Backlog,
 ) -> Result<(), Error> {
     for table in backlog.tables() {
-        let carriers = backlog.carriers.iter().filter(|it| it.table == table);
+        // Ask about this table alone, with a plan that has only its added columns.
+        let carriers = backlog.carriers.iter().filter(|carrier| carrier.table == table);
         let alone = Plan {
             tables: vec![plan.tables[table].clone()],
-            carriers: carriers.map(|it| Carrier { table: 0, ..it.clone() }).collect(),
+            carriers: carriers.map(|carrier| Carrier { table: 0, ..carrier.clone() }).collect(),
             references: Vec::new(),
             ..plan.clone()
         };

@@ -1,4 +1,7 @@
 //! Finds out whether two migrations would change the same columns.
+//!
+//! A *carrier* is a column that holds migrated ids: the key (`plan.carriers[0]`), or a reference to
+//! it.
 
 use super::sharing::may_share;
 use crate::schema::{Carrier, Plan};
@@ -12,7 +15,10 @@ pub(crate) fn check(plan: &Plan, others: &[State]) -> Result<(), Error> {
             return Err(Error::Shared { what, name: other.plan.name.clone(), phase: other.phase });
         }
     }
-    over_copies(plan, others).map_or(Ok(()), |(_, error)| Err(error))
+    match over_copies(plan, others) {
+        Some((_, error)) => Err(error),
+        None => Ok(()),
+    }
 }
 
 /// Finds a migration that cannot run beside `plan`, because one of the two copies whole tables.
@@ -20,19 +26,23 @@ pub(crate) fn check(plan: &Plan, others: &[State]) -> Result<(), Error> {
 /// A copy would lack the other migration's columns and triggers. If both copy tables, a foreign key
 /// between them is enough, because each would miss the foreign keys of the other's copies.
 pub(crate) fn over_copies<'a>(plan: &Plan, others: &'a [State]) -> Option<(&'a State, Error)> {
-    let mut others =
-        others.iter().filter(|it| it.phase != Phase::Contracted && it.plan.name != plan.name);
+    let mut others = others
+        .iter()
+        .filter(|other| other.phase != Phase::Contracted && other.plan.name != plan.name);
     others.find_map(|other| {
         let theirs = other.plan.table_copies();
         if plan.table_copies().is_none() && theirs.is_none() {
             return None;
         }
-        let what = match plan.tables.iter().find(|it| other.plan.place(it).is_some()) {
+
+        let what = match plan.tables.iter().find(|table| other.plan.place(table).is_some()) {
             Some(table) => format!("the table {} is", table.name),
             None => {
                 let copies = plan.table_copies().and(theirs)?;
-                let table =
-                    plan.tables.iter().find(|it| copies.is_linked_to(&other.plan, &it.name))?;
+                let table = plan
+                    .tables
+                    .iter()
+                    .find(|table| copies.is_linked_to(&other.plan, &table.name))?;
                 format!("a foreign key of the table {} is", table.name)
             }
         };
@@ -56,6 +66,7 @@ fn shared(plan: &Plan, other: &State) -> Option<String> {
         if plan.is_rebuilt() || live.is_rebuilt() {
             return Some(format!("the table {} is", table.name));
         }
+
         for mine in plan.carriers_of(number) {
             let same = |carrier: &Carrier| {
                 carrier.column.name == mine.column.name || carrier.new == mine.new
@@ -64,17 +75,19 @@ fn shared(plan: &Plan, other: &State) -> Option<String> {
                 return Some(format!("{} of {} is", mine.column.name, table.name));
             }
         }
-        let both = |columns: &[String]| {
+
+        let has_columns_of_both = |columns: &[String]| {
             plan.carriers_of(number).any(|carrier| columns.contains(&carrier.column.name))
                 && live.carriers_of(theirs).any(|carrier| columns.contains(&carrier.column.name))
         };
+
         let shares = may_share(plan, number) && may_share(live, theirs);
         let indexes = plan.indexes.iter().filter(|index| index.table == number && !shares);
         let references = plan.references.iter().filter(|reference| reference.table == number);
         let mut held = indexes
             .map(|index| (&index.name, &index.columns))
             .chain(references.map(|reference| (&reference.name, &reference.columns)));
-        if let Some((name, _)) = held.find(|(_, columns)| both(columns)) {
+        if let Some((name, _)) = held.find(|(_, columns)| has_columns_of_both(columns)) {
             return Some(format!("a column of {name} of {} is", table.name));
         }
     }

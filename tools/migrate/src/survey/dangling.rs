@@ -31,9 +31,13 @@ pub(crate) async fn dangling_indirectly(
     session: &mut Session,
     plan: &Plan,
 ) -> Result<Vec<Check>, Error> {
+    // A widening that copies whole tables takes their rows as they are.
+    if plan.table_copies().is_some() {
+        return Ok(Vec::new());
+    }
+
     let mut checks = Vec::new();
-    // The copy of a table takes its rows as they are.
-    for reference in plan.references.iter().filter(|_| plan.table_copies().is_none()) {
+    for reference in &plan.references {
         if !is_looked_up(plan, reference) && !may_dangle(plan, reference) {
             let found = dangling(session, plan, reference).await?;
             checks.extend(found.map(|found| Check::new(REFERENCES, false, found)));
@@ -61,8 +65,13 @@ async fn dangling(
 ) -> Result<Option<String>, Error> {
     let query = dialect(plan.engine).dangling(plan, reference);
     let count = session.number(&query, &[]).await?;
-    let (from, to) = (&plan.tables[reference.table].name, &plan.tables[reference.to].name);
-    Ok((count > 0).then(|| format!(
+    if count == 0 {
+        return Ok(None);
+    }
+
+    let from = &plan.tables[reference.table].name;
+    let to = &plan.tables[reference.to].name;
+    Ok(Some(format!(
         "{rows} of {from} {refer} to no row of {to} through {}: clear these references, or delete \
          the rows",
         reference.name,

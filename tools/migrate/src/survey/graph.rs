@@ -1,5 +1,10 @@
 //! Finds the columns that hold migrated ids: the key, and every column that refers to it directly
 //! or indirectly. Also finds the indexes and constraints on these columns.
+//!
+//! Other migrations may have twins of the same indexes. Those *variants* are left out here. A
+//! *carrier* is a column that holds migrated ids: the key (`plan.carriers[0]`), or a reference to
+//! it. A *twin* is the copy of an index or a constraint on the new columns. A *finding* is a
+//! message in the plan: `Finding::care` warns, and `Finding::stop` blocks the migration.
 
 use std::collections::BTreeSet;
 
@@ -30,11 +35,14 @@ pub(super) fn graph(
     let catalog =
         &without_variants(catalog, others, |table, columns| graph.holds_ids(table, columns));
     let graph = Graph { catalog, ..graph };
+
     let mut findings = Vec::new();
     let tables: Vec<_> = graph.order.iter().map(|table| with_key(catalog, *table)).collect();
-    if dialect(engine).row_places("", 1).is_none() {
+    let can_locate_rows = dialect(engine).row_places("", 1).is_some();
+    if !can_locate_rows {
         findings.extend(tables.iter().filter(|table| table.key.is_empty()).map(keyless));
     }
+
     let carriers = graph.carriers(&wish.suffix, 0)?;
     let holds = |table: usize, columns: &[String]| graph.holds_ids(table, columns);
     let mut plan = Plan {
@@ -53,10 +61,12 @@ pub(super) fn graph(
         keep_key: wish.keep_key,
         definitions: graph.definitions(),
     };
+
     plan.set(Property::WholeDefinitions, true);
     plan.read_settings(catalog, 0);
     plan.findings.extend(without_twin(catalog, &holds, &plan));
     graph.add_indexes(&mut plan, |_| true);
+
     let outside = outside_partitioned(&plan, catalog);
     plan.findings.extend(outside.into_iter().map(|what| Finding::stop(OUTSIDE, what)));
     let room = super::losses::room(&plan);
@@ -77,23 +87,30 @@ pub(super) fn extend(
 ) -> Result<Catalog, Error> {
     let known = &plan.clone();
     let before = plan.extent();
+
+    // Search again, starting from the columns that the plan has already.
     let mut found = Vec::new();
     for Carrier { table, column, .. } in &plan.carriers {
         let table = &plan.tables[*table];
-        let number = catalog.tables.iter().position(|it| it.is_same(table));
+        let number = catalog.tables.iter().position(|found| found.is_same(table));
         let gone =
             || Error::Schema(format!("{} was dropped; create it again as it was", table.name));
         found.push((number.ok_or_else(gone)?, column.name.clone()));
     }
+
     let graph = Graph::from(catalog, found, declared);
     let plain = without_variants(catalog, others, |table, columns| graph.holds_ids(table, columns));
     let graph = Graph { catalog: &plain, ..graph };
+
     plan.tables.extend(graph.order[before.tables..].iter().map(|table| with_key(&plain, *table)));
     plan.carriers.extend(graph.carriers(&known.suffix, before.carriers)?);
     plan.read_settings(&plain, before.carriers);
     let has_added_column = |table: usize, columns: &[String]| {
-        graph.found[before.carriers..].iter().any(|(t, c)| *t == table && columns.contains(c))
+        graph.found[before.carriers..]
+            .iter()
+            .any(|(number, name)| *number == table && columns.contains(name))
     };
+
     for reference in graph.references() {
         let addition = Addition::foreign_key(&plan.tables[reference.table], &reference.name);
         let is_added = additions.contains(&addition)
@@ -102,19 +119,15 @@ pub(super) fn extend(
             plan.references.push(reference);
         }
     }
-    let had_ids =
-        |table: usize, columns: &[String]| known.holds_old_ids(&plain.tables[table], columns);
-    let mut earlier = without_twin(&plain, &had_ids, known);
-    // The app may have added a loss on known columns. Only the plan's findings can tell, and only if
-    // this release has worded them.
-    earlier.retain(|finding| finding.name != LOST || !known.has(Property::WholeDefinitions));
-    let all = without_twin(&plain, &|table, columns| graph.holds_ids(table, columns), plan);
-    plan.findings.extend(all.into_iter().filter(|finding| !earlier.contains(finding)));
+    graph.add_new_losses(known, plan);
+
     let is_added = |index: &Index| {
         let addition = Addition::index(&plain.tables[index.table], &index.name);
-        let is_it =
-            |it: &Index| Some(it.table) == graph.place(index.table) && it.name == index.name;
-        !known.indexes.iter().cloned().chain(known.added_indexes()).any(|it| is_it(&it))
+        let is_same = |other: Index| {
+            Some(other.table) == graph.place(index.table) && other.name == index.name
+        };
+        let is_known = known.indexes.iter().cloned().chain(known.added_indexes()).any(is_same);
+        !is_known
             && (has_added_column(index.table, &index.columns) || additions.contains(&addition))
     };
     graph.add_indexes(plan, is_added);
@@ -144,7 +157,7 @@ pub(super) fn copy_of_index(
         // index from a plain list of columns.
         (twin, None) => {
             let is_weaker = twin.is_some() && index.unique && !plan.keep_key;
-            let finding = is_weaker.then(|| compares_differently(plan, &index));
+            let finding = if is_weaker { Some(compares_differently(plan, &index)) } else { None };
             (Some(PlannedIndex { index, shape: None }), finding)
         }
     }
@@ -175,6 +188,7 @@ impl<'a> Graph<'a> {
         }
         // A partition key cannot be replaced, so its foreign key stays outside the migration.
         let found = catalog.with_referring(found, &catalog.partition_keys);
+
         let mut order = Vec::new();
         for (table, _) in &found {
             if !order.contains(table) {
@@ -191,7 +205,9 @@ impl<'a> Graph<'a> {
 
     /// Whether one of these columns holds ids.
     fn holds_ids(&self, table: usize, columns: &[String]) -> bool {
-        columns.iter().any(|column| self.found.iter().any(|(t, c)| *t == table && c == column))
+        columns.iter().any(|column| {
+            self.found.iter().any(|(number, name)| *number == table && name == column)
+        })
     }
 
     /// The columns that hold ids from `first` on, each with the name of its new column.
@@ -203,9 +219,11 @@ impl<'a> Graph<'a> {
                 suffix.len()
             )));
         }
+
         let mut carriers = Vec::new();
         for (table, name) in &self.found[first..] {
-            let named = |name: &str| self.catalog.columns_of(*table).find(|c| c.name == name);
+            let named =
+                |name: &str| self.catalog.columns_of(*table).find(|column| column.name == name);
             let column = named(name).ok_or_else(|| Error::Schema(format!("no column {name}")))?;
             let new = suffixed(name, suffix);
             if named(&new).is_some() {
@@ -220,13 +238,35 @@ impl<'a> Graph<'a> {
         Ok(carriers)
     }
 
+    /// Adds a finding for each object that can get no twin, unless the earlier plan `known` had that
+    /// problem too.
+    fn add_new_losses(&self, known: &Plan, plan: &mut Plan) {
+        let catalog = self.catalog;
+        let had_ids =
+            |table: usize, columns: &[String]| known.holds_old_ids(&catalog.tables[table], columns);
+        let mut earlier = without_twin(catalog, &had_ids, known);
+
+        // The app may also have added such an object to the known columns. So report all losses, and
+        // let the caller remove those that the plan has already. That does not work for the plans of
+        // earlier releases, whose findings have other words.
+        if known.has(Property::WholeDefinitions) {
+            earlier.retain(|finding| finding.name != LOST);
+        }
+
+        let all = without_twin(catalog, &|table, columns| self.holds_ids(table, columns), plan);
+        plan.findings.extend(all.into_iter().filter(|finding| !earlier.contains(finding)));
+    }
+
     /// Adds to the plan each wanted index that can be copied to the new columns. Adds a finding for
     /// each that cannot.
     fn add_indexes(&self, plan: &mut Plan, is_wanted: impl Fn(&Index) -> bool) {
         for found in &self.catalog.indexes {
             let index = &found.index;
-            let holds = self.holds_ids(index.table, &index.columns) && is_wanted(index);
-            let Some(table) = self.place(index.table).filter(|_| holds) else { continue };
+            let Some(table) = self.place(index.table) else { continue };
+            if !self.holds_ids(index.table, &index.columns) || !is_wanted(index) {
+                continue;
+            }
+
             let (copy, finding) = copy_of_index(plan, table, found);
             plan.findings.extend(finding);
             if let Some(PlannedIndex { index, shape }) = copy {
@@ -238,11 +278,15 @@ impl<'a> Graph<'a> {
 
     /// The foreign keys between columns that hold ids.
     fn references(&self) -> Vec<Reference> {
-        let holds = |r: &&Reference| {
-            self.holds_ids(r.table, &r.columns) && self.holds_ids(r.to, &r.to_columns)
+        let holds = |key: &&Reference| {
+            self.holds_ids(key.table, &key.columns) && self.holds_ids(key.to, &key.to_columns)
         };
-        let placed = |r: &Reference| {
-            Some(Reference { table: self.place(r.table)?, to: self.place(r.to)?, ..r.clone() })
+        let placed = |key: &Reference| {
+            Some(Reference {
+                table: self.place(key.table)?,
+                to: self.place(key.to)?,
+                ..key.clone()
+            })
         };
         self.catalog.references.iter().filter(holds).filter_map(placed).collect()
     }
@@ -269,20 +313,27 @@ fn rewritten(plan: &Plan) -> impl Iterator<Item = Finding> {
 /// which are taken from the table's most suitable unique index.
 fn with_key(catalog: &Catalog, table: usize) -> Table {
     let mut found = catalog.tables[table].clone();
+
     let of_table = catalog.indexes.iter().filter(|found| found.index.table == table);
     let keys = of_table.filter_map(|found| {
         let columns = found.index.columns.get(..found.unique_by)?;
-        (!columns.is_empty()).then_some((found, columns))
+        if columns.is_empty() { None } else { Some((found, columns)) }
     });
-    let nullable: BTreeSet<_> =
-        catalog.columns_of(table).filter(|c| c.nullable).map(|c| c.name.as_str()).collect();
+
+    let nullable: BTreeSet<_> = catalog
+        .columns_of(table)
+        .filter(|column| column.nullable)
+        .map(|column| column.name.as_str())
+        .collect();
     let has_no_nulls = |(found, columns): &(&FoundIndex, &[String])| {
         found.index.primary || !columns.iter().any(|column| nullable.contains(column.as_str()))
     };
+
     // Primary keys are best, then indexes on plain columns.
     let best = |(found, _): &(&FoundIndex, &[String])| (found.index.primary, found.odd.is_none());
     if let Some((_, key)) = keys.filter(has_no_nulls).max_by_key(best) {
-        let named = |name: &String| catalog.columns_of(table).find(|c| c.name == *name).cloned();
+        let named =
+            |name: &String| catalog.columns_of(table).find(|column| column.name == *name).cloned();
         found.key = key.iter().filter_map(named).collect();
     }
     found
@@ -291,7 +342,7 @@ fn with_key(catalog: &Catalog, table: usize) -> Table {
 /// Chooses another key for the backfill of a table, if a column of its key was dropped or renamed.
 pub(super) fn renew_key(catalog: &Catalog, table: &mut Table) {
     if table.key.iter().any(|column| catalog.column(table, &column.name).is_none())
-        && let Some(number) = catalog.tables.iter().position(|it| it.is_same(table))
+        && let Some(number) = catalog.tables.iter().position(|found| found.is_same(table))
     {
         table.key = with_key(catalog, number).key;
     }

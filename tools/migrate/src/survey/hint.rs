@@ -1,4 +1,7 @@
 //! Judges by its name and its definition whether a column may refer to the migrated table.
+//!
+//! The *root* is the migrated table. A *polymorphic* column refers to rows of several tables, and
+//! its *type column* says which table each row means.
 
 use super::naming::{
     fits_better, is_named_after, is_named_after_noun, is_named_after_user, names_whole_table, role,
@@ -30,35 +33,54 @@ pub(super) enum Hint {
     Nothing,
 }
 
+/// Returns the first hint that fits, in the order of their strength.
 pub(super) fn hint(catalog: &Catalog, plan: &Plan, table: &Table, column: &Column) -> Hint {
-    let (words, root) = (words_of(&column.name), plan.root());
-    let is_named = is_named_after(&column.name, &root.name, &plan.key().column.name)
-        || is_list(column) && words.last() == words_of(&root.name).last();
-    // A table competes for the name only if its key has other ids than the migrated ones.
-    let has_own_key = |other: &Table, key: &Column| {
-        catalog.is_primary_key(other, key) && !is_carrier(plan, other, key)
-    };
-    let competes = |(other, key)| fits_better(&column.name, other, root) && has_own_key(other, key);
-    if is_named && !catalog.all_columns().any(competes)
-        || role(&column.name) == "parent" && table.is_same(root)
-    {
-        Hint::Root
-    } else if numbers_own_rows(catalog, plan, table, column) {
-        Hint::Other
-    } else if let Some(types) = type_column(catalog, table, column) {
-        Hint::Polymorphic { types: types.clone(), among: "1 = 1".into() }
-    } else if words.concat() == "parentid"
-        || column.is_counted()
-        || catalog.tables.iter().any(|other| names_a_row_of(catalog, plan, other, table, column))
-    {
-        Hint::Other
-    } else if matches!(&words[..], [_, .., last] if REFERRING.contains(&last.as_str())) {
+    if names_the_root(catalog, plan, table, column) {
+        return Hint::Root;
+    }
+    if numbers_own_rows(catalog, plan, table, column) {
+        return Hint::Other;
+    }
+    if let Some(types) = type_column(catalog, table, column) {
+        return Hint::Polymorphic { types: types.clone(), among: "1 = 1".into() };
+    }
+
+    let words = words_of(&column.name);
+    let names_own_parent = words.concat() == "parentid";
+    let names_table = |other| names_a_row_of(catalog, plan, other, table, column);
+    if names_own_parent || column.is_counted() || catalog.tables.iter().any(names_table) {
+        return Hint::Other;
+    }
+
+    let ends_like_reference =
+        matches!(&words[..], [_, .., last] if REFERRING.contains(&last.as_str()));
+    if ends_like_reference {
         Hint::Referring
     } else if catalog.is_primary_key(table, column) {
         Hint::Key
     } else {
         Hint::Nothing
     }
+}
+
+/// Whether a column's name stands for the migrated table, and fits no other table better.
+fn names_the_root(catalog: &Catalog, plan: &Plan, table: &Table, column: &Column) -> bool {
+    let root = plan.root();
+    if role(&column.name) == "parent" && table.is_same(root) {
+        return true;
+    }
+
+    let is_list_of_rows =
+        is_list(column) && words_of(&column.name).last() == words_of(&root.name).last();
+    let is_named =
+        is_list_of_rows || is_named_after(&column.name, &root.name, &plan.key().column.name);
+
+    // A table competes for the name only if its key has other ids than the migrated ones.
+    let has_own_key = |other: &Table, key: &Column| {
+        catalog.is_primary_key(other, key) && !is_carrier(plan, other, key)
+    };
+    let competes = |(other, key)| fits_better(&column.name, other, root) && has_own_key(other, key);
+    is_named && !catalog.all_columns().any(competes)
 }
 
 /// Whether a column is one of the plan's old or new columns.
@@ -72,8 +94,10 @@ pub(super) fn is_carrier(plan: &Plan, table: &Table, Column { name, .. }: &Colum
 /// Whether a column numbers the rows of its own table, as `event_id` does in `events`.
 fn numbers_own_rows(catalog: &Catalog, plan: &Plan, table: &Table, column: &Column) -> bool {
     // SQLite counts in every INTEGER PRIMARY KEY, even if the app always writes a reference there.
-    column.is_counted() && !dialect(plan.engine).facts().integer_keys_count
-        || catalog.is_primary_key(table, column) && is_named_after(&column.name, &table.name, "id")
+    let has_own_counter = column.is_counted() && !dialect(plan.engine).facts().integer_keys_count;
+    let is_own_key =
+        catalog.is_primary_key(table, column) && is_named_after(&column.name, &table.name, "id");
+    has_own_counter || is_own_key
 }
 
 /// Whether the name of a column of `table` stands for a row of `other`.
@@ -84,9 +108,14 @@ fn names_a_row_of(
     table: &Table,
     column: &Column,
 ) -> bool {
-    is_named_after(&column.name, &other.name, "id")
-        && (!is_join_table(catalog, other) && !gives_a_role(catalog, plan, other, column)
-            || !other.is_same(table) && names_whole_table(&column.name, other))
+    if !is_named_after(&column.name, &other.name, "id") {
+        return false;
+    }
+
+    let has_full_name = !other.is_same(table) && names_whole_table(&column.name, other);
+    let only_links_rows =
+        is_join_table(catalog, other) || gives_a_role(catalog, plan, other, column);
+    has_full_name || !only_links_rows
 }
 
 /// Whether a table may only give a role to rows of the migrated table, as `review_assignees` does with

@@ -1,4 +1,10 @@
 //! What the operator says about columns without a foreign key.
+//!
+//! The operator *declares* a column that refers to the migrated table, and *dismisses* one that
+//! does not. A *polymorphic* column refers to rows of several tables, and its *type column* says
+//! which table each row means. A *carrier* is a column that holds migrated ids: the key
+//! (`plan.carriers[0]`), or a reference to it. A *finding* is a message in the plan:
+//! `Finding::care` warns, and `Finding::stop` blocks the migration.
 
 use super::polymorphic::{Meaning, guess_type_column, type_column, types};
 use crate::check::TYPES;
@@ -25,22 +31,42 @@ use crate::{Error, plural, schema, store};
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[must_use]
 pub struct Links {
-    /// Each column, with the name and the value of its type column if it is polymorphic.
-    declared: Vec<(String, Option<(String, String)>)>,
+    declared: Vec<Declaration>,
     dismissed: Vec<String>,
+}
+
+/// A column that the operator has declared, under the name that the operator has written.
+#[derive(Clone, Debug, PartialEq, Eq)]
+struct Declaration {
+    column: String,
+    /// Which rows refer to the migrated table, if the column is polymorphic.
+    of_type: Option<DeclaredType>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+struct DeclaredType {
+    type_column: String,
+    value: String,
+}
+
+impl Declaration {
+    fn type_column(&self) -> Option<&str> {
+        self.of_type.as_ref().map(|of_type| of_type.type_column.as_str())
+    }
 }
 
 impl Links {
     /// Declares that `column` holds ids of the migrated table.
     pub fn reference(mut self, column: &str) -> Self {
-        self.declared.push((column.into(), None));
+        self.declared.push(Declaration { column: column.into(), of_type: None });
         self
     }
 
     /// Declares that `column` holds ids of the migrated table in the rows whose `type_column` has
     /// this `value`. Call it once for each value that stands for the table.
     pub fn polymorphic(mut self, column: &str, type_column: &str, value: &str) -> Self {
-        self.declared.push((column.into(), Some((type_column.into(), value.into()))));
+        let of_type = DeclaredType { type_column: type_column.into(), value: value.into() };
+        self.declared.push(Declaration { column: column.into(), of_type: Some(of_type) });
         self
     }
 
@@ -53,8 +79,8 @@ impl Links {
 
     /// Returns each declared column as its table's number in the catalog, and its name.
     pub(super) fn columns(&self, catalog: &Catalog) -> Result<Vec<(usize, String)>, Error> {
-        let each = self.declared.iter().map(|(name, _)| {
-            let (table, column) = declarable(catalog, name)?;
+        let each = self.declared.iter().map(|declaration| {
+            let (table, column) = declarable(catalog, &declaration.column)?;
             Ok((table, column.name.clone()))
         });
         each.collect()
@@ -71,12 +97,14 @@ pub(super) async fn record(
     for name in &links.dismissed {
         dismiss(catalog, plan, name)?;
     }
+
     for carrier in plan.carriers.clone().iter().skip(1) {
         let is_linked = plan.references_through(carrier).next().is_some();
         // A widening copies every value, so it needs to know nothing more about the column.
         if is_linked || plan.widens() || plan.declared(carrier).is_some() {
             continue;
         }
+
         let when = condition(catalog, links, plan, carrier)?;
         check_types(plan, carrier, when.is_some())?;
         let mut found = match &when {
@@ -85,10 +113,13 @@ pub(super) async fn record(
                 wrong_types(session, catalog, plan, carrier, types, values).await?
             }
         };
+
         let zero = zero_is_none(session, plan, carrier).await?;
         let text = store::json(&Declared { when, zero })?;
         plan.set_text(Property::Declared(carrier.table, &carrier.column.name), Some(text));
-        // The rows of other types refer to no row here, but they must not be deleted.
+
+        // If the declaration is wrong, rows of other types look like dangling references. Leave out
+        // the finding about those then, because it advises deleting the rows.
         if found.iter().all(|finding| finding.risk != Risk::Stop) {
             found.extend(findings(session, plan, carrier).await?);
         }
@@ -99,9 +130,12 @@ pub(super) async fn record(
 
 /// Records in the plan that the column `name`, or one of its types, holds no ids of the migrated table.
 pub(crate) fn dismiss(catalog: &Catalog, plan: &mut Plan, name: &str) -> Result<(), Error> {
+    // Split `table.column:type_column=value` before the colon. The value may contain colons too.
     let colon = name.split_once('=').and_then(|(left, _)| left.rfind(':'));
     let (name, of_type) = name.split_at(colon.unwrap_or(name.len()));
-    let (table, column) = only(catalog.all_columns().filter(|(t, c)| is_named(t, c, name)), name)?;
+
+    let (table, column) =
+        only(catalog.all_columns().filter(|(table, column)| is_named(table, column, name)), name)?;
     plan.set(Property::Dismissed(&(full_name(table, column) + of_type)), true);
     Ok(())
 }
@@ -116,6 +150,7 @@ pub(super) fn is_named(table: &Table, column: &Column, name: &str) -> bool {
     name == full_name(table, column) || name == format!("{}.{}", table.name, column.name)
 }
 
+/// Finds a column that the operator may declare, with its table's number in the catalog.
 fn declarable<'a>(catalog: &'a Catalog, name: &str) -> Result<(usize, &'a Column), Error> {
     if catalog.unmigratable.iter().any(|(table, column)| is_named(table, column, name)) {
         return Err(Error::Schema(format!(
@@ -123,10 +158,12 @@ fn declarable<'a>(catalog: &'a Catalog, name: &str) -> Result<(usize, &'a Column
              --accept unlinked, and replace its ids with the pairs from `idgen migrate export`"
         )));
     }
+
     let all = catalog.columns.iter().map(|(table, column)| (*table, column));
     only(all.filter(|(table, column)| is_named(&catalog.tables[*table], column, name)), name)
 }
 
+/// Returns the one column that was found for `name`.
 fn only<T>(mut found: impl Iterator<Item = T>, name: &str) -> Result<T, Error> {
     match (found.next(), found.next()) {
         (Some(column), None) => Ok(column),
@@ -143,22 +180,26 @@ fn condition(
     carrier: &Carrier,
 ) -> Result<Option<(Column, Vec<String>)>, Error> {
     let table = &plan.tables[carrier.table];
-    let own = links.declared.iter().filter(|(name, _)| is_named(table, &carrier.column, name));
-    let own: Vec<_> = own.collect();
-    let Some((name, first)) = own.first() else { return Ok(None) };
-    let type_name = |when: &Option<(String, String)>| when.clone().map(|(column, _)| column);
-    if own.iter().any(|(_, when)| type_name(when) != type_name(first)) {
+    let is_own = |declaration: &&Declaration| is_named(table, &carrier.column, &declaration.column);
+    let own: Vec<_> = links.declared.iter().filter(is_own).collect();
+    let Some(first) = own.first() else { return Ok(None) };
+
+    let name = &first.column;
+    if own.iter().any(|other| other.type_column() != first.type_column()) {
         let what = "is declared with different type columns; use the same one each time";
         return Err(Error::Schema(format!("{name} {what}")));
     }
-    let Some(type_name) = type_name(first) else { return Ok(None) };
+    let Some(type_name) = first.type_column() else { return Ok(None) };
+
     let (number, _) = declarable(catalog, name)?;
-    let column = catalog.columns_of(number).find(|column| column.name == type_name);
-    let column = column.filter(|_| plan.twin(carrier.table, &type_name) == type_name);
+    let holds_ids = plan.twin(carrier.table, type_name) != type_name;
+    let column = catalog.columns_of(number).find(|column| column.name == type_name && !holds_ids);
     let column = column.ok_or_else(|| {
         Error::Schema(format!("{} has no column {type_name} that can name a table", table.name))
     })?;
-    let values: Vec<_> = own.iter().filter_map(|(_, when)| Some(when.clone()?.1)).collect();
+
+    let types = own.iter().filter_map(|declaration| declaration.of_type.as_ref());
+    let values: Vec<_> = types.map(|of_type| of_type.value.clone()).collect();
     let is_wrong = |value: &&String| column.kind == Kind::Integer && value.parse::<i64>().is_err();
     if let Some(value) = values.iter().find(is_wrong) {
         return Err(Error::Schema(format!("{type_name} holds integers, and '{value}' is none")));
@@ -166,11 +207,12 @@ fn condition(
     Ok(Some((column.clone(), values)))
 }
 
+/// Fails if a declared column cannot be migrated.
 fn check_types(plan: &Plan, carrier: &Carrier, is_polymorphic: bool) -> Result<(), Error> {
     let name = format!("{}.{}", plan.tables[carrier.table].name, carrier.column.name);
     let fault = if is_polymorphic && is_referenced(plan, carrier) {
         "is polymorphic, but a foreign key points to it; drop that foreign key".into()
-    } else if let Some((cause, advice)) = misfit(plan, &carrier.column, is_polymorphic) {
+    } else if let Some(Misfit { cause, advice }) = misfit(plan, &carrier.column, is_polymorphic) {
         format!("{cause}; {advice}")
     } else {
         return Ok(());
@@ -178,26 +220,34 @@ fn check_types(plan: &Plan, carrier: &Carrier, is_polymorphic: bool) -> Result<(
     Err(Error::Schema(format!("{name} {fault}")))
 }
 
-/// If a column's SQL type prevents its declaration, returns the cause and the way on.
-pub(super) fn misfit(
-    plan: &Plan,
-    column: &Column,
-    is_polymorphic: bool,
-) -> Option<(String, String)> {
+/// Why a column cannot be declared, and what the operator can do about it.
+pub(super) struct Misfit {
+    cause: String,
+    pub(super) advice: String,
+}
+
+/// Finds out whether a column's SQL type prevents its declaration.
+pub(super) fn misfit(plan: &Plan, column: &Column, is_polymorphic: bool) -> Option<Misfit> {
     let sql = dialect(plan.engine);
-    let (key, new) = (&plan.key().column, sql.new_column(&plan.target, ""));
+    let key = &plan.key().column;
+    let new = sql.new_column(&plan.target, "");
+
     if !sql.facts().enforces_types {
         None
     } else if column.kind != key.kind {
-        let cause =
-            format!("is of type {}, but the key is of type {}", column.sql_type, key.sql_type);
+        let cause = format!(
+            "is of type {own_type}, but the key is of type {key_type}",
+            own_type = column.sql_type,
+            key_type = key.sql_type
+        );
         let advice = "change the column's type to the key's before you use --reference, or \
             dismiss it and replace its ids from the mapping after the last phase";
-        Some((cause, advice.into()))
+        Some(Misfit { cause, advice: advice.into() })
     } else if is_polymorphic && column.kind != new.kind {
         let cause = format!(
-            "is polymorphic, and the ids of other tables, of type {}, do not fit a new column of type {}",
-            column.sql_type, new.sql_type
+            "is polymorphic, and the ids of other tables, of type {own_type}, do not fit a new column of type {new_type}",
+            own_type = column.sql_type,
+            new_type = new.sql_type
         );
         let mut advice =
             format!("first move its references to {} into a column of their own", plan.root().name);
@@ -207,7 +257,7 @@ pub(super) fn misfit(
                 new.sql_type
             );
         }
-        Some((cause, advice))
+        Some(Misfit { cause, advice })
     } else {
         None
     }
@@ -221,21 +271,31 @@ async fn mixed_types(
     plan: &Plan,
     carrier: &Carrier,
 ) -> Result<Option<Finding>, Error> {
-    let (table, column) = (&plan.tables[carrier.table], &carrier.column);
+    let table = &plan.tables[carrier.table];
+    let column = &carrier.column;
     let type_column = match type_column(catalog, table, column) {
-        None => guess_type_column(session, catalog, plan, table, column).await?.map(|it| it.0),
+        None => guess_type_column(session, catalog, plan, table, column)
+            .await?
+            .map(|(guessed, _)| guessed),
         named => named,
     };
     let Some(type_column) = type_column else { return Ok(None) };
+
     let among = format!("c.{} IS NOT NULL", dialect(plan.engine).quote(&column.name));
     let count = types(session, catalog, plan, table, type_column, &among).await?.len();
-    let (name, types, root) =
-        (format!("{}.{}", table.name, column.name), &type_column.name, &plan.root().name);
-    Ok((count > 1).then(|| Finding::stop(TYPES, format!(
+    if count <= 1 {
+        return Ok(None);
+    }
+
+    let name = format!("{}.{}", table.name, column.name);
+    let types = &type_column.name;
+    let root = &plan.root().name;
+    let what = format!(
         "{name} is declared for all its rows, but {types} has {count} values: ids of other tables \
          would be replaced as if they were ids of {root}; declare it as {name}:{types}=VALUE, or \
          accept this if every row refers to {root}"
-    ))))
+    );
+    Ok(Some(Finding::stop(TYPES, what)))
 }
 
 /// Stops the plan if a declared type names another table. A type that no row has may be mistyped. The
@@ -248,32 +308,44 @@ async fn wrong_types(
     type_column: &Column,
     values: &[String],
 ) -> Result<Vec<Finding>, Error> {
-    let (table, root) = (&plan.tables[carrier.table], &plan.root().name);
+    let table = &plan.tables[carrier.table];
+    let root = &plan.root().name;
     let cell = format!("c.{}", dialect(plan.engine).quote(&type_column.name));
+
     let mut findings = Vec::new();
     for value in values {
         let name = format!("{}.{}:{}={value}", table.name, carrier.column.name, type_column.name);
         let among = format!("{cell} = {}", type_constant(plan, type_column, value));
         let found = match types(session, catalog, plan, table, type_column, &among).await {
             Err(error) if error.is_invalid_text() => {
-                let (types, sql_type) = (&type_column.name, &type_column.sql_type);
+                let types = &type_column.name;
+                let sql_type = &type_column.sql_type;
                 let what = format!("{types} is of type {sql_type}, which has no value '{value}'");
                 return Err(Error::Schema(format!("{what}; check its spelling")));
             }
             found => found?,
         };
-        match found.first().map(|it| &it.meaning) {
+
+        match found.first().map(|found| &found.meaning) {
             None => {
-                let what = format!("{name} is declared, but no row has this type: check its spelling");
-                findings.push(match plan.has(Property::Dismissed(&full_name(table, &carrier.column))) {
-                    true => Finding::stop(TYPES, what),
-                    false => Finding::care(what),
+                let what =
+                    format!("{name} is declared, but no row has this type: check its spelling");
+                let is_dismissed =
+                    plan.has(Property::Dismissed(&full_name(table, &carrier.column)));
+                findings.push(if is_dismissed {
+                    Finding::stop(TYPES, what)
+                } else {
+                    Finding::care(what)
                 });
             }
-            Some(Meaning::Other(other)) => findings.push(Finding::stop(TYPES, format!(
-                "{name} is declared, but this type names the table {other}: its ids would be replaced \
-                 as if they were ids of {root}; remove the declaration, or accept this if they are"
-            ))),
+            Some(Meaning::Other(other)) => {
+                let what = format!(
+                    "{name} is declared, but this type names the table {other}: its ids would be \
+                     replaced as if they were ids of {root}; remove the declaration, or accept \
+                     this if they are"
+                );
+                findings.push(Finding::stop(TYPES, what));
+            }
             Some(_) => {}
         }
     }
@@ -292,10 +364,12 @@ async fn zero_is_none(
     plan: &Plan,
     carrier: &Carrier,
 ) -> Result<bool, Error> {
-    let (sql, key) = (dialect(plan.engine), &plan.key().column);
+    let sql = dialect(plan.engine);
+    let key = &plan.key().column;
     if key.kind != Kind::Integer || plan.target.is_uuid() || is_referenced(plan, carrier) {
         return Ok(false);
     }
+
     let query =
         format!("SELECT count(*) FROM {} WHERE {} = 0", sql.table(plan, 0), sql.quote(&key.name));
     Ok(session.number(&query, &[]).await? == 0)
@@ -311,30 +385,33 @@ pub(super) async fn count_dangling(
     let cell = |column: &str| format!("c.{}", sql.quote(column));
     let passes = passes(plan, carrier, &cell, &carrier.column.name);
     let query = format!(
-        "SELECT count(*) FROM {} c WHERE {old} IS NOT NULL{} AND NOT EXISTS (SELECT 1 FROM {} p WHERE p.{} = {old})",
-        sql.table(plan, carrier.table),
-        passes.map(|passes| format!(" AND NOT {passes}")).unwrap_or_default(),
-        sql.table(plan, 0),
-        sql.quote(&plan.key().column.name),
+        "SELECT count(*) FROM {table} c WHERE {old} IS NOT NULL{and_is_id} AND NOT EXISTS (SELECT 1 FROM {root} p WHERE p.{key} = {old})",
+        table = sql.table(plan, carrier.table),
+        and_is_id = passes.map(|passes| format!(" AND NOT {passes}")).unwrap_or_default(),
+        root = sql.table(plan, 0),
+        key = sql.quote(&plan.key().column.name),
         old = cell(&carrier.column.name)
     );
     session.number(&query, &[]).await
 }
 
+/// Tells the operator what a declaration means for the app, and how many rows refer to nothing.
 async fn findings(
     session: &mut Session,
     plan: &Plan,
     carrier: &Carrier,
 ) -> Result<Vec<Finding>, Error> {
     let count = count_dangling(session, plan, carrier).await?;
-    let (table, column, root) =
-        (&plan.tables[carrier.table].name, &carrier.column.name, &plan.root().name);
+    let table = &plan.tables[carrier.table].name;
+    let column = &carrier.column.name;
+    let root = &plan.root().name;
     let mut findings = vec![Finding::care(format!(
         "{table}.{column} is a declared reference: from the phase constrained until the old ids \
          are dropped, triggers refuse a reference to a missing row, so write the row of {root} first"
     ))];
+
     if count > 0 {
-        let advice = match plan.declared(carrier).and_then(|it| it.when) {
+        let advice = match plan.declared(carrier).and_then(|declared| declared.when) {
             Some(_) => "clear these references, or delete the rows,",
             None => {
                 "the column may be polymorphic; if these rows refer to other tables, declare its type \
@@ -342,9 +419,9 @@ async fn findings(
             }
         };
         findings.push(Finding::care(format!(
-            "{} of {table} {} to no row of {root} through {column}: {advice} before the phase backfilled",
-            plural::rows(count),
-            plural::form(count, "refers", "refer")
+            "{rows} of {table} {refer} to no row of {root} through {column}: {advice} before the phase backfilled",
+            rows = plural::rows(count),
+            refer = plural::form(count, "refers", "refer")
         )));
     }
     Ok(findings)

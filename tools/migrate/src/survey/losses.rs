@@ -1,5 +1,10 @@
 //! Reports objects that would be lost with the old ids, because the migration cannot give them a
 //! *twin* (a copy on the new columns).
+//!
+//! A *carrier* is a column that holds migrated ids: the key (`plan.carriers[0]`), or a reference to
+//! it. A *finding* is a message in the plan: `Finding::care` warns, and `Finding::stop` blocks the
+//! migration. A *widening* is a migration that keeps the ids, and only makes their columns 64 bits
+//! wide.
 
 use crate::Error;
 use crate::check::{DEFAULTS, DEPENDENTS, LOST, ROOM};
@@ -9,6 +14,7 @@ use crate::session::Session;
 
 /// Returns findings about constraints and defaults that depend on old ids and cannot be copied to
 /// the new columns.
+/// `holds` says whether any of these columns of a table in the catalog holds old ids.
 pub(super) fn without_twin(
     catalog: &Catalog,
     holds: &dyn Fn(usize, &[String]) -> bool,
@@ -19,12 +25,14 @@ pub(super) fn without_twin(
     // The copy of a table has every index, however unusual.
     let odd = odd.filter(|odd| odd.name != LOST || plan.table_copies().is_none());
     let mut findings: Vec<_> = odd.map(|odd| Finding::stop(odd.name, odd.what.as_str())).collect();
+
     for (carrier, default) in defaults(plan) {
         // To tell whether the app wrote an id, triggers compare the column's value with its
         // default. That works only if the default is a constant. `identity` is exempt: it is not a
         // real default, but marks an auto-incremented column.
         if carrier.column.constant_default().is_none() && default != "identity" {
-            let (table, column) = (&tables[carrier.table].name, &carrier.column.name);
+            let table = &tables[carrier.table].name;
+            let column = &carrier.column.name;
             let what = format!(
                 "{column} of {table} has the default {default}, which triggers cannot distinguish \
                  from an id that the app wrote: {}",
@@ -33,23 +41,30 @@ pub(super) fn without_twin(
             findings.push(Finding::stop(DEFAULTS, what));
         }
     }
+
     if plan.keep_key {
         findings.retain(|finding| finding.name != LOST);
         return findings;
     }
-    let points_outside = |r: &&Reference| holds(r.table, &r.columns) && !holds(r.to, &r.to_columns);
+
+    let points_outside =
+        |key: &&Reference| holds(key.table, &key.columns) && !holds(key.to, &key.to_columns);
     findings.extend(catalog.references.iter().filter(points_outside).map(|reference| {
-        let (from, to) =
-            (&catalog.tables[reference.table].name, &catalog.tables[reference.to].name);
+        let from = &catalog.tables[reference.table].name;
+        let to = &catalog.tables[reference.to].name;
         let what = format!(
             "{} of {from} refers to {to} through a column that is dropped with the old ids",
             reference.name
         );
         Finding::stop(LOST, what)
     }));
+
     let key = &carriers[0].column;
-    if let Some(default) = key.constant_default().filter(|_| !plan.widens()) {
-        let (name, table) = (&key.name, &tables[0].name);
+    if !plan.widens()
+        && let Some(default) = key.constant_default()
+    {
+        let name = &key.name;
+        let table = &tables[0].name;
         let what = format!(
             "the key {name} of {table} has the default {default}, which gives every row the same \
              old id: {}",
@@ -62,8 +77,11 @@ pub(super) fn without_twin(
 
 /// The references whose defaults do not move to the new columns. A widening moves them all.
 fn defaults(plan: &Plan) -> impl Iterator<Item = (&Carrier, &str)> {
-    let references =
-        plan.carriers.iter().skip(1).filter(|it| !plan.widens() && !plan.keeps_zero_default(it));
+    let references = plan
+        .carriers
+        .iter()
+        .skip(1)
+        .filter(|carrier| !plan.widens() && !plan.keeps_zero_default(carrier));
     references
         .filter_map(|carrier| Some((carrier, carrier.column.default.as_deref()?)))
         .filter(|(_, default)| !default.eq_ignore_ascii_case("null"))
@@ -71,11 +89,17 @@ fn defaults(plan: &Plan) -> impl Iterator<Item = (&Carrier, &str)> {
 
 /// Adds a finding for each default that is lost with the old ids.
 pub(super) fn find_defaults(plan: &mut Plan) {
+    if plan.keep_key {
+        return;
+    }
+
+    // SQLite counts in every INTEGER PRIMARY KEY, even if the app never relies on that.
     let counts_implicitly = dialect(plan.engine).facts().integer_keys_count;
-    let lost = defaults(plan)
-        .filter(|(_, default)| !(plan.keep_key || counts_implicitly && *default == "identity"));
+    let is_implicit = |default: &str| counts_implicitly && default == "identity";
+    let lost = defaults(plan).filter(|(_, default)| !is_implicit(default));
     let found = Vec::from_iter(lost.map(|(carrier, default)| {
-        let (table, column) = (&plan.tables[carrier.table].name, &carrier.column.name);
+        let table = &plan.tables[carrier.table].name;
+        let column = &carrier.column.name;
         Finding::stop(
             LOST,
             format!("{column} of {table} has the default {default}, which is an old id"),
@@ -90,10 +114,15 @@ const MIN_DIGITS: usize = 12;
 /// Returns a finding if the key is a text column that is too short for the old ids that triggers
 /// generate.
 pub(super) fn room(plan: &Plan) -> Option<Finding> {
-    let (key, table) = (&plan.key().column, &plan.root().name);
+    let key = &plan.key().column;
+    let table = &plan.root().name;
     let enforced = dialect(plan.engine).facts().enforces_types;
     let generates_ids = enforced && !plan.keep_key && key.default.is_none();
-    let room = key.room().filter(|room| generates_ids && *room < MIN_DIGITS)?;
+    let room = key.room()?;
+    if !generates_ids || room >= MIN_DIGITS {
+        return None;
+    }
+
     let what = format!(
         "the key {} of {table} has room for {room} characters, but the old ids that triggers \
          generate have at least {MIN_DIGITS}: make the column longer first",
@@ -115,18 +144,21 @@ fn advice_on_default(column: &Column) -> &'static str {
 /// migration if the index enforces uniqueness or a constraint, and would be dropped together with
 /// the old ids. Otherwise it is a warning.
 pub(super) fn untwinned(plan: &Plan, index: &Index, odd: &str, twin: Option<Twin>) -> Finding {
-    let (name, table) = (&index.name, &plan.tables[index.table].name);
+    let name = &index.name;
+    let table = &plan.tables[index.table].name;
     let odd = in_plain_words(odd);
     let draft = twin.map_or_else(String::new, |Twin { shape, .. }| {
         let sql = dialect(plan.engine);
         format!(
-            "; adapt this statement to the new ids: CREATE {}INDEX CONCURRENTLY {} ON {} {shape}",
-            if index.unique { "UNIQUE " } else { "" },
-            sql.quote(&plan.twin_name(name)),
-            sql.table(plan, index.table)
+            "; adapt this statement to the new ids: CREATE {unique}INDEX CONCURRENTLY {index} ON {table} {shape}",
+            unique = if index.unique { "UNIQUE " } else { "" },
+            index = sql.quote(&plan.twin_name(name)),
+            table = sql.table(plan, index.table)
         )
     });
-    if plan.keep_key || !(index.unique || index.constraint) {
+
+    let enforces_rule = index.unique || index.constraint;
+    if plan.keep_key || !enforces_rule {
         let what = "create a matching index by hand on the new columns before the phase \
             reading-new";
         return Finding::care(format!("index {name} of {table} {odd}: {what}{draft}"));
@@ -153,7 +185,8 @@ fn in_plain_words(odd: &str) -> &str {
 /// Returns the finding for a unique index with an operator class or a collation. Its copy on the
 /// new columns has neither, so the two indexes may disagree about which rows are equal.
 pub(super) fn compares_differently(plan: &Plan, index: &Index) -> Finding {
-    let (name, table) = (&index.name, &plan.tables[index.table].name);
+    let name = &index.name;
+    let table = &plan.tables[index.table].name;
     let what = "compares old ids with an operator class or a collation, but its copy on the new \
         ids has neither";
     Finding::stop(LOST, format!("index {name} of {table} {what}"))
@@ -181,13 +214,14 @@ pub(super) async fn find_dependents(session: &mut Session, plan: &mut Plan) -> R
                 Finding::care(format!("{what} depends on old ids: drop it before the last phase"))
             }
             _ => Finding::care(format!(
-                "{what} {}: {} before the last phase",
-                plan.goal().reader_fault,
-                plan.goal().reader_advice
+                "{what} {fault}: {advice} before the last phase",
+                fault = plan.goal().reader_fault,
+                advice = plan.goal().reader_advice
             )),
         };
         plan.findings.push(finding);
     }
+
     if plan.widens() {
         return Ok(());
     }
@@ -215,14 +249,17 @@ pub(super) fn check_names_unused(plan: &Plan, catalog: &Catalog) -> Result<(), E
         if let Some(index) = taken {
             let owner = &catalog.tables[index.table].name;
             return Err(Error::Schema(format!(
-                "{owner} already has an index {name}, but {} needs that name for a new index: \
-                 rename the existing index, or choose a suffix other than {}",
-                planned.name, plan.suffix
+                "{owner} already has an index {name}, but {table} needs that name for a new index: \
+                 rename the existing index, or choose a suffix other than {suffix}",
+                table = planned.name,
+                suffix = plan.suffix
             )));
         }
     }
+
     for reference in &plan.references {
-        let (planned, name) = (&plan.tables[reference.table], plan.twin_name(&reference.name));
+        let planned = &plan.tables[reference.table];
+        let name = plan.twin_name(&reference.name);
         let taken = catalog.references.iter().find(|reference| {
             let owner = &catalog.tables[reference.table];
             reference.name.eq_ignore_ascii_case(&name)
@@ -231,8 +268,9 @@ pub(super) fn check_names_unused(plan: &Plan, catalog: &Catalog) -> Result<(), E
         });
         if let Some(taken) = taken {
             return Err(Error::Schema(format!(
-                "{} already has a constraint {name}: rename it, or choose a suffix other than {}",
-                catalog.tables[taken.table].name, plan.suffix
+                "{owner} already has a constraint {name}: rename it, or choose a suffix other than {suffix}",
+                owner = catalog.tables[taken.table].name,
+                suffix = plan.suffix
             )));
         }
     }

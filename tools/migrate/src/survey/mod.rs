@@ -1,4 +1,8 @@
 //! Makes a plan from a database's schema and rows.
+//!
+//! A *finding* is a message in the plan: `Finding::care` warns, and `Finding::stop` blocks the
+//! migration. A *widening* is a migration that keeps the ids, and only makes their columns 64 bits
+//! wide.
 
 mod addition;
 mod adoption;
@@ -128,11 +132,14 @@ pub async fn survey_with(
     let key = find_key(&catalog, root, wish.key.as_deref())?;
     if matches!(key.kind, Kind::Time | Kind::Other) {
         return Err(Error::Schema(format!(
-            "the key {} is of type {}, which cannot hold ids; it must hold integers, UUIDs, texts \
+            "the key {name} is of type {sql_type}, which cannot hold ids; it must hold integers, UUIDs, texts \
              or bytes",
-            key.name, key.sql_type
+            name = key.name,
+            sql_type = key.sql_type
         )));
     }
+
+    // Find the columns, indexes and foreign keys that have to change.
     let running = running::of_table(session, &catalog.tables[root]).await;
     // A role that may not read the state of migrations can still make a plan.
     let name = wish.name.as_ref().unwrap_or(&catalog.tables[root].name);
@@ -141,6 +148,8 @@ pub async fn survey_with(
     let planned = graph(&catalog, &others, (root, &key), declared, session.engine(), wish);
     let mut plan = running::check_conflict(running.clone(), &key, planned)?;
     check_name(&plan.name)?;
+
+    // Choose the order of the new ids. Findings about unused time columns are listed further down.
     let mut passed_over = Vec::new();
     if plan.widens() {
         widening::check(session, &plan, wish).await?;
@@ -150,12 +159,16 @@ pub async fn survey_with(
         plan.order = order;
         passed_over.extend(findings);
     }
+
+    // Name the new indexes, some of which other migrations may share.
     sharing::choose_marks(&mut plan, &others, 0);
     sharing::share(&mut plan, &catalog, &others);
     let unused = check_names_unused(&plan, &sharing::as_defined(&catalog, &plan, &others));
     // A name may be in use because it is that of another migration's twin.
     let unused = unused.or_else(|error| conflict::check(&plan, &others).and(Err(error)));
     running::check_conflict(running, &key, unused)?;
+
+    // Collect the findings about the schema.
     plan.method().complete(session, &mut plan).await?;
     let conflict = conflict::over_copies(&plan, &others);
     plan.findings.extend(conflict.map(|(_, error)| Finding::stop(DEPENDENTS, error.to_string())));
@@ -168,6 +181,8 @@ pub async fn survey_with(
     for fired in plan.fired(session).await? {
         plan.stop_at(ON_UPDATE, &fired.trigger, fired.what);
     }
+
+    // Collect the findings about the rows.
     dangling::find_dangling(session, &mut plan).await?;
     look_at_rows(session, &mut plan).await?;
     plan.findings.extend(passed_over);
@@ -183,13 +198,15 @@ pub async fn survey_with(
 /// catalog, so the old version has to change before the migration does.
 fn rails(catalog: &Catalog, plan: &Plan) -> Option<Finding> {
     let is_rails = catalog.tables.iter().any(|table| table.name == "ar_internal_metadata");
-    (is_rails && !plan.widens()).then(|| {
-        Finding::care(
-            "the database belongs to a Rails app, which would use the new columns by itself and can \
-             then lose updates: before you advance, set primary_key and ignored_columns in the model \
-             of each table of this plan (docs/guides/migration/orms.md)",
-        )
-    })
+    if !is_rails || plan.widens() {
+        return None;
+    }
+
+    Some(Finding::care(
+        "the database belongs to a Rails app, which would use the new columns by itself and can \
+         then lose updates: before you advance, set primary_key and ignored_columns in the model \
+         of each table of this plan (docs/guides/migration/orms.md)",
+    ))
 }
 
 /// Finds a table by its name, and returns it with its key column.
@@ -215,6 +232,7 @@ fn find_table(catalog: &Catalog, name: &str) -> Result<usize, Error> {
         let all = catalog.tables.iter().enumerate();
         all.filter(|(_, table)| fits(table, reading)).map(|(i, _)| i).collect::<Vec<_>>()
     };
+
     // A table's name may contain a dot, so try the whole text as a name first.
     let found = readings(name).iter().map(matching).find(|found| !found.is_empty());
     match found.as_deref() {
@@ -245,39 +263,59 @@ fn readings(name: &str) -> Vec<(Option<String>, String)> {
 /// Parses a quoted name such as `"a.b"` or `"a.b"."c"`. A quote inside a name is doubled.
 fn unquoted(name: &str) -> Option<(Option<String>, String)> {
     let inner = name.strip_prefix('"')?.strip_suffix('"')?;
-    let plain =
-        |part: &str| (!part.replace("\"\"", "").contains('"')).then(|| part.replace("\"\"", "\""));
-    let split = |(at, _)| Some((Some(plain(&inner[..at])?), plain(&inner[at + 3..])?));
-    plain(inner).map(|bare| (None, bare)).or_else(|| inner.match_indices("\".\"").find_map(split))
+    if let Some(table) = unescaped(inner) {
+        return Some((None, table));
+    }
+
+    inner.match_indices("\".\"").find_map(|(at, separator)| {
+        let schema = unescaped(&inner[..at])?;
+        let table = unescaped(&inner[at + separator.len()..])?;
+        Some((Some(schema), table))
+    })
 }
 
+/// Turns each doubled quote into one. Returns `None` if a quote stands alone.
+fn unescaped(part: &str) -> Option<String> {
+    let has_lone_quote = part.replace("\"\"", "").contains('"');
+    if has_lone_quote { None } else { Some(part.replace("\"\"", "\"")) }
+}
+
+/// Finds the column to migrate in `catalog.tables[root]`: the unique column `name`, or else the
+/// primary key.
 fn find_key(catalog: &Catalog, root: usize, name: Option<&str>) -> Result<Column, Error> {
     let is_partition_key =
         |name: &&String| catalog.partition_keys.contains(&(root, (*name).clone()));
     let unique = catalog.indexes.iter().filter(|found| found.odd.is_none());
-    let unique = unique.map(|found| &found.index).filter(|it| it.table == root && it.unique);
+    let unique =
+        unique.map(|found| &found.index).filter(|index| index.table == root && index.unique);
+
     // A unique index of a partitioned table must include the partition key, so that does not count.
     let mut candidates = Vec::new();
     for index in unique {
-        let others: Vec<_> = index.columns.iter().filter(|it| !is_partition_key(it)).collect();
+        let others: Vec<_> =
+            index.columns.iter().filter(|column| !is_partition_key(column)).collect();
         let keys = match others[..] {
+            // The index consists of the partition key alone.
             [] if name.is_some() || index.columns.len() == 1 => index.columns.iter().collect(),
             [_] => others,
             _ => Vec::new(),
         };
         candidates.extend(keys.into_iter().map(|key| (index.primary, key)));
     }
-    let chosen =
-        candidates.into_iter().find(|(primary, key)| name.map_or(*primary, |it| *key == it));
+
+    let chosen = candidates.into_iter().find(|(is_primary, key)| match name {
+        Some(name) => *key == name,
+        None => *is_primary,
+    });
     let table = &catalog.tables[root].name;
     let (_, chosen) = chosen.ok_or_else(|| {
-        let what = name
-            .map_or("a single-column primary key".into(), |name| format!("a unique column {name}"));
+        let what = match name { Some(name) => format!("a unique column {name}"), None => "a single-column primary key".into() };
         let besides = if catalog.is_partitioned(root) { " besides the partition key" } else { "" };
         Error::Schema(format!(
             "{table} does not have {what}{besides}; choose a column that has a unique index of its own"
         ))
     })?;
+
     let column = catalog.columns_of(root).find(|column| column.name == *chosen);
     column.cloned().ok_or_else(|| Error::Schema(format!("{table} has no column {chosen}")))
 }

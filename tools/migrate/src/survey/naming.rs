@@ -5,11 +5,15 @@ use crate::schema::{Table, words_of};
 /// Returns the names that a column would usually have if it referred to this key. The names are in
 /// lower case and have no separators. For example, the table `wp_posts` gives `postid`.
 fn reference_names(table: &str, key: &str) -> Vec<String> {
-    let (noun, key) = (words_of(table).pop().unwrap_or_default(), words_of(key).concat());
+    let noun = words_of(table).pop().unwrap_or_default();
+    let key = words_of(key).concat();
+
     let mut names = Vec::new();
     for noun in singulars(&noun) {
         names.extend([format!("{noun}id"), format!("{noun}{key}"), format!("id{noun}")]);
     }
+
+    // A key such as `customer_id` lends its own name to its references.
     if key.ends_with("id") && !["id", "uuid", "guid", "uid"].contains(&key.as_str()) {
         names.push(key);
     }
@@ -20,9 +24,8 @@ fn reference_names(table: &str, key: &str) -> Vec<String> {
 pub(super) fn is_named_after(column: &str, table: &str, key: &str) -> bool {
     let names = reference_names(table, key);
     endings(column).iter().any(|ending| {
-        names
-            .iter()
-            .any(|name| name == ending.strip_suffix('s').unwrap_or(ending) || name == ending)
+        let singular = ending.strip_suffix('s').unwrap_or(ending);
+        names.iter().any(|name| name == singular || name == ending)
     })
 }
 
@@ -35,7 +38,7 @@ pub(super) fn is_named_after_noun(column: &str, table: &str) -> bool {
 /// Whether a column's name contains all words of a table's name, as `crate_owner_id` does for
 /// `crate_owners`.
 pub(super) fn names_whole_table(column: &str, table: &Table) -> bool {
-    fit(&without_id(column), table).is_some_and(|(_, is_whole)| is_whole)
+    fit(&without_id(column), table).is_some_and(|fit| fit.is_whole_name)
 }
 
 /// Whether the table holds users and the column names one, as `created_by` and `reviewer_ids` do.
@@ -48,29 +51,36 @@ pub(super) fn is_named_after_user(column: &str, table: &str) -> bool {
 pub(super) fn names_a_person(column: &str) -> bool {
     const ROLES: &str =
         "by author owner creator assignee editor reviewer approver sender recipient manager member";
-    ROLES.split(' ').any(|it| it == role(column))
+    ROLES.split(' ').any(|word| word == role(column))
 }
 
 /// Whether a column is named like a flag or a choice among a few values, as `order_status` is.
 pub(super) fn names_a_category(column: &str) -> bool {
     const WORDS: &str = "status state type kind level priority rank rating position order version";
     let role = role(column);
-    role.is_empty() || WORDS.split(' ').any(|it| it == role)
+    role.is_empty() || WORDS.split(' ').any(|word| word == role)
 }
 
 /// Whether a name would fit a reference to this table, as `last_post` and `object_id` fit `posts`.
 pub(super) fn may_name_a_row(column: &str, table: &str) -> bool {
-    let (noun, role) = (words_of(table).pop().unwrap_or_default(), role(column));
+    let noun = words_of(table).pop().unwrap_or_default();
+    let role = role(column);
+
     // `total_posts` is a count, and `sort_order` is a position.
-    singulars(&noun).any(|noun| noun == role) && !role.ends_with('s') && role != "order"
-        || ["objectid", "entityid"].contains(&&*words_of(column).concat())
+    let is_misleading = role.ends_with('s') || role == "order";
+    let names_table = singulars(&noun).any(|noun| noun == role) && !is_misleading;
+    let names_any_row = ["objectid", "entityid"].contains(&&*words_of(column).concat());
+    names_table || names_any_row
 }
 
 /// The last word of a column's name, apart from `id`. It is empty for a flag such as `is_owner`.
 pub(super) fn role(column: &str) -> String {
     let words = words_of(column);
     let is_flag = words.first().is_some_and(|word| word == "is" || word == "has");
-    words.into_iter().rfind(|word| !is_flag && word != "id" && word != "ids").unwrap_or_default()
+    if is_flag {
+        return String::new();
+    }
+    words.into_iter().rfind(|word| word != "id" && word != "ids").unwrap_or_default()
 }
 
 /// Returns the tables whose names fit a class best. `Forum::Post` gives `forum_posts` if that table
@@ -83,8 +93,8 @@ pub(super) fn tables_of_class<'a>(class: &str, tables: &'a [Table]) -> Vec<&'a T
 /// Whether a column's name has more words in common with `other` than with `table`, as
 /// `work_order_id` has with `work_orders` and `orders`.
 pub(super) fn fits_better(column: &str, other: &Table, table: &Table) -> bool {
-    let [other, own] = [other, table].map(|it| fit(&without_id(column), it));
-    other.zip(own).is_some_and(|(other, own)| other.0 > own.0)
+    let [other, own] = [other, table].map(|table| fit(&without_id(column), table));
+    other.zip(own).is_some_and(|(other, own)| other.common_length > own.common_length)
 }
 
 /// A column's name without a last word `id` or `ids`.
@@ -94,13 +104,20 @@ fn without_id(column: &str) -> String {
     words.join("_")
 }
 
-/// Ranks how well a name fits a table. The longest common ending wins, and then a table without a
-/// prefix.
-fn fit(name: &str, table: &Table) -> Option<(usize, bool)> {
+/// How well a name fits a table. The longest common ending wins, and then a table without a prefix.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Fit {
+    common_length: usize,
+    /// Whether the common ending is the table's whole name.
+    is_whole_name: bool,
+}
+
+/// Returns `None` if the two names do not end in the same word.
+fn fit(name: &str, table: &Table) -> Option<Fit> {
     let name = endings(name);
     endings(&table.name).iter().enumerate().find_map(|(skipped, ending)| {
         let common = singulars(ending).find(|noun| name.contains(noun))?;
-        Some((common.len(), skipped == 0))
+        Some(Fit { common_length: common.len(), is_whole_name: skipped == 0 })
     })
 }
 

@@ -1,7 +1,10 @@
 //! Decides in which order the old rows get their new ids, and which column provides the time in
 //! those ids.
+//!
+//! `believed` is the range of plausible times of creation, in Unix milliseconds.
 
 use idgen_core::clock::Clock;
+use serde::Deserialize;
 
 use super::Wish;
 use super::rows::can_hold_time;
@@ -54,14 +57,18 @@ pub(super) async fn find_order(
         let from = plan.target.epoch_millis.max(source.epoch_millis);
         return Ok((Order::Id { source: source.clone(), believed: (from, now) }, Vec::new()));
     }
+
     let believed = (plan.target.epoch_millis, now);
     let (column, findings) = match wish.created.as_deref() {
         Some("") => (None, Vec::new()),
         Some(name) => (Some(named(columns, name, plan)?), Vec::new()),
         None => guess(session, columns, plan, believed).await?,
     };
-    let by_time = |column: &Column| Order::Time { column: column.clone(), believed };
-    Ok((column.map_or(Order::Key { millis: now }, by_time), findings))
+    let order = match column {
+        Some(column) => Order::Time { column: column.clone(), believed },
+        None => Order::Key { millis: now },
+    };
+    Ok((order, findings))
 }
 
 fn named<'a>(columns: &[&'a Column], name: &str, plan: &Plan) -> Result<&'a Column, Error> {
@@ -86,7 +93,9 @@ async fn guess<'a>(
     };
     let mut candidates: Vec<_> = columns.iter().copied().filter(is_candidate).collect();
     candidates.sort_by_key(|column| rank(table, &column.name));
-    let mut others: Vec<_> = columns.iter().copied().filter(|c| looks_like_time(c)).collect();
+
+    let mut others: Vec<_> =
+        columns.iter().copied().filter(|column| looks_like_time(column)).collect();
     let mut findings = Vec::new();
     let mut chosen = None;
     for column in candidates {
@@ -101,6 +110,7 @@ async fn guess<'a>(
             column.name
         )));
     }
+
     findings.extend(passed_over(table, &others, chosen.is_some()));
     Ok((chosen, findings))
 }
@@ -113,6 +123,7 @@ fn passed_over(table: &str, others: &[&Column], has_chosen: bool) -> Option<Find
     let names: Vec<_> = others.iter().map(|column| column.name.as_str()).collect();
     let is_later = |name: &&str| words_of(name).iter().any(|word| LATER.contains(&word.as_str()));
     let what = format!("these time columns of {table} were not used: {}", names.join(", "));
+
     if names.is_empty() {
         None
     } else if has_chosen || names.iter().all(is_later) {
@@ -131,7 +142,8 @@ fn is_certain(column: &Column) -> bool {
 
 /// Whether a column's type or name suggests that it holds times.
 fn looks_like_time(column: &Column) -> bool {
-    let (words, declared) = (words_of(&column.name), column.stored_type().to_lowercase());
+    let words = words_of(&column.name);
+    let declared = column.stored_type().to_lowercase();
     let ends_like_time = words.last().is_some_and(|word| TIME_WORDS.contains(&word.as_str()));
     let is_named_so = ends_like_time || words.first().is_some_and(|word| word == "date");
     column.kind == Kind::Time
@@ -143,24 +155,34 @@ fn looks_like_time(column: &Column) -> bool {
 /// match. Words from the table's name are ignored, so `user_registered` in `wp_users` ranks as
 /// `registered`.
 fn rank(table: &str, name: &str) -> Option<usize> {
-    CERTAIN.iter().position(|certain| *certain == name).or_else(|| {
-        let of_table = words_of(table);
-        let mut words = words_of(name);
-        words.retain(|word| {
-            let repeats =
-                of_table.iter().any(|own| own == word || own.strip_suffix('s') == Some(word));
-            !repeats && !TIME_WORDS.contains(&word.as_str())
-        });
-        let [word] = &words[..] else { return None };
-        // Also accept a name that has "at", "date" or a similar word joined to it without an
-        // underscore, as in `createdat`. PostgreSQL turns an unquoted `CreatedAt` into that
-        // spelling.
-        let spells = |likely: &&str| {
-            let rest = word.strip_prefix(likely).or_else(|| word.strip_suffix(likely));
-            rest.is_some_and(|rest| rest.is_empty() || TIME_WORDS.contains(&rest))
-        };
-        LIKELY.iter().position(spells).map(|place| CERTAIN.len() + place)
-    })
+    if let Some(place) = CERTAIN.iter().position(|certain| *certain == name) {
+        return Some(place);
+    }
+
+    let of_table = words_of(table);
+    let mut words = words_of(name);
+    words.retain(|word| {
+        let repeats = of_table.iter().any(|own| own == word || own.strip_suffix('s') == Some(word));
+        !repeats && !TIME_WORDS.contains(&word.as_str())
+    });
+    let [word] = &words[..] else { return None };
+
+    // Also accept a name that has "at", "date" or a similar word joined to it without an
+    // underscore, as in `createdat`. PostgreSQL turns an unquoted `CreatedAt` into that
+    // spelling.
+    let spells = |likely: &&str| {
+        let rest = word.strip_prefix(likely).or_else(|| word.strip_suffix(likely));
+        rest.is_some_and(|rest| rest.is_empty() || TIME_WORDS.contains(&rest))
+    };
+    LIKELY.iter().position(spells).map(|place| CERTAIN.len() + place)
+}
+
+/// The row of the query in [`fault`].
+#[derive(Deserialize)]
+struct TimeCounts {
+    row_count: i64,
+    with_time: i64,
+    plausible: i64,
 }
 
 /// Returns the reason why a column cannot be chosen automatically, if there is one.
@@ -176,17 +198,21 @@ async fn fault(
     if is_certain(column) {
         return Ok(None);
     }
+
     let sql = dialect(plan.engine);
     let at = sql.millis(&sql.quote(&column.name), column);
     let query = format!(
-        "SELECT count(*), count({at}), count(CASE WHEN {at} BETWEEN ? AND ? THEN 1 END) FROM {}",
+        "SELECT count(*) AS row_count, count({at}) AS with_time, \
+         count(CASE WHEN {at} BETWEEN ? AND ? THEN 1 END) AS plausible FROM {}",
         sql.table(plan, 0)
     );
-    let Some(row) = session.row(&query, &[from.into(), to.into()]).await? else { return Ok(None) };
-    let (rows, times, believed) = (row.integer(0)?, row.integer(1)?, row.integer(2)?);
-    Ok(if times < rows {
-        Some(format!("has no time in {} of {}", rows - times, plural::rows(rows)))
-    } else if believed < rows - believed {
+    let counts = session.row_as(&query, &[from.into(), to.into()]).await?;
+    let Some(TimeCounts { row_count, with_time, plausible }) = counts else { return Ok(None) };
+
+    let without_time = row_count - with_time;
+    Ok(if without_time > 0 {
+        Some(format!("has no time in {without_time} of {}", plural::rows(row_count)))
+    } else if plausible < row_count - plausible {
         Some("mostly has times that are in the future or before the epoch of the new ids".into())
     } else {
         None

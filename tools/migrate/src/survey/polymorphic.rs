@@ -1,7 +1,12 @@
 //! Finds the type column of a polymorphic reference, and the table that each type stands for.
 //!
+//! A *polymorphic* column refers to rows of several tables, and its *type column* says which table
+//! each row means.
+//!
 //! Serial ids of different tables overlap, so the ids cannot tell the types apart. Only a type's
 //! name can. If the name says nothing, the operator must decide.
+
+use serde::Deserialize;
 
 use super::naming::{is_named_after, tables_of_class};
 use crate::Error;
@@ -46,6 +51,7 @@ pub(super) fn type_column<'a>(
     let name = words_of(&column.name).concat();
     let stem = ["uuid", "id", "pk"].iter().find_map(|ending| name.strip_suffix(ending));
     let stem = stem.filter(|stem| !stem.is_empty())?;
+
     let django = format!("{}contenttypeid", stem.trim_end_matches("object"));
     siblings(catalog, table).find(|other| {
         let other = words_of(&other.name).concat();
@@ -68,17 +74,31 @@ pub(super) async fn guess_type_column<'a>(
     if table.is_same(root) || is_named_after(&column.name, &root.name, &plan.key().column.name) {
         return Ok(None);
     }
+
     let columns: Vec<_> = siblings(catalog, table).collect();
-    let taken: Vec<_> = columns.iter().filter_map(|it| type_column(catalog, table, it)).collect();
-    for other in columns.into_iter().filter(|it| it.name != column.name && !taken.contains(it)) {
+    // A type column that belongs to some column by its name is no candidate.
+    let taken: Vec<_> =
+        columns.iter().filter_map(|other| type_column(catalog, table, other)).collect();
+    for other in
+        columns.into_iter().filter(|other| other.name != column.name && !taken.contains(other))
+    {
         if words_of(&other.name).iter().any(|word| TYPE_WORDS.contains(&word.as_str())) {
             let all = types(session, catalog, plan, table, other, "1 = 1").await?;
-            if let Some(found) = all.into_iter().find(|it| it.meaning == Meaning::Migrated) {
+            if let Some(found) = all.into_iter().find(|found| found.meaning == Meaning::Migrated) {
                 return Ok(Some((other, found)));
             }
         }
     }
     Ok(None)
+}
+
+/// A row of the query in [`types`].
+#[derive(Deserialize)]
+struct TypeRow {
+    type_value: Option<String>,
+    /// These two are NULL unless the value is a content type of Django.
+    app_label: Option<String>,
+    model: Option<String>,
 }
 
 /// Lists the values of a type column in the rows that meet the SQL condition `among`. This reads
@@ -98,15 +118,21 @@ pub(super) async fn types(
         Kind::Integer | Kind::Text => cell,
         _ => sql.read(&cell, Kind::Other),
     };
+
     let query = format!(
-        "SELECT {}, {} FROM (SELECT DISTINCT {cell} AS v FROM {} c WHERE {among} LIMIT {MOST_TYPES}) s ORDER BY s.v",
-        sql.read("s.v", Kind::Other),
-        content_type(catalog, plan, table, column).unwrap_or("NULL, NULL".into()),
-        sql.name_of(table),
+        "SELECT {value} AS type_value, {app_and_model} \
+         FROM (SELECT DISTINCT {cell} AS v FROM {table} c WHERE {among} LIMIT {MOST_TYPES}) s \
+         ORDER BY s.v",
+        value = sql.read("s.v", Kind::Other),
+        app_and_model = content_type(catalog, plan, table, column)
+            .unwrap_or("NULL AS app_label, NULL AS model".into()),
+        table = sql.name_of(table),
     );
-    let found = session.rows(&query, &[]).await?.into_iter().map(|row| {
-        let value = row.optional(0);
-        let model = row.optional(1).zip(row.optional(2)).map(|(app, it)| format!("{app}.{it}"));
+
+    let found = session.rows_as::<TypeRow>(&query, &[]).await?.into_iter().map(|row| {
+        let value = row.type_value;
+        let model = row.app_label.zip(row.model).map(|(app, model)| format!("{app}.{model}"));
+
         let meaning = meaning(catalog, plan, model.as_deref().or(value.as_deref()).unwrap_or(""));
         let rows = match &value {
             Some(value) => format!("{among} AND {cell} = {}", type_constant(plan, column, value)),
@@ -121,19 +147,24 @@ pub(super) async fn types(
 /// value `s.v`.
 fn content_type(catalog: &Catalog, plan: &Plan, table: &Table, column: &Column) -> Option<String> {
     let sql = dialect(plan.engine);
-    let reference = catalog.references.iter().find(|it| {
-        it.columns == [column.name.as_str()] && catalog.tables[it.table].is_same(table)
+    let reference = catalog.references.iter().find(|key| {
+        key.columns == [column.name.as_str()] && catalog.tables[key.table].is_same(table)
     })?;
-    let (to, key) = (&catalog.tables[reference.to], sql.quote(reference.to_columns.first()?));
+
+    let to = &catalog.tables[reference.to];
+    let names = ["app_label", "model"];
+    let has_column = |name: &&str| siblings(catalog, to).any(|other| other.name == *name);
+    if column.kind != Kind::Integer || !names.iter().all(has_column) {
+        return None;
+    }
+
     let from = sql.name_of(to);
-    let read = |name: &str| {
-        let exists =
-            column.kind == Kind::Integer && siblings(catalog, to).any(|it| it.name == name);
-        exists.then(|| format!("(SELECT t.{name} FROM {from} t WHERE t.{key} = s.v)"))
-    };
-    Some(format!("{}, {}", read("app_label")?, read("model")?))
+    let key = sql.quote(reference.to_columns.first()?);
+    let read = |name| format!("(SELECT t.{name} FROM {from} t WHERE t.{key} = s.v) AS {name}");
+    Some(names.map(read).join(", "))
 }
 
+/// Finds the table that the name of a class stands for.
 fn meaning(catalog: &Catalog, plan: &Plan, class: &str) -> Meaning {
     let has_migrated_key = |table: &Table| {
         table.is_same(plan.root())
@@ -142,8 +173,10 @@ fn meaning(catalog: &Catalog, plan: &Plan, class: &str) -> Meaning {
                     && catalog.is_primary_key(table, &carrier.column)
             })
     };
-    let (migrated, others): (Vec<_>, Vec<_>) =
-        tables_of_class(class, &catalog.tables).into_iter().partition(|it| has_migrated_key(it));
+
+    let (migrated, others): (Vec<_>, Vec<_>) = tables_of_class(class, &catalog.tables)
+        .into_iter()
+        .partition(|table| has_migrated_key(table));
     match (migrated.first(), others.first()) {
         (Some(_), None) => Meaning::Migrated,
         (None, Some(table)) => Meaning::Other(table.name.clone()),
@@ -151,6 +184,7 @@ fn meaning(catalog: &Catalog, plan: &Plan, class: &str) -> Meaning {
     }
 }
 
+/// All columns of a table.
 fn siblings<'a>(catalog: &'a Catalog, table: &Table) -> impl Iterator<Item = &'a Column> {
     catalog.all_columns().filter(|(other, _)| other.is_same(table)).map(|(_, column)| column)
 }

@@ -1,6 +1,11 @@
 //! Findings about the rows of a plan's tables.
+//!
+//! A time of creation is *outlying* if it lies before the epoch of the new ids, or in the future. A
+//! *finding* is a message in the plan: `Finding::care` warns, and `Finding::stop` blocks the
+//! migration.
 
 use idgen_core::UnixTime;
+use serde::Deserialize;
 
 use super::sample::is_uuid;
 use crate::Error;
@@ -20,6 +25,7 @@ pub(super) async fn look_at_rows(session: &mut Session, plan: &mut Plan) -> Resu
     let table = sql.table(plan, 0);
     let rows = session.number(&format!("SELECT count(*) FROM {table}"), &[]).await?;
     plan.tables[0].rows = rows;
+
     // Count a referring table's rows only if its estimate is 0. The database has no estimate for a
     // table that was never analysed.
     for number in 1..plan.tables.len() {
@@ -28,49 +34,80 @@ pub(super) async fn look_at_rows(session: &mut Session, plan: &mut Plan) -> Resu
             plan.tables[number].rows = session.number(&count, &[]).await?;
         }
     }
+
     have_keys(session, plan).await?;
-    let (column, (from, to)) = match plan.order.clone() {
-        Order::Time { column, believed } => (column, believed),
+    match plan.order.clone() {
+        Order::Time { column, believed } => look_at_times(session, plan, &column, believed).await,
         Order::Id { source, believed } => {
-            return look_at_ids(session, plan, &source.lanes()?, believed).await;
+            look_at_ids(session, plan, &source.lanes()?, believed).await
         }
-        Order::Key { .. } => return Ok(()),
-    };
-    if !can_hold_time(plan.engine, &column) {
+        Order::Key { .. } => Ok(()),
+    }
+}
+
+/// The row of the query in [`look_at_times`].
+#[derive(Deserialize)]
+struct TimeSummary {
+    without_time: i64,
+    /// The extreme times in Unix milliseconds. They are NULL if no row has a time.
+    earliest: Option<i64>,
+    latest: Option<i64>,
+    too_early: i64,
+    too_late: i64,
+}
+
+/// Checks that every row has a time in `column`, and counts the times outside `from..=to`.
+async fn look_at_times(
+    session: &mut Session,
+    plan: &mut Plan,
+    column: &Column,
+    (from, to): (i64, i64),
+) -> Result<(), Error> {
+    if !can_hold_time(plan.engine, column) {
         return Err(Error::Schema(format!(
-            "{} of {} is of type {}, which cannot hold a time; choose a column of integers (whole \
+            "{column} of {table} is of type {sql_type}, which cannot hold a time; choose a column of integers (whole \
              seconds or milliseconds of Unix time), dates or times",
-            column.name,
-            plan.root().name,
-            column.sql_type
+            column = column.name,
+            table = plan.root().name,
+            sql_type = column.sql_type
         )));
     }
-    let at = sql.millis(&sql.quote(&column.name), &column);
+
+    let sql = dialect(plan.engine);
     let query = format!(
-        "SELECT count(*) - count({at}), min({at}), max({at}), \
-         count(CASE WHEN {at} < ? THEN 1 END), count(CASE WHEN {at} > ? THEN 1 END) FROM {table}"
+        "SELECT count(*) - count({at}) AS without_time, min({at}) AS earliest, max({at}) AS latest, \
+         count(CASE WHEN {at} < ? THEN 1 END) AS too_early, \
+         count(CASE WHEN {at} > ? THEN 1 END) AS too_late FROM {table}",
+        at = sql.millis(&sql.quote(&column.name), column),
+        table = sql.table(plan, 0)
     );
-    let Some(row) = session.row(&query, &[from.into(), to.into()]).await? else { return Ok(()) };
-    if row.integer(0)? > 0 {
+    let Some(times) = session.row_as::<TimeSummary>(&query, &[from.into(), to.into()]).await?
+    else {
+        return Ok(());
+    };
+    if times.without_time > 0 {
         return Err(Error::Schema(format!(
-            "{rows} of {} {have} no {}; fill in the missing times, choose another column with \
-             --created, or keep the order of the keys with --key-order",
-            plan.root().name,
-            column.name,
-            rows = plural::rows(row.integer(0)?),
-            have = plural::form(row.integer(0)?, "has", "have")
+            "{rows} of {table} {have} no {column}; fill in the missing times, choose another column \
+             with --created, or keep the order of the keys with --key-order",
+            rows = plural::rows(times.without_time),
+            table = plan.root().name,
+            have = plural::form(times.without_time, "has", "have"),
+            column = column.name
         )));
     }
+
     let mut outside = Vec::new();
-    for (count, edge, bound) in [(3, 1, from), (4, 2, to)] {
-        let count = row.integer(count)?;
+    let ends = [(times.too_early, times.earliest, from), (times.too_late, times.latest, to)];
+    for (count, farthest, bound) in ends {
         // Report this end of the range only if rows lie beyond it.
-        if count > 0 {
-            let edge = UnixTime::from_millis(row.integer(edge)?);
-            outside.push((count, edge.to_string(), bound));
+        if count > 0
+            && let Some(millis) = farthest
+        {
+            let farthest = UnixTime::from_millis(millis).to_string();
+            outside.push(Outliers { count, farthest, bound });
         }
     }
-    plan.findings.extend(outlying(rows, &column.name, &outside));
+    plan.findings.extend(outlying(plan.root().rows, &column.name, &outside));
     Ok(())
 }
 
@@ -79,26 +116,33 @@ pub(super) async fn numbers_left(
     session: &mut Session,
     plan: &Plan,
 ) -> Result<Option<Finding>, Error> {
-    let (sql, root, key) = (dialect(plan.engine), plan.root(), &plan.key().column);
+    let sql = dialect(plan.engine);
+    let root = plan.root();
+    let key = &plan.key().column;
     if key.kind != Kind::Integer {
         return Ok(None);
     }
     let Some((last, greatest)) = sql.counted(session, root, key).await? else { return Ok(None) };
-    let left = i64::try_from((greatest - last).max(0)).unwrap_or(i64::MAX);
-    let then = match () {
-        () if plan.has(Property::NarrowSequence) => {
-            "from the phase expanded on, its sequence then continues with negative numbers"
-        }
-        () if plan.has(Property::NearlyFull) && !plan.keep_key => {
-            "inserts fail if it runs out before the phase swapped; from then on, a row that is \
-             written with its new id gets a negative old id"
-        }
-        () => plan.goal().running_out,
+    if last <= greatest / 2 {
+        return Ok(None);
+    }
+
+    let then = if plan.has(Property::NarrowSequence) {
+        "from the phase expanded on, its sequence then continues with negative numbers"
+    } else if plan.has(Property::NearlyFull) && !plan.keep_key {
+        "inserts fail if it runs out before the phase swapped; from then on, a row that is \
+         written with its new id gets a negative old id"
+    } else {
+        plan.goal().running_out
     };
-    Ok((last > greatest / 2).then(|| {
-        let left = plural::counted_as(left, "number", "numbers");
-        Finding::care(format!("the key {} of {} has {left} left: {then}", key.name, root.name))
-    }))
+    let left = i64::try_from((greatest - last).max(0)).unwrap_or(i64::MAX);
+    let left = plural::counted_as(left, "number", "numbers");
+    let what = format!(
+        "the key {key} of {table} has {left} left: {then}",
+        key = key.name,
+        table = root.name
+    );
+    Ok(Some(Finding::care(what)))
 }
 
 /// Returns a note if random UUIDs are to become UUIDs of version 7, which rarely needs a migration.
@@ -106,21 +150,26 @@ pub(super) async fn cheaper_way(
     session: &mut Session,
     plan: &Plan,
 ) -> Result<Option<Finding>, Error> {
-    let (sql, key) = (dialect(plan.engine), &plan.key().column);
+    let sql = dialect(plan.engine);
+    let key = &plan.key().column;
     if !plan.target.is_uuid() || key.kind == Kind::Integer {
         return Ok(None);
     }
+
     let old = sql.read(&sql.quote(&key.name), key.kind);
-    let row =
-        session.row(&format!("SELECT {old} FROM {} LIMIT 1", sql.table(plan, 0)), &[]).await?;
-    let is_random = |id: String| is_uuid(&id) && id.replace('-', "").as_bytes()[12] == b'4';
-    Ok(row.and_then(|row| row.optional(0)).is_some_and(is_random).then(|| {
-        Finding::note(
-            "the old ids are UUIDs of version 4, and version 7 fits the same column: it is cheaper \
-             to change only the generator, which also keeps old links alive; migrate only if the \
-             old rows must be in order too",
-        )
-    }))
+    let query = format!("SELECT {old} FROM {} LIMIT 1", sql.table(plan, 0));
+    let Some(id) = session.text(&query, &[]).await? else { return Ok(None) };
+
+    // The 13th digit of a UUID is its version.
+    let is_random = is_uuid(&id) && id.replace('-', "").as_bytes()[12] == b'4';
+    if !is_random {
+        return Ok(None);
+    }
+    Ok(Some(Finding::note(
+        "the old ids are UUIDs of version 4, and version 7 fits the same column: it is cheaper \
+         to change only the generator, which also keeps old links alive; migrate only if the \
+         old rows must be in order too",
+    )))
 }
 
 /// Whether a column can hold a time. If the engine does not enforce types, any column can.
@@ -133,10 +182,14 @@ pub(crate) async fn have_keys(session: &mut Session, plan: &Plan) -> Result<(), 
     if let Some(what) = repeated_keys(session, plan).await? {
         return Err(Error::Schema(what));
     }
+
     let sql = dialect(plan.engine);
     let key = &plan.key().column.name;
-    let query =
-        format!("SELECT count(*) FROM {} WHERE {} IS NULL", sql.table(plan, 0), sql.quote(key));
+    let query = format!(
+        "SELECT count(*) FROM {table} WHERE {column} IS NULL",
+        table = sql.table(plan, 0),
+        column = sql.quote(key)
+    );
     match session.number(&query, &[]).await? {
         0 => Ok(()),
         count => Err(Error::Schema(format!(
@@ -156,12 +209,13 @@ pub(crate) async fn has_filled_key(session: &mut Session, plan: &Plan) -> Result
     // All ids from the backfill lie below the first id of the tick `plan.fence`.
     let lanes = plan.target.lanes()?;
     let limit = lanes.scheme().format(lanes.least_of(plan.fence.unwrap_or(0))?).to_string();
+
     let query = format!(
-        "SELECT 1 FROM {} WHERE {} IS NOT NULL AND {} < {} LIMIT 1",
-        sql.table(plan, 0),
-        sql.quote(&key.column.name),
-        sql.quote(&key.new),
-        sql.constant(&limit, &sql.new_column(&plan.target, &key.new))
+        "SELECT 1 FROM {table} WHERE {old} IS NOT NULL AND {new} < {limit} LIMIT 1",
+        table = sql.table(plan, 0),
+        old = sql.quote(&key.column.name),
+        new = sql.quote(&key.new),
+        limit = sql.constant(&limit, &sql.new_column(&plan.target, &key.new))
     );
     Ok(session.row(&query, &[]).await?.is_some())
 }
@@ -175,21 +229,35 @@ pub(crate) async fn repeated_keys(
     if !plan.is_partitioned(0) || plan.widens() {
         return Ok(None);
     }
-    let (sql, key) = (dialect(plan.engine), &plan.key().column);
-    let (table, quoted) = (sql.table(plan, 0), sql.quote(&key.name));
+
+    let sql = dialect(plan.engine);
+    let key = &plan.key().column;
+    let table = sql.table(plan, 0);
+    let quoted = sql.quote(&key.name);
     let query = format!(
         "SELECT {} FROM {table} GROUP BY {quoted} HAVING count({quoted}) > 1 LIMIT 1",
         sql.read(&quoted, key.kind)
     );
-    let id = session.row(&query, &[]).await?.and_then(|row| row.optional(0));
+    let id = session.text(&query, &[]).await?;
     Ok(id.map(|id| {
         format!(
-            "several rows of {} have the {} {id}, but an old id must be unique in all partitions \
+            "several rows of {table} have the {key} {id}, but an old id must be unique in all partitions \
              together; give these rows different ids",
-            plan.root().name,
-            key.name
+            table = plan.root().name,
+            key = key.name
         )
     }))
+}
+
+/// One end of the range of plausible old ids.
+struct Edge {
+    tick: u64,
+    /// The SQL operator that holds for the ids beyond the first id of `tick`.
+    is_outside: &'static str,
+    /// The SQL order that puts the farthest id first.
+    order: &'static str,
+    /// The limit in Unix milliseconds.
+    bound: i64,
 }
 
 /// Counts old ids with an implausible time.
@@ -200,27 +268,31 @@ async fn look_at_ids(
     (from, to): (i64, i64),
 ) -> Result<(), Error> {
     let sql = dialect(plan.engine);
-    let (table, key) = (sql.table(plan, 0), plan.key().column.clone());
+    let table = sql.table(plan, 0);
+    let key = plan.key().column.clone();
     let quoted = sql.quote(&key.name);
     let tick = |millis| source.timebase().nearest_tick(UnixTime::from_millis(millis));
+
     let edges = [
-        (tick(from), "<", "ASC", from),
+        Edge { tick: tick(from), is_outside: "<", order: "ASC", bound: from },
         // Ids from this tick on are too late to be plausible. If the layout cannot hold this tick,
         // there are no such ids. `least_of` then fails, and the loop skips this entry.
-        (tick(to).saturating_add(1), ">=", "DESC", to),
+        Edge { tick: tick(to).saturating_add(1), is_outside: ">=", order: "DESC", bound: to },
     ];
+
     let mut all_outside = Vec::new();
-    for (tick, is_outside, order, bound) in edges {
+    for Edge { tick, is_outside, order, bound } in edges {
         let Ok(edge) = source.least_of(tick) else { continue };
         let is_narrow = key.kind == Kind::Integer && edge > sql.greatest(&key).unsigned_abs();
         // Other engines can compare such numbers, and then report the rows.
         if is_narrow && plan.engine == Engine::Postgres {
             return Err(Error::Schema(format!(
-                "{} is too narrow for ids of {}; use --created or --key-order instead of --from",
-                key.name,
-                source.scheme().name
+                "{key} is too narrow for ids of {scheme}; use --created or --key-order instead of --from",
+                key = key.name,
+                scheme = source.scheme().name
             )));
         }
+
         let edge = source.scheme().format(edge).to_string();
         let outside = format!("{quoted} {is_outside} {}", sql.write("?", &key));
         let count = format!("SELECT count(*) FROM {table} WHERE {outside}");
@@ -228,28 +300,37 @@ async fn look_at_ids(
         if count == 0 {
             continue;
         }
+
         let farthest = format!(
             "SELECT {} FROM {table} WHERE {quoted} IS NOT NULL ORDER BY {quoted} {order} LIMIT 1",
             sql.read(&quoted, key.kind)
         );
-        let farthest = session.row(&farthest, &[]).await?.map(|row| row.text(0)).transpose()?;
-        all_outside.push((count, farthest.unwrap_or_default(), bound));
+        let farthest = session.text(&farthest, &[]).await?.unwrap_or_default();
+        all_outside.push(Outliers { count, farthest, bound });
     }
+
     let rows = plan.root().rows;
     plan.findings.extend(outlying(rows, &key.name, &all_outside));
     Ok(())
 }
 
+/// The rows whose time is too early, or those whose time is too late.
+struct Outliers {
+    count: i64,
+    /// The most extreme value.
+    farthest: String,
+    /// The limit that they exceed, in Unix milliseconds.
+    bound: i64,
+}
+
 /// Returns findings about rows whose time of creation is implausibly early or late. If that is true
 /// of more than half of all rows, `column` is probably the wrong column, or is read in the wrong
 /// unit. The finding then stops the migration.
-///
-/// `outside` has one entry for the rows that are too early and one for those that are too late, if
-/// there are any. An entry is `(number of rows, most extreme value, limit in Unix milliseconds)`.
-fn outlying(rows: i64, column: &str, outside: &[(i64, String, i64)]) -> Vec<Finding> {
-    let all: i64 = outside.iter().map(|(count, ..)| count).sum();
+fn outlying(rows: i64, column: &str, outside: &[Outliers]) -> Vec<Finding> {
+    let all: i64 = outside.iter().map(|outliers| outliers.count).sum();
     let is_most = all.saturating_mul(2) > rows;
-    let finding = |(count, farthest, bound): &(i64, String, i64)| {
+
+    let finding = |Outliers { count, farthest, bound }: &Outliers| {
         let bound = UnixTime::from_millis(*bound);
         let what = format!(
             "{rows} {have} an outlying {column} (as far as {farthest}): their new ids get the time \
@@ -279,7 +360,10 @@ mod tests {
     #[test]
     fn outlying_rows_are_named_and_stop_a_plan_if_they_are_most() {
         let outside = |counts: &[i64]| -> Vec<_> {
-            counts.iter().map(|count| (*count, "there".into(), 0)).collect()
+            counts
+                .iter()
+                .map(|count| Outliers { count: *count, farthest: "there".into(), bound: 0 })
+                .collect()
         };
         let risks = |rows, counts| -> Vec<_> {
             outlying(rows, "made", &outside(counts)).iter().map(|found| found.risk).collect()

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use serde::Deserialize;
+
 use crate::Error;
 use crate::engine::dialect;
 use crate::schema::{Column, Kind, Plan, Table, words_of};
@@ -26,9 +28,9 @@ pub(super) struct Sample {
 
 /// Whether a column is an array, or is a text or JSON whose name ends in `ids`.
 pub(super) fn is_list(column: &Column) -> bool {
-    column.stored_type().ends_with("[]")
-        || matches!(column.kind, Kind::Text | Kind::Other)
-            && words_of(&column.name).last().is_some_and(|it| it == "ids")
+    let is_array = column.stored_type().ends_with("[]");
+    let is_named_ids = words_of(&column.name).last().is_some_and(|word| word == "ids");
+    is_array || (matches!(column.kind, Kind::Text | Kind::Other) && is_named_ids)
 }
 
 /// Samples a column in the rows that meet the SQL condition `among`. The table has the alias `c`.
@@ -39,13 +41,19 @@ pub(super) async fn sample(
     column: &Column,
     among: &str,
 ) -> Result<Sample, Error> {
-    let (sql, key) = (dialect(plan.engine), &plan.key().column);
-    let kind = match key.kind {
-        _ if is_list(column) => Kind::Other,
-        _ if sql.facts().enforces_types => column.kind,
-        Kind::Bytes => Kind::Bytes,
-        _ => Kind::Text,
+    let sql = dialect(plan.engine);
+    let key = &plan.key().column;
+    let kind = if is_list(column) {
+        Kind::Other
+    } else if sql.facts().enforces_types {
+        column.kind
+    } else if key.kind == Kind::Bytes {
+        // On SQLite, any column may hold values of the key's kind.
+        Kind::Bytes
+    } else {
+        Kind::Text
     };
+
     let value = sql.read("s.v", kind);
     let short = if kind == Kind::Integer || is_list(column) {
         "1 = 1".into()
@@ -58,21 +66,30 @@ pub(super) async fn sample(
         sql.name_of(table),
         name = sql.quote(&column.name),
     );
+
     let rows = session.rows(&query, &[]).await?;
     let mut read: Vec<_> = rows.iter().filter_map(|row| row.optional(0)).collect();
     if is_list(column) {
-        let items = read
-            .iter()
-            .flat_map(|list| list.split(|c: char| !c.is_alphanumeric() && !"-_".contains(c)));
-        let items: BTreeSet<_> = items
-            .filter(|it| it.len() <= LONGEST && !["", "-", "---", "NULL"].contains(it))
-            .collect();
-        read = items.into_iter().take(VALUES).map(String::from).collect();
+        read = items_of(&read);
     }
-    read.retain(|it| it != "0");
+    read.retain(|value| value != "0");
+
     let known = old_ids(session, plan, read.iter().map(String::as_str)).await?;
     let values = read.len();
-    Ok(Sample { values, ids: read.into_iter().filter(|it| known.contains(&plain(it))).collect() })
+    Ok(Sample {
+        values,
+        ids: read.into_iter().filter(|value| known.contains(&plain(value))).collect(),
+    })
+}
+
+/// Splits lists such as `{1,2}`, `[1, 2]` or YAML's `--- - 1` into their distinct items.
+fn items_of(lists: &[String]) -> Vec<String> {
+    let is_separator = |character: char| !character.is_alphanumeric() && !"-_".contains(character);
+    let may_be_id = |item: &&str| item.len() <= LONGEST && !["", "-", "---", "NULL"].contains(item);
+
+    let items: BTreeSet<_> =
+        lists.iter().flat_map(|list| list.split(is_separator)).filter(may_be_id).collect();
+    items.into_iter().take(VALUES).map(String::from).collect()
 }
 
 /// Returns those of `values` that are old ids, in the form of `plain`.
@@ -81,27 +98,32 @@ async fn old_ids(
     plan: &Plan,
     values: impl Iterator<Item = &str>,
 ) -> Result<BTreeSet<String>, Error> {
-    let (sql, key) = (dialect(plan.engine), &plan.key().column);
-    let constant = |value: &str| match key.kind {
-        Kind::Integer => value.parse::<i128>().ok().map(|number| number.to_string()),
-        Kind::Text => (!value.contains('\0')).then(|| sql.constant(value, key)),
-        _ if is_uuid(value) || key.kind == Kind::Bytes && value.starts_with("\\x") => {
-            Some(sql.constant(value, key))
-        }
-        _ => None,
+    let sql = dialect(plan.engine);
+    let key = &plan.key().column;
+
+    // A value that the key's type cannot hold is no id, and would make the query fail.
+    let constant = |value: &str| {
+        let fits = match key.kind {
+            Kind::Integer => return value.parse::<i128>().ok().map(|number| number.to_string()),
+            Kind::Text => !value.contains('\0'),
+            Kind::Bytes => is_uuid(value) || value.starts_with("\\x"),
+            _ => is_uuid(value),
+        };
+        if fits { Some(sql.constant(value, key)) } else { None }
     };
     let constants: BTreeSet<_> = values.filter_map(constant).collect();
     if constants.is_empty() {
         return Ok(BTreeSet::new());
     }
+
     let name = sql.quote(&key.name);
     let query = format!(
-        "SELECT {} FROM {} WHERE {name} IN ({})",
-        sql.read(&name, key.kind),
-        sql.table(plan, 0),
-        Vec::from_iter(constants).join(", ")
+        "SELECT {id} FROM {root} WHERE {name} IN ({list})",
+        id = sql.read(&name, key.kind),
+        root = sql.table(plan, 0),
+        list = Vec::from_iter(constants).join(", ")
     );
-    session.rows(&query, &[]).await?.iter().map(|row| Ok(plain(&row.text(0)?))).collect()
+    Ok(session.texts(&query).await?.iter().map(|id| plain(id)).collect())
 }
 
 /// Whether a text is a UUID, with all its hyphens or with none.
@@ -117,6 +139,15 @@ fn plain(value: &str) -> String {
     if is_uuid(&value) { value.replace('-', "") } else { value }
 }
 
+/// The row of the query in [`follows_key`]. The fields are strings, because a value may exceed 63
+/// bits, or be no number.
+#[derive(Deserialize)]
+struct Extremes {
+    least_key: Option<String>,
+    greatest_key: Option<String>,
+    greatest_value: Option<String>,
+}
+
 /// Whether a column's greatest value lies in the upper half of the key's range, or a little above
 /// it. References do; a quantity that merely matches the first ids does not.
 pub(super) async fn follows_key(
@@ -126,15 +157,22 @@ pub(super) async fn follows_key(
     column: &Column,
 ) -> Result<bool, Error> {
     let sql = dialect(plan.engine);
-    let (key, root) = (sql.quote(&plan.key().column.name), sql.table(plan, 0));
+    let key = sql.quote(&plan.key().column.name);
+    let root = sql.table(plan, 0);
     let query = format!(
-        "SELECT (SELECT min({key}) FROM {root}), (SELECT max({key}) FROM {root}), (SELECT max({}) FROM {})",
-        sql.quote(&column.name),
-        sql.name_of(table)
+        "SELECT (SELECT min({key}) FROM {root}) AS least_key, \
+         (SELECT max({key}) FROM {root}) AS greatest_key, \
+         (SELECT max({column}) FROM {table}) AS greatest_value",
+        column = sql.quote(&column.name),
+        table = sql.name_of(table)
     );
-    let Some(row) = session.row(&query, &[]).await? else { return Ok(false) };
-    let numbers = [0, 1, 2].map(|i| row.optional(i).and_then(|text| text.parse::<i128>().ok()));
+    let Some(row) = session.row_as::<Extremes>(&query, &[]).await? else { return Ok(false) };
+
+    // Values that are no integers have no range to compare.
+    let numbers = [row.least_key, row.greatest_key, row.greatest_value]
+        .map(|text| text?.parse::<i128>().ok());
     let [Some(low), Some(high), Some(greatest)] = numbers else { return Ok(false) };
+
     // The triggers may have made negative ids, which say nothing about the range.
     let range = high - low.max(0);
     Ok((high - range / 2..=high + range / 10).contains(&greatest))

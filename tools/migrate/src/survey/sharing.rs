@@ -1,5 +1,9 @@
 //! Lets several migrations change different columns of one index, such as the key of a join table.
 //!
+//! A *carrier* is a column that holds migrated ids: the key (`plan.carriers[0]`), or a reference to
+//! it. A *twin* is the copy of an index or a constraint on the new columns. An index's *shape* is
+//! its SQL after the table name, if that is more than a list of columns.
+//!
 //! Each version of an app needs the index on the columns that it uses. So there is a *variant* of the
 //! index for each subset of the migrations, with the new columns of those and the old columns of the
 //! others. For two migrations, these are `(a, b)`, `(a_new, b)`, `(a, b_new)` and `(a_new, b_new)`.
@@ -42,6 +46,7 @@ pub(crate) async fn refresh(
     if !plan.keeps_index_names() || plan.indexes.iter().all(|index| index.columns.len() < 2) {
         return Ok(Vec::new());
     }
+
     let catalog = session.sql().catalog(session).await?;
     let others = others(session, &plan.name).await?;
     Ok(share(plan, &catalog, &others))
@@ -67,7 +72,7 @@ impl Sharer<'_> {
 
     /// Whether the table has this migration's old and new columns.
     fn is_expanded(&self, catalog: &Catalog, table: usize) -> bool {
-        let exists = |name: &String| catalog.columns_of(table).any(|it| it.name == *name);
+        let exists = |name: &String| catalog.columns_of(table).any(|column| column.name == *name);
         self.carriers().any(|carrier| exists(&carrier.column.name) && exists(&carrier.new))
     }
 
@@ -76,10 +81,12 @@ impl Sharer<'_> {
     }
 }
 
+/// The migrations among `others` that have this index in their plans, and may share it.
 fn sharers<'a>(others: &'a [State], table: &Table, index: &str) -> Vec<Sharer<'a>> {
     let sharer = |state: &'a State| {
         let table = state.plan.place(table).filter(|table| may_share(&state.plan, *table))?;
-        let has_index = state.plan.indexes.iter().any(|it| it.table == table && it.name == index);
+        let has_index =
+            state.plan.indexes.iter().any(|own| own.table == table && own.name == index);
         has_index.then_some(Sharer { state, table })
     };
     others.iter().filter_map(sharer).collect()
@@ -90,10 +97,11 @@ pub(super) fn is_shared(others: &[State], table: &Table, index: &str) -> bool {
     !sharers(others, table, index).is_empty()
 }
 
+/// Lists all subsets, beginning with the empty one.
 fn subsets<T: Copy>(all: &[T]) -> Vec<Vec<T>> {
     let mut subsets = vec![Vec::new()];
     for item in all {
-        let with: Vec<_> = subsets.iter().map(|it| [&it[..], &[*item]].concat()).collect();
+        let with: Vec<_> = subsets.iter().map(|subset| [&subset[..], &[*item]].concat()).collect();
         subsets.extend(with);
     }
     subsets
@@ -101,7 +109,8 @@ fn subsets<T: Copy>(all: &[T]) -> Vec<Vec<T>> {
 
 /// The name of the variant for `subset`, and for the migration with the mark `own` if there is one.
 fn variant_name(index: &Index, subset: &[Sharer<'_>], own: Option<&str>) -> String {
-    let mut marks: Vec<_> = subset.iter().map(|it| it.mark(&index.name)).chain(own).collect();
+    let mut marks: Vec<_> =
+        subset.iter().map(|sharer| sharer.mark(&index.name)).chain(own).collect();
     marks.sort_unstable();
     if marks.is_empty() && index.primary {
         return suffixed(&index.name, KEPT);
@@ -136,19 +145,24 @@ pub(super) fn without_variants(
         if sharers.is_empty() {
             continue;
         }
+
         as_old(&mut index.columns, sharers.iter().flat_map(Sharer::carriers));
         let names = subsets(&sharers).into_iter().map(|subset| variant_name(index, &subset, None));
         variants.extend(names.filter(|name| *name != index.name).map(|name| (index.table, name)));
     }
-    plain.indexes.retain(|it| !variants.contains(&(it.index.table, it.index.name.clone())));
+
+    plain
+        .indexes
+        .retain(|found| !variants.contains(&(found.index.table, found.index.name.clone())));
     plain
 }
 
 /// Like `without_variants`, for the columns of a plan.
 pub(crate) fn as_defined(catalog: &Catalog, plan: &Plan, others: &[State]) -> Catalog {
     without_variants(catalog, others, |table, columns| {
-        let place = plan.place(&catalog.tables[table]).filter(|place| may_share(plan, *place));
-        place.is_some_and(|it| plan.carriers_of(it).any(|it| columns.contains(&it.column.name)))
+        let Some(place) = plan.place(&catalog.tables[table]) else { return false };
+        may_share(plan, place)
+            && plan.carriers_of(place).any(|carrier| columns.contains(&carrier.column.name))
     })
 }
 
@@ -172,11 +186,17 @@ pub(super) fn share(plan: &mut Plan, catalog: &Catalog, others: &[State]) -> Vec
     let mut sharing = Vec::new();
     for number in 0..plan.indexes.len() {
         let Index { table, name, .. } = plan.indexes[number].clone();
-        let found = catalog.index(&plan.tables[table], &name).filter(|_| may_share(plan, table));
-        let Some(found) = found else { continue };
+        if !may_share(plan, table) {
+            continue;
+        }
+        let Some(found) = catalog.index(&plan.tables[table], &name) else { continue };
+
         let mut sharers = sharers(others, &plan.tables[table], &name);
-        sharing.extend(sharers.iter().map(|it| (it.state.plan.name.clone(), it.state.phase)));
+        sharing.extend(
+            sharers.iter().map(|sharer| (sharer.state.plan.name.clone(), sharer.state.phase)),
+        );
         sharers.retain(|sharer| sharer.is_expanded(catalog, found.index.table));
+
         if !sharers.is_empty() || twin_agrees(plan, table, found, catalog) {
             follow_columns(plan, number, found, &sharers);
         }
@@ -184,6 +204,7 @@ pub(super) fn share(plan: &mut Plan, catalog: &Catalog, others: &[State]) -> Vec
             add_variants(plan, number, catalog, &found.index, &sharers);
         }
     }
+
     sharing.sort();
     sharing.dedup();
     sharing
@@ -195,9 +216,10 @@ pub(super) fn share(plan: &mut Plan, catalog: &Catalog, others: &[State]) -> Vec
 fn twin_agrees(plan: &Plan, table: usize, found: &FoundIndex, catalog: &Catalog) -> bool {
     let twin = catalog.index(&plan.tables[table], &plan.twin_name(&found.index.name));
     let columns = BTreeSet::from_iter(plan.twin_columns(table, &found.index.columns));
-    twin.map_or(found.index.primary, |twin| {
-        BTreeSet::from_iter(twin.index.columns.clone()) == columns
-    })
+    match twin {
+        Some(twin) => BTreeSet::from_iter(twin.index.columns.clone()) == columns,
+        None => found.index.primary,
+    }
 }
 
 /// Gives a planned index the columns that it has now. The last phase and the rename of another
@@ -210,8 +232,11 @@ fn follow_columns(plan: &mut Plan, number: usize, found: &FoundIndex, sharers: &
     if columns == planned || !holds {
         return;
     }
+
     plan.indexes[number].columns = columns;
-    if let Some(shape) = found.shape.as_ref().filter(|_| plan.has(Property::Shape(table, &name))) {
+    if let Some(shape) = &found.shape
+        && plan.has(Property::Shape(table, &name))
+    {
         let twin = Twin::rewrite(dialect(plan.engine), plan, table, shape);
         plan.set_text(Property::Shape(table, &name), Some(twin.shape));
     }
@@ -228,22 +253,30 @@ fn add_variants(
     let original = plan.indexes[number].clone();
     let table = original.table;
     let mark = plan.mark(table, &original.name).to_owned();
-    let has_moved = |it: &&Sharer<'_>| it.carriers().any(|it| present.columns.contains(&it.new));
-    let moved = sharers.iter().filter(has_moved).count();
+    let has_moved = |sharer: &Sharer<'_>| {
+        sharer.carriers().any(|carrier| present.columns.contains(&carrier.new))
+    };
+    let moved = sharers.iter().filter(|sharer| has_moved(sharer)).count();
+
     for subset in subsets(sharers) {
-        let [name, twin] = [None, Some(&*mark)].map(|own| variant_name(&original, &subset, own));
+        let name = variant_name(&original, &subset, None);
+        let twin = variant_name(&original, &subset, Some(&mark));
         let mut columns = original.columns.clone();
         let mut shape = plan.text_of(Property::Shape(table, &original.name)).map(String::from);
         for Sharer { state: State { plan: other, .. }, table } in &subset {
             columns = other.twin_columns(*table, &columns);
-            shape = shape.map(|it| Twin::rewrite(dialect(other.engine), other, *table, &it).shape);
+            shape = shape
+                .map(|shape| Twin::rewrite(dialect(other.engine), other, *table, &shape).shape);
         }
+
         // The index itself is the variant for the migrations to whose new ids its key has moved.
-        if subset.len() == moved && subset.iter().all(|it| has_moved(&it)) {
+        let is_index_itself = subset.len() == moved && subset.iter().all(has_moved);
+        let exists = |name: &str| catalog.index(&plan.tables[table], name).is_some();
+        if is_index_itself {
             plan.indexes[number].columns = columns;
             plan.set_text(Property::TwinName(&original.name), Some(twin));
             plan.set_text(Property::KeptName(&original.name), original.primary.then_some(name));
-        } else if [&name, &twin].iter().any(|it| catalog.index(&plan.tables[table], it).is_some()) {
+        } else if exists(&name) || exists(&twin) {
             plan.set(Property::Variant(table, &name), true);
             plan.set_text(Property::TwinName(&name), Some(twin));
             plan.set_text(Property::Shape(table, &name), shape);

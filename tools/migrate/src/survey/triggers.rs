@@ -15,8 +15,13 @@ pub(crate) async fn lacking_now(
     if !state.has_new_ids() {
         return Ok(Vec::new());
     }
+
     let State { plan, phase, under_way, .. } = state;
-    let (later, earlier) = under_way.and(state.way_back()).unwrap_or((*phase, *phase));
+    // Between two phases, the triggers of either one may be in place.
+    let (later, earlier) = match state.way_back() {
+        Some(phases) if under_way.is_some() => phases,
+        _ => (*phase, *phase),
+    };
     lacking(session, plan, plan.method().expected_triggers(plan, [earlier, later])).await
 }
 
@@ -26,8 +31,10 @@ pub(crate) async fn lacking(
     plan: &Plan,
     expected: Vec<Expected>,
 ) -> Result<Vec<Expected>, Error> {
+    // The query's only column is a position in `expected`.
     let rows = session.rows(&missing::lacking(plan, &expected), &[]).await?;
     let positions = rows.iter().map(|row| row.integer(0)).collect::<Result<Vec<_>, _>>()?;
+
     let mut lacking = Vec::new();
     for (position, entry) in (0..).zip(expected) {
         if positions.contains(&position) && !are_hidden(session, &entry).await? {

@@ -1,6 +1,10 @@
 //! Finds columns that hold old ids without a foreign key. The migration does not change them, so
 //! their references would be cut off in the last phase.
 //!
+//! A *polymorphic* column refers to rows of several tables, and its *type column* says which table
+//! each row means. A *gate* is the set of checks that must pass before a phase. A *widening* is a
+//! migration that keeps the ids, and only makes their columns 64 bits wide.
+//!
 //! The values decide. A UUID or a long number does not match an id by chance, so one match is
 //! enough. A small number does, so it closes a gate only if the column's name points to the table.
 //!
@@ -53,6 +57,10 @@ impl Evidence {
     fn new(is_likely: bool, why: String) -> Self {
         Self { of_type: String::new(), is_likely, why }
     }
+
+    fn for_whole_column(self) -> Self {
+        Self::new(self.is_likely, self.why)
+    }
 }
 
 /// Adds a finding for each likely reference without a foreign key, and a note for each doubtful one.
@@ -63,7 +71,8 @@ pub(super) async fn find(
 ) -> Result<(), Error> {
     for Suspect { name, is_likely, why, advice } in suspects(session, catalog, plan).await? {
         if is_likely {
-            let (harm, root) = (plan.goal().unlinked_harm, &plan.root().name);
+            let harm = plan.goal().unlinked_harm;
+            let root = &plan.root().name;
             let what = format!(
                 "{name} {why}: no foreign key leads to it, so it would {harm}; if it is a reference \
                  to {root}, {advice}; otherwise exclude it with --dismiss"
@@ -84,33 +93,45 @@ pub(crate) async fn suspects(
     catalog: &Catalog,
     plan: &Plan,
 ) -> Result<Vec<Suspect>, Error> {
+    // If the old key stays, its references stay valid.
+    if plan.keep_key {
+        return Ok(Vec::new());
+    }
+
     let mut suspects = Vec::new();
-    for (table, column) in catalog.all_columns().filter(|_| !plan.keep_key) {
+    for (table, column) in catalog.all_columns() {
         let full_name = full_name(table, column);
         let is_dismissed =
             |of_type: &str| plan.has(Property::Dismissed(&format!("{full_name}{of_type}")));
+        if is_dismissed("") {
+            continue;
+        }
+
         let hint = match undeclared_types(plan, table, column) {
-            _ if is_dismissed("") => continue,
             Some(hint) => hint,
             None if is_candidate(catalog, plan, table, column) => {
                 hint(catalog, plan, table, column)
             }
             None => continue,
         };
+
         let candidate = Candidate { catalog, plan, table, column };
         let mut found = match candidate.weigh(session, &hint).await {
             Ok(found) => found,
             Err(error) if error.is_connection_lost() => return Err(error),
+            // The operator may lack the privilege to read this table. That must not prevent a plan,
+            // so the column is reported as unread, and judged by its name alone.
             Err(_) => {
                 let is_likely = matches!(hint, Hint::Root | Hint::Polymorphic { .. });
                 vec![Evidence::new(is_likely, "could not be read".into())]
             }
         };
+
         found.retain(|evidence| !is_dismissed(&evidence.of_type));
         // A widening changes the whole column, so one type is enough.
         if plan.widens() {
             let strongest = found.into_iter().min_by_key(|evidence| !evidence.is_likely);
-            found = Vec::from_iter(strongest.map(|it| Evidence::new(it.is_likely, it.why)));
+            found = Vec::from_iter(strongest.map(Evidence::for_whole_column));
         }
         suspects.extend(found.into_iter().map(|evidence| candidate.suspect(evidence)));
     }
@@ -120,40 +141,53 @@ pub(crate) async fn suspects(
 /// If a column is declared for some of its types, returns the hint for its other rows.
 fn undeclared_types(plan: &Plan, table: &Table, column: &Column) -> Option<Hint> {
     let mut carriers = plan.carriers.iter();
-    let carrier = carriers
-        .find(|it| it.column.name == column.name && plan.tables[it.table].is_same(table))?;
+    let carrier = carriers.find(|carrier| {
+        carrier.column.name == column.name && plan.tables[carrier.table].is_same(table)
+    })?;
     let (types, _) = plan.declared(carrier)?.when?;
     let cell = |column: &str| format!("c.{}", dialect(plan.engine).quote(column));
     Some(Hint::Polymorphic { types, among: passes(plan, carrier, &cell, &column.name)? })
 }
 
+/// Whether a column can hold old ids, but is neither in the plan nor in any foreign key.
 fn is_candidate(catalog: &Catalog, plan: &Plan, table: &Table, column: &Column) -> bool {
-    let (key, name) = (&plan.key().column, &column.name);
-    let fits = match column.kind {
-        Kind::Other
-            if key.kind == Kind::Integer
-                && whole_digits(column).is_some_and(|it| it <= 10 || !plan.widens()) =>
-        {
-            true
-        }
-        kind if plan.widens() => {
-            kind == Kind::Integer && dialect(plan.engine).greatest(column) < i64::MAX.into()
-                || ["integer[]", "smallint[]"].contains(&column.stored_type())
-        }
-        _ if is_list(column) => !["real[]", "double precision[]"].contains(&column.stored_type()),
+    let has_foreign_key = || {
+        catalog.references.iter().any(|key| {
+            key.columns.contains(&column.name)
+                && catalog.tables[catalog.whole(key.table)].is_same(table)
+        })
+    };
+    has_fitting_type(plan, column) && !is_carrier(plan, table, column) && !has_foreign_key()
+}
+
+/// Whether a column's type can hold old ids. In a widening, only narrow types matter.
+fn has_fitting_type(plan: &Plan, column: &Column) -> bool {
+    let sql = dialect(plan.engine);
+    let key = &plan.key().column;
+
+    // A 32-bit integer has up to 10 digits.
+    let is_numeric_id = column.kind == Kind::Other
+        && key.kind == Kind::Integer
+        && whole_digits(column).is_some_and(|digits| digits <= 10 || !plan.widens());
+    if is_numeric_id {
+        return true;
+    }
+    if plan.widens() {
+        let is_narrow = column.kind == Kind::Integer && sql.greatest(column) < i64::MAX.into();
+        return is_narrow || ["integer[]", "smallint[]"].contains(&column.stored_type());
+    }
+    if is_list(column) {
+        return !["real[]", "double precision[]"].contains(&column.stored_type());
+    }
+
+    match column.kind {
         Kind::Time => false,
         Kind::Text => true,
         // MariaDB's TEXT cannot be a key, so it has no kind of its own.
         Kind::Other if column.sql_type.contains("text ") => true,
-        kind if kind == key.kind || !dialect(plan.engine).facts().enforces_types => true,
+        kind if kind == key.kind || !sql.facts().enforces_types => true,
         kind => kind == Kind::Uuid && key.kind != Kind::Integer,
-    };
-
-    let is_linked = || {
-        let mut all = catalog.references.iter().map(|it| (catalog.whole(it.table), &it.columns));
-        all.any(|(at, columns)| columns.contains(name) && catalog.tables[at].is_same(table))
-    };
-    fits && !is_carrier(plan, table, column) && !is_linked()
+    }
 }
 
 /// The digits of a NUMERIC column that may hold whole numbers, as schemas from Oracle have for ids.
@@ -163,6 +197,17 @@ fn whole_digits(column: &Column) -> Option<u32> {
         ["numeric" | "decimal", digits, "0", ..] => digits.parse().ok(),
         _ => None,
     }
+}
+
+/// How strongly a sample suggests that its column is a reference.
+#[derive(Clone, Copy, PartialEq)]
+enum Likelihood {
+    /// The column is not mentioned.
+    Unlikely,
+    /// The column gets a note.
+    Possible,
+    /// The column closes a gate.
+    Likely,
 }
 
 /// A column whose values are compared with the old ids.
@@ -180,25 +225,27 @@ impl Candidate<'_> {
         let Self { catalog, plan, table, column } = self;
         if let Hint::Polymorphic { types: type_column, among } = hint {
             let mut found = Vec::new();
-            for one in types(session, catalog, plan, table, type_column, among).await? {
-                found.extend(self.weigh_type(session, type_column, &one).await?);
+            for row_type in types(session, catalog, plan, table, type_column, among).await? {
+                found.extend(self.weigh_type(session, type_column, &row_type).await?);
             }
             return Ok(found);
         }
+
         let mut found = self.weigh_column(session, hint).await?;
         // The ids of other types may have hidden the references. The type column is only a guess,
         // so the evidence names the whole column.
         if matches!(hint, Hint::Referring)
-            && !found.as_ref().is_some_and(|it| it.is_likely)
-            && let Some((types, one)) =
+            && !found.as_ref().is_some_and(|evidence| evidence.is_likely)
+            && let Some((types, row_type)) =
                 guess_type_column(session, catalog, plan, table, column).await?
         {
-            let typed = self.weigh_type(session, types, &one).await?;
-            found = typed.map(|it| Evidence::new(it.is_likely, it.why)).or(found);
+            let typed = self.weigh_type(session, types, &row_type).await?;
+            found = typed.map(Evidence::for_whole_column).or(found);
         }
         Ok(Vec::from_iter(found))
     }
 
+    /// Weighs a sample of all rows of the column.
     async fn weigh_column(
         self,
         session: &mut Session,
@@ -206,66 +253,105 @@ impl Candidate<'_> {
     ) -> Result<Option<Evidence>, Error> {
         let Self { plan, table, column, .. } = self;
         let sample = sample(session, plan, table, column, "1 = 1").await?;
-        let ids = sample.ids.len();
-        let is_likely = match hint {
-            Hint::Root if sample.values == 0 => {
-                let why =
-                    format!("is named like a reference to {}, but is empty", plan.root().name);
-                return Ok(Some(Evidence::new(false, why)));
-            }
-            _ if ids == 0 => return Ok(None),
-            _ if is_distinctive(&sample) => true,
-            Hint::Root => true,
-            Hint::Other => return Ok(None),
-            // No foreign key has removed the references to deleted rows, so half is enough.
-            _ if ids * 2 >= sample.values
-                && is_named_after_user(&column.name, &plan.root().name) =>
-            {
-                true
-            }
-            _ if ids * 10 < sample.values * 9 => return Ok(None),
-            _ if self.is_indexed() && may_name_a_row(&column.name, &plan.root().name) => true,
-            Hint::Nothing if ids < SEVERAL && !self.may_refer_to_few(ids) => return Ok(None),
-            Hint::Key if ids < MANY => return Ok(None),
-            _ if sample.ids.iter().any(|id| id.parse::<i64>().is_err()) => true,
-            Hint::Nothing
-                if ids < MANY
-                    && !is_list(column)
-                    && !self.is_indexed()
-                    && plan.key().column.kind == Kind::Integer
-                    && !follows_key(session, plan, table, column).await? =>
-            {
-                return Ok(None);
-            }
-            _ => false,
-        };
+        if matches!(hint, Hint::Root) && sample.values == 0 {
+            let why = format!("is named like a reference to {}, but is empty", plan.root().name);
+            return Ok(Some(Evidence::new(false, why)));
+        }
+
+        let likelihood = self.likelihood(session, hint, &sample).await?;
+        if likelihood == Likelihood::Unlikely {
+            return Ok(None);
+        }
+        let is_likely = likelihood == Likelihood::Likely;
         Ok(Some(Evidence::new(is_likely, self.why(is_likely, &sample))))
     }
 
+    /// Applies the rules in order. The first one that fits decides.
+    async fn likelihood(
+        self,
+        session: &mut Session,
+        hint: &Hint,
+        sample: &Sample,
+    ) -> Result<Likelihood, Error> {
+        let Self { plan, table, column, .. } = self;
+        let root = &plan.root().name;
+        let ids = sample.ids.len();
+
+        if ids == 0 {
+            return Ok(Likelihood::Unlikely);
+        }
+        if is_distinctive(sample) || matches!(hint, Hint::Root) {
+            return Ok(Likelihood::Likely);
+        }
+        if matches!(hint, Hint::Other) {
+            return Ok(Likelihood::Unlikely);
+        }
+
+        // No foreign key has removed the references to deleted users, so half is enough for them.
+        let half_match = ids * 2 >= sample.values;
+        if half_match && is_named_after_user(&column.name, root) {
+            return Ok(Likelihood::Likely);
+        }
+
+        let nearly_all_match = ids * 10 >= sample.values * 9;
+        if !nearly_all_match {
+            return Ok(Likelihood::Unlikely);
+        }
+        if self.is_indexed() && may_name_a_row(&column.name, root) {
+            return Ok(Likelihood::Likely);
+        }
+
+        let are_too_few = match hint {
+            Hint::Nothing => ids < SEVERAL && !self.may_refer_to_few(ids),
+            Hint::Key => ids < MANY,
+            _ => false,
+        };
+        if are_too_few {
+            return Ok(Likelihood::Unlikely);
+        }
+
+        // Unlike small numbers, strings seldom match by chance.
+        let has_string_id = sample.ids.iter().any(|id| id.parse::<i64>().is_err());
+        if has_string_id {
+            return Ok(Likelihood::Likely);
+        }
+
+        let may_be_quantity = matches!(hint, Hint::Nothing)
+            && ids < MANY
+            && !is_list(column)
+            && !self.is_indexed()
+            && plan.key().column.kind == Kind::Integer;
+        if may_be_quantity && !follows_key(session, plan, table, column).await? {
+            return Ok(Likelihood::Unlikely);
+        }
+        Ok(Likelihood::Possible)
+    }
+
+    /// Weighs a sample of the rows that have this value in the type column `types`.
     async fn weigh_type(
         self,
         session: &mut Session,
         types: &Column,
-        one: &Type,
+        row_type: &Type,
     ) -> Result<Option<Evidence>, Error> {
-        let sample = sample(session, self.plan, self.table, self.column, &one.rows).await?;
-        let is_certain = one.meaning == Meaning::Migrated || is_distinctive(&sample);
-        let is_open = one.meaning == Meaning::Unknown && one.value.is_some();
-        if sample.ids.is_empty() || !(is_certain || is_open) {
+        let sample = sample(session, self.plan, self.table, self.column, &row_type.rows).await?;
+        let is_certain = row_type.meaning == Meaning::Migrated || is_distinctive(&sample);
+        let is_undecided = row_type.meaning == Meaning::Unknown && row_type.value.is_some();
+        if sample.ids.is_empty() || !(is_certain || is_undecided) {
             return Ok(None);
         }
-        let doubt = match one.model.as_ref().or(one.value.as_ref()) {
+
+        let doubt = match row_type.model.as_ref().or(row_type.value.as_ref()) {
             Some(name) if !is_certain => {
                 format!(", and only the app knows the table of the type {name}")
             }
             _ => String::new(),
         };
         Ok(Some(Evidence {
-            of_type: one
-                .value
-                .as_ref()
-                .map(|it| format!(":{}={it}", types.name))
-                .unwrap_or_default(),
+            of_type: match &row_type.value {
+                Some(value) => format!(":{}={value}", types.name),
+                None => String::new(),
+            },
             // No foreign key has removed the references to deleted rows, so half is enough.
             is_likely: is_certain || sample.ids.len() * 2 >= sample.values,
             why: self.why(is_certain, &sample) + &doubt,
@@ -281,6 +367,7 @@ impl Candidate<'_> {
                 && index.columns == [name.as_str()]
                 && self.catalog.tables[index.table].is_same(self.table)
         });
+
         // The first rows of any numbered table match the first ids.
         let is_shared = ids > 1 && !is_unique && !names_a_category(name);
         self.is_indexed() && (names_a_person(name) || is_shared)
@@ -296,12 +383,17 @@ impl Candidate<'_> {
 
     fn why(self, is_certain: bool, Sample { values, ids }: &Sample) -> String {
         let holds = if is_certain { "holds" } else { "may hold" };
-        format!("{holds} ids of {} ({} of {values} sampled)", self.plan.root().name, ids.len())
+        format!(
+            "{holds} ids of {root} ({matches} of {values} sampled)",
+            root = self.plan.root().name,
+            matches = ids.len()
+        )
     }
 
     fn suspect(self, Evidence { of_type, is_likely, why }: Evidence) -> Suspect {
         let Self { catalog, plan, table, column } = self;
-        let is_ambiguous = catalog.tables.iter().filter(|it| it.name == table.name).count() > 1;
+        let is_ambiguous =
+            catalog.tables.iter().filter(|other| other.name == table.name).count() > 1;
         let mut name = match is_ambiguous {
             true => full_name(table, column),
             false => format!("{}.{}", table.name, column.name),
@@ -309,10 +401,14 @@ impl Candidate<'_> {
         if !of_type.is_empty() {
             name = quoted(&format!("{name}{of_type}")).to_string();
         }
-        let advice = match misfit(plan, column, !of_type.is_empty()) {
-            _ if is_list(column) => plan.goal().list_advice.into(),
-            Some((_, advice)) => advice,
-            None => "migrate it with --reference".into(),
+
+        let is_polymorphic = !of_type.is_empty();
+        let advice = if is_list(column) {
+            plan.goal().list_advice.into()
+        } else if let Some(misfit) = misfit(plan, column, is_polymorphic) {
+            misfit.advice
+        } else {
+            "migrate it with --reference".into()
         };
         Suspect { name, is_likely, why, advice }
     }

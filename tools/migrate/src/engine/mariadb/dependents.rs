@@ -5,6 +5,8 @@
 //! reports it. A *widening* is a migration that keeps the ids, and only makes their columns 64 bits
 //! wide.
 
+use serde::Deserialize;
+
 use super::lookup::{is_about, is_trigger_of};
 use super::triggers::PREFIX;
 use super::{Dialect, MariaDb, catalog, flavor};
@@ -14,9 +16,6 @@ use crate::engine::fired::{self, Fired, Firing};
 use crate::engine::reader::{Answer, Dependents, Reader, SAFEGUARD};
 use crate::schema::{Catalog, Index, Plan, Reference, suffixed};
 use crate::session::Session;
-
-/// Among the dependents, an index is identified as `index NAME of TABLE`.
-const INDEX: &str = "index ";
 
 impl Reader for MariaDb {
     fn catalog<'a>(&self, session: &'a mut Session) -> Answer<'a, Catalog> {
@@ -87,9 +86,43 @@ impl Reader for MariaDb {
     }
 }
 
+/// A row of [`query`]: an object that would stop the server from dropping an old column.
+#[derive(Deserialize, PartialEq, Eq, PartialOrd, Ord)]
+struct Blocker {
+    /// How messages name the object.
+    what: String,
+    table_name: String,
+    /// `None` for a generated column.
+    index_name: Option<String>,
+}
+
+impl Blocker {
+    fn is_index(&self, table: &str, index: &Index) -> bool {
+        self.table_name == table && self.index_name.as_ref() == Some(&index.name)
+    }
+}
+
+/// Lists the generated columns and indexes that the operator must remove before the last phase.
+pub(super) async fn columns_and_indexes(
+    session: &mut Session,
+    plan: &Plan,
+) -> Result<Dependents, Error> {
+    let mut blockers = session.rows_as::<Blocker>(&query(plan), &[]).await?;
+    if blockers.is_empty() {
+        return Ok(Vec::new());
+    }
+    blockers.sort();
+    blockers.dedup();
+
+    let catalog = catalog::read(session).await?;
+    let advised = advise_on_needed_indexes(plan, &catalog, &mut blockers);
+    let droppable = blockers.into_iter().map(|blocker| (DEPENDENTS.into(), blocker.what));
+    Ok(droppable.chain(advised).collect())
+}
+
 /// Returns SQL that selects the generated columns and indexes that would stop
 /// the server from dropping an old column.
-pub(super) fn query(plan: &Plan) -> String {
+fn query(plan: &Plan) -> String {
     let each = plan.carriers.iter().map(|carrier| {
         let table = &plan.tables[carrier.table].name;
         let column = &carrier.column.name;
@@ -102,10 +135,10 @@ pub(super) fn query(plan: &Plan) -> String {
 
         // An index is in the way if it has the old column, and also a part that is not dropped.
         format!(
-            "SELECT '{DEPENDENTS}' AS kind, CONCAT('column ', column_name, ' of ', table_name) AS what \
+            "SELECT CONCAT('column ', column_name, ' of ', table_name) AS what, table_name, NULL AS index_name \
              FROM information_schema.columns WHERE table_schema = DATABASE() AND table_name = {on} \
              AND INSTR(generation_expression, {named}) > 0 \
-             UNION ALL SELECT '{DEPENDENTS}', CONCAT('{INDEX}', index_name, ' of ', table_name) \
+             UNION ALL SELECT CONCAT('index ', index_name, ' of ', table_name), table_name, index_name \
              FROM information_schema.statistics WHERE table_schema = DATABASE() AND table_name = {on} \
              AND index_name NOT IN ({ours}) GROUP BY table_name, index_name \
              HAVING max(column_name = {name}) AND max(coalesce(column_name, '()') NOT IN ({going})){or_computed}",
@@ -117,33 +150,30 @@ pub(super) fn query(plan: &Plan) -> String {
     each.collect::<Vec<_>>().join(" UNION ALL ")
 }
 
-/// Gives its own advice to each index in `found` that a foreign key needs, because the server would
-/// refuse to drop that index.
-pub(super) async fn advise_on_needed_indexes(
-    session: &mut Session,
+/// Takes each index that a foreign key needs out of `blockers`, and returns it with its own advice,
+/// because the server would refuse to drop that index.
+fn advise_on_needed_indexes(
     plan: &Plan,
-    found: &mut Dependents,
-) -> Result<(), Error> {
-    if found.is_empty() {
-        return Ok(());
-    }
-
-    let catalog = catalog::read(session).await?;
+    catalog: &Catalog,
+    blockers: &mut Vec<Blocker>,
+) -> Dependents {
+    let mut advised = Vec::new();
     for Reference { table, name: key, columns, .. } in &plan.references {
         let on = &plan.tables[*table];
         let indexes = catalog.indexes_of(on).map(|found| &found.index);
         let serving: Vec<_> = indexes.filter(|index| index.columns.starts_with(columns)).collect();
 
         // The operator can simply drop an index if another one stays to serve the foreign key.
-        let subject = |index: &Index| format!("{INDEX}{} of {}", index.name, on.name);
-        let must_go = |index: &&Index| found.iter().any(|(_, what)| *what == subject(index));
-        if !serving.iter().all(must_go) {
+        let position =
+            |index: &Index| blockers.iter().position(|blocker| blocker.is_index(&on.name, index));
+        if serving.iter().any(|index| position(index).is_none()) {
             continue;
         }
         let Some(first) = serving.first() else { continue };
+        let Some(position) = position(first) else { continue };
 
         let name = &first.name;
-        let what = subject(first);
+        let what = blockers.remove(position).what;
         let advice = format!(
             "{what} depends on old ids, and the foreign key {key} needs it: before the last phase, \
              run: ALTER TABLE {table} ADD INDEX {replacement} ({columns}), DROP INDEX {index}; if the migration has begun, \
@@ -153,13 +183,12 @@ pub(super) async fn advise_on_needed_indexes(
             columns = MariaDb.quote_all(columns),
             index = MariaDb.quote(name)
         );
-        found.retain(|(_, other)| *other != what);
-        found.push((SAFEGUARD.into(), advice));
+        advised.push((SAFEGUARD.into(), advice));
     }
-    Ok(())
+    advised
 }
 
-/// Like `query`, for a widening: the narrow columns that are computed from ids. A remainder or a
+/// For a widening, returns SQL that selects the narrow columns that are computed from ids. A remainder or a
 /// comparison stays small.
 pub(super) fn staying_narrow(plan: &Plan) -> String {
     let each = plan.carriers.iter().map(|carrier| {

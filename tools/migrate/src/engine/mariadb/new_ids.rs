@@ -14,7 +14,7 @@ use crate::engine::adopting::Adopting;
 use crate::engine::conditions::Stage;
 use crate::engine::expected::Expected;
 use crate::engine::method::Method;
-use crate::engine::reader::{self, Answer, Dependents};
+use crate::engine::reader::{Answer, Dependents};
 use crate::engine::{Step, programs};
 use crate::schema::{Breakage, Carrier, Column, Finding, Kind, Plan, Property, Repair};
 use crate::session::Session;
@@ -85,8 +85,7 @@ impl Method for NewIds {
 
     fn dependents<'a>(&self, session: &'a mut Session, plan: &'a Plan) -> Answer<'a, Dependents> {
         Box::pin(async {
-            let mut found = reader::dependents(session, &dependents::query(plan)).await?;
-            dependents::advise_on_needed_indexes(session, plan, &mut found).await?;
+            let mut found = dependents::columns_and_indexes(session, plan).await?;
             found.extend(checks::dependents(session, plan).await?);
             found.extend(programs::readers(session, plan, &[]).await?);
             Ok(found)

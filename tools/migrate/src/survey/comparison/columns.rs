@@ -1,4 +1,8 @@
 //! Compares the columns of ids: NOT NULL, their defaults and their settings.
+//!
+//! A *carrier* is a column that holds migrated ids: the key (`plan.carriers[0]`), or a reference to
+//! it. An *adoption* (`idgen migrate adopt`) updates a running migration after the app has changed
+//! its schema.
 
 use std::collections::BTreeSet;
 
@@ -22,6 +26,7 @@ impl Comparison<'_> {
         if self.has_table_sql() {
             return Vec::new();
         }
+
         let mut differences = Vec::new();
         for (number, carrier) in self.plan.carriers.iter().enumerate() {
             let find = |name: &str| self.catalog.column(&self.plan.tables[carrier.table], name);
@@ -49,6 +54,7 @@ impl Comparison<'_> {
         let has_new_changed = new.nullable != planned.nullable;
         // The last phase may allow NULL in an old column before it drops the column.
         let may_be_our_change = !planned.nullable && self.state.is_contracting();
+
         match self.twins() {
             Presence::None if has_old_changed => Some(Altered::OldWithoutRepair),
             _ if has_old_changed && !may_be_our_change => {
@@ -59,6 +65,7 @@ impl Comparison<'_> {
         }
     }
 
+    /// Returns a difference if the app has added or dropped NOT NULL on either column of a pair.
     fn nullability(&self, carrier: usize, old: &Column, new: &Column) -> Option<Difference> {
         let Carrier { table, column: planned, .. } = &self.plan.carriers[carrier];
         let altered = self.altered_nullability(planned, old, new)?;
@@ -67,6 +74,7 @@ impl Comparison<'_> {
             Altered::Old => (old, Some(new)),
             Altered::New => (new, Some(old)),
         };
+
         // Whether the changed column allows NULL now.
         let nullable = !planned.nullable;
         let subject = column_fact(&changed.name, &self.plan.tables[*table]);
@@ -74,11 +82,12 @@ impl Comparison<'_> {
         let is_in_key = self
             .plan
             .primaries()
-            .any(|it| it.table == *table && it.columns.contains(&planned.name));
+            .any(|key| key.table == *table && key.columns.contains(&planned.name));
         if nullable && is_in_key {
             let change = format!("{change} (a primary key needs it)");
             return Some(Difference::new(subject, change, Remedy::Undo));
         }
+
         let mut difference = Difference::new(subject, change, Remedy::Adopt);
         if altered == Altered::New && nullable {
             difference.drops = Some(format!("the NOT NULL of {}", old.name));
@@ -86,7 +95,9 @@ impl Comparison<'_> {
             // Only the new column has the app's NOT NULL, so a rollback would lose it.
             difference.blocks_leaving = &[Phase::Constrained];
         }
-        let repair = outdated.map(|it| Repair::SetNullable { carrier, column: it.name.clone() });
+
+        let repair =
+            outdated.map(|column| Repair::SetNullable { carrier, column: column.name.clone() });
         // The triggers of a NOT NULL column work on one that allows NULL, but not the reverse. So
         // NOT NULL is dropped before the triggers are replaced, and is added afterwards.
         match nullable {
@@ -106,12 +117,14 @@ impl Comparison<'_> {
         };
         let planned = &carrier.column.default;
         let now = default_of_app(old);
+
         let has_changed = match carrier == self.plan.key() {
             // For the key, it only matters whether there is a default.
             true => planned.is_some() != now.is_some(),
             // A removed default only matters if the new column would inherit it, as it does a 0.
             false => *planned != now && (now.is_some() || self.plan.keeps_zero_default(carrier)),
         };
+
         // A widening moves the default that it finds in the last phase. A kept key has its old
         // column.
         let survives = self.plan.widens() || self.plan.keep_key;
@@ -119,9 +132,10 @@ impl Comparison<'_> {
         if !has_changed || survives || has_new_default || self.state.is_contracting() {
             return None;
         }
+
         let subject = column_fact(&old.name, &self.plan.tables[carrier.table]);
         let change = now.map_or("lost its default".into(), |now| format!("got the default {now}"));
-        let blocks = self.has_details().then_some(Phase::Contracted);
+        let blocks = if self.has_details() { Some(Phase::Contracted) } else { None };
         Some(Difference { blocks, ..Difference::new(subject, change, Remedy::Repeat) })
     }
 
@@ -133,6 +147,7 @@ impl Comparison<'_> {
         let of_plan = self.plan.settings(carrier);
         let of_old = self.catalog.settings_of(table, &column.name);
         let of_new = self.catalog.settings_of(table, new_name);
+
         let mut differences = Vec::new();
         for setting in BTreeSet::from_iter(of_plan.keys().chain(of_old.keys()).chain(of_new.keys()))
         {
@@ -142,6 +157,7 @@ impl Comparison<'_> {
             let do_columns_differ = value != of_new.get(setting);
             let subject = format!("{setting} on {}", column_fact(&column.name, table));
             let differs = format!("differs from that on {new_name}");
+
             if !self.has_details() {
                 // The plan has no settings, so we cannot tell which side the app has changed.
                 if do_columns_differ {

@@ -1,5 +1,7 @@
 //! Compares the tables of a widening that copies them whole, as on MariaDB and MySQL. The copies
 //! were made from the planned definitions, so such a migration can follow no change.
+//!
+//! A *widening* is a migration that keeps the ids, and only makes their columns 64 bits wide.
 
 use super::{Difference, Remedy};
 use crate::Error;
@@ -14,6 +16,7 @@ pub(super) async fn differences(
     let plan = &state.plan;
     let Some(copies) = plan.table_copies() else { return Ok(Vec::new()) };
     let changes = copies.changes(session, plan).await?;
+
     // An earlier release may have let another migration begin on these tables. Its columns and
     // triggers look like changes by the app, and the advice to undo them would break that
     // migration.
@@ -26,6 +29,7 @@ pub(super) async fn differences(
             return Ok(vec![Difference::advised(subject, "changed these tables", advice.into())]);
         }
     }
+
     let mut differences = Vec::new();
     for (subject, change) in changes {
         differences.push(Difference::new(subject, change, Remedy::Undo));

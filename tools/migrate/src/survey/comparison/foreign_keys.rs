@@ -1,4 +1,9 @@
 //! Compares the foreign keys between columns of ids.
+//!
+//! The `Fate` of a foreign key says whether the app has kept, removed, renamed or changed it. An
+//! *original* is an index or a constraint on the old columns, and its *twin* is its copy on the new
+//! columns. The *swap* is the step that moves the keys to the new ids. An *adoption* (`idgen
+//! migrate adopt`) updates a running migration after the app has changed its schema.
 
 use super::outcome::{Changed, Fate, Found, Outcome, fates, final_name, outcome, renames};
 use super::{Addition, Comparison, Difference, Presence, Remedy};
@@ -16,13 +21,14 @@ impl Comparison<'_> {
         if !self.has_table_sql() {
             for table in 0..self.plan.tables.len() {
                 let planned =
-                    Vec::from_iter(self.plan.references.iter().filter(|it| it.table == table));
+                    Vec::from_iter(self.plan.references.iter().filter(|key| key.table == table));
                 let (of_originals, names) = self.fates_of_originals(table, &planned);
                 matched.extend(names.into_iter().map(|name| (table, name)));
                 differences.extend(self.planned_foreign_keys(table, &planned, of_originals));
             }
         }
-        for added in self.catalog.references.iter().filter(|it| self.is_added(it, &matched)) {
+
+        for added in self.catalog.references.iter().filter(|key| self.is_added(key, &matched)) {
             differences.push(Difference::added(Addition::foreign_key(
                 &self.catalog.tables[added.table],
                 &added.name,
@@ -39,22 +45,25 @@ impl Comparison<'_> {
         of_originals: Vec<Fate<Reference>>,
     ) -> Vec<Difference> {
         let expected =
-            planned.iter().map(|it| (self.plan.twin_name(&it.name), definition(self.plan, it)));
+            planned.iter().map(|key| (self.plan.twin_name(&key.name), definition(self.plan, key)));
         let mut unmatched = twins(self.plan, self.catalog, table);
         let of_twins = fates(&Vec::from_iter(expected), &mut unmatched, self.twin_foreign_keys());
+
         let mut differences = Vec::new();
         for ((planned, original), twin) in planned.iter().zip(of_originals).zip(of_twins) {
             let (original, twin) = self.as_intended(planned, original, twin);
-            let has_successor =
-                unmatched.iter().flat_map(|it| &it.planned).any(|it| it.columns == planned.columns);
+            let mut unplanned = unmatched.iter().filter_map(|found| found.planned.as_ref());
+            let has_successor = unplanned.any(|key| key.columns == planned.columns);
             let blocks_leaving = match twin {
                 // The app has replaced the twin with another foreign key on the same columns. A
                 // rollback would leave the original, which enforces the old rule.
                 Fate::Removed if has_successor => &[Phase::Constrained],
                 _ => self.blocks_leaving(planned, &original, &twin),
             };
+
             let difference = self.foreign_key(planned, original, twin);
-            differences.extend(difference.map(|it| it.stopping_rollback(blocks_leaving)));
+            differences
+                .extend(difference.map(|difference| difference.stopping_rollback(blocks_leaving)));
         }
         differences
     }
@@ -68,25 +77,28 @@ impl Comparison<'_> {
     ) -> (Vec<Fate<Reference>>, Vec<String>) {
         let presence = self.original_foreign_keys();
         let mut unmatched = originals(self.plan, self.catalog, table);
-        let mut names = Vec::from_iter(unmatched.iter().map(|it| it.name.clone()));
-        let expected = planned.iter().map(|it| (it.name.clone(), definition(self.plan, it)));
+        let mut names = Vec::from_iter(unmatched.iter().map(|found| found.name.clone()));
+        let expected = planned.iter().map(|key| (key.name.clone(), definition(self.plan, key)));
         let mut fates = fates(&Vec::from_iter(expected), &mut unmatched, presence);
+
         for (planned, fate) in planned.iter().zip(&mut fates) {
             if presence == Presence::Uncertain && !names.contains(&planned.name) {
                 *fate = replacement(self.plan, planned, &mut unmatched);
             }
         }
-        names.retain(|name| !unmatched.iter().any(|it| it.name == *name));
+
+        names.retain(|name| !unmatched.iter().any(|found| found.name == *name));
         (fates, names)
     }
 
-    /// On PostgreSQL, the transaction that moves the primary keys also drops the original foreign
-    /// keys.
+    /// Says whether the originals should exist. On PostgreSQL, the transaction that moves the
+    /// primary keys also drops them.
     fn original_foreign_keys(&self) -> Presence {
         let is_on_old_ids = |primary: &Index| {
             let found = self.catalog.index(&self.plan.tables[primary.table], &primary.name);
-            found.is_some_and(|it| self.has_old_ids(it.index.table, &it.index.columns))
+            found.is_some_and(|found| self.has_old_ids(found.index.table, &found.index.columns))
         };
+
         // The swap may have been interrupted after that transaction, before the phase was recorded.
         let has_moved_keys = self.state.under_way == Some(Phase::Swapped)
             && !self.plan.primaries().any(is_on_old_ids);
@@ -97,9 +109,12 @@ impl Comparison<'_> {
         }
     }
 
+    /// Says whether the twins should exist. A widening has none before its last phase.
     fn twin_foreign_keys(&self) -> Presence {
+        if self.plan.widens() {
+            return Presence::None;
+        }
         match self.twins() {
-            _ if self.plan.widens() => Presence::None,
             // The swap adds the foreign keys of partitioned tables in several steps.
             Presence::All if self.state.under_way.is_some() => Presence::Uncertain,
             presence => presence,
@@ -110,12 +125,15 @@ impl Comparison<'_> {
     fn is_added(&self, found: &Reference, matched: &[(usize, String)]) -> bool {
         let whole = self.catalog.whole(found.table);
         let table = self.plan.place(&self.catalog.tables[whole]);
-        let is_planned = |it: &Reference| Some(it.table) == table && it.columns == found.columns;
+        let is_planned = |key: &Reference| Some(key.table) == table && key.columns == found.columns;
         // The names of these foreign keys tell nothing: they are made up, or belong to a partition.
         let is_known = match self.has_table_sql() || whole != found.table {
             true => self.plan.references.iter().any(is_planned),
-            false => matched.iter().any(|(it, name)| Some(*it) == table && *name == found.name),
+            false => {
+                matched.iter().any(|(number, name)| Some(*number) == table && *name == found.name)
+            }
         };
+
         // The check for foreign keys outside the migration reports those of other partitioned
         // tables.
         let is_outside = self.catalog.is_partitioned(found.table)
@@ -172,6 +190,7 @@ impl Comparison<'_> {
         }
     }
 
+    /// Returns the difference for one planned foreign key, given what has become of both its sides.
     fn foreign_key(
         &self,
         planned: &Reference,
@@ -180,40 +199,58 @@ impl Comparison<'_> {
     ) -> Option<Difference> {
         let Reference { table, ref name, .. } = *planned;
         let twin_name = self.plan.twin_name(name);
-        let subjects = [name, &twin_name].map(|it| reference_fact(it, &self.plan.tables[table]));
+        let subjects =
+            [name, &twin_name].map(|name| reference_fact(name, &self.plan.tables[table]));
         let (changed, fate) = match outcome(self.plan, &subjects, original, twin) {
             Outcome::Unchanged => return self.validation(planned),
             Outcome::Conflict(conflict) => return Some(*conflict),
             Outcome::Follow(changed, fate) => (changed, fate),
         };
-        let subject = subjects[usize::from(changed == Changed::Twin)].clone();
+
+        let [original_subject, twin_subject] = subjects;
+        let subject = if changed == Changed::Twin { twin_subject } else { original_subject };
+        self.follow_foreign_key(subject, planned, changed, fate)
+    }
+
+    /// Works out how the plan and the other side must follow the `fate` of the `changed` side.
+    fn follow_foreign_key(
+        &self,
+        subject: String,
+        planned: &Reference,
+        changed: Changed,
+        fate: Fate<Reference>,
+    ) -> Option<Difference> {
+        let Reference { table, ref name, .. } = *planned;
+        let twin_name = self.plan.twin_name(name);
         let mut difference = Difference::new(subject, fate.describe(), Remedy::Adopt);
+
+        // The app may have given the name of the dropped twin to the successor.
+        let has_twin_name = matches!(&fate, Fate::Changed { now, .. } if now.name == twin_name);
         // The foreign key on the side that the app has not changed.
         let outdated = match changed {
-            // The app may have given the name of the dropped twin to the successor.
-            Changed::Original if matches!(&fate, Fate::Changed { now, .. } if now.name == twin_name) => {
-                None
-            }
+            Changed::Original if has_twin_name => None,
             Changed::Original => Some(twin_name),
             Changed::Twin => Some(name.clone()),
             Changed::Both => None,
         };
-        let drop = outdated.map(|name| Repair::DropForeignKey { table, name });
+        let drop_outdated = outdated.map(|name| Repair::DropForeignKey { table, name });
+
         let now = match fate {
             Fate::Kept | Fate::Removed => {
-                difference.drops =
-                    (changed == Changed::Twin).then(|| format!("the foreign key {name}"));
-                difference.repairs.early.extend(drop);
+                if changed == Changed::Twin {
+                    difference.drops = Some(format!("the foreign key {name}"));
+                }
+                difference.repairs.early.extend(drop_outdated);
                 None
             }
             Fate::Renamed(chosen) => {
-                let each = renames(self.plan, changed, name, &chosen).into_iter();
-                let each = each.map(|(from, to)| Repair::RenameForeignKey { table, from, to });
-                difference.repairs.early.extend(each);
+                for (from, to) in renames(self.plan, changed, name, &chosen) {
+                    difference.repairs.early.push(Repair::RenameForeignKey { table, from, to });
+                }
                 Some(Reference { name: final_name(self.plan, changed, &chosen), ..planned.clone() })
             }
             Fate::Changed { now, .. } => {
-                difference.repairs.early.extend(drop);
+                difference.repairs.early.extend(drop_outdated);
                 let mut now = now.planned?;
                 if changed == Changed::Original {
                     // The changed original is planned like an added one, and so gets a new twin.
@@ -226,6 +263,7 @@ impl Comparison<'_> {
                     let create = Repair::CreateForeignKey { table, name: name.clone() };
                     difference.repairs.late.push(create);
                 }
+
                 // Earlier releases did not record which columns SET NULL clears. If only that
                 // differs from their plan, the app may have changed nothing, so it must not block a
                 // phase.
@@ -237,6 +275,7 @@ impl Comparison<'_> {
                 Some(now)
             }
         };
+
         difference.repairs.replaces_triggers = true;
         difference.edit = Some(Edit::ForeignKey { table, name: name.clone(), now });
         Some(difference)
@@ -254,12 +293,11 @@ impl Comparison<'_> {
         if self.twin_foreign_keys() != Presence::All || !is_only_original_valid {
             return None;
         }
+
         let subject = reference_fact(&planned.name, table);
         let mut difference = Difference::new(subject, "was validated", Remedy::Automatic);
-        difference
-            .repairs
-            .late
-            .push(Repair::ValidateForeignKey { table: planned.table, name: twin });
+        let validate = Repair::ValidateForeignKey { table: planned.table, name: twin };
+        difference.repairs.late.push(validate);
         Some(difference)
     }
 }
@@ -289,7 +327,7 @@ fn replacement(
         found
             .planned
             .as_ref()
-            .is_some_and(|it| it.columns == planned.columns && it.to == planned.to)
+            .is_some_and(|key| key.columns == planned.columns && key.to == planned.to)
     };
     match unmatched.extract_if(.., is_successor).next() {
         Some(now) => Fate::Changed { before: definition(plan, planned), now },
@@ -310,22 +348,26 @@ fn in_plan(plan: &Plan, catalog: &Catalog, found: &Reference) -> Option<Referenc
 /// The foreign keys of `plan.tables[table]` that lead from old ids to old ids, and that need no
 /// further column to be migrated.
 fn originals(plan: &Plan, catalog: &Catalog, table: usize) -> Vec<Found<Reference>> {
-    let links_ids = |it: &Reference| {
-        let holds_ids = |table, column: &String| plan.twin(table, column) != column;
-        let mut pairs = it.columns.iter().zip(&it.to_columns);
-        pairs.clone().any(|(_, to)| holds_ids(it.to, to))
-            && pairs.all(|(from, to)| holds_ids(table, from) || !holds_ids(it.to, to))
+    let holds_ids = |table, column: &String| plan.twin(table, column) != column;
+    let links_ids = |key: &Reference| {
+        let points_to_ids = key.to_columns.iter().any(|to| holds_ids(key.to, to));
+        let mut pairs = key.columns.iter().zip(&key.to_columns);
+        let needs_further_column =
+            pairs.any(|(from, to)| holds_ids(key.to, to) && !holds_ids(table, from));
+        points_to_ids && !needs_further_column
     };
-    let all = catalog.references.iter().filter_map(|it| in_plan(plan, catalog, it));
-    all.filter(|it| it.table == table && links_ids(it)).map(|it| found(plan, it)).collect()
+
+    let all = catalog.references.iter().filter_map(|key| in_plan(plan, catalog, key));
+    all.filter(|key| key.table == table && links_ids(key)).map(|key| found(plan, key)).collect()
 }
 
 /// Like `originals`, for the new ids. The definitions name the old columns.
 fn twins(plan: &Plan, catalog: &Catalog, table: usize) -> Vec<Found<Reference>> {
+    // In the mirrored plan, the "old" ids are the new ones.
     let mirrored = plan.mirrored();
-    let twins = originals(&mirrored, catalog, table).into_iter().filter_map(|it| it.planned);
+    let twins = originals(&mirrored, catalog, table).into_iter().filter_map(|found| found.planned);
     let in_old_names =
-        |it: Reference| Reference { name: it.name.clone(), ..mirrored.twin_reference(&it) };
+        |twin: Reference| Reference { name: twin.name.clone(), ..mirrored.twin_reference(&twin) };
     twins.map(|twin| found(plan, in_old_names(twin))).collect()
 }
 

@@ -1,4 +1,10 @@
 //! Compares the indexes, unique constraints and primary keys that include a column of ids.
+//!
+//! The `Fate` of an index says whether the app has kept, removed, renamed or changed it. An
+//! *original* is an index or a constraint on the old columns, and its *twin* is its copy on the new
+//! columns. An index's *shape* is its SQL after the table name, if that is more than a list of
+//! columns. An *adoption* (`idgen migrate adopt`) updates a running migration after the app has
+//! changed its schema.
 
 use std::collections::BTreeSet;
 
@@ -16,38 +22,28 @@ use crate::survey::sharing;
 /// Ends the name that an outdated index has while its successor is built.
 const OUTDATED: &str = "_idgen_outdated";
 
+/// The indexes that a table has in the database.
+struct TableIndexes {
+    /// Those on old ids.
+    originals: Vec<Found<PlannedIndex>>,
+    /// Those on new ids alone.
+    twins: Vec<Found<PlannedIndex>>,
+}
+
 impl Comparison<'_> {
     /// `foreign_keys` are the differences in the foreign keys, which may need an index.
     pub(super) fn indexes(&self, foreign_keys: &[Difference]) -> Vec<Difference> {
         let as_defined = sharing::as_defined(self.catalog, self.plan, self.others);
         let fingerprint = Fingerprint::new(&as_defined, &self.plan.tables);
+
         let mut differences = Vec::new();
         for (number, table) in self.plan.tables.iter().enumerate() {
-            let planned = self.planned_indexes(number);
-            let (mut originals, mut twins) = self.found_indexes(number);
-            let as_original = |it: &PlannedIndex| (it.index.name.clone(), self.definition(it));
-            let as_twin =
-                |it: &PlannedIndex| (self.plan.twin_name(&it.index.name), self.shared(it));
-            let expected_originals = Vec::from_iter(planned.iter().map(as_original));
-            let expected_twins = Vec::from_iter(planned.iter().map(as_twin));
-            // After these calls, `originals` and `twins` have only the indexes that the plan lacks.
-            let of_originals = fates(&expected_originals, &mut originals, self.originals());
-            let of_twins = fates(&expected_twins, &mut twins, self.twins());
-            for ((planned, original), twin) in planned.iter().zip(of_originals).zip(of_twins) {
-                let mut difference = self.index(planned, original, twin, foreign_keys);
-                // The app has dropped a unique twin, and has another index on the new columns,
-                // which may be its replacement. A rollback would leave the original, which enforces
-                // the old rule.
-                if let Some(it) = &mut difference
-                    && it.drops.is_some()
-                    && planned.index.unique
-                    && !twins.is_empty()
-                {
-                    it.blocks_leaving = &[Phase::Constrained];
-                }
-                differences.extend(difference);
-            }
+            let mut unmatched = self.found_indexes(number);
+            differences.extend(self.match_planned(number, &mut unmatched, foreign_keys));
+            let TableIndexes { mut originals, mut twins } = unmatched;
             differences.extend(self.renamed_helpers(number, &mut originals, &mut twins));
+
+            // The remaining originals are not in the plan.
             for Found { name, .. } in originals {
                 let subject = index_fact(&name, table);
                 // The plan has a finding for an index that existed then, and that gets no twin.
@@ -60,9 +56,47 @@ impl Comparison<'_> {
         differences
     }
 
+    /// Compares the planned indexes of a table with those that were `found`. Afterwards, `found` has
+    /// only the indexes that the plan lacks.
+    fn match_planned(
+        &self,
+        table: usize,
+        found: &mut TableIndexes,
+        foreign_keys: &[Difference],
+    ) -> Vec<Difference> {
+        let planned = self.planned_indexes(table);
+        let mut expected_originals = Vec::new();
+        let mut expected_twins = Vec::new();
+        for entry in &planned {
+            let name = &entry.index.name;
+            expected_originals.push((name.clone(), self.definition(entry)));
+            expected_twins.push((self.plan.twin_name(name), self.shared(entry)));
+        }
+
+        let of_originals = fates(&expected_originals, &mut found.originals, self.originals());
+        let of_twins = fates(&expected_twins, &mut found.twins, self.twins());
+
+        let mut differences = Vec::new();
+        for ((planned, original), twin) in planned.iter().zip(of_originals).zip(of_twins) {
+            let Some(mut difference) = self.index(planned, original, twin, foreign_keys) else {
+                continue;
+            };
+
+            // The app has dropped a unique twin, and has another index on the new columns, which may
+            // be its replacement. A rollback would leave the original, which enforces the old rule.
+            let has_lost_unique_twin = difference.drops.is_some() && planned.index.unique;
+            if has_lost_unique_twin && !found.twins.is_empty() {
+                difference.blocks_leaving = &[Phase::Constrained];
+            }
+            differences.push(difference);
+        }
+        differences
+    }
+
     /// The app's indexes of a table that get a twin, apart from the primary key.
     fn planned_indexes(&self, table: usize) -> Vec<PlannedIndex> {
-        let of_app = |it: &&Index| it.table == table && !it.primary && !self.plan.is_variant(it);
+        let of_app =
+            |index: &&Index| index.table == table && !index.primary && !self.plan.is_variant(index);
         let with_shape = |index: &Index| PlannedIndex {
             index: index.clone(),
             shape: self.plan.text_of(Property::Shape(table, &index.name)).map(String::from),
@@ -72,26 +106,25 @@ impl Comparison<'_> {
 
     /// The indexes of a table on old ids, and those on new ids alone. Both lists leave out a
     /// planned primary key, and the indexes that migrations have added for their own use.
-    fn found_indexes(&self, table: usize) -> (Vec<Found<PlannedIndex>>, Vec<Found<PlannedIndex>>) {
+    fn found_indexes(&self, table: usize) -> TableIndexes {
         let plan = self.plan;
         // In the mirrored plan, the "old" ids are the new ones.
         let mirrored = plan.mirrored();
         let mut ours = vec![plan.order_index_name()];
-        for index in plan.indexes.iter().filter(|it| it.table == table) {
+        for index in plan.indexes.iter().filter(|index| index.table == table) {
             if index.primary || plan.is_variant(index) {
                 ours.extend([plan.twin_name(&index.name), plan.kept_name(&index.name)]);
                 ours.push(index.name.clone());
             }
         }
+
         let has_primary = plan.primaries().any(|primary| primary.table == table);
         let mut originals = Vec::new();
         let mut twins = Vec::new();
         for found in self.catalog.indexes_of(&plan.tables[table]) {
             let Index { name, columns, primary, .. } = &found.index;
-            if ours.contains(name)
-                || *primary && has_primary
-                || self.is_beside_rowid(table, &found.index)
-            {
+            let is_planned_key = *primary && has_primary;
+            if ours.contains(name) || is_planned_key || self.is_beside_rowid(table, &found.index) {
                 continue;
             }
             if plan.holds_old_ids(&plan.tables[table], columns) {
@@ -100,9 +133,10 @@ impl Comparison<'_> {
                 twins.push(self.twin(&mirrored, table, found));
             }
         }
-        (originals, twins)
+        TableIndexes { originals, twins }
     }
 
+    /// Describes an index on old columns, so that it compares with the plan.
     fn original(&self, table: usize, found: &FoundIndex) -> Found<PlannedIndex> {
         let name = found.index.name.clone();
         match copy_of_index(self.plan, table, found) {
@@ -111,7 +145,7 @@ impl Comparison<'_> {
                 definition: self.definition(&copy),
                 shared: self.shared(&copy),
                 // A primary key has more than a twin, so an adoption plans it from scratch.
-                planned: (finding.is_none() && !copy.index.primary).then_some(copy),
+                planned: if finding.is_none() && !copy.index.primary { Some(copy) } else { None },
             },
             (None, _) => {
                 let definition = "an index that can have no twin".to_owned();
@@ -127,13 +161,15 @@ impl Comparison<'_> {
         let index = Index { table, columns, constraint: false, ..found.index.clone() };
         let twin = PlannedIndex { index, shape: found.shape.clone() };
         let (copy, _) = copy_of_index(mirrored, table, found);
-        let can_be_copied_back = copy.is_some_and(|it| it.shape.is_some() == twin.shape.is_some());
+        let can_be_copied_back =
+            copy.is_some_and(|copy| copy.shape.is_some() == twin.shape.is_some());
+
         let shared = self.shared(&twin);
         Found {
             name: found.index.name.clone(),
             definition: shared.clone(),
             shared,
-            planned: (can_be_copied_back && !found.index.primary).then_some(twin),
+            planned: if can_be_copied_back && !found.index.primary { Some(twin) } else { None },
         }
     }
 
@@ -145,6 +181,7 @@ impl Comparison<'_> {
             Index { unique: true, .. } => "unique ",
             _ => "",
         };
+
         match shape {
             Some(shape) => format!("{kind}{}", in_old_names(self.plan, index.table, shape)),
             // SQLite's catalog mixes the columns of a condition or an expression with the others.
@@ -168,6 +205,7 @@ impl Comparison<'_> {
         self.definition(&twin)
     }
 
+    /// Returns the difference for one planned index, given what has become of both its sides.
     fn index(
         &self,
         planned: &PlannedIndex,
@@ -178,6 +216,7 @@ impl Comparison<'_> {
         let Index { table, ref name, .. } = planned.index;
         let is_shared = sharing::is_shared(self.others, &self.plan.tables[table], name);
         let is_damaged = self.damaged.indexes.contains(&planned.index);
+
         // Another migration may drop the twin of a shared index, and the next advance builds it
         // again.
         let is_dropped_by_other = is_shared && matches!(twin, Fate::Removed);
@@ -189,15 +228,18 @@ impl Comparison<'_> {
         if is_dropped_by_other || went_with_column {
             twin = Fate::Kept;
         }
+
         let blocks_leaving = twin.blocks_leaving();
-        let subjects =
-            [name, &self.plan.twin_name(name)].map(|it| index_fact(it, &self.plan.tables[table]));
+        let subjects = [name, &self.plan.twin_name(name)]
+            .map(|name| index_fact(name, &self.plan.tables[table]));
         let (changed, fate) = match outcome(self.plan, &subjects, original, twin) {
             Outcome::Unchanged => return None,
             Outcome::Conflict(conflict) => return Some(*conflict),
             Outcome::Follow(changed, fate) => (changed, fate),
         };
-        let subject = subjects[usize::from(changed == Changed::Twin)].clone();
+
+        let [original_subject, twin_subject] = subjects;
+        let subject = if changed == Changed::Twin { twin_subject } else { original_subject };
         let obstacle = match is_shared {
             true => Some("another migration shares it"),
             false => self.obstacle(&planned.index, changed, &fate, foreign_keys),
@@ -208,6 +250,7 @@ impl Comparison<'_> {
                 Difference::new(subject, change, Remedy::Undo).stopping_rollback(blocks_leaving),
             );
         }
+
         // If the twin went with its column, there is nothing to rename or drop on that side. So
         // only the plan must follow the original, as if the app had changed both.
         let has_twin =
@@ -229,13 +272,14 @@ impl Comparison<'_> {
         let cannot_be_copied = matches!(fate, Fate::Changed { now, .. } if now.planned.is_none());
         let removes_original = follows_twin && matches!(fate, Fate::Removed);
         let drops_other_side = changed != Changed::Both && !matches!(fate, Fate::Renamed(_));
+
         if index.constraint && self.plan.is_rebuilt() {
             // On SQLite, a constraint is part of the planned SQL of its table.
             Some("the copy of its table has it")
         } else if follows_twin && cannot_be_copied {
             Some("that has no meaning on the old ids")
-        } else if removes_original && self.is_only_support(index, foreign_keys)
-            || drops_other_side && self.is_referenced(index, foreign_keys)
+        } else if (removes_original && self.is_only_support(index, foreign_keys))
+            || (drops_other_side && self.is_referenced(index, foreign_keys))
         {
             Some("a foreign key needs it")
         } else {
@@ -246,25 +290,31 @@ impl Comparison<'_> {
     /// Whether the twin of a foreign key refers to the columns of this index, and stays.
     fn is_referenced(&self, index: &Index, foreign_keys: &[Difference]) -> bool {
         let columns = BTreeSet::from_iter(&index.columns);
-        let mut referring = self.plan.references.iter().filter(|it| it.to == index.table);
+        let mut referring = self.plan.references.iter().filter(|key| key.to == index.table);
         index.unique
             && self.twins() != Presence::None
-            && referring
-                .any(|it| BTreeSet::from_iter(&it.to_columns) == columns && stays(it, foreign_keys))
+            && referring.any(|key| {
+                BTreeSet::from_iter(&key.to_columns) == columns && stays(key, foreign_keys)
+            })
     }
 
     /// Whether the server needs this original for a foreign key that stays.
     fn is_only_support(&self, index: &Index, foreign_keys: &[Difference]) -> bool {
-        let mut own = self.plan.references.iter().filter(|it| it.table == index.table);
-        dialect(self.plan.engine).facts().references_need_indexes
-            && own.any(|reference| {
-                let all =
-                    self.catalog.indexes_of(&self.plan.tables[index.table]).map(|it| &it.index);
-                let serving = all.filter(|it| it.columns.starts_with(&reference.columns));
-                stays(reference, foreign_keys) && serving.map(|it| &it.name).eq([&index.name])
-            })
+        if !dialect(self.plan.engine).facts().references_need_indexes {
+            return false;
+        }
+
+        let has_no_other_index = |key: &Reference| {
+            let all = self.catalog.indexes_of(&self.plan.tables[index.table]);
+            let serving = all.filter(|found| found.index.columns.starts_with(&key.columns));
+            serving.map(|found| &found.index.name).eq([&index.name])
+        };
+        let mut of_table = self.plan.references.iter().filter(|key| key.table == index.table);
+        of_table.any(|key| stays(key, foreign_keys) && has_no_other_index(key))
     }
 
+    /// Works out how the plan and the other side must follow the `fate` of the `changed` side.
+    /// Early repairs free names, and late ones run once the new twins exist.
     fn follow_index(
         &self,
         subject: String,
@@ -279,13 +329,19 @@ impl Comparison<'_> {
         let remedy =
             if has_outdated || is_planned_anew { Remedy::Adopt } else { Remedy::Automatic };
         let mut difference = Difference::new(subject, fate.describe(), remedy);
+
         let outdated =
             if changed == Changed::Twin { name.clone() } else { self.plan.twin_name(name) };
         let Repairs { early, late, .. } = &mut difference.repairs;
+
         let now = match fate {
             Fate::Kept | Fate::Removed => {
-                difference.drops = (changed == Changed::Twin).then(|| format!("the index {name}"));
-                late.extend(has_outdated.then_some(Repair::DropIndex { table, name: outdated }));
+                if changed == Changed::Twin {
+                    difference.drops = Some(format!("the index {name}"));
+                }
+                if has_outdated {
+                    late.push(Repair::DropIndex { table, name: outdated });
+                }
                 None
             }
             Fate::Renamed(chosen) => {
@@ -314,12 +370,13 @@ impl Comparison<'_> {
                     early.push(Repair::RenameIndex { table, from: outdated, to: aside.clone() });
                     late.push(Repair::DropIndex { table, name: aside });
                 }
-                now.planned.map(|it| PlannedIndex {
-                    index: Index { name: name.clone(), ..it.index },
-                    ..it
+                now.planned.map(|changed| PlannedIndex {
+                    index: Index { name: name.clone(), ..changed.index },
+                    ..changed
                 })
             }
         };
+
         if is_planned_anew {
             difference.addition = Some(Addition::index(&self.plan.tables[table], name));
         }
@@ -336,9 +393,11 @@ impl Comparison<'_> {
 
 /// Whether these differences leave the twin of a foreign key in place.
 fn stays(reference: &Reference, foreign_keys: &[Difference]) -> bool {
-    !foreign_keys.iter().any(|it| {
-        matches!(&it.edit, Some(Edit::ForeignKey { table, name, now })
-            if (*table, name) == (reference.table, &reference.name)
-                && (now.is_none() || it.addition.is_some()))
-    })
+    let removes_twin = |difference: &Difference| {
+        let Some(Edit::ForeignKey { table, name, now }) = &difference.edit else { return false };
+        let is_this_key = *table == reference.table && *name == reference.name;
+        let is_dropped_or_replaced = now.is_none() || difference.addition.is_some();
+        is_this_key && is_dropped_or_replaced
+    };
+    !foreign_keys.iter().any(removes_twin)
 }

@@ -89,7 +89,7 @@ impl Difference {
             subject,
             change: change.into(),
             remedy,
-            blocks: (remedy != Remedy::Automatic).then_some(Phase::Expanded),
+            blocks: if remedy == Remedy::Automatic { None } else { Some(Phase::Expanded) },
             blocks_leaving: &[],
             advice: None,
             drops: None,
@@ -148,9 +148,11 @@ pub(crate) async fn differences(
     if plan.table_copies().is_some() {
         return copies::differences(session, state).await;
     }
+
     let others = sharing::others(session, &plan.name).await?;
     let mut comparison =
         Comparison { state, plan, catalog, others: &others, damaged: plan.backlog_of(&[]) };
+
     // The new columns come first, because a dropped column explains why its twins are missing.
     let mut found = Vec::new();
     let mut damaged = Vec::new();
@@ -163,6 +165,7 @@ pub(crate) async fn differences(
         found.push(difference);
     }
     comparison.damaged = plan.backlog_of(&damaged);
+
     found.extend(comparison.foreign_keys());
     found.extend(comparison.indexes(&found));
     found.extend(comparison.primary_keys());
@@ -170,9 +173,12 @@ pub(crate) async fn differences(
     found.extend(comparison.columns());
     found.extend(comparison.losses());
     found.extend(comparison.definitions());
+
     // The last phase cannot go back, so nothing may keep it from ending.
     if state.is_contracting() {
-        found.iter_mut().for_each(|difference| difference.blocks = None);
+        for difference in &mut found {
+            difference.blocks = None;
+        }
     }
     Ok(found)
 }
@@ -209,6 +215,7 @@ impl Comparison<'_> {
         let may_be_half_created = state.phase == Phase::Backfilled && state.under_way.is_some();
         let may_be_half_dropped =
             were_created && (state.is_contracting() || state.goes_back().is_some());
+
         if may_be_half_created || may_be_half_dropped {
             Presence::Uncertain
         } else if were_created {
@@ -242,14 +249,19 @@ impl Comparison<'_> {
     /// Finds what the app has added that can get no twin, and so would be lost with the old
     /// columns.
     fn losses(&self) -> Vec<Difference> {
-        let findings =
-            without_twin(self.catalog, &|table, it| self.has_old_ids(table, it), self.plan);
-        let is_new_loss = |it: &Finding| {
-            self.has_details() && it.name == LOST && !self.plan.findings.contains(it)
+        let findings = without_twin(
+            self.catalog,
+            &|table, columns| self.has_old_ids(table, columns),
+            self.plan,
+        );
+        let is_new_loss = |finding: &Finding| {
+            self.has_details() && finding.name == LOST && !self.plan.findings.contains(finding)
         };
         let each = findings.into_iter().filter(is_new_loss);
-        each.map(|it| Difference::new(format!("the finding '{}'", it.what), "arose", Remedy::Adopt))
-            .collect()
+        each.map(|finding| {
+            Difference::new(format!("the finding '{}'", finding.what), "arose", Remedy::Adopt)
+        })
+        .collect()
     }
 
     /// Finds the changes that would be undone when the phase `swapped`, or its rollback, creates
@@ -257,21 +269,25 @@ impl Comparison<'_> {
     fn definitions(&self) -> Vec<Difference> {
         let plan = self.plan;
         let is_index = |subject: &str| {
-            plan.indexes.iter().any(|it| index_fact(&it.name, &plan.tables[it.table]) == subject)
+            plan.indexes
+                .iter()
+                .any(|index| index_fact(&index.name, &plan.tables[index.table]) == subject)
         };
         // If an earlier release has recreated the tables, it may have spelled their SQL
         // differently. That is no change by the app, so it must not block the migration.
         let may_be_our_spelling = !self.has_details() && self.state.phase >= Phase::Swapped;
+
         let mut differences = Vec::new();
         for (subject, change) in plan.method().changed_definitions(plan, self.catalog) {
             // A rollback keeps an index as the app has made it.
             let blocks_rollback = self.has_details() && !is_index(&subject);
             differences.push(Difference {
-                blocks: (!may_be_our_spelling).then_some(Phase::Swapped),
+                blocks: if may_be_our_spelling { None } else { Some(Phase::Swapped) },
                 blocks_leaving: if blocks_rollback { &[Phase::Swapped] } else { &[] },
                 ..Difference::new(subject, change, Remedy::Undo)
             });
         }
+
         for index in plan.method().unlike_their_twins(plan, self.catalog) {
             let subject = index_fact(&index.name, &plan.tables[index.table]);
             let change = format!("began to differ from {}", plan.twin_name(&index.name));

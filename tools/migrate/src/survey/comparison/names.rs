@@ -1,4 +1,7 @@
 //! Finds the app's indexes and foreign keys that have a name that the migration needs for a twin.
+//!
+//! An *original* is an index or a constraint on the old columns, and its *twin* is its copy on the
+//! new columns.
 
 use super::{Comparison, Difference, Presence};
 use crate::Phase;
@@ -10,7 +13,10 @@ impl Comparison<'_> {
     /// `differences` may rename originals, whose twins then need other names.
     pub(super) fn taken_names(&self, differences: &[Difference]) -> Vec<Difference> {
         let mut plan = self.plan.clone();
-        differences.iter().filter_map(|it| it.edit.as_ref()).for_each(|edit| plan.apply(edit));
+        for edit in differences.iter().filter_map(|difference| difference.edit.as_ref()) {
+            plan.apply(edit);
+        }
+
         let each = [self.taken_by_indexes(&plan), self.taken_by_foreign_keys(&plan)].concat();
         let difference = |subject| Difference {
             blocks: Some(Phase::Constrained),
@@ -28,18 +34,20 @@ impl Comparison<'_> {
     fn taken_by_indexes(&self, plan: &Plan) -> Vec<String> {
         let are_names_per_table = dialect(plan.engine).facts().indexes_are_named_by_table;
         let mirrored = plan.mirrored();
-        let is_unshared = |it: &&Index| {
-            !plan.is_variant(it)
-                && !sharing::is_shared(self.others, &plan.tables[it.table], &it.name)
+        let is_unshared = |index: &&Index| {
+            !plan.is_variant(index)
+                && !sharing::is_shared(self.others, &plan.tables[index.table], &index.name)
         };
+
         let mut subjects = Vec::new();
         for original in plan.indexes.iter().filter(is_unshared) {
             let table = &plan.tables[original.table];
             let twin = plan.twin_name(&original.name);
             // If a primary key moves to the new ids, an index with this name keeps the old ids
             // unique.
-            let kept = (original.primary && !plan.keep_key && !plan.widens())
-                .then(|| plan.kept_name(&original.name));
+            let moves_key = original.primary && !plan.keep_key && !plan.widens();
+            let kept = if moves_key { Some(plan.kept_name(&original.name)) } else { None };
+
             for index in self.catalog.indexes.iter().map(|found| &found.index) {
                 let owner = &self.catalog.tables[index.table];
                 let may_be_ours = if index.name == twin {
@@ -51,13 +59,16 @@ impl Comparison<'_> {
                 } else {
                     continue;
                 };
+
                 let is_taken = if owner.is_same(table) {
                     !may_be_ours
                 } else {
                     // On some engines, all indexes of a schema need different names.
                     !are_names_per_table && owner.schema == table.schema
                 };
-                subjects.extend(is_taken.then(|| index_fact(&index.name, owner)));
+                if is_taken {
+                    subjects.push(index_fact(&index.name, owner));
+                }
             }
         }
         subjects
@@ -74,14 +85,20 @@ impl Comparison<'_> {
         if self.has_table_sql() {
             return Vec::new();
         }
-        let taken = plan.references.iter().filter_map(|original| {
+
+        let mut subjects = Vec::new();
+        for original in &plan.references {
             let table = &plan.tables[original.table];
-            let found = self.catalog.foreign_key(table, &plan.twin_name(&original.name))?;
+            let Some(found) = self.catalog.foreign_key(table, &plan.twin_name(&original.name))
+            else {
+                continue;
+            };
+
             // It cannot be our twin if we have created none yet, or if it is on the old columns.
-            let is_taken =
-                self.twins() == Presence::None || plan.holds_old_ids(table, &found.columns);
-            is_taken.then(|| reference_fact(&found.name, table))
-        });
-        taken.collect()
+            if self.twins() == Presence::None || plan.holds_old_ids(table, &found.columns) {
+                subjects.push(reference_fact(&found.name, table));
+            }
+        }
+        subjects
     }
 }

@@ -1,6 +1,10 @@
 //! Finds the new columns that the app has dropped, even if they were created again since, and those
 //! that have lost a trigger.
 //!
+//! A `Backlog` lists a column with its planned indexes and foreign keys. An *original* is an index
+//! or a constraint on the old columns, and its *twin* is its copy on the new columns. An *adoption*
+//! (`idgen migrate adopt`) updates a running migration after the app has changed its schema.
+//!
 //! When a column is dropped, the server drops its indexes and constraints too. If that passed for
 //! the app's wish to drop these twins, an adoption would drop their originals as well.
 //!
@@ -25,13 +29,14 @@ impl Comparison<'_> {
         if !self.state.has_new_ids() {
             return Ok(Vec::new());
         }
+
         let lacking = triggers::lacking_now(session, self.state).await?;
         let mut found = Vec::new();
         for number in 0..self.plan.carriers.len() {
-            let lacks_trigger = lacking.iter().any(|it| it.carriers.contains(&number));
-            found.extend(
-                self.new_column(session, number, lacks_trigger).await?.map(|it| (number, it)),
-            );
+            let lacks_trigger = lacking.iter().any(|entry| entry.carriers.contains(&number));
+            if let Some(difference) = self.new_column(session, number, lacks_trigger).await? {
+                found.push((number, difference));
+            }
         }
         Ok(found)
     }
@@ -51,12 +56,14 @@ impl Comparison<'_> {
         if self.catalog.column(table, &carrier.column.name).is_none() {
             return Ok(None);
         }
+
         match self.catalog.column(table, &carrier.new) {
             None => Ok(Some(self.missing_column(number, lacks_trigger))),
             // A wide column holds nothing of its own, so an adoption can always fill it again.
-            Some(_) if self.plan.widens() => {
-                Ok(lacks_trigger.then(|| self.without_triggers(number, true)))
+            Some(_) if self.plan.widens() && lacks_trigger => {
+                Ok(Some(self.without_triggers_or_ids(number)))
             }
+            Some(_) if self.plan.widens() => Ok(None),
             Some(new) => self.existing_column(session, number, new, lacks_trigger).await,
         }
     }
@@ -75,6 +82,7 @@ impl Comparison<'_> {
             self.triggers_need_columns() && self.state.under_way.is_none() && !lacks_trigger;
         let was_renamed =
             has_kept_triggers || self.has_complete_twin(&self.plan.backlog_of(&[number]));
+
         let difference = if was_renamed {
             Difference::advised(self.subject(number), "was renamed", "give it its name back".into())
         } else {
@@ -99,8 +107,9 @@ impl Comparison<'_> {
         let has_any_twin = twins.contains(&true);
         // NOT NULL counts as a twin too.
         let needs_not_null = !carrier.column.nullable && !self.has_table_sql();
-        let lacks_twin = self.twins() == Presence::All
-            && (twins.contains(&false) || needs_not_null && new.nullable);
+        let lacks_not_null = needs_not_null && new.nullable;
+        let lacks_twin =
+            self.twins() == Presence::All && (twins.contains(&false) || lacks_not_null);
         if !lacks_twin && !lacks_trigger {
             return Ok(None);
         }
@@ -108,7 +117,7 @@ impl Comparison<'_> {
         // If the column has stayed while its trigger was missing, clients have written rows without
         // a new id. Those rows must not pass for a sign that the column has lost its ids.
         let has_stayed_without_trigger = lacks_trigger
-            && (has_any_twin || !lacks_twin && self.has_earlier_ids(session, number).await?);
+            && (has_any_twin || (!lacks_twin && self.has_earlier_ids(session, number).await?));
         if !has_stayed_without_trigger
             && let Some(difference) = self.lost_ids(session, number, has_any_twin).await?
         {
@@ -121,7 +130,11 @@ impl Comparison<'_> {
             // A rollback of the swap would create the triggers. The missing twin would then look as
             // if the app had dropped it on purpose.
             let blocks_leaving: &[_] = if lacks_twin { &[Phase::Swapped] } else { &[] };
-            let difference = self.without_triggers(number, may_have_been_dropped);
+            let difference = if may_have_been_dropped {
+                self.without_triggers_or_ids(number)
+            } else {
+                Difference::unwatched(self.subject(number), &[number])
+            };
             return Ok(Some(difference.stopping_rollback(blocks_leaving)));
         }
 
@@ -130,18 +143,16 @@ impl Comparison<'_> {
         let had_one_twin = twins.len() + usize::from(needs_not_null) == 1;
         let has_stayed = self.triggers_need_columns()
             || has_any_twin
-            || had_one_twin && self.has_row(session, carrier, "IS NOT NULL").await?;
+            || (had_one_twin && self.has_row(session, carrier, "IS NOT NULL").await?);
         if has_stayed { Ok(None) } else { self.lost_all_twins(number, planned) }
     }
 
-    /// The difference for a column that lacks a trigger. If it `may_have_been_dropped`, an adoption
-    /// also runs its backfill again, and builds its twins.
-    fn without_triggers(&self, number: usize, may_have_been_dropped: bool) -> Difference {
+    /// The difference for a column that lacks a trigger, and may have been dropped and created again.
+    /// An adoption also runs its backfill again, and builds its twins.
+    fn without_triggers_or_ids(&self, number: usize) -> Difference {
         let mut difference = Difference::unwatched(self.subject(number), &[number]);
-        if may_have_been_dropped {
-            difference.repairs.restored.push(number);
-            difference.repairs.early = self.drop_remnants(number);
-        }
+        difference.repairs.restored.push(number);
+        difference.repairs.early = self.drop_remnants(number);
         difference
     }
 
@@ -153,6 +164,7 @@ impl Comparison<'_> {
         if number != KEY {
             return self.has_row(session, carrier, "IS NOT NULL").await;
         }
+
         // Apps give new rows their ids, so only the ids from the backfill prove something. If the
         // backfill has not ended, or had no rows to fill, the column has had no such ids to lose.
         if self.state.phase < Phase::Backfilled
@@ -160,6 +172,7 @@ impl Comparison<'_> {
         {
             return Ok(true);
         }
+
         Ok(has_filled_key(session, plan).await?
             && session.row(&self.wrong_ids(carrier), &[]).await?.is_none())
     }
@@ -175,6 +188,7 @@ impl Comparison<'_> {
         if self.state.phase < Phase::Backfilled {
             return Ok(None);
         }
+
         let carrier = &self.plan.carriers[number];
         // A column without twins may have been created again with a default. It then has no NULL,
         // but the same value in every row.
@@ -183,6 +197,7 @@ impl Comparison<'_> {
         if !has_wrong_ids && !self.has_row(session, carrier, "IS NULL").await? {
             return Ok(None);
         }
+
         let advice = if number == KEY {
             // A second backfill could give the rows other ids than those that clients have seen.
             self.state.advice_on_lost_key()
@@ -199,39 +214,51 @@ impl Comparison<'_> {
     /// row.
     fn wrong_ids(&self, carrier: &Carrier) -> String {
         let sql = dialect(self.plan.engine);
-        let [root, table] = [0, carrier.table].map(|it| sql.table(self.plan, it));
         let key = self.plan.key();
-        let [id, id_new, old, new] =
-            [&key.column.name, &key.new, &carrier.column.name, &carrier.new]
-                .map(|it| sql.quote(it));
+        let root = sql.table(self.plan, 0);
+        let new = sql.quote(&carrier.new);
         if carrier == key {
             return format!("SELECT 1 FROM {root} GROUP BY {new} HAVING count({new}) > 1 LIMIT 1");
         }
+
         // A declared reference may hold values that are no ids, and those are not wrong.
-        let is_no_id =
-            passes(self.plan, carrier, &|it| format!("c.{}", sql.quote(it)), &carrier.column.name);
+        let is_no_id = passes(
+            self.plan,
+            carrier,
+            &|column| format!("c.{}", sql.quote(column)),
+            &carrier.column.name,
+        );
         format!(
-            "SELECT 1 FROM {table} c JOIN {root} r ON r.{id} = c.{old} WHERE r.{id_new} <> c.{new}{} LIMIT 1",
-            is_no_id.map(|it| format!(" AND NOT {it}")).unwrap_or_default()
+            "SELECT 1 FROM {table} c JOIN {root} r ON r.{id} = c.{old} \
+             WHERE r.{id_new} <> c.{new}{and_is_id} LIMIT 1",
+            table = sql.table(self.plan, carrier.table),
+            id = sql.quote(&key.column.name),
+            id_new = sql.quote(&key.new),
+            old = sql.quote(&carrier.column.name),
+            and_is_id =
+                is_no_id.map(|condition| format!(" AND NOT {condition}")).unwrap_or_default()
         )
     }
 
     /// Says for each planned index and foreign key whether its twin exists under its name.
     fn twins_present(&self, carrier: &Carrier, planned: &Backlog) -> Vec<bool> {
         let table = &self.plan.tables[carrier.table];
-        let indexes = self.catalog.indexes_of(table).map(|it| &it.index);
-        let on_column = Vec::from_iter(indexes.filter(|it| it.columns.contains(&carrier.new)));
+        let indexes = self.catalog.indexes_of(table).map(|found| &found.index);
+        let on_column =
+            Vec::from_iter(indexes.filter(|index| index.columns.contains(&carrier.new)));
+
         let has_index = |original: &Index| {
             let name = self.plan.twin_name(&original.name);
             let is_key =
                 |index: &Index| index.primary || self.is_beside_rowid(carrier.table, index);
             on_column.iter().any(|index| index.name == name || original.primary && is_key(index))
         };
-        let has_foreign_key = |it: &Reference| {
+        let has_foreign_key = |key: &Reference| {
             self.catalog
-                .foreign_key(&self.plan.tables[it.table], &self.plan.twin_name(&it.name))
+                .foreign_key(&self.plan.tables[key.table], &self.plan.twin_name(&key.name))
                 .is_some()
         };
+
         let mut present = Vec::from_iter(planned.indexes.iter().map(has_index));
         if !self.has_table_sql() {
             present.extend(planned.references.iter().map(has_foreign_key));
@@ -242,10 +269,9 @@ impl Comparison<'_> {
     /// Whether the twin of an index has as many columns as planned. A dropped column would be
     /// missing there.
     fn has_complete_twin(&self, planned: &Backlog) -> bool {
-        planned
-            .indexes
-            .iter()
-            .any(|it| self.twin_of(it).is_some_and(|twin| twin.columns.len() == it.columns.len()))
+        planned.indexes.iter().any(|original| {
+            self.twin_of(original).is_some_and(|twin| twin.columns.len() == original.columns.len())
+        })
     }
 
     /// The index that has the name of this original's twin, unless it must be one of the app's own.
@@ -255,7 +281,7 @@ impl Comparison<'_> {
         }
         let table = &self.plan.tables[original.table];
         let found = &self.catalog.index(table, &self.plan.twin_name(&original.name))?.index;
-        (!self.has_old_ids(found.table, &found.columns)).then_some(found)
+        if self.has_old_ids(found.table, &found.columns) { None } else { Some(found) }
     }
 
     /// Whether a row has an old id, and a new id that passes `test`.
@@ -267,11 +293,11 @@ impl Comparison<'_> {
     ) -> Result<bool, Error> {
         let sql = session.sql();
         let query = format!(
-            "SELECT 1 FROM {} WHERE {} IS NOT NULL AND {} {test}{} LIMIT 1",
-            sql.table(self.plan, carrier.table),
-            sql.quote(&carrier.column.name),
-            sql.quote(&carrier.new),
-            and_refers(self.plan, carrier, &|column| sql.quote(column))
+            "SELECT 1 FROM {table} WHERE {old} IS NOT NULL AND {new} {test}{and_is_id} LIMIT 1",
+            table = sql.table(self.plan, carrier.table),
+            old = sql.quote(&carrier.column.name),
+            new = sql.quote(&carrier.new),
+            and_is_id = and_refers(self.plan, carrier, &|column| sql.quote(column))
         );
         Ok(session.row(&query, &[]).await?.is_some())
     }
@@ -290,9 +316,9 @@ impl Comparison<'_> {
     fn drop_remnants(&self, number: usize) -> Vec<Repair> {
         let Carrier { table, new, .. } = &self.plan.carriers[number];
         let planned = self.plan.backlog_of(&[number]);
-        let twins = planned.indexes.iter().filter_map(|it| self.twin_of(it));
+        let twins = planned.indexes.iter().filter_map(|original| self.twin_of(original));
         let remnants = twins.filter(|twin| !twin.columns.contains(new));
-        remnants.map(|it| Repair::DropIndex { table: *table, name: it.name.clone() }).collect()
+        remnants.map(|twin| Repair::DropIndex { table: *table, name: twin.name.clone() }).collect()
     }
 
     /// The column has no twin left, and nothing shows whether the app has dropped the twins or the
@@ -303,23 +329,29 @@ impl Comparison<'_> {
         let Some(adopting) = plan.method().adopting() else { return Ok(None) };
         let Carrier { table, new, .. } = &plan.carriers[number];
         // The column has another index. So the app has renamed or replaced a twin, on purpose.
-        if catalog.indexes_of(&plan.tables[*table]).any(|it| it.index.columns.contains(new)) {
+        if catalog.indexes_of(&plan.tables[*table]).any(|found| found.index.columns.contains(new)) {
             return Ok(None);
         }
+
         let originals = self.remaining_originals(number, planned);
         // Dropping the primary key is no choice.
-        if originals.indexes.iter().any(|it| it.primary) {
+        if originals.indexes.iter().any(|index| index.primary) {
             return Ok(Some(self.restoration("lost all its twins", number)));
         }
         let drop_originals = self.steps_that_drop(number, &originals);
         if drop_originals.is_empty() {
             return Ok(None);
         }
+
         let mut create_twins = Vec::from_iter(
-            originals.indexes.iter().flat_map(|it| adopting.add_index(plan, &plan.twin_index(it))),
+            originals
+                .indexes
+                .iter()
+                .flat_map(|index| adopting.add_index(plan, &plan.twin_index(index))),
         );
         let lanes = plan.target.lanes()?;
         create_twins.extend(adopting.constrain(plan, &lanes, &originals, Phase::Constrained)?);
+
         let remnants = plan.steps_of(&self.drop_remnants(number));
         let [keep, drop] = [create_twins, drop_originals]
             .map(|steps| Step::script(&[remnants.clone(), steps].concat()));
@@ -334,12 +366,15 @@ impl Comparison<'_> {
     fn remaining_originals(&self, number: usize, mut planned: Backlog) -> Backlog {
         let Self { plan, catalog, .. } = self;
         let Carrier { table, column, .. } = &plan.carriers[number];
-        planned.indexes.retain(|it| catalog.index(&plan.tables[it.table], &it.name).is_some());
+        planned
+            .indexes
+            .retain(|index| catalog.index(&plan.tables[index.table], &index.name).is_some());
         planned
             .references
-            .retain(|it| catalog.foreign_key(&plan.tables[it.table], &it.name).is_some());
+            .retain(|key| catalog.foreign_key(&plan.tables[key.table], &key.name).is_some());
+
         let is_not_null =
-            catalog.column(&plan.tables[*table], &column.name).is_some_and(|it| !it.nullable);
+            catalog.column(&plan.tables[*table], &column.name).is_some_and(|found| !found.nullable);
         if column.nullable || !is_not_null {
             planned.carriers.clear();
         }
@@ -358,6 +393,7 @@ impl Comparison<'_> {
         for Carrier { column, .. } in &originals.carriers {
             repairs.push(Repair::SetNullable { carrier: number, column: column.name.clone() });
         }
+
         // `SetNullable` makes a column as the plan says, so the plan must allow NULL.
         let mut plan = self.plan.clone();
         plan.apply(&Edit::Nullable { carrier: number, nullable: true });

@@ -1,4 +1,7 @@
 //! Decides what has become of an index or a foreign key, and which side the migration follows.
+//!
+//! These are the two *sides*. An *original* is an index or a constraint on the old columns, and its
+//! *twin* is its copy on the new columns.
 
 use super::{Difference, Presence, Remedy};
 use crate::Phase;
@@ -60,19 +63,24 @@ pub(super) fn fates<T>(
     if presence == Presence::None {
         return expected.iter().map(|_| Fate::Kept).collect();
     }
+
     let mut take = |matches: &dyn Fn(&Found<T>) -> bool| {
         let position = found.iter().position(matches)?;
         Some(found.remove(position))
     };
+
     // Match all names first, so that an equal neighbour does not pass for a renamed object.
-    let by_name: Vec<_> = expected.iter().map(|(name, _)| take(&|it| it.name == *name)).collect();
+    let by_name: Vec<_> =
+        expected.iter().map(|(name, _)| take(&|object| object.name == *name)).collect();
     let each = expected.iter().zip(by_name).map(|((_, definition), by_name)| match by_name {
         Some(now) if now.definition == *definition => Fate::Kept,
         Some(now) => Fate::Changed { before: definition.clone(), now },
         // The migration itself may have dropped it, or may not have created it yet.
         None if presence == Presence::Uncertain => Fate::Kept,
-        None => take(&|it| it.definition == *definition)
-            .map_or(Fate::Removed, |it| Fate::Renamed(it.name)),
+        None => match take(&|object| object.definition == *definition) {
+            Some(renamed) => Fate::Renamed(renamed.name),
+            None => Fate::Removed,
+        },
     });
     each.collect()
 }
@@ -114,6 +122,7 @@ pub(super) fn outcome<T>(
     if agree {
         return Outcome::Follow(Changed::Both, original);
     }
+
     let change = format!("{}, but {twin_subject} {}", original.describe(), twin.describe());
     let conflict = Difference::new(subject.clone(), change, Remedy::Reconcile);
     Outcome::Conflict(Box::new(conflict.stopping_rollback(twin.blocks_leaving())))

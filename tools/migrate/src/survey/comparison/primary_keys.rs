@@ -1,4 +1,8 @@
 //! Compares the primary keys that include a column of ids, and the indexes that help to move them.
+//!
+//! A key is *damaged* if the app may have dropped one of its new columns. An *original* is an index
+//! or a constraint on the old columns, and its *twin* is its copy on the new columns. An *adoption*
+//! (`idgen migrate adopt`) updates a running migration after the app has changed its schema.
 
 use super::outcome::Found;
 use super::{Comparison, Difference, Presence, Remedy};
@@ -34,16 +38,18 @@ impl Comparison<'_> {
         if self.twins() != Presence::All || self.has_table_sql() {
             return Vec::new();
         }
-        let Some(key) = self.plan.replaced().find(|it| it.table == table) else {
+        let Some(key) = self.plan.replaced().find(|key| key.table == table) else {
             return Vec::new();
         };
+
         let missing = self.plan.missing_indexes(self.catalog);
         let is_copy = |found: &mut Found<PlannedIndex>| {
             found
                 .planned
                 .as_ref()
-                .is_some_and(|it| it.index.unique && it.index.columns == key.columns)
+                .is_some_and(|copy| copy.index.unique && copy.index.columns == key.columns)
         };
+
         let mut differences = Vec::new();
         for (helper, unmatched) in
             [(self.plan.kept_index(key), originals), (self.plan.twin_index(key), twins)]
@@ -62,15 +68,18 @@ impl Comparison<'_> {
         differences
     }
 
+    /// Returns a difference if the app has dropped, changed or renamed this primary key.
     fn primary_key(&self, planned: &Index) -> Option<Difference> {
         let table = &self.plan.tables[planned.table];
-        let found = self.catalog.indexes_of(table).map(|it| &it.index).find(|it| it.primary);
+        let found =
+            self.catalog.indexes_of(table).map(|found| &found.index).find(|index| index.primary);
         let is_damaged = self.damaged.indexes.contains(planned);
         let has_moved = self.state.phase >= Phase::Swapped && !is_damaged;
         let columns = match has_moved {
             true => self.plan.twin_columns(planned.table, &planned.columns),
             false => planned.columns.clone(),
         };
+
         // The phase does not always tell on which side the key is. An unfinished phase may have
         // moved it, an adoption moves the key of a restored column, and SQLite's steps create the
         // whole table.
@@ -84,13 +93,19 @@ impl Comparison<'_> {
                 found.columns == columns
             }
         };
+
         let change = match found {
             Some(found) if is_in_place(found) => return self.renamed_key(planned, found),
             Some(found) => {
-                format!("changed from ({}) to ({})", columns.join(", "), found.columns.join(", "))
+                format!(
+                    "changed from ({before}) to ({now})",
+                    before = columns.join(", "),
+                    now = found.columns.join(", ")
+                )
             }
             None => "was removed".into(),
         };
+
         let mut difference =
             Difference::new(index_fact(&planned.name, table), change, Remedy::Undo);
         difference.advice = self.advice_to_restore(&Index { columns, ..planned.clone() }, found);
@@ -103,18 +118,19 @@ impl Comparison<'_> {
         let adopting = self.plan.method().adopting()?;
         let table = &self.plan.tables[wanted.table];
         let is_name_taken =
-            self.catalog.index(table, &wanted.name).is_some_and(|it| !it.index.primary);
-        if is_name_taken
-            || wanted.columns.iter().any(|name| self.catalog.column(table, name).is_none())
-        {
+            self.catalog.index(table, &wanted.name).is_some_and(|found| !found.index.primary);
+        let lacks_column =
+            wanted.columns.iter().any(|name| self.catalog.column(table, name).is_none());
+        if is_name_taken || lacks_column {
             return None;
         }
-        let mut changes = Vec::from_iter(found.map(|it| adopting.drop_primary_key(&it.name)));
+
+        let mut changes = Vec::from_iter(found.map(|key| adopting.drop_primary_key(&key.name)));
         changes.push(adopting.add_primary_key(wanted));
         Some(format!(
-            "to undo that, run: ALTER TABLE {} {}; then keep this key until the migration has ended",
-            dialect(self.plan.engine).name_of(table),
-            changes.join(", ")
+            "to undo that, run: ALTER TABLE {table} {changes}; then keep this key until the migration has ended",
+            table = dialect(self.plan.engine).name_of(table),
+            changes = changes.join(", ")
         ))
     }
 
@@ -125,15 +141,19 @@ impl Comparison<'_> {
         if found.name == *name {
             return None;
         }
-        let remedy = match self.twins() {
-            _ if sharing::is_shared(self.others, &self.plan.tables[*table], name) => Remedy::Undo,
+
+        let remedy = if sharing::is_shared(self.others, &self.plan.tables[*table], name) {
+            Remedy::Undo
+        } else if self.twins() == Presence::None {
             // No helping index exists yet, so only the plan must change.
-            Presence::None => Remedy::Automatic,
-            _ => Remedy::Adopt,
+            Remedy::Automatic
+        } else {
+            Remedy::Adopt
         };
         let mut difference =
             Difference::new(subject, format!("was renamed to {}", found.name), remedy);
         difference.blocks_leaving = &[Phase::Swapped];
+
         if remedy == Remedy::Adopt {
             // The names of both helping indexes derive from the name of the key.
             for name_of in [Plan::twin_name, Plan::kept_name] {
@@ -142,6 +162,7 @@ impl Comparison<'_> {
                 difference.repairs.early.push(Repair::RenameIndex { table: *table, from, to });
             }
         }
+
         let index = Index { name: found.name.clone(), ..planned.clone() };
         let now = Some(PlannedIndex { index, shape: None });
         Some(Difference {

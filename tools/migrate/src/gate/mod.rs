@@ -504,8 +504,7 @@ async fn inserted_without_new_id(
 /// new id. In earlier phases, the triggers do not record those writes.
 async fn watched_millis(session: &mut Session, plan: &Plan) -> Result<i64, Error> {
     let trail = store::trail(session, &plan.name).await?;
-    let swapped = format!("-> {}", Phase::Swapped);
-    let entered = trail.iter().rev().find(|entry| entry.event.ends_with(&swapped));
+    let entered = trail.iter().rfind(|entry| entry.enters(Phase::Swapped));
     let now = store::now(session).await?;
     Ok(entered.map_or(0, |entry| now.saturating_sub(entry.at_millis)))
 }

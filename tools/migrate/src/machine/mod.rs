@@ -359,8 +359,7 @@ impl Migration {
     async fn store_phase(&mut self, evidence: &Evidence) -> Result<(), Error> {
         let to = evidence.to;
         self.options.pass("before the state")?;
-        let event = format!("{} -> {to}", evidence.from);
-        let entry = Note::new(&self.options, event, store::json(evidence)?);
+        let entry = Note::phase_change(&self.options, evidence.from, to, store::json(evidence)?);
 
         let plan = self.state.plan.clone();
         let transition = Transition {

@@ -2,9 +2,13 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::Error;
 use crate::options::Options;
 use crate::session::Session;
+use crate::{Error, Phase};
+
+/// Separates the two phases in the event of a phase change, as in `reading-new -> swapped`. Releases
+/// have stored no other sign that an entry is a phase change, so this format must not change.
+const PHASE_SEPARATOR: &str = " -> ";
 
 /// An entry of the audit trail.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -18,6 +22,14 @@ pub struct Entry {
     pub event: String,
     /// Details of the event, which may be empty. The results of checks and steps are JSON.
     pub detail: String,
+}
+
+impl Entry {
+    /// Whether this entry records a change into the phase `to`: see [`Note::phase_change`].
+    pub(crate) fn enters(&self, to: Phase) -> bool {
+        let Some((before, after)) = self.event.split_once(PHASE_SEPARATOR) else { return false };
+        after == to.name() && Phase::ALL.iter().any(|phase| phase.name() == before)
+    }
 }
 
 /// An entry that is to be written. It gets its time from the database.
@@ -35,6 +47,11 @@ impl Note {
         detail: impl Into<String>,
     ) -> Self {
         Self { who: options.who.clone(), event: event.into(), detail: detail.into() }
+    }
+
+    /// Creates the entry for a completed advance or rollback.
+    pub(crate) fn phase_change(options: &Options, from: Phase, to: Phase, detail: String) -> Self {
+        Self::new(options, format!("{from}{PHASE_SEPARATOR}{to}"), detail)
     }
 }
 
@@ -76,4 +93,28 @@ pub(crate) async fn trail(session: &mut Session, name: &str) -> Result<Vec<Entry
     let entry =
         |EntryRow { at_millis, who, event, detail }| Entry { at_millis, who, event, detail };
     Ok(session.rows_as(&query, &[name.into()]).await?.into_iter().map(entry).collect())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_phase_change_enters_a_phase() {
+        for (event, expected) in [
+            ("reading-new -> swapped", true),
+            ("old-writes-stopped -> swapped", true),
+            ("swapped -> reading-new", false),
+            ("under way to swapped", false),
+            ("dismissed moves.item_id:kind=new -> swapped", false),
+        ] {
+            let entry = Entry {
+                at_millis: 0,
+                who: String::new(),
+                event: event.into(),
+                detail: String::new(),
+            };
+            assert_eq!(entry.enters(Phase::Swapped), expected, "{event}");
+        }
+    }
 }

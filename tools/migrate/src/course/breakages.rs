@@ -35,9 +35,9 @@ impl Plan {
             name: "catalog-key",
             from: if moves_no_key { Phase::Contracted } else { Phase::Swapped },
             what: format!(
-                "an ORM that reads the key from the catalog, as Rails does, takes {new} for it, and can \
-                 lose updates without an error: before you advance, pin the key {old} in the old \
-                 version's models, and let them ignore the new columns",
+                "an ORM that reads the key from the catalog, as Rails does, takes {new} for it, and \
+                 can lose updates without an error: before you advance, pin the key {old} in the \
+                 old version's models, and let them ignore the new columns",
                 new = key.new, old = key.column.name
             ),
         });

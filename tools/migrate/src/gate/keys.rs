@@ -44,7 +44,6 @@ pub(super) async fn own_numbers(
         is_backfilled = made_by_trigger(sql, &backfill.lanes()?, &new)?
     );
     let count = session.number(&query, &[]).await?;
-
     if count == 0 {
         return Ok(None);
     }

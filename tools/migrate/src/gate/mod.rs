@@ -1,8 +1,10 @@
 //! Gates: the checks that must succeed before a migration changes its phase.
 //!
 //! A check is *closed* if it has failed and the operator has not accepted it. A `number` is a
-//! position in `plan.carriers`, the list of the columns that hold migrated ids. The key has number
-//! 0. A *widening* is a migration that keeps the ids, and only makes their columns 64 bits wide. On
+//! position in `plan.carriers`, the list of the columns that hold migrated ids, which begins with
+//! the key.
+//!
+//! A *widening* is a migration that keeps the ids, and only makes their columns 64 bits wide. On
 //! MariaDB, a widening fills a wide *copy* of each table, and *exchanges* the two in the last
 //! phase. An *adoption* (`idgen migrate adopt`) updates a running migration after the app has
 //! changed its schema.

@@ -1,9 +1,9 @@
 //! The checks that the last phase relies on no missing trigger. In the other phases, the check `schema`
 //! reports such a trigger.
 //!
-//! The narrow tables are then called *retired*. A *widening* is a migration that keeps the ids, and
-//! only makes their columns 64 bits wide. On MariaDB, a widening fills a wide *copy* of each table,
-//! and *exchanges* the two in the last phase.
+//! A *widening* is a migration that keeps the ids, and only makes their columns 64 bits wide. On
+//! MariaDB, a widening fills a wide *copy* of each table, and *exchanges* the two in the last
+//! phase. The narrow tables are then called *retired*.
 
 use super::schema::adopt_command;
 use crate::check::{Check, DEPENDENTS, SCHEMA, TRIGGERS};

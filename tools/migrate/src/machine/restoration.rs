@@ -1,12 +1,13 @@
 //! Restores the migration's own columns and triggers, and repairs the rows that clients have written
 //! while a trigger was missing.
 //!
+//! An *adoption* (`idgen migrate adopt`) updates a running migration after the app has changed its
+//! schema. A *carrier* is a column that holds migrated ids: the key (`plan.carriers[0]`), or a
+//! reference to it. A *twin* is the copy of an index or a constraint on the new columns. A
+//! *widening* is a migration that keeps the ids, and only makes their columns 64 bits wide.
+//!
 //! A carrier is *unwatched* if it has lacked a trigger. A row is *doubtful* if its old and its new
-//! id disagree, and either may be the right one. An *adoption* (`idgen migrate adopt`) updates a
-//! running migration after the app has changed its schema. A *carrier* is a column that holds
-//! migrated ids: the key (`plan.carriers[0]`), or a reference to it. A *twin* is the copy of an
-//! index or a constraint on the new columns. A *widening* is a migration that keeps the ids, and
-//! only makes their columns 64 bits wide.
+//! id disagree, and either may be the right one.
 //!
 //! **Invariant:** the triggers come back before the rows are repaired, so no write falls in between.
 
@@ -267,7 +268,8 @@ impl Migration {
         Ok(description)
     }
 
-    /// Returns a failed check that lists the doubtful rows of a reference, with the SQL for keeping either id.
+    /// Returns a failed check that lists the doubtful rows of a reference, with the SQL for
+    /// keeping either id.
     async fn doubt(&mut self, plan: &Plan, carrier: &Carrier) -> Result<Option<Check>, Error> {
         let mismatch = Mismatch::of(plan, carrier);
         let Some(condition) = mismatch.doubtful(self.state.phase) else { return Ok(None) };

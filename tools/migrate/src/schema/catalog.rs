@@ -1,6 +1,6 @@
 //! A database's schema, as it was read.
 //!
-//! A `usize` is the position of a table in `Catalog::tables`.
+//! A table is given by its position in `Catalog::tables`.
 
 use std::collections::BTreeMap;
 

@@ -24,9 +24,10 @@ pub async fn find(session: &mut Session, table: &str, key: Option<&str>) -> Resu
     let counter = sql.counter(session, &found, &column).await?;
     let counter = counter.ok_or_else(|| {
         Error::Schema(format!(
-            "{table}.{column} has no counter from which to take ranges of numbers; use a sequence, an \
-             identity column, AUTO_INCREMENT or SQLite's AUTOINCREMENT",
-            table = found.name, column = column.name
+            "{table}.{column} has no counter from which to take ranges of numbers; use a \
+             sequence, an identity column, AUTO_INCREMENT or SQLite's AUTOINCREMENT",
+            table = found.name,
+            column = column.name
         ))
     })?;
 

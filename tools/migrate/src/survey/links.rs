@@ -385,7 +385,8 @@ pub(super) async fn count_dangling(
     let cell = |column: &str| format!("c.{}", sql.quote(column));
     let passes = passes(plan, carrier, &cell, &carrier.column.name);
     let query = format!(
-        "SELECT count(*) FROM {table} c WHERE {old} IS NOT NULL{and_is_id} AND NOT EXISTS (SELECT 1 FROM {root} p WHERE p.{key} = {old})",
+        "SELECT count(*) FROM {table} c WHERE {old} IS NOT NULL{and_is_id} \
+         AND NOT EXISTS (SELECT 1 FROM {root} p WHERE p.{key} = {old})",
         table = sql.table(plan, carrier.table),
         and_is_id = passes.map(|passes| format!(" AND NOT {passes}")).unwrap_or_default(),
         root = sql.table(plan, 0),

@@ -132,8 +132,8 @@ pub async fn survey_with(
     let key = find_key(&catalog, root, wish.key.as_deref())?;
     if matches!(key.kind, Kind::Time | Kind::Other) {
         return Err(Error::Schema(format!(
-            "the key {name} is of type {sql_type}, which cannot hold ids; it must hold integers, UUIDs, texts \
-             or bytes",
+            "the key {name} is of type {sql_type}, which cannot hold ids; it must hold integers, \
+             UUIDs, texts or bytes",
             name = key.name,
             sql_type = key.sql_type
         )));
@@ -309,10 +309,14 @@ fn find_key(catalog: &Catalog, root: usize, name: Option<&str>) -> Result<Column
     });
     let table = &catalog.tables[root].name;
     let (_, chosen) = chosen.ok_or_else(|| {
-        let what = match name { Some(name) => format!("a unique column {name}"), None => "a single-column primary key".into() };
+        let what = match name {
+            Some(name) => format!("a unique column {name}"),
+            None => "a single-column primary key".into(),
+        };
         let besides = if catalog.is_partitioned(root) { " besides the partition key" } else { "" };
         Error::Schema(format!(
-            "{table} does not have {what}{besides}; choose a column that has a unique index of its own"
+            "{table} does not have {what}{besides}; choose a column that has a unique index of \
+             its own"
         ))
     })?;
 

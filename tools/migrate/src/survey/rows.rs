@@ -65,8 +65,8 @@ async fn look_at_times(
 ) -> Result<(), Error> {
     if !can_hold_time(plan.engine, column) {
         return Err(Error::Schema(format!(
-            "{column} of {table} is of type {sql_type}, which cannot hold a time; choose a column of integers (whole \
-             seconds or milliseconds of Unix time), dates or times",
+            "{column} of {table} is of type {sql_type}, which cannot hold a time; choose a column \
+             of integers (whole seconds or milliseconds of Unix time), dates or times",
             column = column.name,
             table = plan.root().name,
             sql_type = column.sql_type

@@ -188,8 +188,8 @@ fn advise_on_needed_indexes(
     advised
 }
 
-/// For a widening, returns SQL that selects the narrow columns that are computed from ids. A remainder or a
-/// comparison stays small.
+/// For a widening, returns SQL that selects the narrow columns that are computed from ids.
+/// A remainder or a comparison stays small.
 pub(super) fn staying_narrow(plan: &Plan) -> String {
     let each = plan.carriers.iter().map(|carrier| {
         format!(

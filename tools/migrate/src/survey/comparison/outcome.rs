@@ -1,7 +1,7 @@
 //! Decides what has become of an index or a foreign key, and which side the migration follows.
 //!
-//! These are the two *sides*. An *original* is an index or a constraint on the old columns, and its
-//! *twin* is its copy on the new columns.
+//! An *original* is an index or a constraint on the old columns, and its *twin* is its copy on the
+//! new columns. These are the two *sides*.
 
 use super::{Difference, Presence, Remedy};
 use crate::Phase;

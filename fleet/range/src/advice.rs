@@ -3,7 +3,7 @@
 use idgen_lease::shell::quoted;
 use idgen_lease::{ErrorKind, Remedy, StoreError};
 
-use crate::error::{Error, Site};
+use crate::error::{Error, StoreArgument};
 
 impl Error {
     /// What the caller can do about the error.
@@ -53,7 +53,10 @@ impl Error {
     /// ```
     #[must_use]
     pub fn message_for(&self, flag: &str, place: &str) -> String {
-        self.advised(Site { flag: &format!("{flag} {}", quoted(place)), place: &quoted(place) })
+        self.message_with_commands(StoreArgument {
+            flag: &format!("{flag} {}", quoted(place)),
+            place: &quoted(place),
+        })
     }
 }
 

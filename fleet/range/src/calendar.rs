@@ -1,7 +1,8 @@
 //! Turns the store's time into the date of a period.
 //!
 //! A *date* is a number such as 20261231. A month has the day 00, and a year also the month 00. The
-//! record of a dated sequence counts *positions*, which only grow: `date * SPAN + count`.
+//! record of a dated sequence counts *positions*, which only grow: `date * POSITIONS_PER_DATE +
+//! count`.
 
 use core::fmt;
 use core::str::FromStr;
@@ -11,7 +12,7 @@ use serde::{Deserialize, Serialize};
 use crate::error::Error;
 
 /// The positions of one date.
-pub(crate) const SPAN: u64 = 10_000_000_000;
+pub(crate) const POSITIONS_PER_DATE: u64 = 10_000_000_000;
 
 /// The greatest count of a period. The position after it still has the same date.
 pub(crate) const MAX_COUNT: u64 = 9_000_000_000;
@@ -85,15 +86,16 @@ pub(crate) struct Zones {
 }
 
 impl Zones {
-    /// The latest period that has begun by `now`, in seconds since 1970. If the date `least` is later,
-    /// because the clock has stepped back, the result is the period of that date.
+    /// The latest period that has begun by `now`, in seconds since 1970. If the date
+    /// `earliest_date` is later, because the clock has stepped back, the result is the period of
+    /// that date.
     #[cfg(feature = "zones")]
     pub(crate) fn period_at(
         &self,
         zone: &str,
         period: Period,
         now: u64,
-        least: u64,
+        earliest_date: u64,
     ) -> Result<CurrentPeriod, Error> {
         /// A record has no room for a longer name.
         const MAX_ZONE_BYTES: usize = 64;
@@ -117,7 +119,7 @@ impl Zones {
             ),
         })?;
 
-        period_in(&zone, period, now, least).map_err(|error| {
+        period_in(&zone, period, now, earliest_date).map_err(|error| {
             Error::unavailable(format!("the store's time has no date: {error}; correct its clock"))
         })
     }
@@ -146,7 +148,7 @@ fn period_in(
     zone: &jiff::tz::TimeZone,
     period: Period,
     now: u64,
-    least: u64,
+    earliest_date: u64,
 ) -> Result<CurrentPeriod, Box<dyn std::error::Error>> {
     use jiff::civil::Date;
     use jiff::{SignedDuration, Timestamp};
@@ -157,17 +159,17 @@ fn period_in(
     let mut day = zone.to_datetime(now).date();
 
     // If the zone's clocks were just set back across midnight, the next day has already begun once.
-    // Stay in that day.
+    // Stay in that day. `preceding` leaves out a change at the given instant, so add a second.
     if let Some(change) = zone.preceding(now.checked_add(SECOND)?).next() {
         let before_change = change.timestamp().checked_sub(SECOND)?;
         day = day.max(zone.to_datetime(before_change).date());
     }
 
-    if least > 0 {
+    if earliest_date > 0 {
         // A month or a day of 00 stands for the first.
-        let year = (least / 10_000).try_into()?;
-        let month = (least / 100 % 100).max(1).try_into()?;
-        let day_of_month = (least % 100).max(1).try_into()?;
+        let year = (earliest_date / 10_000).try_into()?;
+        let month = (earliest_date / 100 % 100).max(1).try_into()?;
+        let day_of_month = (earliest_date % 100).max(1).try_into()?;
         day = day.max(Date::new(year, month, day_of_month)?);
     }
 

@@ -94,6 +94,8 @@ impl Cycle {
     /// The time from which all `positions` are free, or 0 if they need no wait. They must be in one
     /// lap. `first` is the position at which the sequence was last set, perhaps within a slice.
     pub(crate) fn free_at(self, positions: Range<u64>, first: u64, granted: &[u64]) -> u64 {
+        // An operator can set the cycle to the middle of a slice. No grant of this lap has then
+        // entered that slice, so its wait must be checked too.
         let was_just_set = positions.start == first;
 
         let mut last_grant = 0;

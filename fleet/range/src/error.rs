@@ -28,13 +28,13 @@ pub enum Error {
         why: String,
     },
     /// The store has no sequence of this name.
-    #[error("{}", self.advised(Site::UNKNOWN))]
+    #[error("{}", self.message_with_commands(StoreArgument::UNKNOWN))]
     Unknown {
         /// The sequence.
         name: String,
     },
     /// A sequence of this name exists already.
-    #[error("{}", self.advised(Site::UNKNOWN))]
+    #[error("{}", self.message_with_commands(StoreArgument::UNKNOWN))]
     Exists {
         /// The sequence.
         name: String,
@@ -51,7 +51,7 @@ pub enum Error {
     },
     /// The caller tried to set a stopped sequence to a number that may have been issued. The
     /// error names no better number, because the store does not know one.
-    #[error("{}", self.advised(Site::UNKNOWN))]
+    #[error("{}", self.message_with_commands(StoreArgument::UNKNOWN))]
     TooLow {
         /// The sequence.
         name: String,
@@ -60,7 +60,7 @@ pub enum Error {
     },
     /// The new stride has numbers that the old stride leaves to other stores. See
     /// [`Sequences::change_stride`](crate::Sequences::change_stride).
-    #[error("{}", self.advised(Site::UNKNOWN))]
+    #[error("{}", self.message_with_commands(StoreArgument::UNKNOWN))]
     WiderStride {
         /// The sequence.
         name: String,
@@ -71,7 +71,7 @@ pub enum Error {
     },
     /// The store has no sequence of this name, but the machine's state folder has. See
     /// [`Sequences::after_folder`](crate::Sequences::after_folder).
-    #[error("{}", self.advised(Site::UNKNOWN))]
+    #[error("{}", self.message_with_commands(StoreArgument::UNKNOWN))]
     InFolder {
         /// The sequence.
         name: String,
@@ -90,7 +90,7 @@ pub enum Error {
     },
     /// The store may have forgotten numbers that were issued. An operator has to set the next
     /// number.
-    #[error("{}", self.advised(Site::UNKNOWN))]
+    #[error("{}", self.message_with_commands(StoreArgument::UNKNOWN))]
     Stopped {
         /// The sequence.
         name: String,
@@ -137,14 +137,15 @@ pub enum Error {
 
 /// How the commands in a message name the store.
 #[derive(Clone, Copy)]
-pub(crate) struct Site<'a> {
+pub(crate) struct StoreArgument<'a> {
     /// The option with its value, such as `--store URL`.
     pub(crate) flag: &'a str,
     /// The value alone.
     pub(crate) place: &'a str,
 }
 
-impl Site<'_> {
+impl StoreArgument<'_> {
+    /// For `Display`, which does not know the store.
     const UNKNOWN: Self = Self { flag: "", place: "URL" };
 }
 
@@ -155,10 +156,15 @@ impl Error {
     }
 
     /// The message, with commands that act on this store.
-    pub(crate) fn advised(&self, Site { flag, place }: Site<'_>) -> String {
-        let set = |name: &str, more: &str| Remedy::Set(name.into()).text(&format!("{more}{flag}"));
-        let create =
-            |name: &str, more: &str| Remedy::Create(name.into()).text(&format!("{more}{flag}"));
+    pub(crate) fn message_with_commands(
+        &self,
+        StoreArgument { flag, place }: StoreArgument<'_>,
+    ) -> String {
+        let set =
+            |name: &str, options: &str| Remedy::Set(name.into()).text(&format!("{options}{flag}"));
+        let create = |name: &str, options: &str| {
+            Remedy::Create(name.into()).text(&format!("{options}{flag}"))
+        };
         let recover = Remedy::Recover.text(flag);
 
         match self {
@@ -202,6 +208,7 @@ impl Error {
                     create = create(name, "--unrelated "),
                 )
             }
+            // `Display` calls this function only for the variants above, so this does not recurse.
             _ => self.to_string(),
         }
     }
@@ -243,7 +250,7 @@ pub enum Loss {
 
 impl Loss {
     /// Why a sequence with this verdict stops, if it does.
-    pub(crate) const fn of(verdict: Verdict) -> Option<Self> {
+    pub(crate) const fn from_verdict(verdict: Verdict) -> Option<Self> {
         match verdict {
             Verdict::Kept | Verdict::Trusted => None,
             Verdict::Unknown => Some(Self::NewIncarnation),

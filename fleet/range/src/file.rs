@@ -43,7 +43,7 @@ impl FileSequences {
     /// If the folder cannot be created.
     pub fn open(state_folder: impl AsRef<Path>) -> Result<Self, Error> {
         let store = Self::new(state_folder);
-        SystemDisk.create_folder(&store.path).map_err(store.failed("store"))?;
+        SystemDisk.create_folder(&store.path).map_err(store.error_for("store"))?;
         Ok(store)
     }
 
@@ -56,10 +56,11 @@ impl FileSequences {
     fn existing_folder(&self) -> Result<Option<Box<dyn Folder>>, Error> {
         match SystemDisk.open_folder(&self.path) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
-            opened => opened.map(Some).map_err(self.failed("read")),
+            opened => opened.map(Some).map_err(self.error_for("read")),
         }
     }
 
+    /// Returns `false` after a conflict with another writer.
     fn replace_locked(&self, read: &Entry, text: &str) -> io::Result<bool> {
         SystemDisk.create_folder(&self.path)?;
         let folder = SystemDisk.open_folder(&self.path)?;
@@ -68,7 +69,7 @@ impl FileSequences {
         let Some(mut lock) = folder.try_lock(&format!("{key}{LOCK}"), false)? else {
             return Ok(false);
         };
-        if record(&*folder, key)? != read.text {
+        if read_record(&*folder, key)? != read.text {
             return Ok(false);
         }
 
@@ -86,10 +87,13 @@ impl FileSequences {
         if read.text.is_none() {
             lock.note("This note shows that the record beside this file must exist.\n")?;
         }
+
+        // If the lock file was deleted during the rename, another process may have reserved the same
+        // numbers. Report a conflict then, so that the caller does not use them.
         lock.is_in_place()
     }
 
-    fn failed(&self, verb: &'static str) -> impl Fn(io::Error) -> Error {
+    fn error_for(&self, verb: &'static str) -> impl Fn(io::Error) -> Error {
         let path = self.path.display();
         move |error| {
             let advice = StoreError::advice_on_limit(&error);
@@ -101,13 +105,13 @@ impl FileSequences {
 impl SequenceStore for FileSequences {
     fn read(&self, key: &str) -> Result<Entry, Error> {
         match self.existing_folder()? {
-            Some(folder) => entry(&*folder, &self.path, key).map_err(self.failed("read")),
+            Some(folder) => read_entry(&*folder, &self.path, key).map_err(self.error_for("read")),
             None => Ok(Entry::new(key, None, INCARNATION)),
         }
     }
 
     fn replace(&self, read: &Entry, text: &str) -> Result<bool, Error> {
-        self.replace_locked(read, text).map_err(self.failed("write"))
+        self.replace_locked(read, text).map_err(self.error_for("write"))
     }
 
     fn now(&self) -> Result<UnixTime, Error> {
@@ -116,7 +120,7 @@ impl SequenceStore for FileSequences {
 
     fn entries(&self) -> Result<Vec<Entry>, Error> {
         let Some(folder) = self.existing_folder()? else { return Ok(Vec::new()) };
-        let files = folder.list().map_err(self.failed("list"))?;
+        let files = folder.list().map_err(self.error_for("list"))?;
 
         // A lock file without a record can show that the record was removed.
         let keys = files
@@ -125,20 +129,20 @@ impl SequenceStore for FileSequences {
 
         let mut entries = Vec::new();
         for key in keys.collect::<BTreeSet<_>>() {
-            entries.push(entry(&*folder, &self.path, key).map_err(self.failed("read"))?);
+            entries.push(read_entry(&*folder, &self.path, key).map_err(self.error_for("read"))?);
         }
         entries.retain(|entry| entry.text.is_some() || entry.was_removed);
         Ok(entries)
     }
 }
 
-fn entry(folder: &dyn Folder, path: &Path, key: &str) -> io::Result<Entry> {
-    let mut entry = Entry::new(key, record(folder, key)?, INCARNATION);
+fn read_entry(folder: &dyn Folder, path: &Path, key: &str) -> io::Result<Entry> {
+    let mut entry = Entry::new(key, read_record(folder, key)?, INCARNATION);
     if entry.text.is_none() && has_note(folder, path, key)? {
         // The first writer of a record leaves a note in the lock file. We found the note but no
         // record, so the record may have been deleted. Read it again to be sure: another process
         // may have written the record and the note since our first read.
-        entry.text = record(folder, key)?;
+        entry.text = read_record(folder, key)?;
         entry.was_removed = entry.text.is_none();
     }
     Ok(entry)
@@ -159,7 +163,7 @@ fn has_note(folder: &dyn Folder, path: &Path, key: &str) -> io::Result<bool> {
 }
 
 /// The text of a record. Bytes that are not UTF-8 are replaced, and then fail the checksum.
-fn record(folder: &dyn Folder, key: &str) -> io::Result<Option<String>> {
+fn read_record(folder: &dyn Folder, key: &str) -> io::Result<Option<String>> {
     let bytes = folder.read(&format!("{key}{RECORD}"))?;
     Ok(bytes.map(|bytes| String::from_utf8_lossy(&bytes).trim_end().to_owned()))
 }

@@ -34,7 +34,10 @@ pub(crate) struct Grant {
 }
 
 impl Grant {
-    /// Fails if not even the caller that asked for the grant may have its numbers.
+    /// Fails if the grant became invalid while its request was under way.
+    ///
+    /// A cycle's late numbers could be reused too soon. Other kinds stay unique however late the
+    /// answer is, so the caller that asked for them may still have them.
     pub(crate) fn check_fresh(self, kind: &Kind, now: Duration) -> Result<Self, Error> {
         match kind {
             Kind::Plain => Ok(self),
@@ -75,18 +78,19 @@ impl Expiring {
         if self.len(now) < count {
             return None;
         }
-        Some(self.split(rest, count))
+        Some(self.take_and_keep_rest(rest, count))
     }
 
     /// Returns the first `count` numbers of a grant, and keeps the others.
-    pub(crate) fn split(&mut self, grant: Grant, count: u64) -> Grant {
+    pub(crate) fn take_and_keep_rest(&mut self, grant: Grant, count: u64) -> Grant {
         self.rest = grant.run.skip(count).map(|run| Grant { run, ..grant });
         self.recent = self.recent.saturating_add(count);
         Grant { run: Run { count, ..grant.run }, ..grant }
     }
 
-    /// How many numbers to reserve beyond those that a caller needs.
-    pub(crate) fn extra(&mut self, now: Duration) -> u64 {
+    /// Ages the count of recent numbers. Returns how many to reserve beyond those that a caller
+    /// needs.
+    pub(crate) fn plan_extra(&mut self, now: Duration) -> u64 {
         let interval = now.as_secs() / GRANT_LASTS.as_secs();
         let halvings = interval.saturating_sub(self.interval).min(63);
         self.recent >>= halvings;

@@ -43,7 +43,7 @@ pub(crate) struct Local {
     pub(crate) error: Option<Error>,
     /// A stop that a review has found while the store still showed all that this process has
     /// reserved. It is reported, but the buffered numbers are safe to issue.
-    foreseen_stop: Option<Error>,
+    precautionary_stop: Option<Error>,
     /// The monotonic time before which no refill starts in the background.
     pub(crate) retry_at: Option<Duration>,
     /// Whether a thread is making a request for this sequence. Only one may do so at a time.
@@ -68,7 +68,7 @@ impl Local {
             last: record.last(),
             record,
             error: None,
-            foreseen_stop: None,
+            precautionary_stop: None,
             retry_at: None,
             is_turn_taken: false,
             is_queued: false,
@@ -81,7 +81,7 @@ impl Local {
     /// Returns the current [era](restore::era). If it has changed, the process may be a restored
     /// snapshot. Other copies would have the same numbers, so the buffer is emptied.
     #[inline]
-    pub(crate) fn update_era(&mut self) -> u64 {
+    pub(crate) fn refresh_era(&mut self) -> u64 {
         let era = restore::era();
         if core::mem::replace(&mut self.era, era) != era {
             self.buffer.clear();
@@ -107,7 +107,7 @@ impl Local {
 
     #[inline]
     fn issue(&mut self, take: impl FnOnce(&mut Buffer) -> Option<Run>) -> Option<Run> {
-        self.update_era();
+        self.refresh_era();
         self.is_active = true;
         let run = take(&mut self.buffer)?;
         self.pace.issued += run.count;
@@ -137,7 +137,7 @@ impl Local {
     pub(crate) fn agrees_with(&self, record: &Record) -> bool {
         self.error.is_none()
             && record.history.term == self.record.history.term
-            && !record.has_forgotten(&self.record, self.buffer.end())
+            && !record.shows_lost_writes(&self.record, self.buffer.end())
     }
 
     /// Takes note of a record that a review has read, with the reason not to reserve from it. Returns
@@ -149,14 +149,18 @@ impl Local {
         };
 
         if self.agrees_with(&record) {
-            let is_settled = matches!(refusal, None | Some(Error::Stopped { .. }));
-            self.foreseen_stop = if is_settled { refusal } else { None };
-            return is_settled;
+            // Nothing of this process was lost, so a stop is only reported, and the buffer stays.
+            // Any other refusal, such as a move, is left to a request.
+            let needs_no_request = matches!(refusal, None | Some(Error::Stopped { .. }));
+            self.precautionary_stop = if needs_no_request { refusal } else { None };
+            return needs_no_request;
         }
-        if record.has_forgotten(&self.record, self.buffer.end()) {
+        if record.shows_lost_writes(&self.record, self.buffer.end()) {
             // A request must record this loss in the store.
             return false;
         }
+        // The last refill failed, or an operator has set the sequence. A request is needless only
+        // if it would fail in the same way again.
         refusal.is_some_and(|refusal| self.has_error_like(&refusal))
     }
 
@@ -167,12 +171,12 @@ impl Local {
 
     pub(crate) fn note_success(&mut self) {
         self.error = None;
-        self.foreseen_stop = None;
+        self.precautionary_stop = None;
         self.retry_at = None;
     }
 
     /// Fails if setting the sequence to `next` would repeat numbers that this process has issued.
-    pub(crate) fn check_forwards(&self, next: u64) -> Result<(), Error> {
+    pub(crate) fn check_not_backwards(&self, next: u64) -> Result<(), Error> {
         // If numbers are reused, only the store knows the lap or period in which `next` would fall.
         let least = self.issued_floor();
         if self.record.kind.reuses_numbers() || next >= least {
@@ -189,6 +193,7 @@ impl Local {
     /// The smallest number above all that this process has issued; 0 if it has issued none.
     pub(crate) fn issued_floor(&self) -> u64 {
         let Some(last) = self.last else { return 0 };
+        // Until this process issues a number, `last` only reflects the stored record.
         if self.pace.issued == 0 {
             return 0;
         }
@@ -239,16 +244,17 @@ impl Local {
         }
     }
 
-    /// Builds the status. `newer` is a usable record that the caller has just read, if it has one.
-    /// `grant_time` is the monotonic time of the clock by which grants expire.
-    pub(crate) fn status(&mut self, newer: Option<&Record>, grant_time: Duration) -> Status {
+    /// Builds the status. `fresh_record` is a usable record that the caller has just read, if it
+    /// has one. `grant_time` is the monotonic time of the clock by which grants expire.
+    pub(crate) fn status(&mut self, fresh_record: Option<&Record>, grant_time: Duration) -> Status {
         let buffered = self.buffer.len() + self.expiring.len(grant_time);
-        if newer.is_some() {
-            self.foreseen_stop = None;
+        // The record is usable again, so the stop that a review saw is over.
+        if fresh_record.is_some() {
+            self.precautionary_stop = None;
         }
 
-        let error = self.error.clone().or_else(|| self.foreseen_stop.clone());
-        let mut status = Status::new(newer.unwrap_or(&self.record), buffered, error);
+        let error = self.error.clone().or_else(|| self.precautionary_stop.clone());
+        let mut status = Status::new(fresh_record.unwrap_or(&self.record), buffered, error);
         if status.state == State::Ready && self.none_free_until.is_some_and(|until| now() < until) {
             status.state = State::Exhausted;
         }

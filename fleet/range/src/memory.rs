@@ -27,8 +27,12 @@ pub(crate) struct Memory {
 }
 
 impl Memory {
+    /// Remembers a sequence, unless it has issued nothing, or greater numbers are remembered
+    /// already.
     pub(crate) fn note(&mut self, Remembered { record, floor }: Remembered) {
-        if floor == 0 || self.get(&record.name).is_some_and(|known| known.floor > floor) {
+        if floor == 0
+            || self.loss_check(&record.name).is_some_and(|last_seen| last_seen.floor > floor)
+        {
             return;
         }
 
@@ -40,15 +44,15 @@ impl Memory {
     }
 
     /// The request that compares the store with what is remembered of this sequence.
-    pub(crate) fn get(&self, name: &str) -> Option<Request> {
-        self.newer.get(name).or_else(|| self.older.get(name)).map(check)
+    pub(crate) fn loss_check(&self, name: &str) -> Option<Request> {
+        self.newer.get(name).or_else(|| self.older.get(name)).map(to_request)
     }
 
-    pub(crate) fn all(&self) -> Vec<Request> {
-        self.newer.values().chain(self.older.values()).map(check).collect()
+    pub(crate) fn loss_checks(&self) -> Vec<Request> {
+        self.newer.values().chain(self.older.values()).map(to_request).collect()
     }
 }
 
-fn check(Remembered { record, floor }: &Remembered) -> Request {
-    Request::check(record.clone(), *floor)
+fn to_request(Remembered { record, floor }: &Remembered) -> Request {
+    Request::loss_check(record.clone(), *floor)
 }

@@ -37,7 +37,7 @@ use std::collections::HashMap;
 use crate::error::{Error, Loss};
 use crate::record::{Decoded, History, Record, STORE_KEY, Seal, decode, encode};
 use crate::status::Status;
-use crate::stopping::{TIMEOUT, change_history, has_existed, intact};
+use crate::stopping::{TIMEOUT, change_history, has_existed, intact_record};
 pub use crate::stopping::{
     is_outdated, is_stopped, stop_all, stop_outdated, stop_unsafe, stop_with_leases,
 };
@@ -81,16 +81,16 @@ pub struct Survey {
 pub fn check(from: &dyn SequenceStore, to: &dyn SequenceStore) -> Result<(), Error> {
     let mut targets = HashMap::new();
     for entry in to.entries()? {
-        if let Some(record) = intact(&entry)? {
+        if let Some(record) = intact_record(&entry)? {
             targets.insert(entry.key, record);
         }
     }
 
     for entry in from.entries()? {
-        if let Some(source) = intact(&entry)?
+        if let Some(source) = intact_record(&entry)?
             && let Some(target) = targets.get(&entry.key)
         {
-            check_alike(&source, target)?;
+            check_mergeable(&source, target)?;
         }
     }
     Ok(())
@@ -102,29 +102,31 @@ pub fn check(from: &dyn SequenceStore, to: &dyn SequenceStore) -> Result<(), Err
 /// # Errors
 /// If a store is unavailable, or `to` has received this move before and has moved on since.
 pub fn prepare(from: &dyn SequenceStore, to: &dyn SequenceStore) -> Result<(), Error> {
-    let source_own = History::of(&from.read(STORE_KEY)?)?;
+    let source_store_record = History::from_entry(&from.read(STORE_KEY)?)?;
 
     update(to, STORE_KEY, TIMEOUT, |entry| {
-        let stopped = match (History::of(entry)?, &source_own) {
+        // Decide whether the target may have lost whole sequences that this move does not bring.
+        let stopped = match (History::from_entry(entry)?, &source_store_record) {
             // An earlier run has finished this move.
-            (Some(old), Some(source)) if source.is_sealed() && is_copy(&old, source) => {
+            (Some(old), Some(source)) if source.is_sealed() && was_copied_from(&old, source) => {
                 return if old.is_sealed() { Err(Error::Moved) } else { Ok(Decision::Keep(())) };
             }
             // The sequences return from an earlier move, and the source knows what became of them.
             (Some(old), _) if old.is_sealed() => false,
-            (Some(old), Some(source)) if is_backup(&old, source, to, entry) => false,
+            // The target was filled from a backup of the source. The move brings all that it lacks.
+            (Some(old), Some(source)) if is_restored_backup_of(&old, source, to, entry) => false,
             (Some(old), _) => old.loss(to, entry).is_some(),
             // A damaged or removed record is a loss. A store that never had one is new.
             (None, _) => has_existed(entry),
         };
 
-        let own = History {
+        let store_record = History {
             stopped,
             seal: Some(Seal::Receiving),
             origin: None,
             ..History::begun_by_operator(entry)?
         };
-        Ok(Decision::Write(encode(&own)?, ()))
+        Ok(Decision::Write(encode(&store_record)?, ()))
     })
 }
 
@@ -151,7 +153,7 @@ pub fn seal(from: &dyn SequenceStore) -> Result<(), Error> {
 /// Whether `entry` is a record that [`seal`] has sealed. An unreadable record does not count.
 #[must_use]
 pub fn is_sealed(entry: &Entry) -> bool {
-    matches!(History::of(entry), Ok(Some(history)) if history.is_sealed())
+    matches!(History::from_entry(entry), Ok(Some(history)) if history.is_sealed())
 }
 
 /// Copies the sealed sequences of `from` to `to`, with their strides and limits.
@@ -163,12 +165,15 @@ pub fn is_sealed(entry: &Entry) -> bool {
 /// # Errors
 /// If `from` is not sealed, and as for [`check`] and [`prepare`].
 pub fn copy(from: &dyn SequenceStore, to: &dyn SequenceStore) -> Result<Copied, Error> {
-    let Some(own) = History::of(&from.read(STORE_KEY)?)?.filter(History::is_sealed) else {
+    let Some(store_record) =
+        History::from_entry(&from.read(STORE_KEY)?)?.filter(History::is_sealed)
+    else {
         return Err(Error::BadValue { why: "seal the sequences before you copy them".into() });
     };
 
     prepare(from, to)?;
-    // A program that knows no seals can have finished a creation after the seal's last listing.
+    // An earlier version of idgen does not check for a seal after it creates a sequence. It may
+    // have added one since the caller sealed the store, so seal again.
     seal(from)?;
 
     let mut sequences = Vec::new();
@@ -184,10 +189,10 @@ pub fn copy(from: &dyn SequenceStore, to: &dyn SequenceStore) -> Result<Copied, 
     merged.sort_unstable();
 
     stop_unreturned(to)?;
-    finish_target(to, &own)?;
-    finish_source(from, &own)?;
+    finish_target(to, &store_record)?;
+    finish_source(from, &store_record)?;
 
-    let needs_confirmation = own_loss(to, &to.read(STORE_KEY)?)?.is_some();
+    let needs_confirmation = store_record_loss(to, &to.read(STORE_KEY)?)?.is_some();
     Ok(Copied { sequences, merged, needs_confirmation })
 }
 
@@ -199,10 +204,12 @@ pub fn survey(store: &dyn SequenceStore) -> Result<Survey, Error> {
     let entry = store.read(STORE_KEY)?;
     Ok(Survey {
         is_blank: !has_existed(&entry) && store.entries()?.is_empty(),
-        loss: own_loss(store, &entry)?,
-        was_confirmed: History::of(&entry)?.is_some_and(|own| own.by_operator),
+        loss: store_record_loss(store, &entry)?,
+        was_confirmed: History::from_entry(&entry)?
+            .is_some_and(|store_record| store_record.by_operator),
         is_sealed: is_sealed(&entry),
-        is_receiving: History::of(&entry)?.is_some_and(|own| own.seal == Some(Seal::Receiving)),
+        is_receiving: History::from_entry(&entry)?
+            .is_some_and(|store_record| store_record.seal == Some(Seal::Receiving)),
     })
 }
 
@@ -215,9 +222,9 @@ fn sealed_sequences(store: &dyn SequenceStore) -> Result<Vec<Entry>, Error> {
 /// Stops the sequences that left `to` in an earlier move, and have not come back. Their numbers
 /// since then are unknown.
 fn stop_unreturned(to: &dyn SequenceStore) -> Result<(), Error> {
-    for left in sealed_sequences(to)? {
-        change_history(to, &left.key, |old, entry| match old {
-            Some(old) => Ok(Some(old.stopping(entry)?)),
+    for unreturned in sealed_sequences(to)? {
+        change_history(to, &unreturned.key, |old, entry| match old {
+            Some(old) => Ok(Some(old.marked_stopped(entry)?)),
             None => Ok(None),
         })?;
     }
@@ -227,7 +234,7 @@ fn stop_unreturned(to: &dyn SequenceStore) -> Result<(), Error> {
 /// Undoes [`prepare`]: makes the target's own record a copy of the source's.
 fn finish_target(to: &dyn SequenceStore, source: &History) -> Result<(), Error> {
     change_history(to, STORE_KEY, |old, entry| {
-        if old.is_some_and(|old| is_copy(old, source)) {
+        if old.is_some_and(|old| was_copied_from(old, source)) {
             return Ok(None);
         }
 
@@ -237,10 +244,11 @@ fn finish_target(to: &dyn SequenceStore, source: &History) -> Result<(), Error> 
     })
 }
 
-/// Notes in the source's own record, if that still equals `own`, that all sequences have arrived.
-fn finish_source(from: &dyn SequenceStore, own: &History) -> Result<(), Error> {
+/// Notes in the source's own record, if that still equals `store_record`, that all sequences have
+/// arrived.
+fn finish_source(from: &dyn SequenceStore, store_record: &History) -> Result<(), Error> {
     change_history(from, STORE_KEY, |old, _| match old {
-        Some(old) if old == own && old.seal == Some(Seal::Sealed) => {
+        Some(old) if old == store_record && old.seal == Some(Seal::Sealed) => {
             Ok(Some(History { seal: Some(Seal::Copied), ..old.clone() }))
         }
         _ => Ok(None),
@@ -248,9 +256,9 @@ fn finish_source(from: &dyn SequenceStore, own: &History) -> Result<(), Error> {
 }
 
 /// The sign of a loss in `entry`, which is the store's own record.
-fn own_loss(store: &dyn SequenceStore, entry: &Entry) -> Result<Option<Loss>, Error> {
+fn store_record_loss(store: &dyn SequenceStore, entry: &Entry) -> Result<Option<Loss>, Error> {
     Ok(match decode::<History>(entry)? {
-        Decoded::Intact(own) => own.loss(store, entry),
+        Decoded::Intact(store_record) => store_record.loss(store, entry),
         Decoded::Missing if entry.was_removed => Some(Loss::Forgotten),
         Decoded::Missing if entry.restore.is_some() => Some(Loss::Restored),
         Decoded::Missing => None,
@@ -266,7 +274,7 @@ fn seal_record(store: &dyn SequenceStore, key: &str) -> Result<(), Error> {
             }
             Some(old) if old.is_sealed() => return Ok(None),
             Some(old) => {
-                History { stopped: old.loss(store, entry).is_some(), ..old.continued(entry)? }
+                History { stopped: old.loss(store, entry).is_some(), ..old.for_next_write(entry)? }
             }
             None => {
                 // A missing or damaged record is a loss, unless the store was certainly never used.
@@ -289,17 +297,17 @@ struct CopiedRecord {
 
 /// Copies one sealed record.
 fn copy_record(sealed: &Entry, to: &dyn SequenceStore) -> Result<CopiedRecord, Error> {
-    let Some(source) = intact(sealed)? else { return copy_damaged(sealed, to) };
+    let Some(source) = intact_record(sealed)? else { return copy_damaged(sealed, to) };
 
     update(to, &sealed.key, TIMEOUT, |entry| {
         let history =
-            History { origin: Some(source.history.stamp), ..source.history.continued(entry)? };
+            History { origin: Some(source.history.stamp), ..source.history.for_next_write(entry)? };
         let mut new = Record { history, ..source.clone() };
         let mut is_merged = false;
 
-        match intact(entry)? {
+        match intact_record(entry)? {
             // An earlier run has copied this record.
-            Some(old) if is_copy(&old.history, &source.history) => {
+            Some(old) if was_copied_from(&old.history, &source.history) => {
                 let status = status(Some(&old), to, entry);
                 return Ok(Decision::Keep(CopiedRecord { status, is_merged: false }));
             }
@@ -311,15 +319,19 @@ fn copy_record(sealed: &Entry, to: &dyn SequenceStore) -> Result<CopiedRecord, E
                     new.merge_waits(&old);
                 }
             }
-            // The source knows all that became of the sequence since the backup.
-            Some(old) if is_backup(&old.history, &source.history, to, entry) => {}
+            // In these two cases the target has only a record from a backup. The source knows all
+            // that has happened since, so its record replaces the target's.
+            Some(old) if is_restored_backup_of(&old.history, &source.history, to, entry) => {}
             Some(old) if is_superseded(&old, &source, to, entry) => {}
+            // Both stores have used the name. If the terms differ, they did so independently.
             Some(old) => {
-                check_alike(&source, &old)?;
+                check_mergeable(&source, &old)?;
                 is_merged = old.history.term != source.history.term;
                 merge(&mut new, &old, to, entry)?;
             }
-            // If the target's record is damaged or was removed, its numbers are unknown.
+            // If the target's record is damaged or was removed, its numbers are unknown, so the
+            // sequence stops. If it is also sealed, an earlier move has already passed that stop
+            // on.
             None => new.history.stopped |= has_existed(entry) && !is_sealed(entry),
         }
 
@@ -330,19 +342,19 @@ fn copy_record(sealed: &Entry, to: &dyn SequenceStore) -> Result<CopiedRecord, E
 
 /// Stops the sequence in the target, because the source no longer knows its numbers.
 fn copy_damaged(sealed: &Entry, to: &dyn SequenceStore) -> Result<CopiedRecord, Error> {
-    let origin = History::of(sealed)?.map(|history| history.stamp);
+    let origin = History::from_entry(sealed)?.map(|history| history.stamp);
     change_history(to, &sealed.key, |old, entry| {
         let stopped = match old {
             // An earlier run has copied this record.
             Some(old) if old.origin == origin => return Ok(None),
-            Some(old) => old.stopping(entry)?,
-            None => History::begun_by_operator(entry)?.stopping(entry)?,
+            Some(old) => old.marked_stopped(entry)?,
+            None => History::begun_by_operator(entry)?.marked_stopped(entry)?,
         };
         Ok(Some(History { origin, ..stopped }))
     })?;
 
     let entry = to.read(&sealed.key)?;
-    let status = status(intact(&entry)?.as_ref(), to, &entry);
+    let status = status(intact_record(&entry)?.as_ref(), to, &entry);
     Ok(CopiedRecord { status, is_merged: false })
 }
 
@@ -361,8 +373,9 @@ fn merge(
     new.history.stopped |= old.history.loss(to, entry).is_some();
 
     if old.history.term != new.history.term {
-        // The processes of both stores accept a term that an operator began. They drop their
-        // buffers, whose numbers the other store may have issued too.
+        // Begin a new term, as if an operator had set the sequence; any other change of term would
+        // look like a loss. The processes of both stores then drop their buffers, whose numbers the
+        // other store may have issued too.
         let History { stopped, origin, .. } = new.history;
         new.history = History { stopped, origin, ..History::begun_by_operator(entry)? };
         new.first = new.next;
@@ -371,8 +384,8 @@ fn merge(
 }
 
 /// Fails if the two records would have to be merged, but differ in their kind or stride.
-fn check_alike(source: &Record, target: &Record) -> Result<(), Error> {
-    if target.history.is_sealed() || is_copy(&target.history, &source.history) {
+fn check_mergeable(source: &Record, target: &Record) -> Result<(), Error> {
+    if target.history.is_sealed() || was_copied_from(&target.history, &source.history) {
         return Ok(());
     }
 
@@ -407,7 +420,12 @@ fn status(record: Option<&Record>, store: &dyn SequenceStore, entry: &Entry) -> 
 }
 
 /// Whether the target's record has come from a backup of the source, and was not written since.
-fn is_backup(target: &History, source: &History, to: &dyn SequenceStore, entry: &Entry) -> bool {
+fn is_restored_backup_of(
+    target: &History,
+    source: &History,
+    to: &dyn SequenceStore,
+    entry: &Entry,
+) -> bool {
     (target.term, target.origin) == (source.term, source.origin)
         && target.loss(to, entry).is_some_and(Loss::is_unproven)
 }
@@ -421,6 +439,6 @@ fn is_superseded(target: &Record, source: &Record, to: &dyn SequenceStore, entry
 }
 
 /// Whether a move has copied `source` into the target's record.
-fn is_copy(target: &History, source: &History) -> bool {
+fn was_copied_from(target: &History, source: &History) -> bool {
     target.origin == Some(source.stamp)
 }

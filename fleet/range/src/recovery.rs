@@ -38,12 +38,12 @@ use crate::record::STORE_KEY;
 use crate::rehearsal::Rehearsal;
 use crate::sequences::Sequences;
 use crate::status::Status;
-use crate::stopping::{noticed, set_noticed, stop_all};
+use crate::stopping::{loss_time, set_loss_time, stop_all};
 use crate::store::SequenceStore;
 use crate::stride::Stride;
 
 /// How many ranges may lie above the greatest issued number: two for each of 1,000 processes.
-const RANGES: u64 = 2_000;
+const MAX_BUFFERED_RANGES: u64 = 2_000;
 
 /// How often a recovery is attempted. A process that notices the loss only now can stop a sequence
 /// that was just set.
@@ -118,24 +118,25 @@ impl Recovery {
     /// If the store is unavailable, or its sequences have moved.
     pub fn examine(store: Arc<dyn SequenceStore>, is_emptied: bool) -> Result<Self, Error> {
         let view = scratch_copy(&store, is_emptied)?;
-        let own = survey(&*view)?;
+        let store_state = survey(&*view)?;
         let sequences = list(&view)?;
-        if own.is_sealed {
+        if store_state.is_sealed {
             return Err(Error::Moved);
         }
 
         let mut losses: Vec<_> =
             sequences.iter().filter_map(|status| status.error.as_ref()?.loss()).collect();
-        losses.extend(own.loss);
-        if own.is_blank && store.may_come_back_empty() {
+        losses.extend(store_state.loss);
+        if store_state.is_blank && store.may_come_back_empty() {
             losses.push(Loss::Forgotten);
         }
         // A proven loss sorts first, and a mere suspicion last.
         let loss = losses.into_iter().min_by_key(|loss| (loss.is_unproven(), loss.is_suspected()));
         let was_replica = loss.is_some() && view.read(STORE_KEY)?.was_replica;
 
-        // If a sequence is in use again, this recovery may be about another loss.
-        let recorded_time = noticed(&*view)?;
+        // The recorded time belongs to the loss that stopped all sequences. If one is in use again,
+        // this recovery may be about a later loss, so the time is ignored.
+        let recorded_time = loss_time(&*view)?;
         let noticed = if sequences.iter().all(Status::is_stale) { recorded_time } else { None };
 
         Ok(Self { sequences, loss, was_replica, noticed, store, is_emptied })
@@ -150,6 +151,7 @@ impl Recovery {
     /// The sequences that need an answer, and have none. A damaged record shows its key as its name.
     #[must_use]
     pub fn unanswered(&self, answers: &Answers) -> Vec<&Status> {
+        // A cycle needs no answer, because it waits until all its numbers are free.
         self.in_doubt(answers).filter(|status| status.kind.as_cycle().is_none()).collect()
     }
 
@@ -175,6 +177,7 @@ impl Recovery {
     /// # Errors
     /// As for [`rehearse`](Self::rehearse), and if a running process disproves an answer.
     pub fn run(&self, answers: &Answers) -> Result<Vec<Status>, Error> {
+        // Try the answers in memory first, so that a wrong one changes nothing.
         self.rehearse(answers)?;
         self.apply(&self.store, answers)
     }
@@ -225,7 +228,9 @@ impl Recovery {
                 ledger.confirm()?;
             } else {
                 ledger.record_incomplete()?;
-                set_noticed(&**store, None)?;
+                // The store's record stays stopped. Forget the time of this loss, so that a later
+                // recovery does not take the waits for this loss as covering a new one.
+                set_loss_time(&**store, None)?;
             }
 
             let statuses = list(store)?;
@@ -249,7 +254,7 @@ fn continue_above(
 
     let ledger = Ledger::new(Arc::clone(store), Options { stride, limit, ..Options::new() }, None);
     let stored = match ledger.read(name) {
-        Ok(examined) => Some(Status::of(examined)),
+        Ok(examined) => Some(Status::unbuffered(examined)),
         // The record is missing or damaged. Setting it is the repair.
         Err(Error::Unknown { .. } | Error::Stopped { .. }) => None,
         Err(error) => return Err(error),
@@ -271,7 +276,7 @@ fn continue_above(
         {
             return Err(Error::Exhausted { name: name.clone(), limit });
         }
-        let setting = Setting { next, kind: Some(kind), may_widen: false };
+        let setting = Setting { next, kind: Some(kind), may_widen_stride: false };
         ledger.set(name, setting, None).map(drop)
     };
 
@@ -308,14 +313,18 @@ fn first_safe_number(kind: &Kind, stride: Stride, last_used: u64, skip: Option<u
     }
 }
 
-/// How many numbers the buffers can reach beyond the `count` issued ones. It is `None` if there is
-/// no buffer, or if a wait covers it.
+/// How many numbers the buffers can reach beyond the `count` issued ones. It is `None` for ordered
+/// sequences, which have no buffer, and for cycles, which wait until all buffers have expired.
 fn most_buffered(kind: &Kind, count: u64) -> Option<u64> {
     let Options { smallest, largest, .. } = Options::new();
     match kind {
         // Each range has the smallest size, or `GROWTH` times what its process has just issued.
-        Kind::Plain => Some(count.saturating_mul(GROWTH).min(RANGES * largest) + RANGES * smallest),
-        // Each grant issues its first number at once, and keeps a fraction of the recent ones.
+        Kind::Plain => Some(
+            count.saturating_mul(GROWTH).min(MAX_BUFFERED_RANGES * largest)
+                + MAX_BUFFERED_RANGES * smallest,
+        ),
+        // A process buffers only a fraction of what it has recently issued. So `count` covers all
+        // buffers together, and `smallest` is a margin.
         Kind::Dated { is_ordered: false, .. } => Some(count.saturating_add(smallest)),
         _ => None,
     }
@@ -326,7 +335,7 @@ fn scratch_copy(
     store: &Arc<dyn SequenceStore>,
     is_emptied: bool,
 ) -> Result<Arc<dyn SequenceStore>, Error> {
-    let view = Rehearsal::of(store)?;
+    let view = Rehearsal::over(store)?;
     if is_emptied {
         stop_all(&view)?;
     }

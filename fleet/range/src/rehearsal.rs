@@ -16,7 +16,7 @@ pub(crate) struct Rehearsal {
 }
 
 impl Rehearsal {
-    pub(crate) fn of(real: &Arc<dyn SequenceStore>) -> Result<Self, Error> {
+    pub(crate) fn over(real: &Arc<dyn SequenceStore>) -> Result<Self, Error> {
         let entries = real.entries()?.into_iter().map(|entry| (entry.key.clone(), entry));
         Ok(Self { real: Arc::clone(real), entries: Mutex::new(entries.collect()) })
     }

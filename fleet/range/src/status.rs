@@ -5,7 +5,7 @@ use core::time::Duration;
 
 use idgen_core::UnixTime;
 
-use crate::calendar::SPAN;
+use crate::calendar::POSITIONS_PER_DATE;
 use crate::error::Error;
 use crate::kind::Kind;
 use crate::record::{Examined, Record};
@@ -54,7 +54,7 @@ pub struct Status {
 
 impl Status {
     /// The status of a sequence for which this process has no buffer.
-    pub(crate) fn of(examined: Examined) -> Self {
+    pub(crate) fn unbuffered(examined: Examined) -> Self {
         Self::new(&examined.record, 0, examined.refusal)
     }
 
@@ -68,7 +68,9 @@ impl Status {
         };
 
         let period = match record.kind {
-            Kind::Dated { period, .. } => Some(period.parts(record.next / SPAN).join("-")),
+            Kind::Dated { period, .. } => {
+                Some(period.parts(record.next / POSITIONS_PER_DATE).join("-"))
+            }
             _ => None,
         };
         let recorded_free_at = if state == State::Stopped { None } else { next_free_at(record) };
@@ -83,7 +85,7 @@ impl Status {
             kind: record.kind.clone(),
             period,
             // An idgen server reports the time itself.
-            free_at: recorded_free_at.or(record.told.free_at),
+            free_at: recorded_free_at.or(record.server_report.free_at),
             ..Self::without_record(&record.name, error)
         }
     }

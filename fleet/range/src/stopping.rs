@@ -20,8 +20,11 @@ use crate::update::{Decision, update};
 /// How long the write of one record is retried while other processes keep changing the record.
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(60);
 
-/// The value of [`History::noticed`] for a new incarnation. Each namespace of ids notices that by
-/// itself, so a loss that it has recorded counts at whatever time.
+/// The time of a loss that shows as a new incarnation.
+///
+/// After a loss, each namespace of node ids must wait once. A recovery skips those that have
+/// recorded a loss since [`History::noticed`]. A namespace detects a new incarnation by itself,
+/// perhaps before the sequences do, so the earliest possible time is stored.
 const ANY_TIME: u64 = 0;
 
 /// Records that `store` has lost writes. Every sequence stops until it is set, and no sequence is
@@ -31,15 +34,17 @@ const ANY_TIME: u64 = 0;
 /// If the store is unavailable, or a record has a newer format.
 pub fn stop_all(store: &dyn SequenceStore) -> Result<(), Error> {
     let stop = |old: Option<&History>, entry: &Entry| match old {
-        Some(old) if old.is_proven() || old.is_sealed() => Ok(None),
-        Some(old) => Ok(Some(History { seal: old.seal, ..old.stopping(entry)? })),
+        Some(old) if old.has_proven_loss() || old.is_sealed() => Ok(None),
+        // `marked_stopped` clears the seal, but the target of an unfinished move must keep its own.
+        Some(old) => Ok(Some(History { seal: old.seal, ..old.marked_stopped(entry)? })),
         // A damaged or removed record counts as stopped already.
         None if has_existed(entry) => Ok(None),
-        None => History::begun_by_first_use(entry)?.stopping(entry).map(Some),
+        None => History::begun_by_first_use(entry)?.marked_stopped(entry).map(Some),
     };
 
     change_history(store, STORE_KEY, stop)?;
-    set_noticed(store, None)?;
+    // A stored time belongs to an earlier loss. Without one, a recovery makes all namespaces wait.
+    set_loss_time(store, None)?;
     store.entries()?.iter().try_for_each(|entry| change_history(store, &entry.key, stop))
 }
 
@@ -53,7 +58,7 @@ pub fn stop_with_leases(store: &dyn SequenceStore) -> Result<(), Error> {
 
     // A clock before 1970 gives no time. A recovery then makes the namespaces wait, which is safe.
     let seconds = u64::try_from(store.now()?.as_millis() / 1_000).ok();
-    set_noticed(store, seconds)
+    set_loss_time(store, seconds)
 }
 
 /// Records that `store` did lose writes before its present incarnation began. The sequences that
@@ -63,16 +68,17 @@ pub fn stop_with_leases(store: &dyn SequenceStore) -> Result<(), Error> {
 /// As for [`stop_all`].
 pub fn stop_outdated(store: &dyn SequenceStore) -> Result<(), Error> {
     // The store's own record is written last, so it tells later callers that the work is done.
-    let own_entry = store.read(STORE_KEY)?;
-    let is_done = History::of(&own_entry)?
-        .is_some_and(|own| own.stopped && own.incarnation == own_entry.incarnation);
+    let store_entry = store.read(STORE_KEY)?;
+    let is_done = History::from_entry(&store_entry)?.is_some_and(|store_record| {
+        store_record.stopped && store_record.incarnation == store_entry.incarnation
+    });
     if is_done {
         return Ok(());
     }
 
     let stop = |old: Option<&History>, entry: &Entry| match old {
         Some(old) if old.is_outdated(entry) && old.loss(store, entry).is_some() => {
-            Ok(Some(History { seal: old.seal, ..old.stopping(entry)? }))
+            Ok(Some(History { seal: old.seal, ..old.marked_stopped(entry)? }))
         }
         _ => Ok(None),
     };
@@ -80,9 +86,10 @@ pub fn stop_outdated(store: &dyn SequenceStore) -> Result<(), Error> {
 
     change_history(store, STORE_KEY, |old, entry| {
         if !has_existed(entry) {
-            return History::begun_by_first_use(entry)?.stopping(entry).map(Some);
+            return History::begun_by_first_use(entry)?.marked_stopped(entry).map(Some);
         }
-        Ok(stop(old, entry)?.map(|own| History { noticed: Some(ANY_TIME), ..own }))
+        Ok(stop(old, entry)?
+            .map(|store_record| History { noticed: Some(ANY_TIME), ..store_record }))
     })
 }
 
@@ -94,7 +101,7 @@ pub fn stop_outdated(store: &dyn SequenceStore) -> Result<(), Error> {
 pub fn stop_unsafe(store: &dyn SequenceStore) -> Result<(), Error> {
     let stop = |old: Option<&History>, entry: &Entry| match old {
         Some(old) if !old.stopped && old.loss(store, entry) == Some(Loss::UnsafeSettings) => {
-            Ok(Some(old.distrusted()?))
+            Ok(Some(old.marked_unsafe()?))
         }
         _ => Ok(None),
     };
@@ -106,30 +113,32 @@ pub fn stop_unsafe(store: &dyn SequenceStore) -> Result<(), Error> {
 /// Whether `entry` has a readable record that was last written in an earlier incarnation.
 #[must_use]
 pub fn is_outdated(entry: &Entry) -> bool {
-    matches!(History::of(entry), Ok(Some(history)) if history.is_outdated(entry))
+    matches!(History::from_entry(entry), Ok(Some(history)) if history.is_outdated(entry))
 }
 
 /// Whether `entry` has a readable record that is stopped after a possible loss of `store`.
 #[doc(hidden)]
 #[must_use]
 pub fn is_stopped(store: &dyn SequenceStore, entry: &Entry) -> bool {
-    matches!(History::of(entry), Ok(Some(history)) if history.loss(store, entry).is_some())
+    matches!(History::from_entry(entry), Ok(Some(history)) if history.loss(store, entry).is_some())
 }
 
-/// See [`Recovery::noticed`](crate::recovery::Recovery::noticed).
-pub(crate) fn noticed(store: &dyn SequenceStore) -> Result<Option<UnixTime>, Error> {
+/// When the loss that stops the store was recorded, if the leases of node ids notice it too. See
+/// [`Recovery::noticed`](crate::recovery::Recovery::noticed).
+pub(crate) fn loss_time(store: &dyn SequenceStore) -> Result<Option<UnixTime>, Error> {
     let entry = store.read(STORE_KEY)?;
-    let Some(own) = History::of(&entry)? else { return Ok(None) };
-    if own.loss(store, &entry).is_none() {
+    let Some(store_record) = History::from_entry(&entry)? else { return Ok(None) };
+    if store_record.loss(store, &entry).is_none() {
         return Ok(None);
     }
 
-    let seconds = if own.is_outdated(&entry) { Some(ANY_TIME) } else { own.noticed };
+    let seconds =
+        if store_record.is_outdated(&entry) { Some(ANY_TIME) } else { store_record.noticed };
     Ok(seconds.map(|seconds| UnixTime::from_seconds(seconds.cast_signed())))
 }
 
 /// Changes [`History::noticed`] in the store's own record.
-pub(crate) fn set_noticed(store: &dyn SequenceStore, noticed: Option<u64>) -> Result<(), Error> {
+pub(crate) fn set_loss_time(store: &dyn SequenceStore, noticed: Option<u64>) -> Result<(), Error> {
     change_history(store, STORE_KEY, |old, _| match old {
         Some(old) if old.stopped && !old.is_sealed() && old.noticed != noticed => {
             Ok(Some(History { noticed, stamp: random()?, ..old.clone() }))
@@ -144,7 +153,8 @@ fn change_sequences(
     change: impl Fn(Option<&History>, &Entry) -> Result<Option<History>, Error>,
 ) -> Result<(), Error> {
     for entry in store.entries()?.iter().filter(|entry| entry.key != STORE_KEY) {
-        if change(History::of(entry)?.as_ref(), entry)?.is_some() {
+        // Try the change on the listed entry first, which saves a read for each unaffected record.
+        if change(History::from_entry(entry)?.as_ref(), entry)?.is_some() {
             change_history(store, &entry.key, &change)?;
         }
     }
@@ -161,11 +171,11 @@ pub(crate) fn change_history(
     change: impl Fn(Option<&History>, &Entry) -> Result<Option<History>, Error>,
 ) -> Result<(), Error> {
     update(store, key, TIMEOUT, |entry| {
-        let Some(history) = change(History::of(entry)?.as_ref(), entry)? else {
+        let Some(history) = change(History::from_entry(entry)?.as_ref(), entry)? else {
             return Ok(Decision::Keep(()));
         };
 
-        let text = match intact(entry)? {
+        let text = match intact_record(entry)? {
             Some(record) => encode(&Record { history, ..record })?,
             None => encode(&history)?,
         };
@@ -174,7 +184,7 @@ pub(crate) fn change_history(
 }
 
 /// The record in `entry`, if it is the intact record of the sequence that belongs there.
-pub(crate) fn intact(entry: &Entry) -> Result<Option<Record>, Error> {
+pub(crate) fn intact_record(entry: &Entry) -> Result<Option<Record>, Error> {
     Ok(match decode::<Record>(entry)? {
         Decoded::Intact(record) if key(&record.name) == entry.key => Some(record),
         _ => None,

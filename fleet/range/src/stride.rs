@@ -61,6 +61,7 @@ impl Stride {
 
     /// The stride with this step that contains `number`.
     pub(crate) const fn through(number: u64, step: u64) -> Self {
+        // The offset is the remainder, except that it runs from 1 to `step`: 0 becomes `step`.
         Self { offset: (number % step + step - 1) % step + 1, step }
     }
 

@@ -92,7 +92,8 @@ impl<'a> Format<'a> {
             refusal("needs a count: {n}, or {n:05} for at least five digits, up to {n:019}")
         })?;
 
-        // The fields that identify a period, such as `{year}` and `{month}` for a month.
+        // The fields that identify a period, such as `{year}` and `{month}` for a month. Only the
+        // number of parts matters here, so any date will do.
         let needed = &PARTS[..period.parts(0).len()];
         let fields = needed.concat();
         if !has_only_fields(format.before, needed) || !has_only_fields(format.after, needed) {
@@ -127,6 +128,7 @@ impl<'a> Format<'a> {
             "" => 1,
             _ => padding.strip_prefix(":0")?.parse().ok()?,
         };
+        // No number of a sequence has more than 19 digits.
         if (1..=19).contains(&width) { Some(Self { before, width, after, period }) } else { None }
     }
 
@@ -164,6 +166,7 @@ impl<'a> Format<'a> {
 
         let without_count = [&text[..start], &text[end..]].concat();
         let mut date = 0;
+        // A date such as 20261231 has eight digits, which the format may put in any order.
         for place_value in (0..8).map(|power| 10_u64.pow(power)) {
             if let Some(offset) = self.offset_of_digit(place_value) {
                 let digit: u64 = without_count.get(offset..=offset)?.parse().ok()?;

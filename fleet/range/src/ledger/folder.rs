@@ -61,6 +61,6 @@ impl Ledger {
 /// Whether `idgen store move` has copied all sequences of the folder to another store. A failed read
 /// counts as no move, so that the folder's numbers stay protected.
 fn has_moved(folder: &FileSequences) -> bool {
-    let own = folder.read(STORE_KEY).and_then(|entry| History::of(&entry));
+    let own = folder.read(STORE_KEY).and_then(|entry| History::from_entry(&entry));
     matches!(own, Ok(Some(History { seal: Some(Seal::Copied), .. })))
 }

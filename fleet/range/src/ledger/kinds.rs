@@ -12,7 +12,7 @@ use core::time::Duration;
 use idgen_core::UnixTime;
 
 use super::{Ledger, Request};
-use crate::calendar::{CurrentPeriod, MAX_COUNT, SPAN};
+use crate::calendar::{CurrentPeriod, MAX_COUNT, POSITIONS_PER_DATE};
 use crate::cycle::{CLOCK_ERROR_SECONDS, Cycle, GRANT_LASTS, SLICES};
 use crate::error::Error;
 use crate::grant::Grant;
@@ -34,7 +34,7 @@ pub(super) enum EarlierUse {
 impl Ledger {
     /// Gives a new record its kind, and turns its number into a position. `old` is the record that
     /// it replaces.
-    pub(super) fn begin_kind(
+    pub(super) fn apply_kind(
         &self,
         mut record: Record,
         kind: &Kind,
@@ -44,10 +44,10 @@ impl Ledger {
         self.check_kind(&record, kind)?;
 
         let may_be_in_use = earlier_use == EarlierUse::Possible;
-        let after = old.map_or(0, |old| old.next);
+        let old_position = old.map_or(0, |old| old.next);
         if let Some(cycle) = kind.as_cycle() {
             let now = self.now()?;
-            record.next = cycle.position(record.next, after, now);
+            record.next = cycle.position(record.next, old_position, now);
             record.limit = cycle.low + cycle.size - 1;
             // Any number may be in use after a loss, so all count as issued just now. The time 0
             // means that a slice was never granted.
@@ -57,8 +57,9 @@ impl Ledger {
             // ahead. The operator's number must then count in that period, which would otherwise
             // begin at 1 again.
             let now = self.now()? + if may_be_in_use { CLOCK_ERROR_SECONDS } else { 0 };
-            let current = self.zones.period_at(zone, *period, now, after / SPAN)?;
-            record.next += current.date * SPAN;
+            let current =
+                self.zones.period_at(zone, *period, now, old_position / POSITIONS_PER_DATE)?;
+            record.next += current.date * POSITIONS_PER_DATE;
             record.limit = record.limit.min(MAX_COUNT);
         }
 
@@ -72,45 +73,48 @@ impl Ledger {
             for time in &mut record.granted {
                 *time = now.max(*time);
             }
+            // With `first == next`, the next grant waits even if it begins within a slice.
             record.first = record.next;
         }
         Ok(())
     }
 
     /// Grants numbers, and moves the record past them. After an error the record is unchanged.
-    /// `blank` is an empty grant, with the era and the monotonic time from before the request.
+    /// `empty_grant` is an empty grant, with the era and the monotonic time from before the request.
     pub(super) fn grant(
         &self,
         record: &mut Record,
         request: &Request,
-        blank: Grant,
+        empty_grant: Grant,
     ) -> Result<Grant, Error> {
         let Request { needed, size, .. } = *request;
         let only_checks = needed == 0;
-        let was_set_meanwhile = record.history.term != request.known.history.term;
-        // For the reason, see `Request::is_ahead`.
-        let is_prefetch_after_set = request.is_ahead && was_set_meanwhile;
+        let was_set_meanwhile = record.history.term != request.last_seen.history.term;
+        // After an operator's jump, a prefetch would buffer numbers far above all issued ones. A
+        // recovery from a later loss would not expect them there, and could repeat them.
+        let is_prefetch_after_set = request.is_prefetch && was_set_meanwhile;
         if only_checks || is_prefetch_after_set {
-            return Ok(blank);
+            return Ok(empty_grant);
         }
 
         if let Some(cycle) = record.kind.as_cycle() {
             let run = grant_of_cycle(record, cycle, request, self.now()?)?;
-            return Ok(Grant { run, expires: blank.expires + GRANT_LASTS, ..blank });
+            return Ok(Grant { run, expires: empty_grant.expires + GRANT_LASTS, ..empty_grant });
         }
 
         if let Kind::Dated { period, zone, .. } = &record.kind {
             check_fits(record, needed, record.limit)?;
             let now = self.now()?;
-            let current = self.zones.period_at(zone, *period, now, record.next / SPAN)?;
-            return grant_of_period(record, &current, request, now, blank);
+            let current =
+                self.zones.period_at(zone, *period, now, record.next / POSITIONS_PER_DATE)?;
+            return grant_of_period(record, &current, request, now, empty_grant);
         }
 
         // An ordered sequence has no buffer, so it gets only the numbers that are needed.
         let wanted = if record.kind.is_plain() { size } else { needed };
         let run = next_range(record, request, wanted)?;
         record.next = run.end();
-        Ok(Grant { run, ..blank })
+        Ok(Grant { run, ..empty_grant })
     }
 
     /// Checks that a record, which still has a number as `next`, can become one of this kind.
@@ -158,7 +162,8 @@ impl Ledger {
     fn now(&self) -> Result<u64, Error> {
         let now = self.store.now()?;
 
-        // A time of 0 in a record means "never", and later times would overflow a cycle's position.
+        // A time of 0 in a record means "never". At the other end, a cycle's position is about the
+        // time multiplied by its size, which can be a billion, and that product must not overflow.
         let usable = 1..MAX_NUMBER / 1_000_000_000;
         match u64::try_from(now.as_millis() / 1_000) {
             Ok(seconds) if usable.contains(&seconds) => Ok(seconds),
@@ -173,10 +178,10 @@ fn grant_of_period(
     period: &CurrentPeriod,
     request: &Request,
     now: u64,
-    blank: Grant,
+    empty_grant: Grant,
 ) -> Result<Grant, Error> {
     let Request { needed, size, .. } = *request;
-    let period_start = period.date * SPAN;
+    let period_start = period.date * POSITIONS_PER_DATE;
 
     // In a new period, the count begins at 1.
     let first = record.next.saturating_sub(period_start).max(1);
@@ -192,10 +197,10 @@ fn grant_of_period(
         _ => period.end.saturating_sub(now + CLOCK_ERROR_SECONDS),
     };
     let count = if buffer_seconds == 0 { needed } else { size.clamp(needed, left) };
-    let expires = blank.expires + GRANT_LASTS.min(Duration::from_secs(buffer_seconds));
+    let expires = empty_grant.expires + GRANT_LASTS.min(Duration::from_secs(buffer_seconds));
 
     record.next = period_start + first + count;
-    Ok(Grant { run: Run { first, count, step: 1 }, date: period.date, expires, ..blank })
+    Ok(Grant { run: Run { first, count, step: 1 }, date: period.date, expires, ..empty_grant })
 }
 
 /// Does the work of [`Ledger::grant`] for a cycle.
@@ -213,7 +218,7 @@ fn grant_of_cycle(
         return Err(none_free(record, free_at(request.needed), now));
     }
 
-    // One process may not keep much of a small cycle from the others.
+    // Buffer at most 1/64 of the cycle, so that one process cannot starve the others.
     let fair_share = request.size.clamp(request.needed, request.needed + cycle.size / 64);
     let wanted = fair_share.min(cycle.rest_of_lap(start));
     // The extra numbers for the buffer may reach into a slice that is not free yet.
@@ -228,7 +233,7 @@ fn grant_of_cycle(
 fn next_range(record: &Record, request: &Request, size: u64) -> Result<Run, Error> {
     // Near the limit, the new range may be too short by itself. It is still enough if it continues
     // the process's last buffered range, and no operator has set the sequence between them.
-    let is_same_term = record.history.term == request.known.history.term;
+    let is_same_term = record.history.term == request.last_seen.history.term;
     let adjacent_count = match request.tail {
         Some(tail) if is_same_term && tail.end() == record.next => tail.count,
         _ => 0,

@@ -33,7 +33,7 @@ use crate::grant::Grant;
 use crate::kind::Kind;
 use crate::name::key;
 use crate::options::Options;
-use crate::record::{Decoded, Examined, History, Record, STORE_KEY, Told, decode, encode};
+use crate::record::{Decoded, Examined, History, Record, STORE_KEY, ServerReport, decode, encode};
 use crate::run::{MAX_NUMBER, Run};
 use crate::store::{Entry, SequenceStore};
 use crate::stride::Stride;
@@ -62,7 +62,7 @@ pub(crate) struct Ledger {
 /// A request for a range, with what the process remembers of the sequence.
 pub(crate) struct Request {
     /// The record as the process last saw it.
-    pub(crate) known: Record,
+    pub(crate) last_seen: Record,
     /// The smallest number that is greater than every number the process has issued or buffered.
     pub(crate) floor: u64,
     /// The last buffered range, which the new range may extend.
@@ -72,16 +72,18 @@ pub(crate) struct Request {
     pub(crate) needed: u64,
     /// How many numbers to reserve, if the limit allows.
     pub(crate) size: u64,
-    /// Whether this is a prefetch, for which no caller waits. A prefetch reserves nothing if an
-    /// operator has set the sequence meanwhile. It would buffer numbers far above those in use, and
-    /// a recovery from a later loss looks for buffers only just above the numbers that were issued.
-    pub(crate) is_ahead: bool,
+    /// Whether the buffer is refilled in the background, with no caller waiting.
+    ///
+    /// If an operator has set the sequence meanwhile, a prefetch reserves nothing. Suppose that it
+    /// jumped from 100 to 1,000,000, and an idle process buffered numbers there. If the store then
+    /// lost the jump, a recovery would continue a little above 100, and in time repeat that buffer.
+    pub(crate) is_prefetch: bool,
 }
 
 impl Request {
     /// A request that reserves nothing, and only compares the record with the process's memory.
-    pub(crate) const fn check(known: Record, floor: u64) -> Self {
-        Self { known, floor, tail: None, needed: 0, size: 0, is_ahead: false }
+    pub(crate) const fn loss_check(last_seen: Record, floor: u64) -> Self {
+        Self { last_seen, floor, tail: None, needed: 0, size: 0, is_prefetch: false }
     }
 }
 
@@ -101,7 +103,7 @@ pub(crate) struct Setting<'a> {
     /// The kind, if the operator has named one.
     pub(crate) kind: Option<&'a Kind>,
     /// Whether the new stride may have numbers that the old one left to other stores.
-    pub(crate) may_widen: bool,
+    pub(crate) may_widen_stride: bool,
 }
 
 /// What causes a sequence to be created.
@@ -136,6 +138,7 @@ impl Ledger {
 
     /// Reads the records of all sequences, and returns each with its key.
     pub(crate) fn read_all(&self) -> Result<Vec<(String, Read)>, Error> {
+        // An unreadable record has no name, so its error shows the key instead.
         let keyed = |entry: Entry| (entry.key.clone(), self.examine(&entry.key, &entry));
         match self.served() {
             Some(served) => served.read_all(),
@@ -158,7 +161,7 @@ impl Ledger {
             }
             Decoded::Missing => return Err(Error::Unknown { name: name.into() }),
             // A move also seals a damaged record. The sequence must be repaired in the target.
-            _ if History::of(entry)?.is_some_and(|history| history.is_sealed()) => {
+            _ if History::from_entry(entry)?.is_some_and(|history| history.is_sealed()) => {
                 return Err(Error::Moved);
             }
             _ => return Err(Error::stopped(name, Loss::Damaged)),
@@ -170,7 +173,7 @@ impl Ledger {
         } else if let Some(loss) = loss {
             Some(Error::stopped(&record.name, loss))
         } else {
-            self.other_stride(&record)
+            self.stride_mismatch(&record)
         };
         Ok(Examined { record, refusal })
     }
@@ -193,11 +196,11 @@ impl Ledger {
             }
 
             // On first use, 1 is only the default, and says nothing about the folder's numbers.
-            let is_chosen =
+            let is_first_explicit =
                 matches!(creator, Creator::Operator) || first.is_some_and(|first| first > 1);
-            self.check_folder(name, if is_chosen { first } else { None })?;
+            self.check_folder(name, if is_first_explicit { first } else { None })?;
 
-            let is_complete = self.is_complete()?;
+            let is_complete = self.sync_store_record()?.is_complete;
             let history = match creator {
                 Creator::Operator => History::begun_by_operator(entry)?,
                 Creator::FirstUse if is_complete => History::begun_by_first_use(entry)?,
@@ -205,49 +208,52 @@ impl Ledger {
                 Creator::FirstUse => return Err(Error::stopped(name, Loss::PossiblyForgotten)),
             };
 
-            // Without a first number, `check_folder` fails if the folder has used this name.
-            let may_be_in_use =
-                kind.reuses_numbers() && (!is_complete || self.check_folder(name, None).is_err());
+            // A cycle or a dated sequence must allow for numbers that were issued under this name
+            // before: by a record that the store has lost, or by the state folder. When it is given
+            // no first number, `check_folder` fails if the folder has used the name.
+            let folder_has_used_name = || self.check_folder(name, None).is_err();
+            let may_be_in_use = kind.reuses_numbers() && (!is_complete || folder_has_used_name());
             let earlier_use = if may_be_in_use { EarlierUse::Possible } else { EarlierUse::None };
 
             let default_first = kind.as_cycle().map_or(1, |cycle| cycle.low);
             let next = first.unwrap_or(default_first);
-            let plain = self.begin(name, next, None, history)?;
-            write(self.begin_kind(plain, kind, None, earlier_use)?)
+            let plain = self.plain_record(name, next, None, history)?;
+            write(self.apply_kind(plain, kind, None, earlier_use)?)
         })?;
 
+        // A move to another store may have begun during the write, and missed this record.
         self.check_unsealed()?;
         Ok(record)
     }
 
     /// Gives an unused range back, if it is the last reserved range and the store's record still
-    /// equals `known`.
+    /// equals `last_seen`.
     ///
     /// Comparing only `next` would be unsafe, because a write that has succeeded can still be
     /// retried. Suppose that this process gives back 50..100, which lowers `next` from 100 to 50.
     /// Another process reserves 50..100, so `next` is 100 again. A retry of the first write would
     /// now give back numbers that the other process is using.
-    pub(crate) fn give_back(&self, known: &Record, unused: Run) -> Result<Record, Error> {
+    pub(crate) fn give_back(&self, last_seen: &Record, unused: Run) -> Result<Record, Error> {
         if self.served().is_some() {
             // A server takes no numbers back.
-            return Ok(known.clone());
+            return Ok(last_seen.clone());
         }
 
-        self.update(&key(&known.name), |entry| match self.examine(&known.name, entry) {
+        self.update(&key(&last_seen.name), |entry| match self.examine(&last_seen.name, entry) {
             Ok(Examined { record, refusal: None })
-                if record == *known && record.next == unused.end() =>
+                if record == *last_seen && record.next == unused.end() =>
             {
-                let history = record.history.continued(entry)?;
+                let history = record.history.for_next_write(entry)?;
                 write(Record { next: unused.first, history, ..record })
             }
             // The record has changed or is unreadable. The numbers become a gap, which is safe.
-            _ => Ok(Decision::Keep(known.clone())),
+            _ => Ok(Decision::Keep(last_seen.clone())),
         })
     }
 
     /// Builds the record of a sequence that is being created or set. The stride and the limit come
     /// from the options, or else from `old`.
-    fn begin(
+    fn plain_record(
         &self,
         name: &str,
         next: u64,
@@ -279,12 +285,12 @@ impl Ledger {
             granted: Vec::new(),
             undo: None,
             history,
-            told: Told::default(),
+            server_report: ServerReport::default(),
         })
     }
 
     /// The error for a record whose stride differs from this process's options.
-    fn other_stride(&self, record: &Record) -> Option<Error> {
+    fn stride_mismatch(&self, record: &Record) -> Option<Error> {
         let name = &record.name;
         let stored = record.stride();
         let wanted = self.options.stride?;

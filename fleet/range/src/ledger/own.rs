@@ -16,10 +16,11 @@ use crate::error::{Error, Loss};
 use crate::record::{Decoded, History, STORE_KEY, decode, encode, random};
 use crate::update::Decision;
 
-/// What [`Ledger::is_complete`] finds in the store's own record.
-struct OwnState {
+/// What [`Ledger::sync_store_record`] finds in the store's own record.
+pub(super) struct StoreState {
     term: u64,
-    is_complete: bool,
+    /// It is `false` if the store may have lost whole sequences.
+    pub(super) is_complete: bool,
 }
 
 /// What to record about the store's set of sequences.
@@ -34,38 +35,39 @@ impl Ledger {
     /// process can then detect data loss if the record disappears later.
     pub(crate) fn remember_store(&self) -> Result<(), Error> {
         if self.store_term.load(Ordering::Relaxed) == 0 && self.served().is_none() {
-            self.is_complete()?;
+            self.sync_store_record()?;
         }
         Ok(())
     }
 
-    /// Returns `false` if the store may have lost whole sequences.
-    ///
-    /// This call can also write the record under `STORE_KEY`. It creates the record if it is
-    /// missing, and notes any detected loss there for the other processes to see.
-    pub(super) fn is_complete(&self) -> Result<bool, Error> {
-        let known_term = self.store_term.load(Ordering::Relaxed);
+    /// Brings the record under `STORE_KEY` up to date, and returns what it then says. Creates the
+    /// record if it is missing, and notes any detected loss there for the other processes to see.
+    pub(super) fn sync_store_record(&self) -> Result<StoreState, Error> {
+        let last_seen_term = self.store_term.load(Ordering::Relaxed);
         let state = self.update(STORE_KEY, |entry| {
             let mut history = match decode(entry)? {
                 Decoded::Intact(History { seal: Some(seal), .. }) => return Err(seal.refusal()),
                 Decoded::Intact(history) => history,
                 Decoded::Missing => History::of_blank_store(entry)?,
                 Decoded::Damaged => {
-                    return Ok(Decision::Keep(OwnState { term: known_term, is_complete: false }));
+                    return Ok(Decision::Keep(StoreState {
+                        term: last_seen_term,
+                        is_complete: false,
+                    }));
                 }
             };
 
             // On a store that can restart empty, a missing record may mean that all data is gone.
             let may_be_emptied = entry.text.is_none() && self.store.may_come_back_empty();
             // This process has read an earlier record, which is gone or was created again.
-            let was_recreated = known_term != 0 && history.is_recreated(known_term);
+            let was_recreated = last_seen_term != 0 && history.is_recreated(last_seen_term);
             let was_lost = entry.was_removed || may_be_emptied || was_recreated;
             if was_lost {
-                history = history.stopping(entry)?;
+                history = history.marked_stopped(entry)?;
             }
 
             let is_complete = history.loss(&*self.store, entry).is_none();
-            let state = OwnState { term: history.term, is_complete };
+            let state = StoreState { term: history.term, is_complete };
             if was_lost || entry.text.is_none() {
                 Ok(Decision::Write(encode(&history)?, state))
             } else {
@@ -74,7 +76,7 @@ impl Ledger {
         })?;
 
         self.store_term.store(state.term, Ordering::Relaxed);
-        Ok(state.is_complete)
+        Ok(state)
     }
 
     /// Fails if the store takes part in a move.
@@ -83,7 +85,7 @@ impl Ledger {
     /// created after that listing stays unsealed, and must issue nothing. If this check passes
     /// after a record was written or read, any later listing includes the record.
     pub(super) fn check_unsealed(&self) -> Result<(), Error> {
-        match History::of(&self.store.read(STORE_KEY)?)? {
+        match History::from_entry(&self.store.read(STORE_KEY)?)? {
             Some(History { seal: Some(seal), .. }) => Err(seal.refusal()),
             _ => Ok(()),
         }
@@ -92,10 +94,10 @@ impl Ledger {
     /// Tests that the store accepts writes. It rewrites the record under `STORE_KEY` with a new
     /// random `stamp`, and changes nothing else in it.
     pub(crate) fn check_writable(&self) -> Result<(), Error> {
-        self.is_complete()?;
+        self.sync_store_record()?;
         self.update(STORE_KEY, |entry| match decode(entry)? {
             Decoded::Intact(History { seal: Some(seal), .. }) => Err(seal.refusal()),
-            Decoded::Intact(old) => write_own(&History { stamp: random()?, ..old }),
+            Decoded::Intact(old) => write_store_record(&History { stamp: random()?, ..old }),
             // A damaged record is evidence of a loss, so write it back as it is.
             _ => Ok(Decision::write_if_some(entry.text.clone(), ())),
         })
@@ -104,10 +106,10 @@ impl Ledger {
     /// Records the operator's declaration that no sequence is missing.
     pub(crate) fn confirm(&self) -> Result<(), Error> {
         self.update(STORE_KEY, |entry| {
-            if History::of(entry)?.is_some_and(|own| own.is_sealed()) {
+            if History::from_entry(entry)?.is_some_and(|history| history.is_sealed()) {
                 return Err(Error::Moved);
             }
-            write_own(&History::begun_by_operator(entry)?)
+            write_store_record(&History::begun_by_operator(entry)?)
         })
     }
 
@@ -119,14 +121,14 @@ impl Ledger {
         }
 
         let entry = self.store.read(STORE_KEY)?;
-        // `is_complete` would create the store's record. A store that was never used needs no such
-        // write, because it has lost nothing.
+        // `sync_store_record` would create the store's record. A store that was never used needs no
+        // such write, because it has lost nothing.
         let is_new_store = entry.text.is_none()
             && !entry.was_removed
             && entry.restore.is_none()
             && !self.store.may_come_back_empty()
             && self.store_term.load(Ordering::Relaxed) == 0;
-        if is_new_store || self.is_complete()? {
+        if is_new_store || self.sync_store_record()?.is_complete {
             Ok(())
         } else {
             Err(Error::stopped(name, Loss::PossiblyForgotten))
@@ -135,34 +137,35 @@ impl Ledger {
 
     /// Records that whole sequences may be missing.
     pub(crate) fn record_incomplete(&self) -> Result<(), Error> {
-        self.is_complete()?;
-        self.rewrite_own(Loss::is_unproven, Completeness::MayBeMissing)
+        self.sync_store_record()?;
+        // If the loss is already proven, the record says so and needs no write.
+        self.rewrite_store_record(Loss::is_unproven, Completeness::MayBeMissing)
     }
 
-    /// Lets programs create sequences on first use again, if `accepts` the loss that the store's
+    /// Lets programs create sequences on first use again, if `accepts_loss` the loss that the store's
     /// record shows.
-    pub(crate) fn resume_store(&self, accepts: fn(Loss) -> bool) -> Result<(), Error> {
-        self.is_complete()?;
-        self.rewrite_own(accepts, Completeness::NoneMissing)
+    pub(crate) fn resume_store(&self, accepts_loss: fn(Loss) -> bool) -> Result<(), Error> {
+        self.sync_store_record()?;
+        self.rewrite_store_record(accepts_loss, Completeness::NoneMissing)
     }
 
-    /// Rewrites the record in the current incarnation, unless `accepts` refuses its loss.
-    fn rewrite_own(
+    /// Rewrites the record in the current incarnation, unless `accepts_loss` refuses its loss.
+    fn rewrite_store_record(
         &self,
-        accepts: fn(Loss) -> bool,
+        accepts_loss: fn(Loss) -> bool,
         completeness: Completeness,
     ) -> Result<(), Error> {
         let stopped = completeness == Completeness::MayBeMissing;
-        self.update(STORE_KEY, |entry| match History::of(entry)? {
+        self.update(STORE_KEY, |entry| match History::from_entry(entry)? {
             Some(History { seal: Some(seal), .. }) => Err(seal.refusal()),
-            Some(own) if own.loss(&*self.store, entry).is_none_or(accepts) => {
-                write_own(&History { stopped, ..own.continued(entry)? })
+            Some(history) if history.loss(&*self.store, entry).is_none_or(accepts_loss) => {
+                write_store_record(&History { stopped, ..history.for_next_write(entry)? })
             }
             _ => Ok(Decision::Keep(())),
         })
     }
 }
 
-fn write_own(own: &History) -> Result<Decision<()>, Error> {
-    Ok(Decision::Write(encode(own)?, ()))
+fn write_store_record(history: &History) -> Result<Decision<()>, Error> {
+    Ok(Decision::Write(encode(history)?, ()))
 }

@@ -1,4 +1,5 @@
-//! Reserves a range. [`Step::of`] decides without the store, and [`Ledger::reserve`] does the writes.
+//! Reserves a range. [`Step::decide`] decides without the store, and [`Ledger::reserve`] does the
+//! writes.
 //!
 //! Each request also looks for a *loss*: writes that the store has forgotten. The loss is *proven* if
 //! the record lacks something that this process remembers. It is only *suspected* if the store has a
@@ -33,36 +34,36 @@ enum Step {
     Stop(LossScope),
 }
 
-/// What the lost writes of one sequence mean for the others.
+/// Which records must stop, once this process has proven a loss in one sequence.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum LossScope {
-    /// Nothing, because the store knows that this one record was removed.
-    Record,
-    /// The loss that the store has suspected is real, so no sequence may be resumed.
-    Suspected,
-    /// The same, and sequences that were created after a backup may be missing too.
-    Missing,
-    /// The store went back to an earlier state that nothing else reveals. All sequences must stop.
-    Store,
+    /// Only this one, because the store knows that just this record was removed.
+    ThisRecord,
+    /// Also those from an earlier incarnation. An operator may no longer simply resume them.
+    OutdatedRecords,
+    /// The same, and since this record has vanished, other sequences may be missing too.
+    OutdatedAndMissingRecords,
+    /// All, because the store went back to an earlier state without any sign of it.
+    AllRecords,
 }
 
 impl Step {
     /// `record` and `refusal` are what [`Ledger::examine`] has made of `entry`.
-    fn of(
-        Request { known, floor, .. }: &Request,
+    fn decide(
+        Request { last_seen, floor, .. }: &Request,
         entry: &Entry,
         record: &Record,
         refusal: Option<Error>,
         is_durable: bool,
     ) -> Self {
-        let is_loss_proven = entry.text.is_none() || record.has_forgotten(known, *floor);
+        let is_loss_proven = entry.text.is_none() || record.shows_lost_writes(last_seen, *floor);
         if matches!(refusal, Some(Error::Moved)) {
             // After `Moved`, the caller goes on issuing its buffer. If the source lost writes
             // before the move, the target can grant those numbers again, so the caller must stop
             // instead.
             let has_lost_writes = is_loss_proven || record.history.stopped;
             let error = if has_lost_writes {
-                Error::stopped(&known.name, Loss::Forgotten)
+                Error::stopped(&last_seen.name, Loss::Forgotten)
             } else {
                 Error::Moved
             };
@@ -78,17 +79,22 @@ impl Step {
 
         // After a known loss, an operator may have set this sequence too low. That mistake says
         // nothing about the sequences that were set correctly, so they must not stop again.
-        let was_set = record.history.term != known.history.term && record.first >= known.first;
-        let is_unnoticed =
+        //
+        // A restored backup can have another term too. But each set moves `first` forwards, so a term
+        // with a lower `first` is an old one that has come back.
+        let has_other_term = record.history.term != last_seen.history.term;
+        let was_set_since = has_other_term && record.first >= last_seen.first;
+
+        let store_looks_healthy =
             matches!(record.history.verdict(entry, is_durable), Verdict::Kept | Verdict::Trusted);
         Self::Stop(if entry.was_removed {
-            LossScope::Record
+            LossScope::ThisRecord
         } else if entry.text.is_none() {
-            LossScope::Missing
-        } else if is_unnoticed && !was_set {
-            LossScope::Store
+            LossScope::OutdatedAndMissingRecords
+        } else if store_looks_healthy && !was_set_since {
+            LossScope::AllRecords
         } else {
-            LossScope::Suspected
+            LossScope::OutdatedRecords
         })
     }
 }
@@ -114,21 +120,22 @@ impl Ledger {
         }
 
         // An empty grant that notes the time before the request, from which its numbers expire.
-        let known = &request.known;
-        let run = Run { first: known.next, count: 0, step: known.step.get() };
-        let blank = Grant { run, date: 0, era: restore::era(), expires: self.clock.monotonic() };
+        let last_seen = &request.last_seen;
+        let run = Run { first: last_seen.next, count: 0, step: last_seen.step.get() };
+        let empty_grant =
+            Grant { run, date: 0, era: restore::era(), expires: self.clock.monotonic() };
 
-        let outcome = self.update(&key(&known.name), |entry| {
+        let outcome = self.update(&key(&last_seen.name), |entry| {
             let Examined { record, refusal } = match entry.text {
-                Some(_) => self.examine(&known.name, entry)?,
+                Some(_) => self.examine(&last_seen.name, entry)?,
                 // The record is gone. Write it back from memory, as a stopped sequence.
-                None => Examined { record: known.clone(), refusal: None },
+                None => Examined { record: last_seen.clone(), refusal: None },
             };
-            match Step::of(request, entry, &record, refusal, self.store.is_durable()) {
+            match Step::decide(request, entry, &record, refusal, self.store.is_durable()) {
                 Step::Sealed(error) => Err(error),
                 Step::Stop(scope) => self.stop(record, entry, request, scope),
-                Step::Refuse(error) => refuse(record, entry, known, error),
-                Step::Grant => self.grant_range(record, entry, request, blank),
+                Step::Refuse(error) => refuse(record, entry, last_seen, error),
+                Step::Grant => self.grant_range(record, entry, request, empty_grant),
             }
         })?;
 
@@ -145,10 +152,10 @@ impl Ledger {
         mut record: Record,
         entry: &Entry,
         request: &Request,
-        blank: Grant,
+        empty_grant: Grant,
     ) -> Result<Decision<Outcome>, Error> {
         let is_first_grant = record.next == record.first;
-        let grant = self.grant(&mut record, request, blank);
+        let grant = self.grant(&mut record, request, empty_grant);
         let has_numbers = grant.as_ref().is_ok_and(|grant| grant.run.count > 0);
 
         let text = if has_numbers {
@@ -157,11 +164,11 @@ impl Ledger {
                 // The target would then issue the same numbers.
                 self.check_unsealed()?;
             }
-            record.history = record.history.continued(entry)?;
+            record.history = record.history.for_next_write(entry)?;
             record.undo = None;
             Some(encode(&record)?)
         } else {
-            without_disproven_undo(&mut record, &request.known)?
+            clear_disproven_undo(&mut record, &request.last_seen)?
         };
 
         let reservation = Reservation { record, grant };
@@ -176,30 +183,34 @@ impl Ledger {
         request: &Request,
         scope: LossScope,
     ) -> Result<Decision<Outcome>, Error> {
-        self.record_proof(scope)?;
+        self.record_loss_in_other_records(scope)?;
 
-        record.restore(&request.known, request.floor);
-        record.history = record.history.stopping(entry)?;
+        record.repair_from_memory(&request.last_seen, request.floor);
+        record.history = record.history.marked_stopped(entry)?;
         let text = encode(&record)?;
 
-        let error = Error::stopped(&request.known.name, Loss::Forgotten);
+        let error = Error::stopped(&request.last_seen.name, Loss::Forgotten);
         let outcome = Outcome {
             reservation: Reservation { record, grant: Err(error) },
-            stop_others: if scope == LossScope::Store { Some(stop_all) } else { None },
+            stop_others: if scope == LossScope::AllRecords { Some(stop_all) } else { None },
         };
         Ok(Decision::Write(text, outcome))
     }
 
     /// The writes to other records that must come before a sequence is stopped for a proven loss.
-    fn record_proof(&self, scope: LossScope) -> Result<(), Error> {
-        // `is_complete` detects an emptied store, and records that loss. Otherwise the other
-        // sequences would look new and begin at 1 again.
-        self.is_complete()?;
+    fn record_loss_in_other_records(&self, scope: LossScope) -> Result<(), Error> {
+        // If the store was emptied, record that. Otherwise the other sequences would look new and
+        // begin at 1 again.
+        self.sync_store_record()?;
 
-        if scope != LossScope::Record {
+        if scope != LossScope::ThisRecord {
             stop_outdated(&*self.store)?;
         }
-        if scope == LossScope::Missing { self.record_incomplete() } else { Ok(()) }
+        if scope == LossScope::OutdatedAndMissingRecords {
+            self.record_incomplete()
+        } else {
+            Ok(())
+        }
     }
 }
 
@@ -207,18 +218,18 @@ impl Ledger {
 fn refuse(
     mut record: Record,
     entry: &Entry,
-    known: &Record,
+    last_seen: &Record,
     error: Error,
 ) -> Result<Decision<Outcome>, Error> {
-    // The store has noticed a possible loss, and has no valid incarnation. Only a write makes it
-    // begin a new one, which also stops programs that cannot notice that loss themselves. So write
-    // the same text again.
+    // An empty incarnation means that the store has noticed a possible loss, and begins its next
+    // incarnation only with a write. Programs that cannot notice that loss themselves stop only
+    // when they see the new incarnation. So write the same text again.
     let is_unproven = error.loss().is_some_and(Loss::is_unproven);
     let needs_incarnation = is_unproven && entry.incarnation.is_empty();
     let text = if needs_incarnation {
         entry.text.clone()
     } else {
-        without_disproven_undo(&mut record, known)?
+        clear_disproven_undo(&mut record, last_seen)?
     };
 
     // The server has changed, and its settings can lose writes. Record that in all sequences.
@@ -236,9 +247,9 @@ fn refuse(
 /// An operator has set or resumed the cycle after a suspected loss, and could still cancel its
 /// wait. But this process has seen a position beyond the saved one, from before the wait. So the
 /// store did lose grants, and cancelling the wait would issue their numbers again.
-fn without_disproven_undo(record: &mut Record, known: &Record) -> Result<Option<String>, Error> {
+fn clear_disproven_undo(record: &mut Record, last_seen: &Record) -> Result<Option<String>, Error> {
     let Some(Undo::Wait(saved)) = &record.undo else { return Ok(None) };
-    let has_seen_lost_grant = saved.next < known.next && known.next < record.first;
+    let has_seen_lost_grant = saved.next < last_seen.next && last_seen.next < record.first;
     if !has_seen_lost_grant {
         return Ok(None);
     }

@@ -4,7 +4,7 @@
 //! process only compares the answers with what it has issued, and stops on its own.
 //!
 //! A *stride* is the subset of numbers that a sequence issues, such as the odd ones. A dated
-//! sequence's record counts `date * SPAN + number`; the date of any other kind is 0.
+//! sequence's record counts `date * POSITIONS_PER_DATE + number`; the date of any other kind is 0.
 //!
 //! **Invariant:** a request for numbers that could create the sequence follows a read of it. So a
 //! sequence that the store has lost does not begin at 1 again.
@@ -13,13 +13,13 @@ use idgen_core::clock::{Clock, SystemClock};
 use idgen_core::restore;
 
 use super::{Creator, Ledger, Read, Request, Reservation, Setting};
-use crate::calendar::SPAN;
+use crate::calendar::POSITIONS_PER_DATE;
 use crate::cycle::GRANT_LASTS;
 use crate::error::{Error, Loss};
 use crate::grant::Grant;
 use crate::kind::Kind;
 use crate::name::key;
-use crate::record::{Examined, Record, unreadable};
+use crate::record::{Examined, Record, unexpected_answer};
 use crate::run::Run;
 use crate::served::{Change, Description, Server};
 use crate::stride::Stride;
@@ -81,8 +81,9 @@ impl Served<'_> {
 
         let is_first_use = matches!((creator, first), (Creator::FirstUse, Some(1)));
         // On first use, 1 is only the default, and says nothing about the folder's numbers.
-        let chosen = if is_first_use { None } else { first };
-        self.ledger.check_folder(name, chosen)?;
+        let explicit_first = if is_first_use { None } else { first };
+        self.ledger.check_folder(name, explicit_first)?;
+        // A server cannot set a limit. If the options have one, go on to the error below.
         if is_first_use && self.ledger.options.limit.is_none() {
             return self.create_on_first_use(name);
         }
@@ -93,7 +94,9 @@ impl Served<'_> {
             (_, None) => Change::Create(kind),
             (Kind::Cycle { low, .. }, Some(first)) if first == *low => Change::Create(kind),
             // The server would set the cycle, which then waits as after a loss.
-            (Kind::Cycle { .. }, _) => return Err(needs_store("begin a cycle at another number")),
+            (Kind::Cycle { .. }, _) => {
+                return Err(unsupported_by_server("begin a cycle at another number"));
+            }
             (_, Some(first)) => Change::Set(first, Some(kind)),
         };
         let record = usable(self.examine(self.server.put(name, change)?))?;
@@ -109,9 +112,9 @@ impl Served<'_> {
 
     /// As [`Ledger::set`].
     pub(super) fn set(self, name: &str, setting: Setting<'_>) -> Result<Record, Error> {
-        let Setting { next, kind, may_widen } = setting;
-        if may_widen {
-            return Err(needs_store("change a stride"));
+        let Setting { next, kind, may_widen_stride } = setting;
+        if may_widen_stride {
+            return Err(unsupported_by_server("change a stride"));
         }
 
         let old = match self.read(name) {
@@ -148,38 +151,41 @@ impl Served<'_> {
 
     /// As [`Ledger::reserve`].
     pub(super) fn reserve(self, request: &Request) -> Result<Reservation, Error> {
-        let Request { known, needed, .. } = request;
-        let run = Run { first: known.next, count: 0, step: known.step.get() };
+        let Request { last_seen, needed, .. } = request;
+        // An empty grant notes the time before the request, from which the numbers expire.
+        let run = Run { first: last_seen.next, count: 0, step: last_seen.step.get() };
         let expires = self.ledger.clock.monotonic() + GRANT_LASTS;
-        let blank = Grant { run, date: 0, era: restore::era(), expires };
+        let empty_grant = Grant { run, date: 0, era: restore::era(), expires };
 
         // The server has two requests: one for finished texts, and one for a range.
-        let is_short_ordered = known.kind == Kind::Ordered && *needed <= MAX_ORDERED_TEXTS;
-        let takes_texts = *needed > 0 && (known.kind.reuses_numbers() || is_short_ordered);
+        let is_short_ordered = last_seen.kind == Kind::Ordered && *needed <= MAX_ORDERED_TEXTS;
+        let asks_for_texts = *needed > 0 && (last_seen.kind.reuses_numbers() || is_short_ordered);
 
         // A request for a range would create a sequence that the store has lost, so read it first.
         // Also read it if its stride was wrong, which an operator may have corrected since.
-        let must_read = !takes_texts || self.ledger.other_stride(known).is_some();
+        let must_read = !asks_for_texts || self.ledger.stride_mismatch(last_seen).is_some();
         let Examined { mut record, refusal } = if must_read {
-            self.read_again(request)?
+            self.read_and_check_for_loss(request)?
         } else {
-            Examined { record: known.clone(), refusal: None }
+            Examined { record: last_seen.clone(), refusal: None }
         };
         if let Some(refusal) = refusal {
             return Ok(Reservation { record, grant: Err(refusal) });
         }
         if *needed == 0 {
-            return Ok(Reservation { record, grant: Ok(blank) });
+            return Ok(Reservation { record, grant: Ok(empty_grant) });
         }
 
-        let taken = if takes_texts {
+        let taken = if asks_for_texts {
             self.take_texts(&mut record, *needed)
         } else {
             self.take_range(&record, request).map(|run| Taken { date: 0, run })
         };
 
         let grant = match taken {
-            Ok(Taken { date, run }) => self.advance(&mut record, Grant { run, date, ..blank }),
+            Ok(Taken { date, run }) => {
+                self.advance(&mut record, Grant { run, date, ..empty_grant })
+            }
             // This process has used the sequence, so the server's store has lost it.
             Err(Error::Unknown { name }) => Err(Error::stopped(&name, Loss::Forgotten)),
             Err(Error::Exhausted { name, .. }) => {
@@ -192,7 +198,7 @@ impl Served<'_> {
 
     fn examine(self, description: Description) -> Read {
         let Examined { record, refusal } = description.into_record()?;
-        let refusal = refusal.or_else(|| self.ledger.other_stride(&record));
+        let refusal = refusal.or_else(|| self.ledger.stride_mismatch(&record));
         Ok(Examined { record, refusal })
     }
 
@@ -212,6 +218,7 @@ impl Served<'_> {
             }
         }
 
+        // Take exactly one number, which makes the server create the sequence.
         let run = self.server.numbers(name, 1, 1)?;
         let record = usable(self.read(name))?;
         // Another process may have created the sequence first, with another kind or stride. The
@@ -227,28 +234,28 @@ impl Served<'_> {
 
         let old_stride = old.map_or(Stride::ALL, Record::stride);
         if options.stride.is_some_and(|stride| stride != old_stride) {
-            return Err(needs_store("give a sequence a stride"));
+            return Err(unsupported_by_server("give a sequence a stride"));
         }
 
         let old_limit = old.map(|old| old.limit);
         if options.limit.is_some() && options.limit != old_limit {
-            return Err(needs_store("give a sequence a limit"));
+            return Err(unsupported_by_server("give a sequence a limit"));
         }
         Ok(())
     }
 
     /// Reads a sequence that this process knows. Fails if the store has lost its numbers.
-    fn read_again(self, Request { known, floor, .. }: &Request) -> Read {
-        let forgotten = || Error::stopped(&known.name, Loss::Forgotten);
-        let Examined { record, refusal } = match self.read(&known.name) {
+    fn read_and_check_for_loss(self, Request { last_seen, floor, .. }: &Request) -> Read {
+        let forgotten = || Error::stopped(&last_seen.name, Loss::Forgotten);
+        let Examined { record, refusal } = match self.read(&last_seen.name) {
             Err(Error::Unknown { .. }) => return Err(forgotten()),
             read => read?,
         };
 
         // The server reports a cycle's number without its lap. A lower number is then normal, and
         // proves no loss.
-        let is_same_cycle = record.kind == known.kind && known.kind.as_cycle().is_some();
-        if !is_same_cycle && record.has_forgotten(known, *floor) {
+        let is_same_cycle = record.kind == last_seen.kind && last_seen.kind.as_cycle().is_some();
+        if !is_same_cycle && record.shows_lost_writes(last_seen, *floor) {
             return Err(forgotten());
         }
         Ok(Examined { record, refusal })
@@ -296,13 +303,13 @@ impl Served<'_> {
     fn take_texts(self, record: &mut Record, count: u64) -> Result<Taken, Error> {
         let texts = self.server.texts(&record.name, count)?;
         let Some(Taken { date, mut run }) = read_texts(record, &texts) else {
-            return Err(unreadable(&record.name));
+            return Err(unexpected_answer(&record.name));
         };
 
         let is_ordered =
             matches!(record.kind, Kind::Ordered | Kind::Dated { is_ordered: true, .. });
         // An ordered sequence never goes back, unless the server's store has lost writes.
-        if is_ordered && date * SPAN + run.first < record.next {
+        if is_ordered && date * POSITIONS_PER_DATE + run.first < record.next {
             return Err(Error::stopped(&record.name, Loss::Forgotten));
         }
 
@@ -316,19 +323,20 @@ impl Served<'_> {
         Ok(Taken { date, run })
     }
 
-    /// Moves the record past a grant, unless the grant has numbers that the options leave out.
+    /// Moves the record past a grant. Fails if the server has sent numbers of another stride.
     fn advance(self, record: &mut Record, grant: Grant) -> Result<Grant, Error> {
         let Grant { run, date, .. } = grant;
         if let Some(cycle) = record.kind.as_cycle() {
+            // The server reports no laps, so the position stays within the first one.
             record.next = (run.end() - cycle.low) % cycle.size;
-            record.told.free_at = None;
+            record.server_report.free_at = None;
         } else if stride_of(run) != record.stride() {
-            return Err(unreadable(&record.name));
+            return Err(unexpected_answer(&record.name));
         } else {
-            record.next = record.next.max(date * SPAN + run.end());
+            record.next = record.next.max(date * POSITIONS_PER_DATE + run.end());
         }
 
-        record.told.buffered = record.told.buffered.saturating_sub(run.count);
+        record.server_report.buffered = record.server_report.buffered.saturating_sub(run.count);
         Ok(grant)
     }
 }
@@ -347,14 +355,15 @@ fn read_texts(record: &Record, texts: &[String]) -> Option<Taken> {
 
     let is_in_range = match record.kind {
         Kind::Cycle { low, high, .. } => run.first >= low && run.last() <= high,
-        Kind::Dated { .. } => run.first < SPAN,
+        Kind::Dated { .. } => run.first < POSITIONS_PER_DATE,
         _ => true,
     };
     if !is_in_range {
         return None;
     }
 
-    // Only the first texts were parsed. To check them all, format the run again and compare.
+    // Only the first texts were parsed. To check them all, format the run again and compare. The
+    // era and the expiry play no part in formatting.
     let grant = Grant { run, date, era: 0, expires: GRANT_LASTS };
     let expected = grant.texts(&record.kind).ok()?;
     if expected.iter().eq(texts.iter().cloned()) { Some(Taken { date, run }) } else { None }
@@ -381,7 +390,7 @@ const fn stride_of(run: Run) -> Stride {
 
 /// The lowest number that the server has not handed out: the start of its own buffer.
 const fn lowest_unused(record: &Record) -> u64 {
-    record.next.saturating_sub(record.told.buffered.saturating_mul(record.step.get()))
+    record.next.saturating_sub(record.server_report.buffered.saturating_mul(record.step.get()))
 }
 
 /// The record, or the reason why this process must not use it.
@@ -389,7 +398,7 @@ fn usable(read: Read) -> Result<Record, Error> {
     read?.into_usable()
 }
 
-fn needs_store(task: &str) -> Error {
+fn unsupported_by_server(task: &str) -> Error {
     let why = format!("a server cannot {task}; that needs the real store, which the server uses");
     Error::Refused { why }
 }

@@ -49,8 +49,19 @@ impl Found {
         }
     }
 
+    /// What the operator can still take back after `new` has replaced the stored record.
+    fn undo_for(&self, new: &Record) -> Option<Undo> {
+        match self {
+            // The operator may yet find that the store has lost nothing.
+            Self::Stopped(old, loss) if loss.is_unproven() => undo_for_wait(old, new),
+            // Setting issues no number, so an earlier wait can still be cancelled.
+            Self::Healthy(old) => old.undo.clone(),
+            _ => None,
+        }
+    }
+
     /// Fails if `new` would issue numbers that the stored record may have issued.
-    fn check_forwards(&self, name: &str, new: &Record) -> Result<(), Error> {
+    fn check_not_backwards(&self, name: &str, new: &Record) -> Result<(), Error> {
         let Some(old) = self.record() else { return Ok(()) };
         let goes_back = new.next < old.next;
         if let Self::Stopped(_, loss) = *self {
@@ -69,65 +80,60 @@ impl Found {
 }
 
 impl Ledger {
-    /// Sets the next number. `known` is the record as this process last saw it. If the store has
-    /// lost the record, the stride, the limit and the kind come from `known`.
+    /// Sets the next number. `last_seen` is the record as this process last saw it. If the store has
+    /// lost the record, the stride, the limit and the kind come from `last_seen`.
     pub(crate) fn set(
         &self,
         name: &str,
         setting: Setting<'_>,
-        known: Option<&Record>,
+        last_seen: Option<&Record>,
     ) -> Result<Record, Error> {
         if let Some(served) = self.served() {
             return served.set(name, setting);
         }
 
-        let Setting { next, kind, may_widen } = setting;
+        let Setting { next, kind, may_widen_stride } = setting;
         let record = self.update(&key(name), |entry| {
-            let found = self.find(name, entry, setting)?;
+            let found = self.classify(name, entry, setting)?;
             // If the store was emptied, record that now. Other sequences may be missing too.
-            self.is_complete()?;
+            self.sync_store_record()?;
 
             let previous = match &found {
-                Found::Missing => known,
+                Found::Missing => last_seen,
                 found => found.record(),
             };
-            let with_final_kind = match &found {
+            // A sequence keeps its kind, unless that was only guessed.
+            let record_with_final_kind = match &found {
                 Found::KindGuessed(_) => None,
                 _ => previous,
             };
-            let is_kind_guessed = kind.is_none() && with_final_kind.is_none();
-            let new_kind = kept_kind(with_final_kind, kind)?;
+            let is_kind_guessed = kind.is_none() && record_with_final_kind.is_none();
+            let new_kind = resolve_kind(record_with_final_kind, kind)?;
 
             // A cycle has its own range of numbers, and neither a stride nor a limit to keep.
             let inherits_from = if new_kind.as_cycle().is_some() { None } else { previous };
             let plain =
-                self.begin(name, next, inherits_from, History::begun_by_operator(entry)?)?;
+                self.plain_record(name, next, inherits_from, History::begun_by_operator(entry)?)?;
             // An operator also sets a sequence after a loss that nothing in the store shows. So
             // even a healthy record does not prove that the numbers are unused.
-            let mut new = self.begin_kind(plain, new_kind, previous, EarlierUse::Possible)?;
-            new.undo = match &found {
-                _ if is_kind_guessed => Some(Undo::Kind),
-                // The operator may yet find that the store has lost nothing.
-                Found::Stopped(old, loss) if loss.is_unproven() => undo_for_wait(old, &new),
-                // This call issues no number, so an earlier wait can still be cancelled.
-                Found::Healthy(old) => old.undo.clone(),
-                _ => None,
-            };
+            let mut new = self.apply_kind(plain, new_kind, previous, EarlierUse::Possible)?;
+            new.undo = if is_kind_guessed { Some(Undo::Kind) } else { found.undo_for(&new) };
 
-            if !may_widen && let Some(previous) = previous {
+            if !may_widen_stride && let Some(previous) = previous {
                 previous.check_stride(new.stride())?;
             }
-            found.check_forwards(name, &new)?;
+            found.check_not_backwards(name, &new)?;
             write(new)
         })?;
 
+        // A move to another store may have begun during the write, and missed this record.
         self.check_unsealed()?;
         Ok(record)
     }
 
     /// Classifies `entry` for [`set`](Self::set).
-    fn find(&self, name: &str, entry: &Entry, setting: Setting<'_>) -> Result<Found, Error> {
-        let Setting { next, kind, may_widen } = setting;
+    fn classify(&self, name: &str, entry: &Entry, setting: Setting<'_>) -> Result<Found, Error> {
+        let Setting { next, kind, may_widen_stride } = setting;
         match self.examine(name, entry) {
             Ok(Examined { record, refusal }) => match refusal {
                 None if record.undo != Some(Undo::Kind) => Ok(Found::Healthy(record)),
@@ -141,7 +147,7 @@ impl Ledger {
             // The name is new to this store, but the machine's state folder may have used it.
             Err(Error::Unknown { .. }) => match self.check_folder(name, Some(next)) {
                 Ok(()) => Ok(Found::Missing),
-                Err(Error::WiderStride { .. }) if may_widen => Ok(Found::Missing),
+                Err(Error::WiderStride { .. }) if may_widen_stride => Ok(Found::Missing),
                 Err(error) => Err(error),
             },
             // The record is damaged or was removed. Setting it is the repair.
@@ -150,29 +156,35 @@ impl Ledger {
         }
     }
 
-    /// Lets a stopped sequence continue at its stored number, if `accepts` its kind of loss. The
+    /// Lets a stopped sequence continue at its stored number, if `accepts_loss` its kind of loss. The
     /// record keeps its term, so a process that remembers a lost write still detects the loss.
     ///
     /// A cycle waits as after a loss, unless the operator has declared that even a restore lost
     /// nothing.
-    pub(crate) fn resume(&self, name: &str, accepts: fn(Loss) -> bool) -> Result<Record, Error> {
+    pub(crate) fn resume(
+        &self,
+        name: &str,
+        accepts_loss: fn(Loss) -> bool,
+    ) -> Result<Record, Error> {
         self.update(&key(name), |entry| {
             let Examined { mut record, refusal } = self.examine(name, entry)?;
             match refusal {
-                Some(Error::Stopped { loss, .. }) if accepts(loss) => {}
+                Some(Error::Stopped { loss, .. }) if accepts_loss(loss) => {}
                 Some(error @ (Error::Stopped { .. } | Error::Moved)) => return Err(error),
                 // The sequence is not stopped.
                 _ => return Ok(Decision::Keep(record)),
             }
 
             record.undo = None;
-            let is_declared_intact = accepts(Loss::Restored);
+            // Only `declare_nothing_lost` accepts a restored backup. After a mere `resume`, a cycle
+            // waits as a precaution.
+            let is_declared_intact = accepts_loss(Loss::Restored);
             if !is_declared_intact {
                 let old = record.clone();
                 self.restart_waits(&mut record)?;
                 record.undo = undo_for_wait(&old, &record);
             }
-            write(Record { history: record.history.continued(entry)?, ..record })
+            write(Record { history: record.history.for_next_write(entry)?, ..record })
         })
     }
 
@@ -186,8 +198,9 @@ impl Ledger {
             let Some(Undo::Wait(saved)) = old.undo.clone() else { return Ok(Decision::Keep(None)) };
             let Some(cycle) = old.kind.as_cycle() else { return Ok(Decision::Keep(None)) };
 
-            // Go back to the saved number, but in a later lap. A lower position would look like a
-            // loss to every process that has read the waiting record.
+            // Go back to the saved number, but in the lap after the present one. A lower position
+            // would look like a loss to every process that has read the waiting record. Nothing was
+            // lost, so the lap need not be derived from the time, which is passed as 0.
             let next = cycle.position(cycle.number(saved.next), old.next, 0);
             // `first == next` makes the next grant wait for the slice that it begins in (see
             // `Cycle::free_at`). Keep that as it was. Otherwise a cycle that was in the middle of a
@@ -205,7 +218,9 @@ impl Ledger {
 /// The `undo` with which `new` can cancel its wait and return to `old`. It is `None` if `old` is no
 /// cycle, or if the record would become too long. The wait is then final, which is safe.
 fn undo_for_wait(old: &Record, new: &Record) -> Option<Undo> {
+    // Only a cycle has a wait.
     old.kind.as_cycle()?;
+
     let saved = SavedCycle { next: old.next, first: old.first, granted: old.granted.clone() };
     let with_undo = Record { undo: Some(Undo::Wait(saved)), ..new.clone() };
 
@@ -215,7 +230,7 @@ fn undo_for_wait(old: &Record, new: &Record) -> Option<Undo> {
 }
 
 /// The kind of a record that replaces `old`. Fails if the caller wants another kind than `old` has.
-fn kept_kind<'a>(old: Option<&'a Record>, wanted: Option<&'a Kind>) -> Result<&'a Kind, Error> {
+fn resolve_kind<'a>(old: Option<&'a Record>, wanted: Option<&'a Kind>) -> Result<&'a Kind, Error> {
     match (old, wanted) {
         (Some(Record { name, kind, .. }), Some(wanted)) if kind != wanted => Err(Error::BadValue {
             why: format!(

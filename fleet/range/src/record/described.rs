@@ -5,7 +5,7 @@ use core::num::NonZeroU64;
 use idgen_core::UnixTime;
 
 use super::{Examined, History, Record};
-use crate::calendar::SPAN;
+use crate::calendar::POSITIONS_PER_DATE;
 use crate::cycle::SLICES;
 use crate::error::Error;
 use crate::kind::Kind;
@@ -13,7 +13,7 @@ use crate::served::Description;
 
 /// What a server tells beyond the fields of a stored record.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Told {
+pub(crate) struct ServerReport {
     /// How many numbers below `next` the server can still hand out.
     pub(crate) buffered: u64,
     pub(crate) free_at: Option<UnixTime>,
@@ -39,7 +39,7 @@ impl Description {
         let slices = if matches!(kind, Kind::Cycle { .. }) { SLICES } else { 0 };
 
         let record = Record {
-            next: position.ok_or_else(|| unreadable(&name))?,
+            next: position.ok_or_else(|| unexpected_answer(&name))?,
             name,
             first: 0,
             step: NonZeroU64::new(stride.step()).unwrap_or(NonZeroU64::MIN),
@@ -50,13 +50,13 @@ impl Description {
             granted: vec![0; slices],
             undo: None,
             history: History::unknown(),
-            told: Told { buffered, free_at },
+            server_report: ServerReport { buffered, free_at },
         };
         Ok(Examined { record, refusal: error })
     }
 }
 
-pub(crate) fn unreadable(name: &str) -> Error {
+pub(crate) fn unexpected_answer(name: &str) -> Error {
     Error::unavailable(format!("the server's answer does not fit the sequence '{name}'"))
 }
 
@@ -64,5 +64,5 @@ pub(crate) fn unreadable(name: &str) -> Error {
 /// a malformed period, which the caller reports.
 fn dated_position(period: &str, count: u64) -> Option<u64> {
     let date: u64 = format!("{:0<8}", period.replace('-', "")).parse().ok()?;
-    date.checked_mul(SPAN)?.checked_add(count)
+    date.checked_mul(POSITIONS_PER_DATE)?.checked_add(count)
 }

@@ -11,8 +11,9 @@ use super::{Decoded, decode, random};
 use crate::error::{Error, Loss};
 use crate::store::{Entry, SequenceStore};
 
-/// The incarnation of a record that was stopped for [unsafe settings](Entry::is_unsafe), without a
-/// proof. Earlier programs see only that it is stopped. A proof writes the real incarnation.
+/// Stands in for the incarnation of a record that was stopped as a precaution, because the server
+/// has [unsafe settings](Entry::is_unsafe). This tells the stop from a proven loss, which sets the
+/// same flag but writes the real incarnation. Earlier versions of idgen see only the flag.
 const UNSAFE: &str = "unsafe";
 
 /// The fields that reveal lost writes. They are part of each sequence's record. The store also has
@@ -40,9 +41,9 @@ pub(crate) struct History {
     /// skips the record, and so does not stop a sequence that an operator has set since.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) origin: Option<u64>,
-    /// Only in the store's own record, while it is stopped for a loss that leases notice too. A
-    /// namespace has waited for that loss if it has recorded one since this time, in Unix seconds.
-    /// Earlier programs drop it.
+    /// When the loss was recorded, in Unix seconds. Only the store's own record has this, and only
+    /// if the loss also makes the leases of node ids wait. A recovery compares it with the losses
+    /// that each namespace has recorded, to avoid a second wait. Earlier versions of idgen drop it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) noticed: Option<u64>,
 }
@@ -104,8 +105,11 @@ impl History {
         }
     }
 
-    /// The store's own record, if the store has none. A restored backup can be older than all
-    /// sequences, so after a restore the record counts as written before it.
+    /// A new record about a store that has none.
+    ///
+    /// If the store was restored from a backup, that backup may predate all its sequences. The
+    /// record then gets a made-up incarnation and no `restore`, so that its verdict reports the
+    /// restore.
     pub(crate) fn of_blank_store(entry: &Entry) -> Result<Self, Error> {
         let new = Self::begun_by_first_use(entry)?;
         Ok(match entry.restore {
@@ -116,12 +120,12 @@ impl History {
 
     /// The fields of a new term that an operator begins. Only `origin` is kept from the old record.
     pub(crate) fn begun_by_operator(entry: &Entry) -> Result<Self, Error> {
-        let origin = Self::of(entry)?.and_then(|old| old.origin);
+        let origin = Self::from_entry(entry)?.and_then(|old| old.origin);
         Ok(Self { by_operator: true, origin, ..Self::begun_by_first_use(entry)? })
     }
 
     /// The fields of the record in `entry`, or `None` if the record is missing or damaged.
-    pub(crate) fn of(entry: &Entry) -> Result<Option<Self>, Error> {
+    pub(crate) fn from_entry(entry: &Entry) -> Result<Option<Self>, Error> {
         Ok(match decode(entry)? {
             Decoded::Intact(history) => Some(history),
             Decoded::Missing | Decoded::Damaged => None,
@@ -134,7 +138,7 @@ impl History {
     }
 
     /// Whether a process has recorded its proof of a loss.
-    pub(crate) fn is_proven(&self) -> bool {
+    pub(crate) fn has_proven_loss(&self) -> bool {
         self.stopped && self.incarnation != UNSAFE
     }
 
@@ -155,18 +159,19 @@ impl History {
         } else {
             Sign::Change
         };
-        Verdict::of(sign, is_durable, self.is_proven())
+        Verdict::of(sign, is_durable, self.has_proven_loss())
     }
 
     /// Why the [verdict](Self::verdict) stops the sequence, if it does.
     pub(crate) fn loss(&self, store: &dyn SequenceStore, entry: &Entry) -> Option<Loss> {
-        Loss::of(self.verdict(entry, store.is_durable()))
+        Loss::from_verdict(self.verdict(entry, store.is_durable()))
     }
 
     /// The fields for the next write in the same term.
-    pub(crate) fn continued(&self, entry: &Entry) -> Result<Self, Error> {
+    pub(crate) fn for_next_write(&self, entry: &Entry) -> Result<Self, Error> {
         Ok(Self {
-            stopped: self.is_proven(),
+            // A stop for unsafe settings ends with this write. A stop for a proven loss stays.
+            stopped: self.has_proven_loss(),
             incarnation: entry.incarnation.clone(),
             restore: entry.restore,
             stamp: random()?,
@@ -176,13 +181,13 @@ impl History {
     }
 
     /// The fields for a write that keeps the record stopped after the settings are corrected.
-    pub(crate) fn distrusted(&self) -> Result<Self, Error> {
+    pub(crate) fn marked_unsafe(&self) -> Result<Self, Error> {
         Ok(Self { stopped: true, incarnation: UNSAFE.into(), stamp: random()?, ..*self })
     }
 
     /// The fields for a write that tells all other processes about a loss.
-    pub(crate) fn stopping(&self, entry: &Entry) -> Result<Self, Error> {
-        Ok(Self { stopped: true, ..self.continued(entry)? })
+    pub(crate) fn marked_stopped(&self, entry: &Entry) -> Result<Self, Error> {
+        Ok(Self { stopped: true, ..self.for_next_write(entry)? })
     }
 
     /// Whether the record was lost and then created again on first use.

@@ -12,13 +12,13 @@ use core::num::NonZeroU64;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-use crate::calendar::SPAN;
+use crate::calendar::POSITIONS_PER_DATE;
 use crate::cycle::SLICES;
 use crate::error::Error;
 use crate::kind::Kind;
 use crate::store::Entry;
 use crate::stride::Stride;
-pub(crate) use described::{Told, unreadable};
+pub(crate) use described::{ServerReport, unexpected_answer};
 pub(crate) use history::{History, Seal};
 
 /// The version of the record format. Raise it if an older program would misread new records.
@@ -62,14 +62,15 @@ pub(crate) struct Record {
     /// For each slice of a cycle, the store's time of the last grant in seconds since 1970, or 0.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) granted: Vec<u64>,
-    /// The first grant removes this, and so does any write of an earlier program.
+    /// What the operator can still take back. It is cleared once numbers are reserved. Earlier
+    /// versions of idgen do not know the field, so their writes drop it too.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) undo: Option<Undo>,
     #[serde(flatten)]
     pub(crate) history: History,
     /// Empty, unless the record stands in for one that a server has described.
     #[serde(skip)]
-    pub(crate) told: Told,
+    pub(crate) server_report: ServerReport,
 }
 
 /// A record that was just read.
@@ -131,7 +132,7 @@ impl Record {
             return cycle.number(self.next);
         }
         match self.kind {
-            Kind::Dated { .. } => self.next % SPAN,
+            Kind::Dated { .. } => self.next % POSITIONS_PER_DATE,
             _ => self.next,
         }
     }
@@ -150,55 +151,58 @@ impl Record {
 
     /// Returns whether this record, just read from the store, shows that writes were lost.
     ///
-    /// `known` is the record as the process saw it earlier. `floor` is the smallest number that is
-    /// greater than every number the process has issued or buffered.
-    pub(crate) fn has_forgotten(&self, known: &Self, floor: u64) -> bool {
-        if self.kind != known.kind {
+    /// `last_seen` is the record as the process saw it earlier. `floor` is the smallest number that
+    /// is greater than every number the process has issued or buffered.
+    pub(crate) fn shows_lost_writes(&self, last_seen: &Self, floor: u64) -> bool {
+        if self.kind != last_seen.kind {
             // A kind is final, unless it was guessed for a lost record and an operator corrects it.
-            let was_corrected = known.undo == Some(Undo::Kind) && self.history.by_operator;
+            let was_corrected = last_seen.undo == Some(Undo::Kind) && self.history.by_operator;
             return !was_corrected;
         }
 
-        let floor = known.lowest_later_next(floor);
-        let went_back = self.next < floor.max(known.first);
-        let was_recreated = self.history.is_recreated(known.history.term);
+        let floor = last_seen.lowest_later_next(floor);
+        let went_back = self.next < floor.max(last_seen.first);
+        let was_recreated = self.history.is_recreated(last_seen.history.term);
 
         // A later term begins above all earlier ranges, unless the store has forgotten them.
-        let was_set_too_low = self.history.term != known.history.term && self.first < floor;
+        let was_set_too_low = self.history.term != last_seen.history.term && self.first < floor;
 
         // A stride or a limit that was chosen never returns to the unchosen default.
-        let lost_stride = !self.has_stride && self.step != known.step;
-        let lost_limit = !self.has_limit && self.limit > known.limit;
+        let lost_stride = !self.has_stride && self.step != last_seen.step;
+        let lost_limit = !self.has_limit && self.limit > last_seen.limit;
 
         went_back || was_recreated || was_set_too_low || lost_stride || lost_limit
     }
 
-    /// Repairs the loss that [`has_forgotten`](Self::has_forgotten) detects: restores the stride
-    /// and the limit, and moves `next` above the numbers that this process has issued or buffered.
-    pub(crate) fn restore(&mut self, known: &Self, floor: u64) {
+    /// Repairs the loss that [`shows_lost_writes`](Self::shows_lost_writes) detects: restores the
+    /// stride and the limit, and moves `next` above the numbers that this process has issued or
+    /// buffered.
+    pub(crate) fn repair_from_memory(&mut self, last_seen: &Self, floor: u64) {
         self.undo = None;
-        if self.kind != known.kind {
+        if self.kind != last_seen.kind {
             if !self.kind.is_plain() {
                 // An operator has given the lost record another kind, whose positions differ.
                 return;
             }
-            // The record was lost, and then created again without its kind.
-            let next = if known.kind.reuses_numbers() { 0 } else { self.next };
-            *self = Self { next, history: self.history.clone(), ..known.clone() };
+            // The record was lost, and then created again as a plain one. Go back to the remembered
+            // kind. If that counts positions, the plain `next` means nothing; it is raised from 0
+            // below.
+            let next = if last_seen.kind.reuses_numbers() { 0 } else { self.next };
+            *self = Self { next, history: self.history.clone(), ..last_seen.clone() };
         }
 
-        let stride = if self.has_stride { self.stride() } else { known.stride() };
+        let stride = if self.has_stride { self.stride() } else { last_seen.stride() };
         if !self.has_stride {
-            self.step = known.step;
-            self.has_stride = known.has_stride;
+            self.step = last_seen.step;
+            self.has_stride = last_seen.has_stride;
         }
 
-        // We cannot tell whether the store's record or `known` is newer, so keep the lower limit.
-        self.limit = self.limit.min(known.limit);
-        self.has_limit |= known.has_limit;
+        // We cannot tell whether the store's record or `last_seen` is newer, so keep the lower limit.
+        self.limit = self.limit.min(last_seen.limit);
+        self.has_limit |= last_seen.has_limit;
 
-        let floor = known.lowest_later_next(floor);
-        self.next = stride.round_up(self.next.max(floor).max(known.first));
+        let floor = last_seen.lowest_later_next(floor);
+        self.next = stride.round_up(self.next.max(floor).max(last_seen.first));
         self.first = self.next;
     }
 
@@ -211,7 +215,8 @@ impl Record {
 
         let is_cycle = !self.granted.is_empty();
         if is_cycle && !other.history.is_sealed() {
-            // The other store may have issued the rest of the present slice, so check it again.
+            // The other store is live, and may have issued the rest of the present slice. With
+            // `first == next`, the next grant checks that slice's wait again.
             self.first = self.next;
         }
     }
@@ -230,7 +235,7 @@ impl Record {
             Some(room) => room / self.step + 1,
             None => 0,
         };
-        left.saturating_add(self.told.buffered)
+        left.saturating_add(self.server_report.buffered)
     }
 
     /// The number just before `next`, which is the greatest that may have been issued. Returns
@@ -296,6 +301,8 @@ pub(crate) fn decode<T: DeserializeOwned>(entry: &Entry) -> Result<Decoded<T>, E
     else {
         return Ok(Decoded::Damaged);
     };
+    // Formats 2 and 3 promise a seal and a kind. If the checksum is right but this program cannot
+    // parse that field, assume that a later version wrote it.
     let is_understood = match format {
         ..FORMAT => return Ok(Decoded::Damaged),
         FORMAT => true,
@@ -367,7 +374,7 @@ mod tests {
             granted,
             undo: None,
             history,
-            told: Told::default(),
+            server_report: ServerReport::default(),
         }
     }
 

@@ -62,10 +62,10 @@ impl Sequence {
                 continue;
             }
 
-            let extra = local.expiring.extra(ledger.clock.monotonic());
+            let extra = local.expiring.plan_extra(ledger.clock.monotonic());
             let size = count.saturating_add(extra).min(ledger.options.largest);
             let request =
-                Request { needed: count, size, ..Request::check(local.record.clone(), 0) };
+                Request { needed: count, size, ..Request::loss_check(local.record.clone(), 0) };
 
             // The turn keeps other threads from the store, while the lock is released.
             let turn = Turn::begin(self, local);
@@ -81,7 +81,7 @@ impl Sequence {
             local.note_success();
             local.none_free_until = None;
             local.pace.note_refill(now(), grant.run.count);
-            break local.expiring.split(grant, count);
+            break local.expiring.take_and_keep_rest(grant, count);
         };
 
         local.pace.issued += count;

@@ -170,7 +170,7 @@ impl Sequence {
     }
 
     /// Like [`status`](Self::status), but starts no request.
-    pub(crate) fn known_status(&self) -> Status {
+    pub(crate) fn cached_status(&self) -> Status {
         self.lock().status(None, self.0.ledger.clock.monotonic())
     }
 
@@ -181,9 +181,10 @@ impl Sequence {
             return Err(error);
         }
 
-        let before = self.known_status().state;
+        let before = self.cached_status().state;
         let mut local = self.lock();
-        // The thread that has the turn learns the same, and may have written since the read.
+        // If another thread has the turn, its request brings newer facts than `read`. Otherwise
+        // apply `read`, and ask the store only if that is not enough.
         if local.is_turn_taken || local.accept_review(read) {
             drop(local);
         } else if let Ok(local) = self.refill(local, Need::Check) {
@@ -191,7 +192,7 @@ impl Sequence {
         }
 
         // If `refill` has failed, it has saved its error in the status.
-        Ok(self.known_status().state != before)
+        Ok(self.cached_status().state != before)
     }
 
     /// Does for this sequence what [`Sequences::close`](crate::Sequences::close) does for all. A
@@ -202,16 +203,20 @@ impl Sequence {
     /// If the store is unavailable. Numbers that were not given back become a gap.
     pub fn close(&self) -> Result<(), Error> {
         if self.0.ledger.served().is_none() {
-            self.checked_status(None)?;
+            // If the store has lost writes, record that while the buffer can still prove it.
+            self.reconcile_with_store(None)?;
         }
         self.give_back()
     }
 
     /// Buffers the number that a server has handed out when it created the sequence.
-    pub(crate) fn begin_with(&self, Grant { run, era, .. }: Grant) {
+    pub(crate) fn buffer_first_grant(&self, Grant { run, era, .. }: Grant) {
         let mut local = self.lock();
-        if local.update_era() == era && local.pace.issued == 0 {
+        // Drop the number if a snapshot may contain it, or if another thread has already issued
+        // later ones.
+        if local.refresh_era() == era && local.pace.issued == 0 {
             local.buffer.push(run);
+            // `last` came from the record, which counts this number although it is not issued yet.
             local.last = None;
         }
     }
@@ -221,7 +226,7 @@ impl Sequence {
     ///
     /// If the record is unusable or disagrees with this process's state, the store may have lost
     /// writes. To find out, this call runs [`check_record`](Self::check_record).
-    pub(crate) fn checked_status(&self, usable: Option<&Record>) -> Result<Status, Error> {
+    pub(crate) fn reconcile_with_store(&self, usable: Option<&Record>) -> Result<Status, Error> {
         let mut local = self.lock();
         if usable.is_some_and(|record| local.agrees_with(record)) {
             return Ok(local.status(usable, self.0.ledger.clock.monotonic()));
@@ -229,7 +234,7 @@ impl Sequence {
         drop(local);
 
         self.check_record()?;
-        Ok(self.known_status())
+        Ok(self.cached_status())
     }
 
     /// Compares the store's record with this process's state, and stops the sequence if writes were
@@ -268,14 +273,14 @@ impl Sequence {
         self.check_record()?;
 
         let local = self.wait_for_turn()?;
-        local.check_forwards(setting.next)?;
-        let known = local.record.clone();
+        local.check_not_backwards(setting.next)?;
+        let last_seen = local.record.clone();
 
         let turn = Turn::begin(self, local);
         turn.give_back()?;
         // Check again: other threads may have taken numbers before `give_back` emptied the buffer.
-        self.lock().check_forwards(setting.next)?;
-        let record = self.0.ledger.set(self.name(), setting, Some(&known))?;
+        self.lock().check_not_backwards(setting.next)?;
+        let record = self.0.ledger.set(self.name(), setting, Some(&last_seen))?;
 
         let mut local = turn.end();
         local.last = record.last();
@@ -325,20 +330,21 @@ impl Sequence {
         mut local: MutexGuard<'_, Local>,
         need: Need,
     ) -> Result<MutexGuard<'_, Local>, Error> {
-        let era = local.update_era();
+        let era = local.refresh_era();
         let size = local.pace.next_size(now(), &self.0.ledger.options);
         let needed = match need {
             Need::Check => 0,
             Need::Numbers(count) => count,
+            // Any range will do, however short. `size` says how many numbers are wanted.
             Need::Prefetch => 1,
         };
         let request = Request {
-            known: local.record.clone(),
+            last_seen: local.record.clone(),
             floor: local.buffer.end(),
             tail: local.buffer.tail(),
             needed,
             size,
-            is_ahead: matches!(need, Need::Prefetch),
+            is_prefetch: matches!(need, Need::Prefetch),
         };
 
         let turn = Turn::begin(self, local);
@@ -361,7 +367,7 @@ impl Sequence {
         };
 
         // If the era has changed, a snapshot may contain the answer, so the numbers are dropped.
-        if run.count > 0 && local.update_era() == era {
+        if run.count > 0 && local.refresh_era() == era {
             local.buffer.push(run);
             // If a server limits its ranges, the next refill is due at half of what it has sent.
             let range_size = if is_served { size.min(run.count) } else { size };
@@ -392,14 +398,14 @@ impl Sequence {
             Error::unavailable(format!("the store sent no range for '{name}' within {timeout:?}"))
         })?;
 
-        let woken = self.here().turn_ended.wait_timeout(local, left);
+        let woken = self.process_state().turn_ended.wait_timeout(local, left);
         let (local, _) = woken.unwrap_or_else(PoisonError::into_inner);
         Ok(local)
     }
 
     /// The state of the current process, which is created on first use.
     #[inline]
-    fn here(&self) -> &ProcessState {
+    fn process_state(&self) -> &ProcessState {
         let new = || ProcessState {
             local: Mutex::new(Local::new(self.0.opened.clone())),
             turn_ended: Condvar::new(),
@@ -410,7 +416,7 @@ impl Sequence {
 
     #[inline]
     fn lock(&self) -> MutexGuard<'_, Local> {
-        self.here().local.lock().unwrap_or_else(PoisonError::into_inner)
+        self.process_state().local.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -434,13 +440,14 @@ impl<'a> Turn<'a> {
     /// Ends the turn, and returns with the lock held. The caller can then store the turn's result
     /// before any waiting thread continues.
     fn end(self) -> MutexGuard<'a, Local> {
+        // Skip `Drop`, which would release the turn again and deadlock on the returned guard.
         core::mem::ManuallyDrop::new(self).release()
     }
 
     fn release(&self) -> MutexGuard<'a, Local> {
         let mut local = self.0.lock();
         local.is_turn_taken = false;
-        self.0.here().turn_ended.notify_all();
+        self.0.process_state().turn_ended.notify_all();
         local
     }
 
@@ -449,16 +456,17 @@ impl<'a> Turn<'a> {
         let mut local = sequence.lock();
         local.is_active = false;
         local.expiring.clear();
-        local.update_era();
+        // After a restored snapshot, this empties the buffer: other copies may be using its numbers.
+        local.refresh_era();
         let Some(unused) = local.buffer.tail() else { return Ok(()) };
 
         // Empty the buffer first, and leave it empty even if the write reports an error. The store
         // may have applied the write anyway, and another process could then reserve these numbers.
         local.buffer.clear();
-        let known = local.record.clone();
+        let last_seen = local.record.clone();
         drop(local);
 
-        let record = sequence.0.ledger.give_back(&known, unused)?;
+        let record = sequence.0.ledger.give_back(&last_seen, unused)?;
         sequence.lock().record = record;
         Ok(())
     }

@@ -55,7 +55,7 @@ impl Sequences {
     /// # Errors
     /// As for `set_next`, and if the sequence has another kind.
     pub fn set_next_with(&self, name: &str, kind: &Kind, next: u64) -> Result<(), Error> {
-        self.set(name, Setting { next, kind: Some(kind), may_widen: false })
+        self.set(name, Setting { next, kind: Some(kind), may_widen_stride: false })
     }
 
     /// Takes exactly `count` numbers from the store, bypassing the buffer. Each call writes to the
@@ -65,7 +65,7 @@ impl Sequences {
     /// As for [`open`](Self::open) and [`Sequence::take`].
     pub fn take_unbuffered(&self, name: &str, count: u64) -> Result<Run, Error> {
         let request = self.exact_request(name, count)?;
-        request.known.kind.check_has_numbers(name)?;
+        request.last_seen.kind.check_has_numbers(name)?;
         self.reserve_exactly(&request).map(|grant| grant.run)
     }
 
@@ -75,18 +75,18 @@ impl Sequences {
     /// As for `take_unbuffered`.
     pub fn take_texts_unbuffered(&self, name: &str, count: u64) -> Result<Texts, Error> {
         let request = self.exact_request(name, count)?;
-        self.reserve_exactly(&request)?.texts(&request.known.kind)
+        self.reserve_exactly(&request)?.texts(&request.last_seen.kind)
     }
 
     fn exact_request(&self, name: &str, count: u64) -> Result<Request, Error> {
         check_name(name)?;
         check_count(count)?;
 
-        let remembered = self.memory().get(name);
-        let check = match remembered {
-            Some(check) => check,
+        let remembered = self.memory().loss_check(name);
+        let loss_check = match remembered {
+            Some(loss_check) => loss_check,
             None => match self.ledger.read(name) {
-                Ok(examined) => Request::check(examined.record, 0),
+                Ok(examined) => Request::loss_check(examined.record, 0),
                 Err(unknown @ Error::Unknown { .. }) => {
                     // That error advises creating the sequence, which is wrong if it was lost.
                     self.check_new(name)?;
@@ -95,7 +95,7 @@ impl Sequences {
                 Err(error) => return Err(error),
             },
         };
-        Ok(Request { needed: count, size: count, ..check })
+        Ok(Request { needed: count, size: count, ..loss_check })
     }
 
     fn reserve_exactly(&self, request: &Request) -> Result<Grant, Error> {
@@ -106,6 +106,6 @@ impl Sequences {
         let floor = if record.kind.is_plain() { grant.run.last() + 1 } else { record.next };
         self.memory().note(Remembered { record, floor });
 
-        grant.check_fresh(&request.known.kind, self.ledger.clock.monotonic())
+        grant.check_fresh(&request.last_seen.kind, self.ledger.clock.monotonic())
     }
 }

@@ -97,7 +97,7 @@ impl Sequences {
         self.check_remembered(name)?;
         let Examined { record, refusal } = self.ledger.read(name)?;
         self.ledger.remember_store()?;
-        Ok(self.keep(record, refusal))
+        Ok(self.register_open(record, refusal))
     }
 
     /// Opens a sequence, or creates it with 1 as its first number.
@@ -160,7 +160,7 @@ impl Sequences {
     /// [`Options::stride`] has numbers that the sequence's stride lacks. A stopped sequence accepts its
     /// stored number only where [`resume`](Self::resume) would, and with the same risk.
     pub fn set_next(&self, name: &str, next: u64) -> Result<(), Error> {
-        self.set(name, Setting { next, kind: None, may_widen: false })
+        self.set(name, Setting { next, kind: None, may_widen_stride: false })
     }
 
     /// Like [`set_next`](Self::set_next), but accepts any [`Options::stride`].
@@ -171,7 +171,7 @@ impl Sequences {
     /// # Errors
     /// As for `set_next`.
     pub fn change_stride(&self, name: &str, next: u64) -> Result<(), Error> {
-        self.set(name, Setting { next, kind: None, may_widen: true })
+        self.set(name, Setting { next, kind: None, may_widen_stride: true })
     }
 
     /// Declares that the store lost nothing in a restart or a failover. Returns the sequences that
@@ -201,7 +201,7 @@ impl Sequences {
             if status.kind.as_cycle().is_some()
                 && let Some(record) = self.ledger.undo_wait(&status.name)?
             {
-                resumed.push(Status::of(Examined { record, refusal: None }));
+                resumed.push(Status::unbuffered(Examined { record, refusal: None }));
             }
         }
         Ok(resumed)
@@ -258,8 +258,8 @@ impl Sequences {
         check_name(name)?;
         match (self.cached(name), self.ledger.read(name)) {
             (_, Err(error @ Error::Unavailable(_))) => Err(error),
-            (Some(open), read) => open.checked_status(usable(read).as_ref()),
-            (None, read) => read.map(Status::of),
+            (Some(open), read) => open.reconcile_with_store(usable(read).as_ref()),
+            (None, read) => read.map(Status::unbuffered),
         }
     }
 
@@ -274,15 +274,15 @@ impl Sequences {
         let mut all = Vec::new();
         for (key, read) in self.ledger.read_all()? {
             all.push(match (open_by_key.remove(&key), read) {
-                (Some(open), read) => open.checked_status(usable(read).as_ref())?,
-                (None, Ok(examined)) => Status::of(examined),
+                (Some(open), read) => open.reconcile_with_store(usable(read).as_ref())?,
+                (None, Ok(examined)) => Status::unbuffered(examined),
                 (None, Err(error)) => Status::without_record(&key, Some(error)),
             });
         }
 
         // The remaining sequences are open, but the store no longer has them.
         for forgotten in open_by_key.values() {
-            all.push(forgotten.checked_status(None)?);
+            all.push(forgotten.reconcile_with_store(None)?);
         }
 
         all.sort_unstable_by(|one, other| one.name.cmp(&other.name));
@@ -334,7 +334,7 @@ impl Sequences {
         open: &[Sequence],
         check_deadline: impl Fn() -> Result<(), Error>,
     ) -> Result<(), Error> {
-        let remembered = self.memory().all();
+        let remembered = self.memory().loss_checks();
         let mut listed = HashMap::new();
         if open.len() + remembered.len() > MAX_SINGLE_READS {
             listed.extend(self.ledger.entries()?.map(|entry| (entry.key.clone(), entry)));
@@ -347,16 +347,17 @@ impl Sequences {
 
         for sequence in open {
             check_deadline()?;
-            sequence.checked_status(listed_record(sequence.name()).as_ref())?;
+            // This records a loss if it finds one. The status is not needed.
+            sequence.reconcile_with_store(listed_record(sequence.name()).as_ref())?;
         }
 
-        for check in &remembered {
+        for loss_check in &remembered {
             check_deadline()?;
-            let Request { known, floor, .. } = check;
-            let is_intact = listed_record(&known.name)
-                .is_some_and(|record| !record.has_forgotten(known, *floor));
+            let Request { last_seen, floor, .. } = loss_check;
+            let is_intact = listed_record(&last_seen.name)
+                .is_some_and(|record| !record.shows_lost_writes(last_seen, *floor));
             if !is_intact {
-                self.run_check(check)?;
+                self.run_loss_check(loss_check)?;
             }
         }
         Ok(())
@@ -372,13 +373,13 @@ impl Sequences {
         }
     }
 
-    /// Resumes all stopped sequences, or none if one has an error other than a loss that `accepts`
-    /// allows.
-    fn resume_after(&self, accepts: fn(Loss) -> bool) -> Result<Vec<Status>, Error> {
+    /// Resumes all stopped sequences, or none if one has an error other than a loss that
+    /// `accepts_loss` allows.
+    fn resume_after(&self, accepts_loss: fn(Loss) -> bool) -> Result<Vec<Status>, Error> {
         let mut stopped = Vec::new();
         for status in self.list()? {
             match status.error {
-                Some(Error::Stopped { loss, name }) if accepts(loss) => stopped.push(name),
+                Some(Error::Stopped { loss, name }) if accepts_loss(loss) => stopped.push(name),
                 Some(error) => return Err(error),
                 None => {}
             }
@@ -386,10 +387,10 @@ impl Sequences {
 
         let mut resumed = Vec::new();
         for name in stopped {
-            let record = self.ledger.resume(&name, accepts)?;
-            resumed.push(Status::of(Examined { record, refusal: None }));
+            let record = self.ledger.resume(&name, accepts_loss)?;
+            resumed.push(Status::unbuffered(Examined { record, refusal: None }));
         }
-        self.ledger.resume_store(accepts)?;
+        self.ledger.resume_store(accepts_loss)?;
         Ok(resumed)
     }
 
@@ -404,14 +405,14 @@ impl Sequences {
 
     /// Records a loss if the store lacks numbers that this process issued without keeping a buffer.
     fn check_remembered(&self, name: &str) -> Result<(), Error> {
-        let Some(check) = self.memory().get(name) else { return Ok(()) };
-        self.run_check(&check)
+        let Some(loss_check) = self.memory().loss_check(name) else { return Ok(()) };
+        self.run_loss_check(&loss_check)
     }
 
     /// Sends a request for no numbers, which records a loss if it finds one. Only an outage is an
     /// error here: any other failure is a state of the record, which its next reader gets.
-    fn run_check(&self, check: &Request) -> Result<(), Error> {
-        match self.ledger.reserve(check) {
+    fn run_loss_check(&self, loss_check: &Request) -> Result<(), Error> {
+        match self.ledger.reserve(loss_check) {
             Err(error @ Error::Unavailable(_)) => Err(error),
             _ => Ok(()),
         }
@@ -431,18 +432,18 @@ impl Sequences {
         self.check_remembered(name)?;
 
         let Some(served) = self.ledger.served() else {
-            return Ok(self.keep(self.ledger.create(name, kind, first, creator)?, None));
+            return Ok(self.register_open(self.ledger.create(name, kind, first, creator)?, None));
         };
         let (record, taken) = served.create(name, kind, first, creator)?;
-        let sequence = self.keep(record, None);
+        let sequence = self.register_open(record, None);
         if let Some(grant) = taken {
-            sequence.begin_with(grant);
+            sequence.buffer_first_grant(grant);
         }
         Ok(sequence)
     }
 
     /// Adds a sequence to the open sequences, unless another thread has just done so.
-    fn keep(&self, record: Record, refusal: Option<Error>) -> Sequence {
+    fn register_open(&self, record: Record, refusal: Option<Error>) -> Sequence {
         let mut open = self.open.here().write().unwrap_or_else(PoisonError::into_inner);
         if let Some(sequence) = open.get(record.name.as_str()) {
             return sequence.clone();
@@ -490,7 +491,7 @@ fn drop_least_used(open: &mut ByName, memory: &mut Memory) {
     for (_, name) in &ranked[..ranked.len().div_ceil(8)] {
         if let Some(sequence) = open.remove(name) {
             let remembered = sequence.memory();
-            memory.issued = memory.issued.saturating_add(sequence.known_status().issued);
+            memory.issued = memory.issued.saturating_add(sequence.cached_status().issued);
             memory.note(remembered);
         }
     }

@@ -16,10 +16,10 @@ use crate::name::key;
 use crate::sequence::Sequence;
 use crate::status::Status;
 
-/// How many sound sequences a review reads, and how many of those with an error.
+/// How many healthy sequences a review reads, and how many of those with an error.
 const SAMPLE: usize = 2;
 
-/// The pause between two reviews while all sequences are sound, and while one has an error.
+/// The pause between two reviews while all sequences are healthy, and while one has an error.
 const PAUSE: Duration = Duration::from_secs(10);
 const PAUSE_WITH_ERROR: Duration = Duration::from_secs(1);
 
@@ -42,7 +42,7 @@ impl Sequences {
     #[must_use]
     pub fn statuses(&self) -> Vec<Status> {
         let open = self.in_use();
-        let all: Vec<_> = open.iter().map(Sequence::known_status).collect();
+        let all: Vec<_> = open.iter().map(Sequence::cached_status).collect();
         let has_error = all.iter().any(|status| status.error.is_some());
         let pause = if has_error { PAUSE_WITH_ERROR } else { PAUSE };
 
@@ -67,7 +67,7 @@ impl Sequences {
         let open = self.by_name();
         let dropped = self.memory().issued;
         open.values()
-            .map(|sequence| sequence.known_status().issued)
+            .map(|sequence| sequence.cached_status().issued)
             .fold(dropped, u64::saturating_add)
     }
 
@@ -82,20 +82,20 @@ struct Review(Sequences);
 impl Review {
     fn run(&self, open: Vec<Sequence>, round: usize) -> Result<(), Error> {
         let ledger = &self.0.ledger;
-        let (failing, sound): (Vec<_>, Vec<_>) =
-            open.into_iter().partition(|sequence| sequence.known_status().error.is_some());
+        let (failing, healthy): (Vec<_>, Vec<_>) =
+            open.into_iter().partition(|sequence| sequence.cached_status().error.is_some());
 
         let mut has_changed = false;
-        for sequence in sample(&failing, round).chain(sample(&sound, round)) {
+        for sequence in sample(&failing, round).chain(sample(&healthy, round)) {
             has_changed |= sequence.review(ledger.read(sequence.name()))?;
         }
-        let sample_was_complete = failing.len() <= SAMPLE && sound.len() <= SAMPLE;
+        let sample_was_complete = failing.len() <= SAMPLE && healthy.len() <= SAMPLE;
         if !has_changed || sample_was_complete {
             return Ok(());
         }
 
         let mut reads: HashMap<_, _> = ledger.read_all()?.into_iter().collect();
-        for sequence in failing.iter().chain(&sound) {
+        for sequence in failing.iter().chain(&healthy) {
             let name = sequence.name();
             let unknown = || Err(Error::Unknown { name: name.into() });
             sequence.review(reads.remove(&key(name)).unwrap_or_else(unknown))?;

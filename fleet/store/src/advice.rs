@@ -25,7 +25,8 @@ enum Advice {
 
 /// Phrases in lower case, and the advice for a failure that contains one. The first match counts.
 const ADVICE: &[(&[&str], Advice)] = &[
-    // The text has the host's name, which may contain one of the other phrases.
+    // This comes first, because the message includes the host's name, which may contain one of the
+    // other phrases.
     (&["connection refused"], Unreached),
     (
         &["unable to open database file"],
@@ -155,7 +156,8 @@ const ADVICE: &[(&[&str], Advice)] = &[
         MissingRights,
     ),
     (
-        // sqlx 0.8 should accept this with verify-ca, but does not know the error of today's rustls.
+        // With verify-ca, a wrong host name should be accepted. But sqlx 0.8 does not recognise the
+        // error that current rustls gives for it, and fails.
         &["not valid for name"],
         Text(
             "use one of the certificate's names as the host, also with VERIFY_CA, or on a SQL \
@@ -278,7 +280,7 @@ pub(crate) fn rights(address: &Address) -> String {
 pub(crate) struct Advised {
     pub(crate) fault: Fault,
     advice: &'static str,
-    /// The advice as the check gives it, which never names the check.
+    /// The advice for the report of `idgen store check`, which cannot refer the reader to itself.
     pub(crate) remedy: String,
 }
 

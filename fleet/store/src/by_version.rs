@@ -29,9 +29,9 @@ use crate::check::hosts::Hosts;
 use crate::client::{Answer, Client, Fault, Search, Shelves};
 use crate::request;
 
-/// How long a renewal pauses for an overloaded server. It must fail before its window ends, so that
-/// the lease's health shows the cause.
-const RENEWAL_PATIENCE: Duration = Duration::from_secs(1);
+/// How long a renewal may pause in total if an overloaded server asks for that. It is short, so
+/// that the renewal fails and reports the overload before the process runs out of ids.
+const RENEWAL_PAUSE_BUDGET: Duration = Duration::from_secs(1);
 
 /// Reads and conditionally writes records on one kind of server.
 pub(crate) trait Records: Shelves + 'static {
@@ -61,7 +61,10 @@ pub(crate) trait Records: Shelves + 'static {
 
     /// Returns the latest time that the server's clock can have shown during `read`. The earliest
     /// such time is `Read::now`.
-    fn latest(&self, read: &Read) -> impl Future<Output = Result<UnixTime, Fault>> + Send;
+    fn latest_possible_time(
+        &self,
+        read: &Read,
+    ) -> impl Future<Output = Result<UnixTime, Fault>> + Send;
 
     /// Creates a record, or replaces the version that was read.
     ///
@@ -257,7 +260,7 @@ struct Found {
 
 impl<R: Records> ByVersion<R> {
     /// Reads the records for a block; `None` if the namespace itself has no record.
-    async fn find(&self, namespace: Name, block: Block) -> Result<Option<Found>, Fault> {
+    async fn read_for_write(&self, namespace: Name, block: Block) -> Result<Option<Found>, Fault> {
         let read = self.0.read(namespace, Some(block)).await?;
         let Some(server) = read.server else { return Ok(None) };
         let Some(namespace_entry) = read.namespace else { return Ok(None) };
@@ -282,7 +285,7 @@ impl<R: Records> ByVersion<R> {
         holder: String,
     ) -> Result<Option<UnixTime>, Fault> {
         let block = acquisition.block;
-        let Some(found) = self.find(namespace, block).await? else { return Ok(None) };
+        let Some(found) = self.read_for_write(namespace, block).await? else { return Ok(None) };
 
         match found.namespace.block_bits {
             None => {
@@ -290,6 +293,7 @@ impl<R: Records> ByVersion<R> {
                 // all later blocks must have too.
                 let record = NamespaceRecord { block_bits: Some(block.bits()), ..found.namespace };
                 let write = Write::of_namespace(namespace, &record, Some(found.namespace_version))?;
+                // It does not matter whether this write or another client's wins.
                 self.0.write(write).await?;
                 // Report a conflict, so that the caller tries again with the updated record.
                 return Ok(None);
@@ -309,9 +313,11 @@ impl<R: Records> ByVersion<R> {
         let incarnation = found.namespace.incarnation();
         let present =
             Present { server: &found.server, now: found.now, incarnation: Some(&incarnation) };
-        let known = found.block.as_ref().map(|stored| (block, stored.record()));
+        let existing_block = found.block.as_ref().map(|stored| (block, stored.record()));
         // The error is a conflict with another writer, which `None` reports.
-        let Ok(records) = acquisition.decide(&present, known.as_slice()) else { return Ok(None) };
+        let Ok(records) = acquisition.decide(&present, existing_block.as_slice()) else {
+            return Ok(None);
+        };
 
         // No other block can overlap this one, so there is only one record to write.
         let Some(&(_, record)) = records.last() else { return Ok(None) };
@@ -342,8 +348,8 @@ impl<R: Records> Client for ByVersion<R> {
         &self.0
     }
 
-    fn check(self: Arc<Self>, _: bool, grant: String) -> Answer<Vec<Finding>> {
-        Box::pin(async move { Ok(self.0.cluster().await?.findings(&grant)) })
+    fn check(self: Arc<Self>, _is_durable: bool, rights_remedy: String) -> Answer<Vec<Finding>> {
+        Box::pin(async move { Ok(self.0.cluster().await?.findings(&rights_remedy)) })
     }
 
     fn hosts(self: Arc<Self>, _: Address) -> Answer<Hosts> {
@@ -368,7 +374,9 @@ impl<R: Records> Client for ByVersion<R> {
             let stored: Option<NamespaceRecord> = read.namespace.as_ref().map(parse).transpose()?;
 
             let present = stored.as_ref().map(NamespaceRecord::namespace);
-            let now = self.0.latest(&read).await?;
+            // The wait after a loss counts from this time. An upper bound keeps it from ending too
+            // early.
+            let now = self.0.latest_possible_time(&read).await?;
             let Some(new) = rewrite.decide(now, present.as_ref()) else { return Ok(false) };
 
             let record = NamespaceRecord::new(new, stored.and_then(|stored| stored.block_bits));
@@ -397,10 +405,10 @@ impl<R: Records> Client for ByVersion<R> {
 
     fn update(self: Arc<Self>, namespace: Name, update: Update) -> Answer<Option<UnixTime>> {
         Box::pin(async move {
-            request::set_patience(RENEWAL_PATIENCE);
-            let found = self.find(namespace, update.block).await?;
+            request::set_pause_budget(RENEWAL_PAUSE_BUDGET);
+            let found = self.read_for_write(namespace, update.block).await?;
             let Some(found) = found else { return Ok(None) };
-            let Some(own) = &found.block else { return Ok(None) };
+            let Some(stored_block) = &found.block else { return Ok(None) };
             if !found.namespace.has_blocks_of(update.block.bits()) {
                 return Ok(None);
             }
@@ -409,9 +417,11 @@ impl<R: Records> Client for ByVersion<R> {
             let present =
                 Present { server: &found.server, now: found.now, incarnation: Some(&incarnation) };
             // The error is a conflict with another writer, which `None` reports.
-            let Ok(record) = update.decide(&present, Some(&own.record())) else { return Ok(None) };
+            let Ok(record) = update.decide(&present, Some(&stored_block.record())) else {
+                return Ok(None);
+            };
 
-            let record = BlockRecord::new(record, own.holder.clone());
+            let record = BlockRecord::new(record, stored_block.holder.clone());
             self.write_block(namespace, update.block, found, record).await
         })
     }

@@ -42,8 +42,8 @@ impl std::error::Error for Refusal {}
 ///
 /// This is the asynchronous form of [`idgen_lease::remote::Server`], with the same contract.
 pub(crate) trait Client: Any + Send + Sync {
-    /// Forgets what earlier examinations have found, so that a new handle starts as a process does.
-    fn forget(&self) {}
+    /// Drops the cached facts about the server, so that the next request reads them again.
+    fn clear_cache(&self) {}
 
     /// Takes over the abandoned connections and unconfirmed writes of the client that this one
     /// replaces, as after a change of the password.
@@ -60,11 +60,11 @@ pub(crate) trait Client: Any + Send + Sync {
     }
 
     /// Examines the server's settings and the user's rights. `is_durable` is the address's claim, and
-    /// `grant` the remedy for missing rights.
-    fn check(self: Arc<Self>, is_durable: bool, grant: String) -> Answer<Vec<Finding>>;
+    /// `rights_remedy` the remedy for missing rights.
+    fn check(self: Arc<Self>, is_durable: bool, rights_remedy: String) -> Answer<Vec<Finding>>;
 
-    /// The fault of tables that lack their keys, and so may have two records for one key.
-    fn damage(self: Arc<Self>) -> Answer<Option<Finding>> {
+    /// Reports SQL tables that lack their primary keys, and so may have two records for one key.
+    fn key_damage(self: Arc<Self>) -> Answer<Option<Finding>> {
         Box::pin(async { Ok(None) })
     }
 
@@ -79,7 +79,7 @@ pub(crate) trait Client: Any + Send + Sync {
 
     /// Closes the present connection if its server is a replica or read-only, and returns whether it
     /// has. The default suits a cluster in which every member shows the same records.
-    fn leave_replica(self: Arc<Self>) -> Answer<bool> {
+    fn disconnect_if_replica(self: Arc<Self>) -> Answer<bool> {
         Box::pin(async { Ok(false) })
     }
 
@@ -108,10 +108,12 @@ pub(crate) trait Client: Any + Send + Sync {
         })
     }
 
-    /// Whether earlier answers have shown that the [last visit](crate::visit) was to this run of
-    /// the server. Sends nothing, so that a usual start needs no request for it. The default suits a
-    /// server that keeps no visits.
-    fn is_visited(&self) -> bool {
+    /// Whether the store is known to have a [note](crate::visit) that the fleet has used the server
+    /// since its last crash. That note tells the store from a copy.
+    ///
+    /// The result comes from earlier answers, so the call sends nothing. The default suits a server
+    /// that keeps no such note.
+    fn is_visit_recorded(&self) -> bool {
         true
     }
 
@@ -153,7 +155,8 @@ pub(crate) trait Client: Any + Send + Sync {
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Doubts {
     pub(crate) has_unsafe_settings: bool,
-    /// Whether a [suspicion](crate::suspicion) is open, or the next write will open one.
+    /// Whether the server [may have been recovered from a backup](crate::suspicion), and no
+    /// operator has dealt with that yet.
     pub(crate) suspects_recovery: bool,
 }
 

@@ -96,6 +96,7 @@ impl RemoteStore {
                 let Parts { login, hosts, path } = address.parts();
                 crate::zookeeper::ZooKeeper::connect(hosts, path, login, address.prefix())
             })),
+            // As in `https`, a final `s` in the scheme asks for TLS.
             #[cfg(feature = "kubernetes")]
             Kind::Kubernetes => {
                 let http = http(address.scheme(), "kubernetess");
@@ -116,11 +117,11 @@ impl RemoteStore {
         // Connections are opened later, and again in a forked child. If the working directory has
         // changed by then, a relative name would lead to a second store.
         let file = sqlite_file(&address)?;
-        let file_of_connections = file.clone();
+        let file_for_closure = file.clone();
 
         let store = Self::of_database::<sqlx::Sqlite>(address, move |address| {
             let mut options: sqlx::sqlite::SqliteConnectOptions = address.url().parse()?;
-            if let Some(file) = &file_of_connections {
+            if let Some(file) = &file_for_closure {
                 options = options.filename(file);
             }
 
@@ -172,7 +173,9 @@ mod databases {
     use sqlx::{Connection, Pool};
 
     use crate::RemoteStore;
-    use crate::sql::{Connections, Engine, Host, Location, SqlClient, direct, qualified_prefix};
+    use crate::sql::{
+        Connections, Engine, Location, OpenConnection, SqlClient, direct, qualified_prefix,
+    };
 
     impl RemoteStore {
         /// Creates a store that uses the program's existing PostgreSQL connection pool. After a
@@ -242,36 +245,37 @@ mod databases {
                 };
 
                 // The program has configured its pool, so the session's schema is its own choice.
-                let is_chosen = true;
-                Ok(SqlClient::on(connections, Location::fixed(&prefix, is_chosen)))
+                let is_schema_explicit = true;
+                Ok(SqlClient::create(connections, Location::fixed(&prefix, is_schema_explicit)))
             })
         }
 
         /// A store with its own connection. `host` turns an address into a function that connects.
         pub(super) fn of_database<DB: Engine>(
             address: Address,
-            host: impl Fn(&Address) -> Result<Host<DB>, crate::Fault> + Send + Sync + 'static,
+            host: impl Fn(&Address) -> Result<OpenConnection<DB>, crate::Fault> + Send + Sync + 'static,
         ) -> Result<Self, crate::Fault> {
             // Report an invalid address now, instead of at the first request.
             host(&address)?;
 
             Ok(Self::new(address, move |address| {
                 let Some(prefix) = qualified_prefix(address) else {
-                    let is_chosen = address.search_path().is_some();
-                    let location = Location::fixed(address.prefix(), is_chosen);
-                    return Ok(SqlClient::<DB>::on(Connections::new(host(address)?), location));
+                    let is_schema_explicit = address.search_path().is_some();
+                    let location = Location::fixed(address.prefix(), is_schema_explicit);
+                    return Ok(SqlClient::<DB>::create(Connections::new(host(address)?), location));
                 };
 
                 // The address names a schema. PgBouncer refuses a login that sets the search path, so
                 // the schema goes into the tables' names instead.
                 let plain_login = host(&address.without_schema())?;
 
-                // An earlier release did send it at login, unless a `#` cut it off. `Location` repeats
-                // that login to find the tables of that release.
+                // An earlier release did send the schema at login, unless it stood behind a `#` in
+                // the address. That release may have put its tables elsewhere, so `Location`
+                // repeats its login to find them.
                 let earlier_login =
                     if address.is_schema_cut_off() { plain_login.clone() } else { host(address)? };
-                let location = Location::named(&prefix, earlier_login);
-                Ok(SqlClient::<DB>::on(Connections::new(plain_login), location))
+                let location = Location::with_fallback(&prefix, earlier_login);
+                Ok(SqlClient::<DB>::create(Connections::new(plain_login), location))
             }))
         }
     }

@@ -25,20 +25,20 @@ use idgen_range::{Entry, Error, SequenceStore, moving};
 use crate::advice::Advised;
 use crate::check::hosts::Hosts;
 use crate::client::{Answer, Client, Fault, Refusal, Search, SecondSet, Shelf};
-use crate::request::BUSY_WITHIN;
+use crate::request::BUSY_TIMEOUT;
 use crate::runtime;
 use crate::sharing::{Connect, SharedClient};
 
 /// How long to wait for the server to answer a request. A lease begins each renewal early, so that
 /// more than one request can time out before its reserved ticks run out.
-pub(crate) const ANSWER_WITHIN: Duration = Duration::from_secs(3);
+pub(crate) const ANSWER_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// How long to wait for the answer to a renewal. After a timeout, the holder reads the record to
 /// learn whether the renewal succeeded.
-const GRANT_WITHIN: Duration = Duration::from_secs(2);
+const RENEWAL_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// How long the search for all namespaces may take. On Redis it goes through all keys.
-const SEARCH_WITHIN: Duration = Duration::from_secs(600);
+const SEARCH_TIMEOUT: Duration = Duration::from_secs(600);
 
 /// A server. It is connected at the first request, and again in a forked child.
 pub(crate) struct Connection {
@@ -60,7 +60,7 @@ impl Connection {
     }
 
     /// Sends a request to the server, and waits for the answer.
-    pub(crate) fn ask<T: Send + 'static>(
+    pub(crate) fn request_once<T: Send + 'static>(
         &self,
         doing: &'static str,
         limit: Duration,
@@ -93,16 +93,16 @@ impl Connection {
 
         loop {
             let asked = SystemClock.monotonic();
-            let answer = self.ask(doing, ANSWER_WITHIN, &request);
+            let answer = self.request_once(doing, ANSWER_TIMEOUT, &request);
             let now = SystemClock.monotonic();
             if answer.is_ok() {
                 return answer;
             }
 
-            let has_timed_out = now.saturating_sub(asked) >= ANSWER_WITHIN;
+            let has_timed_out = now.saturating_sub(asked) >= ANSWER_TIMEOUT;
             if has_timed_out {
                 let is_only_busy = self.shared().last_success.get() > asked;
-                if is_only_busy && now < begun + BUSY_WITHIN {
+                if is_only_busy && now < begun + BUSY_TIMEOUT {
                     continue;
                 }
             } else if !has_retried_quickly {
@@ -123,8 +123,8 @@ impl Connection {
             return Ok(Hosts::default());
         }
 
-        let ask = |client: Arc<dyn Client>| client.hosts(self.address.reread());
-        let mut hosts = self.ask("ask the hosts", BUSY_WITHIN, ask)?;
+        let ask_hosts = |client: Arc<dyn Client>| client.hosts(self.address.reread());
+        let mut hosts = self.request_once("ask the hosts", BUSY_TIMEOUT, ask_hosts)?;
 
         let failed = hosts.failed.into_iter();
         hosts.failed = failed.map(|(name, fault)| (name, self.without_password(fault))).collect();
@@ -140,14 +140,16 @@ impl Connection {
     /// Closes the connection if its server has become a replica, and returns whether it has. Asks
     /// the server at most once a second.
     ///
-    /// A blind reconnect could reach an old primary that still accepts writes.
-    pub(crate) fn leave_replica(&self) -> bool {
-        if !self.shared().is_role_due() {
+    /// It is not safe to reconnect without asking: during a failover, that could lead from the new
+    /// primary back to the old one, which still accepts writes.
+    pub(crate) fn disconnect_if_replica(&self) -> bool {
+        if !self.shared().claim_role_check() {
             return false;
         }
 
         // If the request fails, the role is unknown. The caller keeps what it has read.
-        self.ask("ask for the role", ANSWER_WITHIN, Client::leave_replica).unwrap_or(false)
+        self.request_once("ask for the role", ANSWER_TIMEOUT, Client::disconnect_if_replica)
+            .unwrap_or(false)
     }
 
     /// The client of this process.
@@ -157,7 +159,7 @@ impl Connection {
 
     fn shared(&self) -> &SharedClient {
         let Ok(shared) =
-            self.shared.try_here(|| Ok::<_, Infallible>(SharedClient::of(&self.address)));
+            self.shared.try_here(|| Ok::<_, Infallible>(SharedClient::for_address(&self.address)));
         shared
     }
 
@@ -201,7 +203,7 @@ impl Connection {
     ) -> Result<bool, StoreError> {
         let read = read.clone();
         let text = text.to_owned();
-        self.ask(doing, ANSWER_WITHIN, |client| {
+        self.request_once(doing, ANSWER_TIMEOUT, |client| {
             Box::pin(async move { client.shelves().replace(shelf, &read, &text).await })
         })
     }
@@ -212,8 +214,9 @@ impl Connection {
         let reading =
             self.query("read the server's time", |client| client.read(Name::new("check"), None))?;
 
-        // The exception is an unprepared ZooKeeper, whose reading has this machine's time. Of the
-        // servers with one block size, only that one lacks an identity.
+        // The exception is an unprepared ZooKeeper, whose reading has this machine's time. To
+        // recognise it: only etcd, Kubernetes and ZooKeeper have one block size, and the first two
+        // always report an identity.
         let is_local_time = reading.server.is_none() && self.has_one_block_size();
         Ok(if is_local_time { None } else { Some(reading.now) })
     }
@@ -254,11 +257,13 @@ impl Server for Connection {
     }
 
     fn prepare(&self) -> Result<(), StoreError> {
-        self.ask("prepare the store", BUSY_WITHIN, Client::prepare)
+        self.request_once("prepare the store", BUSY_TIMEOUT, Client::prepare)
     }
 
     fn rewrite(&self, namespace: Name, rewrite: Rewrite) -> Result<bool, StoreError> {
-        self.ask("record a namespace", ANSWER_WITHIN, |client| client.rewrite(namespace, rewrite))
+        self.request_once("record a namespace", ANSWER_TIMEOUT, |client| {
+            client.rewrite(namespace, rewrite)
+        })
     }
 
     fn acquire(
@@ -268,15 +273,19 @@ impl Server for Connection {
         holder: String,
     ) -> Result<Option<UnixTime>, StoreError> {
         let take = |client: Arc<dyn Client>| client.acquire(namespace, acquisition, holder);
-        self.ask("take a node id", BUSY_WITHIN, take)
+        self.request_once("take a node id", BUSY_TIMEOUT, take)
     }
 
     fn update(&self, namespace: Name, update: Update) -> Result<Option<UnixTime>, StoreError> {
-        self.ask("renew a node id", GRANT_WITHIN, |client| client.update(namespace, update))
+        self.request_once("renew a node id", RENEWAL_TIMEOUT, |client| {
+            client.update(namespace, update)
+        })
     }
 
     fn namespaces(&self) -> Result<Vec<Name>, StoreError> {
-        self.ask("list the namespaces", SEARCH_WITHIN, |client| client.namespaces(Search::Complete))
+        self.request_once("list the namespaces", SEARCH_TIMEOUT, |client| {
+            client.namespaces(Search::Complete)
+        })
     }
 
     fn likely_namespaces(&self) -> Result<Vec<Name>, StoreError> {
@@ -320,6 +329,8 @@ impl Server for Connection {
         copies::presume_visit(self, identity)
     }
 
+    /// Stops the sequences if the server has restarted with settings that can lose writes. It is
+    /// called only for an address with `durable=true`.
     fn review_settings(&self, identity: &str) -> Result<(), StoreError> {
         let has_become_unsafe = settings::review(self, identity)?;
         if !has_become_unsafe {
@@ -329,12 +340,15 @@ impl Server for Connection {
         stopped.map_err(|error| self.failed("record a loss", error.into()))
     }
 
+    /// Stops all sequences. The loss is certain, so the address's `durable=true` is ignored.
     fn record_loss(&self) -> Result<(), StoreError> {
         let stopped =
             moving::stop_with_leases(&StoredSequences { connection: self, is_durable: false });
         stopped.map_err(|error| self.failed("record a loss", error.into()))
     }
 
+    /// Stops the sequences that were last written before a loss that is now proven. Here too,
+    /// `durable=true` is ignored.
     fn record_proof(&self) -> Result<(), StoreError> {
         let stopped =
             moving::stop_outdated(&StoredSequences { connection: self, is_durable: false });

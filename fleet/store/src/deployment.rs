@@ -43,16 +43,17 @@ impl RemoteStore {
     /// If the server cannot be reached.
     pub fn address_to_deploy(&self) -> Result<String, StoreError> {
         let mut terms = fleet::terms(&self.client)?;
-        let named = self.client.named_terms();
+        let in_address = self.client.named_terms();
 
-        // Leave out a window and a range that only repeat the defaults.
+        // Print a window if the address has one, or the server's is longer than the default.
         let needs_window =
-            named.window.is_some() || terms.window > Some(Margins::default().longest_window);
-        terms.window = if needs_window { terms.window.max(named.window) } else { None };
-        terms.nodes = terms.nodes.or(named.nodes).filter(|&nodes| nodes != Nodes::All);
+            in_address.window.is_some() || terms.window > Some(Margins::default().longest_window);
+        terms.window = if needs_window { terms.window.max(in_address.window) } else { None };
+        // Leave out a range that only repeats the default.
+        terms.nodes = terms.nodes.or(in_address.nodes).filter(|&nodes| nodes != Nodes::All);
 
         // A place has a meaning only together with a fleet id.
-        terms.id = terms.id.or(named.id);
+        terms.id = terms.id.or(in_address.id);
         if terms.id.is_none() {
             terms.place = None;
         }
@@ -96,7 +97,7 @@ impl RemoteStore {
                 ));
             }
         };
-        Ok(Self { chosen_schema: Some(name.into()), ..self.at(address) })
+        Ok(Self { chosen_schema: Some(name.into()), ..self.with_address(address) })
     }
 
     /// Prepares the server, as `idgen store setup` does after its [check](Self::check). Then deploy
@@ -116,12 +117,14 @@ impl RemoteStore {
     ) -> Result<Setup, StoreError> {
         self.create_file()?;
         self.connection.refuse_separate_hosts()?;
+        // Refuse to create tables in the chosen schema if another schema has them already.
         if self.chosen_schema.is_some() {
             let doing = "set up the store";
             self.connection
                 .query(doing, |client| client.refuse_hidden_records(SecondSet::Refused))?;
         }
 
+        // This also fails if the server belongs to another fleet, or takes part in a move.
         let found = self.client.inspect()?;
         if self.fleet_id().is_some() {
             return self.set_up_named_fleet(realms);
@@ -215,6 +218,7 @@ impl RemoteStore {
         if others.iter().any(|other| other.namespace() == name && !other.has_same_ids(realm)) {
             return Err(format!("two schemes have the namespace {name}; rename one"));
         }
+        // `of` resolves the range for this layout, and fails if no node id is left.
         self.range().unwrap_or(Nodes::All).of(&realm.scheme().layout).map(drop)
     }
 

@@ -30,7 +30,8 @@ use crate::client::{Client, Fault, Pending, Shelf, Shelves};
 use crate::http::{Http, Reply};
 use crate::tls::Certificates;
 
-/// At about 440 bytes each, these fill a fifth of the default quota.
+/// The check warns if etcd keeps more old revisions than this. At about 440 bytes each, they fill a
+/// fifth of the default quota.
 const MANY_REVISIONS: u64 = 1_000_000;
 
 pub(crate) struct Etcd {
@@ -61,7 +62,7 @@ impl Etcd {
     pub(crate) fn connect(scheme: &str, address: &Address) -> Result<Arc<dyn Client>, Fault> {
         let Parts { login, hosts, .. } = address.parts();
         let servers = hosts.split(',').map(|host| format!("{scheme}://{}", with_port(host, 2_379)));
-        let http = Http::new(servers.collect(), &Certificates::of(address, scheme == "https")?)?;
+        let http = Http::new(servers.collect(), &Certificates::read(address, scheme == "https")?)?;
         let prefix = address.prefix().into();
         Ok(Arc::new(ByVersion(Self { http, prefix, login, token: Mutex::new(None) })))
     }
@@ -80,7 +81,7 @@ impl Etcd {
 
             let should_log_in = is_cached && (has_expired || may_need_token);
             if !should_log_in {
-                return success(reply);
+                return error_for_status(reply);
             }
             *self.token.lock().await = None;
         }
@@ -108,7 +109,7 @@ impl Etcd {
         if reply.body.to_string().contains("authentication is not enabled") {
             return Ok(String::new());
         }
-        Ok(success(reply)?.body["token"].as_str().unwrap_or("").into())
+        Ok(error_for_status(reply)?.body["token"].as_str().unwrap_or("").into())
     }
 
     /// Asks for information that the server may refuse to this user. It is then `null`.
@@ -145,8 +146,8 @@ impl Etcd {
         })
     }
 
-    /// Returns the id of a new lease. The id is ours, because two default servers could choose the
-    /// same.
+    /// Creates an etcd lease for a probe, and returns its id. We choose a random id, because two
+    /// separate servers with default settings could choose the same one, and look like one cluster.
     async fn grant_lease(&self) -> Result<String, Fault> {
         let id = crate::random()?.to_string();
         self.call("/v3/lease/grant", &json!({ "ID": id, "TTL": 60 })).await?;
@@ -176,7 +177,7 @@ impl Etcd {
 }
 
 /// Turns an HTTP error into a fault with etcd's message.
-fn success(reply: Reply) -> Result<Reply, Fault> {
+fn error_for_status(reply: Reply) -> Result<Reply, Fault> {
     if reply.status.is_success() {
         return Ok(reply);
     }
@@ -189,12 +190,12 @@ fn success(reply: Reply) -> Result<Reply, Fault> {
 impl Records for Etcd {
     async fn read(&self, namespace: Name, block: Option<Block>) -> Result<Read, Fault> {
         let namespace_key = self.namespace_key(namespace);
-        let own = json!({ "key": encode(&namespace_key) });
+        let namespace_range = json!({ "key": encode(&namespace_key) });
         let blocks = match block {
             Some(block) => json!({ "key": encode(&self.block_key(namespace, block.into())) }),
             None => range_below(&namespace_key),
         };
-        let both = json!({ "success": [{ "request_range": own }, { "request_range": blocks }] });
+        let both = json!({ "success": [{ "request_range": namespace_range }, { "request_range": blocks }] });
 
         let Reply { body, now, .. } = self.call("/v3/kv/txn", &both).await?;
         let namespace_pairs = pairs(&body["responses"][0]["response_range"]);
@@ -223,17 +224,20 @@ impl Records for Etcd {
     }
 
     async fn cluster(&self) -> Result<Cluster, Fault> {
+        // Any key below our prefix will do.
         let key = encode(&self.namespace_key(Name::new("check")));
         let mut denied = Vec::new();
         let mut alarm = None;
 
-        // etcd checks the rights for both branches of a transaction. Without a condition, it takes
-        // the empty one.
+        // Test each right without using it: put the request into the `failure` branch of a
+        // transaction that has no condition. etcd checks the rights for that branch, but never runs
+        // it.
         for (right, request) in [("read", "request_range"), ("write", "request_put")] {
             let transaction = json!({ "failure": [{ request: { "key": key } }] });
             match self.call("/v3/kv/txn", &transaction).await {
                 Err(error) if error.to_string().contains("permission denied") => denied.push(right),
-                // Newer servers show their status only to an administrator.
+                // The status below also shows this alarm, but on newer servers only to an
+                // administrator.
                 Err(error) if error.to_string().contains("space exceeded") => {
                     alarm = Some("NOSPACE");
                 }
@@ -251,21 +255,21 @@ impl Records for Etcd {
             product: format!("etcd {}", status["version"].as_str().unwrap_or_default()),
             voters: members["members"].as_array().map(voters),
             denied: Some(denied),
-            barred: None,
+            inaccessible: None,
             alarm: status["errors"][0].as_str().or(alarm).map(|alarm| alarm.trim().into()),
             losses: Finding::ok(
                 "losses",
                 "a crash loses nothing; idgen notices a restored snapshot only if the restore \
                  sets a new --initial-cluster-token, and never --force-new-cluster",
             ),
-            own: Vec::from_iter(self.compaction(&key).await),
+            extra_findings: Vec::from_iter(self.compaction(&key).await),
         })
     }
 
     /// Each host grants a lease without keys. A host of the same cluster can revoke it.
     async fn hosts(&self) -> Hosts {
         let mut questions = Vec::new();
-        for (name, http) in self.http.each() {
+        for (name, http) in self.http.per_server() {
             let prefix = self.prefix.clone();
             let client = Self { http, prefix, login: self.login.clone(), token: Mutex::new(None) };
             let grant =
@@ -279,6 +283,8 @@ impl Records for Etcd {
 
         for (name, other) in others {
             let probe = async {
+                // If the first host does not know the lease, make sure that it has not just
+                // expired.
                 Ok(if first.client.revoke_lease(&other.lease).await? {
                     Relation::Shared
                 } else if other.client.revoke_lease(&other.lease).await? {
@@ -296,7 +302,7 @@ impl Records for Etcd {
         hosts
     }
 
-    async fn latest(&self, read: &Read) -> Result<UnixTime, Fault> {
+    async fn latest_possible_time(&self, read: &Read) -> Result<UnixTime, Fault> {
         // The HTTP date is rounded down to a second.
         Ok(UnixTime::from_nanos(read.now.as_nanos() + 1_000_000_000))
     }

@@ -30,7 +30,7 @@ impl RemoteStore {
     /// a finding too. See [`check`](crate::check).
     #[must_use]
     pub fn check(&self) -> Vec<Finding> {
-        let flag = self.flag();
+        let flag = self.store_flag();
         let ServerReport { mut findings, has_readable_records } = self.check_server();
 
         if has_readable_records {
@@ -57,8 +57,8 @@ impl RemoteStore {
         }
 
         let is_durable = self.client.terms.is_durable;
-        let grant = advice::rights(&connection.address);
-        let check = |client: Arc<dyn Client>| client.check(is_durable, grant.clone());
+        let rights_remedy = advice::rights(&connection.address);
+        let check = |client: Arc<dyn Client>| client.check(is_durable, rights_remedy.clone());
         match connection.query("reach the server", check) {
             Ok(found) => findings.extend(found),
             Err(error) => {
@@ -69,20 +69,23 @@ impl RemoteStore {
 
         // A host that fails has its own finding. If the whole probe fails, nothing is known to report.
         let hosts = connection.hosts().unwrap_or_default();
-        // The records would be those of either server, and could call for a recovery.
-        let is_split = hosts.separation().is_some();
+        // With two separate servers, we would read the records of either. They could look lost, and
+        // the check would wrongly advise a recovery.
+        let has_separate_servers = hosts.separation().is_some();
         findings.extend(hosts.findings());
 
-        let damage = self.damage().unwrap_or_else(|error| Some(fleet::failure("tables", &error)));
-        let is_damaged = damage.is_some();
-        findings.extend(damage);
+        let key_damage =
+            self.key_damage().unwrap_or_else(|error| Some(fleet::failure("tables", &error)));
+        let is_damaged = key_damage.is_some();
+        findings.extend(key_damage);
 
-        // Each further request would fail for the same reason.
+        // If missing rights keep us from the fleet's record, every further read would only repeat
+        // that finding.
         let lacks_rights =
             |finding: &Finding| finding.level == Level::Fault && finding.topic == "rights";
-        let is_barred = findings.iter().any(lacks_rights) && self.records().fleet().is_err();
+        let is_access_denied = findings.iter().any(lacks_rights) && self.records().fleet().is_err();
 
-        let has_readable_records = !is_split && !is_damaged && !is_barred;
+        let has_readable_records = !has_separate_servers && !is_damaged && !is_access_denied;
         if has_readable_records {
             let clock = self.check_clock().unwrap_or_else(|error| fleet::failure("clock", &error));
             findings.push(clock);
@@ -116,23 +119,24 @@ impl RemoteStore {
     }
 
     /// The finding for tables that lack their primary keys, if there are any.
-    pub(crate) fn damage(&self) -> Result<Option<Finding>, StoreError> {
-        self.connection.query("inspect the tables", Client::damage)
+    pub(crate) fn key_damage(&self) -> Result<Option<Finding>, StoreError> {
+        self.connection.query("inspect the tables", Client::key_damage)
     }
 
     /// Fails if a table lacks its key.
-    pub(crate) fn refuse_damage(&self) -> Result<(), StoreError> {
+    pub(crate) fn require_primary_keys(&self) -> Result<(), StoreError> {
         // `report` completes the command in the remedy.
-        let damage = report(Vec::from_iter(self.damage()?), &self.flag()).pop();
-        let Some(Finding { fact, remedy, .. }) = damage else { return Ok(()) };
+        let key_damage = report(Vec::from_iter(self.key_damage()?), &self.store_flag()).pop();
+        let Some(Finding { fact, remedy, .. }) = key_damage else { return Ok(()) };
 
-        // `failed` would mask any part of the advised command that happens to equal the password.
+        // Build the error directly. `self.failed` masks the password, and would garble the advised
+        // command if the password is a word such as `idgen`.
         let why = format!("has unusable tables: {fact}; {}", remedy.unwrap_or_default());
         Err(StoreError::Fleet { place: self.records().place(), why })
     }
 
     /// The flag that selects this store in an advised command.
-    pub(crate) fn flag(&self) -> String {
+    pub(crate) fn store_flag(&self) -> String {
         flag_for(&self.address_with_options())
     }
 
@@ -163,7 +167,9 @@ impl RemoteStore {
         if self.connection.is_copy()? {
             let fact = "a copy of the store that the address was printed for";
             let remedy = "correct the address, or add --new-fleet or --moved-here to";
-            return Ok(Some(Finding::fault("identity", fact, remedy).running("store recover")));
+            return Ok(Some(
+                Finding::fault("identity", fact, remedy).with_command("store recover"),
+            ));
         }
 
         let warning = copies::warning(self.records()).into_warning("identity");
@@ -186,6 +192,7 @@ impl RemoteStore {
 
     fn check_clock(&self) -> Result<Finding, StoreError> {
         let asked = SystemClock.wall();
+        // Reading any namespace returns the server's time, even if the namespace does not exist.
         let reading = self.connection.read(Name::new("check"), None)?;
 
         // etcd, ZooKeeper and Kubernetes, the servers with one block size, have no request for their
@@ -194,7 +201,7 @@ impl RemoteStore {
         if is_coarse && reading.server.is_none() {
             let fact = "the server shows its time only to a write";
             let remedy = "the clocks can be compared after";
-            return Ok(Finding::unknown("clock", fact, remedy).running("store setup"));
+            return Ok(Finding::unknown("clock", fact, remedy).with_command("store setup"));
         }
 
         let step = if is_coarse { Duration::from_secs(1) } else { Duration::ZERO };

@@ -67,7 +67,7 @@ impl Http {
 
     /// A client of each server alone, with the server's host and port.
     #[cfg(feature = "etcd")]
-    pub(crate) fn each(&self) -> Vec<(String, Self)> {
+    pub(crate) fn per_server(&self) -> Vec<(String, Self)> {
         let alone = |server: &String| {
             let name = server.rsplit('/').next().unwrap_or_default().to_owned();
             let client = self.client.clone();
@@ -104,7 +104,7 @@ impl Http {
         authorization: Option<&str>,
         body: Option<&Value>,
     ) -> Result<Reply, Fault> {
-        let _turn = request::queue(self.turn.lock()).await;
+        let _turn = request::wait_in_queue(self.turn.lock()).await;
         let current = self.current.load(Ordering::Relaxed);
         let count = self.servers.len();
 
@@ -123,13 +123,14 @@ impl Http {
 
             // If this server hangs, the caller times out and drops this future. That drops the
             // guard, which directs the next request to the next server.
-            let unanswered = FailoverGuard { current: &self.current, next: index + 1 };
+            let failover_guard = FailoverGuard { current: &self.current, next: index + 1 };
             match request.send().await {
                 Ok(response) => {
                     let reply = read(response).await?;
                     if !reply.status.is_server_error() {
-                        core::mem::forget(unanswered);
-                        request::note_answer();
+                        // This server works, so stay with it.
+                        core::mem::forget(failover_guard);
+                        request::restart_timeout();
                     }
                     return Ok(reply);
                 }
@@ -162,7 +163,8 @@ fn tls_config(
     certificates: &Certificates,
 ) -> Result<rustls::ClientConfig, Fault> {
     let provider = idgen_connect::tls::provider();
-    // Loading the system's certificates takes longer than leasing a node id.
+    // Without an HTTPS server, use an empty trust store. Loading the system's certificates would
+    // take longer than leasing a node id.
     if !servers.iter().any(|server| server.starts_with("https:")) {
         let config = rustls::ClientConfig::builder_with_provider(provider);
         let config = config.with_safe_default_protocol_versions()?;
@@ -174,7 +176,8 @@ fn tls_config(
     let verifier = certificates
         .verifier(|| Ok(std::sync::Arc::new(rustls_platform_verifier::Verifier::new(provider)?)))?;
     let mut config = certificates.config(verifier)?;
-    // The app may have enabled HTTP/2 in reqwest, whose connections outlast a request that hangs.
+    // Insist on HTTP/1.1. The app may have enabled HTTP/2 in reqwest, which would keep using a
+    // connection after a request on it has hung.
     config.alpn_protocols = vec![b"http/1.1".into()];
     Ok(config)
 }

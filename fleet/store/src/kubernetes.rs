@@ -1,11 +1,11 @@
 //! The client for Kubernetes. It keeps one `Lease` object for each block of node ids, and one for
 //! each idgen namespace.
 //!
-//! idgen's record is stored in an annotation of the object, and `kubectl get leases` shows the
+//! idgen's record is stored in an annotation of the object, and `kubectl get leases_path` shows the
 //! holders. Each write is a compare-and-swap: the client sends the version that it read, and the
 //! API server refuses the write if the object has changed since.
 //!
-//! Here, *space* means a Kubernetes namespace, and *namespace* one of idgen's. Sequences and the
+//! A plain *namespace* is one of idgen's, and not a Kubernetes namespace. Sequences and the
 //! fleet's notes are `Lease` objects too, grouped into one *shelf* each. An object's label names its
 //! *parent*: the namespace or the shelf to which it belongs.
 
@@ -25,7 +25,7 @@ use serde_json::{Value, json};
 
 use crate::by_version::{ByVersion, Entry, Key, Read, Records, Write};
 use crate::check::consensus::Cluster;
-use crate::check::{Finding, without_sign_of_restore};
+use crate::check::{Finding, undetected_restore_finding};
 use crate::client::{Client, Fault, Pending, Refusal, Shelf, Shelves};
 use crate::http::{Http, Reply};
 use crate::tls::Certificates;
@@ -40,17 +40,17 @@ const INCARNATION: &str = "kubernetes";
 
 const LABEL: &str = "idgen/namespace";
 const RECORD: &str = "idgen/record";
-/// The annotation with `PREFIX.NAMESPACE` as it was written. Released programs do not write it.
+/// The annotation with the unescaped `PREFIX.NAMESPACE`. Objects from earlier releases lack it.
 const NAME: &str = "idgen/name";
 
 pub(crate) struct Kubernetes {
     http: Http,
     /// The Kubernetes namespace.
-    space: String,
+    kube_namespace: String,
     /// Whether the Kubernetes namespace was seen, or is hidden from us. It only saves requests.
-    is_space_checked: AtomicBool,
+    is_kube_namespace_checked: AtomicBool,
     /// The API path of the `Lease` objects in our Kubernetes namespace.
-    leases: String,
+    leases_path: String,
     prefix: String,
     credentials: Credentials,
 }
@@ -90,37 +90,41 @@ impl Kubernetes {
     ///   `default` if the address has a host.
     pub(crate) fn connect(scheme: &str, address: &Address) -> Result<Arc<dyn Client>, Fault> {
         let Parts { login, hosts: host, path } = address.parts();
-        let certificates = Certificates::of(address, scheme == "https")?;
-        let space = path.trim_matches('/');
-        if !(space.is_empty() || names::is_label(space)) {
+        let certificates = Certificates::read(address, scheme == "https")?;
+        let kube_namespace = path.trim_matches('/');
+        if !(kube_namespace.is_empty() || names::is_label(kube_namespace)) {
             let why = format!(
-                "'{space}' is not the name of a Kubernetes namespace; use up to 63 of a-z, 0-9 and -"
+                "'{kube_namespace}' is not the name of a Kubernetes namespace; use up to 63 of a-z, 0-9 and -"
             );
             return Err(Refusal(why).into());
         }
 
         let http;
-        let default_space;
+        let default_kube_namespace;
         let credentials;
         if host.is_empty() {
             http = api_server_of_pod(address)?;
-            default_space = account_text("namespace")?;
+            default_kube_namespace = account_text("namespace")?;
             credentials = Credentials::Pod;
         } else {
             http = Http::new(vec![format!("{scheme}://{host}")], &certificates)?;
-            default_space = "default".to_owned();
+            default_kube_namespace = "default".to_owned();
             credentials = match login {
                 Some((_user, password)) => Credentials::Token(password),
                 None => Credentials::None,
             };
         }
 
-        let space = if space.is_empty() { default_space } else { space.to_owned() };
+        let kube_namespace = if kube_namespace.is_empty() {
+            default_kube_namespace
+        } else {
+            kube_namespace.to_owned()
+        };
         Ok(Arc::new(ByVersion(Self {
             http,
-            leases: format!("/apis/coordination.k8s.io/v1/namespaces/{space}/leases"),
-            space,
-            is_space_checked: AtomicBool::new(false),
+            leases_path: format!("/apis/coordination.k8s.io/v1/namespaces/{kube_namespace}/leases"),
+            kube_namespace,
+            is_kube_namespace_checked: AtomicBool::new(false),
             prefix: address.prefix().into(),
             credentials,
         })))
@@ -138,31 +142,36 @@ impl Kubernetes {
 
     /// Fails if the Kubernetes namespace is missing. The API server answers reads there as if the
     /// namespace were empty.
-    async fn check_space(&self) -> Result<(), Fault> {
-        if self.is_space_checked.load(Ordering::Relaxed) {
+    async fn require_kube_namespace(&self) -> Result<(), Fault> {
+        if self.is_kube_namespace_checked.load(Ordering::Relaxed) {
             return Ok(());
         }
 
-        let reply =
-            self.send(Method::GET, &format!("/api/v1/namespaces/{}", self.space), None).await?;
+        let reply = self
+            .send(Method::GET, &format!("/api/v1/namespaces/{}", self.kube_namespace), None)
+            .await?;
         if reply.status == StatusCode::NOT_FOUND && reply.body["details"]["kind"] == "namespaces" {
-            let why = format!("the cluster has no namespace {}; correct the address", self.space);
+            let why = format!(
+                "the cluster has no namespace {}; correct the address",
+                self.kube_namespace
+            );
             return Err(Refusal(why).into());
         }
 
-        self.is_space_checked.store(true, Ordering::Relaxed);
+        // Any other answer passes, because the user may lack the right to read namespaces.
+        self.is_kube_namespace_checked.store(true, Ordering::Relaxed);
         Ok(())
     }
 
     /// Reads a `Lease` object, if it exists, and the server's time.
     async fn get(&self, name: &str) -> Result<Fetched, Fault> {
-        let reply = self.send(Method::GET, &format!("{}/{name}", self.leases), None).await?;
+        let reply = self.send(Method::GET, &format!("{}/{name}", self.leases_path), None).await?;
         if reply.status == StatusCode::NOT_FOUND {
-            self.check_space().await?;
+            self.require_kube_namespace().await?;
             return Ok(Fetched { object: None, now: reply.now });
         }
 
-        let Reply { body, now, .. } = success(reply)?;
+        let Reply { body, now, .. } = error_for_status(reply)?;
         Ok(Fetched { object: Some(body), now })
     }
 
@@ -178,12 +187,12 @@ impl Kubernetes {
             selector += &format!("%3D{parent}");
         }
 
-        let path = format!("{}?labelSelector={selector}", self.leases);
-        let mut reply = success(self.send(Method::GET, &path, None).await?)?;
+        let path = format!("{}?labelSelector={selector}", self.leases_path);
+        let mut reply = error_for_status(self.send(Method::GET, &path, None).await?)?;
         match reply.body["items"].take() {
             Value::Array(objects) if !objects.is_empty() => Ok(objects),
             _ => {
-                self.check_space().await?;
+                self.require_kube_namespace().await?;
                 Ok(Vec::new())
             }
         }
@@ -226,8 +235,8 @@ impl Kubernetes {
         });
 
         let (method, path) = match replaces {
-            Some(_) => (Method::PUT, format!("{}/{name}", self.leases)),
-            None => (Method::POST, self.leases.clone()),
+            Some(_) => (Method::PUT, format!("{}/{name}", self.leases_path)),
+            None => (Method::POST, self.leases_path.clone()),
         };
         let reply = self.send(method, &path, Some(&object)).await?;
         match reply.status {
@@ -235,7 +244,7 @@ impl Kubernetes {
             // On a replacement, 404 means that the object was deleted, which counts as a change. On
             // a creation, it means that the Kubernetes namespace is missing, which is an error.
             StatusCode::NOT_FOUND if replaces.is_some() => Ok(None),
-            _ => success(reply).map(|reply| Some(reply.now)),
+            _ => error_for_status(reply).map(|reply| Some(reply.now)),
         }
     }
 
@@ -246,7 +255,7 @@ impl Kubernetes {
         for verb in ["get", "list", "create", "update"] {
             // The server answers such a review, and does not store it.
             let review = json!({ "spec": { "resourceAttributes": {
-                "namespace": self.space,
+                "namespace": self.kube_namespace,
                 "verb": verb,
                 "group": "coordination.k8s.io",
                 "resource": "leases",
@@ -267,7 +276,7 @@ impl Kubernetes {
     async fn refusal_of_leases(&self) -> Result<Option<Finding>, Fault> {
         let name = names::of_object(&self.prefix, "check.d");
         let object = json!({ "metadata": { "name": name, "labels": { LABEL: name } } });
-        let path = format!("{}?dryRun=All", self.leases);
+        let path = format!("{}?dryRun=All", self.leases_path);
         let Reply { status, body, .. } = self.send(Method::POST, &path, Some(&object)).await?;
         if status != StatusCode::FORBIDDEN {
             return Ok(None);
@@ -285,7 +294,7 @@ impl Kubernetes {
     }
 
     /// The name of a block's object, or else of the namespace's own.
-    fn name(&self, namespace: Name, block: Option<Key>) -> String {
+    fn object_name(&self, namespace: Name, block: Option<Key>) -> String {
         // Namespaces of ids contain no dot, so the dot separates the parts of the name.
         let parent = names::of_object(&self.prefix, namespace.as_str());
         match block {
@@ -297,8 +306,8 @@ impl Kubernetes {
     /// Reads the object of a namespace, and the server's time. Fails if the object belongs to
     /// another namespace: Kubernetes allows no `_`, so `a_b` and `a--b` get the same object name.
     async fn get_namespace(&self, namespace: Name) -> Result<Fetched, Fault> {
-        let fetched = self.get(&self.name(namespace, None)).await?;
-        if let Some(written) = fetched.object.as_ref().and_then(written_name)
+        let fetched = self.get(&self.object_name(namespace, None)).await?;
+        if let Some(written) = fetched.object.as_ref().and_then(annotated_name)
             && let Some((_prefix, owner)) = written.split_once('.')
             && owner != namespace.as_str()
         {
@@ -321,22 +330,25 @@ fn api_server_of_pod(address: &Address) -> Result<Http, Fault> {
     let is_ipv6 = host.contains(':');
     let host = if is_ipv6 { format!("[{host}]") } else { host };
 
-    let authority = Some((format!("{ACCOUNT}/ca.crt"), account("ca.crt")?));
-    Http::new(vec![format!("https://{host}:{port}")], &Certificates { authority, own: None })
+    let authority = Some((format!("{ACCOUNT}/ca.crt"), read_account_file("ca.crt")?));
+    Http::new(
+        vec![format!("https://{host}:{port}")],
+        &Certificates { authority, client_identity: None },
+    )
 }
 
 /// Reads a file of the pod's service account.
-fn account(file: &str) -> Result<Vec<u8>, Fault> {
+fn read_account_file(file: &str) -> Result<Vec<u8>, Fault> {
     let path = Path::new(ACCOUNT).join(file);
     fs::read(&path).map_err(|error| format!("{}: {error}", path.display()).into())
 }
 
 fn account_text(file: &str) -> Result<String, Fault> {
-    Ok(String::from_utf8(account(file)?)?.trim().to_owned())
+    Ok(String::from_utf8(read_account_file(file)?)?.trim().to_owned())
 }
 
 /// Turns an HTTP error into a fault with the server's message.
-fn success(reply: Reply) -> Result<Reply, Fault> {
+fn error_for_status(reply: Reply) -> Result<Reply, Fault> {
     if reply.status.is_success() {
         return Ok(reply);
     }
@@ -344,7 +356,7 @@ fn success(reply: Reply) -> Result<Reply, Fault> {
     Err(format!("{}: {message}", reply.status).into())
 }
 
-fn written_name(object: &Value) -> Option<&str> {
+fn annotated_name(object: &Value) -> Option<&str> {
     object["metadata"]["annotations"][NAME].as_str()
 }
 
@@ -367,11 +379,11 @@ impl Records for Kubernetes {
         let blocks = match block {
             Some(block) => {
                 let key = Key::from(block);
-                let found = self.get_entry(&self.name(namespace, Some(key))).await?;
+                let found = self.get_entry(&self.object_name(namespace, Some(key))).await?;
                 found.map(|entry| (key, entry)).into_iter().collect()
             }
             None => {
-                let children = self.children(&self.name(namespace, None)).await?.into_iter();
+                let children = self.children(&self.object_name(namespace, None)).await?.into_iter();
                 children.filter_map(|(name, entry)| Some((Key::from_name(&name)?, entry))).collect()
             }
         };
@@ -385,7 +397,7 @@ impl Records for Kubernetes {
 
             // Without the annotation, undo the escaping of `_` in the object's name.
             let unescaped = object_name.replace("--", "_");
-            let full_name = written_name(&object).unwrap_or(&unescaped);
+            let full_name = annotated_name(&object).unwrap_or(&unescaped);
             if let Some((prefix, namespace)) = full_name.split_once('.')
                 && prefix == self.prefix
             {
@@ -397,7 +409,7 @@ impl Records for Kubernetes {
 
     async fn cluster(&self) -> Result<Cluster, Fault> {
         let version = self.send(Method::GET, "/version", None).await?.body;
-        self.check_space().await?;
+        self.require_kube_namespace().await?;
 
         let denied = self.denied_verbs().await?;
         let has_all_rights = denied.as_ref().is_some_and(Vec::is_empty);
@@ -406,15 +418,15 @@ impl Records for Kubernetes {
         Ok(Cluster {
             product: format!("Kubernetes {}", version["gitVersion"].as_str().unwrap_or_default()),
             voters: None,
-            losses: without_sign_of_restore("the cluster"),
-            own: Vec::from_iter(refusal),
+            losses: undetected_restore_finding("the cluster"),
+            extra_findings: Vec::from_iter(refusal),
             denied,
-            barred: None,
+            inaccessible: None,
             alarm: None,
         })
     }
 
-    async fn latest(&self, read: &Read) -> Result<UnixTime, Fault> {
+    async fn latest_possible_time(&self, read: &Read) -> Result<UnixTime, Fault> {
         // The HTTP date is rounded down to a second.
         Ok(UnixTime::from_nanos(read.now.as_nanos() + 1_000_000_000))
     }
@@ -422,19 +434,19 @@ impl Records for Kubernetes {
     /// Kubernetes has no transactions across two objects, so this cannot check
     /// [`Write::namespace_version`].
     ///
-    /// So this sequence is possible: we read the namespace's record, another client replaces that
-    /// record, and then we write a window. Our window still cannot overlap a window under the new
-    /// record. Ours must end within a fixed limit after our read. The new record was made after our
-    /// read, and delays its first windows by at least that limit.
+    /// Another client may therefore replace the namespace's record between our read and our write.
+    /// That is safe. Our write grants a *window*, a span of time for generating ids, which ends
+    /// within a fixed limit after our read. The new record was made after our read, and delays its
+    /// own first windows by at least that limit.
     async fn write(&self, write: Write) -> Result<Option<UnixTime>, Fault> {
-        let name = self.name(write.namespace, write.block);
-        let parent = self.name(write.namespace, None);
+        let name = self.object_name(write.namespace, write.block);
+        let parent = self.object_name(write.namespace, None);
         let mut annotations = json!({ RECORD: write.text });
         if write.block.is_none() {
             // If an earlier release created the object without this annotation, do not add it.
             // Both `a_b` and `a--b` may be using the object, and one would then be refused.
             let old = self.get_namespace(write.namespace).await?.object;
-            if old.is_none_or(|old| written_name(&old).is_some()) {
+            if old.is_none_or(|old| annotated_name(&old).is_some()) {
                 annotations[NAME] = format!("{}.{}", self.prefix, write.namespace).into();
             }
         }

@@ -107,8 +107,10 @@ impl RemoteStore {
         }
         sequences::check(source, target).map_err(failed)?;
 
+        // Check that the target is fit. A simulated server has no settings to check.
         if self.simulated.is_none() {
-            // An interrupted move must be able to finish, even if the source has lost its seal.
+            // Skip the check if either store shows that the move has begun. A refusal would then
+            // leave the fleet without a working store.
             let has_begun = records.fleet()?.door != Door::Open
                 || matches!(self.client.fleet()?.door, Door::Arriving { .. });
             if !has_begun {
@@ -116,7 +118,9 @@ impl RemoteStore {
             }
         }
 
-        // The source's windows outlive the move, so a loss of the target must wait for them too.
+        // Processes may still use the time windows that the source has granted. If the target loses
+        // its data, it must wait until those have ended. So the new address gets the longest window
+        // that the source or either address has.
         let mut terms = self.client.named_terms();
         let default_window = Margins::default().longest_window;
         let recorded_window =
@@ -161,12 +165,12 @@ pub struct Following {
     from: Arc<dyn SequenceStore>,
     next: RemoteStore,
     /// Whether a read of sequences has asked the next store. No other memory depends on it.
-    has_looked: Arc<AtomicBool>,
+    has_checked_for_move: Arc<AtomicBool>,
 }
 
 /// Prefixed to the version of an entry that was read from the next store, so that its replacement
 /// goes to the same store.
-const OF_NEXT: char = '>';
+const NEXT_STORE_MARK: char = '>';
 
 /// The store from which a [`Following`] has read a value.
 enum ReadFrom<T> {
@@ -186,7 +190,7 @@ impl Following {
             Source::Folder(store) => Arc::new(FileSequences::new(store.folder())),
             Source::Server(store) => Arc::new(store.clone()),
         };
-        Self { node_ids, from, next, has_looked: Arc::default() }
+        Self { node_ids, from, next, has_checked_for_move: Arc::default() }
     }
 
     /// Creates the store with the address in `IDGEN_NEXT_STORE`. Returns `None` if that variable is
@@ -242,8 +246,9 @@ impl Following {
             // After a failed or empty read, check for a move before the caller gets that result.
             let has_records = found.as_ref().is_ok_and(|found| !is_missing(found));
             let is_valid = has_records && self.is_first_store_current();
-            if is_valid || !self.follow().map_err(Error::unavailable)? {
-                self.has_looked.store(true, Ordering::Relaxed);
+            let has_moved = !is_valid && self.follow().map_err(Error::unavailable)?;
+            if !has_moved {
+                self.has_checked_for_move.store(true, Ordering::Relaxed);
                 return found.map(ReadFrom::First);
             }
         }
@@ -252,7 +257,8 @@ impl Following {
         // the caller gets the refusal.
         let found = read(&self.next);
         let is_refused = found.as_ref().is_err_and(|error| error.kind() == ErrorKind::Refused);
-        if is_refused && matches!(self.follow(), Ok(false)) {
+        let has_moved_back = is_refused && matches!(self.follow(), Ok(false));
+        if has_moved_back {
             return read(&*self.from).map(ReadFrom::First);
         }
         found.map(ReadFrom::Next)
@@ -263,10 +269,11 @@ impl Following {
     /// If the store has no seal now, it had none during the read. But it may have lost its seal, so
     /// each process asks the next store at least once. It also does if the seal cannot be read.
     fn is_first_store_current(&self) -> bool {
-        matches!(self.node_ids.is_sealed(), Ok(false)) && self.has_looked.load(Ordering::Relaxed)
+        matches!(self.node_ids.is_sealed(), Ok(false))
+            && self.has_checked_for_move.load(Ordering::Relaxed)
     }
 
-    fn present(&self) -> &dyn SequenceStore {
+    fn current_store(&self) -> &dyn SequenceStore {
         if self.has_moved() { &self.next } else { &*self.from }
     }
 }
@@ -312,14 +319,14 @@ impl SequenceStore for Following {
         match self.read_with(|store| store.read(key), |entry| entry.text.is_none())? {
             ReadFrom::First(entry) => Ok(entry),
             ReadFrom::Next(mut entry) => {
-                entry.version.insert(0, OF_NEXT);
+                entry.version.insert(0, NEXT_STORE_MARK);
                 Ok(entry)
             }
         }
     }
 
     fn replace(&self, read: &Entry, text: &str) -> Result<bool, Error> {
-        match read.version.strip_prefix(OF_NEXT) {
+        match read.version.strip_prefix(NEXT_STORE_MARK) {
             Some(version) => self.next.replace(&read.clone().with_version(version.into()), text),
             // The entry is from before the move, so the caller must read again.
             None if self.has_moved() => Ok(false),
@@ -334,14 +341,14 @@ impl SequenceStore for Following {
     }
 
     fn now(&self) -> Result<UnixTime, Error> {
-        self.present().now()
+        self.current_store().now()
     }
 
     fn is_durable(&self) -> bool {
-        self.present().is_durable()
+        self.current_store().is_durable()
     }
 
     fn may_come_back_empty(&self) -> bool {
-        self.present().may_come_back_empty()
+        self.current_store().may_come_back_empty()
     }
 }

@@ -67,10 +67,13 @@ impl Recovery {
             Source::Server(original) => {
                 refuse_unusable(original).map_err(Error::unavailable)?;
 
-                let own = server.insert(original.clone());
-                let fleet = assume_role(own, role).map_err(Error::unavailable)?;
-                lost_terms = find_lost_terms(own, &fleet).map_err(Error::unavailable)?;
-                own.stored_sequences()
+                let mut adapted = original.clone();
+                let fleet = assume_role(&mut adapted, role).map_err(Error::unavailable)?;
+                lost_terms = find_lost_terms(&adapted, &fleet).map_err(Error::unavailable)?;
+
+                let sequences = adapted.stored_sequences();
+                server = Some(adapted);
+                sequences
             }
         };
 
@@ -96,7 +99,7 @@ impl Recovery {
     /// Assumes that windows of this length may be in use, if the address names no longer one.
     #[must_use]
     pub fn assume_window(mut self, window: Duration) -> Self {
-        let longest = self.window().map_or(window, |named| named.max(window));
+        let longest = self.window().map_or(window, |in_address| in_address.max(window));
         if let Some(server) = &mut self.server {
             let terms = &mut server.client.terms;
             terms.margins.longest_window = longest;
@@ -133,6 +136,7 @@ impl Recovery {
     /// # Errors
     /// If an answer is missing or cannot be true; nothing has changed then. Also if the store fails.
     pub fn run(&self, answers: &Answers) -> Result<Vec<Status>, Error> {
+        // Try the answers in memory first, so that a wrong one changes nothing.
         self.found.rehearse(answers)?;
         if answers.all_stopped && !answers.issued.is_empty() {
             holders::check_stopped(&self.store)?;
@@ -158,6 +162,8 @@ impl Recovery {
                     None => server.client.assume_loss()?,
                 }
             }
+            // The store may have forgotten that the fleet uses a longer window. Wait for the
+            // address's.
             server.client.assume_named_window()?;
         }
 
@@ -174,9 +180,9 @@ impl Recovery {
         }
 
         // Either the operator or the address vouches that this server is not a stray copy.
-        let is_fleets_own =
+        let is_genuine_store =
             self.role != Role::Same || server.client.is_at_printed_place() == Some(true);
-        if is_fleets_own {
+        if is_genuine_store {
             server.client.adopt_server()?;
         }
         Ok(())
@@ -187,7 +193,7 @@ impl Recovery {
 fn refuse_unusable(server: &RemoteStore) -> Result<(), StoreError> {
     server.connection.refuse_separate_hosts()?;
     if server.simulated.is_none() {
-        server.refuse_damage()?;
+        server.require_primary_keys()?;
     }
     Ok(())
 }
@@ -196,8 +202,9 @@ fn refuse_unusable(server: &RemoteStore) -> Result<(), StoreError> {
 fn assume_role(server: &mut RemoteStore, role: Role) -> Result<Fleet, StoreError> {
     let is_at_printed_place = server.client.is_at_printed_place() == Some(true);
     if role == Role::NewFleet && is_at_printed_place {
-        // If a staging store was refreshed from production, it now has another fleet id, and this
-        // fails. The error's advice needs the address's place, which is removed below.
+        // This role is refused below in any case, but `inspect` may have a better error. If a
+        // staging store was refreshed from production, it reports the changed fleet id. Its advice
+        // needs the address's place, so call it before that is removed.
         server.client.inspect()?;
     }
 
@@ -219,17 +226,18 @@ fn assume_role(server: &mut RemoteStore, role: Role) -> Result<Fleet, StoreError
 
 /// The terms that the address has and `fleet` lacks. Fails if one is not safe to write back.
 fn find_lost_terms(server: &RemoteStore, fleet: &Fleet) -> Result<Vec<Difference>, StoreError> {
-    let named = server.client.named_terms();
-    let mut lost = named.differences(&fleet.into(), &server.flag());
+    let in_address = server.client.named_terms();
+    let mut lost = in_address.differences(&fleet.into(), &server.store_flag());
     lost.retain(|difference| difference.is_conflict);
 
-    // The address may be outdated instead of the store. So it may only take node ids away, and may
-    // change nothing that a recorded reserve depends on.
+    // A difference may also mean that the address is outdated, and the store is right. Writing the
+    // terms back must be safe then too. So it may only narrow the range, and may change nothing
+    // that a recorded reserve depends on.
     let has_reserve = fleet.reserve().is_some();
     for Difference { term, fact, advice, remedy, .. } in &lost {
         let is_safe = match term {
             Term::Id => true,
-            Term::Nodes => !has_reserve && narrows(fleet, named.nodes),
+            Term::Nodes => !has_reserve && narrows(fleet, in_address.nodes),
             _ => !has_reserve,
         };
         if !is_safe {

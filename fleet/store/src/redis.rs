@@ -52,8 +52,9 @@ pub(crate) struct RedisClient {
     connection: Mutex<Option<Link>>,
     prefix: String,
     scripts: Scripts,
-    /// See [`Client::is_visited`]. No other memory depends on it, so relaxed ordering is enough.
-    is_visited: AtomicBool,
+    /// See [`Client::is_visit_recorded`]. No other memory depends on it, so relaxed ordering is
+    /// enough.
+    is_visit_recorded: AtomicBool,
 }
 
 struct Scripts {
@@ -66,26 +67,26 @@ struct Scripts {
 }
 
 /// The prelude of each script. It reads the server's time and identity.
-const PRESENT: &str = include_str!("redis/present.lua");
+const COMMON_PRELUDE: &str = include_str!("redis/present.lua");
 
 /// The prelude of the scripts that search the records of blocks.
 const OVERLAPPING: &str = include_str!("redis/overlapping.lua");
 
 impl RedisClient {
     pub(crate) fn connect(address: &Address) -> Result<Arc<dyn Client>, Fault> {
-        let script = |text: &str| Script::new(&format!("{PRESENT}{text}"));
-        let searching = |text: &str| script(&format!("{OVERLAPPING}{text}"));
+        let script = |text: &str| Script::new(&format!("{COMMON_PRELUDE}{text}"));
+        let script_with_search = |text: &str| script(&format!("{OVERLAPPING}{text}"));
         let endpoint = Endpoint::new(address)?;
 
         Ok(Arc::new(Self {
             prefix: endpoint.key_prefix(address.prefix()),
             endpoint,
             connection: Mutex::new(None),
-            is_visited: AtomicBool::new(false),
+            is_visit_recorded: AtomicBool::new(false),
             scripts: Scripts {
-                read: searching(include_str!("redis/read.lua")),
+                read: script_with_search(include_str!("redis/read.lua")),
                 rewrite: script(include_str!("redis/rewrite.lua")),
-                acquire: searching(include_str!("redis/acquire.lua")),
+                acquire: script_with_search(include_str!("redis/acquire.lua")),
                 update: script(include_str!("redis/update.lua")),
                 read_sequences: script(include_str!("redis/read_sequences.lua")),
                 replace_sequence: script(include_str!("redis/replace_sequence.lua")),
@@ -103,8 +104,10 @@ impl RedisClient {
         self.run_on(self.connection().await?, script, hash, arguments).await
     }
 
-    /// Runs a script whose answer can grant a window. The answer counts only if no Sentinel names
-    /// another primary afterwards: see [`sentinels`].
+    /// Runs a script whose answer can allow this process to generate ids.
+    ///
+    /// After a failover, the old primary still accepts writes for some seconds. So the answer
+    /// counts only if no Sentinel names another primary afterwards: see [`sentinels`].
     async fn run_confirmed(
         &self,
         script: &Script,
@@ -133,7 +136,8 @@ impl RedisClient {
         call.arg(arguments);
 
         let answer = match call.invoke_async(&mut connection).await {
-            // The slot is migrating, and this key has left. `ASKING` lasts for one command.
+            // The cluster is migrating our keys, and this one is on the new shard already. That
+            // shard serves it only directly after `ASKING`, so load the script there first.
             Err(error) if error.code() == Some("ASK") => {
                 let mut importer = self.endpoint.follow(error).await?;
                 call.load_async(&mut importer).await?;
@@ -147,7 +151,7 @@ impl RedisClient {
             }
             answer => answer,
         };
-        self.checked(answer).await
+        self.handle_answer(answer).await
     }
 
     /// Finds the hashes of namespaces. Redis has no index of keys, so this goes through all keys.
@@ -157,7 +161,8 @@ impl RedisClient {
         self.scan(owner.clone(), search, &mut names).await?;
 
         // While a cluster migrates our slot, some keys are on the importing shard.
-        if let Some(importer) = self.checked(self.endpoint.importer(&mut owner).await).await? {
+        if let Some(importer) = self.handle_answer(self.endpoint.importer(&mut owner).await).await?
+        {
             self.scan(importer, search, &mut names).await?;
         }
         Ok(names)
@@ -181,7 +186,7 @@ impl RedisClient {
             let (next_cursor, keys) = match answer {
                 // The server refuses `SCAN`. A quick search may be incomplete.
                 Err(error) if search == Search::Quick && error.code().is_some() => break,
-                answer => self.checked(answer).await?,
+                answer => self.handle_answer(answer).await?,
             };
 
             for key in &keys {
@@ -203,13 +208,13 @@ impl RedisClient {
     }
 
     async fn has_field(&self, connection: Link, key: &str, field: &str) -> Result<bool, Fault> {
-        self.checked(self.endpoint.has_field(connection, key, field).await).await
+        self.handle_answer(self.endpoint.has_field(connection, key, field).await).await
     }
 
     /// Passes on an answer. A success restarts the request's timeout, and an error disconnects.
-    async fn checked<T>(&self, answer: redis::RedisResult<T>) -> Result<T, Fault> {
+    async fn handle_answer<T>(&self, answer: redis::RedisResult<T>) -> Result<T, Fault> {
         if answer.is_ok() {
-            request::note_answer();
+            request::restart_timeout();
         } else {
             // The server may be gone, so the next call opens a new connection.
             *self.connection.lock().await = None;
@@ -229,7 +234,7 @@ impl RedisClient {
         }
 
         let new = self.endpoint.connect().await?;
-        request::note_answer();
+        request::restart_timeout();
         Ok(connection.insert(new).clone())
     }
 
@@ -274,9 +279,10 @@ impl Client for RedisClient {
         self
     }
 
-    fn check(self: Arc<Self>, is_durable: bool, grant: String) -> Answer<Vec<Finding>> {
+    fn check(self: Arc<Self>, is_durable: bool, rights_remedy: String) -> Answer<Vec<Finding>> {
         Box::pin(async move {
-            check::findings(self.connection().await?, &self.prefix, is_durable, &grant).await
+            check::findings(self.connection().await?, &self.prefix, is_durable, &rights_remedy)
+                .await
         })
     }
 
@@ -284,10 +290,10 @@ impl Client for RedisClient {
         Box::pin(async move { Ok(hosts::ask(&self.endpoint).await) })
     }
 
-    fn leave_replica(self: Arc<Self>) -> Answer<bool> {
+    fn disconnect_if_replica(self: Arc<Self>) -> Answer<bool> {
         Box::pin(async move {
             let mut link = self.connection().await?;
-            let is_replica = self.checked(link.is_replica().await).await?;
+            let is_replica = self.handle_answer(link.is_replica().await).await?;
             if is_replica {
                 self.disconnect(&link).await;
             }
@@ -302,12 +308,12 @@ impl Client for RedisClient {
     fn has_safe_settings(self: Arc<Self>) -> Answer<Option<bool>> {
         Box::pin(async move {
             let settings = check::persistence(&mut self.connection().await?).await;
-            Ok(self.checked(settings).await?.is_safe())
+            Ok(self.handle_answer(settings).await?.is_safe())
         })
     }
 
-    fn is_visited(&self) -> bool {
-        self.is_visited.load(Ordering::Relaxed)
+    fn is_visit_recorded(&self) -> bool {
+        self.is_visit_recorded.load(Ordering::Relaxed)
     }
 
     fn read(self: Arc<Self>, namespace: Name, block: Option<Block>) -> Answer<Reading> {
@@ -379,6 +385,7 @@ impl Client for RedisClient {
                 arguments.push(format!("{stamp} {mark}", stamp = record.stamp, mark = record.mark));
             }
 
+            // Taking a block grants no time for ids yet, so the Sentinels need not confirm it.
             let answer = self.run(&self.scripts.acquire, namespace, arguments).await?;
             Ok(answer.first().and_then(|now| time(now)))
         })
@@ -405,13 +412,15 @@ impl Client for RedisClient {
 impl Shelves for RedisClient {
     fn entry<'a>(&'a self, shelf: Shelf, key: &'a str) -> Pending<'a, Entry> {
         Box::pin(async move {
-            // Each read of a note also fetches the last visit, which saves `is_visited` a request.
+            // Each read of a note also fetches the note that says which run of the server the fleet
+            // last used. `is_visit_recorded` then needs no request. The wanted entry comes last.
             let keys: &[&str] = if shelf == Shelf::Notes { &[VISIT, key] } else { &[key] };
             let mut entries = self.entries(shelf, keys).await?;
             if let [note, _wanted] = entries.as_slice() {
                 let visit = note.text.as_deref().and_then(Visit::parse);
-                let is_visited = visit.is_some_and(|visit| visit.run == run_of(&note.incarnation));
-                self.is_visited.store(is_visited, Ordering::Relaxed);
+                let is_visit_recorded =
+                    visit.is_some_and(|visit| visit.run == run_of(&note.incarnation));
+                self.is_visit_recorded.store(is_visit_recorded, Ordering::Relaxed);
             }
 
             Ok(entries.pop().ok_or("the answer is empty")?)

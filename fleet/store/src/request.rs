@@ -14,10 +14,10 @@ use crate::answer::{Answer, Fault};
 
 /// How long to wait for a server that is busy. The limit is generous, because a thousand clients may
 /// start at once and queue up behind each other.
-pub(crate) const BUSY_WITHIN: Duration = Duration::from_secs(30);
+pub(crate) const BUSY_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// How long a request may pause in all, because the server asks for that.
-const PATIENCE: Duration = Duration::from_secs(15);
+const PAUSE_BUDGET: Duration = Duration::from_secs(15);
 
 tokio::task_local! {
     static REQUEST: Request;
@@ -45,42 +45,42 @@ impl LastSuccess {
 }
 
 /// Why the last attempt to connect has failed. A request that times out during the retries reports it.
-pub(crate) type Obstacle = Arc<Mutex<Option<String>>>;
+pub(crate) type LastConnectError = Arc<Mutex<Option<String>>>;
 
 /// All times are by the monotonic clock.
 struct Request {
     begun: Duration,
     /// When the server last answered a part of this request.
-    answered: Cell<Duration>,
+    last_answer: Cell<Duration>,
     /// Whether the request waits for a connection that another request is using.
     is_queued: Cell<bool>,
     /// How much longer the request may [`pause`].
-    patience: Cell<Duration>,
+    pause_budget: Cell<Duration>,
     /// Set if the request shares its connection with others.
     last_success: OnceCell<Arc<LastSuccess>>,
     /// The number that identifies the request's SQL connection on the server.
     tag: Cell<Option<u64>>,
-    obstacle: Cell<Option<Obstacle>>,
+    connect_error: Cell<Option<LastConnectError>>,
 }
 
 impl Request {
     /// The time from which the limit counts.
     fn waits_since(&self) -> Duration {
-        let answered = self.answered.get();
+        let last_answer = self.last_answer.get();
         if !self.is_queued.get() {
-            return answered;
+            return last_answer;
         }
 
         // The queue moves with each success of another request. That counts as an answer, but only
-        // for `BUSY_WITHIN`.
+        // for `BUSY_TIMEOUT`.
         let queue_moved = self.last_success.get().map_or(self.begun, |success| success.get());
-        answered.max(queue_moved.min(self.begun + BUSY_WITHIN))
+        last_answer.max(queue_moved.min(self.begun + BUSY_TIMEOUT))
     }
 
     /// Why the request has no connection, if an attempt to connect has failed.
-    fn take_obstacle(&self) -> Option<String> {
-        let obstacle = self.obstacle.take()?;
-        obstacle.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    fn take_connect_error(&self) -> Option<String> {
+        let connect_error = self.connect_error.take()?;
+        connect_error.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 }
 
@@ -90,19 +90,19 @@ fn with_request<T>(action: impl FnOnce(&Request) -> T) -> Option<T> {
 }
 
 /// Runs a request, and drops it if the server is silent for `limit`.
-pub(crate) async fn limited<T>(
+pub(crate) async fn with_timeout<T>(
     limit: Duration,
     answer: impl Future<Output = Result<T, Fault>>,
 ) -> Result<T, Fault> {
     let begun = SystemClock.monotonic();
     let request = Request {
         begun,
-        answered: begun.into(),
+        last_answer: begun.into(),
         is_queued: false.into(),
-        patience: PATIENCE.into(),
+        pause_budget: PAUSE_BUDGET.into(),
         last_success: OnceCell::new(),
         tag: None.into(),
-        obstacle: None.into(),
+        connect_error: None.into(),
     };
     let time_left = || {
         let deadline = REQUEST.with(Request::waits_since) + limit;
@@ -118,7 +118,7 @@ pub(crate) async fn limited<T>(
             }
         }
 
-        Err(match REQUEST.with(Request::take_obstacle) {
+        Err(match REQUEST.with(Request::take_connect_error) {
             Some(why) => format!("no connection within {limit:?}: {why}").into(),
             None => format!("no answer within {limit:?}").into(),
         })
@@ -126,19 +126,20 @@ pub(crate) async fn limited<T>(
     REQUEST.scope(request, wait).await
 }
 
-/// Notes that the server has answered a part of the running request.
-pub(crate) fn note_answer() {
-    with_request(|request| request.answered.set(SystemClock.monotonic()));
+/// Restarts the running request's timeout, normally because the server has answered a part of it.
+pub(crate) fn restart_timeout() {
+    with_request(|request| request.last_answer.set(SystemClock.monotonic()));
 }
 
 /// Pauses as the server has asked, which does not count as its silence. Returns `false` at once if
-/// the request has too little patience left.
+/// the request has used up its budget for pauses.
 #[cfg(feature = "http")]
 pub(crate) async fn pause(time: Duration) -> bool {
     let begin_pause = |request: &Request| {
-        let Some(patience) = request.patience.get().checked_sub(time) else { return false };
-        request.patience.set(patience);
-        request.answered.set(SystemClock.monotonic() + time);
+        let Some(pause_budget) = request.pause_budget.get().checked_sub(time) else { return false };
+        request.pause_budget.set(pause_budget);
+        // Let the timeout count from the end of the pause.
+        request.last_answer.set(SystemClock.monotonic() + time);
         true
     };
 
@@ -151,16 +152,17 @@ pub(crate) async fn pause(time: Duration) -> bool {
 
 /// Sets how long the running request may pause in all.
 #[cfg(feature = "by-version")]
-pub(crate) fn set_patience(time: Duration) {
-    with_request(|request| request.patience.set(time));
+pub(crate) fn set_pause_budget(time: Duration) {
+    with_request(|request| request.pause_budget.set(time));
 }
 
 /// Waits for the connection. Each success of another request counts as an answer meanwhile.
-pub(crate) async fn queue<T>(turn: impl Future<Output = T>) -> T {
+pub(crate) async fn wait_in_queue<T>(turn: impl Future<Output = T>) -> T {
     with_request(|request| request.is_queued.set(true));
     let turn = turn.await;
     with_request(|request| {
-        request.answered.set(request.waits_since());
+        // Keep the extension of the timeout that the request has gained in the queue.
+        request.last_answer.set(request.waits_since());
         request.is_queued.set(false);
     });
     turn
@@ -168,8 +170,8 @@ pub(crate) async fn queue<T>(turn: impl Future<Output = T>) -> T {
 
 /// Notes where the running request can learn why it has no connection.
 #[cfg(any(feature = "postgres", feature = "mysql", feature = "sqlite"))]
-pub(crate) fn set_obstacle(obstacle: &Obstacle) {
-    with_request(|request| request.obstacle.set(Some(Arc::clone(obstacle))));
+pub(crate) fn watch_connect_errors(connect_error: &LastConnectError) {
+    with_request(|request| request.connect_error.set(Some(Arc::clone(connect_error))));
 }
 
 /// Notes the tag of the request's connection, so that each statement can carry it.

@@ -58,7 +58,7 @@ pub(crate) fn wait_for<T: Send + 'static>(
     let running = ended.wake_on_drop();
     handle()?.spawn(async move {
         // Sending fails only if the process is ending.
-        let _ = send.send(request::limited(limit, answer).await);
+        let _ = send.send(request::with_timeout(limit, answer).await);
         drop(running);
     });
 

@@ -48,10 +48,10 @@ impl RemoteStore {
     ///
     /// After a switchover, the former primary shows every sequence as stopped, also after a recovery.
     /// A process writes nothing to a stopped sequence, so no refused write would end its connection.
-    fn leaves_replica(&self, entries: &[Entry]) -> bool {
+    fn disconnect_if_stopped_on_replica(&self, entries: &[Entry]) -> bool {
         self.simulated.is_none()
             && entries.iter().any(|entry| moving::is_stopped(self, entry))
-            && self.connection.leave_replica()
+            && self.connection.disconnect_if_replica()
     }
 }
 
@@ -69,7 +69,11 @@ impl SequenceStore for RemoteStore {
     fn read(&self, key: &str) -> Result<Entry, Error> {
         let sequences = self.admitted_sequences()?;
         let entry = sequences.read(key)?;
-        if self.leaves_replica(slice::from_ref(&entry)) { sequences.read(key) } else { Ok(entry) }
+        if self.disconnect_if_stopped_on_replica(slice::from_ref(&entry)) {
+            sequences.read(key)
+        } else {
+            Ok(entry)
+        }
     }
 
     fn replace(&self, read: &Entry, text: &str) -> Result<bool, Error> {
@@ -84,7 +88,11 @@ impl SequenceStore for RemoteStore {
     fn entries(&self) -> Result<Vec<Entry>, Error> {
         let sequences = self.admitted_sequences()?;
         let entries = sequences.entries()?;
-        if self.leaves_replica(&entries) { sequences.entries() } else { Ok(entries) }
+        if self.disconnect_if_stopped_on_replica(&entries) {
+            sequences.entries()
+        } else {
+            Ok(entries)
+        }
     }
 
     fn now(&self) -> Result<UnixTime, Error> {

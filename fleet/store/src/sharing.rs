@@ -71,20 +71,20 @@ struct Connected {
 
 impl SharedClient {
     /// The client for a new handle with this address.
-    pub(crate) fn of(address: &Address) -> Arc<Self> {
+    pub(crate) fn for_address(address: &Address) -> Arc<Self> {
         let Some(key) = Key::of(address) else { return Arc::default() };
         let mut clients = CLIENTS.here().lock().unwrap_or_else(PoisonError::into_inner);
         clients.retain(|(_, client)| client.strong_count() > 0);
 
-        for (known_key, known) in clients.iter() {
-            if *known_key == key
-                && let Some(known) = known.upgrade()
+        for (existing_key, existing) in clients.iter() {
+            if *existing_key == key
+                && let Some(existing) = existing.upgrade()
             {
                 // A new handle examines the server again, as a new process would.
-                if let Some(connected) = &*known.connected() {
-                    connected.client.forget();
+                if let Some(connected) = &*existing.connected() {
+                    connected.client.clear_cache();
                 }
-                return known;
+                return existing;
             }
         }
 
@@ -104,6 +104,7 @@ impl SharedClient {
             return Ok(Arc::clone(&old.client));
         }
 
+        // This is the first request, or the last one has failed. Read the secrets' files again.
         let address = connected.as_ref().map_or(address, |old| &old.address).reread();
         let secrets = address.secrets();
         let _entered = runtime::enter()?;
@@ -121,8 +122,9 @@ impl SharedClient {
         Ok(Arc::clone(&new.client))
     }
 
-    /// Whether the server may be asked for its role now. If so, the caller must ask.
-    pub(crate) fn is_role_due(&self) -> bool {
+    /// Limits how often the server is asked whether it is a replica. Returns `true`, and notes the
+    /// time, if the caller may ask now.
+    pub(crate) fn claim_role_check(&self) -> bool {
         let mut asked = self.role_asked.lock().unwrap_or_else(PoisonError::into_inner);
         let now = SystemClock.monotonic();
         let is_due = asked.is_none_or(|asked| now >= asked + ROLE_EVERY);

@@ -69,8 +69,9 @@ impl RemoteStore {
         let uses_program_pool = address.url().is_empty();
         terms.may_rest = !uses_program_pool;
 
-        let named = options.terms;
-        Self::on(Connection::new(address, Arc::new(connect)), terms).naming(named)
+        let terms_in_address = options.terms;
+        Self::from_connection(Connection::new(address, Arc::new(connect)), terms)
+            .naming(terms_in_address)
     }
 
     /// A store with this address, whose requests go to a simulated server.
@@ -100,7 +101,7 @@ impl RemoteStore {
         self
     }
 
-    fn on(connection: Connection, terms: Terms) -> Self {
+    fn from_connection(connection: Connection, terms: Terms) -> Self {
         let connection = Arc::new(connection);
         Self {
             client: remote::Client::new(Arc::clone(&connection) as _, terms),
@@ -274,16 +275,16 @@ impl RemoteStore {
     /// If the name is not 1 to 40 ASCII letters, digits and `_`.
     pub fn named(self, name: &str) -> Result<Self, StoreError> {
         let address = self.connection.address.prefixed(name);
-        Ok(self.at(address.map_err(|why| self.failed("name tables", why.into()))?))
+        Ok(self.with_address(address.map_err(|why| self.failed("name tables", why.into()))?))
     }
 
     /// The same store with another address, and a connection of its own.
-    pub(crate) fn at(&self, address: Address) -> Self {
+    pub(crate) fn with_address(&self, address: Address) -> Self {
         let connection = Connection::new(address, Arc::clone(&self.connection.connect));
         Self {
             chosen_schema: self.chosen_schema.clone(),
             file: self.file.clone(),
-            ..Self::on(connection, self.client.terms)
+            ..Self::from_connection(connection, self.client.terms)
         }
     }
 

@@ -18,12 +18,12 @@ pub(crate) struct Certificates {
     /// The authorities to trust instead of the system's, with the path of their file: `ssl-ca`.
     pub(crate) authority: Option<(String, Vec<u8>)>,
     /// The client's certificate and its key: `ssl-cert` and `ssl-key`.
-    pub(crate) own: Option<(Vec<u8>, Vec<u8>)>,
+    pub(crate) client_identity: Option<(Vec<u8>, Vec<u8>)>,
 }
 
 impl Certificates {
     /// Reads the files. `is_encrypted` says whether the address asks for TLS.
-    pub(crate) fn of(address: &Address, is_encrypted: bool) -> Result<Self, Fault> {
+    pub(crate) fn read(address: &Address, is_encrypted: bool) -> Result<Self, Fault> {
         let read = |option: &str| match address.option(option) {
             None => Ok(None),
             Some(_) if !is_encrypted => Err(format!(
@@ -50,7 +50,10 @@ impl Certificates {
             return Err("a client's certificate needs both ssl-cert and ssl-key".into());
         }
 
-        Ok(Self { authority: address.option("ssl-ca").zip(authority), own: certificate.zip(key) })
+        Ok(Self {
+            authority: address.option("ssl-ca").zip(authority),
+            client_identity: certificate.zip(key),
+        })
     }
 
     /// The verifier of server certificates. Without an authority, it is the result of `otherwise`.
@@ -70,7 +73,7 @@ impl Certificates {
         &self,
         verifier: Arc<dyn ServerCertVerifier>,
     ) -> Result<ClientConfig, Fault> {
-        tls::config(verifier, self.own.as_ref(), rustls::DEFAULT_VERSIONS)
+        tls::config(verifier, self.client_identity.as_ref(), rustls::DEFAULT_VERSIONS)
     }
 }
 

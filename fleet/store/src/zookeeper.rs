@@ -51,8 +51,9 @@ pub(crate) struct ZooKeeper {
     session: Mutex<Option<Session>>,
     /// The time of the last write.
     clock: std::sync::Mutex<Option<ServerClock>>,
-    /// The root's ACL at the last read, if new nodes take it. A read precedes each new node.
-    inherited: std::sync::Mutex<Option<Vec<Acl>>>,
+    /// The root's ACL, which new nodes copy. It is `None` if the ACL is unreadable or unfit for
+    /// that. The root is read again before each node is created.
+    inherited_acl: std::sync::Mutex<Option<Vec<Acl>>>,
 }
 
 impl ZooKeeper {
@@ -70,7 +71,7 @@ impl ZooKeeper {
             root: format!("/{parent}/{prefix}").replace("//", "/"),
             session: Mutex::new(None),
             clock: std::sync::Mutex::new(None),
-            inherited: std::sync::Mutex::new(None),
+            inherited_acl: std::sync::Mutex::new(None),
         })))
     }
 
@@ -87,28 +88,28 @@ impl ZooKeeper {
             connector = connector.with_auth("digest", format!("{user}:{password}").as_bytes());
         }
         let new = connector.connect(&self.hosts).await?;
-        request::note_answer();
+        request::restart_timeout();
         Ok(session.insert(new).clone())
     }
 
     /// The ACL of a new root. If the address names a user, only that user has access.
-    fn own_acl(&self) -> Acls<'static> {
+    fn root_acl(&self) -> Acls<'static> {
         if self.login.is_some() { Acls::creator_all() } else { Acls::anyone_all() }
     }
 
     /// The ACL of any other new node. It is the root's, so that all logins of the fleet can use it.
-    fn new_acl(&self) -> Vec<Acl> {
-        let inherited = self.inherited.lock().unwrap_or_else(PoisonError::into_inner);
-        inherited.clone().unwrap_or_else(|| self.own_acl().to_vec())
+    fn child_acl(&self) -> Vec<Acl> {
+        let inherited_acl = self.inherited_acl.lock().unwrap_or_else(PoisonError::into_inner);
+        inherited_acl.clone().unwrap_or_else(|| self.root_acl().to_vec())
     }
 
     /// Reads the root's state, if it exists. The same request brings its ACL for new nodes.
-    async fn read_root(&self, session: &Session) -> Result<Option<Stat>, Fault> {
-        let mut inherited = None;
+    async fn read_root_and_cache_acl(&self, session: &Session) -> Result<Option<Stat>, Fault> {
+        let mut inherited_acl = None;
         let stat = match session.get_acl(&self.root).await {
             Ok((acl, stat)) => {
                 if acl.iter().all(may_inherit) {
-                    inherited = Some(acl);
+                    inherited_acl = Some(acl);
                 }
                 Some(stat)
             }
@@ -118,16 +119,16 @@ impl ZooKeeper {
             Err(error) => return Err(error.into()),
         };
 
-        *self.inherited.lock().unwrap_or_else(PoisonError::into_inner) = inherited;
+        *self.inherited_acl.lock().unwrap_or_else(PoisonError::into_inner) = inherited_acl;
         Ok(stat)
     }
 
-    fn namespace(&self, namespace: Name) -> String {
+    fn namespace_path(&self, namespace: Name) -> String {
         format!("{}/{namespace}", self.root)
     }
 
     fn path(&self, namespace: Name, block: Option<Key>) -> String {
-        let parent = self.namespace(namespace);
+        let parent = self.namespace_path(namespace);
         match block {
             Some(key) => format!("{parent}/{}", key.name()),
             None => parent,
@@ -136,7 +137,7 @@ impl ZooKeeper {
 
     /// Returns the path of the node that contains all entries of a shelf. It lies beside
     /// `self.root`, so that it survives if an operator deletes the node ids.
-    fn shelf(&self, shelf: Shelf) -> String {
+    fn shelf_path(&self, shelf: Shelf) -> String {
         format!("{}.{}", self.root, shelf.name())
     }
 
@@ -145,7 +146,7 @@ impl ZooKeeper {
     ///
     /// This also syncs the session, so later reads see all writes that the leader has made so far.
     async fn incarnation(&self, session: &Session, shelf: Shelf) -> Result<String, Fault> {
-        let parent = self.shelf(shelf);
+        let parent = self.shelf_path(shelf);
         session.sync(&parent).await?;
         match session.check_stat(&parent).await? {
             Some(stat) => Ok(stat.czxid.to_string()),
@@ -161,7 +162,7 @@ impl ZooKeeper {
         key: &str,
         incarnation: &str,
     ) -> Result<SequenceEntry, Fault> {
-        let path = format!("{}/{key}", self.shelf(shelf));
+        let path = format!("{}/{key}", self.shelf_path(shelf));
         Ok(match entry(session, &path).await? {
             Some(Entry { text, version }) => {
                 SequenceEntry::new(key, Some(text), incarnation).with_version(version)
@@ -180,14 +181,14 @@ impl ZooKeeper {
 
     /// Writes the root node to get the server's time. Later reads in this session see data that is
     /// at least as recent as this write.
-    async fn touch(&self) -> Result<Stat, Fault> {
+    async fn touch_root(&self) -> Result<Stat, Fault> {
         let session = self.session().await?;
         loop {
             match session.set_data(&self.root, b"", None).await {
-                Err(Error::NoNode) => create_empty(&session, &self.root, &self.own_acl()).await?,
+                Err(Error::NoNode) => create_empty(&session, &self.root, &self.root_acl()).await?,
                 Err(error) => return Err(error.into()),
                 Ok(stat) => {
-                    request::note_answer();
+                    request::restart_timeout();
                     self.record_write_time(&stat);
                     return Ok(stat);
                 }
@@ -208,13 +209,13 @@ fn connector() -> Result<Connector, Fault> {
     Ok(Session::connector().with_connection_timeout(CONNECT_WITHIN).with_fail_eagerly())
 }
 
-fn options(acl: &[Acl]) -> CreateOptions<'_> {
+fn create_options(acl: &[Acl]) -> CreateOptions<'_> {
     CreateMode::Persistent.with_acls(Acls::new(acl))
 }
 
 /// Creates a node without data, unless another client has just done so.
 async fn create_empty(session: &Session, path: &str, acl: &[Acl]) -> Result<(), Fault> {
-    match session.create(path, b"", &options(acl)).await {
+    match session.create(path, b"", &create_options(acl)).await {
         Ok(_) | Err(Error::NodeExists) => Ok(()),
         Err(error) => Err(error.into()),
     }
@@ -242,7 +243,7 @@ async fn children(session: &Session, path: &str) -> Result<Vec<String>, Fault> {
 async fn entry(session: &Session, path: &str) -> Result<Option<Entry>, Fault> {
     match session.get_data(path).await {
         Ok((data, stat)) => {
-            request::note_answer();
+            request::restart_timeout();
             Ok(Some(Entry { text: String::from_utf8(data)?, version: stat.version.to_string() }))
         }
         Err(Error::NoNode) => Ok(None),
@@ -254,7 +255,7 @@ impl Records for ZooKeeper {
     async fn read(&self, namespace: Name, block: Option<Block>) -> Result<Read, Fault> {
         let session = self.session().await?;
         let clock = *self.clock.lock().unwrap_or_else(PoisonError::into_inner);
-        let Some(mut root) = self.read_root(&session).await? else {
+        let Some(mut root) = self.read_root_and_cache_acl(&session).await? else {
             // The server is not prepared, and shows neither an identity nor its time.
             let now = SystemClock.wall();
             return Ok(Read { server: None, now, namespace: None, blocks: Vec::new() });
@@ -264,21 +265,21 @@ impl Records for ZooKeeper {
         let now = match clock {
             Some(clock) if block.is_some() => clock.now(&SystemClock),
             _ => {
-                root = self.touch().await?;
+                root = self.touch_root().await?;
                 UnixTime::from_millis(root.mtime)
             }
         };
 
-        let space = self.namespace(namespace);
-        let found = entry(&session, &space).await?;
+        let namespace_path = self.namespace_path(namespace);
+        let found = entry(&session, &namespace_path).await?;
         let names = match block {
             Some(block) => vec![Key::from(block).name()],
             None if found.is_none() => Vec::new(),
-            None => session.list_children(&space).await?,
+            None => session.list_children(&namespace_path).await?,
         };
 
         // All requests are sent before the first answer is awaited.
-        let paths: Vec<_> = names.iter().map(|name| format!("{space}/{name}")).collect();
+        let paths: Vec<_> = names.iter().map(|name| format!("{namespace_path}/{name}")).collect();
         let entries = try_join_all(paths.iter().map(|path| entry(&session, path))).await?;
 
         let mut blocks = Vec::new();
@@ -294,7 +295,7 @@ impl Records for ZooKeeper {
     }
 
     async fn prepare(&self) -> Result<(), Fault> {
-        self.touch().await.map(drop)
+        self.touch_root().await.map(drop)
     }
 
     async fn names(&self) -> Result<Vec<String>, Fault> {
@@ -318,8 +319,8 @@ impl Records for ZooKeeper {
         hosts::ask(&self.hosts).await
     }
 
-    async fn latest(&self, _read: &Read) -> Result<UnixTime, Fault> {
-        Ok(UnixTime::from_millis(self.touch().await?.mtime))
+    async fn latest_possible_time(&self, _read: &Read) -> Result<UnixTime, Fault> {
+        Ok(UnixTime::from_millis(self.touch_root().await?.mtime))
     }
 
     async fn write(&self, write: Write) -> Result<Option<UnixTime>, Fault> {
@@ -329,18 +330,18 @@ impl Records for ZooKeeper {
 
         let mut writer = session.new_multi_writer();
         if let Some(version) = &write.namespace_version {
-            writer.add_check_version(&self.namespace(write.namespace), version.parse()?)?;
+            writer.add_check_version(&self.namespace_path(write.namespace), version.parse()?)?;
         }
         match &write.replaces {
             Some(version) => writer.add_set_data(&path, data, Some(version.parse()?))?,
-            None => writer.add_create(&path, data, &options(&self.new_acl()))?,
+            None => writer.add_create(&path, data, &create_options(&self.child_acl()))?,
         }
 
         match writer.commit().await {
             Ok(done) => Ok(Some(match done.last() {
                 Some(MultiWriteResult::SetData { stat }) => self.record_write_time(stat),
                 // Some servers return no timestamp when they create a node.
-                _ => UnixTime::from_millis(self.touch().await?.mtime),
+                _ => UnixTime::from_millis(self.touch_root().await?.mtime),
             })),
             // A record has changed since the read.
             Err(MultiWriteError::OperationFailed {
@@ -369,16 +370,16 @@ impl Shelves for ZooKeeper {
     ) -> Pending<'a, bool> {
         Box::pin(async move {
             let session = self.session().await?;
-            let parent = self.shelf(shelf);
+            let parent = self.shelf_path(shelf);
             let lacks_shelf = read.incarnation.is_empty();
             if lacks_shelf || read.text.is_none() {
                 // The new node takes the root's present ACL. If the read fails, the last one serves.
-                _ = self.read_root(&session).await;
+                _ = self.read_root_and_cache_acl(&session).await;
             }
 
             if lacks_shelf {
                 // The caller must read again, to learn the new shelf's incarnation.
-                create_empty(&session, &parent, &self.new_acl()).await?;
+                create_empty(&session, &parent, &self.child_acl()).await?;
                 return Ok(false);
             }
 
@@ -389,7 +390,9 @@ impl Shelves for ZooKeeper {
                     let version = read.version.parse()?;
                     session.set_data(&path, data, Some(version)).await.map(drop)
                 }
-                None => session.create(&path, data, &options(&self.new_acl())).await.map(drop),
+                None => {
+                    session.create(&path, data, &create_options(&self.child_acl())).await.map(drop)
+                }
             };
 
             match written {
@@ -411,7 +414,7 @@ impl Shelves for ZooKeeper {
         Box::pin(async move {
             let session = self.session().await?;
             let incarnation = self.incarnation(&session, Shelf::Sequences).await?;
-            let keys = children(&session, &self.shelf(Shelf::Sequences)).await?;
+            let keys = children(&session, &self.shelf_path(Shelf::Sequences)).await?;
             let reads = keys
                 .iter()
                 .map(|key| self.shelf_entry(&session, Shelf::Sequences, key, &incarnation));

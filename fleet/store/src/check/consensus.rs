@@ -10,26 +10,26 @@ pub(crate) struct Cluster {
     /// The operations that the user may not do.
     pub(crate) denied: Option<Vec<&'static str>>,
     /// The records that the user may not use, although it may use others.
-    pub(crate) barred: Option<Barred>,
+    pub(crate) inaccessible: Option<Inaccessible>,
     /// An alarm that stops writes.
     pub(crate) alarm: Option<String>,
     /// Which losses of data idgen can notice on this server.
     pub(crate) losses: Finding,
     /// The findings that only this kind of server has.
-    pub(crate) own: Vec<Finding>,
+    pub(crate) extra_findings: Vec<Finding>,
 }
 
 /// Some records that a user may not use. A process that needs none of them still works.
-pub(crate) struct Barred {
+pub(crate) struct Inaccessible {
     /// The topic of those records.
     pub(crate) topic: &'static str,
     pub(crate) fact: String,
 }
 
 impl Cluster {
-    /// `grant` is the remedy for missing rights.
-    pub(crate) fn findings(self, grant: &str) -> Vec<Finding> {
-        let Self { product, voters, denied, barred, alarm, losses, own } = self;
+    /// `rights_remedy` is the remedy for missing rights.
+    pub(crate) fn findings(self, rights_remedy: &str) -> Vec<Finding> {
+        let Self { product, voters, denied, inaccessible, alarm, losses, extra_findings } = self;
         let product = product.trim_end();
 
         let server = match alarm {
@@ -45,14 +45,18 @@ impl Cluster {
         };
 
         let rights = match denied.map(|denied| denied.join(", ")) {
-            None => Finding::unknown("rights", "the server does not tell", grant),
-            Some(denied) if denied.is_empty() && barred.is_some() => {
-                Finding::warning("rights", "the user may use only some of the records", grant)
-            }
+            None => Finding::unknown("rights", "the server does not tell", rights_remedy),
+            Some(denied) if denied.is_empty() && inaccessible.is_some() => Finding::warning(
+                "rights",
+                "the user may use only some of the records",
+                rights_remedy,
+            ),
             Some(denied) if denied.is_empty() => {
                 Finding::ok("rights", "the user may read and write")
             }
-            Some(denied) => Finding::fault("rights", format!("the user may not {denied}"), grant),
+            Some(denied) => {
+                Finding::fault("rights", format!("the user may not {denied}"), rights_remedy)
+            }
         };
 
         let replicas = match voters {
@@ -67,7 +71,8 @@ impl Cluster {
         );
 
         let all = [server, rights, Finding::ok("replicas", replicas), durability, losses];
-        let barred = barred.map(|Barred { topic, fact }| Finding::fault(topic, fact, grant));
-        all.into_iter().chain(barred).chain(own).collect()
+        let inaccessible = inaccessible
+            .map(|Inaccessible { topic, fact }| Finding::fault(topic, fact, rights_remedy));
+        all.into_iter().chain(inaccessible).chain(extra_findings).collect()
     }
 }

@@ -16,33 +16,33 @@ pub(crate) struct Durability {
     /// The settings that the server does not show.
     hidden: Vec<String>,
     /// If a replica can lag, the change that makes a failover safe.
-    lag: Option<&'static str>,
+    lag_remedy: Option<&'static str>,
 }
 
 impl Durability {
     /// Notes a setting that must have one of the `wanted` values.
-    pub(crate) fn needs(&mut self, name: &str, value: Option<&str>, wanted: &[&str]) {
+    pub(crate) fn check_setting(&mut self, name: &str, value: Option<&str>, wanted: &[&str]) {
         let change = format!("set {name} to {}", wanted.join(" or "));
         match value {
             Some(value) if wanted.contains(&value) => self.safe.push(format!("{name} is {value}")),
-            Some(value) => self.loses(&format!("{name} is {value}"), &change),
-            None => self.hides(name),
+            Some(value) => self.add_unsafe_setting(&format!("{name} is {value}"), &change),
+            None => self.add_hidden_setting(name),
         }
     }
 
     /// Notes a setting that can lose writes, and the change that it needs.
-    pub(crate) fn loses(&mut self, fact: &str, change: &str) {
+    pub(crate) fn add_unsafe_setting(&mut self, fact: &str, change: &str) {
         self.unsafe_settings.push(Concern::new(fact, change));
     }
 
     /// Notes a setting that the server does not show.
-    pub(crate) fn hides(&mut self, name: &str) {
+    pub(crate) fn add_hidden_setting(&mut self, name: &str) {
         self.hidden.push(name.into());
     }
 
     /// Notes a replica that can lag. That loses writes only if the replica takes over.
-    pub(crate) const fn lags(&mut self, change: &'static str) {
-        self.lag = Some(change);
+    pub(crate) const fn add_lagging_replica(&mut self, change: &'static str) {
+        self.lag_remedy = Some(change);
     }
 
     /// Whether all settings are safe; `None` if only hidden ones could be unsafe.
@@ -56,11 +56,11 @@ impl Durability {
         }
     }
 
-    /// `is_declared` tells whether the address has `durable=true`.
-    pub(crate) fn finding(self, is_declared: bool) -> Finding {
+    /// `claims_durable` tells whether the address has `durable=true`.
+    pub(crate) fn finding(self, claims_durable: bool) -> Finding {
         let mut changes: Vec<_> =
             self.unsafe_settings.iter().map(|setting| setting.remedy.clone()).collect();
-        changes.extend(self.lag.map(String::from));
+        changes.extend(self.lag_remedy.map(String::from));
         changes.extend(self.hidden.iter().map(|name| format!("let the server show {name}")));
 
         let restarts = if changes.is_empty() {
@@ -68,15 +68,15 @@ impl Durability {
         } else {
             Restarts::Lossy(changes.join(", "))
         };
-        Finding { restarts: Some(restarts), ..self.verdict(is_declared) }
+        Finding { restarts: Some(restarts), ..self.verdict(claims_durable) }
     }
 
-    fn verdict(self, is_declared: bool) -> Finding {
+    fn verdict(self, claims_durable: bool) -> Finding {
         if !self.unsafe_settings.is_empty() {
-            return self.unsafe_verdict(is_declared);
+            return self.unsafe_verdict(claims_durable);
         }
 
-        if is_declared && let Some(change) = self.lag {
+        if claims_durable && let Some(change) = self.lag_remedy {
             let fact = "the address says durable=true, but a replica can lag; if it takes over, \
                 numbers can repeat";
             return Finding::warning(TOPIC, fact, format!("remove durable=true, or {change}"));
@@ -88,7 +88,7 @@ impl Durability {
         }
 
         let safe = self.safe.join(", ");
-        if is_declared {
+        if claims_durable {
             Finding::ok(TOPIC, format!("durable=true fits: {safe}"))
         } else {
             Finding::ok(TOPIC, format!("{safe}; {STOPS}")).with_remedy(
@@ -97,13 +97,13 @@ impl Durability {
         }
     }
 
-    /// Unsafe settings are a fault only if the address denies them.
-    fn unsafe_verdict(self, is_declared: bool) -> Finding {
+    /// Unsafe settings are a fault only with `durable=true`. Without it, sequences stop in time.
+    fn unsafe_verdict(self, claims_durable: bool) -> Finding {
         let (facts, changes): (Vec<_>, Vec<_>) =
             self.unsafe_settings.into_iter().map(|Concern { fact, remedy }| (fact, remedy)).unzip();
         let facts = facts.join(", ");
         let changes = changes.join(", ");
-        if !is_declared {
+        if !claims_durable {
             return Finding::ok(TOPIC, format!("the server can lose writes ({facts}), so {STOPS}"));
         }
 

@@ -1,7 +1,7 @@
 //! Checks the permissions, disk space and locks that a state folder and a SQLite file need.
 //!
 //! A state folder has a subfolder for each namespace of ids, and one for each *shelf*: the sequences,
-//! and the notes about the fleet. A path is *barred* if this user may not use it.
+//! and the notes about the fleet.
 
 use std::fs;
 use std::hash::{BuildHasher, RandomState};
@@ -15,24 +15,25 @@ use crate::shelf::Shelf;
 const TOPIC: &str = "rights";
 
 /// The findings for a state folder, and for what other users may have created in it.
-pub(super) fn of_folder(folder: &Path) -> Vec<Finding> {
+pub(super) fn folder_findings(folder: &Path) -> Vec<Finding> {
     let mut findings = vec![rights_in(folder)];
-    let barred = Vec::from_iter(children(folder).iter().filter_map(|child| of_subfolder(child)));
-    if !barred.is_empty() {
-        // Do not also report that the user may write.
+    let inaccessible =
+        Vec::from_iter(children(folder).iter().filter_map(|child| check_subfolder(child)));
+    if !inaccessible.is_empty() {
+        // "This user may write" would contradict these findings. It is the one without a remedy.
         findings.retain(|finding| finding.remedy.is_some());
     }
 
-    findings.extend(barred);
-    findings.extend(lack_of_room(folder));
-    findings.extend(lack_of_locks(folder));
+    findings.extend(inaccessible);
+    findings.extend(check_disk_space(folder));
+    findings.extend(check_locking(folder));
     findings
 }
 
-fn of_subfolder(subfolder: &Path) -> Option<Finding> {
+fn check_subfolder(subfolder: &Path) -> Option<Finding> {
     const REMEDY: &str = "let its owner give a group of all users the right to write: \
         `chgrp -R GROUP` and `chmod -R g+rwX` on the state folder, and `chmod g+s` on each folder";
-    let fact = format!("this user may not use {}", barred_in(subfolder)?.display());
+    let fact = format!("this user may not use {}", first_inaccessible(subfolder)?.display());
 
     // Nothing shows whether an empty folder, such as `backup`, is meant for idgen.
     let is_empty = fs::read_dir(subfolder).is_ok_and(|mut files| files.next().is_none());
@@ -45,8 +46,9 @@ fn of_subfolder(subfolder: &Path) -> Option<Finding> {
 
 /// Reports a file system that grants one exclusive lock twice. Locks that work only within one
 /// container or machine pass this test.
-fn lack_of_locks(folder: &Path) -> Option<Finding> {
+fn check_locking(folder: &Path) -> Option<Finding> {
     let folder = nearest_existing(folder);
+    // A random name keeps concurrent checks apart.
     let path = folder.join(format!("idgen-check.{:x}", RandomState::new().hash_one(())));
     // Other findings say why no file can be created.
     let first = fs::File::create_new(&path).ok()?;
@@ -82,7 +84,7 @@ pub(crate) fn of_database(file: &Path) -> Vec<Finding> {
     } else {
         rights_in(file)
     };
-    [rights].into_iter().chain(lack_of_room(file)).collect()
+    [rights].into_iter().chain(check_disk_space(file)).collect()
 }
 
 /// Whether this process may write to a folder or a file, or may create it.
@@ -99,12 +101,13 @@ fn rights_in(path: &Path) -> Finding {
     }
 }
 
-/// The subfolder itself or a file in it, if every process needs that and this user may not use it.
-/// A node id's own files do not count, because a process passes over those.
-fn barred_in(subfolder: &Path) -> Option<PathBuf> {
+/// Finds a path that every process needs and this user may not use: the subfolder itself, or a file
+/// in it. The files of a single node id do not count, because a process can take another one.
+fn first_inaccessible(subfolder: &Path) -> Option<PathBuf> {
     let name = subfolder.file_name()?.to_str()?;
     let is_shelf = is_shelf(subfolder);
     let files = children(subfolder);
+    // A folder that this user cannot list looks empty, and may be a namespace too.
     let is_namespace = Name::try_new(name).is_ok()
         && (files.is_empty() || subfolder.join("namespace.json").exists());
     if !subfolder.is_dir() || !(is_shelf || is_namespace) {
@@ -116,11 +119,11 @@ fn barred_in(subfolder: &Path) -> Option<PathBuf> {
 
     let is_needed_by_all =
         |file: &Path| is_shelf || file.file_stem().is_some_and(|stem| stem == "namespace");
-    files.into_iter().find(|file| is_needed_by_all(file) && is_barred_file(file))
+    files.into_iter().find(|file| is_needed_by_all(file) && is_inaccessible_file(file))
 }
 
 /// A lock file must be writable. A record only needs to be readable, because writers replace it.
-fn is_barred_file(file: &Path) -> bool {
+fn is_inaccessible_file(file: &Path) -> bool {
     match file.extension().and_then(|extension| extension.to_str()) {
         Some("lock") => !may_use(file),
         Some("json" | "record") => fs::File::open(file).is_err(),
@@ -149,8 +152,8 @@ fn nearest_existing(path: &Path) -> &Path {
 fn may_use(path: &Path) -> bool {
     use rustix::fs::{Access, access};
 
-    let entering = if path.is_dir() { Access::EXEC_OK } else { Access::READ_OK };
-    access(path, Access::WRITE_OK | entering).is_ok()
+    let read_or_enter = if path.is_dir() { Access::EXEC_OK } else { Access::READ_OK };
+    access(path, Access::WRITE_OK | read_or_enter).is_ok()
 }
 
 #[cfg(not(unix))]
@@ -160,7 +163,7 @@ fn may_use(path: &Path) -> bool {
 
 /// Reports a full disk.
 #[cfg(unix)]
-fn lack_of_room(path: &Path) -> Option<Finding> {
+fn check_disk_space(path: &Path) -> Option<Finding> {
     let existing = nearest_existing(path);
     // Without statistics, nothing shows that the disk is full.
     let disk = rustix::fs::statvfs(existing).ok()?;
@@ -179,6 +182,6 @@ fn lack_of_room(path: &Path) -> Option<Finding> {
 }
 
 #[cfg(not(unix))]
-fn lack_of_room(_: &Path) -> Option<Finding> {
+fn check_disk_space(_: &Path) -> Option<Finding> {
     None
 }

@@ -110,7 +110,7 @@ impl Finding {
     }
 
     /// Ends the remedy with this subcommand of `idgen`.
-    pub(crate) fn running(self, command: impl Into<String>) -> Self {
+    pub(crate) fn with_command(self, command: impl Into<String>) -> Self {
         Self { command: Some(command.into()), ..self }
     }
 

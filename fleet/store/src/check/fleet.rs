@@ -42,7 +42,7 @@ pub(crate) fn findings(store: &dyn Records, address: Option<ServerAddress<'_>>) 
     // A complete search can be forbidden, as on Redis without `SCAN`. The quick one then serves.
     let names = store.namespaces().or_else(|_| store.likely_namespaces());
 
-    let mut findings = vec![door(&fleet.door)];
+    let mut findings = vec![move_finding(&fleet.door)];
     match address {
         Some(address) => {
             let is_unused = names.as_ref().is_ok_and(Vec::is_empty);
@@ -51,24 +51,25 @@ pub(crate) fn findings(store: &dyn Records, address: Option<ServerAddress<'_>>) 
         None => findings.push(range(fleet.nodes)),
     }
 
-    let own_margins = address.map(|address| address.terms.margins);
-    match names.and_then(|names| namespaces(store, &names, &fleet, own_margins)) {
+    let client_margins = address.map(|address| address.terms.margins);
+    match names.and_then(|names| namespaces(store, &names, &fleet, client_margins)) {
         Ok(found) => findings.extend(found),
         Err(error) => findings.push(failure(NAMESPACES, &error)),
     }
     findings
 }
 
-/// The findings for a store that does not exist yet. `named` are the terms of its address.
-pub(crate) fn findings_without_records(named: &FleetTerms, flag: &str) -> Vec<Finding> {
+/// The findings for a store that does not exist yet. `in_address` are the terms of its address.
+pub(crate) fn findings_without_records(in_address: &FleetTerms, flag: &str) -> Vec<Finding> {
     let is_unused = true;
-    let mut findings = terms(&Fleet::default(), &FleetTerms::default(), named, is_unused, flag);
-    findings.push(door(&Door::default()));
+    let mut findings =
+        compare_terms(&Fleet::default(), &FleetTerms::default(), in_address, is_unused, flag);
+    findings.push(move_finding(&Door::default()));
     findings
 }
 
-/// Like [`terms`], with the details that need further reads. If one of those fails, the detail is left
-/// out; the finding about namespaces reports a store that cannot be read.
+/// Like [`compare_terms`], with the details that need further reads. If one of those fails, the
+/// detail is left out; the finding about namespaces reports a store that cannot be read.
 fn terms_of_server(
     store: &dyn Records,
     fleet: &Fleet,
@@ -76,9 +77,10 @@ fn terms_of_server(
     flag: &str,
 ) -> Vec<Finding> {
     let recorded = fleet::terms(store).unwrap_or_else(|_| fleet.into());
-    let mut findings = terms(fleet, &recorded, &store.named_terms(), is_unused, flag);
+    let mut findings = compare_terms(fleet, &recorded, &store.named_terms(), is_unused, flag);
 
-    let is_other_fleet = fleet.id.zip(store.pinned()).is_some_and(|(id, named)| id != named);
+    let id_in_address = store.pinned();
+    let is_other_fleet = fleet.id.is_some() && id_in_address.is_some() && fleet.id != id_in_address;
     for finding in &mut findings {
         if finding.topic == "identity" && is_other_fleet {
             finding.remedy = Some(fleet::advice_for_other_fleet(store, fleet));
@@ -92,18 +94,19 @@ fn terms_of_server(
     findings
 }
 
-/// Compares the `recorded` terms with those `named` in the address, and returns one finding for each
+/// Compares the `recorded` terms with those `in_address`, and returns one finding for each
 /// term. `is_unused` tells whether the store has no namespace.
-fn terms(
+fn compare_terms(
     fleet: &Fleet,
     recorded: &FleetTerms,
-    named: &FleetTerms,
+    in_address: &FleetTerms,
     is_unused: bool,
     flag: &str,
 ) -> Vec<Finding> {
     let mut findings = vec![identity(fleet, is_unused), range(fleet.nodes), reserve(fleet)];
 
-    for Difference { term, is_conflict, fact, advice, .. } in named.differences(recorded, flag) {
+    for Difference { term, is_conflict, fact, advice, .. } in in_address.differences(recorded, flag)
+    {
         // The address need not name a reserve that is not open.
         if term == Term::Reserve && !is_conflict && fleet.open_reserve().is_none() {
             continue;
@@ -122,9 +125,10 @@ fn terms(
             Term::Nodes | Term::Reserve if is_unused && fleet.nodes.is_none() => {
                 Finding::ok(topic, "none yet; the first process records the one of the address")
             }
-            // A process accepts the window of a vote, whatever its address says.
+            // The fleet can vote for a longer window. Processes then use it whatever their address
+            // says, so the difference stops none of them.
             Term::Window => Finding::warning(topic, fact, advice),
-            Term::Reserve if named.id.is_none() => Finding::fault(topic, fact, advice),
+            Term::Reserve if in_address.id.is_none() => Finding::fault(topic, fact, advice),
             _ if is_conflict => Finding::fault(topic, fact, advice),
             _ => Finding::warning(topic, fact, advice),
         });
@@ -155,6 +159,7 @@ fn fault_from_message(topic: &'static str, message: &str) -> Finding {
 }
 
 fn identity(fleet: &Fleet, is_unused: bool) -> Finding {
+    // Each remedy ends in mid-sentence, because `with_command` appends the command.
     let remedy = match fleet.id {
         Some(id) => return Finding::ok("identity", format!("fleet {id}, which the address names")),
         // An emptied server looks new, and `store setup` would declare that it is.
@@ -165,7 +170,7 @@ fn identity(fleet: &Fleet, is_unused: bool) -> Finding {
         None => "deploy the address from one run of",
     };
     let fact = "none; a mistyped address would begin a second fleet";
-    Finding::warning("identity", fact, remedy).running("store setup")
+    Finding::warning("identity", fact, remedy).with_command("store setup")
 }
 
 fn range(nodes: Option<Nodes>) -> Finding {
@@ -181,15 +186,15 @@ fn reserve(fleet: &Fleet) -> Finding {
         return Finding::ok(TOPIC, "none, so ids stop within a window if the server is away");
     };
 
-    if let Some(over) = fleet.end_of_reserve() {
-        let fact = format!("ended; its windows last until {over}");
+    if let Some(end) = fleet.end_of_reserve() {
+        let fact = format!("ended; its windows last until {end}");
         let remedy =
             "only after that time, remove outage= and reserve= from every address, and run";
-        Finding::warning(TOPIC, fact, remedy).running("store reserve off")
+        Finding::warning(TOPIC, fact, remedy).with_command("store reserve off")
     } else if fleet.open_reserve().is_none() {
         let fact = format!("{reserve} is not open, and its node ids are still set aside");
         let remedy = "run the interrupted command again, or end the reserve with";
-        Finding::warning(TOPIC, fact, remedy).running("store reserve off")
+        Finding::warning(TOPIC, fact, remedy).with_command("store reserve off")
     } else {
         Finding::ok(TOPIC, reserve.to_string())
     }
@@ -200,9 +205,11 @@ fn waiting_reserve(store: &dyn Records, fleet: &Fleet) -> Result<Option<Finding>
     let Some((reserve, _)) = fleet.open_reserve() else { return Ok(None) };
 
     let mut last_end = None;
+    // The reserve keeps its records in a companion of each ordinary namespace.
     for usual in store.used_namespaces()?.into_iter().filter(|&name| !Reserve::is_namespace(name)) {
         let Some(contents) = store.contents(reserve.namespace(usual))? else { continue };
-        // A loss that no process has recorded has the time of each read, so its wait would never end.
+        // Until a process records a loss, each read reports it as having happened just now. The end
+        // of its wait would move with every check, so leave it out.
         if contents.last_loss != Some(contents.now) {
             last_end = last_end.max(contents.end_of_wait());
         }
@@ -217,7 +224,7 @@ fn waiting_reserve(store: &dyn Records, fleet: &Fleet) -> Result<Option<Finding>
     }))
 }
 
-fn door(door: &Door) -> Finding {
+fn move_finding(door: &Door) -> Finding {
     let again = "wait for `idgen store move`, or run it again if it was interrupted";
     match door {
         Door::Open => Finding::ok("move", "not sealed, and no move under way"),
@@ -238,31 +245,31 @@ fn namespaces(
     store: &dyn Records,
     names: &[Name],
     fleet: &Fleet,
-    own_margins: Option<Margins>,
+    client_margins: Option<Margins>,
 ) -> Result<Vec<Finding>, StoreError> {
     let mut report = NamespaceReport::default();
-    let mut spares = 0;
+    let mut unused_count = 0;
     for &name in names.iter().filter(|&&name| !Reserve::is_namespace(name)) {
         let Some(contents) = store.contents(name)? else { continue };
 
         // A setup prepares many namespaces that stay unused. Only count those.
-        let is_spare = contents.nodes.is_empty() && names.len() > MOST_NAMES;
-        if is_spare {
-            spares += 1;
+        let is_only_counted = contents.nodes.is_empty() && names.len() > MOST_NAMES;
+        if is_only_counted {
+            unused_count += 1;
         } else {
             report.add_usage(name, &contents, fleet);
         }
 
         if let Some(recorded) = contents.margins
-            && let Some(own) = own_margins
+            && let Some(of_client) = client_margins
         {
-            report.compare_margins(name, recorded, own);
+            report.compare_margins(name, recorded, of_client);
         }
     }
 
     let NamespaceReport { mut listed, problems } = report;
-    if spares > 0 {
-        listed.push(format!("{spares} prepared and unused"));
+    if unused_count > 0 {
+        listed.push(format!("{unused_count} prepared and unused"));
     }
     let summary = if listed.is_empty() { "none yet".into() } else { listed.join(", ") };
 
@@ -293,7 +300,7 @@ impl NamespaceReport {
             Err(why) => {
                 let fact = format!("{name} has no node id in the store's range: {why}");
                 let fault = Finding::fault(NAMESPACES, fact, "change the range with");
-                self.problems.push(fault.running("store range RANGE"));
+                self.problems.push(fault.with_command("store range RANGE"));
                 return;
             }
         };
@@ -314,13 +321,15 @@ impl NamespaceReport {
         if u128::from(held) >= all {
             let fact = format!("{name} has no free node id");
             let remedy = "stop a process, or widen the range; see";
-            self.problems.push(Finding::warning(NAMESPACES, fact, remedy).running("node list"));
+            self.problems
+                .push(Finding::warning(NAMESPACES, fact, remedy).with_command("node list"));
         }
     }
 
     /// Warns if a namespace allows other clock skews than this client would.
-    fn compare_margins(&mut self, name: Name, recorded: Margins, own: Margins) {
-        if recorded.max_skew == own.max_skew && recorded.server_skew == own.server_skew {
+    fn compare_margins(&mut self, name: Name, recorded: Margins, of_client: Margins) {
+        if recorded.max_skew == of_client.max_skew && recorded.server_skew == of_client.server_skew
+        {
             return;
         }
 
@@ -340,7 +349,7 @@ fn shortfall(Shortfall { stops_ids, fact, .. }: Shortfall) -> Finding {
     } else {
         Finding::warning(NAMESPACES, format!("{fact}, so an outage stops its ids"), remedy)
     };
-    finding.running("fleet propose --nodes all")
+    finding.with_command("fleet propose --nodes all")
 }
 
 /// Checks whether all sequences can issue numbers.
@@ -364,11 +373,11 @@ fn examine_sequences(store: Arc<dyn SequenceStore>) -> Result<Vec<Finding>, Erro
 
     let mut findings = Vec::new();
     if let Some(fact) = list_in_state(&all, State::Stopped) {
-        findings.push(Finding::fault(SEQUENCES, fact, "run").running("store recover"));
+        findings.push(Finding::fault(SEQUENCES, fact, "run").with_command("store recover"));
     }
     if let Some(fact) = list_in_state(&all, State::Exhausted) {
         let fault = Finding::fault(SEQUENCES, fact, "raise the limit with");
-        findings.push(fault.running("sequence set NAME N --limit LIMIT"));
+        findings.push(fault.with_command("sequence set NAME N --limit LIMIT"));
     }
     if findings.is_empty() {
         findings.push(all_ready(all.len(), survey));
@@ -404,7 +413,7 @@ fn all_ready(count: usize, survey: Survey) -> Finding {
     if survey.loss.is_some() && !survey.is_sealed {
         let fact =
             format!("{count} ready; new names are refused, because sequences may be missing");
-        Finding::warning(SEQUENCES, fact, "run").running("store recover")
+        Finding::warning(SEQUENCES, fact, "run").with_command("store recover")
     } else if count == 0 {
         Finding::ok(SEQUENCES, "none yet")
     } else {
@@ -417,15 +426,15 @@ pub(crate) fn clock(
     server: UnixTime,
     asked: UnixTime,
     answered: UnixTime,
-    step: Duration,
+    resolution: Duration,
 ) -> Finding {
     let seconds_between =
         |start: UnixTime, end: UnixTime| (end.as_nanos() - start.as_nanos()) as f64 / 1e9;
 
     // Only a time outside the request proves a difference. The server rounds its time down to a
-    // multiple of `step`.
+    // multiple of `resolution`.
     let ahead = seconds_between(answered, server);
-    let behind = seconds_between(server, asked) - step.as_secs_f64();
+    let behind = seconds_between(server, asked) - resolution.as_secs_f64();
     let apart = ahead.max(behind);
     let way = if ahead > behind { "ahead of" } else { "behind" };
 
@@ -446,9 +455,9 @@ mod tests {
 
     #[test]
     fn a_slow_answer_or_a_coarse_clock_is_no_difference() {
-        let level = |server, answered, step| {
+        let level = |server, answered, resolution| {
             let [server, asked, answered] = [server, 100_000, answered].map(UnixTime::from_millis);
-            clock(server, asked, answered, Duration::from_secs(step)).level
+            clock(server, asked, answered, Duration::from_secs(resolution)).level
         };
         assert_eq!(level(102_500, 103_000, 0), Level::Ok);
         assert_eq!(level(98_500, 100_001, 1), Level::Ok);

@@ -119,6 +119,6 @@ fn separate(names: &str, evidence: &str) -> Concern {
 async fn in_time<T>(step: impl Future<Output = Result<T, Fault>>) -> Result<T, Fault> {
     let answer = tokio::time::timeout(STEP_WITHIN, step).await;
     // Even a silent host must not use up the time limit of the whole request.
-    crate::request::note_answer();
+    crate::request::restart_timeout();
     answer.unwrap_or_else(|_| Err(format!("no answer within {STEP_WITHIN:?}").into()))
 }

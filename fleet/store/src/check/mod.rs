@@ -49,7 +49,8 @@ const TOPICS: [&str; 17] = [
 ];
 
 /// The danger of a replica that the primary does not wait for.
-pub(crate) const SPLIT: &str = "a primary that is cut off keeps granting node ids after a failover";
+pub(crate) const SPLIT_BRAIN_RISK: &str =
+    "a primary that is cut off keeps granting node ids after a failover";
 
 /// Examines a state folder, as [`RemoteStore::check`](crate::RemoteStore::check) examines
 /// a server.
@@ -59,9 +60,9 @@ pub fn folder(store: &FileStore) -> Vec<Finding> {
     let mut findings = vec![
         Finding::ok("server", "none: a folder serves the processes of one machine"),
         Finding::ok("durability", "each write waits for the disk"),
-        without_sign_of_restore("the folder"),
+        undetected_restore_finding("the folder"),
     ];
-    findings.extend(files::of_folder(path));
+    findings.extend(files::folder_findings(path));
     findings.extend(fleet::findings(store, None));
     let sequences: Arc<dyn SequenceStore> = Arc::new(FileSequences::new(path));
     findings.extend(fleet::sequences(sequences));
@@ -69,24 +70,24 @@ pub fn folder(store: &FileStore) -> Vec<Finding> {
 }
 
 /// For a store that loses nothing in a crash, and shows no sign of a restored copy.
-pub(crate) fn without_sign_of_restore(copy: &str) -> Finding {
+pub(crate) fn undetected_restore_finding(copy: &str) -> Finding {
     let fact = format!(
         "a crash loses nothing; only a running process notices a restored backup of {copy}"
     );
     Finding::ok("losses", fact)
 }
 
-/// Says how many processes a server has room for. Its `setting` allows `most` connections.
-pub(crate) fn connections(setting: &str, most: Option<&str>, open: Option<&str>) -> Finding {
+/// Says how many processes a server has room for. Its `setting` allows `limit` connections.
+pub(crate) fn connections(setting: &str, limit: Option<&str>, open: Option<&str>) -> Finding {
     const TOPIC: &str = "connections";
-    let Some(most) = most else {
+    let Some(limit) = limit else {
         let remedy = "allow one connection for each process, beside those of other programs";
         return Finding::unknown(TOPIC, "the server does not show its limit", remedy);
     };
 
     let open = open.map(|open| format!(" (open now: {open})")).unwrap_or_default();
     let fact = format!(
-        "{setting} allows {most} processes with one connection each, less the connections of other \
+        "{setting} allows {limit} processes with one connection each, less the connections of other \
          programs{open}"
     );
     Finding::ok(TOPIC, fact)

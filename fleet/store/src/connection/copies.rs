@@ -19,19 +19,20 @@ use crate::client::Shelf;
 use crate::visit::{VISIT, Visit, run_of};
 
 /// The server's identity and its last restore. Every entry has them, even a missing one.
-fn present(server: &Connection) -> Result<Entry, StoreError> {
+fn server_state(server: &Connection) -> Result<Entry, StoreError> {
     server.entry("read sequences", Shelf::Sequences, "any")
 }
 
-fn is_visited(server: &Connection) -> bool {
+fn is_visit_recorded(server: &Connection) -> bool {
     // If no client can be created, the caller's next request reports why.
-    server.client().is_ok_and(|client| client.is_visited())
+    server.client().is_ok_and(|client| client.is_visit_recorded())
 }
 
 /// See [`Server::is_copy`].
 pub(crate) fn is_copy(server: &Connection) -> Result<bool, StoreError> {
-    let Some(restore) = present(server)?.restore else { return Ok(false) };
-    // A negative number stands for a recovery from an archive. A standby can be promoted that way.
+    let Some(restore) = server_state(server)?.restore else { return Ok(false) };
+    // A negative number means that the server was recovered from an archive of its log. The fleet's
+    // own standby can be promoted that way, so it does not prove a copy.
     if restore.cast_signed() <= 0 {
         return Ok(false);
     }
@@ -45,17 +46,18 @@ pub(crate) fn is_copy(server: &Connection) -> Result<bool, StoreError> {
 
 /// Whether the server has crashed or was replaced since the last visit. Writes nothing.
 pub(crate) fn may_be_copy(server: &Connection) -> Result<bool, StoreError> {
-    if is_visited(server) {
+    if is_visit_recorded(server) {
         return Ok(false);
     }
 
-    let present = present(server)?;
+    let server_state = server_state(server)?;
     let note = server.note(VISIT)?;
     if let Some(visit) = note.as_deref().and_then(Visit::parse) {
-        return Ok(visit.run != run_of(&present.incarnation));
+        return Ok(visit.run != run_of(&server_state.incarnation));
     }
 
-    // An earlier release has set the store up. Its namespaces show whether this run was ever used.
+    // There is no note, because an earlier release has set the store up. If a namespace was
+    // recorded under the server's current identity, the fleet has used this run.
     let names = server.likely_namespaces()?;
     for &name in &names {
         if server.read(name, None)?.current().is_some() {
@@ -83,16 +85,16 @@ pub(crate) fn warning(store: &dyn Records) -> Concern {
 
 /// See [`Server::record_visit`].
 pub(crate) fn record_visit(server: &Connection, identity: &str) -> Result<bool, StoreError> {
-    if is_visited(server) {
+    if is_visit_recorded(server) {
         return Ok(false);
     }
 
     let old = server.note(VISIT)?;
-    let present = present(server)?;
-    let visit = Visit { run: run_of(identity), restore: present.restore };
+    let server_state = server_state(server)?;
+    let visit = Visit { run: run_of(identity), restore: server_state.restore };
 
     let is_recorded = old.as_deref().and_then(Visit::parse).is_some_and(|old| old == visit);
-    let has_server_changed = visit.run != run_of(&present.incarnation);
+    let has_server_changed = visit.run != run_of(&server_state.incarnation);
     if is_recorded || has_server_changed {
         return Ok(false);
     }
@@ -103,8 +105,9 @@ pub(crate) fn record_visit(server: &Connection, identity: &str) -> Result<bool, 
 
 /// See [`Server::presume_visit`].
 pub(crate) fn presume_visit(server: &Connection, identity: &str) -> Result<(), StoreError> {
-    if !is_visited(server) {
+    if !is_visit_recorded(server) {
         let visit = Visit { run: run_of(identity), restore: None };
+        // The write is refused if any visit is recorded already, which is as intended.
         server.replace_note(VISIT, None, &visit.to_string())?;
     }
     Ok(())

@@ -42,7 +42,7 @@ pub(crate) fn close_suspicion(server: &Connection) -> Result<(), StoreError> {
 
         // The client has cached the open note. Without a client, nothing is cached.
         if let Ok(client) = server.client() {
-            client.forget();
+            client.clear_cache();
         }
     }
     Ok(())

@@ -61,6 +61,6 @@ pub(crate) fn review(server: &Connection, identity: &str) -> Result<bool, StoreE
 /// had safe ones, only the first process in a run of the server does.
 pub(super) fn deserve_warning(server: &Connection) -> bool {
     // Warnings must not fail a start, so an error counts as "no".
-    let is_first_process = server.client().is_ok_and(|client| !client.is_visited());
+    let is_first_process = server.client().is_ok_and(|client| !client.is_visit_recorded());
     is_first_process || matches!(server.note(SAFE_RUN), Ok(Some(_)))
 }

@@ -27,9 +27,9 @@ pub(super) fn check(
     target: &RemoteStore,
     warn: &mut dyn FnMut(&str),
 ) -> Result<(), StoreError> {
-    target.refuse_damage()?;
+    target.require_primary_keys()?;
     if let Source::Server(source) = from
-        && let Some(Finding { fact, .. }) = source.damage()?
+        && let Some(Finding { fact, .. }) = source.key_damage()?
     {
         warn(&format!("in the source, {fact}; check whether its sequences have repeated numbers"));
     }
@@ -40,20 +40,21 @@ pub(super) fn check(
 
 fn check_server(target: &RemoteStore, warn: &mut dyn FnMut(&str)) -> Result<(), StoreError> {
     let mut findings = target.check_server().findings;
-    // A copy shows as a loss, but the move replaces its records, so it needs no recovery.
+    // A target that was filled from a backup reports a loss, and advises a recovery. Drop that
+    // advice, because the move replaces those records.
     let advises_recovery =
         |finding: &Finding| finding.topic == "losses" && finding.command.is_some();
     findings.retain(|finding| !advises_recovery(finding));
 
-    for Finding { topic, level, fact, remedy, .. } in report(findings, &target.flag()) {
+    for Finding { topic, level, fact, remedy, .. } in report(findings, &target.store_flag()) {
         let is_refused = match (level, topic) {
             // The server accepts writes despite these faults.
             (Level::Fault, "clock" | "eviction" | "tables") => false,
             (Level::Fault, "durability") => target.client.terms.is_durable,
             (Level::Fault, _) => true,
             (Level::Warning, _) | (Level::Unknown, "compaction" | "losses") => false,
-            // This includes the advice to drop new tables for a better schema. After a move, that
-            // would destroy the records.
+            // Do not pass these on. One of them advises dropping the new tables to create them in
+            // another schema. An operator who did that after the move would destroy the records.
             (Level::Ok | Level::Unknown, _) => continue,
         };
 
@@ -73,7 +74,7 @@ fn check_replication(
     warn: &mut dyn FnMut(&str),
 ) -> Result<(), StoreError> {
     let Replication { is_replica, receives, .. } = replication(target)?;
-    let mut is_copy = false;
+    let mut may_be_copy = false;
 
     if let Source::Server(source) = from {
         let place = from.place();
@@ -84,8 +85,8 @@ fn check_replication(
             return Err(refusal(target, &why));
         }
 
-        is_copy = may_hold_copy(source, target)?;
-        if is_copy && probe_arrives(source, target)? {
+        may_be_copy = may_hold_copy(source, target)?;
+        if may_be_copy && write_probe_and_watch(source, target)? {
             let why = format!(
                 "it is the same store as {place}, or replicates it; name another target, or \
                  {DETACH}"
@@ -96,7 +97,7 @@ fn check_replication(
 
     let doubt = match is_replica {
         Some(true) => "is set up as a replica",
-        None if is_copy && !is_former_store(target)? => "does not show whether it is a replica",
+        None if may_be_copy && !is_former_store(target)? => "does not show whether it is a replica",
         _ => return Ok(()),
     };
     warn(&format!(
@@ -116,7 +117,8 @@ fn replication(store: &RemoteStore) -> Result<Replication, StoreError> {
     store.connection.query("ask about replication", Client::replication)
 }
 
-/// If the fleet has no identity, any records in the target may be its own.
+/// Whether the target's records may be a copy of the source's: both have the same fleet id, or
+/// neither has one and the target is not empty.
 fn may_hold_copy(source: &RemoteStore, target: &RemoteStore) -> Result<bool, StoreError> {
     let id = target.client.fleet()?.id;
     if id != source.client.fleet()?.id {
@@ -131,7 +133,7 @@ fn may_hold_copy(source: &RemoteStore, target: &RemoteStore) -> Result<bool, Sto
 }
 
 /// Writes a note to the source, and returns whether it shows in the target.
-fn probe_arrives(source: &RemoteStore, target: &RemoteStore) -> Result<bool, StoreError> {
+fn write_probe_and_watch(source: &RemoteStore, target: &RemoteStore) -> Result<bool, StoreError> {
     // The key is random, because the target may have been the source of an earlier move.
     let key = format!("probe-{:016x}", crate::random()?);
     idgen_lease::fleet::put_note(&source.client, &key, "1")?;

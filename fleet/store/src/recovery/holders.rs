@@ -28,13 +28,15 @@ struct HeldBlock {
 /// The names of the recorded holders, which need not be running.
 pub(super) fn names(store: &Source) -> Result<Vec<String>, StoreError> {
     let records = store.records();
-    let held = held(&*records, &records.likely_namespaces()?)?;
-    Ok(held.into_iter().map(|block| block.node.holder).collect())
+    let held_blocks = held_blocks(&*records, &records.likely_namespaces()?)?;
+    Ok(held_blocks.into_iter().map(|block| block.node.holder).collect())
 }
 
 /// Fails if a process that holds a node id still runs.
 pub(super) fn check_stopped(store: &Source) -> Result<(), Error> {
-    let Some(HeldBlock { namespace, node }) = running(store).map_err(Error::unavailable)? else {
+    let Some(HeldBlock { namespace, node }) =
+        find_running_holder(store).map_err(Error::unavailable)?
+    else {
         return Ok(());
     };
 
@@ -49,10 +51,10 @@ pub(super) fn check_stopped(store: &Source) -> Result<(), Error> {
 }
 
 /// Watches the held blocks, and returns one whose holder proves to be running.
-fn running(store: &Source) -> Result<Option<HeldBlock>, StoreError> {
+fn find_running_holder(store: &Source) -> Result<Option<HeldBlock>, StoreError> {
     let records = store.records();
-    let mut at_start = held(&*records, &records.likely_namespaces()?)?;
-    // In a folder, a process holds a lock, which ends with it.
+    let mut at_start = held_blocks(&*records, &records.likely_namespaces()?)?;
+    // In a folder, a holder has a file lock, which ends with its process. So any holder is running.
     let Source::Server(server) = store else { return Ok(at_start.pop()) };
 
     let mut namespaces: Vec<_> = at_start.iter().map(|block| block.namespace).collect();
@@ -69,7 +71,7 @@ fn running(store: &Source) -> Result<Option<HeldBlock>, StoreError> {
     let mut is_held = !at_start.is_empty();
     while is_held && SystemClock.monotonic() < end {
         SystemClock.wait(LOOK_EVERY);
-        let present = held(&*records, &namespaces)?;
+        let present = held_blocks(&*records, &namespaces)?;
         is_held = !present.is_empty();
         if let Some(renewed) = present.into_iter().find(|block| !is_unchanged(block)) {
             return Ok(Some(renewed));
@@ -78,11 +80,13 @@ fn running(store: &Source) -> Result<Option<HeldBlock>, StoreError> {
     Ok(None)
 }
 
-/// The blocks that have a holder. A holder of the reserve also has a usual one.
-fn held(store: &dyn Records, namespaces: &[Name]) -> Result<Vec<HeldBlock>, StoreError> {
+/// The blocks that have a holder. The namespaces of the outage reserve are skipped, because each of
+/// their holders also has a block in an ordinary namespace.
+fn held_blocks(store: &dyn Records, namespaces: &[Name]) -> Result<Vec<HeldBlock>, StoreError> {
     let mut all = Vec::new();
     for &namespace in namespaces.iter().filter(|&&name| !Reserve::is_namespace(name)) {
         let Some(contents) = store.contents(namespace)? else { continue };
+        // The stamp 0 marks a block without a holder.
         let with_holder = contents.nodes.into_iter().filter(|node| node.record.stamp != 0);
         all.extend(with_holder.map(|node| HeldBlock { namespace, node }));
     }

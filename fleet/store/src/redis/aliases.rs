@@ -21,14 +21,15 @@ pub(super) struct WithAliases {
 impl ServerCertVerifier for WithAliases {
     fn verify_server_cert(
         &self,
-        own: &CertificateDer<'_>,
-        others: &[CertificateDer<'_>],
+        certificate: &CertificateDer<'_>,
+        intermediates: &[CertificateDer<'_>],
         name: &ServerName<'_>,
         ocsp: &[u8],
         now: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
-        let verify =
-            |name: &ServerName<'_>| self.verifier.verify_server_cert(own, others, name, ocsp, now);
+        let verify = |name: &ServerName<'_>| {
+            self.verifier.verify_server_cert(certificate, intermediates, name, ocsp, now)
+        };
         let aliases = if matches!(name, ServerName::IpAddress(_)) { &self.names[..] } else { &[] };
 
         // If no alias passes either, report the error for the server's own name.
@@ -39,19 +40,19 @@ impl ServerCertVerifier for WithAliases {
     fn verify_tls12_signature(
         &self,
         message: &[u8],
-        own: &CertificateDer<'_>,
+        certificate: &CertificateDer<'_>,
         signature: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        self.verifier.verify_tls12_signature(message, own, signature)
+        self.verifier.verify_tls12_signature(message, certificate, signature)
     }
 
     fn verify_tls13_signature(
         &self,
         message: &[u8],
-        own: &CertificateDer<'_>,
+        certificate: &CertificateDer<'_>,
         signature: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        self.verifier.verify_tls13_signature(message, own, signature)
+        self.verifier.verify_tls13_signature(message, certificate, signature)
     }
 
     fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {

@@ -4,12 +4,12 @@ use std::collections::HashMap;
 
 use super::link::Link;
 use crate::check::durability::Durability;
-use crate::check::{Concern, Finding, Level, SPLIT, connections};
+use crate::check::{Concern, Finding, Level, SPLIT_BRAIN_RISK, connections};
 use crate::client::Shelf;
 use crate::{Fault, advice, request};
 
 /// Returns the commands that the user may not run on the key. Needs Redis 7 or later.
-const DENIED: &str = "local denied = {}
+const DENIED_COMMANDS_SCRIPT: &str = "local denied = {}
 for _, call in ipairs({ { 'HGET', KEYS[1], 'a' }, { 'HMGET', KEYS[1], 'a' }, { 'HGETALL', KEYS[1] },
     { 'HSET', KEYS[1], 'a', 'b' }, { 'TIME' }, { 'INFO' }, { 'EVALSHA', 'a', '1', KEYS[1] },
     { 'SCRIPT', 'LOAD', 'a' }, { 'SCAN', '0' }, KEYS[1]:sub(1, 1) == '{' and { 'ASKING' } or nil }) do
@@ -35,22 +35,22 @@ impl Info {
     }
 }
 
-/// Runs all checks of the server. `grant` is the remedy for missing rights.
+/// Runs all checks of the server. `rights_remedy` is the remedy for missing rights.
 pub(crate) async fn findings(
     mut connection: Link,
     prefix: &str,
     is_durable: bool,
-    grant: &str,
+    rights_remedy: &str,
 ) -> Result<Vec<Finding>, Fault> {
     let info = Info(redis::cmd("INFO").query_async(&mut connection).await?);
     let replicas = info.get("connected_slaves").unwrap_or("0");
 
     let mut durability = persistence(&mut connection).await?;
     if info.may_evict_any_key() && !info.has_unlimited_memory() {
-        durability.loses("the server evicts any key", "stop the eviction");
+        durability.add_unsafe_setting("the server evicts any key", "stop the eviction");
     }
     if replicas != "0" {
-        durability.lags("never let a replica take over");
+        durability.add_lagging_replica("never let a replica take over");
     }
 
     let server = server(&mut connection, &info, prefix).await;
@@ -64,7 +64,7 @@ pub(crate) async fn findings(
     Ok(vec![
         server,
         connections("maxclients", max_clients.as_deref(), info.get("connected_clients")),
-        rights(&mut connection, prefix, grant).await,
+        rights(&mut connection, prefix, rights_remedy).await,
         eviction(&info),
         replication(replicas, min_replicas.as_deref()),
         durability.finding(is_durable),
@@ -99,21 +99,22 @@ fn losses(info: &Info) -> Finding {
     }
 
     let fact = "the server hides master_replid, so a failover and its reversal can go unnoticed";
-    Finding::unknown("losses", fact, "after those, run").running("store recover")
+    Finding::unknown("losses", fact, "after those, run").with_command("store recover")
 }
 
 /// The settings that decide whether a crash loses writes.
 pub(crate) async fn persistence(connection: &mut Link) -> redis::RedisResult<Durability> {
     let flush = setting(connection, "appendfsync").await;
     let pause = setting(connection, "no-appendfsync-on-rewrite").await;
-    // This comes last, so that a broken connection does not look like hidden settings.
+    // `setting` takes any error for a hidden setting. If the connection has broken, this later
+    // request fails too, and reports it.
     let info = Info(redis::cmd("INFO").arg("persistence").query_async(connection).await?);
     let append_only = info.get("aof_enabled").map(|flag| if flag == "1" { "yes" } else { "no" });
 
     let mut durability = Durability::default();
-    durability.needs("appendonly", append_only, &["yes"]);
-    durability.needs("appendfsync", flush.as_deref(), &["always"]);
-    durability.needs("no-appendfsync-on-rewrite", pause.as_deref(), &["no"]);
+    durability.check_setting("appendonly", append_only, &["yes"]);
+    durability.check_setting("appendfsync", flush.as_deref(), &["always"]);
+    durability.check_setting("no-appendfsync-on-rewrite", pause.as_deref(), &["no"]);
     Ok(durability)
 }
 
@@ -134,7 +135,7 @@ async fn setting(connection: &mut Link, name: &str) -> Option<String> {
     let answer = redis::cmd("CONFIG").arg("GET").arg(name).query_async(connection).await;
     let has_answered = !answer.as_ref().is_err_and(redis::RedisError::is_io_error);
     if has_answered {
-        request::note_answer();
+        request::restart_timeout();
     }
 
     let mut settings: HashMap<String, String> = answer.ok()?;
@@ -148,6 +149,8 @@ async fn obstacle_to_writes(connection: &mut Link, prefix: &str) -> Option<Conce
     let key = format!("{prefix}:{}", Shelf::Sequences.name());
     let answer = redis::cmd("HSET").arg(key).arg(&["a", "b", "c"]).exec_async(connection).await;
 
+    // The command always fails. Any other error, such as the expected one about its arguments, is
+    // no obstacle.
     match answer.err()?.code()? {
         "OOM" => {
             Some(Concern::new("it has reached maxmemory", "raise maxmemory, or delete other keys"))
@@ -163,7 +166,12 @@ async fn obstacle_to_writes(connection: &mut Link, prefix: &str) -> Option<Conce
 
 async fn rights(connection: &mut Link, prefix: &str, remedy: &str) -> Finding {
     let key = format!("{prefix}:{}", Shelf::Sequences.name());
-    let answer = redis::cmd("EVAL").arg(DENIED).arg(1).arg(key).query_async(connection).await;
+    let answer = redis::cmd("EVAL")
+        .arg(DENIED_COMMANDS_SCRIPT)
+        .arg(1)
+        .arg(key)
+        .query_async(connection)
+        .await;
     let commands: Vec<String> = match answer {
         Ok(commands) => commands,
         Err(error) if error.code() == Some("NOPERM") => {
@@ -212,19 +220,21 @@ fn eviction(info: &Info) -> Finding {
     }
 }
 
-/// Compares the number of connected replicas with `least`, the value of `min-replicas-to-write`.
-fn replication(replicas: &str, least: Option<&str>) -> Finding {
+/// Compares the number of connected replicas with `min_replicas`, the value of
+/// `min-replicas-to-write`.
+fn replication(replicas: &str, min_replicas: Option<&str>) -> Finding {
     let remedy = "run two replicas, so that one is left after a failover; then set \
         min-replicas-to-write to 1, and min-replicas-max-lag below the time until a failover";
     let fact = format!("{replicas} connected");
     // The server sends both values as decimal numbers.
-    let needs_every_replica = |least: &str| least.parse::<u32>().ok() >= replicas.parse().ok();
+    let needs_every_replica =
+        |min_replicas: &str| min_replicas.parse::<u32>().ok() >= replicas.parse().ok();
 
-    match (replicas, least) {
+    match (replicas, min_replicas) {
         ("0", Some("0") | None) => Finding::ok("replicas", "none connected"),
-        ("0", Some(least)) => Finding::fault(
+        ("0", Some(min_replicas)) => Finding::fault(
             "replicas",
-            format!("none connected, and the server refuses writes without {least}"),
+            format!("none connected, and the server refuses writes without {min_replicas}"),
             "start a replica, or lower min-replicas-to-write",
         ),
         (_, None) => Finding::unknown(
@@ -232,12 +242,18 @@ fn replication(replicas: &str, least: Option<&str>) -> Finding {
             format!("{fact}; the server does not show min-replicas-to-write"),
             remedy,
         ),
-        (_, Some("0")) => Finding::warning("replicas", format!("{fact}; {SPLIT}"), remedy),
-        (_, Some(least)) if needs_every_replica(least) => Finding::warning(
+        (_, Some("0")) => {
+            Finding::warning("replicas", format!("{fact}; {SPLIT_BRAIN_RISK}"), remedy)
+        }
+        (_, Some(min_replicas)) if needs_every_replica(min_replicas) => Finding::warning(
             "replicas",
-            format!("{fact}, and a write needs {least}; after a failover, all writes would fail"),
+            format!(
+                "{fact}, and a write needs {min_replicas}; after a failover, all writes would fail"
+            ),
             "add a replica",
         ),
-        (_, Some(least)) => Finding::ok("replicas", format!("{fact}; a write needs {least}")),
+        (_, Some(min_replicas)) => {
+            Finding::ok("replicas", format!("{fact}; a write needs {min_replicas}"))
+        }
     }
 }

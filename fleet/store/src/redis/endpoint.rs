@@ -9,7 +9,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use idgen_connect::Address;
 use redis::{ConnectionInfo, RedisError, RedisResult, Value};
 
-use super::link::{Dialer, Link, beside};
+use super::link::{Dialer, Link, with_host_and_port};
 use super::sentinels::Sentinels;
 use crate::client::{Fault, Shelf};
 
@@ -20,11 +20,11 @@ pub(crate) struct Endpoint {
     /// The hosts of the address, each with its login and database.
     pub(super) hosts: Vec<ConnectionInfo>,
     /// The index of the host to ask first, modulo their number.
-    first: AtomicUsize,
+    preferred_host: AtomicUsize,
     pub(super) kind: Kind,
     dialer: Dialer,
     /// Opens the connections to which a cluster redirects.
-    redirects: Dialer,
+    redirect_dialer: Dialer,
 }
 
 pub(super) enum Kind {
@@ -56,7 +56,7 @@ impl<'a> HostList<'a> {
     }
 
     /// Each host, with the login and this database.
-    fn each(
+    fn connection_infos(
         &self,
         dialer: &Dialer,
         default_port: u16,
@@ -87,41 +87,47 @@ impl Endpoint {
                     return Err("name the primary: redis+sentinel://HOST,HOST/NAME".into());
                 }
 
-                let hosts = list.each(&dialer, SENTINEL_PORT, database)?;
+                let hosts = list.connection_infos(&dialer, SENTINEL_PORT, database)?;
                 let sentinels = Sentinels::new(&hosts, name, &dialer);
-                Ok(Self::of(Kind::Sentinel(sentinels.into()), hosts, dialer))
+                Ok(Self::from_parts(Kind::Sentinel(sentinels.into()), hosts, dialer))
             }
             "cluster" => {
                 let list = HostList::parse(protocol, rest);
                 let (database, _) = list.path.split_once('/').unwrap_or((list.path, ""));
-                let hosts = list.each(&dialer, REDIS_PORT, database)?;
+                let hosts = list.connection_infos(&dialer, REDIS_PORT, database)?;
 
-                let tag = tagged(address.prefix());
+                let tag = hash_tag(address.prefix());
                 let key = format!("{tag}:{}", Shelf::Notes.name());
                 // A redirect names an IP address, whose certificate may be for one of our hosts.
-                let redirects = Dialer::new(address, is_encrypted, &hosts)?;
-                Ok(Self { redirects, ..Self::of(Kind::Cluster(key), hosts, dialer) })
+                let redirect_dialer = Dialer::new(address, is_encrypted, &hosts)?;
+                Ok(Self { redirect_dialer, ..Self::from_parts(Kind::Cluster(key), hosts, dialer) })
             }
-            _ => Ok(Self::of(Kind::Direct, vec![dialer.host(&url)?], dialer)),
+            _ => Ok(Self::from_parts(Kind::Direct, vec![dialer.host(&url)?], dialer)),
         }
     }
 
-    fn of(kind: Kind, hosts: Vec<ConnectionInfo>, dialer: Dialer) -> Self {
-        Self { hosts, first: AtomicUsize::new(0), kind, redirects: dialer.clone(), dialer }
+    fn from_parts(kind: Kind, hosts: Vec<ConnectionInfo>, dialer: Dialer) -> Self {
+        Self {
+            hosts,
+            preferred_host: AtomicUsize::new(0),
+            kind,
+            redirect_dialer: dialer.clone(),
+            dialer,
+        }
     }
 
     /// The same endpoint, which in a cluster leads to the shard with another program's key.
     #[cfg(all(feature = "postgres", feature = "mysql"))]
     pub(crate) fn for_key(mut self, key: &str) -> Self {
-        if let Kind::Cluster(own) = &mut self.kind {
-            key.clone_into(own);
+        if let Kind::Cluster(probe_key) = &mut self.kind {
+            key.clone_into(probe_key);
         }
         self
     }
 
     /// How all keys begin. In a cluster, braces put them into one slot, and so on one server.
     pub(super) fn key_prefix(&self, prefix: &str) -> String {
-        if matches!(self.kind, Kind::Cluster(_)) { tagged(prefix) } else { prefix.into() }
+        if matches!(self.kind, Kind::Cluster(_)) { hash_tag(prefix) } else { prefix.into() }
     }
 
     /// Connects to the server that accepts idgen's writes.
@@ -134,11 +140,12 @@ impl Endpoint {
 
         let mut failure = None;
         for _ in &self.hosts {
-            // Move on first, because the caller may give up on a host that hangs.
-            let index = self.first.fetch_add(1, Ordering::Relaxed);
-            match self.ask_cluster(&self.hosts[index % self.hosts.len()], key).await {
+            // Advance the index before trying. If this host hangs and the caller gives up, the next
+            // call then begins with another host. A success sets the index back.
+            let index = self.preferred_host.fetch_add(1, Ordering::Relaxed);
+            match self.connect_to_slot_owner(&self.hosts[index % self.hosts.len()], key).await {
                 Ok(connection) => {
-                    self.first.store(index, Ordering::Relaxed);
+                    self.preferred_host.store(index, Ordering::Relaxed);
                     return Ok(connection);
                 }
                 Err(fault) => failure = Some(fault),
@@ -156,34 +163,35 @@ impl Endpoint {
     }
 
     /// Connects to the shard that has the key, as this host sees it.
-    pub(super) async fn ask_cluster(
+    pub(super) async fn connect_to_slot_owner(
         &self,
         host: &ConnectionInfo,
         key: &str,
     ) -> Result<Link, Fault> {
         let mut connection = self.dialer.open(host).await?;
+        // Read an arbitrary field, only to see whether this host redirects.
         match redis::cmd("HGET").arg(key).arg("").exec_async(&mut connection).await {
             Ok(()) => Ok(connection),
-            // While a slot migrates, its old owner stays the first to ask. And only the owner can
-            // know that the key is not a hash.
+            // Both errors come only from the slot's owner: `ASK` while it migrates the slot, and
+            // `WRONGTYPE` if the key is not a hash.
             Err(error) if matches!(error.code(), Some("ASK" | "WRONGTYPE")) => Ok(connection),
-            Err(error) => Ok(self.redirects.open(&redirected(host, error)?).await?),
+            Err(error) => Ok(self.redirect_dialer.open(&redirected(host, error)?).await?),
         }
     }
 
     /// Connects to the shard to which this error redirects. Fails with any other error.
     pub(super) async fn follow(&self, error: RedisError) -> RedisResult<Link> {
-        let host = &self.hosts[self.first.load(Ordering::Relaxed) % self.hosts.len()];
-        self.redirects.open(&redirected(host, error)?).await
+        let host = &self.hosts[self.preferred_host.load(Ordering::Relaxed) % self.hosts.len()];
+        self.redirect_dialer.open(&redirected(host, error)?).await
     }
 
     /// The shard that imports idgen's slot, if the slot is migrating.
     pub(super) async fn importer(&self, connection: &mut Link) -> RedisResult<Option<Link>> {
         let Kind::Cluster(key) = &self.kind else { return Ok(None) };
 
-        // Only a missing key is always redirected, so read one that never exists. If the user's ACL
-        // lists single keys, that is forbidden. But such a list allows the bare `{PREFIX}`, which
-        // earlier releases read.
+        // During a migration, the owner redirects requests for keys that it lacks. So read a key
+        // that never exists. An ACL that lists single keys forbids that one. In that case, read the
+        // bare `{PREFIX}`: earlier releases read it, so such an ACL allows it.
         let tag = key.split(':').next().unwrap_or_default();
         let mut read = async |key: &str| {
             redis::cmd("HGET").arg(key).arg("").exec_async(&mut *connection).await
@@ -238,17 +246,17 @@ fn redirected(host: &ConnectionInfo, error: RedisError) -> RedisResult<Connectio
         && let Some((name, port)) = owner.rsplit_once(':')
         && let Ok(port) = port.parse()
     {
-        return Ok(beside(host, name, port));
+        return Ok(with_host_and_port(host, name, port));
     }
     Err(error)
 }
 
 /// The prefix as a hash tag. A cluster puts all keys with the same tag into one slot.
-fn tagged(prefix: &str) -> String {
+fn hash_tag(prefix: &str) -> String {
     format!("{{{prefix}}}")
 }
 
 /// The prefix with braces if it has none, and the other way round.
 pub(super) fn other_spelling(prefix: &str) -> String {
-    if prefix.starts_with('{') { prefix.trim_matches(['{', '}']).into() } else { tagged(prefix) }
+    if prefix.starts_with('{') { prefix.trim_matches(['{', '}']).into() } else { hash_tag(prefix) }
 }

@@ -23,7 +23,7 @@ pub(super) async fn ask(endpoint: &Endpoint) -> Hosts {
 async fn of_sentinels(endpoint: &Endpoint, sentinels: &Sentinels) -> Hosts {
     let mut questions = Vec::new();
     for (index, host) in endpoint.hosts.iter().enumerate() {
-        questions.push((host.addr().to_string(), sentinels.named_by(index)));
+        questions.push((host.addr().to_string(), sentinels.primary_reported_by(index)));
     }
 
     let mut hosts = Hosts::default();
@@ -33,7 +33,7 @@ async fn of_sentinels(endpoint: &Endpoint, sentinels: &Sentinels) -> Hosts {
     for (other, theirs) in others {
         // Two Sentinels may know one server under two names.
         let is_same = ours == theirs || sentinels.are_one_server(ours, theirs).await;
-        crate::request::note_answer();
+        crate::request::restart_timeout();
         hosts.note([first, other], if is_same { Relation::Shared } else { Relation::Disagreeing });
     }
     hosts
@@ -43,7 +43,7 @@ async fn of_cluster(endpoint: &Endpoint, key: &str) -> Hosts {
     let mut questions = Vec::new();
     for host in &endpoint.hosts {
         let find_owner = async move {
-            let link = endpoint.ask_cluster(host, key).await?;
+            let link = endpoint.connect_to_slot_owner(host, key).await?;
             Ok(run_of_owner(link.clone(), key).await?.map(|run_id| Owner { link, run_id }))
         };
         questions.push((host.addr().to_string(), find_owner));

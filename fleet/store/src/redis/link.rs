@@ -24,7 +24,7 @@ const CONNECT_WITHIN: Duration = Duration::from_secs(2);
 /// This must be shorter than every caller's timeout. The connection is discarded only if the
 /// request fails here. If the caller gave up first, the next request would use the dead connection
 /// again.
-const ANSWER_WITHIN: Duration = Duration::from_millis(1_500);
+const ANSWER_TIMEOUT: Duration = Duration::from_millis(1_500);
 
 /// A connection. It ends with its last clone.
 #[derive(Clone)]
@@ -35,7 +35,8 @@ pub(crate) struct Link {
 
 struct Shared {
     server: ConnectionAddr,
-    /// The task that drives a stream of ours. By itself, it would wait for a frozen server for ever.
+    /// The task that drives a TLS connection. It is aborted on drop, because it would otherwise
+    /// wait for a frozen server for ever.
     driver: Option<AbortHandle>,
 }
 
@@ -112,7 +113,7 @@ impl Dialer {
         aliases: &[ConnectionInfo],
     ) -> Result<Self, Fault> {
         let accepts_any_certificate = address.accepts_any_certificate();
-        let certificates = Certificates::of(address, is_encrypted)?;
+        let certificates = Certificates::read(address, is_encrypted)?;
         Ok(Self {
             accepts_any_certificate,
             #[cfg(feature = "tls")]
@@ -138,9 +139,10 @@ impl Dialer {
     }
 
     async fn log_in(&self, host: &ConnectionInfo) -> RedisResult<Link> {
+        // `open` sets the timeout for connecting.
         let settings = AsyncConnectionConfig::new()
             .set_connection_timeout(None)
-            .set_response_timeout(Some(ANSWER_WITHIN));
+            .set_response_timeout(Some(ANSWER_TIMEOUT));
         let link = |connection, driver| Link {
             connection,
             shared: Arc::new(Shared { server: host.addr().clone(), driver }),
@@ -203,10 +205,14 @@ async fn connect_to_any(name: &str, port: u16) -> std::io::Result<tokio::net::Tc
     Ok(stream)
 }
 
-/// The server with this name and port, reached in the same way as `known`. An empty name means the
+/// The server with this name and port, reached in the same way as `template`. An empty name means the
 /// same machine.
-pub(super) fn beside(known: &ConnectionInfo, name: &str, new_port: u16) -> ConnectionInfo {
-    let mut address = known.addr().clone();
+pub(super) fn with_host_and_port(
+    template: &ConnectionInfo,
+    name: &str,
+    new_port: u16,
+) -> ConnectionInfo {
+    let mut address = template.addr().clone();
     if let ConnectionAddr::Tcp(host, port) | ConnectionAddr::TcpTls { host, port, .. } =
         &mut address
     {
@@ -215,5 +221,5 @@ pub(super) fn beside(known: &ConnectionInfo, name: &str, new_port: u16) -> Conne
             *host = name.to_owned();
         }
     }
-    known.clone().set_addr(address)
+    template.clone().set_addr(address)
 }

@@ -23,7 +23,7 @@ use redis::{ConnectionAddr, ConnectionInfo, InfoDict, RedisResult, Value};
 use tokio::task::JoinHandle;
 use tokio::time::timeout;
 
-use super::link::{Dialer, Link, beside};
+use super::link::{Dialer, Link, with_host_and_port};
 use super::primary::{Replication, newest};
 use crate::client::{Fault, Refusal};
 use crate::request;
@@ -34,15 +34,16 @@ const ASK_WITHIN: Duration = Duration::from_millis(250);
 /// How long a request waits for the servers, if the Sentinels seem to have been reset.
 const COMPARE_WITHIN: Duration = Duration::from_millis(500);
 
-type Named = super::primary::Named<ConnectionAddr>;
+/// A primary's address and epoch, as a Sentinel reports them.
+type ReportedPrimary = super::primary::Named<ConnectionAddr>;
 
 pub(super) struct Sentinels {
     /// At least one.
     all: Vec<Arc<Sentinel>>,
     /// The present primary, and its epoch.
-    primary: Arc<Mutex<Option<Named>>>,
+    primary: Arc<Mutex<Option<ReportedPrimary>>>,
     /// The running tasks of [`follow_reset`](Self::follow_reset).
-    comparisons: Unanswered,
+    comparisons: PendingRequests,
 }
 
 struct Sentinel {
@@ -53,12 +54,12 @@ struct Sentinel {
     dialer: Dialer,
     /// Locked while the connection is opened.
     link: tokio::sync::Mutex<Option<Link>>,
-    questions: Unanswered,
+    questions: PendingRequests,
 }
 
 /// When each unanswered question was asked, by the monotonic clock.
 #[derive(Default)]
-struct Unanswered(Arc<Mutex<Vec<Duration>>>);
+struct PendingRequests(Arc<Mutex<Vec<Duration>>>);
 
 /// Questions on their way. They go on if nothing waits for them, so a slow connection is kept.
 type Questions<T> = FuturesUnordered<JoinHandle<Result<T, Fault>>>;
@@ -71,7 +72,7 @@ struct Gathered<T> {
 
 /// The server that one Sentinel names, compared with the one that this process uses.
 struct Opinion {
-    named: Named,
+    reported: ReportedPrimary,
     is_rival: bool,
 }
 
@@ -82,30 +83,31 @@ impl Sentinels {
             name: name.into(),
             dialer: dialer.clone(),
             link: None.into(),
-            questions: Unanswered::default(),
+            questions: PendingRequests::default(),
         };
         let all = hosts.iter().map(sentinel).map(Arc::new).collect();
-        Self { all, primary: Arc::default(), comparisons: Unanswered::default() }
+        Self { all, primary: Arc::default(), comparisons: PendingRequests::default() }
     }
 
     /// Connects to the primary with the highest epoch.
     pub(super) async fn connect(&self) -> Result<Link, Fault> {
-        let before = lock(&self.primary).clone();
+        let previous = lock(&self.primary).clone();
         let mut questions = Questions::new();
         for sentinel in &self.all {
             questions.push(sentinel.spawn(|sentinel| async move { sentinel.ask().await }));
         }
         let Gathered { mut answers, mut last_failure } = gather(&mut questions).await;
-        if let Some(before) = before {
-            self.follow_reset(before, &answers, None).await;
+        if let Some(previous) = previous {
+            self.follow_reset(previous, &answers, None).await;
         }
 
-        // If we remember a higher epoch than all answers have, try that server first.
-        let known = lock(&self.primary).clone();
-        if let Some(known) = known
-            && known.outranks(&answers)
+        // Read the primary again, because `follow_reset` may have changed it. If its epoch is
+        // higher than that of all answers, those Sentinels are stale, so try it first.
+        let remembered = lock(&self.primary).clone();
+        if let Some(remembered) = remembered
+            && remembered.outranks(&answers)
         {
-            match self.adopt(known).await {
+            match self.connect_and_remember(remembered).await {
                 Ok(link) => return Ok(link),
                 Err(fault) => last_failure = Some(fault),
             }
@@ -123,8 +125,8 @@ impl Sentinels {
 
         let candidates: Vec<_> = newest(&answers).cloned().collect();
         for candidate in candidates {
-            request::note_answer();
-            match self.adopt(candidate).await {
+            request::restart_timeout();
+            match self.connect_and_remember(candidate).await {
                 Ok(link) => return Ok(link),
                 Err(fault) => last_failure = Some(fault),
             }
@@ -133,7 +135,7 @@ impl Sentinels {
     }
 
     /// The server that the Sentinel with this index names.
-    pub(super) async fn named_by(&self, index: usize) -> Result<ConnectionAddr, Fault> {
+    pub(super) async fn primary_reported_by(&self, index: usize) -> Result<ConnectionAddr, Fault> {
         Ok(self.all[index].ask().await?.server)
     }
 
@@ -143,7 +145,7 @@ impl Sentinels {
         one: &ConnectionAddr,
         other: &ConnectionAddr,
     ) -> bool {
-        let run_of = async |server| self.any().open(server).await?.run_id().await;
+        let run_of = async |server| self.any_sentinel().open(server).await?.run_id().await;
 
         // If a server does not answer, nothing is known.
         let Ok(Some(run)) = run_of(one).await else { return false };
@@ -151,102 +153,111 @@ impl Sentinels {
     }
 
     /// A Sentinel through which to connect to servers. All have the same login and TLS settings.
-    fn any(&self) -> &Arc<Sentinel> {
+    fn any_sentinel(&self) -> &Arc<Sentinel> {
         &self.all[0]
     }
 
     /// Connects to the named server, and remembers it if it really is a primary.
-    async fn adopt(&self, named: Named) -> Result<Link, Fault> {
-        let mut link = self.any().open(&named.server).await?;
+    async fn connect_and_remember(&self, reported: ReportedPrimary) -> Result<Link, Fault> {
+        let mut link = self.any_sentinel().open(&reported.server).await?;
         if !is_primary(&mut link).await? {
             return Err("the Sentinel names a server that is not the primary".into());
         }
-        *lock(&self.primary) = Some(named);
+        *lock(&self.primary) = Some(reported);
         Ok(link)
     }
 
     /// Asks the Sentinels whether another server has replaced that of `link`. If so, the next
     /// [`connect`](Self::connect) leads there.
     pub(super) async fn have_replaced(&self, link: &Link) -> bool {
-        // Another request may leave that server at any time, so check before and after asking.
-        let is_linked = |named: &Named| named.server == *link.server();
-        let Some(before) = lock(&self.primary).clone().filter(is_linked) else { return true };
+        // A concurrent request may switch this process to another primary at any time. The server
+        // of `link` then counts as replaced, so check before and after asking.
+        let is_server_of_link = |reported: &ReportedPrimary| reported.server == *link.server();
+        let Some(previous) = lock(&self.primary).clone().filter(is_server_of_link) else {
+            return true;
+        };
 
         let mut answers = Vec::new();
         let mut rivals = Vec::new();
-        for Opinion { named, is_rival } in self.opinions(&before, link).await {
+        for Opinion { reported, is_rival } in self.opinions(&previous, link).await {
             if is_rival {
-                rivals.push(named.clone());
+                rivals.push(reported.clone());
             }
-            answers.push(named);
+            answers.push(reported);
         }
-        self.follow_reset(before, &answers, Some(link.clone())).await;
+        self.follow_reset(previous, &answers, Some(link.clone())).await;
 
         match &mut *lock(&self.primary) {
-            Some(present) if is_linked(present) => {
-                *present = present.after_grant(&answers, &rivals);
-                !is_linked(present)
+            Some(current) if is_server_of_link(current) => {
+                // Switch to the newest rival, if there is one that is not stale.
+                *current = current.after_grant(&answers, &rivals);
+                !is_server_of_link(current)
             }
             _ => true,
         }
     }
 
-    /// Asks each responsive Sentinel about the `present` primary, to which `link` leads.
-    async fn opinions(&self, present: &Named, link: &Link) -> Vec<Opinion> {
+    /// Asks each responsive Sentinel about the `current` primary, to which `link` leads.
+    async fn opinions(&self, current: &ReportedPrimary, link: &Link) -> Vec<Opinion> {
         let mut questions = Questions::new();
         for sentinel in &self.all {
             if sentinel.questions.is_overdue(ASK_WITHIN) {
                 continue;
             }
             let link = link.clone();
-            let present = present.clone();
+            let current = current.clone();
             questions.push(
-                sentinel.spawn(|sentinel| async move { sentinel.opinion(&present, link).await }),
+                sentinel.spawn(|sentinel| async move { sentinel.opinion(&current, link).await }),
             );
         }
 
         // Ignore failures: a broken Sentinel must not stop a process that knows its primary.
         let Gathered { answers, .. } = gather(&mut questions).await;
-        request::note_answer();
+        request::restart_timeout();
         answers
     }
 
-    /// Remembers what a new process would choose, if the Sentinels were reset. `before` is what the
+    /// Remembers what a new process would choose, if the Sentinels were reset. `previous` is what the
     /// process remembered when it asked them, and `link` leads to that server.
     ///
     /// If the servers answer late, the choice still counts for the later requests.
-    async fn follow_reset(&self, before: Named, answers: &[Named], link: Option<Link>) {
-        if !before.suggests_reset(answers, self.all.len())
+    async fn follow_reset(
+        &self,
+        previous: ReportedPrimary,
+        answers: &[ReportedPrimary],
+        link: Option<Link>,
+    ) {
+        if !previous.suggests_reset(answers, self.all.len())
             || self.comparisons.is_overdue(COMPARE_WITHIN)
         {
             return;
         }
 
-        let sentinel = Arc::clone(self.any());
+        let sentinel = Arc::clone(self.any_sentinel());
         let primary = Arc::clone(&self.primary);
         let answers = answers.to_vec();
         let comparison = self.comparisons.spawn(async move {
-            let chosen = sentinel.choose_after_reset(&before, &answers, link).await;
+            let chosen = sentinel.choose_after_reset(&previous, &answers, link).await;
 
             // The answers are outdated if another request has learnt of a failover meanwhile.
             if let Some(chosen) = chosen
-                && let Some(present) = &mut *lock(&primary)
-                && present.server == before.server
-                && present.epoch <= before.epoch
+                && let Some(current) = &mut *lock(&primary)
+                && current.server == previous.server
+                && current.epoch <= previous.epoch
             {
-                *present = chosen;
+                *current = chosen;
             }
         });
 
         // After a timeout, the task continues in the background.
         _ = timeout(COMPARE_WITHIN, comparison).await;
-        request::note_answer();
+        request::restart_timeout();
     }
 }
 
-impl Unanswered {
-    /// Whether an answer is missing for longer than a request waits. If each request still waited
-    /// for such an answer, a lender could serve only a few borrowers a second.
+impl PendingRequests {
+    /// Whether a question has been unanswered for longer than `limit`. Callers then ask no new one.
+    /// Otherwise one silent server would delay every request by `limit`.
     fn is_overdue(&self, limit: Duration) -> bool {
         let oldest = lock(&self.0).first().copied();
         oldest.is_some_and(|asked| SystemClock.monotonic() > asked + limit)
@@ -263,7 +274,8 @@ impl Unanswered {
 
         tokio::spawn(async move {
             let answer = question.await;
-            // Earlier questions no longer tell whether the server is silent now.
+            // Also forget all older questions. The server is not silent, even if one of them still
+            // hangs.
             lock(&times).retain(|&other| other > asked);
             answer
         })
@@ -279,51 +291,51 @@ impl Sentinel {
     }
 
     /// Returns what the Sentinel names, and whether that is a rival of the server of `link`.
-    async fn opinion(&self, present: &Named, link: Link) -> Result<Opinion, Fault> {
-        let named = self.ask().await?;
-        let is_rival = match named.is_rival_of(present) {
+    async fn opinion(&self, current: &ReportedPrimary, link: Link) -> Result<Opinion, Fault> {
+        let reported = self.ask().await?;
+        let is_rival = match reported.is_rival_of(current) {
             Some(is_rival) => is_rival,
             // The epochs do not decide. A server that cannot be asked is not known to be a rival.
-            None => self.is_other_primary(&named.server, link).await.unwrap_or(false),
+            None => self.is_other_primary(&reported.server, link).await.unwrap_or(false),
         };
-        Ok(Opinion { named, is_rival })
+        Ok(Opinion { reported, is_rival })
     }
 
     /// Asks the remembered server and the newly named ones for their replication state, and chooses
     /// between them. The arguments are those of [`Sentinels::follow_reset`].
     async fn choose_after_reset(
         &self,
-        before: &Named,
-        answers: &[Named],
+        previous: &ReportedPrimary,
+        answers: &[ReportedPrimary],
         link: Option<Link>,
-    ) -> Option<Named> {
+    ) -> Option<ReportedPrimary> {
         let mut servers: Vec<_> = newest(answers).map(|answer| &answer.server).collect();
-        servers.retain(|&server| *server != before.server);
+        servers.retain(|&server| *server != previous.server);
         servers.dedup();
-        servers.push(&before.server);
+        servers.push(&previous.server);
 
         let mut questions = Vec::new();
         for &server in &servers {
-            let open_link = if *server == before.server { link.clone() } else { None };
+            let open_link = if *server == previous.server { link.clone() } else { None };
             questions.push(self.replication(server, open_link));
         }
         let states = join_all(questions).await;
 
-        before.after_reset(answers, |wanted| {
+        previous.after_reset(answers, |wanted| {
             let index = servers.iter().position(|&server| server == wanted)?;
             // `after_reset` expects `None` for a server that has failed.
             states[index].as_ref().ok().cloned()
         })
     }
 
-    /// Whether `server` is a primary, and not just another name for the server of `present`.
+    /// Whether `server` is a primary, and not just another name for the server of `current`.
     async fn is_other_primary(
         &self,
         server: &ConnectionAddr,
-        mut present: Link,
+        mut current: Link,
     ) -> RedisResult<bool> {
         let mut other = self.open(server).await?;
-        Ok(is_primary(&mut other).await? && other.run_id().await? != present.run_id().await?)
+        Ok(is_primary(&mut other).await? && other.run_id().await? != current.run_id().await?)
     }
 
     /// Asks a server for its role and its history, on `link` if there is one.
@@ -350,30 +362,32 @@ impl Sentinel {
     }
 
     /// Asks on the kept connection. If the Sentinel has closed that, asks again on a new one.
-    async fn ask(&self) -> Result<Named, Fault> {
-        let named = match self.ask_once().await {
+    async fn ask(&self) -> Result<ReportedPrimary, Fault> {
+        let reported = match self.ask_once().await {
             Err(error) if error.is_connection_dropped() => self.ask_once().await,
-            named => named,
+            reported => reported,
         };
-        let Some(named) = named? else {
+        let Some(reported) = reported? else {
             let why = format!("the Sentinels know no primary '{}'; correct the name", self.name);
             return Err(Refusal(why).into());
         };
-        Ok(named)
+        Ok(reported)
     }
 
-    async fn ask_once(&self) -> RedisResult<Option<Named>> {
+    async fn ask_once(&self) -> RedisResult<Option<ReportedPrimary>> {
         let mut link = self.link().await?;
-        let named = self.named_on(&mut link).await;
-        if named.is_err() {
+        let reported = self.query_primary(&mut link).await;
+        if reported.is_err() {
             self.link.lock().await.take_if(|kept| kept.is_same(&link));
         }
-        named
+        reported
     }
 
+    /// Asks a Sentinel for the primary's address and epoch.
+    ///
     /// In a failover, `MASTER` shows the new epoch with the old address for a while. So the address
     /// comes from the other command, which is sent last and so is never older than the epoch.
-    async fn named_on(&self, link: &mut Link) -> RedisResult<Option<Named>> {
+    async fn query_primary(&self, link: &mut Link) -> RedisResult<Option<ReportedPrimary>> {
         let mut questions = redis::pipe();
         questions.cmd("SENTINEL").arg("MASTER").arg(&self.name);
         questions.cmd("SENTINEL").arg("GET-MASTER-ADDR-BY-NAME").arg(&self.name);
@@ -381,10 +395,10 @@ impl Sentinel {
             questions.ignore_errors().query_async(link).await?;
 
         let Some((host, port)): Option<(String, u16)> = address? else { return Ok(None) };
-        let server = beside(&self.host, &host, port).addr().clone();
+        let server = with_host_and_port(&self.host, &host, port).addr().clone();
         // The user may lack the right to run `MASTER`. The epoch is then unknown.
         let epoch = state.ok().and_then(|state| state.get("config-epoch")?.parse().ok());
-        Ok(Some(Named { server, epoch }))
+        Ok(Some(ReportedPrimary { server, epoch }))
     }
 
     /// The connection to this Sentinel, which is opened if there is none.
@@ -399,10 +413,11 @@ impl Sentinel {
         // The login is meant for the primary, and a Sentinel without a password would refuse it. So
         // send it only if the Sentinel asks for one.
         let mut link = open(Default::default()).await?;
-        if let Err(error) = self.named_on(&mut link).await {
+        if let Err(error) = self.query_primary(&mut link).await {
             if error.code() != Some("NOAUTH") {
                 return Err(error);
             }
+            // A Sentinel has no databases, and would refuse to select one.
             link = open(self.host.redis_settings().clone().set_db(0)).await?;
         }
         Ok(kept.insert(link).clone())

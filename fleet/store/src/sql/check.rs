@@ -15,7 +15,7 @@ mod standbys;
 
 use crate::Fault;
 use crate::check::durability::Durability;
-use crate::check::{Concern, Finding, SPLIT, connections, without_sign_of_restore};
+use crate::check::{Concern, Finding, SPLIT_BRAIN_RISK, connections, undetected_restore_finding};
 use crate::sql::evidence::CANARY_COLUMN;
 use crate::sql::{Engine, OtherTables, Row, Verdict};
 
@@ -54,17 +54,21 @@ impl<DB: Engine> Database<'_, DB> {
         // SQLite has no users. The caller checks the rights on its file.
         if DB::NAME == "SQLite" {
             let mut findings = self.sqlite().await?;
-            findings.extend(self.neighbours().await);
+            findings.extend(self.check_shared_schema().await);
             return Ok(findings);
         }
 
         let mut findings = vec![self.rights().await?];
-        let has_place_for_tables = others.as_ref().is_none_or(|others| others.has_own);
+        // If the connection may not create tables at all, it does not matter what else is in its
+        // schema.
+        let has_place_for_tables = others.as_ref().is_none_or(|others| others.has_own_schema);
         if has_place_for_tables {
-            findings.extend(self.neighbours().await);
+            findings.extend(self.check_shared_schema().await);
         }
         match others {
-            Some(others) if others.has_own => findings.push(others.concern.into_warning("tables")),
+            Some(others) if others.has_own_schema => {
+                findings.push(others.concern.into_warning("tables"))
+            }
             Some(others) => findings.push(others.concern.into_fault("tables")),
             None => {}
         }
@@ -85,29 +89,29 @@ impl<DB: Engine> Database<'_, DB> {
         if let Some(Verdict::Lost(event)) = verdict {
             let fact = format!("{}; the next write records a possible loss", event.description());
             let remedy = "ids resume 12 s later; for stopped sequences, run";
-            findings.push(Finding::warning("losses", fact, remedy).running("store recover"));
+            findings.push(Finding::warning("losses", fact, remedy).with_command("store recover"));
         }
         Ok(findings)
     }
 
     /// The rows of a query, or `None` if it fails.
-    async fn rows(&mut self, sql: &str) -> Option<Vec<Row>> {
+    async fn try_rows(&mut self, sql: &str) -> Option<Vec<Row>> {
         DB::rows(self.connection, sql, &[]).await.ok()
     }
 
     /// The first value of `SELECT expression`; `None` if there is none, or the server refuses.
-    async fn value(&mut self, expression: &str) -> Option<String> {
-        let rows = self.rows(&format!("SELECT {expression}")).await?;
+    async fn try_select(&mut self, expression: &str) -> Option<String> {
+        let rows = self.try_rows(&format!("SELECT {expression}")).await?;
         rows.first()?.text(0).map(Into::into)
     }
 
     async fn postgres_setting(&mut self, name: &str) -> Option<String> {
-        self.value(&format!("current_setting('{name}')")).await
+        self.try_select(&format!("current_setting('{name}')")).await
     }
 
     /// A system variable of MySQL. `CONCAT` turns it into a string.
     async fn mysql_variable(&mut self, name: &str) -> Option<String> {
-        self.value(&format!("CONCAT(@@{name})")).await
+        self.try_select(&format!("CONCAT(@@{name})")).await
     }
 
     async fn is_mysql_variable_on(&mut self, name: &str) -> bool {
@@ -115,14 +119,14 @@ impl<DB: Engine> Database<'_, DB> {
     }
 
     async fn connections(&mut self) -> Finding {
-        let rows = self.rows(DB::CONNECTION_LIMIT).await.unwrap_or_default();
+        let rows = self.try_rows(DB::CONNECTION_LIMIT).await.unwrap_or_default();
         let [setting, limit, open] = rows.first().map(Row::texts).unwrap_or_default();
         connections(setting.unwrap_or_default(), limit, open)
     }
 
     async fn postgres(&mut self, durability: &mut Durability) -> [Finding; 2] {
         for name in ["fsync", "full_page_writes"] {
-            durability.needs(name, self.postgres_setting(name).await.as_deref(), &["on"]);
+            durability.check_setting(name, self.postgres_setting(name).await.as_deref(), &["on"]);
         }
 
         let version = self.postgres_setting("server_version").await.unwrap_or_default();
@@ -134,7 +138,7 @@ impl<DB: Engine> Database<'_, DB> {
         // An ordinary role sees one row for each receiver of the log, but not its state.
         let standbys = "CAST(count(*) AS text) FROM pg_stat_replication WHERE NOT EXISTS \
             (SELECT 1 FROM pg_replication_slots WHERE active_pid = pid AND slot_type = 'logical')";
-        let count = self.value(standbys).await;
+        let count = self.try_select(standbys).await;
         let names = self.postgres_setting("synchronous_standby_names").await.unwrap_or_default();
 
         let remedy = "set synchronous_standby_names";
@@ -147,8 +151,8 @@ impl<DB: Engine> Database<'_, DB> {
                 "start the standby, or clear synchronous_standby_names",
             ),
             (Some(count), "") => {
-                durability.lags(remedy);
-                let fact = format!("{count} connected, none synchronous; {SPLIT}");
+                durability.add_lagging_replica(remedy);
+                let fact = format!("{count} connected, none synchronous; {SPLIT_BRAIN_RISK}");
                 Finding::warning("replicas", fact, remedy)
             }
             (Some(count), _) => self.synchronous_standbys(count, &names).await,
@@ -160,22 +164,22 @@ impl<DB: Engine> Database<'_, DB> {
         let level = self.mysql_variable(flush).await;
         // MariaDB's level 3 flushes at a commit as 1 does, and once more before it.
         let wanted = if level.as_deref() == Some("3") { "3" } else { "1" };
-        durability.needs(flush, level.as_deref(), &[wanted]);
+        durability.check_setting(flush, level.as_deref(), &[wanted]);
 
-        let has_log = self.is_mysql_variable_on("log_bin").await;
-        if has_log {
+        let has_binlog = self.is_mysql_variable_on("log_bin").await;
+        if has_binlog {
             let value = self.mysql_variable("sync_binlog").await;
-            durability.needs("sync_binlog", value.as_deref(), &["1"]);
+            durability.check_setting("sync_binlog", value.as_deref(), &["1"]);
         }
 
-        let version = self.value("VERSION()").await.unwrap_or_default();
+        let version = self.try_select("VERSION()").await.unwrap_or_default();
         let name = if version.contains("MariaDB") { "MariaDB" } else { "MySQL" };
         let product = format!("{name} {}", version.split('-').next().unwrap_or_default());
         let mut findings = vec![self.mysql_server(product).await];
         findings.extend(self.mysql_group().await);
         findings.extend(self.mysql_tables().await);
 
-        let replicas = self.mysql_replicas(has_log, durability).await;
+        let replicas = self.mysql_replicas(has_binlog, durability).await;
         let galera = self.galera().await;
         // In a Galera cluster, a report that there are no ordinary replicas would mislead.
         let reports_replicas = galera.is_none() || replicas.remedy.is_some();
@@ -184,9 +188,12 @@ impl<DB: Engine> Database<'_, DB> {
             findings.push(replicas);
         }
 
-        if has_log && self.mysql_variable("binlog_format").await.as_deref() == Some("STATEMENT") {
-            // A replica would test the server's identity again, and so skip each write.
-            durability.lags("set binlog_format to ROW");
+        if has_binlog && self.mysql_variable("binlog_format").await.as_deref() == Some("STATEMENT")
+        {
+            // Our writes are conditional on the server's identity. A replica that runs the
+            // statements again has another identity, so it skips them, and lacks them after a
+            // failover.
+            durability.add_lagging_replica("set binlog_format to ROW");
         }
         findings
     }
@@ -195,7 +202,7 @@ impl<DB: Engine> Database<'_, DB> {
     async fn mysql_group(&mut self) -> Option<Finding> {
         let is_single_primary = "CONCAT(@@group_replication_single_primary_mode) \
             FROM DUAL WHERE @@group_replication_group_name <> ''";
-        if self.value(is_single_primary).await? != "0" {
+        if self.try_select(is_single_primary).await? != "0" {
             return None;
         }
 
@@ -203,10 +210,11 @@ impl<DB: Engine> Database<'_, DB> {
         Some(Finding::fault("server", fact, "switch the group to single-primary mode"))
     }
 
-    /// Each member has another identity, so a connection to the next one looks like a failover.
+    /// Warns of a Galera cluster. Each member has its own identity, so a connection to another
+    /// member looks like a failover.
     async fn galera(&mut self) -> Option<Finding> {
         let sql = "SHOW GLOBAL STATUS LIKE 'wsrep_cluster_size'";
-        let rows = self.rows(sql).await?;
+        let rows = self.try_rows(sql).await?;
         let [_name, Some(size)] = rows.first()?.texts() else { return None };
         if size == "0" {
             return None;
@@ -228,7 +236,7 @@ impl<DB: Engine> Database<'_, DB> {
             "CONCAT(table_name) FROM information_schema.tables WHERE @@log_bin \
              AND table_schema = DATABASE() AND table_name = '{prefix}_server' AND engine = 'MEMORY'"
         );
-        if let Some(table) = self.value(&token_in_memory).await {
+        if let Some(table) = self.try_select(&token_in_memory).await {
             let fact = format!(
                 "{table} is a MEMORY table, which a group refuses, and which can give a restarted \
                  replica an errant GTID"
@@ -244,9 +252,10 @@ impl<DB: Engine> Database<'_, DB> {
              AND table_name = '{prefix}_server' \
              GROUP BY table_name HAVING SUM(column_name = 'canary') = 0"
         );
-        if let Some(table) = self.value(&lacks_canary).await {
+        if let Some(table) = self.try_select(&lacks_canary).await {
             let fact = format!("{table} lacks the column that shows every restored dump");
-            // The engine forces a rebuild. Without one, the change would look like a loaded dump.
+            // `ENGINE = InnoDB` forces a rebuild of the table. Without one, its timestamps would
+            // change as if a dump had been loaded, and clients would report a loss.
             let remedy = format!("run `ALTER TABLE {table} ADD {CANARY_COLUMN}, ENGINE = InnoDB`");
             findings.push(Finding::unknown("losses", fact, remedy));
         }
@@ -256,15 +265,15 @@ impl<DB: Engine> Database<'_, DB> {
              WHERE table_schema = DATABASE() AND engine <> 'InnoDB' \
              AND table_name IN ('{prefix}_namespaces', '{prefix}_nodes', '{prefix}_sequences')"
         );
-        if let Some(tables) = self.value(&engines).await {
+        if let Some(tables) = self.try_select(&engines).await {
             let fact = format!("{tables}: not InnoDB, so two clients can take one node id");
             findings.push(Finding::fault("tables", fact, "run `ALTER TABLE … ENGINE = InnoDB`"));
         }
         findings
     }
 
-    async fn mysql_replicas(&mut self, has_log: bool, durability: &mut Durability) -> Finding {
-        if !has_log {
+    async fn mysql_replicas(&mut self, has_binlog: bool, durability: &mut Durability) -> Finding {
+        if !has_binlog {
             return Finding::ok("replicas", "none, because the binary log is off");
         }
 
@@ -285,19 +294,24 @@ impl<DB: Engine> Database<'_, DB> {
         let remedy = "use semi-synchronous replication, with its timeout at 4294967295 ms and \
             its wait for a missing replica on";
         if replicas.is_semi_sync_enabled {
-            durability.lags(remedy);
-            let fact = format!("replication turns asynchronous after {timeout} ms; {SPLIT}");
+            durability.add_lagging_replica(remedy);
+            let fact =
+                format!("replication turns asynchronous after {timeout} ms; {SPLIT_BRAIN_RISK}");
             return Finding::warning("replicas", fact, remedy);
         }
 
         match replicas.count {
             Some(0) => Finding::ok("replicas", "none connected"),
             Some(count) => {
-                durability.lags(remedy);
-                Finding::warning("replicas", format!("{count} connected; {SPLIT}"), remedy)
+                durability.add_lagging_replica(remedy);
+                Finding::warning(
+                    "replicas",
+                    format!("{count} connected; {SPLIT_BRAIN_RISK}"),
+                    remedy,
+                )
             }
             None => {
-                durability.hides("its replicas");
+                durability.add_hidden_setting("its replicas");
                 let remedy = format!("if there are any, {remedy}");
                 Finding::unknown("replicas", "the user may not list them", remedy)
             }
@@ -310,28 +324,30 @@ impl<DB: Engine> Database<'_, DB> {
         let sql = "SHOW GLOBAL STATUS WHERE variable_name IN \
             ('Slaves_connected', 'Rpl_semi_sync_master_status', 'Rpl_semi_sync_source_status', \
             'Rpl_semi_sync_master_clients', 'Rpl_semi_sync_source_clients')";
-        let status = self.rows(sql).await.unwrap_or_default();
+        let status = self.try_rows(sql).await.unwrap_or_default();
 
         // MySQL has no count of replicas. It lists them to users with the right REPLICATION SLAVE.
-        let count = match shown_value(&status, "connected") {
+        let count = match find_variable(&status, "connected") {
             Some(count) => count.parse().ok(),
-            None => self.rows("SHOW REPLICAS").await.map(|replicas| replicas.len()),
+            None => self.try_rows("SHOW REPLICAS").await.map(|replicas| replicas.len()),
         };
 
         let sql =
             "SHOW GLOBAL VARIABLES WHERE variable_name REGEXP '^rpl_semi_sync_(master|source)_'";
-        let settings = self.rows(sql).await.unwrap_or_default();
-        let waits_without_replica = shown_value(&settings, "_wait_no_") != Some("OFF");
-        let timeout_millis = match shown_value(&settings, "_timeout") {
+        let settings = self.try_rows(sql).await.unwrap_or_default();
+        // If `…_wait_no_slave` or `…_wait_no_replica` is off, the server stops waiting as soon as
+        // no replica is connected. That amounts to a timeout of 0.
+        let waits_without_replica = find_variable(&settings, "_wait_no_") != Some("OFF");
+        let timeout_millis = match find_variable(&settings, "_timeout") {
             Some(timeout) if waits_without_replica => timeout.parse().unwrap_or(0),
             _ => 0,
         };
 
         MysqlReplicas {
             count,
-            is_semi_sync_enabled: shown_value(&settings, "_enabled") == Some("ON"),
-            is_semi_sync_active: shown_value(&status, "status") == Some("ON"),
-            lacks_semi_sync_replica: shown_value(&status, "clients") == Some("0"),
+            is_semi_sync_enabled: find_variable(&settings, "_enabled") == Some("ON"),
+            is_semi_sync_active: find_variable(&status, "status") == Some("ON"),
+            lacks_semi_sync_replica: find_variable(&status, "clients") == Some("0"),
             timeout_millis,
         }
     }
@@ -340,9 +356,10 @@ impl<DB: Engine> Database<'_, DB> {
         // This fails if the file is no database.
         DB::rows(self.connection, "SELECT 1 FROM sqlite_master", &[]).await?;
 
-        let version = self.value("sqlite_version()").await.unwrap_or_default();
-        let level = self.value("CAST(synchronous AS text) FROM pragma_synchronous").await;
+        let version = self.try_select("sqlite_version()").await.unwrap_or_default();
+        let level = self.try_select("CAST(synchronous AS text) FROM pragma_synchronous").await;
         let durability = match level.as_deref() {
+            // These are `OFF` and `NORMAL`.
             Some("0" | "1") => Finding::fault(
                 "durability",
                 "a power failure can lose writes, and idgen would not notice",
@@ -352,7 +369,7 @@ impl<DB: Engine> Database<'_, DB> {
         };
 
         let server = Finding::ok("server", format!("SQLite {version}"));
-        Ok(vec![server, durability, without_sign_of_restore("the file")])
+        Ok(vec![server, durability, undetected_restore_finding("the file")])
     }
 }
 
@@ -368,7 +385,7 @@ fn noticed_losses<DB: Engine>() -> &'static str {
 }
 
 /// In the rows of MySQL's `SHOW`, the value of the first variable whose name contains `part`.
-fn shown_value<'a>(rows: &'a [Row], part: &str) -> Option<&'a str> {
+fn find_variable<'a>(rows: &'a [Row], part: &str) -> Option<&'a str> {
     for [name, value] in rows.iter().map(Row::texts) {
         if name.is_some_and(|name| name.contains(part)) {
             return value;

@@ -21,10 +21,10 @@ use tokio::time::{sleep, timeout};
 
 use super::engine::{Batch, NO_VALUES, is_read_only};
 use super::leftovers::{Leftovers, MOST_BACKENDS, UNSEEN_FOR};
-use super::opening::{Host, Open, open, patiently, reporting};
+use super::opening::{Open, OpenConnection, connect_with_retries, open, recording_errors};
 use super::{Engine, Row};
 use crate::client::{Fault, Refusal};
-use crate::request::{self, Obstacle};
+use crate::request::{self, LastConnectError};
 
 /// How often a request checks whether an old backend is still busy, and the pause between two
 /// checks.
@@ -36,16 +36,16 @@ const IDLE_MARGIN: Duration = Duration::from_secs(10);
 
 /// Either the store's own connection, or a pool that the application has supplied.
 pub(crate) enum Connections<DB: Engine> {
-    Own(Own<DB>),
+    Dedicated(Dedicated<DB>),
     /// The permits keep requests that hang from taking the whole pool.
     ProgramPool(Pool<DB>, Arc<Semaphore>),
 }
 
 /// A single connection, kept between requests. Each process uses only one connection, because a
 /// fleet has many processes and servers usually allow only 100 to 151 connections.
-pub(crate) struct Own<DB: Engine> {
-    host: Host<DB>,
-    obstacle: Obstacle,
+pub(crate) struct Dedicated<DB: Engine> {
+    host: OpenConnection<DB>,
+    connect_error: LastConnectError,
     slot: Mutex<Slot<DB>>,
     leftovers: Leftovers,
 }
@@ -61,11 +61,11 @@ pub(super) struct Slot<DB: Engine> {
 
 impl<DB: Engine> Connections<DB> {
     /// A connection that is opened when it is first used.
-    pub(crate) fn new(host: Host<DB>) -> Self {
+    pub(crate) fn new(host: OpenConnection<DB>) -> Self {
         let slot = Mutex::new(Slot { idle: None, closing: None, opening: None });
-        let obstacle = Obstacle::default();
-        let host = reporting::<DB>(host, Arc::clone(&obstacle));
-        Self::Own(Own { host, obstacle, slot, leftovers: Leftovers::default() })
+        let connect_error = LastConnectError::default();
+        let host = recording_errors::<DB>(host, Arc::clone(&connect_error));
+        Self::Dedicated(Dedicated { host, connect_error, slot, leftovers: Leftovers::default() })
     }
 
     pub(crate) fn of_pool(pool: Pool<DB>) -> Self {
@@ -74,28 +74,28 @@ impl<DB: Engine> Connections<DB> {
 
     /// Takes over the old backends of the connections that these replace.
     pub(super) fn inherit(&self, old: &Self) {
-        if let (Self::Own(new), Self::Own(old)) = (self, old) {
+        if let (Self::Dedicated(new), Self::Dedicated(old)) = (self, old) {
             new.leftovers.inherit(&old.leftovers);
         }
     }
 
     /// Whether the next request must open our own connection.
     pub(super) fn is_closed(&self) -> bool {
-        let Self::Own(own) = self else { return false };
+        let Self::Dedicated(dedicated) = self else { return false };
         // A locked slot means that another request is using the connection, or opening it.
-        let Ok(slot) = own.slot.try_lock() else { return false };
-        slot.idle.as_ref().is_none_or(is_stale)
+        let Ok(slot) = dedicated.slot.try_lock() else { return false };
+        slot.idle.as_ref().is_none_or(is_near_idle_limit)
     }
 
     /// Lends a connection for one request. If the request fails or is cancelled, our own connection
     /// is closed, because its server may be gone.
     pub(super) async fn lend(&self) -> sqlx::Result<Lent<'_, DB>> {
         match self {
-            Self::Own(own) => own.lend().await,
+            Self::Dedicated(dedicated) => dedicated.lend().await,
             Self::ProgramPool(pool, permits) => {
-                let permit = request::queue(Arc::clone(permits).acquire_owned()).await;
+                let permit = request::wait_in_queue(Arc::clone(permits).acquire_owned()).await;
                 let permit = permit.map_err(|_| sqlx::Error::PoolClosed)?;
-                let connection = patiently(|| pool.acquire()).await?;
+                let connection = connect_with_retries(|| pool.acquire()).await?;
                 let loan = Some(Loan::ProgramPool { connection, permit });
                 Ok(Lent { loan, is_new: false, is_in_transaction: false })
             }
@@ -103,11 +103,11 @@ impl<DB: Engine> Connections<DB> {
     }
 }
 
-impl<DB: Engine> Own<DB> {
+impl<DB: Engine> Dedicated<DB> {
     async fn lend(&self) -> sqlx::Result<Lent<'_, DB>> {
-        request::set_obstacle(&self.obstacle);
-        let mut slot = request::queue(self.slot.lock()).await;
-        if let Some(stale) = slot.idle.take_if(|open| is_stale(open)) {
+        request::watch_connect_errors(&self.connect_error);
+        let mut slot = request::wait_in_queue(self.slot.lock()).await;
+        if let Some(stale) = slot.idle.take_if(|open| is_near_idle_limit(open)) {
             // The server may have closed it already.
             _ = stale.connection.close().await;
         }
@@ -121,9 +121,11 @@ impl<DB: Engine> Own<DB> {
         };
         request::set_tag(open.tag);
 
+        // A connection counts as new until a sweep on it has succeeded. If the sweep below finds a
+        // busy backend, it clears the flag again.
         let is_new = !open.has_swept;
         open.has_swept = true;
-        let loan = Some(Loan::Own { open, slot, leftovers: &self.leftovers });
+        let loan = Some(Loan::Dedicated { open, slot, leftovers: &self.leftovers });
         let lent = Lent { loan, is_new, is_in_transaction: false };
         if is_new { self.wait_for_leftovers(lent).await } else { Ok(lent) }
     }
@@ -142,7 +144,7 @@ impl<DB: Engine> Own<DB> {
         }
 
         // Keep the connection, and let the next request sweep again.
-        if let Some(Loan::Own { open, .. }) = &mut lent.loan {
+        if let Some(Loan::Dedicated { open, .. }) = &mut lent.loan {
             open.has_swept = false;
         }
         lent.give_back();
@@ -155,7 +157,11 @@ impl<DB: Engine> Own<DB> {
 
 impl<DB: Engine> Slot<DB> {
     /// Opens the connection. If the request is cancelled, the next one continues the same attempt.
-    async fn open(&mut self, host: &Host<DB>, must_sweep: bool) -> sqlx::Result<Open<DB>> {
+    async fn open(
+        &mut self,
+        host: &OpenConnection<DB>,
+        must_sweep: bool,
+    ) -> sqlx::Result<Open<DB>> {
         if let Some(closing) = &mut self.closing {
             // Only the end of the task matters, not its result.
             _ = closing.await;
@@ -163,22 +169,22 @@ impl<DB: Engine> Slot<DB> {
         }
 
         loop {
-            let is_outdated = self.opening.as_ref().is_some_and(JoinHandle::is_finished);
+            let ended_before_request = self.opening.as_ref().is_some_and(JoinHandle::is_finished);
             let attempt = || tokio::spawn(open::<DB>(Arc::clone(host), must_sweep));
             let opened = self.opening.get_or_insert_with(attempt).await;
             self.opening = None;
 
             match opened.map_err(io::Error::from)? {
                 // An earlier request began this attempt, and the connection has idled too long since.
-                Ok(open) if is_stale(&open) => {}
+                Ok(open) if is_near_idle_limit(&open) => {}
                 Ok(open) => {
-                    request::note_answer();
+                    request::restart_timeout();
                     return Ok(open);
                 }
                 // The request's own time limit ends these retries.
                 Err(sqlx::Error::Io(error)) if error.kind() == ErrorKind::TimedOut => {}
                 // The attempt failed before this request began, and the server may be back by now.
-                Err(_) if is_outdated => {}
+                Err(_) if ended_before_request => {}
                 Err(error) => return Err(error),
             }
         }
@@ -186,7 +192,7 @@ impl<DB: Engine> Slot<DB> {
 }
 
 /// Whether the server may close this idle connection before a request has ended.
-fn is_stale<DB: Engine>(open: &Open<DB>) -> bool {
+fn is_near_idle_limit<DB: Engine>(open: &Open<DB>) -> bool {
     DB::IDLE_LIMIT.is_some_and(|limit| SystemClock.monotonic() + IDLE_MARGIN > open.used + limit)
 }
 
@@ -200,7 +206,7 @@ pub(super) struct Lent<'a, DB: Engine> {
 }
 
 enum Loan<'a, DB: Engine> {
-    Own { open: Open<DB>, slot: MutexGuard<'a, Slot<DB>>, leftovers: &'a Leftovers },
+    Dedicated { open: Open<DB>, slot: MutexGuard<'a, Slot<DB>>, leftovers: &'a Leftovers },
     ProgramPool { connection: PoolConnection<DB>, permit: OwnedSemaphorePermit },
 }
 
@@ -229,7 +235,7 @@ impl<'a, DB: Engine> Lent<'a, DB> {
     /// Returns the error with which the request must fail. That closes the connection, also a pool's,
     /// because the address may lead to a new primary by now.
     pub(super) fn leave_read_only_server(&mut self) -> Fault {
-        self.keep_from_pool();
+        self.discard_if_pooled();
         let why = "the server is read-only (read_only or transaction_read_only is on), so idgen \
             writes nothing there; use the address of the primary, or if this is the primary, turn \
             that setting off";
@@ -238,24 +244,25 @@ impl<'a, DB: Engine> Lent<'a, DB> {
 
     /// Ends the request with a query. If that returns a row, closes the connection, also a pool's.
     /// Returns whether it has.
-    pub(super) async fn close_if_any(mut self, sql: &str) -> Result<bool, Fault> {
+    pub(super) async fn close_if_query_has_rows(mut self, sql: &str) -> Result<bool, Fault> {
         if DB::rows(&mut self, sql, &[]).await?.is_empty() {
             self.give_back();
             return Ok(false);
         }
 
-        self.keep_from_pool();
+        self.discard_if_pooled();
         self.close().await;
         Ok(true)
     }
 
-    fn keep_from_pool(&mut self) {
+    fn discard_if_pooled(&mut self) {
         if let Some(Loan::ProgramPool { connection, .. }) = &mut self.loan {
             connection.close_on_drop();
         }
     }
 
-    /// Begins a transaction with these statements. The last results are theirs.
+    /// Begins a transaction, and runs these statements in it. Their rows come last in the result,
+    /// after those of `DB::BEGIN`.
     pub(super) async fn begin(&mut self, statements: &Batch<'_>) -> sqlx::Result<Vec<Vec<Row>>> {
         self.before_write().await?;
         self.is_in_transaction = true;
@@ -282,7 +289,7 @@ impl<'a, DB: Engine> Lent<'a, DB> {
 
     /// Closes our own connection. No other request opens one while the result lives.
     pub(super) async fn close(mut self) -> Option<MutexGuard<'a, Slot<DB>>> {
-        let Some(Loan::Own { open, slot, .. }) = self.loan.take() else { return None };
+        let Some(Loan::Dedicated { open, slot, .. }) = self.loan.take() else { return None };
         // Even after an error, the socket is closed.
         _ = open.connection.close().await;
         Some(slot)
@@ -290,7 +297,7 @@ impl<'a, DB: Engine> Lent<'a, DB> {
 
     /// Keeps the connection for reuse after a successful request.
     pub(super) fn give_back(mut self) {
-        if let Some(Loan::Own { open, mut slot, .. }) = self.loan.take() {
+        if let Some(Loan::Dedicated { open, mut slot, .. }) = self.loan.take() {
             slot.idle = Some(Open { used: SystemClock.monotonic(), ..open });
         }
     }
@@ -300,9 +307,14 @@ impl<'a, DB: Engine> Lent<'a, DB> {
 impl<DB: Engine> Drop for Lent<'_, DB> {
     fn drop(&mut self) {
         match self.loan.take() {
-            Some(Loan::Own { open: Open { mut connection, tag, .. }, mut slot, leftovers }) => {
-                // If too many old backends may live already, keep this connection until it answers,
-                // fails or times out. All three end the wait alike.
+            Some(Loan::Dedicated {
+                open: Open { mut connection, tag, .. },
+                mut slot,
+                leftovers,
+            }) => {
+                // Giving up this connection may leave one more backend on the server. If the
+                // process is at its limit of those, delay the next connection until this one
+                // answers a ping or breaks, or the oldest backend has timed out.
                 let backoff = leftovers.backoff::<DB>();
                 leftovers.add(tag);
                 if !backoff.is_zero() {
@@ -332,7 +344,7 @@ impl<DB: Engine> Deref for Lent<'_, DB> {
 
     fn deref(&self) -> &DB::Connection {
         match &self.loan {
-            Some(Loan::Own { open, .. }) => &open.connection,
+            Some(Loan::Dedicated { open, .. }) => &open.connection,
             Some(Loan::ProgramPool { connection, .. }) => connection,
             None => unreachable!("the loan ends only with this value"),
         }
@@ -342,7 +354,7 @@ impl<DB: Engine> Deref for Lent<'_, DB> {
 impl<DB: Engine> DerefMut for Lent<'_, DB> {
     fn deref_mut(&mut self) -> &mut DB::Connection {
         match &mut self.loan {
-            Some(Loan::Own { open, .. }) => &mut open.connection,
+            Some(Loan::Dedicated { open, .. }) => &mut open.connection,
             Some(Loan::ProgramPool { connection, .. }) => connection,
             None => unreachable!("the loan ends only with this value"),
         }

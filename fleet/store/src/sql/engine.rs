@@ -69,8 +69,8 @@ pub(crate) trait Engine: Database + EvidenceSource {
     /// The type of text columns of up to 1,000 bytes. It must compare byte by byte.
     const LONG_TEXT: &'static str = "text";
 
-    /// The suffix for a statement that is passed to [`updated`](Self::updated). The default makes
-    /// the statement return a row if it changed anything.
+    /// The suffix for a statement that is passed to [`run_update`](Self::run_update). The default
+    /// makes the statement return a row if it changed anything.
     const REPORT_CHANGE: &'static str = " RETURNING CAST(1 AS bigint)";
 
     /// Returns an SQL expression for the server's identity (`Incarnation::server`). The identity
@@ -78,10 +78,10 @@ pub(crate) trait Engine: Database + EvidenceSource {
     ///
     /// Except on SQLite, the identity is based on a random token that is stored in the database. If
     /// the token is missing, the expression is NULL, and the client must store a new token.
-    fn server(prefix: &str) -> String;
+    fn identity_sql(prefix: &str) -> String;
 
     /// The SQL that makes the table for the token that identifies the server.
-    fn server_table(prefix: &str) -> String;
+    fn token_table_sql(prefix: &str) -> String;
 
     /// A query that returns, for each unique index of a table, its sorted columns joined by commas. It
     /// returns at least one row if the table exists. The default suits a database that cannot add a
@@ -90,8 +90,8 @@ pub(crate) trait Engine: Database + EvidenceSource {
         None
     }
 
-    /// Makes the missing tables. `is_chosen` says that the user has chosen their schema, which may
-    /// then get tables although another schema has a set.
+    /// Makes the missing tables. `is_schema_explicit` says that the user has chosen their schema,
+    /// which may then get tables although another schema has a set.
     fn make_tables<'a>(
         connection: &'a mut Self::Connection,
         prefix: &'a str,
@@ -122,14 +122,14 @@ pub(crate) trait Engine: Database + EvidenceSource {
     }
 
     /// Looks for the tables of a prefix that begins with a schema.
-    fn whereabouts<'a>(
+    fn find_tables<'a>(
         _connection: &'a mut Self::Connection,
         _prefix: &'a str,
-    ) -> BoxFuture<'a, sqlx::Result<Whereabouts>> {
-        Box::pin(async { Ok(Whereabouts::Named) })
+    ) -> BoxFuture<'a, sqlx::Result<TableLocation>> {
+        Box::pin(async { Ok(TableLocation::NamedSchema) })
     }
 
-    /// Opens a connection as a [`Host`](super::Host) does.
+    /// Opens a connection as an [`OpenConnection`](super::OpenConnection) does.
     fn log_in(
         options: <Self::Connection as Connection>::Options,
         _tag: Option<u64>,
@@ -185,9 +185,9 @@ pub(crate) trait Engine: Database + EvidenceSource {
         })
     }
 
-    /// Runs [`update`](Self::update). Returns the server's time, or `None` if the condition does
-    /// not hold.
-    fn updated<'a>(
+    /// Runs a conditional write, and returns `None` if it has changed no row. For the statement of
+    /// [`update`](Self::update), the number is the server's time.
+    fn run_update<'a>(
         connection: &'a mut Self::Connection,
         sql: &'a str,
         values: &'a [Value],
@@ -222,7 +222,7 @@ pub(super) fn schema<DB: Engine>(prefix: &str) -> String {
              record {} NOT NULL)",
             DB::LONG_TEXT
         ),
-        DB::server_table(prefix),
+        DB::token_table_sql(prefix),
     ];
 
     statements.iter().filter(|sql| !sql.is_empty()).map(|sql| format!("{sql};\n")).collect()
@@ -230,9 +230,9 @@ pub(super) fn schema<DB: Engine>(prefix: &str) -> String {
 
 /// Where a connection finds the tables of a prefix that begins with a schema.
 #[derive(PartialEq, Eq)]
-pub(crate) enum Whereabouts {
+pub(crate) enum TableLocation {
     /// In that schema.
-    Named,
+    NamedSchema,
     /// Not there, but in this schema of the session's search path.
     SearchPath(String),
     Nowhere,
@@ -240,8 +240,9 @@ pub(crate) enum Whereabouts {
 
 /// A set of idgen's tables that a connection does not use.
 pub(crate) struct OtherTables {
-    /// Whether the connection has tables of its own.
-    pub(crate) has_own: bool,
+    /// Whether the connection has a schema to use anyway: one that has tables, or that the user has
+    /// chosen. If not, it must create no tables.
+    pub(crate) has_own_schema: bool,
     /// The schemas that have the other sets.
     pub(crate) schemas: String,
     /// The explanation for the operator.
@@ -270,7 +271,8 @@ pub(super) fn is_read_only(error: &sqlx::Error) -> bool {
     let Some(error) = error.as_database_error() else { return false };
     #[cfg(feature = "mysql")]
     if let Some(error) = error.try_downcast_ref::<sqlx::mysql::MySqlDatabaseError>() {
-        // The server's own three refusals, and the overflow of `Engine::WRITABLE`.
+        // The first three report a read-only option, transaction or mode. 1690 is a numeric
+        // overflow, which `Engine::WRITABLE` causes on purpose if the server is read-only.
         return matches!(error.number(), 1290 | 1792 | 1836 | 1690);
     }
     error.code().as_deref() == Some("25006") // read_only_sql_transaction
@@ -367,7 +369,7 @@ macro_rules! results {
 
             let steps: sqlx::Result<Vec<_>> = $connection.fetch_many($query).try_collect().await;
             if matches!(steps, Ok(_) | Err(sqlx::Error::Database(_))) {
-                crate::request::note_answer();
+                crate::request::restart_timeout();
             }
 
             // sqlx yields each row as `Right`, and the end of each statement as `Left`.

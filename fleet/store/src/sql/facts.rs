@@ -5,7 +5,7 @@
 //! in the table `PREFIX_server`. The module `evidence` explains them all.
 
 use super::engine::NO_VALUES;
-use super::evidence::{Evidence, NOTE, Probe, Purpose, TOKEN};
+use super::evidence::{EVIDENCE_NOTE, Evidence, Probe, Purpose, TOKEN};
 use super::{Engine, Row, Value, is_missing_table};
 
 /// The facts and the stored evidence, as one statement saw them.
@@ -20,70 +20,78 @@ pub(super) struct Facts {
     /// The text of the evidence that a client has recorded earlier, if there is any.
     pub(super) note: Option<String>,
     /// An SQL condition that holds until a fact changes.
-    pub(super) is_unchanged: String,
-    /// Whether the facts were left unread, because of [`hides_token`].
-    pub(super) hides_token: bool,
+    pub(super) unchanged_condition: String,
+    /// Whether the facts were left unread, because of [`must_skip_token`].
+    pub(super) must_skip_token: bool,
 }
 
 /// What a client must know before it chooses its probes. The fields are those of [`Facts`].
-struct Introduction {
+struct ServerInfo {
     product: String,
-    hides_token: bool,
+    must_skip_token: bool,
 }
 
 impl Facts {
     /// Reads all facts in one statement. If the server refuses that, finds the probes that it
     /// allows.
-    pub(super) async fn take<DB: Engine>(
+    pub(super) async fn collect<DB: Engine>(
         connection: &mut DB::Connection,
         prefix: &str,
     ) -> sqlx::Result<Self> {
-        let Introduction { product, hides_token } = introduction::<DB>(connection, prefix).await?;
+        let ServerInfo { product, must_skip_token } = server_info::<DB>(connection, prefix).await?;
         let probes = DB::probes(prefix, &product);
-        let mut facts =
-            Self { product, hides_token, is_unchanged: "1 = 1".into(), ..Self::default() };
-        if probes.is_empty() || facts.hides_token {
+        let mut facts = Self {
+            product,
+            must_skip_token,
+            unchanged_condition: "1 = 1".into(),
+            ..Self::default()
+        };
+        if probes.is_empty() || facts.must_skip_token {
             return Ok(facts);
         }
 
-        let token =
-            Probe::new(TOKEN, Purpose::Both, format!("(SELECT token FROM {prefix}_server)"));
+        let token = Probe::new(
+            TOKEN,
+            Purpose::RecordAndGuard,
+            format!("(SELECT token FROM {prefix}_server)"),
+        );
         facts.probes = probes.iter().cloned().chain([token.clone()]).collect();
-        match facts.read::<DB>(connection, prefix).await {
+        match facts.run_probes::<DB>(connection, prefix).await {
             Ok(()) => return Ok(facts),
-            Err(error) if is_unavailable(&error) => {}
+            Err(error) if is_unsupported_or_denied(&error) => {}
             Err(error) => return Err(error),
         }
 
-        // Managed services lack or forbid some functions. Go on with the others.
+        // Managed services lack or forbid some functions. Try each probe alone, and keep those that
+        // work. Facts are stored by name, so the order of the probes makes no difference.
         facts.probes = vec![token];
         for probe in probes.into_iter().rev() {
             if is_allowed::<DB>(connection, &probe).await? {
                 facts.probes.push(probe);
             }
         }
-        facts.read::<DB>(connection, prefix).await?;
+        facts.run_probes::<DB>(connection, prefix).await?;
         Ok(facts)
     }
 
     /// Runs `self.probes` in one round trip, and fills in the facts.
-    async fn read<DB: Engine>(
+    async fn run_probes<DB: Engine>(
         &mut self,
         connection: &mut DB::Connection,
         prefix: &str,
     ) -> sqlx::Result<()> {
         // One `SELECT` returns the stored evidence, and then each fact as a string. A probe that is a
         // `SHOW` statement follows separately.
-        let (shown, selected): (Vec<_>, Vec<_>) =
+        let (show_probes, select_probes): (Vec<_>, Vec<_>) =
             self.probes.iter().partition(|probe| probe.purpose == Purpose::Show);
         let columns: Vec<_> =
-            selected.iter().map(|probe| format!("CONCAT({})", probe.sql)).collect();
+            select_probes.iter().map(|probe| format!("CONCAT({})", probe.sql)).collect();
         let sql = format!(
-            "SELECT (SELECT realm FROM {prefix}_namespaces WHERE namespace = '{NOTE}'), {}",
+            "SELECT (SELECT realm FROM {prefix}_namespaces WHERE namespace = '{EVIDENCE_NOTE}'), {}",
             columns.join(", ")
         );
         let mut batch = vec![(sql.as_str(), NO_VALUES)];
-        batch.extend(shown.iter().map(|probe| (probe.sql.as_str(), NO_VALUES)));
+        batch.extend(show_probes.iter().map(|probe| (probe.sql.as_str(), NO_VALUES)));
 
         let mut results = DB::batch(connection, &batch).await?.into_iter();
         let Row(values) = results.next().and_then(|mut rows| rows.pop()).unwrap_or_default();
@@ -91,7 +99,7 @@ impl Facts {
         self.note = values.next().and_then(Value::text).map(Into::into);
 
         let mut conditions = Vec::new();
-        for (probe, column) in selected.iter().zip(&columns) {
+        for (probe, column) in select_probes.iter().zip(&columns) {
             let value = values.next().and_then(Value::text).unwrap_or_default();
 
             // The value becomes a literal in SQL and a word of the evidence, so skip an unsafe one.
@@ -107,9 +115,9 @@ impl Facts {
                 conditions.push(format!("COALESCE({column}, '') = '{value}'"));
             }
         }
-        self.is_unchanged = conditions.join(" AND ");
+        self.unchanged_condition = conditions.join(" AND ");
 
-        for (probe, rows) in shown.into_iter().zip(results) {
+        for (probe, rows) in show_probes.into_iter().zip(results) {
             if let Some([_name, Some(value)]) = rows.first().map(Row::texts) {
                 self.live.set(probe.fact, value);
             }
@@ -129,20 +137,20 @@ async fn is_allowed<DB: Engine>(
     };
     match DB::rows(connection, &sql, &[]).await {
         Ok(_) => Ok(true),
-        Err(error) if is_unavailable(&error) => Ok(false),
+        Err(error) if is_unsupported_or_denied(&error) => Ok(false),
         Err(error) => Err(error),
     }
 }
 
 /// Whether the client must not open the token's table, because this is a replica on which that
-/// would log a write. See `EvidenceSource::harms_replica`.
-pub(super) async fn hides_token<DB: Engine>(
+/// would log a write. See `EvidenceSource::unsafe_token_read_query`.
+pub(super) async fn must_skip_token<DB: Engine>(
     connection: &mut DB::Connection,
     prefix: &str,
 ) -> sqlx::Result<bool> {
-    let Some(sql) = DB::harms_replica(prefix) else { return Ok(false) };
+    let Some(sql) = DB::unsafe_token_read_query(prefix) else { return Ok(false) };
     match DB::rows(connection, &sql, &[]).await {
-        Err(error) if is_unavailable(&error) => Ok(false),
+        Err(error) if is_unsupported_or_denied(&error) => Ok(false),
         rows => Ok(!rows?.is_empty()),
     }
 }
@@ -153,27 +161,27 @@ pub(super) async fn product<DB: Engine>(connection: &mut DB::Connection) -> sqlx
     Ok(description(&DB::batch(connection, &all).await?))
 }
 
-/// Returns the results of [`product`] and [`hides_token`], if possible in one round trip.
-async fn introduction<DB: Engine>(
+/// Returns the results of [`product`] and [`must_skip_token`], if possible in one round trip.
+async fn server_info<DB: Engine>(
     connection: &mut DB::Connection,
     prefix: &str,
-) -> sqlx::Result<Introduction> {
-    if let Some(harms) = DB::harms_replica(prefix) {
+) -> sqlx::Result<ServerInfo> {
+    if let Some(replica_query) = DB::unsafe_token_read_query(prefix) {
         let mut batch: Vec<_> = DB::PRODUCT.iter().map(|&sql| (sql, NO_VALUES)).collect();
-        batch.push((&harms, NO_VALUES));
+        batch.push((&replica_query, NO_VALUES));
 
         match DB::batch(connection, &batch).await {
             Ok(mut results) => {
-                let hides_token = results.pop().is_some_and(|rows| !rows.is_empty());
-                return Ok(Introduction { product: description(&results), hides_token });
+                let must_skip_token = results.pop().is_some_and(|rows| !rows.is_empty());
+                return Ok(ServerInfo { product: description(&results), must_skip_token });
             }
             // Ask for the product alone.
-            Err(error) if is_unavailable(&error) => {}
+            Err(error) if is_unsupported_or_denied(&error) => {}
             Err(error) => return Err(error),
         }
     }
 
-    Ok(Introduction { product: product::<DB>(connection).await?, hides_token: false })
+    Ok(ServerInfo { product: product::<DB>(connection).await?, must_skip_token: false })
 }
 
 fn description(results: &[Vec<Row>]) -> String {
@@ -181,9 +189,9 @@ fn description(results: &[Vec<Row>]) -> String {
     parts.collect::<String>().to_ascii_lowercase()
 }
 
-/// Whether the server lacks or forbids something that a statement uses. Errors that pass, such as
+/// Whether the server lacks or forbids something that a statement uses. Temporary errors, such as
 /// a shutdown or a cancelled query, must not count: the client would go on with less evidence.
-pub(super) fn is_unavailable(error: &sqlx::Error) -> bool {
+pub(super) fn is_unsupported_or_denied(error: &sqlx::Error) -> bool {
     let is_missing = is_missing_table(error);
     let Some(error) = error.as_database_error() else { return false };
     let code = error.code().unwrap_or_default();
@@ -191,7 +199,8 @@ pub(super) fn is_unavailable(error: &sqlx::Error) -> bool {
     // These SQLSTATEs mean: unknown or forbidden, unsupported, wrong state, internal, and general.
     let is_lasting =
         ["42", "0A", "55000", "XX000", "HY000"].iter().any(|start| code.starts_with(start));
-    // MySQL reports a missing system table with the same code as one of ours.
+    // If one of idgen's tables is missing, the caller must get that error and create it. MySQL uses
+    // the same code for its system table `global_status`, which only one probe needs.
     let lacks_our_table = is_missing && !error.message().contains("global_status");
     is_lasting && !lacks_our_table
 }

@@ -14,8 +14,8 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use super::connection::Lent;
 use super::evidence::{
-    CANARY, Evidence, LossEvent, NOTE, RESTORE_NOTE, SYNCHRONOUS, TOKEN, WriterFact, note_name,
-    other_storage,
+    CANARY, EVIDENCE_NOTE, Evidence, LossEvent, RESTORE_NOTE, SYNCHRONOUS, TOKEN, WriterFact,
+    blind_spot_of_product, note_name,
 };
 use super::facts::Facts;
 use super::statements::{Statements, numbered};
@@ -51,23 +51,24 @@ pub(crate) struct Examined {
     pub(super) statements: Statements,
     /// The losses that this server cannot show, and a remedy.
     pub(crate) blind_spot: Option<Concern>,
-    /// The number that identifies a restore, from `LossEvent::restore`. It is `None` once a client
+    /// The number that identifies a restore, from `LossEvent::restore_id`. It is `None` once a client
     /// has replaced the backup's token; the row `RESTORE_NOTE` has the number then.
-    restored: Option<i64>,
+    restore_id: Option<i64>,
     /// Whether the token has survived an event that was either a failover or a recovery from a
     /// backup.
-    is_suspect: bool,
+    may_be_recovered_backup: bool,
     /// Whether the server is a replica on which the client must not read the token, because the
-    /// read would log a write there. No facts were read: see `EvidenceSource::harms_replica`.
-    hides_token: bool,
+    /// read would log a write there. No facts were read: see
+    /// `EvidenceSource::unsafe_token_read_query`.
+    must_skip_token: bool,
     /// The facts as they are now.
     live: Evidence,
     /// The text of the stored evidence.
     stored: Option<String>,
     /// The evidence that should be stored.
-    wanted: Evidence,
+    to_record: Evidence,
     /// An SQL condition that holds until a guard changes.
-    is_unchanged: String,
+    unchanged_condition: String,
     /// The name and the SQL of a fact that the write of the evidence itself changes. On PostgreSQL,
     /// it is the id of the transaction that wrote the note. See `EvidenceSource::WRITER`.
     writer: Option<WriterFact>,
@@ -110,12 +111,12 @@ impl Identity {
     }
 
     /// The last examination, if it found a valid token.
-    pub(super) fn known(&self) -> Option<Arc<Examined>> {
+    pub(super) fn cached(&self) -> Option<Arc<Examined>> {
         self.memory().examined.clone()
     }
 
     /// Makes the next request examine the server again.
-    pub(super) fn forget(&self) {
+    pub(super) fn clear_cache(&self) {
         self.memory().examined = None;
     }
 
@@ -124,7 +125,7 @@ impl Identity {
         &self,
         connection: &mut DB::Connection,
     ) -> sqlx::Result<Arc<Examined>> {
-        let facts = Facts::take::<DB>(connection, &self.prefix).await?;
+        let facts = Facts::collect::<DB>(connection, &self.prefix).await?;
         let examined = Arc::new(self.judge::<DB>(&facts));
 
         self.memory().examined =
@@ -132,8 +133,9 @@ impl Identity {
         Ok(examined)
     }
 
+    /// Derives the verdict from the facts, and builds the statements that go with it.
     fn judge<DB: Engine>(&self, facts: &Facts) -> Examined {
-        let Facts { product, probes, live, note, is_unchanged, hides_token } = facts;
+        let Facts { product, probes, live, note, unchanged_condition, must_skip_token } = facts;
         let stored = note.as_deref().map(Evidence::parse);
 
         // Evidence of another token is void. A client has replaced the token, and so has signalled
@@ -142,59 +144,61 @@ impl Identity {
         let recorded = stored.as_ref().filter(|stored| stored.get(TOKEN) == live.get(TOKEN));
 
         // Keep the recorded facts that this client cannot read. Other clients may have more rights.
-        let mut wanted = recorded.cloned().unwrap_or_default();
+        let mut to_record = recorded.cloned().unwrap_or_default();
         for probe in probes.iter().filter(|probe| probe.is_recorded()) {
             if let Some(value) = live.get(probe.fact) {
-                wanted.set(probe.fact, value);
+                to_record.set(probe.fact, value);
             }
         }
 
-        let verdict = self.verdict::<DB>(facts, recorded, &wanted);
+        let verdict = self.decide_verdict::<DB>(facts, recorded, &to_record);
         let loss = match (verdict, &stored) {
             (Verdict::Lost(event), _) => Some(DetectedLoss { event, token: live.number(TOKEN) }),
-            // A dump can lack the token, and still have the token's evidence.
-            (Verdict::NoToken, Some(old)) => {
-                DB::loss(old, live).map(|event| DetectedLoss { event, token: old.number(TOKEN) })
-            }
+            // A restored dump can lack the token, and still have the old token's evidence. Compare
+            // that, to tell such a restore from a crash.
+            (Verdict::NoToken, Some(old)) => DB::detect_loss(old, live)
+                .map(|event| DetectedLoss { event, token: old.number(TOKEN) }),
             _ => None,
         };
-        let restored = loss.and_then(|loss| loss.event.restore(loss.token));
+        let restore_id = loss.and_then(|loss| loss.event.restore_id(loss.token));
 
         // The SQL expression for the identity is NULL as soon as a guard changes.
         let server = if verdict.is_valid() {
-            format!("CASE WHEN {is_unchanged} THEN {} END", DB::server(&self.prefix))
+            format!("CASE WHEN {unchanged_condition} THEN {} END", DB::identity_sql(&self.prefix))
         } else {
             "NULL".into()
         };
 
         // If no facts were read, it is unknown which of them the server hides.
-        let hidden_facts = || if *hides_token { None } else { DB::blind_spot(&self.prefix, live) };
+        let hidden_facts =
+            || if *must_skip_token { None } else { DB::blind_spot(&self.prefix, live) };
         let is_probed = |writer: &WriterFact| probes.iter().any(|probe| probe.fact == writer.fact);
         Examined {
             verdict,
-            statements: Statements::new::<DB>(&self.prefix, &server, restored),
-            restored,
-            is_suspect: loss.is_some_and(|loss| matches!(loss.event, LossEvent::Suspicion(_))),
-            blind_spot: other_storage(product, &self.prefix).or_else(hidden_facts),
-            hides_token: *hides_token,
+            statements: Statements::new::<DB>(&self.prefix, &server, restore_id),
+            restore_id,
+            may_be_recovered_backup: loss
+                .is_some_and(|loss| matches!(loss.event, LossEvent::Suspicion(_))),
+            blind_spot: blind_spot_of_product(product, &self.prefix).or_else(hidden_facts),
+            must_skip_token: *must_skip_token,
             live: live.clone(),
             stored: note.clone(),
-            wanted,
-            is_unchanged: is_unchanged.clone(),
+            to_record,
+            unchanged_condition: unchanged_condition.clone(),
             writer: DB::WRITER.filter(is_probed),
         }
     }
 
-    /// Compares the facts with the evidence that is `recorded` for the current token. `wanted` is the
-    /// evidence that should be recorded.
-    fn verdict<DB: Engine>(
+    /// Compares the facts with the evidence that is `recorded` for the current token. `to_record`
+    /// is the evidence that should be recorded. Also remembers that this token has had evidence.
+    fn decide_verdict<DB: Engine>(
         &self,
         facts: &Facts,
         recorded: Option<&Evidence>,
-        wanted: &Evidence,
+        to_record: &Evidence,
     ) -> Verdict {
         // SQLite has neither a token nor evidence.
-        let needs_no_token = facts.probes.is_empty() && !facts.hides_token;
+        let needs_no_token = facts.probes.is_empty() && !facts.must_skip_token;
         if needs_no_token {
             return Verdict::Intact;
         }
@@ -211,9 +215,9 @@ impl Identity {
         };
         memory.token_with_evidence = Some(token.into());
 
-        match DB::loss(recorded, &facts.live) {
+        match DB::detect_loss(recorded, &facts.live) {
             Some(event) => Verdict::Lost(event),
-            None if recorded == wanted => Verdict::Intact,
+            None if recorded == to_record => Verdict::Intact,
             None => Verdict::Unrecorded,
         }
     }
@@ -222,23 +226,24 @@ impl Identity {
     /// writes anything else, so that every backup of its writes contains the evidence.
     ///
     /// The steps need no transaction. Each is a compare-and-set, and any client can do the next.
-    pub(super) async fn settle<DB: Engine>(
+    pub(super) async fn repair_token<DB: Engine>(
         &self,
         connection: &mut Lent<'_, DB>,
     ) -> Result<Arc<Examined>, Fault> {
         let prefix = &self.prefix;
         for _ in 0..TRIES {
             let examined = self.examine::<DB>(connection).await?;
-            if examined.hides_token {
+            // This is a replica, so nothing may be written.
+            if examined.must_skip_token {
                 return Err(connection.leave_read_only_server());
             }
             if examined.verdict != Verdict::Intact {
                 // Tables without their keys are being restored, and must not get our rows.
-                keys::require::<DB>(connection, prefix).await?;
+                keys::require_primary_keys::<DB>(connection, prefix).await?;
             }
 
-            let is_event_noted = examined.note_event::<DB>(connection, prefix).await?;
-            if !is_event_noted {
+            let may_proceed = examined.record_restore::<DB>(connection, prefix).await?;
+            if !may_proceed {
                 continue;
             }
             let Some(Repair { sql, values }) = examined.next_repair::<DB>(prefix).await? else {
@@ -269,19 +274,20 @@ impl Examined {
     pub(super) fn doubts(&self) -> Doubts {
         Doubts {
             has_unsafe_settings: self.has_safe_settings() == Some(false),
-            suspects_recovery: self.is_suspect || self.live.has_suspicion(),
+            suspects_recovery: self.may_be_recovered_backup || self.live.has_suspicion(),
         }
     }
 
-    pub(super) fn is_visited(&self) -> bool {
-        self.live.is_visited()
+    pub(super) fn is_visit_recorded(&self) -> bool {
+        self.live.is_visit_recorded()
     }
 
     pub(super) fn has_synchronous_standby(&self) -> bool {
         self.live.get(SYNCHRONOUS) == Some("t")
     }
 
-    /// The next statement that [`Identity::settle`] must run, or `None` if the server needs no more.
+    /// The next statement that [`Identity::repair_token`] must run, or `None` if the server needs
+    /// no more.
     async fn next_repair<DB: Engine>(&self, prefix: &str) -> Result<Option<Repair>, Fault> {
         let writable = DB::WRITABLE;
         let update = |change: &str| {
@@ -314,7 +320,7 @@ impl Examined {
                 // MySQL's evidence has times in whole seconds. A restore within the same second
                 // would leave the same evidence, so let that second pass.
                 tokio::time::sleep(DB::ambiguous_for(&self.live)).await;
-                self.record::<DB>(prefix)
+                self.evidence_write::<DB>(prefix)
             }
         };
         Ok(Some(repair))
@@ -325,14 +331,14 @@ impl Examined {
     ///
     /// This must come before the new token, after which no evidence shows the event. Sequences
     /// would then take the restore for a restart, and with `durable=true` repeat their numbers.
-    async fn note_event<DB: Engine>(
+    async fn record_restore<DB: Engine>(
         &self,
         connection: &mut Lent<'_, DB>,
         prefix: &str,
     ) -> sqlx::Result<bool> {
-        let (name, text) = match self.restored {
+        let (name, text) = match self.restore_id {
             Some(token) => (RESTORE_NOTE.into(), format!("'{token}'")),
-            None if self.is_suspect => {
+            None if self.may_be_recovered_backup => {
                 (note_name(suspicion::KEY), format!("'{}'", suspicion::OPEN))
             }
             None => return Ok(true),
@@ -344,7 +350,7 @@ impl Examined {
              WHERE namespace = '{name}' AND {condition}"
         );
         // Insert the row, or else update it. The databases have no common statement for both.
-        for sql in [insert(prefix, &name, &text, &condition), update] {
+        for sql in [insert_note_sql(prefix, &name, &text, &condition), update] {
             connection.before_write().await?;
             match DB::rows(connection, &sql, &[]).await {
                 Err(sqlx::Error::Database(error)) if error.is_unique_violation() => {}
@@ -363,12 +369,12 @@ impl Examined {
     }
 
     fn write_condition<DB: Engine>(&self) -> String {
-        [self.is_unchanged.as_str(), DB::WRITABLE, DB::DURABLE].join(" AND ")
+        [self.unchanged_condition.as_str(), DB::WRITABLE, DB::DURABLE].join(" AND ")
     }
 
     /// The statement that stores the evidence, unless the note or a guard has changed.
-    fn record<DB: Engine>(&self, prefix: &str) -> Repair {
-        let mut new = self.wanted.clone();
+    fn evidence_write<DB: Engine>(&self, prefix: &str) -> Repair {
+        let mut new = self.to_record.clone();
         let text = match self.writer {
             // This write changes the fact, so the statement must compute the value to record.
             Some(WriterFact { fact, sql }) => {
@@ -384,17 +390,20 @@ impl Examined {
             Some(old) => Repair {
                 sql: format!(
                     "UPDATE {prefix}_namespaces SET realm = {text} \
-                     WHERE namespace = '{NOTE}' AND realm = ? AND {condition}"
+                     WHERE namespace = '{EVIDENCE_NOTE}' AND realm = ? AND {condition}"
                 ),
                 values: vec![new, Value::Text(old.clone())],
             },
-            None => Repair { sql: insert(prefix, NOTE, &text, &condition), values: vec![new] },
+            None => Repair {
+                sql: insert_note_sql(prefix, EVIDENCE_NOTE, &text, &condition),
+                values: vec![new],
+            },
         }
     }
 }
 
 /// The statement that adds a note. `text` is an SQL expression, and goes into the column `realm`.
-fn insert(prefix: &str, name: &str, text: &str, condition: &str) -> String {
+fn insert_note_sql(prefix: &str, name: &str, text: &str, condition: &str) -> String {
     format!(
         "INSERT INTO {prefix}_namespaces (namespace, format, realm, longest_window, max_skew, \
          server_skew, incarnation, server) \

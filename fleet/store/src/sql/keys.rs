@@ -5,7 +5,7 @@
 //! duplicate from the dump, and the keys could never be added.
 
 use super::engine::NO_VALUES;
-use super::facts::{hides_token, is_unavailable};
+use super::facts::{is_unsupported_or_denied, must_skip_token};
 use super::{Engine, SqlClient};
 use crate::check::Finding;
 use crate::client::{Fault, Refusal};
@@ -30,7 +30,7 @@ struct Keyless {
 }
 
 /// Fails while a restore is filling the tables. Callers retry, as in any other outage.
-pub(super) async fn require<DB: Engine>(
+pub(super) async fn require_primary_keys<DB: Engine>(
     connection: &mut DB::Connection,
     prefix: &str,
 ) -> Result<(), Fault> {
@@ -48,10 +48,10 @@ pub(super) async fn require<DB: Engine>(
 }
 
 impl<DB: Engine> SqlClient<DB> {
-    /// See `Client::damage`.
+    /// See `Client::key_damage`.
     pub(super) async fn missing_keys(&self) -> Result<Option<Finding>, Fault> {
         let prefix = &self.locate().await?.prefix;
-        let mut connection = self.lend().await?;
+        let mut connection = self.borrow_connection().await?;
         let keyless = keyless::<DB>(&mut connection, prefix).await?;
 
         let mut with_duplicates = Vec::new();
@@ -74,7 +74,7 @@ impl<DB: Engine> SqlClient<DB> {
         if !with_duplicates.is_empty() {
             fact += &format!(", and there are duplicate rows in {}", with_duplicates.join(", "));
         }
-        Ok(Some(Finding::fault("tables", fact, REMEDY).running("store recover")))
+        Ok(Some(Finding::fault("tables", fact, REMEDY).with_command("store recover")))
     }
 }
 
@@ -91,13 +91,13 @@ async fn keyless<DB: Engine>(
     let tables = KEYS.map(|(name, key)| Keyless { table: format!("{prefix}_{name}"), key });
     let queries: Vec<_> = tables.iter().filter_map(|each| DB::unique_keys(&each.table)).collect();
     // Listing the indexes opens `PREFIX_server`, which would log a write on some MySQL replicas.
-    if queries.is_empty() || hides_token::<DB>(connection, prefix).await? {
+    if queries.is_empty() || must_skip_token::<DB>(connection, prefix).await? {
         return Ok(Vec::new());
     }
 
     let batch: Vec<_> = queries.iter().map(|sql| (sql.as_str(), NO_VALUES)).collect();
     let results = match DB::batch(connection, &batch).await {
-        Err(error) if is_unavailable(&error) => return Ok(Vec::new()),
+        Err(error) if is_unsupported_or_denied(&error) => return Ok(Vec::new()),
         results => results?,
     };
 

@@ -43,6 +43,8 @@ impl Leftovers {
 
     pub(super) fn add(&self, tag: u64) {
         let mut all = self.all();
+        // Keep only the latest ones. `backoff` has made the process wait until older ones timed
+        // out.
         let expired = all.len().saturating_sub(MOST_BACKENDS - 1);
         all.drain(..expired);
         all.push(Leftover { tag, seen: SystemClock.monotonic() });
@@ -77,15 +79,16 @@ impl Leftovers {
             return Ok(false);
         }
 
-        let shown = match DB::sweep(connection, &tags).await {
-            Ok(Some(shown)) => shown,
+        let live_backends = match DB::sweep(connection, &tags).await {
+            Ok(Some(live_backends)) => live_backends,
             // The server does not show its backends, or not to this user.
             Ok(None) | Err(sqlx::Error::Database(_)) => return Ok(false),
             Err(error) => return Err(error),
         };
 
         self.all().retain_mut(|leftover| {
-            let Some(backend) = shown.iter().find(|backend| backend.tag == leftover.tag) else {
+            let Some(backend) = live_backends.iter().find(|backend| backend.tag == leftover.tag)
+            else {
                 return false;
             };
             if backend.is_busy {
@@ -93,6 +96,6 @@ impl Leftovers {
             }
             true
         });
-        Ok(shown.iter().any(|backend| backend.is_busy))
+        Ok(live_backends.iter().any(|backend| backend.is_busy))
     }
 }

@@ -14,9 +14,9 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use sqlx::Connection as _;
 
-use super::engine::Whereabouts;
+use super::engine::TableLocation;
 use super::identity::Identity;
-use super::opening::{Host, patiently};
+use super::opening::{OpenConnection, connect_with_retries};
 use super::statements::Statements;
 use super::{Engine, SqlClient, split_prefix};
 use crate::check::Concern;
@@ -44,15 +44,15 @@ struct Fallback<DB: Engine> {
     /// The tables on the role's search path.
     tables: Tables,
     /// Logs in as that release did.
-    host: Host<DB>,
+    legacy_login: OpenConnection<DB>,
 }
 
 enum Decision {
     /// The client uses `Location::tables`, in the schema that the user has chosen.
-    Chosen,
+    UseNamedSchema,
     /// The option does not reach the server, so the earlier release used the tables on the role's
     /// search path. They are in this schema, and the client uses them too.
-    Dropped(String),
+    UseSearchPath(String),
 }
 
 impl Tables {
@@ -64,17 +64,19 @@ impl Tables {
 
 impl<DB: Engine> Location<DB> {
     /// For a client that has no second set to consider: it uses the program's pool, or its prefix
-    /// has no schema. [`is_chosen`](Self::is_chosen) explains the flag, which never changes here.
-    pub(crate) fn fixed(prefix: &str, is_chosen: bool) -> Self {
-        let decision = Mutex::new(if is_chosen { Some(Decision::Chosen) } else { None });
+    /// has no schema. [`is_schema_explicit`](Self::is_schema_explicit) explains the flag, which
+    /// never changes here.
+    pub(crate) fn fixed(prefix: &str, is_schema_explicit: bool) -> Self {
+        let decision =
+            Mutex::new(if is_schema_explicit { Some(Decision::UseNamedSchema) } else { None });
         Self { tables: Tables::new::<DB>(prefix), fallback: None, decision }
     }
 
-    /// For a prefix that begins with the address's schema. `host` logs in as the earlier release
-    /// did: it sends that schema as an option, unless a `#` cuts the option off.
-    pub(crate) fn named(prefix: &str, host: Host<DB>) -> Self {
+    /// For a prefix that begins with the address's schema. `legacy_login` logs in as the earlier
+    /// release did: it sends that schema as an option, unless a `#` cuts the option off.
+    pub(crate) fn with_fallback(prefix: &str, legacy_login: OpenConnection<DB>) -> Self {
         let (_, unqualified) = split_prefix(prefix);
-        let fallback = Some(Fallback { tables: Tables::new::<DB>(unqualified), host });
+        let fallback = Some(Fallback { tables: Tables::new::<DB>(unqualified), legacy_login });
         Self { tables: Tables::new::<DB>(prefix), fallback, decision: Mutex::new(None) }
     }
 
@@ -85,29 +87,30 @@ impl<DB: Engine> Location<DB> {
     /// The tables to use, as far as [`SqlClient::locate`] has found out.
     pub(super) fn tables(&self) -> &Tables {
         match (&*self.decision(), &self.fallback) {
-            (Some(Decision::Dropped(_)), Some(fallback)) => &fallback.tables,
+            (Some(Decision::UseSearchPath(_)), Some(fallback)) => &fallback.tables,
             _ => &self.tables,
         }
     }
 
-    /// Whether the schema of the prefix or of the session is the user's own choice, in every
-    /// release. Only then may it get tables although another schema has a set.
-    pub(super) fn is_chosen(&self) -> bool {
-        matches!(*self.decision(), Some(Decision::Chosen))
+    /// Whether the user has selected the schema, and no process of the earlier release can be using
+    /// another one with the same address. Only then may the schema get tables although another has
+    /// a set.
+    pub(super) fn is_schema_explicit(&self) -> bool {
+        matches!(*self.decision(), Some(Decision::UseNamedSchema))
     }
 
     /// The schema whose tables the client uses in place of the named one, if it does.
-    pub(super) fn substitute(&self) -> Option<String> {
+    pub(super) fn fallback_schema(&self) -> Option<String> {
         match &*self.decision() {
-            Some(Decision::Dropped(schema)) => Some(schema.clone()),
+            Some(Decision::UseSearchPath(schema)) => Some(schema.clone()),
             _ => None,
         }
     }
 
-    /// The fact and the remedy for a client that uses a [substitute](Self::substitute).
+    /// The fact and the remedy for a client that uses a [substitute](Self::fallback_schema).
     pub(super) fn warning(&self) -> Option<Concern> {
         let (Some(named), prefix) = split_prefix(&self.tables.prefix) else { return None };
-        let used = self.substitute()?;
+        let used = self.fallback_schema()?;
 
         let fact = format!(
             "the address names the schema {named}, but uses the tables {prefix}_* in the schema \
@@ -126,7 +129,7 @@ impl<DB: Engine> SqlClient<DB> {
         let is_undecided = location.decision().is_none();
         if is_undecided
             && let Some(fallback) = &location.fallback
-            && let Some(decision) = self.decide(&fallback.host).await?
+            && let Some(decision) = self.decide(&fallback.legacy_login).await?
         {
             // Another thread may have decided meanwhile, and may use its tables already.
             location.decision().get_or_insert(decision);
@@ -136,13 +139,17 @@ impl<DB: Engine> SqlClient<DB> {
 
     /// Looks for the tables. Returns `None` if the question stays open: the client finds no tables
     /// yet, or the login with the option is refused.
-    async fn decide(&self, host: &Host<DB>) -> sqlx::Result<Option<Decision>> {
+    async fn decide(&self, legacy_login: &OpenConnection<DB>) -> sqlx::Result<Option<Decision>> {
         let prefix = &self.location.tables.prefix;
-        let mut connection = self.lend().await?;
-        let found = DB::whereabouts(&mut connection, prefix).await?;
-        if !matches!(found, Whereabouts::SearchPath(_)) {
+        let mut connection = self.borrow_connection().await?;
+        let found = DB::find_tables(&mut connection, prefix).await?;
+        if !matches!(found, TableLocation::SearchPath(_)) {
             connection.give_back();
-            return Ok(if found == Whereabouts::Named { Some(Decision::Chosen) } else { None });
+            return Ok(if found == TableLocation::NamedSchema {
+                Some(Decision::UseNamedSchema)
+            } else {
+                None
+            });
         }
 
         // The named schema has no tables, but the search path has some. Log in with the option, to
@@ -150,25 +157,25 @@ impl<DB: Engine> SqlClient<DB> {
         // one session, so the usual connection must end first.
         // The guard keeps other requests from opening it again meanwhile.
         let _slot_guard = connection.close().await;
-        let mut other = match patiently(|| host(None)).await {
+        let mut legacy_connection = match connect_with_retries(|| legacy_login(None)).await {
             // The server or a pooler refuses this login, so it cannot show which tables the earlier
             // release used. Without a decision, `make_tables` refuses to begin a second set.
             Err(sqlx::Error::Database(_)) => return Ok(None),
-            other => other?,
+            legacy_connection => legacy_connection?,
         };
 
         // The login counts as an answer, so the request does not take this time for silence.
-        request::note_answer();
-        let found = DB::whereabouts(&mut other, prefix).await?;
+        request::restart_timeout();
+        let found = DB::find_tables(&mut legacy_connection, prefix).await?;
         // Even after an error, the socket is closed.
-        _ = other.close().await;
+        _ = legacy_connection.close().await;
 
         Ok(Some(match found {
             // The login still finds tables outside the named schema, as the earlier release did.
-            Whereabouts::SearchPath(schema) => Decision::Dropped(schema),
+            TableLocation::SearchPath(schema) => Decision::UseSearchPath(schema),
             // `Nowhere`: the option has replaced the search path, so the earlier release did not
-            // see the other tables. `Named`: another client has just made tables in our schema.
-            Whereabouts::Named | Whereabouts::Nowhere => Decision::Chosen,
+            // see the other tables. `NamedSchema`: another client has just made tables in our schema.
+            TableLocation::NamedSchema | TableLocation::Nowhere => Decision::UseNamedSchema,
         }))
     }
 }

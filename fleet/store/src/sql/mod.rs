@@ -60,12 +60,12 @@ use identity::Examined;
 use identity::Identity;
 pub(crate) use identity::Verdict;
 pub(crate) use location::Location;
-pub(crate) use opening::{Host, direct};
+pub(crate) use opening::{OpenConnection, direct};
 #[cfg(feature = "postgres")]
 pub(crate) use postgres::host as postgres_host;
 pub(crate) use prefix::qualified_prefix;
 use prefix::split_prefix;
-use records::{micros, read_found, read_node, time};
+use records::{micros, parse_namespace_row, read_node, time};
 use statements::Statements;
 
 /// [`Engine::NOW`] of MySQL. It uses UTC: `NOW()` is local time, which repeats an hour when
@@ -91,7 +91,7 @@ pub(crate) struct SqlClient<DB: Engine> {
 }
 
 impl<DB: Engine> SqlClient<DB> {
-    pub(crate) fn on(connections: Connections<DB>, location: Location<DB>) -> Arc<dyn Client> {
+    pub(crate) fn create(connections: Connections<DB>, location: Location<DB>) -> Arc<dyn Client> {
         Arc::new(Self { connections, location, unconfirmed: Default::default() })
     }
 
@@ -101,16 +101,17 @@ impl<DB: Engine> SqlClient<DB> {
 
     /// The last examination, if it found a valid token. Returns `None` if the next request must
     /// open a connection, because that may lead to a restarted server.
-    fn known_identity(&self) -> Option<Arc<Examined>> {
-        let known = self.identity().known()?;
-        if self.connections.is_closed() { None } else { Some(known) }
+    fn cached_examination(&self) -> Option<Arc<Examined>> {
+        let cached = self.identity().cached()?;
+        if self.connections.is_closed() { None } else { Some(cached) }
     }
 
     /// Borrows the connection for one step. Unless the caller gives it back, the step counts as failed.
-    async fn lend(&self) -> sqlx::Result<Lent<'_, DB>> {
+    async fn borrow_connection(&self) -> sqlx::Result<Lent<'_, DB>> {
         let connection = self.connections.lend().await?;
+        // A new connection may lead to a restarted server, so the cached examination is void.
         if connection.is_new {
-            self.identity().forget();
+            self.identity().clear_cache();
         }
         Ok(connection)
     }
@@ -122,10 +123,11 @@ impl<DB: Engine> SqlClient<DB> {
 
     /// Runs queries in one round trip. Returns `None` if a table is missing.
     async fn queries(&self, queries: &Batch<'_>) -> sqlx::Result<Option<Vec<Vec<Row>>>> {
-        let mut connection = self.lend().await?;
+        let mut connection = self.borrow_connection().await?;
         let results = DB::batch(&mut connection, queries).await;
+        // The error may come from a failover or a restore, so examine the server again next time.
         if results.is_err() {
-            self.identity().forget();
+            self.identity().clear_cache();
         }
         let results = match results {
             Err(error) if is_missing_table(&error) => None,
@@ -137,23 +139,23 @@ impl<DB: Engine> SqlClient<DB> {
             // show on the primary. Its caller would find it here and rely on it, although a
             // failover can lose it. So wait for the standby first.
             let touch = &self.location.tables().statements.touch;
-            self.unconfirmed.resolve(DB::rows(&mut connection, touch, &[])).await?;
+            self.unconfirmed.confirm_earlier_writes(DB::rows(&mut connection, touch, &[])).await?;
         }
 
         connection.give_back();
         Ok(results)
     }
 
-    /// Examines the server's identity, and writes nothing. Returns `None` if a table is missing.
-    /// An examination that is newer than `outdated` will do, such as that of another thread.
-    async fn examine_after(
+    /// Returns the cached examination, unless there is none or it is the `outdated` one. In that
+    /// case, examines the server. Writes nothing. Returns `None` if a table is missing.
+    async fn examine_unless_cached(
         &self,
         outdated: Option<&Arc<Examined>>,
     ) -> Result<Option<Arc<Examined>>, Fault> {
-        let mut connection = self.lend().await?;
-        let is_newer = |known: &_| outdated.is_none_or(|outdated| !Arc::ptr_eq(outdated, known));
-        let examined = match self.identity().known().filter(is_newer) {
-            Some(known) => Some(known),
+        let mut connection = self.borrow_connection().await?;
+        let is_newer = |cached: &_| outdated.is_none_or(|outdated| !Arc::ptr_eq(outdated, cached));
+        let examined = match self.identity().cached().filter(is_newer) {
+            Some(cached) => Some(cached),
             None => match self.identity().examine::<DB>(&mut connection).await {
                 Err(error) if is_missing_table(&error) => None,
                 examined => Some(examined?),
@@ -163,27 +165,27 @@ impl<DB: Engine> SqlClient<DB> {
         Ok(examined)
     }
 
-    /// Like `examine_after`, with a result that is no older than the call.
+    /// Examines the server again, treating the cached examination as outdated.
     async fn examine(&self) -> Result<Option<Arc<Examined>>, Fault> {
-        self.examine_after(self.identity().known().as_ref()).await
+        self.examine_unless_cached(self.identity().cached().as_ref()).await
     }
 
     /// Runs a query whose first column is the server's identity, or NULL if it has no valid one.
-    /// Runs `more` after it, in the same round trip. Returns `None` if a table is missing.
-    async fn query_identified(
+    /// Runs `further_queries` after it, in the same round trip. Returns `None` if a table is missing.
+    async fn query_with_identity(
         &self,
         pick: PickStatement,
         values: &[Value],
-        more: &Batch<'_>,
+        further_queries: &Batch<'_>,
     ) -> Result<Option<Vec<Vec<Row>>>, Fault> {
         let tables = self.locate().await?;
         let run = async |statements: &Statements| {
             let mut batch = vec![(pick(statements), values)];
-            batch.extend_from_slice(more);
+            batch.extend_from_slice(further_queries);
             self.queries(&batch).await
         };
 
-        let mut examined = self.known_identity();
+        let mut examined = self.cached_examination();
         for _ in 0..TRIES {
             if let Some(examined) = &examined {
                 let Some(results) = run(&examined.statements).await? else { break };
@@ -198,7 +200,7 @@ impl<DB: Engine> SqlClient<DB> {
                 }
             }
 
-            examined = self.examine_after(examined.as_ref()).await?;
+            examined = self.examine_unless_cached(examined.as_ref()).await?;
             if examined.is_none() {
                 break;
             }
@@ -210,35 +212,41 @@ impl<DB: Engine> SqlClient<DB> {
     }
 
     /// Returns the statements for a write. First gives the server a valid token with evidence.
-    async fn settled(&self) -> Result<Arc<Examined>, Fault> {
+    async fn ensure_valid_token(&self) -> Result<Arc<Examined>, Fault> {
         self.locate().await?;
-        if let Some(known) = self.known_identity()
-            && known.verdict == Verdict::Intact
+        if let Some(cached) = self.cached_examination()
+            && cached.verdict == Verdict::Intact
         {
-            return Ok(known);
+            return Ok(cached);
         }
 
-        let mut connection = self.lend().await?;
-        let settled = self.identity().settle::<DB>(&mut connection).await;
-        let examined = connection.after_write(settled)?;
+        let mut connection = self.borrow_connection().await?;
+        let ensure_valid_token = self.identity().repair_token::<DB>(&mut connection).await;
+        let examined = connection.after_write(ensure_valid_token)?;
         connection.give_back();
         Ok(examined)
     }
 
     /// Runs a conditional write. Returns the number that it reports if it changed a row. Of several
     /// clients that insert the same row, only the first succeeds.
-    async fn change(&self, pick: PickStatement, values: &[Value]) -> Result<Option<i64>, Fault> {
-        let examined = self.settled().await?;
-        let mut connection = self.lend().await?;
+    async fn conditional_write(
+        &self,
+        pick: PickStatement,
+        values: &[Value],
+    ) -> Result<Option<i64>, Fault> {
+        let examined = self.ensure_valid_token().await?;
+        let mut connection = self.borrow_connection().await?;
         connection.before_write().await?;
 
-        let write = DB::updated(&mut connection, pick(&examined.statements), values);
+        let write = DB::run_update(&mut connection, pick(&examined.statements), values);
         let result = self.unconfirmed.watch(examined.has_synchronous_standby(), write).await;
         let changed = match result {
             // Another client came first.
             Err(sqlx::Error::Database(error)) if error.is_unique_violation() => None,
             Err(error) if is_conflict(&error) => None,
-            changed => connection.after_write(changed).inspect_err(|_| self.identity().forget())?,
+            changed => {
+                connection.after_write(changed).inspect_err(|_| self.identity().clear_cache())?
+            }
         };
         connection.give_back();
         Ok(changed)
@@ -246,24 +254,25 @@ impl<DB: Engine> SqlClient<DB> {
 
     /// Makes the tables if the picked query or the examination finds that one is missing. Then gives
     /// the server a valid identity.
-    async fn prepare_for(&self, pick: PickStatement) -> Result<(), Fault> {
+    async fn ensure_tables_for(&self, pick: PickStatement) -> Result<(), Fault> {
         let any_key = [Value::Text(String::new())];
         for attempt in 0..=TRIES {
             let tables = self.locate().await?;
             let has_tables = self.query(pick(&tables.statements), &any_key).await?.is_some()
                 && self.examine().await?.is_some();
             if has_tables {
-                return self.settled().await.map(drop);
+                return self.ensure_valid_token().await.map(drop);
             }
 
-            let mut connection = self.lend().await?;
+            let mut connection = self.borrow_connection().await?;
             // A restore that has dropped or created only some of the tables will create the rest.
-            keys::require::<DB>(&mut connection, &tables.prefix).await?;
-            let is_chosen = self.location.is_chosen();
-            let made = DB::make_tables(&mut connection, &tables.prefix, is_chosen).await;
+            keys::require_primary_keys::<DB>(&mut connection, &tables.prefix).await?;
+            let is_schema_explicit = self.location.is_schema_explicit();
+            let made = DB::make_tables(&mut connection, &tables.prefix, is_schema_explicit).await;
 
             let is_last_attempt = attempt == TRIES;
             match connection.after_write(made) {
+                // The tables were still missing after all earlier attempts, so give up.
                 Ok(()) if is_last_attempt => break,
                 Ok(()) => connection.give_back(),
                 // A refusal says that another schema has tables. Another client may have made them
@@ -272,6 +281,7 @@ impl<DB: Engine> SqlClient<DB> {
                 Err(error) if error.is::<Refusal>() || is_last_attempt => return Err(error),
                 // If several clients make the tables at the same time, some of them may fail.
                 Err(_) => {
+                    // This closes the connection, which may be in a failed transaction.
                     drop(connection);
                     tokio::time::sleep(PAUSE).await;
                 }
@@ -291,8 +301,8 @@ impl<DB: Engine> SqlClient<DB> {
 }
 
 impl<DB: Engine> Client for SqlClient<DB> {
-    fn forget(&self) {
-        self.identity().forget();
+    fn clear_cache(&self) {
+        self.identity().clear_cache();
     }
 
     fn inherit(&self, old: &dyn Any) {
@@ -311,18 +321,18 @@ impl<DB: Engine> Client for SqlClient<DB> {
     }
 
     fn warnings(self: Arc<Self>) -> Answer<Vec<String>> {
-        Box::pin(async move { self.first_warnings().await })
+        Box::pin(async move { self.startup_warnings().await })
     }
 
     fn refuse_hidden_records(self: Arc<Self>, second_set: SecondSet) -> Answer<()> {
         Box::pin(async move { self.refuse_hidden(second_set).await })
     }
 
-    fn check(self: Arc<Self>, is_durable: bool, _: String) -> Answer<Vec<Finding>> {
+    fn check(self: Arc<Self>, is_durable: bool, _rights_remedy: String) -> Answer<Vec<Finding>> {
         Box::pin(async move { self.findings(is_durable).await })
     }
 
-    fn damage(self: Arc<Self>) -> Answer<Option<Finding>> {
+    fn key_damage(self: Arc<Self>) -> Answer<Option<Finding>> {
         Box::pin(async move { self.missing_keys().await })
     }
 
@@ -334,10 +344,10 @@ impl<DB: Engine> Client for SqlClient<DB> {
         DB::hosts(address)
     }
 
-    fn leave_replica(self: Arc<Self>) -> Answer<bool> {
+    fn disconnect_if_replica(self: Arc<Self>) -> Answer<bool> {
         Box::pin(async move {
             let Some(sql) = DB::READ_ONLY else { return Ok(false) };
-            self.lend().await?.close_if_any(sql).await
+            self.borrow_connection().await?.close_if_query_has_rows(sql).await
         })
     }
 
@@ -351,15 +361,15 @@ impl<DB: Engine> Client for SqlClient<DB> {
     fn doubts(self: Arc<Self>) -> Answer<Doubts> {
         Box::pin(async move {
             self.locate().await?;
-            match self.examine_after(None).await? {
+            match self.examine_unless_cached(None).await? {
                 Some(examined) => Ok(examined.doubts()),
                 None => Ok(Doubts::default()),
             }
         })
     }
 
-    fn is_visited(&self) -> bool {
-        self.known_identity().is_some_and(|known| known.is_visited())
+    fn is_visit_recorded(&self) -> bool {
+        self.cached_examination().is_some_and(|cached| cached.is_visit_recorded())
     }
 
     fn read(self: Arc<Self>, namespace: Name, block: Option<Block>) -> Answer<Reading> {
@@ -376,21 +386,22 @@ impl<DB: Engine> Client for SqlClient<DB> {
             // two reads. If we read the blocks first, we would get them from before the loss, and
             // the namespace's incarnation from after it. The outdated blocks would then look
             // current.
-            let results = self.query_identified(|all| &all.find, &[name], &read_blocks).await?;
+            let results =
+                self.query_with_identity(|sql| &sql.read_namespace, &[name], &read_blocks).await?;
             let Some([found, rows]) = results.as_deref() else {
                 // A table is missing. Report only the server's time, without an identity.
                 let rows = self.query(&format!("SELECT NULL, {}", DB::NOW), &[]).await?;
-                return read_found(&rows.unwrap_or_default());
+                return parse_namespace_row(&rows.unwrap_or_default());
             };
 
             let nodes = rows.iter().map(read_node).collect::<Option<_>>();
             let nodes = nodes.ok_or("the tables are not in idgen's format")?;
-            Ok(Reading { nodes, ..read_found(found)? })
+            Ok(Reading { nodes, ..parse_namespace_row(found)? })
         })
     }
 
     fn prepare(self: Arc<Self>) -> Answer<()> {
-        Box::pin(async move { self.prepare_for(|all| &all.note).await })
+        Box::pin(async move { self.ensure_tables_for(|sql| &sql.note).await })
     }
 
     fn rewrite(self: Arc<Self>, namespace: Name, rewrite: Rewrite) -> Answer<bool> {
@@ -409,7 +420,7 @@ impl<DB: Engine> Client for SqlClient<DB> {
                 let mut values = vec![format.into()];
                 values.extend(incarnation_values);
                 values.extend([name, old_token.into()]);
-                self.change(|all| &all.renew, &values).await?
+                self.conditional_write(|sql| &sql.update_namespace, &values).await?
             } else {
                 let Margins { longest_window, max_skew, server_skew } = margins;
                 // Only a margin of over 500,000 years would not fit.
@@ -419,18 +430,18 @@ impl<DB: Engine> Client for SqlClient<DB> {
                 let mut values = vec![name, format.into(), realm.into()];
                 values.extend([longest_window, max_skew, server_skew].map(in_micros));
                 values.extend(incarnation_values);
-                self.change(|all| &all.add_namespace, &values).await?
+                self.conditional_write(|sql| &sql.add_namespace, &values).await?
             };
             Ok(changed.is_some())
         })
     }
 
     fn namespaces(self: Arc<Self>, _: Search) -> Answer<Vec<Name>> {
-        Box::pin(async move { self.names(|all| &all.namespaces).await })
+        Box::pin(async move { self.names(|sql| &sql.namespaces).await })
     }
 
     fn used_namespaces(self: Arc<Self>) -> Answer<Vec<Name>> {
-        Box::pin(async move { self.names(|all| &all.used_namespaces).await })
+        Box::pin(async move { self.names(|sql| &sql.used_namespaces).await })
     }
 
     fn acquire(
@@ -457,7 +468,7 @@ impl<DB: Engine> Client for SqlClient<DB> {
                 update.incarnation.into(),
                 micros(update.not_before).into(),
             ];
-            Ok(self.change(|all| &all.update, &values).await?.map(time))
+            Ok(self.conditional_write(|sql| &sql.update, &values).await?.map(time))
         })
     }
 }

@@ -10,7 +10,7 @@ use super::evidence::CANARY_COLUMN;
 use crate::client::Refusal;
 
 /// Reads whether the session commits each write, and whether the server logs statements.
-const MODES: &str = "SELECT CAST(@@autocommit AS SIGNED), \
+const SELECT_MODES: &str = "SELECT CAST(@@autocommit AS SIGNED), \
     CAST(@@log_bin AND @@binlog_format = 'STATEMENT' AS SIGNED)";
 
 /// A client that renews a lease updates the block's record, and only reads the namespace's record.
@@ -27,7 +27,7 @@ const READ_COMMITTED: &str = "TRANSACTION ISOLATION LEVEL READ COMMITTED";
 /// a read-only replica, that condition would raise its error and stop the replication. The log
 /// carries this variable along with the statement. So the condition sees that a replica has another
 /// id, and raises no error there.
-const NOTE_ORIGIN: &str = "SET @idgen_origin = @@global.server_id";
+const SET_ORIGIN: &str = "SET @idgen_origin = @@global.server_id";
 
 /// The seconds after which the server closes an idle connection of our own.
 const IDLE_SECONDS: u64 = 60;
@@ -42,7 +42,7 @@ impl Engine for MySql {
     // The server lets an administrator write despite `read_only`, so the statement must fail by
     // itself. No SQL function raises an error, so this condition causes an overflow: `~0` is the
     // greatest unsigned number, and a read-only server adds 1 to it. `is_read_only` recognises that
-    // error. `NOTE_ORIGIN` explains `@idgen_origin`, which is NULL unless statements are logged.
+    // error. `SET_ORIGIN` explains `@idgen_origin`, which is NULL unless statements are logged.
     // Newer versions of MariaDB show `read_only` as a word, so it is compared as text.
     const WRITABLE: &'static str = "~0 + (CONCAT(@@read_only) NOT IN ('0', 'OFF') \
         AND COALESCE(@idgen_origin = @@global.server_id, 1)) > 0";
@@ -65,7 +65,7 @@ impl Engine for MySql {
         CONCAT(IF(own BETWEEN 1 AND most, own, most)), NULL \
         FROM (SELECT @@max_user_connections AS own, @@max_connections AS most) AS limits";
 
-    fn server(prefix: &str) -> String {
+    fn identity_sql(prefix: &str) -> String {
         format!("(SELECT CONCAT(@@server_id, '-', token) FROM {prefix}_server)")
     }
 
@@ -75,7 +75,7 @@ impl Engine for MySql {
     /// After a failover, the replica has a copy of the token, but a different `server_id`. The
     /// evidence shows a restart. Released programs made this a `MEMORY` table, which a restart
     /// empties; managed services and Group Replication forbid that engine.
-    fn server_table(prefix: &str) -> String {
+    fn token_table_sql(prefix: &str) -> String {
         format!(
             "CREATE TABLE IF NOT EXISTS {prefix}_server \
              (one bigint PRIMARY KEY, token bigint NOT NULL, {CANARY_COLUMN}) ENGINE = InnoDB"
@@ -84,8 +84,9 @@ impl Engine for MySql {
 
     fn unique_keys(table: &str) -> Option<String> {
         let is_ours = format!("table_schema = DATABASE() AND table_name = '{table}'");
-        // A user with privileges on single columns may see the table without its indexes. So the
-        // table's own row comes from its columns, and names those of its primary key.
+        // The first `SELECT` lists the unique indexes. A user with privileges on single columns may
+        // not see those. So the second derives the primary key from the columns, and returns a row
+        // for any existing table.
         Some(format!(
             "SELECT GROUP_CONCAT(column_name ORDER BY column_name) \
              FROM information_schema.statistics WHERE {is_ours} AND non_unique = 0 \
@@ -106,14 +107,16 @@ impl Engine for MySql {
             let settings = format!(
                 "SET /*!80003 information_schema_stats_expiry = 0, */ autocommit = 1, \
                  wait_timeout = {IDLE_SECONDS}, lock_wait_timeout = 10, innodb_lock_wait_timeout = 10; \
-                 SET SESSION {READ_COMMITTED}; {MODES}, CAST(CONNECTION_ID() AS SIGNED)"
+                 SET SESSION {READ_COMMITTED}; {SELECT_MODES}, CAST(CONNECTION_ID() AS SIGNED)"
             );
             let row = Self::rows(connection, &settings, &[]).await?.pop().unwrap_or_default();
             let [_autocommit, logs_statements, connection_id] = row.columns();
 
             if is_true(logs_statements) {
+                // Such a server refuses writes at `READ COMMITTED`, so go back to the default
+                // level.
                 let usual = "SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ";
-                Self::rows(connection, &format!("{usual}; {NOTE_ORIGIN}"), &[]).await?;
+                Self::rows(connection, &format!("{usual}; {SET_ORIGIN}"), &[]).await?;
             }
             Ok(connection_id.unsigned())
         })
@@ -123,7 +126,7 @@ impl Engine for MySql {
     /// belong to the program, so this fails if `autocommit` is off instead of turning it on.
     fn configure_write(connection: &mut Self::Connection) -> BoxFuture<'_, sqlx::Result<()>> {
         Box::pin(async {
-            let modes = Self::rows(connection, MODES, &[]).await?.pop().unwrap_or_default();
+            let modes = Self::rows(connection, SELECT_MODES, &[]).await?.pop().unwrap_or_default();
             let [autocommit, logs_statements] = modes.columns();
             if !is_true(autocommit) {
                 let why = "the pool's connections commit no write; run `SET autocommit = 1` in its \
@@ -132,7 +135,7 @@ impl Engine for MySql {
             }
 
             let setting = if is_true(logs_statements) {
-                NOTE_ORIGIN.into()
+                SET_ORIGIN.into()
             } else {
                 format!("SET {READ_COMMITTED}")
             };
@@ -184,7 +187,8 @@ impl Engine for MySql {
         connection: &'a mut Self::Connection,
         statements: &'a Batch<'a>,
     ) -> BoxFuture<'a, sqlx::Result<Vec<Vec<Row>>>> {
-        // A prepared statement would take a second round trip.
+        // Put the values into the text, because a prepared statement would take a second round
+        // trip.
         let all: Vec<_> = statements.iter().map(|(sql, values)| with_values(sql, values)).collect();
         Box::pin(async move {
             let sql = all.join("; ");
@@ -194,7 +198,7 @@ impl Engine for MySql {
         })
     }
 
-    fn updated<'a>(
+    fn run_update<'a>(
         connection: &'a mut Self::Connection,
         sql: &'a str,
         values: &'a [Value],

@@ -13,7 +13,7 @@ use sqlx::{Connection, Database};
 use tokio::time::timeout;
 
 use super::Engine;
-use crate::request::Obstacle;
+use crate::request::LastConnectError;
 
 /// How long an attempt may take. It outlives a request that times out, so that a slow
 /// server collects no half-open connections.
@@ -25,22 +25,27 @@ const PAUSE: Duration = Duration::from_millis(40);
 
 /// Opens a connection to the server of an address. If it gets a tag, the login should carry that
 /// tag, because [`Engine::sweep`] will look for it.
-pub(crate) type Host<DB> = Arc<
+pub(crate) type OpenConnection<DB> = Arc<
     dyn Fn(Option<u64>) -> BoxFuture<'static, sqlx::Result<<DB as Database>::Connection>>
         + Send
         + Sync,
 >;
 
 /// A host to which sqlx connects by itself.
-pub(crate) fn direct<DB: Engine>(options: <DB::Connection as Connection>::Options) -> Host<DB> {
+pub(crate) fn direct<DB: Engine>(
+    options: <DB::Connection as Connection>::Options,
+) -> OpenConnection<DB> {
     Arc::new(move |tag| DB::log_in(options.clone(), tag))
 }
 
-/// The same host, which notes the result of each attempt in `obstacle`.
-pub(super) fn reporting<DB: Engine>(host: Host<DB>, obstacle: Obstacle) -> Host<DB> {
+/// The same host, which notes the result of each attempt in `connect_error`.
+pub(super) fn recording_errors<DB: Engine>(
+    host: OpenConnection<DB>,
+    connect_error: LastConnectError,
+) -> OpenConnection<DB> {
     Arc::new(move |tag| {
         let attempt = host(tag);
-        let obstacle = Arc::clone(&obstacle);
+        let connect_error = Arc::clone(&connect_error);
         Box::pin(async move {
             let opened = attempt.await;
             let why = match &opened {
@@ -48,7 +53,7 @@ pub(super) fn reporting<DB: Engine>(host: Host<DB>, obstacle: Obstacle) -> Host<
                 Err(sqlx::Error::Io(cause)) => Some(cause.to_string()),
                 Err(error) => Some(error.to_string()),
             };
-            *obstacle.lock().unwrap_or_else(PoisonError::into_inner) = why;
+            *connect_error.lock().unwrap_or_else(PoisonError::into_inner) = why;
             opened
         })
     })
@@ -66,11 +71,14 @@ pub(super) struct Open<DB: Engine> {
 }
 
 /// Opens and prepares a connection. `must_sweep` tells whether old backends may still live.
-pub(super) async fn open<DB: Engine>(host: Host<DB>, must_sweep: bool) -> sqlx::Result<Open<DB>> {
+pub(super) async fn open<DB: Engine>(
+    host: OpenConnection<DB>,
+    must_sweep: bool,
+) -> sqlx::Result<Open<DB>> {
     let attempt = async {
         let random = crate::random().map_err(|error| sqlx::Error::Configuration(error.into()))?;
         let login_tag = if must_sweep { Some(random) } else { None };
-        let mut connection = patiently(|| host(login_tag)).await?;
+        let mut connection = connect_with_retries(|| host(login_tag)).await?;
 
         let tag = DB::configure(&mut connection).await?.unwrap_or(random);
         Ok(Open { connection, tag, used: SystemClock.monotonic(), has_swept: false })
@@ -80,7 +88,7 @@ pub(super) async fn open<DB: Engine>(host: Host<DB>, must_sweep: bool) -> sqlx::
 
 /// Opens a connection. Retries while the server restarts. Also retries if the server is at its limit,
 /// as when many processes start at once.
-pub(super) async fn patiently<T, F: Future<Output = sqlx::Result<T>>>(
+pub(super) async fn connect_with_retries<T, F: Future<Output = sqlx::Result<T>>>(
     open: impl Fn() -> F,
 ) -> sqlx::Result<T> {
     let mut failures_at_limit = 0;

@@ -12,22 +12,24 @@ use idgen_connect::postgres::Connector;
 use sqlx::postgres::PgConnectOptions;
 use sqlx::{Connection as _, PgConnection, Postgres};
 
-use super::engine::{Backend, Batch, Engine, OtherTables, Row, Value, Whereabouts, results};
-use super::opening::Host;
+use super::engine::{Backend, Batch, Engine, OtherTables, Row, TableLocation, Value, results};
+use super::opening::OpenConnection;
 use super::schemas::{self, Schemas};
 use crate::check::hosts::Hosts;
 use crate::client::{Answer, Fault, Pending};
 use crate::request;
 
 /// Returns the function that connects to the server of an address.
-pub(crate) fn host(address: &Address) -> Result<Host<Postgres>, Fault> {
+pub(crate) fn host(address: &Address) -> Result<OpenConnection<Postgres>, Fault> {
     let connector = Arc::new(Connector::new(address)?);
     Ok(Arc::new(move |tag| {
         let connector = Arc::clone(&connector);
         Box::pin(async move {
             let Some(tag) = tag else { return connector.connect().await };
+            // Log in under a random name, and then change to the user's. `old_backends` looks for
+            // that name to tell whether a pooler is in between.
             let connection = connector.connect_as(&login_name(tag)).await?;
-            renamed(connection, connector.application_name()).await
+            restore_application_name(connection, connector.application_name()).await
         })
     }))
 }
@@ -36,7 +38,8 @@ impl Engine for Postgres {
     const NOW: &'static str = "CAST(extract(epoch FROM clock_timestamp()) * 1000000 AS bigint)";
 
     // Sets `synchronous_commit` to `on` for the transaction, unless it is already `on` or the even
-    // stricter `remote_apply`. Also lets the warning of a cancelled wait through.
+    // stricter `remote_apply`. It also makes sure that the server sends warnings, because only a
+    // warning tells us that the wait for a standby was cancelled.
     const DURABLE: &'static str = "(current_setting('synchronous_commit') IN ('on', 'remote_apply') \
         OR set_config('synchronous_commit', 'on', true) = 'on') \
         AND (current_setting('client_min_messages') <> 'error' \
@@ -45,7 +48,7 @@ impl Engine for Postgres {
     const READ_ONLY: Option<&'static str> =
         Some("SELECT '' WHERE current_setting('transaction_read_only') = 'on'");
 
-    // A setting of the session would reach other clients through a pooler.
+    // Use `SET LOCAL`, because a pooler would pass a session's settings on to other clients.
     const BEGIN: &'static str = "BEGIN ISOLATION LEVEL READ COMMITTED; \
         SET LOCAL idle_in_transaction_session_timeout = '10s'; SET LOCAL lock_timeout = '1s'";
 
@@ -60,14 +63,14 @@ impl Engine for Postgres {
             WHERE datname = current_database() AND current_setting('is_superuser') = 'off' \
         ) AS limits WHERE most >= 0 ORDER BY limits.most LIMIT 1";
 
-    fn server(prefix: &str) -> String {
+    fn identity_sql(prefix: &str) -> String {
         format!("(SELECT CAST(token AS text) FROM {prefix}_server)")
     }
 
     /// This table holds a token that must disappear whenever the server may have lost writes. So
     /// the table is unlogged: PostgreSQL empties it after a crash, on a promoted standby, and in a
     /// restored base backup. The token survives a clean restart.
-    fn server_table(prefix: &str) -> String {
+    fn token_table_sql(prefix: &str) -> String {
         format!(
             "CREATE UNLOGGED TABLE IF NOT EXISTS {prefix}_server \
              (one bigint PRIMARY KEY, token bigint NOT NULL)"
@@ -89,18 +92,18 @@ impl Engine for Postgres {
     fn make_tables<'a>(
         connection: &'a mut Self::Connection,
         prefix: &'a str,
-        is_chosen: bool,
+        is_schema_explicit: bool,
     ) -> Pending<'a, ()> {
-        Box::pin(schemas::make_tables(connection, prefix, is_chosen))
+        Box::pin(schemas::make_tables(connection, prefix, is_schema_explicit))
     }
 
     fn other_tables<'a>(
         connection: &'a mut Self::Connection,
         prefix: &'a str,
-        is_chosen: bool,
+        is_schema_explicit: bool,
     ) -> Pending<'a, Option<OtherTables>> {
         Box::pin(async move {
-            let schemas = Schemas::read(connection, prefix, is_chosen).await?;
+            let schemas = Schemas::read(connection, prefix, is_schema_explicit).await?;
             Ok(schemas.conflict(prefix))
         })
     }
@@ -109,11 +112,11 @@ impl Engine for Postgres {
         Box::pin(super::hosts::ask(address))
     }
 
-    fn whereabouts<'a>(
+    fn find_tables<'a>(
         connection: &'a mut Self::Connection,
         prefix: &'a str,
-    ) -> BoxFuture<'a, sqlx::Result<Whereabouts>> {
-        Box::pin(schemas::whereabouts(connection, prefix))
+    ) -> BoxFuture<'a, sqlx::Result<TableLocation>> {
+        Box::pin(schemas::find_tables(connection, prefix))
     }
 
     fn log_in(
@@ -124,7 +127,7 @@ impl Engine for Postgres {
             let Some(tag) = tag else { return PgConnection::connect_with(&options).await };
             let tagged = options.clone().application_name(&login_name(tag));
             let connection = PgConnection::connect_with(&tagged).await?;
-            renamed(connection, options.get_application_name()).await
+            restore_application_name(connection, options.get_application_name()).await
         })
     }
 
@@ -137,12 +140,13 @@ impl Engine for Postgres {
         tags: &'a [u64],
     ) -> BoxFuture<'a, sqlx::Result<Option<Vec<Backend>>>> {
         Box::pin(async move {
-            let old = old_backends(tags);
+            let old_backends_sql = old_backends(tags);
 
-            // The backends belong to the role that has logged in.
+            // The session may have switched roles. Only the role that has logged in may see and end
+            // its backends, so switch back for this transaction.
             let list = format!(
                 "SET LOCAL ROLE NONE; SELECT current_setting('track_activities'); \
-                 SELECT CAST(tag AS bigint), state {old}"
+                 SELECT CAST(tag AS bigint), state {old_backends_sql}"
             );
             let listed = Self::batch(connection, &[(&list, &[])]).await?;
             let [_set_role, tracks, rows] = &listed[..] else { return Ok(None) };
@@ -152,7 +156,7 @@ impl Engine for Postgres {
             }
 
             // A backend that was told to end counts as busy until it is gone.
-            let is_ending = !rows.is_empty() && terminate(connection, &old).await?;
+            let is_ending = !rows.is_empty() && terminate(connection, &old_backends_sql).await?;
             let backend = |row: &Row| {
                 let [tag, state] = row.columns();
                 Some(Backend {
@@ -168,22 +172,23 @@ impl Engine for Postgres {
         connection: &'a mut Self::Connection,
         statements: &'a Batch<'a>,
     ) -> BoxFuture<'a, sqlx::Result<Vec<Vec<Row>>>> {
-        // A pooler may run each message on another connection to the server. A prepared statement
-        // takes several messages, and a plain query only one.
+        // Put the values into the text instead of binding them. A prepared statement takes several
+        // messages, and a pooler may send each to another backend.
         let all: Vec<_> = statements.iter().map(|(sql, values)| with_values(sql, values)).collect();
         Box::pin(async move {
-            let sql = request::tag().map(comment).unwrap_or_default() + &all.join("; ");
+            let sql = request::tag().map(tag_comment).unwrap_or_default() + &all.join("; ");
             results!(connection, sql.as_str(), "INT8").await
         })
     }
 
-    fn updated<'a>(
+    fn run_update<'a>(
         connection: &'a mut Self::Connection,
         sql: &'a str,
         values: &'a [Value],
     ) -> BoxFuture<'a, sqlx::Result<Option<i64>>> {
         Box::pin(async move {
-            // The statements of one message are one transaction, which never waits for the client.
+            // `SET LOCAL` needs no `BEGIN` here: the statements of one message form one
+            // transaction.
             let sql = format!("SET LOCAL lock_timeout = '10s'; {sql}");
             Ok(Self::rows(connection, &sql, values).await?.first().and_then(|row| row.number(0)))
         })
@@ -196,7 +201,7 @@ impl Engine for Postgres {
 /// without a pooler. That is the case if the server itself has received this connection's login, with
 /// its random name; a pooler logs in with settings of its own.
 fn old_backends(tags: &[u64]) -> String {
-    let rows: Vec<_> = tags.iter().map(|&tag| format!("({tag}, '{}')", comment(tag))).collect();
+    let rows: Vec<_> = tags.iter().map(|&tag| format!("({tag}, '{}')", tag_comment(tag))).collect();
     let login = login_name(request::tag().unwrap_or_default());
     format!(
         "FROM pg_stat_activity JOIN (VALUES {rows}) AS tags (tag, comment) \
@@ -207,9 +212,12 @@ fn old_backends(tags: &[u64]) -> String {
     )
 }
 
-/// Tells the backends that the clauses `old` select to end. Returns whether the server allows that.
-async fn terminate(connection: &mut PgConnection, old: &str) -> sqlx::Result<bool> {
-    let sql = format!("SET LOCAL ROLE NONE; SELECT CAST(pg_terminate_backend(pid) AS text) {old}");
+/// Tells the backends that the clauses `old_backends_sql` select to end. Returns whether the server
+/// allows that.
+async fn terminate(connection: &mut PgConnection, old_backends_sql: &str) -> sqlx::Result<bool> {
+    let sql = format!(
+        "SET LOCAL ROLE NONE; SELECT CAST(pg_terminate_backend(pid) AS text) {old_backends_sql}"
+    );
     match Postgres::rows(connection, &sql, &[]).await {
         Ok(_) => Ok(true),
         // The role may not end backends, so the caller waits for them.
@@ -225,7 +233,10 @@ fn login_name(tag: u64) -> String {
 
 /// Gives a connection the `application_name` that the user has asked for. A pooler keeps this
 /// setting for each of its clients, so no other client gets it.
-async fn renamed(mut connection: PgConnection, name: Option<&str>) -> sqlx::Result<PgConnection> {
+async fn restore_application_name(
+    mut connection: PgConnection,
+    name: Option<&str>,
+) -> sqlx::Result<PgConnection> {
     let name = Value::Text(name.unwrap_or_default().into());
     Postgres::rows(&mut connection, "SELECT set_config('application_name', $1, false)", &[name])
         .await?;
@@ -233,7 +244,7 @@ async fn renamed(mut connection: PgConnection, name: Option<&str>) -> sqlx::Resu
 }
 
 /// The comment with which each message on the connection with this tag begins.
-fn comment(tag: u64) -> String {
+fn tag_comment(tag: u64) -> String {
     format!("/* idgen {tag:016x} */ ")
 }
 

@@ -16,8 +16,8 @@ pub(super) fn micros(time: UnixTime) -> i64 {
     i64::try_from(time.as_nanos().div_euclid(1_000)).unwrap_or(i64::MAX)
 }
 
-/// Parses the row returned by `Statements::find`. The result has no records of blocks.
-pub(super) fn read_found(rows: &[Row]) -> Result<Reading, Fault> {
+/// Parses the row returned by `Statements::read_namespace`. The result has no records of blocks.
+pub(super) fn parse_namespace_row(rows: &[Row]) -> Result<Reading, Fault> {
     let row = rows.first().ok_or("the query for the namespace returned no row")?;
     let [identity, now, record @ ..] = row.columns::<10>();
 

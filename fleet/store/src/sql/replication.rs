@@ -78,7 +78,7 @@ impl<DB: Engine> SqlClient<DB> {
 
     /// Returns `None` if the server refuses the query.
     async fn rows_if_allowed(&self, sql: &str) -> Result<Option<Vec<Row>>, Fault> {
-        let mut connection = self.lend().await?;
+        let mut connection = self.borrow_connection().await?;
         let rows = match DB::rows(&mut connection, sql, &[]).await {
             Err(sqlx::Error::Database(_)) => None,
             rows => Some(rows?),

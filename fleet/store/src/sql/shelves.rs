@@ -23,7 +23,7 @@ impl<DB: Engine> SqlClient<DB> {
     }
 
     async fn read_sequence(&self, key: &str) -> Result<Entry, Fault> {
-        let rows = self.sequence_rows(|all| &all.sequence, &[key.to_owned().into()]).await?;
+        let rows = self.sequence_rows(|sql| &sql.sequence, &[key.to_owned().into()]).await?;
         Ok(match rows.first() {
             Some(row) => entry(key, row),
             None => Entry::new(key, None, ""),
@@ -36,14 +36,14 @@ impl<DB: Engine> SqlClient<DB> {
         pick: PickStatement,
         values: &[Value],
     ) -> Result<Vec<Row>, Fault> {
-        let results = self.query_identified(pick, values, &[]).await?.unwrap_or_default();
+        let results = self.query_with_identity(pick, values, &[]).await?.unwrap_or_default();
         Ok(results.into_iter().flatten().collect())
     }
 
     /// Runs a conditional write whose values are strings. Returns whether it changed a row.
     async fn write(&self, pick: PickStatement, texts: &[&str]) -> Result<bool, Fault> {
         let values: Vec<_> = texts.iter().map(|&text| Value::Text(text.into())).collect();
-        Ok(self.change(pick, &values).await?.is_some())
+        Ok(self.conditional_write(pick, &values).await?.is_some())
     }
 }
 
@@ -61,10 +61,10 @@ impl<DB: Engine> Shelves for SqlClient<DB> {
             // again.
             if read.incarnation.is_empty() {
                 let needed: PickStatement = match shelf {
-                    Shelf::Notes => |all| &all.note,
-                    Shelf::Sequences => |all| &all.sequence,
+                    Shelf::Notes => |sql| &sql.note,
+                    Shelf::Sequences => |sql| &sql.sequence,
                 };
-                self.prepare_for(needed).await?;
+                self.ensure_tables_for(needed).await?;
                 return Ok(false);
             }
 
@@ -72,15 +72,15 @@ impl<DB: Engine> Shelves for SqlClient<DB> {
             let note = note_name(key);
             match (shelf, &read.text) {
                 (Shelf::Sequences, Some(old)) => {
-                    self.write(|all| &all.replace_sequence, &[text, key, old, incarnation]).await
+                    self.write(|sql| &sql.replace_sequence, &[text, key, old, incarnation]).await
                 }
                 (Shelf::Sequences, None) => {
-                    self.write(|all| &all.add_sequence, &[text, key, incarnation]).await
+                    self.write(|sql| &sql.add_sequence, &[text, key, incarnation]).await
                 }
                 (Shelf::Notes, Some(old)) => {
-                    self.write(|all| &all.replace_note, &[text, &note, old]).await
+                    self.write(|sql| &sql.replace_note, &[text, &note, old]).await
                 }
-                (Shelf::Notes, None) => self.write(|all| &all.add_note, &[text, &note]).await,
+                (Shelf::Notes, None) => self.write(|sql| &sql.add_note, &[text, &note]).await,
             }
         })
     }
@@ -88,7 +88,7 @@ impl<DB: Engine> Shelves for SqlClient<DB> {
     fn sequences(&self) -> Pending<'_, Vec<Entry>> {
         Box::pin(async move {
             let mut entries = Vec::new();
-            for row in self.sequence_rows(|all| &all.sequences, &[]).await? {
+            for row in self.sequence_rows(|sql| &sql.sequences, &[]).await? {
                 // An empty table returns one row without a key.
                 if let [_identity, Some(key)] = row.texts() {
                     entries.push(entry(key, &row));

@@ -16,11 +16,11 @@ impl Engine for Sqlite {
 
     /// The server's identity must change whenever writes may have been lost. A file never loses a
     /// write that was synced to the disk, so its identity is a constant.
-    fn server(_prefix: &str) -> String {
+    fn identity_sql(_prefix: &str) -> String {
         "'file'".into()
     }
 
-    fn server_table(_prefix: &str) -> String {
+    fn token_table_sql(_prefix: &str) -> String {
         String::new()
     }
 

@@ -22,9 +22,11 @@ tokio::task_local! {
     static WAS_CANCELLED: Cell<bool>;
 }
 
-/// Two equal subscribers, of which one is used. `tracing` caches whether any subscriber wants an
-/// event. While only one exists, it asks the current thread's subscriber instead, so another thread
-/// could turn the warning off for good.
+/// Two equal subscribers. The second is never used, and only works around a shortcut in `tracing`.
+///
+/// `tracing` caches whether any subscriber wants an event. While only one is registered, it asks
+/// just the current thread's subscriber. A thread without ours could then turn the warning off for
+/// good.
 static LISTENERS: PerProcess<[Dispatch; 2]> = PerProcess::new();
 
 /// Whether the primary may show a write of this process that the standby lacks. The store's one
@@ -69,7 +71,7 @@ impl UnconfirmedWrites {
 
     /// If a write may be unconfirmed, runs `write`. The standby receives the log in order, so this
     /// confirmation covers all earlier writes.
-    pub(super) async fn resolve<T>(
+    pub(super) async fn confirm_earlier_writes<T>(
         &self,
         write: impl Future<Output = sqlx::Result<T>>,
     ) -> sqlx::Result<()> {

@@ -8,7 +8,7 @@
 //! condition, and a `LEFT JOIN` return a row for a missing record.
 
 use super::engine::{Engine, schema};
-use super::evidence::{NOTE, RESTORE_NOTE};
+use super::evidence::{EVIDENCE_NOTE, RESTORE_NOTE};
 
 /// The store's SQL statements, with a `?` for each parameter, or `$1` and so on for PostgreSQL.
 pub(crate) struct Statements {
@@ -16,15 +16,16 @@ pub(crate) struct Statements {
     pub(super) schema: String,
     /// Reads the server's identity, the server's time and the namespace's record. If there is no
     /// record, it still returns a row, with NULL in the record's columns.
-    pub(super) find: String,
+    pub(super) read_namespace: String,
     /// Reads and locks the same record. Returns no row if there is none.
     pub(super) lock: String,
-    /// Writes to the log, and changes no row. Its commit waits for the synchronous standby.
+    /// Locks a row, which on PostgreSQL writes to the log without changing data. Its commit
+    /// therefore waits for the synchronous standby.
     pub(super) touch: String,
     /// Records a namespace.
     pub(super) add_namespace: String,
     /// Replaces the format and the incarnation of a namespace.
-    pub(super) renew: String,
+    pub(super) update_namespace: String,
     /// Lists the names in the table of namespaces, those of notes included.
     pub(super) namespaces: String,
     /// Lists the namespaces that have granted a node id.
@@ -39,10 +40,10 @@ pub(crate) struct Statements {
     /// Reads and locks the same records.
     pub(super) lock_nodes: String,
     /// Removes the holder of a block.
-    pub(super) vacate: String,
-    /// Gives a block a holder: `take` if the block has a record, `add` if it has none.
-    pub(super) take: String,
-    pub(super) add: String,
+    pub(super) vacate_block: String,
+    /// Gives a block a holder: `take_block` if the block has a record, `add_block` if it has none.
+    pub(super) take_block: String,
+    pub(super) add_block: String,
     /// Updates a block's record for a renewal, a heartbeat or a release.
     pub(super) update: String,
     /// `sequence` reads the key and record of one sequence, and `sequences` those of all. Each row
@@ -57,15 +58,15 @@ pub(crate) struct Statements {
 }
 
 impl Statements {
-    /// `server` is an SQL expression for the server's identity. `restored` identifies a restore
+    /// `identity` is an SQL expression for the server's identity. `restore_id` identifies a restore
     /// that is not noted yet.
-    pub(super) fn new<DB: Engine>(prefix: &str, server: &str, restored: Option<i64>) -> Self {
+    pub(super) fn new<DB: Engine>(prefix: &str, identity: &str, restore_id: Option<i64>) -> Self {
         let now = DB::NOW;
         let lock = DB::LOCK;
         let durable = DB::DURABLE;
         let writable = DB::WRITABLE;
 
-        let record =
+        let namespace_columns =
             "format, realm, longest_window, max_skew, server_skew, incarnation, server, first_seen";
         let nodes = format!(
             "SELECT first_node, bits, stamp, mark, term, written, holder FROM {prefix}_nodes \
@@ -74,47 +75,48 @@ impl Statements {
         let may_update_block = format!(
             "node.namespace = ? AND node.first_node = ? AND node.bits = ? AND node.stamp = ? \
              AND node.mark = ? AND space.namespace = node.namespace AND space.incarnation = ? \
-             AND space.server = {server} AND {now} >= ? AND {writable} AND {durable}"
+             AND space.server = {identity} AND {now} >= ? AND {writable} AND {durable}"
         );
 
-        let restore = match restored {
+        let restore = match restore_id {
             Some(token) => format!("'{token}'"),
             None => format!(
                 "(SELECT realm FROM {prefix}_namespaces WHERE namespace = '{RESTORE_NOTE}')"
             ),
         };
         let sequences = format!(
-            "SELECT {server}, name, record, {restore} FROM (SELECT 1 AS one) AS one \
+            "SELECT {identity}, name, record, {restore} FROM (SELECT 1 AS one) AS one \
              LEFT JOIN {prefix}_sequences"
         );
 
         // These end the `WHERE` clause of a write, and make it report whether it changed a row.
-        let written = format!("{writable} AND {durable}{}", DB::REPORT_CHANGE);
-        let is_same_server = format!("{server} = ? AND {written}");
-        // The parameters are whether this is a loss (1 or 0), and twice the time from the client.
+        let write_suffix = format!("{writable} AND {durable}{}", DB::REPORT_CHANGE);
+        let is_same_server = format!("{identity} = ? AND {write_suffix}");
+        // The wait after a loss counts from `first_seen`, so it must not lie in the past. The
+        // parameters are whether this is a loss (1 or 0), and twice the time from the client.
         let first_seen = format!("CASE WHEN ? = 1 AND {now} > ? THEN {now} ELSE ? END");
 
         let all = Self {
             schema: schema::<DB>(prefix),
-            find: format!(
-                "SELECT {server}, {now}, {record} FROM (SELECT 1 AS one) AS one \
+            read_namespace: format!(
+                "SELECT {identity}, {now}, {namespace_columns} FROM (SELECT 1 AS one) AS one \
                  LEFT JOIN {prefix}_namespaces AS space ON space.namespace = ?"
             ),
             lock: format!(
-                "SELECT {server}, {now}, {record} FROM {prefix}_namespaces \
+                "SELECT {identity}, {now}, {namespace_columns} FROM {prefix}_namespaces \
                  WHERE namespace = ? AND {durable}{lock}"
             ),
             touch: format!(
-                "SELECT format FROM {prefix}_namespaces WHERE namespace = '{NOTE}' AND {durable} FOR SHARE"
+                "SELECT format FROM {prefix}_namespaces WHERE namespace = '{EVIDENCE_NOTE}' AND {durable} FOR SHARE"
             ),
             add_namespace: format!(
-                "INSERT INTO {prefix}_namespaces (namespace, {record}) \
+                "INSERT INTO {prefix}_namespaces (namespace, {namespace_columns}) \
                  SELECT ?, ?, ?, ?, ?, ?, ?, ?, {first_seen} FROM (SELECT 1 AS one) AS one \
-                 WHERE {written}"
+                 WHERE {write_suffix}"
             ),
-            renew: format!(
+            update_namespace: format!(
                 "UPDATE {prefix}_namespaces SET format = ?, incarnation = ?, server = ?, \
-                 first_seen = {first_seen} WHERE namespace = ? AND incarnation = ? AND {written}"
+                 first_seen = {first_seen} WHERE namespace = ? AND incarnation = ? AND {write_suffix}"
             ),
             namespaces: format!("SELECT namespace FROM {prefix}_namespaces"),
             used_namespaces: format!("SELECT DISTINCT namespace FROM {prefix}_nodes"),
@@ -122,24 +124,24 @@ impl Statements {
             add_note: format!(
                 "INSERT INTO {prefix}_namespaces (realm, namespace, format, longest_window, \
                  max_skew, server_skew, incarnation, server) \
-                 SELECT ?, ?, 0, 0, 0, 0, 0, '' FROM (SELECT 1 AS one) AS one WHERE {written}"
+                 SELECT ?, ?, 0, 0, 0, 0, 0, '' FROM (SELECT 1 AS one) AS one WHERE {write_suffix}"
             ),
             replace_note: format!(
                 "UPDATE {prefix}_namespaces SET realm = ? \
-                 WHERE namespace = ? AND realm = ? AND {written}"
+                 WHERE namespace = ? AND realm = ? AND {write_suffix}"
             ),
             lock_nodes: format!("{nodes}{lock}"),
             nodes,
-            vacate: format!(
+            vacate_block: format!(
                 "UPDATE {prefix}_nodes SET stamp = 0 \
                  WHERE namespace = ? AND first_node = ? AND bits = ? AND {writable}"
             ),
-            take: format!(
+            take_block: format!(
                 "UPDATE {prefix}_nodes SET stamp = ?, mark = ?, term = ?, written = ?, holder = ? \
                  WHERE namespace = ? AND first_node = ? AND bits = ? AND last_node = ? \
                  AND {writable}"
             ),
-            add: format!(
+            add_block: format!(
                 "INSERT INTO {prefix}_nodes (stamp, mark, term, written, holder, namespace, \
                  first_node, bits, last_node) \
                  SELECT ?, ?, ?, ?, ?, ?, ?, ?, ? FROM (SELECT 1 AS one) AS one WHERE {writable}"
@@ -163,18 +165,18 @@ impl Statements {
     /// Applies [`numbered`] to each statement that has parameters.
     fn numbered<DB: Engine>(mut self) -> Self {
         let with_parameters = [
-            &mut self.find,
+            &mut self.read_namespace,
             &mut self.lock,
             &mut self.add_namespace,
-            &mut self.renew,
+            &mut self.update_namespace,
             &mut self.note,
             &mut self.add_note,
             &mut self.replace_note,
             &mut self.nodes,
             &mut self.lock_nodes,
-            &mut self.vacate,
-            &mut self.take,
-            &mut self.add,
+            &mut self.vacate_block,
+            &mut self.take_block,
+            &mut self.add_block,
             &mut self.update,
             &mut self.sequence,
             &mut self.add_sequence,

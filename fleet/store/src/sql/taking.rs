@@ -10,13 +10,13 @@ use idgen_lease::remote::{Acquisition, Present, Record};
 use super::connection::Lent;
 use super::engine::{is_conflict, is_lock_timeout};
 use super::identity::Examined;
-use super::records::{micros, read_found, read_node};
+use super::records::{micros, parse_namespace_row, read_node};
 use super::{Engine, Row, SqlClient, Value};
 use crate::client::Fault;
 
 /// How often to wait a second for the namespace's lock. If a client vanishes while it holds the
 /// lock, the server ends its transaction after 10 s, well within this time.
-const WAITS: u32 = 30;
+const MAX_LOCK_ATTEMPTS: u32 = 30;
 
 /// An acquisition that the locked records allow.
 struct Accepted {
@@ -37,8 +37,8 @@ impl<DB: Engine> SqlClient<DB> {
         let mut attempts = 0;
         loop {
             // Between two waits, the connection is free for the renewals of this process.
-            let examined = self.settled().await?;
-            let mut connection = self.lend().await?;
+            let examined = self.ensure_valid_token().await?;
+            let mut connection = self.borrow_connection().await?;
             let name = Value::Text(namespace.to_string());
             let attempt =
                 self.transact(&mut connection, &examined, name, acquisition, holder).await;
@@ -46,14 +46,16 @@ impl<DB: Engine> SqlClient<DB> {
             attempts += 1;
 
             let sql_error = outcome.as_ref().err().and_then(|error| error.downcast_ref());
-            let must_wait = sql_error.is_some_and(is_lock_timeout) && attempts < WAITS;
+            let should_retry =
+                sql_error.is_some_and(is_lock_timeout) && attempts < MAX_LOCK_ATTEMPTS;
             // After a deadlock or a serialization failure, the caller reads again and retries.
             let has_lost_race = sql_error.is_some_and(is_conflict);
-            let taken = if must_wait || has_lost_race { None } else { outcome? };
+            let taken = if should_retry || has_lost_race { None } else { outcome? };
 
+            // This does nothing if the transaction was committed.
             connection.roll_back().await?;
             connection.give_back();
-            if !must_wait {
+            if !should_retry {
                 return Ok(taken);
             }
         }
@@ -69,33 +71,35 @@ impl<DB: Engine> SqlClient<DB> {
         acquisition: &Acquisition,
         holder: &str,
     ) -> Result<Option<UnixTime>, Fault> {
-        let own = acquisition.block;
+        let our_block = acquisition.block;
         let statements = &examined.statements;
 
-        let node_range = [name.clone(), own.first().into(), own.last().into()];
+        let node_range = [name.clone(), our_block.first().into(), our_block.last().into()];
         let locks = [
             (statements.lock.as_str(), core::slice::from_ref(&name)),
             (statements.lock_nodes.as_str(), node_range.as_slice()),
         ];
         let locked = connection.begin(&locks).await?;
-        let [.., found, nodes] = &locked[..] else { return Ok(None) };
-        let Some(Accepted { now, records }) = decide(acquisition, found, nodes)? else {
+        // The first results are those of the statements that begin the transaction.
+        let [.., namespace_row, nodes] = &locked[..] else { return Ok(None) };
+        let Some(Accepted { now, records }) = decide(acquisition, namespace_row, nodes)? else {
             return Ok(None);
         };
 
-        let has_record = acquisition.overlapping.iter().any(|&(block, _)| block == own);
-        let write_own = if has_record { &statements.take } else { &statements.add };
+        let has_record = acquisition.overlapping.iter().any(|&(block, _)| block == our_block);
+        let write_our_block =
+            if has_record { &statements.take_block } else { &statements.add_block };
         let mut writes = Vec::new();
         for (block, record) in records {
             let key = vec![name.clone(), block.first().into(), i64::from(block.bits()).into()];
-            if block == own {
+            if block == our_block {
                 let mut values = record_values(record, holder);
                 values.extend(key);
-                values.push(own.last().into());
-                writes.push((write_own, values));
+                values.push(our_block.last().into());
+                writes.push((write_our_block, values));
             } else {
                 // An overlapping block of another size loses its holder.
-                writes.push((&statements.vacate, key));
+                writes.push((&statements.vacate_block, key));
             }
         }
 
@@ -107,7 +111,7 @@ impl<DB: Engine> SqlClient<DB> {
     }
 }
 
-/// The first parameters of the statements `take` and `add`.
+/// The first parameters of the statements `take_block` and `add_block`.
 fn record_values(record: Record, holder: &str) -> Vec<Value> {
     let Record { stamp, mark, term, written } = record;
     vec![stamp.into(), mark.into(), term.into(), micros(written).into(), holder.to_owned().into()]
@@ -115,22 +119,22 @@ fn record_values(record: Record, holder: &str) -> Vec<Value> {
 
 /// Judges an acquisition by the locked records. Returns `None` if it is refused.
 ///
-/// `found` is the namespace's row, and `nodes` are the rows of the blocks that overlap ours.
+/// `namespace_row` is the namespace's row, and `nodes` are the rows of the blocks that overlap ours.
 fn decide(
     acquisition: &Acquisition,
-    found: &[Row],
+    namespace_row: &[Row],
     nodes: &[Row],
 ) -> Result<Option<Accepted>, Fault> {
     // The caller has read the namespace's record, so the server has lost it since.
-    if found.is_empty() {
+    if namespace_row.is_empty() {
         return Ok(None);
     }
-    let found = read_found(found)?;
-    let Some(namespace) = &found.namespace else { return Ok(None) };
+    let namespace_row = parse_namespace_row(namespace_row)?;
+    let Some(namespace) = &namespace_row.namespace else { return Ok(None) };
 
     // After an event such as a failover, the row lacks the server's identity. The server may have lost
     // writes, so the caller must read again.
-    let Some(server) = &found.server else { return Ok(None) };
+    let Some(server) = &namespace_row.server else { return Ok(None) };
 
     let mut locked = Vec::new();
     for row in nodes {
@@ -146,9 +150,10 @@ fn decide(
         locked.push((block, node.record));
     }
 
-    let present = Present { server, now: found.now, incarnation: Some(&namespace.incarnation) };
+    let present =
+        Present { server, now: namespace_row.now, incarnation: Some(&namespace.incarnation) };
     match acquisition.decide(&present, &locked) {
-        Ok(records) => Ok(Some(Accepted { now: found.now, records })),
+        Ok(records) => Ok(Some(Accepted { now: namespace_row.now, records })),
         // Whatever has changed, the caller reads again.
         Err(_conflict) => Ok(None),
     }

@@ -14,7 +14,11 @@ const SUFFIX: &str = "_moved_to_idgen";
 /// PostgreSQL cuts names off after 63 bytes.
 const LONGEST_NAME: usize = 63 - SUFFIX.len();
 
-pub(super) async fn visit(address: &Address, table: &str, mode: Mode) -> Result<Report, Fault> {
+pub(super) async fn inspect_or_stop(
+    address: &Address,
+    table: &str,
+    mode: Mode,
+) -> Result<Report, Fault> {
     let is_letter = |c: char| c.is_ascii_alphanumeric() || c == '_';
     if !(1..=LONGEST_NAME).contains(&table.len()) || !table.chars().all(is_letter) {
         let rule = format!("the table's name must have 1 to {LONGEST_NAME} letters, digits and _");
@@ -37,6 +41,7 @@ pub(super) async fn visit(address: &Address, table: &str, mode: Mode) -> Result<
     let mut counters = read(&mut database, &found).await?;
     if mode == Mode::Stop && !was_stopped {
         database.run(&format!("ALTER TABLE {found} RENAME TO {moved}")).await?;
+        // Leaf may have reserved more numbers since the first read.
         counters = read(&mut database, &moved).await?;
         database.run("COMMIT").await?;
     }

@@ -35,7 +35,7 @@ pub use report::{Counter, Report};
 
 /// How long idgen waits for the server's answer. This is longer than the server's lock timeout, so
 /// that the server gives up first.
-const ANSWER_WITHIN: Duration = Duration::from_secs(20);
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Counters in another system. Creating a source sends nothing.
 #[derive(Clone)]
@@ -90,7 +90,7 @@ impl Source {
     /// # Errors
     /// If the source is missing, cannot be reached, or does not count upwards.
     pub fn inspect(&self) -> Result<Report, StoreError> {
-        self.visit(Mode::Inspect, "read the old counter")
+        self.inspect_or_stop(Mode::Inspect, "read the old counter")
     }
 
     /// Stops the counters. For each one, reports the number at which a new sequence can safely
@@ -101,7 +101,7 @@ impl Source {
     /// change the source, or if another transaction keeps it locked for 5 s. It is safe to repeat
     /// the call.
     pub fn stop(&self) -> Result<Report, StoreError> {
-        self.visit(Mode::Stop, "stop the old counter")
+        self.inspect_or_stop(Mode::Stop, "stop the old counter")
     }
 
     fn parse_address(&self) -> Result<Address, String> {
@@ -112,7 +112,7 @@ impl Source {
     }
 
     /// Reads the counters, and stops them if `mode` says so. `doing` names the task in an error.
-    fn visit(&self, mode: Mode, doing: &'static str) -> Result<Report, StoreError> {
+    fn inspect_or_stop(&self, mode: Mode, doing: &'static str) -> Result<Report, StoreError> {
         let failed =
             |place: &str, source| StoreError::Server { doing, place: place.into(), source };
 
@@ -122,11 +122,13 @@ impl Source {
         let old = address.clone();
         let name = self.name.clone();
         let kind = self.kind;
-        let report = runtime::wait_for(ANSWER_WITHIN, async move {
+        let report = runtime::wait_for(ANSWER_TIMEOUT, async move {
             match kind {
-                Kind::Sequence { headroom } => sequence::visit(&old, &name, headroom, mode).await,
-                Kind::Redis => redis::visit(&old, &name, mode).await,
-                Kind::Leaf => leaf::visit(&old, &name, mode).await,
+                Kind::Sequence { headroom } => {
+                    sequence::inspect_or_stop(&old, &name, headroom, mode).await
+                }
+                Kind::Redis => redis::inspect_or_stop(&old, &name, mode).await,
+                Kind::Leaf => leaf::inspect_or_stop(&old, &name, mode).await,
             }
         });
         report.map_err(|fault| failed(address.shown(), address.without_password(fault)))

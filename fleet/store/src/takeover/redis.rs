@@ -22,13 +22,17 @@ const STOP: &str = "
     end
     return value";
 
-pub(super) async fn visit(address: &Address, key: &str, mode: Mode) -> Result<Report, Fault> {
+pub(super) async fn inspect_or_stop(
+    address: &Address,
+    key: &str,
+    mode: Mode,
+) -> Result<Report, Fault> {
     if address.kind() != Some(Kind::Redis) {
         return Err("the address must begin with redis://".into());
     }
 
     let mut connection = Endpoint::new(address)?.for_key(key).connect().await?;
-    connection.set_response_timeout(super::ANSWER_WITHIN);
+    connection.set_response_timeout(super::ANSWER_TIMEOUT);
 
     // Read the key first, so that a value that no sequence can continue is left unchanged.
     let value = redis::cmd("GET").arg(key).query_async(&mut connection).await?;

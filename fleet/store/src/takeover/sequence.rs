@@ -14,7 +14,7 @@ use crate::client::Fault;
 use crate::sql::Row;
 
 /// The start of the note in the comment. The old maximum, ` to ` and the new maximum follow.
-const MARK: &str = "idgen changed the maximum from ";
+const NOTE_PREFIX: &str = "idgen changed the maximum from ";
 
 /// The settings of a sequence. The numbers have 128 bits, so that no sum of them overflows.
 struct Settings {
@@ -28,7 +28,7 @@ struct Settings {
 }
 
 /// Reads the sequence, and stops it if `mode` says so. Old clients may take `headroom` more numbers.
-pub(super) async fn visit(
+pub(super) async fn inspect_or_stop(
     address: &Address,
     name: &str,
     headroom: u64,
@@ -41,33 +41,35 @@ pub(super) async fn visit(
 
     if mode == Mode::Stop {
         let lock = match database {
-            // PostgreSQL has no LOCK for sequences, but ALTER blocks nextval until the commit.
+            // PostgreSQL has no LOCK for sequences, but ALTER blocks nextval until the commit. This
+            // one changes nothing, because `read` has refused a sequence that cycles.
             Database::Postgres(_) => format!("ALTER SEQUENCE {quoted} NO CYCLE"),
             Database::MySql(_) => format!("LOCK TABLES {quoted} WRITE"),
         };
         database.run(&lock).await?;
+        // Clients may have taken numbers before we got the lock.
         settings = read(&mut database, name, &quoted).await?;
     }
 
     let original_maximum = settings.maximum_before_stop();
     let was_stopped = original_maximum.is_some();
     let limit = original_maximum.unwrap_or(settings.maximum);
-    let end = if was_stopped { settings.maximum } else { settings.end(headroom) };
-    let mut counter = Counter::after(name, end, settings.step)?;
+    let new_maximum = if was_stopped { settings.maximum } else { settings.new_maximum(headroom) };
+    let mut counter = Counter::after(name, new_maximum, settings.step)?;
     counter.limit = counter.limit.min(limit.try_into()?);
 
     if mode == Mode::Stop && !was_stopped {
         // MariaDB commits each statement separately, so a crash can come between the two changes.
         // Write the note first. A note alone is harmless: the next run sees that the sequence's
         // maximum differs from the note, and ignores the note.
-        let note = format!("{} {MARK}{limit} to {end}", settings.comment);
+        let note = format!("{} {NOTE_PREFIX}{limit} to {new_maximum}", settings.comment);
         set_comment(&mut database, &quoted, note.trim_start()).await?;
-        database.run(&format!("ALTER SEQUENCE {quoted} MAXVALUE {end}")).await?;
+        database.run(&format!("ALTER SEQUENCE {quoted} MAXVALUE {new_maximum}")).await?;
         database.run("COMMIT").await?;
     }
 
     let effect =
-        format!("the database's sequence {name} ends at {end}, and nextval fails after it");
+        format!("the database's sequence {name} ends at {new_maximum}, and nextval fails after it");
     Ok(Report { counters: vec![counter], was_stopped, effect })
 }
 
@@ -77,7 +79,7 @@ impl Settings {
     /// The result is `last` plus a whole number of steps, so it is a number that the sequence could
     /// issue. For example, if the sequence issues only odd numbers, the result is odd. The caller
     /// relies on this when it continues counting from the result.
-    fn end(&self, headroom: u64) -> i128 {
+    fn new_maximum(&self, headroom: u64) -> i128 {
         let step = i128::from(self.step);
 
         // The new maximum must be one that the server accepts, and must not exceed the old one.
@@ -90,7 +92,7 @@ impl Settings {
     /// If an earlier takeover has stopped the sequence, returns the original maximum. The sequence
     /// counts as stopped if its comment has a note, and its maximum is the new one from that note.
     fn maximum_before_stop(&self) -> Option<i128> {
-        let (_, note) = self.comment.rsplit_once(MARK)?;
+        let (_, note) = self.comment.rsplit_once(NOTE_PREFIX)?;
         let (old, new) = note.split_once(" to ")?;
 
         // A comment without two numbers there is not our note.

@@ -6,13 +6,13 @@
 use futures_util::future::try_join_all;
 use zookeeper_client::{Client as Session, Error};
 
-use super::{ZooKeeper, options};
-use crate::check::consensus::{Barred, Cluster};
-use crate::check::{Finding, without_sign_of_restore};
+use super::{ZooKeeper, create_options};
+use crate::check::consensus::{Cluster, Inaccessible};
+use crate::check::{Finding, undetected_restore_finding};
 use crate::client::{Fault, Shelf};
 use crate::request;
 
-const NO_VERSION: i32 = i32::MAX;
+const IMPOSSIBLE_VERSION: i32 = i32::MAX;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum NodeKind {
@@ -26,8 +26,9 @@ impl ZooKeeper {
     /// See `Records::cluster`.
     pub(super) async fn examine(&self) -> Result<Cluster, Fault> {
         let session = self.session().await?;
-        let denied = self.denied(&session, &self.root, NodeKind::Parent).await?;
-        let barred = if denied.is_empty() { self.barred(&session).await? } else { None };
+        let denied = self.denied_operations(&session, &self.root, NodeKind::Parent).await?;
+        let inaccessible =
+            if denied.is_empty() { self.inaccessible(&session).await? } else { None };
         let voters = count_voters(&session).await;
 
         let connections = Finding::unknown(
@@ -40,19 +41,19 @@ impl ZooKeeper {
             product: "ZooKeeper".into(),
             voters,
             denied: Some(denied),
-            barred,
+            inaccessible,
             alarm: None,
-            losses: without_sign_of_restore("the cluster"),
-            own: vec![connections],
+            losses: undetected_restore_finding("the cluster"),
+            extra_findings: vec![connections],
         })
     }
 
     /// Finds a node beside or below the root that the user may not use.
-    async fn barred(&self, session: &Session) -> Result<Option<Barred>, Fault> {
+    async fn inaccessible(&self, session: &Session) -> Result<Option<Inaccessible>, Fault> {
         // Each path comes with the topic under which it is reported.
         let mut parents = vec![
-            ("identity", self.shelf(Shelf::Notes)),
-            ("sequences", self.shelf(Shelf::Sequences)),
+            ("identity", self.shelf_path(Shelf::Notes)),
+            ("sequences", self.shelf_path(Shelf::Sequences)),
         ];
         for path in paths_below(session, &self.root).await? {
             // A child without a record is the root of another fleet. One that cannot be read is
@@ -64,33 +65,37 @@ impl ZooKeeper {
             }
         }
 
-        let barred = parents.iter().map(|(topic, parent)| async move {
-            let fact = self.barred_in(session, parent).await?;
-            Ok::<_, Fault>(fact.map(|fact| Barred { topic, fact }))
+        let inaccessible = parents.iter().map(|(topic, parent)| async move {
+            let fact = self.first_inaccessible(session, parent).await?;
+            Ok::<_, Fault>(fact.map(|fact| Inaccessible { topic, fact }))
         });
-        Ok(try_join_all(barred).await?.into_iter().flatten().next())
+        Ok(try_join_all(inaccessible).await?.into_iter().flatten().next())
     }
 
     /// Says what the user may not do with this node, or with the first of its children.
-    async fn barred_in(&self, session: &Session, parent: &str) -> Result<Option<String>, Fault> {
+    async fn first_inaccessible(
+        &self,
+        session: &Session,
+        parent: &str,
+    ) -> Result<Option<String>, Fault> {
         let fact = |path: &str, denied: &[&str]| {
             format!("the user may not {} {path}", denied.join(" or "))
         };
 
-        let denied = self.denied(session, parent, NodeKind::Parent).await?;
+        let denied = self.denied_operations(session, parent, NodeKind::Parent).await?;
         if !denied.is_empty() {
             return Ok(Some(fact(parent, &denied)));
         }
 
         let paths = paths_below(session, parent).await?;
-        let checks = paths.iter().map(|path| self.denied(session, path, NodeKind::Leaf));
+        let checks = paths.iter().map(|path| self.denied_operations(session, path, NodeKind::Leaf));
         let results = try_join_all(checks).await?;
         let first_barred = paths.iter().zip(results).find(|(_, denied)| !denied.is_empty());
         Ok(first_barred.map(|(path, denied)| fact(path, &denied)))
     }
 
     /// What the user may not do with a node. If it is a missing parent, the user must create it.
-    async fn denied(
+    async fn denied_operations(
         &self,
         session: &Session,
         path: &str,
@@ -100,7 +105,7 @@ impl ZooKeeper {
         let mut denied = Vec::new();
 
         let read = session.get_data(path).await.map(drop);
-        request::note_answer();
+        request::restart_timeout();
         if read == Err(Error::NoNode) {
             if is_parent && !self.may_create(session, path).await? {
                 denied.push("create");
@@ -111,7 +116,7 @@ impl ZooKeeper {
             denied.push("read");
         }
 
-        let write = session.set_data(path, b"", Some(NO_VERSION)).await.map(drop);
+        let write = session.set_data(path, b"", Some(IMPOSSIBLE_VERSION)).await.map(drop);
         let mut may_write = is_allowed(write)?;
         if may_write && is_parent {
             may_write = self.may_create(session, &format!("{path}/check.d")).await?;
@@ -122,11 +127,12 @@ impl ZooKeeper {
         Ok(denied)
     }
 
-    /// ZooKeeper checks the rights for the first step. The second step then aborts both.
+    /// Tests the right to create a node, and creates none: the transaction's second step always
+    /// fails, but only after ZooKeeper has checked the rights for the first.
     async fn may_create(&self, session: &Session, path: &str) -> Result<bool, Fault> {
         let mut writer = session.new_multi_writer();
-        writer.add_create(path, b"", &options(&self.own_acl()))?;
-        writer.add_check_version(path, NO_VERSION)?;
+        writer.add_create(path, b"", &create_options(&self.root_acl()))?;
+        writer.add_check_version(path, IMPOSSIBLE_VERSION)?;
         match writer.commit().await.map(drop).map_err(Error::from) {
             Err(Error::NoNode) => Err("the path in the address does not exist".into()),
             answer => is_allowed(answer),
@@ -143,7 +149,7 @@ async fn count_voters(session: &Session) -> Option<usize> {
 }
 
 fn is_allowed(answer: Result<(), Error>) -> Result<bool, Fault> {
-    request::note_answer();
+    request::restart_timeout();
     match answer {
         Ok(()) | Err(Error::BadVersion | Error::NodeExists | Error::NoNode) => Ok(true),
         Err(Error::NoAuth) => Ok(false),
@@ -153,7 +159,7 @@ fn is_allowed(answer: Result<(), Error>) -> Result<bool, Fault> {
 
 async fn paths_below(session: &Session, parent: &str) -> Result<Vec<String>, Fault> {
     let mut names = super::children(session, parent).await?;
-    request::note_answer();
+    request::restart_timeout();
     names.sort();
     Ok(names.iter().map(|name| format!("{parent}/{name}")).collect())
 }

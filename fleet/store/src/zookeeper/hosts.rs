@@ -43,9 +43,9 @@ pub(super) async fn ask(list: &str) -> Hosts {
             let session = connector.connect(other).await?.into_session();
 
             // If the first host does not know the other's session, make sure that it still exists.
-            Ok(if end(first, session.clone()).await? {
+            Ok(if take_over_and_close(first, session.clone()).await? {
                 Relation::Shared
-            } else if end(other, session).await? {
+            } else if take_over_and_close(other, session).await? {
                 without_common_session(ours, theirs)
             } else {
                 Relation::Unknown("the session of the probe has expired")
@@ -83,7 +83,7 @@ fn parse(config: &str) -> Members {
 }
 
 /// Takes over a session on this host, and ends it. Returns whether the host knew it.
-async fn end(host: &str, session: SessionInfo) -> Result<bool, Fault> {
+async fn take_over_and_close(host: &str, session: SessionInfo) -> Result<bool, Fault> {
     match connector()?.with_session(session).connect(host).await {
         Err(Error::SessionExpired) => Ok(false),
         Err(error) => Err(error.into()),

@@ -10,11 +10,11 @@ use crate::suspicion;
 impl<DB: Engine> SqlClient<DB> {
     /// The warnings for a starting process: about a second set of tables, and about losses that the
     /// server cannot show. See `Client::warnings`.
-    pub(in crate::sql) async fn first_warnings(&self) -> Result<Vec<String>, Fault> {
+    pub(in crate::sql) async fn startup_warnings(&self) -> Result<Vec<String>, Fault> {
         self.locate().await?;
         let others = self.other_tables().await?;
-        let second_set = others.filter(|others| others.has_own).map(|others| others.concern);
-        let examined = self.examine_after(None).await?;
+        let second_set = others.filter(|others| others.has_own_schema).map(|others| others.concern);
+        let examined = self.examine_unless_cached(None).await?;
         let blind_spot = self.blind_spot(examined.as_deref()).await?;
 
         let concerns = [self.location.warning(), second_set, blind_spot];
@@ -30,7 +30,7 @@ impl<DB: Engine> SqlClient<DB> {
         let blind_spot = self.blind_spot(examined.as_deref()).await?;
         let verdict = examined.as_ref().map(|examined| examined.verdict);
 
-        let mut connection = self.lend().await?;
+        let mut connection = self.borrow_connection().await?;
         let mut database = Database::<DB> { connection: &mut connection, prefix };
         let mut findings = database.findings(verdict, blind_spot, others, is_durable).await?;
         connection.give_back();
@@ -40,7 +40,7 @@ impl<DB: Engine> SqlClient<DB> {
         }
         if is_durable && examined.is_some_and(|examined| examined.doubts().suspects_recovery) {
             let finding = Finding::warning("losses", suspicion::FACT, suspicion::REMEDY);
-            findings.push(finding.running("store recover"));
+            findings.push(finding.with_command("store recover"));
         }
         Ok(findings)
     }
@@ -52,17 +52,18 @@ impl<DB: Engine> SqlClient<DB> {
             return Ok(examined.blind_spot.clone());
         }
 
-        let mut connection = self.lend().await?;
+        let mut connection = self.borrow_connection().await?;
         let product = facts::product::<DB>(&mut connection).await?;
         connection.give_back();
-        Ok(evidence::other_storage(&product, &self.location.tables().prefix))
+        Ok(evidence::blind_spot_of_product(&product, &self.location.tables().prefix))
     }
 
     /// The facts and remedies that concern other sets of the same tables.
     pub(super) async fn other_tables(&self) -> Result<Option<OtherTables>, Fault> {
         let prefix = &self.location.tables().prefix;
-        let mut connection = self.lend().await?;
-        let others = DB::other_tables(&mut connection, prefix, self.location.is_chosen()).await?;
+        let mut connection = self.borrow_connection().await?;
+        let others =
+            DB::other_tables(&mut connection, prefix, self.location.is_schema_explicit()).await?;
         connection.give_back();
         Ok(others)
     }

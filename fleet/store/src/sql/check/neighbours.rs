@@ -21,8 +21,8 @@ impl<DB: Engine> Database<'_, DB> {
     /// to `public` by default. Returns `None` if neither applies, or if the query fails.
     ///
     /// The level is `unknown`, because the server cannot show how a tool is configured.
-    pub(super) async fn neighbours(&mut self) -> Option<Finding> {
-        let rows = self.rows(&tables_beside::<DB>(self.prefix)).await?;
+    pub(super) async fn check_shared_schema(&mut self) -> Option<Finding> {
+        let rows = self.try_rows(&tables_beside::<DB>(self.prefix)).await?;
         let [Some(schema), _table] = rows.first()?.texts() else { return None };
         let tables: Vec<_> =
             rows.iter().map(Row::texts).filter_map(|[_schema, table]| table).collect();

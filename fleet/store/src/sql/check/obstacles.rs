@@ -18,7 +18,7 @@ impl<DB: Engine> SqlClient<DB> {
 
         let elsewhere = match (self.other_tables().await?, second_set) {
             // This connection has no place for tables, and another schema has a set.
-            (Some(others), _) if !others.has_own => {
+            (Some(others), _) if !others.has_own_schema => {
                 return refuse(others.concern.to_string());
             }
             // The address names an empty schema, which would get a second set.
@@ -26,7 +26,7 @@ impl<DB: Engine> SqlClient<DB> {
                 Some(others.schemas)
             }
             // The client may be using another schema's tables in place of the named one's.
-            (_, SecondSet::Refused) => self.location.substitute(),
+            (_, SecondSet::Refused) => self.location.fallback_schema(),
             _ => None,
         };
         if let Some(schemas) = elsewhere {

@@ -25,12 +25,12 @@ impl<DB: Engine> Database<'_, DB> {
         if self.postgres_setting("transaction_read_only").await.as_deref() != Some("on") {
             return Finding::ok(TOPIC, product);
         }
-        if self.value("CAST(pg_is_in_recovery() AS text)").await.as_deref() == Some("true") {
+        if self.try_select("CAST(pg_is_in_recovery() AS text)").await.as_deref() == Some("true") {
             let fact = format!("{product}, a read-only standby");
             return Finding::fault(TOPIC, fact, "use the primary's address");
         }
 
-        let change = match self.value(RESET).await {
+        let change = match self.try_select(RESET).await {
             Some(statement) => format!("let an administrator run `{statement}`"),
             None => "turn that off in the server's configuration, or in the address".into(),
         };

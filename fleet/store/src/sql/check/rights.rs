@@ -5,7 +5,7 @@ use idgen_lease::shell::quoted;
 use super::Database;
 use crate::Fault;
 use crate::check::Finding;
-use crate::sql::facts::hides_token;
+use crate::sql::facts::must_skip_token;
 use crate::sql::{Engine, Row, is_missing_table, split_prefix};
 
 const TOPIC: &str = "rights";
@@ -35,12 +35,12 @@ impl<DB: Engine> Database<'_, DB> {
     pub(super) async fn rights(&mut self) -> Result<Finding, Fault> {
         let prefix = self.prefix;
         // On some MySQL replicas, even opening `PREFIX_server` would log a write. Leave it out there.
-        let hides_token = hides_token::<DB>(self.connection, prefix).await?;
+        let must_skip_token = must_skip_token::<DB>(self.connection, prefix).await?;
 
         let mut denied = Vec::new();
         let mut missing = Vec::new();
         for (table, column) in TABLES {
-            if hides_token && table == "server" {
+            if must_skip_token && table == "server" {
                 continue;
             }
             let table = format!("{prefix}_{table}");
@@ -68,7 +68,7 @@ impl<DB: Engine> Database<'_, DB> {
 
         // Some servers that speak PostgreSQL's protocol have no row security, and refuse the query.
         if let Some(sql) = secured_tables::<DB>(prefix)
-            && let Some(secured) = self.rows(&sql).await
+            && let Some(secured) = self.try_rows(&sql).await
             && let Some(finding) = row_security(&secured)
         {
             return Ok(finding);
@@ -124,9 +124,10 @@ impl<DB: Engine> Database<'_, DB> {
             }
         };
 
+        // The command completes the remedy's sentence. A finding without a remedy ignores it.
         match schema {
-            Some(schema) => finding.running(format!("store sql --schema {}", quoted(schema))),
-            None => finding.running("store sql"),
+            Some(schema) => finding.with_command(format!("store sql --schema {}", quoted(schema))),
+            None => finding.with_command("store sql"),
         }
     }
 
@@ -140,7 +141,11 @@ impl<DB: Engine> Database<'_, DB> {
             None => "has_schema_privilege(current_schema(), 'CREATE')".into(),
         };
 
-        match self.value(&format!("COALESCE(CAST({right} AS text), 'nowhere')")).await.as_deref() {
+        match self
+            .try_select(&format!("COALESCE(CAST({right} AS text), 'nowhere')"))
+            .await
+            .as_deref()
+        {
             Some("true") => Creation::Allowed,
             Some("nowhere") => Creation::NoSchema,
             Some(_) => Creation::Denied,
@@ -148,7 +153,8 @@ impl<DB: Engine> Database<'_, DB> {
         }
     }
 
-    /// The server checks the rights when it prepares a statement.
+    /// Prepares a `CREATE TABLE` without running it. That is enough for the server to check the
+    /// rights.
     async fn creation_on_mysql(&mut self, table: &str) -> Creation {
         let sql = format!(
             "PREPARE idgen_check FROM 'CREATE TABLE {table} (one int)'; DEALLOCATE PREPARE idgen_check"
@@ -190,19 +196,20 @@ pub(super) fn secured_tables<DB: Engine>(prefix: &str) -> Option<String> {
 /// Judges the rows of [`secured_tables`]. Without a policy, a table looks empty, and no query fails.
 pub(super) fn row_security(secured: &[Row]) -> Option<Finding> {
     let mut permitted = Vec::new();
-    let mut barred = Vec::new();
+    let mut inaccessible = Vec::new();
     for row in secured {
         let [table, commands_with_policy] = row.columns();
         // The role needs a policy for each of the three commands.
         if commands_with_policy.number() == Some(3) {
             permitted.extend(table.text());
         } else {
-            barred.extend(table.text());
+            inaccessible.extend(table.text());
         }
     }
 
-    if !barred.is_empty() {
-        let fact = format!("row security keeps this role from the rows of {}", barred.join(", "));
+    if !inaccessible.is_empty() {
+        let fact =
+            format!("row security keeps this role from the rows of {}", inaccessible.join(", "));
         let remedy = "on each of these tables, run `CREATE POLICY idgen ON … TO ROLE USING (true)` \
             or `ALTER TABLE … DISABLE ROW LEVEL SECURITY`";
         return Some(Finding::fault(TOPIC, fact, remedy));

@@ -10,7 +10,7 @@ impl<DB: Engine> Database<'_, DB> {
     /// `count` standbys are connected. An ordinary role sees their names, but not their state.
     pub(super) async fn synchronous_standbys(&mut self, count: &str, setting: &str) -> Finding {
         let sql = "SELECT application_name FROM pg_stat_replication";
-        let rows = self.rows(sql).await.unwrap_or_default();
+        let rows = self.try_rows(sql).await.unwrap_or_default();
         let connected: Option<Vec<_>> = rows.iter().map(|row| row.text(0)).collect();
 
         // Report a fault only if the server shows all names.
@@ -38,7 +38,8 @@ fn are_enough(setting: &str, connected: &[&str]) -> bool {
     let (needed, list) = number_and_list(setting).unwrap_or((1, setting));
     let listed = Vec::from_iter(list.split(',').map(|name| name.trim().trim_matches('"')));
 
-    // A name with these characters is quoted in a way that this function does not read.
+    // The simple split above cannot parse a name with a comma or a quote. Assume that such a name
+    // is listed, so as not to report a false fault.
     let is_listed = |name: &str| {
         name.contains([',', '"'])
             || listed.iter().any(|entry| *entry == "*" || entry.eq_ignore_ascii_case(name))

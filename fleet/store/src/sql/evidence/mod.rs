@@ -23,7 +23,7 @@ use crate::suspicion;
 use crate::visit::{VISIT, Visit};
 
 /// The name of the row of the table of namespaces that holds the evidence.
-pub(super) const NOTE: &str = "server.evidence";
+pub(super) const EVIDENCE_NOTE: &str = "server.evidence";
 
 /// The name of the row that holds the last token that was found in a restored backup.
 pub(super) const RESTORE_NOTE: &str = "server.restore";
@@ -61,7 +61,7 @@ impl LossEvent {
     ///
     /// `token` is the one that the backup had. A recovery from the log gets its negative, which
     /// shows that the server need not be a copy of another.
-    pub(super) fn restore(self, token: Option<i64>) -> Option<i64> {
+    pub(super) fn restore_id(self, token: Option<i64>) -> Option<i64> {
         match self {
             Self::Restart(_) | Self::Suspicion(_) => None,
             Self::Restore(_) => token,
@@ -101,12 +101,12 @@ pub(crate) trait EvidenceSource {
 
     /// A query that returns a row if the server is a replica that would log a write when a client
     /// reads the token.
-    fn harms_replica(_prefix: &str) -> Option<String> {
+    fn unsafe_token_read_query(_prefix: &str) -> Option<String> {
         None
     }
 
     /// Compares the evidence of one token. Returns the event that may have lost writes, if any.
-    fn loss(_recorded: &Evidence, _live: &Evidence) -> Option<LossEvent> {
+    fn detect_loss(_recorded: &Evidence, _live: &Evidence) -> Option<LossEvent> {
         None
     }
 
@@ -134,7 +134,7 @@ pub(crate) struct Probe {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Purpose {
     /// The fact is recorded, and every statement checks that it has not changed.
-    Both,
+    RecordAndGuard,
     /// The fact is recorded, but it is too slow to read in every statement.
     Record,
     /// The fact is recorded. Its SQL is a whole `SHOW` statement, which returns a name and a value.
@@ -158,11 +158,11 @@ impl Probe {
     }
 
     pub(super) const fn is_recorded(&self) -> bool {
-        matches!(self.purpose, Purpose::Both | Purpose::Record | Purpose::Show)
+        matches!(self.purpose, Purpose::RecordAndGuard | Purpose::Record | Purpose::Show)
     }
 
     pub(super) const fn is_guard(&self) -> bool {
-        matches!(self.purpose, Purpose::Both | Purpose::Guard)
+        matches!(self.purpose, Purpose::RecordAndGuard | Purpose::Guard)
     }
 }
 
@@ -196,10 +196,9 @@ impl Evidence {
         self.0.remove(fact);
     }
 
-    /// Whether a process has recorded that it used this run of the server at the address's own
-    /// place: see [`Client::is_visited`](crate::client::Client::is_visited). The record names the
-    /// run by its identity, which ends with the token.
-    pub(super) fn is_visited(&self) -> bool {
+    /// Whether the [note of the last visit](crate::visit) is about the current token. The note has
+    /// the server's identity, which is `TOKEN` on PostgreSQL and `SERVER_ID-TOKEN` on MySQL.
+    pub(super) fn is_visit_recorded(&self) -> bool {
         let visit = self.get(VISIT).and_then(Visit::parse);
         let visited_token = visit.and_then(|visit| visit.run.rsplit('-').next());
         visited_token == self.get(TOKEN)
@@ -237,7 +236,7 @@ pub(super) fn note_name(key: &str) -> String {
 
 /// The blind spot of a product that speaks the protocol of PostgreSQL or MySQL, but stores its data
 /// in another way. `product` is the server's description of itself, in lower case.
-pub(super) fn other_storage(product: &str, prefix: &str) -> Option<Concern> {
+pub(super) fn blind_spot_of_product(product: &str, prefix: &str) -> Option<Concern> {
     let mut names = ["Aurora", "CockroachDB", "TiDB"].into_iter();
     let name = names.find(|name| product.contains(&name.to_ascii_lowercase()))?;
     let fact = format!("a failover or a restored backup of {name} can go unnoticed");

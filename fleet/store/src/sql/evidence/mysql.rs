@@ -31,7 +31,7 @@ impl EvidenceSource for MySql {
         &["SELECT VERSION()", "SHOW VARIABLES LIKE 'aurora_version'"];
 
     fn probes(prefix: &str, product: &str) -> Vec<Probe> {
-        use Purpose::{Both, Context, Guard, Record, Show};
+        use Purpose::{Context, Guard, Record, RecordAndGuard, Show};
         let of_table = |column| {
             format!(
                 "(SELECT {column} FROM information_schema.tables \
@@ -50,10 +50,11 @@ impl EvidenceSource for MySql {
         let mut probes = vec![
             Probe::new("id", Record, "@@server_id"),
             Probe::new("started", Record, started),
-            // These bits hold the time of the start, and are cheaper to read than the status. They
-            // also grow by 1 after 2^24 calls, so a change proves nothing.
+            // The high bits of `UUID_SHORT()` hold the server's start time, and are cheap enough to
+            // check in every statement. They also grow by 1 after 2^24 calls. So a change proves no
+            // restart, and only makes the client read `started` again.
             Probe::new("start", Guard, "UUID_SHORT() >> 24"),
-            Probe::new("created", Both, of_table("UNIX_TIMESTAMP(create_time)")),
+            Probe::new("created", RecordAndGuard, of_table("UNIX_TIMESTAMP(create_time)")),
             Probe::new(
                 "canary",
                 Record,
@@ -66,7 +67,7 @@ impl EvidenceSource for MySql {
             Probe::note(prefix, VISIT),
         ];
         if !is_mariadb {
-            probes.push(Probe::new("uuid", Both, "@@server_uuid"));
+            probes.push(Probe::new("uuid", RecordAndGuard, "@@server_uuid"));
             probes.push(Probe::new("replays", Show, "SHOW GLOBAL STATUS LIKE 'Com_binlog'"));
         }
         probes
@@ -74,7 +75,7 @@ impl EvidenceSource for MySql {
 
     /// The first use of a `MEMORY` table after a restart logs that it is empty. A replica then has a
     /// transaction that its primary lacks, an errant GTID. Reading the engine opens no table.
-    fn harms_replica(prefix: &str) -> Option<String> {
+    fn unsafe_token_read_query(prefix: &str) -> Option<String> {
         Some(format!(
             "SELECT table_name FROM information_schema.tables \
              WHERE CONCAT(@@read_only) NOT IN ('0', 'OFF') \
@@ -82,13 +83,14 @@ impl EvidenceSource for MySql {
         ))
     }
 
-    fn loss(recorded: &Evidence, live: &Evidence) -> Option<LossEvent> {
-        // A replica gets the token in the same ways as a restored server, but has another
-        // `server_id`.
-        let is_same_id = both(recorded, live, "id").is_some_and(|(before, now)| before == now);
+    fn detect_loss(recorded: &Evidence, live: &Evidence) -> Option<LossEvent> {
+        // A token that was written into a restarted server points to a restore. But replication
+        // writes it in the same way. A replica has another `server_id`, which tells the two apart.
+        let is_same_id =
+            recorded_and_live(recorded, live, "id").is_some_and(|(before, now)| before == now);
         let was_restarted = recorded.differs(live, "started");
         let was_replayed =
-            both(recorded, live, "replays").is_some_and(|(before, now)| now > before);
+            recorded_and_live(recorded, live, "replays").is_some_and(|(before, now)| now > before);
 
         if was_restarted && is_same_id && was_token_imported(recorded, live) {
             Some(LossEvent::Restore("the tables were loaded into a restarted or new server"))
@@ -125,8 +127,10 @@ impl EvidenceSource for MySql {
         ))
     }
 
+    /// These times have whole seconds, so a restore within the same second would not change them.
+    /// Returns how long to wait until the latest of those seconds is over.
     fn ambiguous_for(live: &Evidence) -> Duration {
-        // The margin covers servers that take these times from a coarser clock.
+        // One second, plus 20 ms for servers that take these times from a coarser clock.
         const AMBIGUOUS_MICROS: i64 = 1_020_000;
         let now_micros = live.number("now").unwrap_or(0);
 
@@ -143,23 +147,24 @@ impl EvidenceSource for MySql {
 }
 
 /// The recorded and the live value of a numeric fact, if both exist.
-fn both(recorded: &Evidence, live: &Evidence, fact: &str) -> Option<(i64, i64)> {
+fn recorded_and_live(recorded: &Evidence, live: &Evidence, fact: &str) -> Option<(i64, i64)> {
     recorded.number(fact).zip(live.number(fact))
 }
 
 /// Whether the token's table was created again.
 fn is_new_table(recorded: &Evidence, live: &Evidence) -> bool {
-    let Some((before, now)) = both(recorded, live, "created") else { return false };
+    let Some((before, now)) = recorded_and_live(recorded, live, "created") else { return false };
 
     // The server shows `create_time` as a local time. In the hour that repeats when daylight saving
-    // time ends, sessions in different time zones convert it differently.
+    // time ends, sessions in different time zones convert it differently. So a difference of
+    // exactly one hour does not count.
     !matches!(before.abs_diff(now), 0 | 3_600)
 }
 
 /// Whether a dump has rounded the canary. It is `None` if the table has no canary, or it was rounded
 /// before.
 fn was_dumped(recorded: &Evidence, live: &Evidence) -> Option<bool> {
-    match both(recorded, live, "canary") {
+    match recorded_and_live(recorded, live, "canary") {
         Some((CANARY, now)) => Some(now != CANARY),
         _ => None,
     }
@@ -170,6 +175,8 @@ fn was_table_reloaded(recorded: &Evidence, live: &Evidence) -> bool {
     let was_loaded = match live.get("engine") {
         // OPTIMIZE and ALTER also create the table again, but InnoDB counts neither as a write.
         Some("InnoDB") => live.number("written") >= live.number("created"),
+        // Other engines show no time of the last write. Assume a load, unless a change of the
+        // engine explains the new table.
         _ => !recorded.differs(live, "engine"),
     };
     is_new_table(recorded, live) && was_loaded

@@ -22,7 +22,8 @@
 use sqlx::Postgres;
 
 use super::{
-    Evidence, EvidenceSource, LossEvent, NOTE, Probe, Purpose, SAFE, SYNCHRONOUS, WriterFact,
+    EVIDENCE_NOTE, Evidence, EvidenceSource, LossEvent, Probe, Purpose, SAFE, SYNCHRONOUS,
+    WriterFact,
 };
 use crate::check::Concern;
 use crate::suspicion;
@@ -60,23 +61,24 @@ impl EvidenceSource for Postgres {
         Some(WriterFact { fact: "row", sql: "txid_current() % 4294967296" });
 
     fn probes(prefix: &str, _product: &str) -> Vec<Probe> {
-        use Purpose::{Both, Context, Guard, Record};
+        use Purpose::{Context, Guard, Record, RecordAndGuard};
         let oid = |table| format!("CAST(to_regclass('{prefix}_{table}') AS oid)");
         let logged = format!("relpersistence = 'p' FROM pg_class WHERE oid = {}", oid("server"));
-        let row = format!("(SELECT xmin FROM {prefix}_namespaces WHERE namespace = '{NOTE}')");
+        let row =
+            format!("(SELECT xmin FROM {prefix}_namespaces WHERE namespace = '{EVIDENCE_NOTE}')");
         let database = "(SELECT oid FROM pg_database WHERE datname = current_database())";
         let major = "CAST(current_setting('server_version_num') AS int) / 10000";
 
         vec![
-            Probe::new("system", Both, "(pg_control_system()).system_identifier"),
-            Probe::new("database", Both, database),
-            Probe::new("namespaces", Both, oid("namespaces")),
-            Probe::new("nodes", Both, oid("nodes")),
-            Probe::new("sequences", Both, oid("sequences")),
-            Probe::new("row", Both, row),
-            Probe::new("timeline", Both, TIMELINE),
-            Probe::new("recovery", Both, RECOVERY),
-            Probe::new("logged", Both, format!("(SELECT {logged})")),
+            Probe::new("system", RecordAndGuard, "(pg_control_system()).system_identifier"),
+            Probe::new("database", RecordAndGuard, database),
+            Probe::new("namespaces", RecordAndGuard, oid("namespaces")),
+            Probe::new("nodes", RecordAndGuard, oid("nodes")),
+            Probe::new("sequences", RecordAndGuard, oid("sequences")),
+            Probe::new("row", RecordAndGuard, row),
+            Probe::new("timeline", RecordAndGuard, TIMELINE),
+            Probe::new("recovery", RecordAndGuard, RECOVERY),
+            Probe::new("logged", RecordAndGuard, format!("(SELECT {logged})")),
             Probe::new(SYNCHRONOUS, Guard, "current_setting('synchronous_standby_names') <> ''"),
             Probe::new("major", Record, major),
             Probe::new("target", Context, HAS_TARGET),
@@ -88,20 +90,22 @@ impl EvidenceSource for Postgres {
         ]
     }
 
-    fn loss(recorded: &Evidence, live: &Evidence) -> Option<LossEvent> {
+    fn detect_loss(recorded: &Evidence, live: &Evidence) -> Option<LossEvent> {
         let differs = |fact| recorded.differs(live, fact);
         if ["namespaces", "nodes", "sequences", "row"].into_iter().any(differs) {
             return Some(LossEvent::Restore("the tables were restored or copied"));
         }
 
-        // `pg_upgrade` moves the tables' files into a new cluster. Unlike a restored dump, it
-        // keeps the tables' oids and the rows' transaction ids.
+        // The tables' oids and the row's transaction id are unchanged, which no dump achieves. With
+        // a new major version, this is `pg_upgrade`. It loses nothing, although it changes the
+        // facts below.
         let has_row = recorded.get("row").is_some() && live.get("row").is_some();
         if has_row && differs("major") {
             return None;
         }
 
-        // A recovery empties an unlogged table. If its token is still there, no recovery has run.
+        // Crash recovery empties an unlogged table, and the missing token then shows the crash. So
+        // the time of the last recovery is needed only if the token's table is or was logged.
         let is_logged = [recorded, live].iter().any(|side| side.get("logged") != Some("f"));
         let has_recovered =
             is_logged && differs("recovery") && live.get("recovery") != Some("none");
@@ -146,8 +150,10 @@ fn new_timeline(live: &Evidence) -> LossEvent {
     } else if live.get("archive") == Some("t") {
         LossEvent::Recovery("the server was recovered from an archive")
     } else if live.get("stream") == Some("f") {
+        // Nothing shows that the server was streaming from a primary, so it may be a backup.
         LossEvent::Suspicion(EITHER)
     } else {
+        // It was streaming, or does not say. Treat that as an ordinary failover.
         LossEvent::Restart(EITHER)
     }
 }
@@ -187,7 +193,7 @@ mod tests {
         let recorded = "system=1 database=5 nodes=7 row=700 timeline=2 recovery=10 logged=t \
             major=15";
         let live = Evidence::parse(&format!("{recorded} {changes}"));
-        Postgres::loss(&Evidence::parse(recorded), &live).is_some()
+        Postgres::detect_loss(&Evidence::parse(recorded), &live).is_some()
     }
 
     #[test]

@@ -20,27 +20,27 @@ use crate::{Hold, Lease, StoreError};
 pub(crate) struct CounterLimit {
     /// The limit by the store's clock, minus the microseconds of the monotonic clock. It is 0 if the
     /// store tells no time.
-    lead: AtomicU64,
+    limit_offset: AtomicU64,
     /// The greatest end of a granted window that was read from the store.
     mark: AtomicU64,
 }
 
 impl CounterLimit {
     /// Notes the store's time, if the lease's scheme is a counter.
-    pub(crate) fn follow(&self, lease: &Lease, hold: &dyn Hold) {
+    pub(crate) fn note_store_time(&self, lease: &Lease, hold: &dyn Hold) {
         if lease.realm.scheme().timebase.is_none()
             && let Some(time) = hold.latest_time()
         {
             let limit = first_after(&lease.realm, time, lease.longest_window());
-            self.lead.store(limit.saturating_sub(monotonic_micros()), Ordering::Relaxed);
+            self.limit_offset.store(limit.saturating_sub(monotonic_micros()), Ordering::Relaxed);
         }
     }
 
     /// The first counter that needs a request to the store.
     pub(crate) fn known(&self) -> u64 {
-        let by_clock = match self.lead.load(Ordering::Relaxed) {
+        let by_clock = match self.limit_offset.load(Ordering::Relaxed) {
             0 => 0,
-            lead => lead.saturating_add(monotonic_micros()),
+            limit_offset => limit_offset.saturating_add(monotonic_micros()),
         };
         by_clock.max(self.mark.load(Ordering::Relaxed))
     }

@@ -27,7 +27,7 @@ pub(crate) struct ExitFlag(AtomicBool);
 
 impl ExitFlag {
     /// Sets the flag, and runs `close`. The exit hook calls this.
-    pub(crate) fn set_and(&self, close: impl FnOnce()) {
+    pub(crate) fn set_and_close(&self, close: impl FnOnce()) {
         IS_EXITING.set(true);
         restart_grace_period();
 

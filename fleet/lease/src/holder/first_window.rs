@@ -59,13 +59,16 @@ pub(crate) fn wait_for_start<'a>(
     let FirstWindow { from, reach, ended, announce_wait } = first_window;
     let begins = hold.begins().max(from);
     let base = lease.realm.scheme().timebase;
-    let request_at = begins.saturating_sub(request_lead(lease, line, begins));
+    let request_at = begins.saturating_sub(request_lead_ticks(lease, line, begins));
     let time_until = move |tick: u64| lease.realm.duration(tick.saturating_sub(line.now()));
 
     // A previous generator reached the tick `from`, and ran at most `max_drift` ticks ahead of its
     // clock. So its clock must have reached `from - max_drift`.
-    let reached_here = if from > 0 { Some(from.saturating_sub(line.max_drift())) } else { None };
-    let proven_tick = hold.shown(from)?.max(reached_here);
+    let proven_by_old_generator =
+        if from > 0 { Some(from.saturating_sub(line.max_drift())) } else { None };
+
+    // `shown` gives the same kind of proof from the store's records or its clock.
+    let proven_tick = hold.shown(from)?.max(proven_by_old_generator);
 
     let what = hold.block().to_string();
     let too_early = move || LeaseError::Early {
@@ -96,6 +99,8 @@ pub(crate) fn wait_for_start<'a>(
     if wait > longest_wait {
         return Err(too_early());
     }
+
+    // A hybrid clock must not start with ids that are ahead of the time, so it waits in full.
     if lease.waits_for_window {
         awaited_tick = begins;
         wait = time_until(begins);
@@ -111,6 +116,7 @@ pub(crate) fn wait_for_start<'a>(
     lease.report(&Event::Waiting { seconds: wait.as_secs_f64() });
     lease.warn_of_wait(wait, base.time_of(awaited_tick));
 
+    // Reuse the generators' wait loop, which sleeps until the `retry` tick of a stall.
     let stall = |now| Stall::ClockRegressed { now, last: begins, retry: awaited_tick };
     let check_clock = || {
         let now = line.now();
@@ -128,14 +134,15 @@ pub(crate) fn wait_for_start<'a>(
 }
 
 /// How many ticks in advance the lease may request a first window that starts at `begins`.
-fn request_lead(lease: &Lease, line: &dyn Windowed, begins: u64) -> u64 {
+fn request_lead_ticks(lease: &Lease, line: &dyn Windowed, begins: u64) -> u64 {
     // Only a window that starts when a voted change takes effect (its fence) is requested early.
     // After that time the reserve may be in use, and an early window would end that too soon.
-    let starts_at_fence =
-        lease.origin().is_some_and(|change| change.configuration.fence(&lease.realm) >= begins);
+    let starts_at_fence = lease
+        .beginning_change()
+        .is_some_and(|change| change.configuration.fence_tick(&lease.realm) >= begins);
 
     let early_ticks = match lease.realm.scheme().timebase {
-        Some(base) if starts_at_fence => base.ticks_in(lease.early),
+        Some(base) if starts_at_fence => base.ticks_in(lease.request_lead),
         _ => 0,
     };
     early_ticks.max(line.max_drift())

@@ -17,7 +17,8 @@ use super::counter_limit::CounterLimit;
 use super::switch::{HasLine, Switch};
 use crate::{Ask, Block, Event, Hold, Lease, LeaseError, Realm, Remedy, Store, StoreError, Wanted};
 
-/// A lease with this many generators prefers their node ids, so that its memory stays flat.
+/// Generators are never freed. So once a lease has built this many, it tries to get one of their
+/// node ids again before it builds another.
 pub(crate) const MANY_GENERATORS: usize = 8;
 
 /// Builds a generator from a scheme and settings.
@@ -51,15 +52,15 @@ impl<G: ErasedGenerator> HasLine for BlockGenerator<G> {
     }
 
     fn has_positions_of(&self, other: &Self) -> bool {
-        self.counts_in(other.generator.scheme())
+        self.has_layout_and_timebase_of(other.generator.scheme())
     }
 }
 
 impl<G: ErasedGenerator> BlockGenerator<G> {
     /// Whether the generator has the layout, the epoch and the tick of this scheme.
-    pub(crate) fn counts_in(&self, scheme: &Scheme) -> bool {
-        let own = self.generator.scheme();
-        (own.layout, own.timebase) == (scheme.layout, scheme.timebase)
+    pub(crate) fn has_layout_and_timebase_of(&self, scheme: &Scheme) -> bool {
+        let ours = self.generator.scheme();
+        (ours.layout, ours.timebase) == (scheme.layout, scheme.timebase)
     }
 }
 
@@ -90,25 +91,33 @@ impl<G: ErasedGenerator> Generators<G> {
         settings.on_jump = lease.store.on_jump();
 
         let generator = (self.make)(scheme, &settings)?;
+
+        // A scheme of random ids has no counter that could take windows.
         generator.windowed().ok_or(LeaseError::NoLine { scheme: scheme.name })?;
 
         let namespace = lease.realm.namespace();
-        let order = lease.order;
+        let order = lease.changes_followed;
         Ok(BlockGenerator { generator, namespace, block, order, fork_generation: generation() })
     }
 
     /// The index of the generator for this block. Builds one if the process has none.
-    pub(crate) fn index_of(&self, lease: &Lease, block: Block) -> Result<usize, LeaseError> {
-        if let Some((index, _)) = self.own(lease).find(|(_, built)| built.block == block) {
+    pub(crate) fn find_or_build(&self, lease: &Lease, block: Block) -> Result<usize, LeaseError> {
+        if let Some((index, _)) =
+            self.built_in_this_process(lease).find(|(_, built)| built.block == block)
+        {
             return Ok(index);
         }
 
-        let built = self.build(lease, block).map_err(|error| with_way_out(lease, error))?;
+        let built =
+            self.build(lease, block).map_err(|error| with_advice_after_vote(lease, error))?;
         Ok(self.switch.add(built))
     }
 
     /// The generators that this process has built in the lease's configuration.
-    pub(crate) fn own(&self, lease: &Lease) -> impl Iterator<Item = (usize, &BlockGenerator<G>)> {
+    pub(crate) fn built_in_this_process(
+        &self,
+        lease: &Lease,
+    ) -> impl Iterator<Item = (usize, &BlockGenerator<G>)> {
         let key = (lease.realm.namespace(), generation());
         self.switch
             .generators()
@@ -116,20 +125,20 @@ impl<G: ErasedGenerator> Generators<G> {
     }
 
     /// Takes a block from the lease's store, or from that of its reserve.
-    pub(crate) fn take(
+    pub(crate) fn acquire_block(
         &self,
         lease: &Lease,
         store: &dyn Store,
         realm: &Realm,
         events: &dyn Fn(Event),
     ) -> Result<Box<dyn Hold>, LeaseError> {
-        let prefers_reuse =
-            lease.settings.node.is_none() && self.own(lease).count() >= MANY_GENERATORS;
+        let prefers_reuse = lease.settings.node.is_none()
+            && self.built_in_this_process(lease).count() >= MANY_GENERATORS;
         if prefers_reuse && let Some(hold) = self.take_earlier_block(lease, store, realm, events)? {
             return Ok(hold);
         }
 
-        let wanted = lease.wanted().map_err(|error| with_way_out(lease, error))?;
+        let wanted = lease.wanted().map_err(|error| with_advice_after_vote(lease, error))?;
         Ok(store.acquire(realm, wanted, events)?)
     }
 
@@ -148,7 +157,8 @@ impl<G: ErasedGenerator> Generators<G> {
         };
 
         let has_clock = realm.scheme().timebase.is_some();
-        for (index, built) in self.own(lease) {
+        for (index, built) in self.built_in_this_process(lease) {
+            // A scheme without a clock never waits, so all its earlier windows count as ended.
             let now = if has_clock { built.line().now() } else { u64::MAX };
             let mut records = nodes.iter().filter(|node| node.block.overlaps(built.block));
             let is_usable_now = self.switch.end(index) <= now
@@ -170,13 +180,14 @@ impl<G: ErasedGenerator> Generators<G> {
 ///
 /// A vote that opens today checks that. But an earlier release has committed such votes while no process
 /// ran, and afterwards every start with the old settings fails.
-fn with_way_out(lease: &Lease, error: LeaseError) -> LeaseError {
-    let has_followed_vote = lease.order > 0;
+fn with_advice_after_vote(lease: &Lease, error: LeaseError) -> LeaseError {
+    let has_followed_vote = lease.changes_followed > 0;
     if !has_followed_vote {
         return error;
     }
     let Some(succession) = lease.succession else { return error };
 
+    // Only these errors can come from a mismatch between old settings and a new layout.
     let cause = match &error {
         LeaseError::Build(error) if matches!(**error, BuildError::NoSetting { .. }) => {
             String::new()
@@ -207,7 +218,7 @@ pub(crate) fn cause(error: LeaseError) -> Arc<StoreError> {
 /// Shortens a request for a window so that it does not go beyond the layout's last tick. Returns
 /// `Err` if the whole request lies beyond that tick, so that the store does not record an unusable
 /// window.
-pub(crate) fn within_layout(line: &dyn Windowed, ask: Ask) -> Result<Ask, Ask> {
+pub(crate) fn clamp_to_layout(line: &dyn Windowed, ask: Ask) -> Result<Ask, Ask> {
     match (line.last_tick() + 1).checked_sub(ask.from) {
         None | Some(0) => Err(ask),
         Some(left) => Ok(Ask { length: ask.length.min(left), ..ask }),

@@ -44,8 +44,8 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
         let (lease, node) = LeasedNode::begin(lease, &generators, is_cancelled)?;
 
         let state = Self::new(lease, generators);
-        state.install(state.present(), node);
-        state.announce_period();
+        state.install(state.current_period(), node);
+        state.advance_period();
 
         if state.lease().has_keeper {
             state.start_keeper().map_err(LeaseError::Keeper)?;
@@ -65,7 +65,7 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
             return;
         }
 
-        let period = self.announce_period();
+        let period = self.advance_period();
         let node = period.node();
         let phase = self.decide_rest(&period.lease, node.as_deref());
         match node.filter(|node| !node.is_abandoned()) {
@@ -74,8 +74,8 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
         }
 
         // The next configuration can take effect during any step, so look up the period each time.
-        self.vote_and_follow(self.announce_period());
-        let period = self.announce_period();
+        self.vote_and_follow(self.advance_period());
+        let period = self.advance_period();
 
         if self.health().is_good() && !self.has_ended() {
             self.rest().end_round(phase);
@@ -102,14 +102,15 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
         let lease = &period.lease;
         let now = self.line().now();
 
-        let has_news = period.reserve().keep(lease, &self.generators, now, FirstAttempt::Delayed);
-        if has_news {
+        let has_changed =
+            period.reserve().extend_if_due(lease, &self.generators, now, FirstAttempt::Delayed);
+        if has_changed {
             lease.report(&Event::Reserve { health: self.reserve_health() });
         }
     }
 
     pub(crate) fn reserve_health(&self) -> Option<ReserveHealth> {
-        let period = self.present();
+        let period = self.current_period();
         period.reserve().health(&period.lease, &self.generators)
     }
 
@@ -117,30 +118,33 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
     /// health.
     fn keep_node(&self, period: &Period, node: &LeasedNode, phase: Phase) {
         let lease = &period.lease;
-        if phase != Phase::Resting && node.is_dropped() {
+        if phase != Phase::Resting && node.has_dropped_window() {
             self.report_dropped_window(lease, node);
 
-            // Another node id has a window at once. With its own node id, the lease has to wait
-            // for the end of the dropped window, and the store decides which copy gets the next.
-            // A clock that keeps jumping must not use up the node ids.
+            // With its present node id, the lease would have to wait for the end of the dropped
+            // window. Another node id has a window at once, so take one if the settings allow it.
+            // But each jump of the clock looks like a restore, so limit how many node ids that can
+            // use up.
             let accepts_any_node = lease.settings.node.is_none();
-            if accepts_any_node && self.generators.own(lease).count() < MANY_GENERATORS {
+            if accepts_any_node
+                && self.generators.built_in_this_process(lease).count() < MANY_GENERATORS
+            {
                 return self.replace_node(period);
             }
         }
 
-        let kept = match phase {
+        let outcome = match phase {
             Phase::Resting => {
-                let kept = node.keep_resting(self.generators.line(node.index));
-                if kept.is_err() {
+                let outcome = node.keep_resting(self.generators.line(node.index));
+                if outcome.is_err() {
                     self.rest().interrupt();
                 }
-                kept.map(|()| None)
+                outcome.map(|()| None)
             }
             Phase::Awake | Phase::Waking => node.renew(lease, &self.generators),
         };
 
-        match kept.map_err(Arc::new) {
+        match outcome.map_err(Arc::new) {
             Ok(None) => self.report_healthy(),
             Ok(Some(window)) => {
                 lease.report(&Event::Granted { start: window.start(), end: window.end() });
@@ -148,7 +152,10 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
                 self.notify_new_window();
             }
             // A voted change ends this namespace as planned, which is no failure.
-            Err(error) if error.is_replaced() && self.expects_ids(lease) => self.report_healthy(),
+            Err(error) if error.is_replaced() && self.can_continue_despite_change(lease) => {
+                self.report_healthy()
+            }
+            // The store has moved this process to another node id on purpose, so report no loss.
             Err(error) if matches!(*error, StoreError::Reassigned { .. }) => {
                 self.replace_node(period);
             }
@@ -181,7 +188,9 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
         let switch = &self.generators.switch;
 
         // Stop the old generator. The new one continues after its last tick, so ids stay in order.
-        let from = if self.is_inherited() {
+        let from = if self.uses_parents_generator() {
+            // This is a forked child, and the old node id stays its parent's. After a failed attempt
+            // the health is bad, so the fork is reported only once.
             if self.health().is_good() {
                 lease.report(&Event::Forked);
             }
@@ -192,7 +201,7 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
 
         let request = NodeRequest {
             from,
-            is_restored: old.is_some_and(|old| old.is_dropped()),
+            is_restored: old.is_some_and(|old| old.has_dropped_window()),
             ended: &switch.is_closed,
             announce_wait: &|begins| self.report_waiting(begins),
             announce_failure: &|error| {
@@ -205,8 +214,10 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
                 self.report_healthy();
                 self.notify_new_window();
             }
-            // The start in the next configuration decides the health.
-            Err(LeaseError::Store(error)) if error.is_replaced() && self.expects_ids(lease) => {}
+            // A vote has ended this namespace. Later in this round, `vote_and_follow` takes a node
+            // id in the next one, and sets the health.
+            Err(LeaseError::Store(error))
+                if error.is_replaced() && self.can_continue_despite_change(lease) => {}
             Err(error) => self.report_homeless(error),
         }
     }
@@ -260,6 +271,7 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
         #[cfg(feature = "tracing")]
         super::trace::health(&self.lease().realm, &before, &self.health());
 
+        // Renewals have just begun to fail. Wake the async calls that wait for a window.
         if before.is_good() && !self.health().is_good() {
             self.changed.raise();
         }
@@ -303,7 +315,7 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
     /// sixteenth of that, within `MIN_POLL..=MAX_POLL`. If nothing needs watching, the keeper also
     /// sleeps through the time until its next task.
     fn pause(&self) -> Duration {
-        let Some(node) = self.present().node() else { return MAX_POLL };
+        let Some(node) = self.current_period().node() else { return MAX_POLL };
         let realm = &self.lease().realm;
         let has_clock = realm.scheme().timebase.is_some();
         let interval = realm.duration(node.interval());
@@ -311,6 +323,7 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
         let poll = (interval / 16).clamp(MIN_POLL, MAX_POLL);
 
         match (self.rest().phase(), node.rest_period) {
+            // A caller is waiting for the first window after a rest.
             (Phase::Waking, _) if self.health().is_good() => Duration::ZERO,
             // The lease is idle, but its window has not expired yet. A caller that makes an id in
             // that window does not wake the keeper. So the keeper has to poll for new ids.
@@ -318,6 +331,8 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
                 (interval / 4).min(rest_period).max(MIN_POLL)
             }
             (Phase::Resting, Some(rest_period)) => rest_period,
+            // Sleep until the next renewal, heartbeat or idle check. The renewal is due when half
+            // an interval is left, and ids can get there `max_drift` ticks before the clock.
             (Phase::Awake, _) if !self.needs_polling(&node, line) => {
                 let lead = line.max_drift().saturating_add(node.interval() / 2);
                 let renewal_tick = node.end().saturating_sub(lead);
@@ -334,9 +349,11 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
 
     /// Whether the keeper may have work before the next renewal is due.
     fn needs_polling(&self, node: &LeasedNode, line: &dyn Windowed) -> bool {
-        let is_changing = self.lease().change().is_some_and(|change| !change.is_aborted());
+        let is_changing = self.lease().ending_change().is_some_and(|change| !change.is_aborted());
+
+        // Some clocks have a thread that notices a restored snapshot. Otherwise the keeper must.
         let must_detect_restore = !line.looks_for_restore();
-        must_detect_restore || !self.health().is_good() || is_changing || node.is_dropped()
+        must_detect_restore || !self.health().is_good() || is_changing || node.has_dropped_window()
     }
 }
 

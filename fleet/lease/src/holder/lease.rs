@@ -76,17 +76,17 @@ pub struct Lease {
     /// When the layout of `realm` replaced an earlier one, if it did.
     pub(crate) since: Option<UnixTime>,
     /// The change to that layout, if the process's own settings name it.
-    pub(crate) deployed: Option<Box<Succession>>,
+    pub(crate) configured_succession: Option<Box<Succession>>,
     /// How long before its first tick the lease requests the first window.
-    pub(crate) early: Duration,
+    pub(crate) request_lead: Duration,
     /// Whether the start waits for the first tick itself, and not only until it is within the drift.
     pub(crate) waits_for_window: bool,
     /// Whether events are left out, because another configuration is in use.
     pub(crate) is_quiet: bool,
     /// How many changes of configuration the lease has followed.
-    pub(crate) order: u32,
+    pub(crate) changes_followed: u32,
     /// Whether the generator's layout is compiled in, so that it can follow to no other.
-    pub(crate) is_typed: bool,
+    pub(crate) has_static_layout: bool,
 }
 
 impl Lease {
@@ -115,12 +115,12 @@ impl Lease {
             rest_after: REST_AFTER,
             succession: None,
             since: None,
-            deployed: None,
-            early: Duration::ZERO,
+            configured_succession: None,
+            request_lead: Duration::ZERO,
             waits_for_window: false,
             is_quiet: false,
-            order: 0,
-            is_typed: false,
+            changes_followed: 0,
+            has_static_layout: false,
         }
     }
 
@@ -155,7 +155,7 @@ impl Lease {
     pub fn succeeding(self, succession: Option<Succession>) -> Self {
         Self {
             since: succession.map(|succession| succession.change()),
-            deployed: succession.map(Box::new),
+            configured_succession: succession.map(Box::new),
             ..self
         }
     }
@@ -229,6 +229,7 @@ impl Lease {
         let bits = self.settings.block_bits;
         match self.settings.node {
             Some(node) => self.realm.block(node, bits).map(Wanted::This),
+            // Building the first block only checks that this size fits the layout.
             None => self.realm.block(0, bits).map(|_| Wanted::Any { bits }),
         }
     }
@@ -239,6 +240,8 @@ impl Lease {
 
     /// The time without ids after which the lease rests. `None` if it never rests.
     pub(crate) fn idle_limit(&self) -> Option<Duration> {
+        // After a rest, the first call has to wait for the store. With a short `max_wait` it would
+        // fail.
         let rests = match self.idle {
             Idle::Auto => self.has_keeper && self.max_wait() >= DEFAULT_MAX_WAIT,
             Idle::Rest => true,
@@ -260,18 +263,18 @@ impl Lease {
     }
 
     /// The change that ends the namespace, as far as this process knows.
-    pub(crate) fn change(&self) -> Option<Change> {
-        self.store.changes()?.known().next(self.realm.namespace())
+    pub(crate) fn ending_change(&self) -> Option<Change> {
+        self.store.changes()?.known().change_ending(self.realm.namespace())
     }
 
     /// The change that has begun the namespace, as far as this process knows.
-    pub(crate) fn origin(&self) -> Option<Change> {
-        self.store.changes()?.known().origin(self.realm.namespace())
+    pub(crate) fn beginning_change(&self) -> Option<Change> {
+        self.store.changes()?.known().change_beginning(self.realm.namespace())
     }
 
     /// [`Store::longest_window`] in the lease's configuration.
     pub(crate) fn longest_window(&self) -> Duration {
-        match self.origin() {
+        match self.beginning_change() {
             Some(change) => change.configuration.window,
             None => self.store.longest_window(),
         }
@@ -279,6 +282,8 @@ impl Lease {
 
     /// [`Store::longest_start`] in the lease's configuration.
     pub(crate) fn longest_start(&self) -> Duration {
+        // The store knows only its own window. If a vote has chosen a longer one, add the
+        // difference.
         self.store.longest_start()
             + self.longest_window().saturating_sub(self.store.longest_window())
     }
@@ -287,11 +292,12 @@ impl Lease {
     /// if the store forgot the vote. Both outcomes carry the reason for the process's ballot.
     pub(crate) fn check_settings(&self) -> Result<String, String> {
         let window = self.longest_window();
-        let own = self.store.changes().map(|store| store.own_window());
+        let configured_window = self.store.changes().map(|store| store.own_window());
 
+        // `succession` is set only if the lease had to leave the layout with which it was started.
         if self.succession.is_some() {
             Err("its own settings name an earlier layout".into())
-        } else if own.is_some_and(|own| own < window) {
+        } else if configured_window.is_some_and(|configured_window| configured_window < window) {
             Err(format!("its own settings name a window shorter than {window:?}"))
         } else {
             Ok("its own settings name this configuration".into())
@@ -300,12 +306,15 @@ impl Lease {
 
     /// The lease in a new configuration, or why the process cannot have it.
     pub(crate) fn for_configuration(&self, new: &Configuration) -> Result<Self, String> {
-        let mut lease =
-            Self { realm: new.realm(&self.realm), order: self.order + 1, ..self.clone() };
+        let mut lease = Self {
+            realm: new.realm(&self.realm),
+            changes_followed: self.changes_followed + 1,
+            ..self.clone()
+        };
 
         let succession = new.succession(self.realm.scheme()).map_err(|error| error.to_string())?;
         if let Some(succession) = succession {
-            if self.is_typed {
+            if self.has_static_layout {
                 return Err("its layout is compiled in".into());
             }
             lease.succession = Some(succession.after(self.since));
@@ -350,6 +359,7 @@ impl Lease {
             return;
         }
 
+        // A window has at least two ticks. So with very long ticks, those decide the wait.
         let cause = match self.two_ticks() {
             ticks if ticks > self.longest_start() => format!("two ticks of {:?}", ticks / 2),
             _ => "the store's longest window".into(),
@@ -398,7 +408,7 @@ impl Lease {
 
 impl fmt::Debug for Lease {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let mut shown = f.debug_struct("Lease");
-        shown.field("realm", &self.realm).field("store", &self.store).finish_non_exhaustive()
+        let mut debug = f.debug_struct("Lease");
+        debug.field("realm", &self.realm).field("store", &self.store).finish_non_exhaustive()
     }
 }

@@ -56,7 +56,7 @@ pub struct Leased<G: ErasedGenerator + 'static> {
     /// The generator that this clone has used last. A stall moves the cursor on.
     cursor: Cursor<LeaseState<G>, G>,
     /// Shared by all clones, so that the lease ends when the last clone is dropped.
-    end: Arc<CloseOnDrop<G>>,
+    closer: Arc<CloseOnDrop<G>>,
 }
 
 /// Ends the lease when it is dropped.
@@ -67,8 +67,9 @@ struct CloseOnDrop<G: ErasedGenerator + 'static> {
 
 impl<G: ErasedGenerator + 'static> Leased<G> {
     pub(crate) fn new(state: Arc<LeaseState<G>>) -> Self {
-        let end = Arc::new(CloseOnDrop { state: Arc::clone(&state), at_exit: ExitFlag::default() });
-        Self { cursor: Cursor::new(state, LeaseState::generator), end }
+        let closer =
+            Arc::new(CloseOnDrop { state: Arc::clone(&state), at_exit: ExitFlag::default() });
+        Self { cursor: Cursor::new(state, LeaseState::generator), closer }
     }
 
     /// Returns the block of node ids that this process holds, together with the block's *term*. The
@@ -77,7 +78,7 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
     /// Returns `None` if the process holds no node id at the moment. The call never blocks.
     #[must_use]
     pub fn held(&self) -> Option<(Block, u64)> {
-        let held = self.state().present().node()?.held();
+        let held = self.state().current_period().node()?.held();
         if self.is_closed() { None } else { held }
     }
 
@@ -108,7 +109,7 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
     /// the store hangs.
     fn is_renewal_pending(&self) -> bool {
         let state = self.state();
-        let node = state.present().node();
+        let node = state.current_period().node();
         state.rest().phase() == Phase::Awake && node.is_some_and(|node| node.is_renewing())
     }
 
@@ -143,7 +144,7 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
     /// [rests](Self::is_resting), this tick can be in the past.
     #[must_use]
     pub fn window_end(&self) -> u64 {
-        let node = self.state().present().node();
+        let node = self.state().current_period().node();
         let switch = &self.state().generators.switch;
         match node {
             Some(node) => node.end(),
@@ -214,7 +215,7 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
     #[doc(hidden)]
     pub fn close_at_exit(&self) {
         if !self.is_closed() {
-            self.end.at_exit.set_and(|| self.close());
+            self.closer.at_exit.set_and_close(|| self.close());
         }
     }
 
@@ -254,13 +255,15 @@ impl<G: Generator + ErasedGenerator + 'static> Generator for Leased<G> {
 
     #[inline(always)]
     fn try_generate(&self) -> Result<Id<G::Scheme>, Stall> {
-        self.generator().generate_or(|stall| self.try_successors_once(stall, G::try_generate))
+        self.generator()
+            .generate_or(|stall| self.retry_for_nonblocking_call(stall, G::try_generate))
     }
 
     #[inline(always)]
     fn generate(&self) -> Result<Id<G::Scheme>, GenerateError> {
-        self.generator()
-            .generate_or(|stall| self.generate_after_stall(stall, G::try_generate, stalls::typed))
+        self.generator().generate_or(|stall| {
+            self.generate_after_stall(stall, G::try_generate, stalls::id_from_word)
+        })
     }
 
     fn generate_boxed(&self) -> BoxedGenerate<'_, G::Scheme> {
@@ -271,7 +274,7 @@ impl<G: Generator + ErasedGenerator + 'static> Generator for Leased<G> {
     fn try_fill(&self, out: &mut [Id<G::Scheme>]) -> Result<usize, Stall> {
         match self.generator().try_fill(out) {
             Ok(len) => Ok(len),
-            Err(stall) => self.try_successors_once(stall, |ids| ids.try_fill(out)),
+            Err(stall) => self.retry_for_nonblocking_call(stall, |ids| ids.try_fill(out)),
         }
     }
 
@@ -298,19 +301,19 @@ impl<G: ErasedGenerator + 'static> ErasedGenerator for Leased<G> {
     fn try_fill_words(&self, out: &mut [u128]) -> Result<usize, Stall> {
         match self.generator().try_fill_words(out) {
             Ok(len) => Ok(len),
-            Err(stall) => self.try_successors_once(stall, |ids| ids.try_fill_words(out)),
+            Err(stall) => self.retry_for_nonblocking_call(stall, |ids| ids.try_fill_words(out)),
         }
     }
 
     fn fill_words(&self, out: &mut [u128]) -> Result<(), FillError> {
-        self.fill_all(out, |rest| self.attempt(|ids| ids.try_fill_words(rest)), identity)
+        self.fill_all(out, |rest| self.try_generators(|ids| ids.try_fill_words(rest)), identity)
     }
 
     #[inline]
     fn try_generate_word(&self) -> Result<u128, Stall> {
         match self.generator().try_generate_word() {
             Ok(word) => Ok(word),
-            Err(stall) => self.try_successors_once(stall, G::try_generate_word),
+            Err(stall) => self.retry_for_nonblocking_call(stall, G::try_generate_word),
         }
     }
 
@@ -326,7 +329,7 @@ impl<G: ErasedGenerator + 'static> ErasedGenerator for Leased<G> {
 impl<G: ErasedGenerator + 'static> Clone for Leased<G> {
     fn clone(&self) -> Self {
         let cursor = Cursor::new(Arc::clone(self.state()), LeaseState::generator);
-        Self { cursor, end: Arc::clone(&self.end) }
+        Self { cursor, closer: Arc::clone(&self.closer) }
     }
 }
 

@@ -14,7 +14,7 @@ use idgen_core::{UnixTime, Window, WindowError, Windowed, restore};
 use idgen_fork::generation;
 
 use super::first_window::{FirstWindow, wait_for_start};
-use super::generators::{Generators, within_layout};
+use super::generators::{Generators, clamp_to_layout};
 use super::interval::Progress;
 use super::rest::Activity;
 use super::switch::{HasLine, SwitchGuard};
@@ -23,10 +23,10 @@ use crate::rules::grant::{Reach, Refusal};
 use crate::{Ask, Block, Event, Hold, Interval, Lease, LeaseError, StoreError};
 
 /// The greatest factor by which an [`Interval::Count`] may grow.
-const GROWTH: u64 = 64;
+const MAX_INTERVAL_GROWTH: u64 = 64;
 
 /// How many times a lease tries to start, if it keeps losing the node id before the first window.
-const STARTS: u32 = 3;
+const MAX_START_ATTEMPTS: u32 = 3;
 
 /// A node id that this process has leased, outside the reserve. A forked child never sees those of
 /// its parent.
@@ -39,7 +39,7 @@ pub(crate) struct LeasedNode {
     era: AtomicU64,
     /// The era of the oldest request that has not been answered with a window, or 0. A store may
     /// answer a later request with the window of that one. Only used under the lock of `hold`.
-    asked_in: AtomicU64,
+    request_era: AtomicU64,
     /// The store's handle for the node id, or `None` once the node id is released.
     ///
     /// This mutex is held during calls to the store, so a thread that must not block never locks it.
@@ -67,7 +67,7 @@ pub(crate) struct LeasedNode {
     ///
     /// A jump advances the generator although it has issued no id. The keeper thread must not
     /// mistake that for use of the lease. Synchronised like `end`.
-    moved_to: AtomicU64,
+    jumped_to: AtomicU64,
     /// How often an idle lease must contact the store: see [`rest_period`](Hold::rest_period).
     pub(crate) rest_period: Option<Duration>,
     pub(crate) keep_period: Duration,
@@ -84,7 +84,7 @@ pub(crate) struct LeasedNode {
 pub(crate) struct NodeRequest<'a> {
     /// The first window begins at this tick or later.
     pub(crate) from: u64,
-    /// Whether the previous node id has [dropped](LeasedNode::is_dropped) its window.
+    /// Whether the previous node id has [dropped](LeasedNode::has_dropped_window) its window.
     pub(crate) is_restored: bool,
     /// Set when the application ends the lease or cancels its start. No window is requested then.
     pub(crate) ended: &'a AtomicBool,
@@ -120,15 +120,19 @@ impl LeasedNode {
                     // These settings apply only to the start. Calls would fail if a later node id
                     // waited as long as `waits_for_window` demands.
                     lease.waits_for_window = false;
-                    lease.early = Duration::ZERO;
+                    lease.request_lead = Duration::ZERO;
                     lease.is_quiet = false;
                     return Ok((lease, node));
                 }
                 // The store has lost its records while this process waited for its first window.
-                Err(LeaseError::Store(error)) if error.is_lost() && starts < STARTS => starts += 1,
+                Err(LeaseError::Store(error)) if error.is_lost() && starts < MAX_START_ATTEMPTS => {
+                    starts += 1
+                }
                 Err(LeaseError::Store(error)) if error.is_replaced() => {
                     // If the lease cannot follow the change, the store's error says what to deploy.
-                    let Some(change) = lease.change() else { return Err(LeaseError::Store(error)) };
+                    let Some(change) = lease.ending_change() else {
+                        return Err(LeaseError::Store(error));
+                    };
                     let next = lease.for_configuration(&change.configuration);
                     lease = next.map_err(|_| LeaseError::Store(error))?;
                 }
@@ -160,15 +164,16 @@ impl LeasedNode {
             Event::Failed { error } => announce_failure(error),
             event => lease.report(&event),
         };
-        let mut hold = generators.take(lease, &lease.store, &lease.realm, &events)?;
+        let mut hold = generators.acquire_block(lease, &lease.store, &lease.realm, &events)?;
         request.check_not_ended()?;
         recall_deployed_layout(lease)?;
 
-        let index = generators.index_of(lease, hold.block())?;
+        let index = generators.find_or_build(lease, hold.block())?;
         let line = generators.line(index);
         let reach = lease.reach();
 
-        // A line takes no tick twice, even if the store has forgotten that it granted it.
+        // This process may have held the node id before, and the store may have forgotten that. The
+        // reused generator accepts no tick twice, so begin after its last window.
         let line_end = generators.switch.end(index);
         if line_end > hold.begins() {
             from = from.max(line_end);
@@ -178,7 +183,7 @@ impl LeasedNode {
         if is_restored {
             catch_up_with_store(line, &*hold, reach);
         }
-        let too_early =
+        let make_too_early_error =
             wait_for_start(lease, line, &*hold, FirstWindow { from, reach, ended, announce_wait })?;
         request.check_not_ended()?;
         if fork_generation != generation() {
@@ -189,27 +194,26 @@ impl LeasedNode {
         let progress =
             Progress { now: line.now(), reached: hold.begins().max(from), end: hold.begins() };
         // `ask` returns `None` if the clock was set back after the wait.
-        let ask = progress.ask(intervals.initial, reach).ok_or_else(too_early)?;
-        let ask = within_layout(line, ask).map_err(|Ask { from: start, length }| {
-            let end = start.saturating_add(length);
-            let last = line.last_tick();
-            WindowError::PastEnd { start, end, last }
-        })?;
+        let ask = progress.ask(intervals.initial, reach).ok_or_else(make_too_early_error)?;
+        let ask = clamp_to_layout(line, ask).map_err(|ask| past_end_error(line, ask))?;
 
-        let window = hold.grant(ask).inspect_err(|error| fall_back(line, ask, error))?;
-        generators.counter_limit.follow(lease, &*hold);
+        let window =
+            hold.grant(ask).inspect_err(|error| rewind_clock_if_ahead(line, ask, error))?;
+        generators.counter_limit.note_store_time(lease, &*hold);
+
+        // The store may grant earlier ticks than requested. Skip those, and fail if none are left.
         let first = Window::new(window.start().max(from), window.end())?.start();
         lease.report(&Event::Granted { start: window.start(), end: window.end() });
 
         Ok(Self {
             end: AtomicU64::new(window.end()),
             first,
-            moved_to: AtomicU64::new(0),
+            jumped_to: AtomicU64::new(0),
             rest_period: hold.rest_period(),
             keep_period: hold.keep_period(),
             index,
             era: AtomicU64::new(era),
-            asked_in: AtomicU64::new(0),
+            request_era: AtomicU64::new(0),
             block: hold.block(),
             term: AtomicU64::new(hold.term()),
             abandoned: AtomicBool::new(false),
@@ -227,6 +231,7 @@ impl LeasedNode {
 
     /// Keeps the node id without renewing the window.
     pub(crate) fn keep_resting(&self, line: &dyn Windowed) -> Result<(), StoreError> {
+        // An idle process may be snapshotted at any time. Make its next id check for a restore.
         line.watch_for_restore();
         match lock(&self.hold).as_mut() {
             Some(hold) => hold.keep_resting(),
@@ -236,7 +241,7 @@ impl LeasedNode {
 
     /// Whether the window was dropped because the process may be a restored snapshot, and no later
     /// window has been granted.
-    pub(crate) fn is_dropped(&self) -> bool {
+    pub(crate) fn has_dropped_window(&self) -> bool {
         self.era() != restore::era()
     }
 
@@ -254,9 +259,9 @@ impl LeasedNode {
             None => SystemClock.monotonic(),
         };
 
-        let moved_to = self.moved_to.load(Ordering::Relaxed);
+        let jumped_to = self.jumped_to.load(Ordering::Relaxed);
         let reached = line.reached();
-        let used = if reached == moved_to { None } else { Some(reached) };
+        let used = if reached == jumped_to { None } else { Some(reached) };
         Activity { now, used }
     }
 
@@ -274,6 +279,9 @@ impl LeasedNode {
         let era = restore::era();
         let end = self.end();
         let interval = self.interval();
+
+        // If the process may be a restored snapshot, another copy may be using the same window.
+        // Stop the generator, and treat the window as used up.
         let is_dropped = self.era() != era;
         if is_dropped {
             line.revoke();
@@ -283,19 +291,19 @@ impl LeasedNode {
 
         // After a dropped window, ask only when the generator can use the next one.
         let is_early = is_dropped && now.saturating_add(line.max_drift()) < end;
-        let ask =
-            if is_early { None } else { Progress { now, reached, end }.due(interval, self.reach) };
-        let Some(Ok(ask)) = ask.map(|ask| within_layout(line, ask)) else {
+        let ask = if is_early {
+            None
+        } else {
+            Progress { now, reached, end }.ask_if_due(interval, self.reach)
+        };
+        let Some(Ok(ask)) = ask.map(|ask| clamp_to_layout(line, ask)) else {
             // No renewal is due, or the layout has no ticks left.
             hold.keep()?;
             return Ok(None);
         };
 
-        // Note the era of this request. If an earlier one is unanswered, its era stays instead.
-        let _ = self.asked_in.compare_exchange(0, era, Ordering::Relaxed, Ordering::Relaxed);
-        let window = hold.grant(ask)?;
-        let asked_in = self.asked_in.swap(0, Ordering::Relaxed);
-        generators.counter_limit.follow(lease, &**hold);
+        let (window, request_era) = self.request_window(&mut **hold, ask, era)?;
+        generators.counter_limit.note_store_time(lease, &**hold);
         if window.end() <= end {
             return Ok(None); // the store has nothing new yet
         }
@@ -310,17 +318,34 @@ impl LeasedNode {
         }
 
         let ticks = window.start()..window.end();
-        let start = generators.switch.lock().open(self.index, ticks, asked_in);
+        let start = generators.switch.lock().open(self.index, ticks, request_era);
         if let Some(start) = start {
             let has_jumped = start > end || is_dropped;
             if has_jumped {
-                self.moved_to.store(start, Ordering::Relaxed);
+                self.jumped_to.store(start, Ordering::Relaxed);
             }
         }
 
-        self.era.store(asked_in, Ordering::Relaxed);
+        self.era.store(request_era, Ordering::Relaxed);
         self.end.store(window.end(), Ordering::Relaxed);
         Ok(Some(window))
+    }
+
+    /// Requests a window in the era `era`. Returns it with the era in which it was first requested.
+    ///
+    /// After a failed request, the store may answer the retry with the window of that request. If a
+    /// snapshot was restored in between, other copies of the process can get the same window. So the
+    /// era of the oldest unanswered request is the one that counts.
+    fn request_window(
+        &self,
+        hold: &mut dyn Hold,
+        ask: Ask,
+        era: u64,
+    ) -> Result<(Window, u64), StoreError> {
+        // The exchange fails, as intended, if an earlier request has left its era.
+        let _ = self.request_era.compare_exchange(0, era, Ordering::Relaxed, Ordering::Relaxed);
+        let window = hold.grant(ask)?;
+        Ok((window, self.request_era.swap(0, Ordering::Relaxed)))
     }
 
     /// The first tick after the current window.
@@ -340,7 +365,7 @@ impl LeasedNode {
     /// process may hold the node id already. If a renewal is in progress, this call blocks until it
     /// has finished.
     pub(crate) fn abandon(&self, generators: &Generators<impl ErasedGenerator>) -> u64 {
-        self.give_up();
+        self.mark_abandoned();
         let mut held = lock(&self.hold);
         let reached = generators.switch.lock().seal(self.index);
         *held = None;
@@ -348,7 +373,7 @@ impl LeasedNode {
     }
 
     /// Flags the node id as abandoned, so that none of its ticks are given back.
-    pub(crate) fn give_up(&self) {
+    pub(crate) fn mark_abandoned(&self) {
         self.abandoned.store(true, Ordering::Relaxed);
     }
 
@@ -370,13 +395,13 @@ impl LeasedNode {
         drop(held);
 
         // Another copy of this process may be using a dropped window, so nothing is given back.
-        if self.is_dropped() {
+        if self.has_dropped_window() {
             return;
         }
 
         let block = hold.block();
         // If the release fails, the rest of the window is wasted, as after a crash.
-        if hold.release(reached.max(self.moved_to.load(Ordering::Relaxed))).is_ok() {
+        if hold.release(reached.max(self.jumped_to.load(Ordering::Relaxed))).is_ok() {
             lease.report(&Event::Released { block });
         }
     }
@@ -396,9 +421,18 @@ impl LeasedNode {
     }
 }
 
+/// The error for a request that lies entirely after the layout's last tick.
+fn past_end_error(line: &dyn Windowed, ask: Ask) -> WindowError {
+    WindowError::PastEnd {
+        start: ask.from,
+        end: ask.from.saturating_add(ask.length),
+        last: line.last_tick(),
+    }
+}
+
 /// If the process's own settings name a voted layout, tells a store that has lost the vote.
 fn recall_deployed_layout(lease: &Lease) -> Result<(), StoreError> {
-    if let Some(succession) = &lease.deployed
+    if let Some(succession) = &lease.configured_succession
         && succession.successor().name == lease.realm.namespace()
         && let Some(store) = lease.store.changes()
     {
@@ -407,21 +441,27 @@ fn recall_deployed_layout(lease: &Lease) -> Result<(), StoreError> {
     Ok(())
 }
 
-/// Moves the generator's clock forward if the store's clock is far ahead. A disciplined clock does
-/// not follow the jump of wall time in a restored snapshot, but the store's clock confirms it.
+/// Moves the generator's clock forward if the store's clock is far ahead.
+///
+/// Wall time jumps forward when a snapshot is restored. The generator's clock ignores large jumps,
+/// because they may be errors. It may follow this one if the store has the later time too.
 fn catch_up_with_store(line: &dyn Windowed, hold: &dyn Hold, reach: Reach) {
-    // An error means that the clock must not be moved: see `Hold::shown`.
-    if let Ok(Some(shown)) = hold.shown(0)
-        && shown > reach.end(line.now())
+    // `shown` returns a tick that the store knows to have been reached. It fails if the next window
+    // would be refused anyway, and the clock must then stay as it is.
+    if let Ok(Some(store_tick)) = hold.shown(0)
+        && store_tick > reach.end(line.now())
     {
-        line.go_on_from(shown);
+        line.go_on_from(store_tick);
     }
 }
 
 /// Moves the generator's clock back if the store has refused `ask` because that clock is far ahead.
-/// A disciplined clock does not follow a large correction of wall time, but the store's clock
-/// confirms it.
-fn fall_back(line: &dyn Windowed, ask: Ask, error: &StoreError) {
+///
+/// If a wrong wall time is corrected backwards, the generator's clock ignores that jump. The
+/// store's refusal shows that the correction was right.
+fn rewind_clock_if_ahead(line: &dyn Windowed, ask: Ask, error: &StoreError) {
+    // The clock is the cause only if the refused start is the requested one, and the clock has
+    // reached it. Otherwise an earlier window has pushed the start ahead.
     if let StoreError::Refused { refusal: Refusal::TooFarAhead { start, now }, .. } = *error
         && start == ask.from
         && start <= line.now()
@@ -454,20 +494,27 @@ pub(crate) fn intervals(
         return Err(LeaseError::Drift { drift: time(drift), longest: time(longest) });
     }
 
-    let most = longest - drift;
+    // The interval counts from the last id, which can be `drift` ticks ahead of the clock.
+    let longest_interval = longest - drift;
     let interval = match lease.interval {
-        None if base.is_some() => return Ok(Intervals { initial: most, max: most }),
+        None if base.is_some() => {
+            return Ok(Intervals { initial: longest_interval, max: longest_interval });
+        }
         None => Interval::TIMELESS,
         Some(interval) => interval,
     };
 
     let ticks = interval.ticks(base, line.sequence_bits());
-    if ticks > most {
+    if ticks > longest_interval {
         let tick = base.map(|base| base.tick());
-        return Err(LeaseError::Interval { interval: ticks, longest: most, tick });
+        return Err(LeaseError::Interval { interval: ticks, longest: longest_interval, tick });
     }
 
     let is_fixed_time = matches!(interval, Interval::Time(_)) && base.is_some();
-    let max = if is_fixed_time { ticks } else { most.min(ticks.saturating_mul(GROWTH)) };
+    let max = if is_fixed_time {
+        ticks
+    } else {
+        longest_interval.min(ticks.saturating_mul(MAX_INTERVAL_GROWTH))
+    };
     Ok(Intervals { initial: ticks, max })
 }

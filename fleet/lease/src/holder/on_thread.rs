@@ -21,11 +21,11 @@ pub(crate) fn on_thread<T: Send + 'static>(
 ) -> io::Result<OnThread<T>> {
     let state = Mutex::new(State { result: None, waker: None });
     let shared = Arc::new(Shared { state, is_dropped: AtomicBool::new(false) });
-    let own = Arc::clone(&shared);
+    let thread_shared = Arc::clone(&shared);
     let thread = idgen_fork::spawn("idgen-start", move || {
-        let result = catch_unwind(AssertUnwindSafe(|| function(&own.is_dropped)));
+        let result = catch_unwind(AssertUnwindSafe(|| function(&thread_shared.is_dropped)));
 
-        let mut state = lock(&own.state);
+        let mut state = lock(&thread_shared.state);
         state.result = Some(result);
         let waker = state.waker.take();
         drop(state);
@@ -33,11 +33,12 @@ pub(crate) fn on_thread<T: Send + 'static>(
             waker.wake();
         }
 
-        while !own.is_dropped.load(Ordering::Relaxed) {
+        // Stay until the future is dropped, so that a result that it never took is dropped here.
+        while !thread_shared.is_dropped.load(Ordering::Relaxed) {
             #[allow(clippy::disallowed_methods, reason = "this is our own thread")]
             thread::park();
         }
-        let untaken = lock(&own.state).result.take();
+        let untaken = lock(&thread_shared.state).result.take();
         drop(untaken);
     })?;
     Ok(OnThread { shared, thread })

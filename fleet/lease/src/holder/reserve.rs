@@ -13,7 +13,7 @@ use std::sync::{Arc, Mutex};
 use idgen_core::generator::ErasedGenerator;
 use idgen_core::restore;
 
-use super::generators::{BlockGenerator, Generators, cause, within_layout};
+use super::generators::{BlockGenerator, Generators, cause, clamp_to_layout};
 use super::interval::Progress;
 use super::switch::SwitchGuard;
 use crate::process::lock;
@@ -21,7 +21,7 @@ use crate::rules::grant::Reach;
 use crate::{Block, Hold, Lease, LeaseError, ReserveHealth, ReserveStore, StoreError};
 
 /// A usual window is as long as this many slices.
-const SLICES: u64 = 100;
+const SLICES_PER_WINDOW: u64 = 100;
 
 /// The order of the locks is `renewal`, the switch, `long_window`.
 #[derive(Default)]
@@ -59,7 +59,7 @@ pub(crate) enum FirstAttempt {
 struct Renewal {
     hold: Option<Box<dyn Hold>>,
     /// The era in which `hold` was requested.
-    asked_in: u64,
+    request_era: u64,
     /// The tick at which the store is asked next.
     due: Option<u64>,
 }
@@ -70,13 +70,14 @@ impl Reserve {
     }
 
     /// Gives the reserve's generator a slice. Returns its block if the reserve was not in use.
-    pub(crate) fn open<G: ErasedGenerator>(
+    pub(crate) fn open_slice<G: ErasedGenerator>(
         &self,
         lease: &Lease,
         generators: &Generators<G>,
         guard: &SwitchGuard<'_, BlockGenerator<G>>,
     ) -> Option<Block> {
-        let (LongWindow { block, index, end, era, .. }, now) = self.usable(lease, generators)?;
+        let (LongWindow { block, index, end, era, .. }, now) =
+            self.usable_window(lease, generators)?;
         let was_in_use = guard.is_open(index);
 
         // Continue after the last id of the usual generator. Ticks of another namespace may not be
@@ -88,7 +89,7 @@ impl Reserve {
 
         // Ids may run ahead of the clock by the drift, so the slice's length counts from there.
         let ahead = start.max(now.saturating_add(generators.line(index).max_drift()));
-        let slice_ticks = 1 + lease.reach().ticks() / SLICES;
+        let slice_ticks = 1 + lease.reach().ticks() / SLICES_PER_WINDOW;
         let slice_end = ahead.saturating_add(slice_ticks).min(end);
         guard.open(index, start..slice_end, era)?;
 
@@ -97,41 +98,47 @@ impl Reserve {
 
     /// Takes a block of the reserve and extends its long window, if that is due at the tick `now`.
     /// Returns whether it has tried that, or has given up a reserve that the store has ended.
-    pub(crate) fn keep(
+    pub(crate) fn extend_if_due(
         &self,
         lease: &Lease,
         generators: &Generators<impl ErasedGenerator>,
         now: u64,
         first_attempt: FirstAttempt,
     ) -> bool {
-        let Some(store) = store_of(lease) else {
-            let had_one = lock(&self.renewal).due.take().is_some();
-            if had_one {
+        // The fleet has no reserve. If an attempt was scheduled, an operator has ended it since.
+        let Some(store) = reserve_store(lease) else {
+            let had_reserve = lock(&self.renewal).due.take().is_some();
+            if had_reserve {
                 self.release(generators);
             }
-            return had_one;
+            return had_reserve;
         };
 
         let mut renewal = lock(&self.renewal);
-        let period = lease.reach().ticks();
+        let usual_window_ticks = lease.reach().ticks();
         let due = *renewal.due.get_or_insert(match first_attempt {
             FirstAttempt::Immediate => now,
-            FirstAttempt::Delayed => now.saturating_add(period),
+            FirstAttempt::Delayed => now.saturating_add(usual_window_ticks),
         });
-        let was_clock_set_back = due > now.saturating_add(period);
+
+        // An attempt is never scheduled more than one usual window ahead.
+        let was_clock_set_back = due > now.saturating_add(usual_window_ticks);
         let is_due = now >= due || was_clock_set_back;
         if !is_due || generators.switch.has_ended() {
             return false;
         }
 
+        // If the block turns out to be lost or unusable, try once more with another.
         let mut error = self.extend(&mut renewal, lease, generators, &store).err().map(cause);
         if error.as_deref().is_some_and(needs_another_block) && renewal.hold.is_some() {
             renewal.hold = None;
             error = self.extend(&mut renewal, lease, generators, &store).err().map(cause);
         }
 
-        // Without a block, each attempt reads all records of the reserve.
-        let pause = if renewal.hold.is_some() { period / 2 } else { period };
+        // Searching for a block costs the store more than extending a window, so do it half as
+        // often.
+        let pause =
+            if renewal.hold.is_some() { usual_window_ticks / 2 } else { usual_window_ticks };
         renewal.due = Some(now.saturating_add(pause));
         *lock(&self.error) = error;
         true
@@ -147,15 +154,15 @@ impl Reserve {
     ) -> Result<(), LeaseError> {
         // A hold from before a restored snapshot may be shared with other copies of the process.
         let era = restore::era();
-        if renewal.asked_in != era {
+        if renewal.request_era != era {
             renewal.hold = None;
         }
 
         let hold = match renewal.hold.take() {
             Some(hold) => hold,
-            None => generators.take(lease, store, realm, &drop)?,
+            None => generators.acquire_block(lease, store, realm, &drop)?,
         };
-        renewal.asked_in = era;
+        renewal.request_era = era;
         let hold = renewal.hold.insert(hold);
         let block = hold.block();
         let begins = hold.begins();
@@ -169,16 +176,19 @@ impl Reserve {
             hold.keep()?;
         }
 
-        let index = generators.index_of(lease, block)?;
+        let index = generators.find_or_build(lease, block)?;
         let line = generators.line(index);
         let reach = Reach::of(realm.scheme().timebase, *outage);
         let ask = Progress { now: line.now(), reached: 0, end: begins }.ask(reach.ticks(), reach);
-        let Some(Ok(ask)) = ask.map(|ask| within_layout(line, ask)) else {
+        let Some(Ok(ask)) = ask.map(|ask| clamp_to_layout(line, ask)) else {
             // The window reaches far enough, or the layout has no ticks left.
             return Ok(hold.keep()?);
         };
 
         let window = hold.grant(ask)?;
+
+        // Join adjacent windows. The new one lies in the future, and the old one covers the
+        // present.
         let start = match old {
             Some(old) if old.end == window.start() => old.start,
             _ => window.start(),
@@ -197,8 +207,9 @@ impl Reserve {
         };
         drop(guard);
 
+        // After a restored snapshot, another copy may use the long window, so give none of it back.
         if let Some(hold) = renewal.hold.take()
-            && renewal.asked_in == restore::era()
+            && renewal.request_era == restore::era()
         {
             // If this fails, the block is free when the long window has ended, as after a crash.
             let _ = hold.release(reached);
@@ -216,7 +227,7 @@ impl Reserve {
         lease: &Lease,
         generators: &Generators<impl ErasedGenerator>,
     ) -> Option<ReserveHealth> {
-        let outage = store_of(lease)?.outage;
+        let outage = reserve_store(lease)?.outage;
         let base = lease.realm.scheme().timebase?;
 
         let mut health = ReserveHealth {
@@ -226,7 +237,7 @@ impl Reserve {
             is_in_use: false,
             error: None,
         };
-        if let Some((long_window, now)) = self.usable(lease, generators)
+        if let Some((long_window, now)) = self.usable_window(lease, generators)
             && !generators.switch.has_ended()
         {
             let ticks_left = long_window.end - now;
@@ -239,7 +250,7 @@ impl Reserve {
     }
 
     /// The long window and the present tick, if the reserve may issue that tick.
-    fn usable(
+    fn usable_window(
         &self,
         lease: &Lease,
         generators: &Generators<impl ErasedGenerator>,
@@ -248,7 +259,8 @@ impl Reserve {
             lock(&self.long_window).filter(|long_window| long_window.era == restore::era())?;
         let now = generators.line(long_window.index).now();
 
-        let opens_after = store_of(lease).and_then(|store| lease.realm.tick_at(store.from));
+        // The node ids of a new reserve may have had usual windows until the time `from`.
+        let opens_after = reserve_store(lease).and_then(|store| lease.realm.tick_at(store.from));
         let has_opened = opens_after.is_none_or(|tick| now > tick);
         let covers_now = (long_window.start..long_window.end).contains(&now);
         if has_opened && covers_now { Some((long_window, now)) } else { None }
@@ -256,7 +268,7 @@ impl Reserve {
 }
 
 /// The store's reserve. A lease with a fixed node id takes none, because its ids must have that one.
-fn store_of(lease: &Lease) -> Option<ReserveStore> {
+fn reserve_store(lease: &Lease) -> Option<ReserveStore> {
     let store = lease.store.reserve(&lease.realm);
     let wants_reserve = lease.takes_reserve && lease.settings.node.is_none();
     if wants_reserve { store } else { None }

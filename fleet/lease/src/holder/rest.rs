@@ -63,7 +63,7 @@ pub(crate) struct Rest {
 struct State {
     phase: Phase,
     /// The sample that was taken when the lease was last seen in use. Idle time counts from it.
-    busy: Option<Activity>,
+    last_active: Option<Activity>,
     has_rested: bool,
     is_forbidden: bool,
 }
@@ -85,21 +85,23 @@ impl Rest {
     /// Decides whether the lease rests. The keeper thread calls this at the start of each round of
     /// its renewal loop. The lease begins to rest once no id has been made for the duration
     /// `after`.
-    pub(crate) fn begin_round(&self, seen: Activity, after: Duration) -> Phase {
+    pub(crate) fn begin_round(&self, sample: Activity, after: Duration) -> Phase {
         let mut state = lock(&self.state);
-        let has_no_ids_since = |busy: Activity| seen.used.is_none() || seen.used == busy.used;
+        let has_no_ids_since =
+            |last_active: Activity| sample.used.is_none() || sample.used == last_active.used;
 
-        match state.busy {
-            Some(busy) if has_no_ids_since(busy) => {
-                let is_idle = seen.now.abs_diff(busy.now) >= after;
+        match state.last_active {
+            Some(last_active) if has_no_ids_since(last_active) => {
+                let is_idle = sample.now.abs_diff(last_active.now) >= after;
                 if is_idle && state.phase == Phase::Awake && !state.is_forbidden {
                     state.phase = Phase::Resting;
                     state.has_rested = true;
                 }
             }
+            // Ids were made since the last sample, or there is none. The idle time starts again.
             _ => {
                 state.end_rest();
-                state.busy = Some(seen);
+                state.last_active = Some(sample);
             }
         }
         state.phase
@@ -157,7 +159,7 @@ impl Rest {
 
 impl State {
     fn end_rest(&mut self) {
-        self.busy = None;
+        self.last_active = None;
         if self.phase == Phase::Resting {
             self.phase = Phase::Waking;
         }

@@ -29,7 +29,7 @@ impl Lease {
         self,
         make: impl Fn(&Settings) -> Result<G, BuildError> + Send + Sync + 'static,
     ) -> Result<Leased<G>, LeaseError> {
-        Self { is_typed: true, ..self }.start_any(move |_, settings| make(settings))
+        Self { has_static_layout: true, ..self }.start_any(move |_, settings| make(settings))
     }
 
     /// Like [`start`](Self::start), but `make` also gets the scheme. So the lease can follow a
@@ -73,7 +73,9 @@ impl Lease {
         self,
         make: impl Fn(&Settings) -> Result<G, BuildError> + Send + Sync + 'static,
     ) -> Result<Leased<G>, LeaseError> {
-        Self { is_typed: true, ..self }.start_any_async(move |_, settings| make(settings)).await
+        Self { has_static_layout: true, ..self }
+            .start_any_async(move |_, settings| make(settings))
+            .await
     }
 
     /// [`start_any`](Self::start_any) as a future, like [`start_async`](Self::start_async).

@@ -34,10 +34,10 @@ pub(crate) struct LeaseState<G> {
     /// The configuration of the start, and those that the lease has prepared since.
     pub(crate) periods: List<Period>,
     /// The least id of each later layout, and its scheme. Ids refer to it, so it is never freed.
-    layouts: List<(u128, &'static Scheme)>,
+    later_layouts: List<(u128, &'static Scheme)>,
     /// Whether unused ticks stay unreturned at the end. It is set before the switch is closed, and
     /// read after that, so the switch's lock orders the two.
-    given_up: AtomicBool,
+    is_abandoned: AtomicBool,
     /// Wakes the waiting tasks when there is a new window, renewals begin to fail, or the lease has
     /// ended.
     pub(crate) changed: Signal,
@@ -108,15 +108,15 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
         let state = Self {
             generators,
             periods: List::new(),
-            layouts: List::new(),
-            given_up: AtomicBool::new(false),
+            later_layouts: List::new(),
+            is_abandoned: AtomicBool::new(false),
             changed: Signal::default(),
             queue: Queue::new(),
             #[cfg(feature = "tracing")]
             calls: super::trace::Calls::default(),
             process: PerProcess::new(),
         };
-        state.period_of(lease);
+        state.get_or_add_period(lease);
         Arc::new(state)
     }
 
@@ -127,7 +127,7 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
         &self,
         store: Arc<dyn crate::Store>,
     ) -> Option<Result<Arc<Self>, crate::LeaseError>> {
-        let (block, _) = self.present().node()?.held()?;
+        let (block, _) = self.current_period().node()?.held()?;
         if let Some((parent, child)) = self.lease().store.changes().zip(store.changes()) {
             parent.known().states().for_each(|change| child.known().remember(change));
         }
@@ -158,7 +158,7 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
     }
 
     /// The period of that generator.
-    pub(crate) fn present(&self) -> &Period {
+    pub(crate) fn current_period(&self) -> &Period {
         let namespace = self.generators.current().namespace;
         let found =
             self.periods.iter().filter(|period| period.lease.realm.namespace() == namespace);
@@ -166,16 +166,19 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
     }
 
     pub(crate) fn lease(&self) -> &Lease {
-        &self.present().lease
+        &self.current_period().lease
     }
 
     /// The period that the keeper has prepared, and that is not in use yet.
-    pub(crate) fn upcoming(&self) -> Option<&Period> {
-        self.periods.iter().last().filter(|last| last.lease.order > self.lease().order)
+    pub(crate) fn upcoming_period(&self) -> Option<&Period> {
+        self.periods
+            .iter()
+            .last()
+            .filter(|last| last.lease.changes_followed > self.lease().changes_followed)
     }
 
     /// The last period if it is that of `lease`, and otherwise a new one.
-    pub(crate) fn period_of(&self, lease: Lease) -> &Period {
+    pub(crate) fn get_or_add_period(&self, lease: Lease) -> &Period {
         if let Some(last) = self.periods.iter().last()
             && last.lease.realm == lease.realm
         {
@@ -191,16 +194,23 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
     #[inline]
     pub(crate) fn later_scheme(&self, word: u128) -> Option<&'static Scheme> {
         // Almost every lease has no later layout, and returns here.
-        self.layouts.iter().next()?;
+        let _first_layout = self.later_layouts.iter().next()?;
         idgen_core::hint::cold_path();
 
-        self.layouts.iter().filter(|(least, _)| word >= *least).last().map(|(_, scheme)| *scheme)
+        // Each layout's ids lie above those of the one before, so the last match is the right one.
+        self.later_layouts
+            .iter()
+            .filter(|(least, _)| word >= *least)
+            .last()
+            .map(|(_, scheme)| *scheme)
     }
 
     /// Gives a period its new node id. If the lease has ended meanwhile, frees the node id again.
     pub(crate) fn install(&self, period: &Period, node: LeasedNode) {
         let guard = self.generators.switch.lock();
-        if period.lease.order == self.lease().order {
+
+        // A node id of the next period stays unused until the fence: see `enter_next_period`.
+        if period.lease.changes_followed == self.lease().changes_followed {
             node.open(&guard);
         }
         // Dropping the old node id may call the store, so it must outlive the guard.
@@ -216,17 +226,20 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
     /// allows. Returns whether there is a window now. The call asks no store.
     pub(crate) fn switch_if_due(&self, reserve_use: ReserveUse) -> bool {
         let guard = self.generators.switch.lock();
-        let mut on_reserve = self.enter_next_period(&guard, reserve_use);
+        let mut entered_reserve = self.enter_next_period(&guard, reserve_use);
 
-        let present = self.present();
+        let present = self.current_period();
         let now = self.line().now();
         if reserve_use == ReserveUse::IfNoWindow && !guard.has_window(now) {
-            on_reserve = present.reserve().open(&present.lease, &self.generators, &guard);
+            entered_reserve =
+                present.reserve().open_slice(&present.lease, &self.generators, &guard);
         }
         let has_window = guard.has_window(now);
         drop(guard);
 
-        if let Some(block) = on_reserve
+        // An idle lease lets its window end on purpose. If the reserve then serves the next call,
+        // that is no outage, and is not reported.
+        if let Some(block) = entered_reserve
             && self.rest().phase() != Phase::Resting
         {
             present.lease.report(&Event::OnReserve { block });
@@ -242,21 +255,22 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
         guard: &SwitchGuard<'_, BlockGenerator<G>>,
         reserve_use: ReserveUse,
     ) -> Option<Block> {
-        let next = self.upcoming()?;
+        let next = self.upcoming_period()?;
         let now = self.line().now();
-        if let Some(change) = self.lease().change()
-            && now < change.configuration.fence(&self.lease().realm)
+        if let Some(change) = self.lease().ending_change()
+            && now < change.configuration.fence_tick(&self.lease().realm)
         {
             return None;
         }
 
+        // If the store failed just before the fence, the next period may have only its reserve.
         if let Some(node) = next.node() {
             self.add_layout(next);
             node.open(guard);
             None
         } else if reserve_use == ReserveUse::IfNoWindow && next.reserve().has_long_window() {
             self.add_layout(next);
-            next.reserve().open(&next.lease, &self.generators, guard)
+            next.reserve().open_slice(&next.lease, &self.generators, guard)
         } else {
             None
         }
@@ -266,11 +280,13 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
     fn add_layout(&self, next: &Period) {
         let Some(succession) = next.lease.succession else { return };
         let changes_layout = Some(succession) != self.lease().succession;
+
+        // The greatest possible id belongs to the layout that was noted last.
         let is_noted = self.later_scheme(u128::MAX) == Some(succession.successor());
 
         if changes_layout && !is_noted {
             let scheme = Box::leak(Box::new(*succession.successor()));
-            self.layouts.push((*succession.successor_ids().start(), scheme));
+            self.later_layouts.push((*succession.successor_ids().start(), scheme));
         }
     }
 
@@ -289,7 +305,7 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
     }
 
     /// Whether this is a forked child that has not had a node id of its own yet.
-    pub(crate) fn is_inherited(&self) -> bool {
+    pub(crate) fn uses_parents_generator(&self) -> bool {
         self.generators.current().fork_generation != generation()
     }
 
@@ -304,33 +320,35 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
 
     /// Like `close`, without giving back the rest of the windows.
     pub(crate) fn abandon(self: &Arc<Self>) {
-        self.given_up.store(true, Ordering::Relaxed);
+        self.is_abandoned.store(true, Ordering::Relaxed);
         // This stops a release that is under way from returning ticks to the store.
-        self.periods.iter().filter_map(Period::node).for_each(|node| node.give_up());
+        self.periods.iter().filter_map(Period::node).for_each(|node| node.mark_abandoned());
         self.close();
     }
 
     /// Ends the lease, and frees the node ids of this process. That can block on the disk, so it gets
     /// a new thread, unless the lease has no keeper thread either.
     pub(crate) fn close(self: &Arc<Self>) {
-        let holds = |period: &Period| period.node().is_some() || period.reserve().has_long_window();
+        let holds_node_id =
+            |period: &Period| period.node().is_some() || period.reserve().has_long_window();
         let was_running = self.end();
-        if !was_running || !self.periods.iter().any(holds) {
+        if !was_running || !self.periods.iter().any(holds_node_id) {
             return;
         }
         if !self.lease().has_keeper {
             return self.release_all();
         }
 
+        // Wait for the thread only briefly, so that a hanging store cannot block the caller.
         let state = Arc::clone(self);
         let released = Wakeup::new();
         let releasing = released.wake_on_drop();
-        let last = move || {
+        let release = move || {
             state.release_all();
             drop(releasing);
         };
         // Without the thread, the unused ticks are wasted, as in a crash.
-        if idgen_fork::spawn("idgen-release", last).is_ok() {
+        if idgen_fork::spawn("idgen-release", release).is_ok() {
             released.wait_timeout(RELEASE_WAIT);
         }
     }
@@ -351,7 +369,7 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
 
     /// Frees a period's node ids, and waits for the store.
     pub(crate) fn release_period(&self, period: &Period) {
-        if self.given_up.load(Ordering::Relaxed) {
+        if self.is_abandoned.load(Ordering::Relaxed) {
             if let Some(node) = period.node() {
                 node.abandon(&self.generators);
             }
@@ -359,7 +377,7 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
         }
 
         // Only the period that is in force reports events.
-        let is_quiet = period.lease.order != self.lease().order;
+        let is_quiet = period.lease.changes_followed != self.lease().changes_followed;
         let lease = Lease { is_quiet, ..period.lease.clone() };
         if let Some(node) = period.node() {
             node.release(&lease, &self.generators);

@@ -3,7 +3,7 @@
 //! A lease has one generator for each node id that it has held. A *line* is the counter of one
 //! generator, and a *window* is the range of ticks that it may issue. To *seal* a line is to end
 //! its window and to note its first unused tick. The *era* is a number that changes in a fork and
-//! in a restored snapshot.
+//! in a restored snapshot. A *position* is a tick and a sequence number, packed into one integer.
 //!
 //! A fork, a restored snapshot, a lost node id, the reserve and a vote all end in
 //! [`SwitchGuard::open`].
@@ -122,11 +122,11 @@ impl<T: HasLine> Switch<T> {
 
 impl<T: HasLine> SwitchGuard<'_, T> {
     /// Makes a line the current one, and gives it the part of `ticks` that follows all earlier ids.
-    /// The ticks were requested in the era `asked_in`. Returns the first tick, if the line got any.
+    /// The ticks were requested in the era `request_era`. Returns the first tick, if the line got any.
     ///
     /// It is no error if the line cannot take the ticks, for example because earlier ids have passed
     /// them all. The line then gets no window, and its callers stall.
-    pub(crate) fn open(&self, index: usize, ticks: Range<u64>, asked_in: u64) -> Option<u64> {
+    pub(crate) fn open(&self, index: usize, ticks: Range<u64>, request_era: u64) -> Option<u64> {
         let switch = self.switch;
         let current = self.switch.current();
         let Slot { generator, end, .. } = switch.slots.get(index);
@@ -135,7 +135,9 @@ impl<T: HasLine> SwitchGuard<'_, T> {
             return None;
         }
 
-        // Pass on what a logical clock has observed.
+        // A logical clock may have observed a foreign id, which all later ids must exceed. The
+        // floor is the position just after it. In a new layout, old positions mean nothing, so it
+        // is reset.
         if !generator.has_positions_of(switch.generator(current)) {
             switch.floor.store(0, Release);
         }
@@ -154,18 +156,20 @@ impl<T: HasLine> SwitchGuard<'_, T> {
         let start = comparable.map(|slot| slot.reached.load(Relaxed)).fold(ticks.start, u64::max);
         let window = Window::new(start.max(end.load(Relaxed)), ticks.end).ok()?;
 
-        // Other copies of a restored process may have the ticks that were requested before.
+        // If a snapshot was restored since the request, other copies of the process may have these
+        // ticks too. Start watching before the check, so that no restore goes unnoticed.
         generator.line().watch_for_restore();
-        if asked_in != era() {
+        if request_era != era() {
             return None;
         }
         generator.line().grant(window).ok()?;
         end.store(window.end(), Relaxed);
-        switch.era.store(asked_in, Relaxed);
+        switch.era.store(request_era, Relaxed);
 
-        // Another thread may have noticed a restore just before the grant: see `idgen_fork::restored`.
+        // Another thread may have noticed a restore between the check and the grant, and revoked
+        // only the old window. So check again. The fence pairs with that in `idgen_fork::restored`.
         fence(SeqCst);
-        if asked_in != era() {
+        if request_era != era() {
             generator.line().revoke();
         }
         Some(window.start())
@@ -177,7 +181,8 @@ impl<T: HasLine> SwitchGuard<'_, T> {
         let line = self.switch.generator(current).line();
         line.observe(position)?;
 
-        // A sealed line stands at the end of its window, and the next line need not wait for that.
+        // Sealing moves a line's own floor to the end of its window. Copying that floor would make
+        // the next line wait for ticks that were never used.
         let floor = if self.is_open(current) { line.floor() } else { 0 };
         self.switch.floor.fetch_max(floor.max(position + 1), Release);
         Ok(())

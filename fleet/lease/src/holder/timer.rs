@@ -126,6 +126,7 @@ impl Future for Pause<'_> {
         self.registered = Some(Registration { fork_generation: generation(), key });
         let replaced = state.sleepers.insert(key, sleeper);
 
+        // Start the timer thread, or wake it if this sleep ends before the one that it waits for.
         if !state.is_running {
             state.is_running = idgen_fork::spawn("idgen-pause", || timer.run()).is_ok();
         } else if state.sleepers.first_key_value().is_some_and(|(first, _)| *first == key) {
@@ -148,6 +149,7 @@ impl Future for Pause<'_> {
 impl Drop for Pause<'_> {
     fn drop(&mut self) {
         if let Some(key) = self.key() {
+            // Binding the sleeper releases the lock first. Its waker must not be dropped under it.
             let removed = lock(&TIMER.here().state).sleepers.remove(&key);
             drop(removed);
         }

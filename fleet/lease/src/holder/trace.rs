@@ -1,6 +1,6 @@
 //! Reports a lease's events, waits and changes of health to `tracing`.
 //!
-//! Invariant: no event shows a store's `Debug` form or a password. Errors pass through [`shown`].
+//! Invariant: no event shows a store's `Debug` form or a password. Errors pass through [`redacted`].
 
 use std::fmt::Display;
 use std::mem::discriminant;
@@ -42,7 +42,7 @@ pub(crate) fn event(realm: &Realm, event: &Event) {
         Event::Granted { start, end } => emit!(TRACE, realm, start, end, "got a window"),
         Event::Failed { error } => {
             let remedy = error.remedy();
-            let error = shown(error);
+            let error = redacted(error);
             emit!(
                 WARN,
                 realm,
@@ -53,7 +53,7 @@ pub(crate) fn event(realm: &Realm, event: &Event) {
         }
         Event::Recovered => emit!(INFO, realm, "windows are renewed again"),
         Event::Lost { error } => {
-            emit!(WARN, realm, error = shown(error), "lost the node id; taking another");
+            emit!(WARN, realm, error = redacted(error), "lost the node id; taking another");
         }
         Event::Forked => emit!(DEBUG, realm, "this forked child takes a node id of its own"),
         Event::Restored => {
@@ -64,13 +64,15 @@ pub(crate) fn event(realm: &Realm, event: &Event) {
         }
         Event::Reserve { health } => {
             let seconds = health.as_ref().map(|health| health.left.as_secs());
-            let error = health.as_ref().and_then(|health| health.error.as_ref().map(shown));
+            let error = health.as_ref().and_then(|health| health.error.as_ref().map(redacted));
             emit!(DEBUG, realm, seconds, error, "asked for more of the reserve");
         }
         Event::OldRecord { block, written } => {
             emit!(INFO, realm, node = block.first(), %written, "the record is older than a day");
         }
-        Event::Damaged { error } => emit!(WARN, realm, error = shown(error), "a record is damaged"),
+        Event::Damaged { error } => {
+            emit!(WARN, realm, error = redacted(error), "a record is damaged")
+        }
         Event::NewStore { begins } => emit!(
             INFO,
             realm,
@@ -114,7 +116,7 @@ pub(crate) fn health(realm: &Realm, before: &Health, now: &Health) {
         && !error.is_lost()
         && kind(before) != kind(now)
     {
-        emit!(ERROR, realm, error = shown(error), "cannot get a node id; ids have stopped");
+        emit!(ERROR, realm, error = redacted(error), "cannot get a node id; ids have stopped");
     }
 }
 
@@ -143,7 +145,7 @@ impl Calls {
             false => &self.has_failed_otherwise,
         };
         if !flag.swap(true, Ordering::Relaxed) {
-            emit!(ERROR, realm, error = shown(error), "calls get no id");
+            emit!(ERROR, realm, error = redacted(error), "calls get no id");
         }
     }
 
@@ -158,6 +160,6 @@ impl Calls {
 
 /// The text of an error. Our stores put no password there, but another store or its client library
 /// may quote an address.
-fn shown(error: &impl Display) -> String {
+fn redacted(error: &impl Display) -> String {
     error.to_string().split(' ').map(without_password).collect::<Vec<_>>().join(" ")
 }

@@ -28,7 +28,7 @@ pub use range::{Effect, effects, effects_of_reserve, set_range};
 pub use shares::{Shortfall, shortfalls};
 
 pub(super) use range::record_range;
-pub(super) use shares::check_shares;
+pub(super) use shares::check_voted_ranges;
 
 use crate::StoreError;
 pub use crate::rules::fleet_record::{Door, Fleet, FleetId};

@@ -32,31 +32,39 @@ impl Client {
     /// # Errors
     /// As for [`admit`](Self::admit), and if the namespace belongs to another scheme.
     pub fn init(&self, realm: &Realm) -> Result<Initialised, StoreError> {
-        let found = self.fleet()?;
-        let others = self.namespaces.read_all(None)?;
-        let is_known = self.read(realm, Some(Block::FIRST))?.reading.namespace.is_some();
-        let names_fleet = self.terms.fleet.is_some();
+        let fleet_before = self.fleet()?;
+        let namespaces_before = self.namespaces.read_all(None)?;
+        let namespace_existed = self.read(realm, Some(Block::FIRST))?.reading.namespace.is_some();
+        let address_has_fleet_id = self.terms.fleet.is_some();
         let is_restored = self.restore_identity()?;
 
         // If another namespace has had a loss, the server may have lost this one entirely. Its wait
         // then counts from that loss.
-        let last_loss = others.iter().filter_map(|(_, read)| read.reading.last_loss()).max();
-        let is_unused = if names_fleet { false } else { self.create(realm, last_loss)? };
+        let last_loss =
+            namespaces_before.iter().filter_map(|(_, read)| read.reading.last_loss()).max();
+
+        // An address with a fleet id may have been used before, so it declares nothing. `open` then
+        // creates a missing namespace with the full wait.
+        let was_created_as_unused =
+            if address_has_fleet_id { false } else { self.create_namespace(realm, last_loss)? };
         let opened = self.open(realm, Some(Block::FIRST))?;
-        if is_unused {
+        if was_created_as_unused {
             self.create_unused_reserve(realm, last_loss)?;
         }
 
         let (fleet, is_identity_new) = self.identify()?;
         let begins = realm.dated(opened.incarnation.begins(realm, &opened.margins)).time;
         let waits_until = begins.filter(|&begins| begins > opened.now);
-        let was_empty = found.id.is_none() && !names_fleet && !is_known && others.is_empty();
+        let was_empty = fleet_before.id.is_none()
+            && !address_has_fleet_id
+            && !namespace_existed
+            && namespaces_before.is_empty();
         Ok(Initialised {
             fleet,
             is_restored,
             is_identity_new,
             was_empty,
-            is_new: !is_known,
+            is_new: !namespace_existed,
             waits_until,
         })
     }
@@ -84,7 +92,7 @@ impl Client {
     /// If the server cannot be reached, takes part in a move, or is not the store of the address.
     pub fn inspect(&self) -> Result<Fleet, StoreError> {
         let fleet = check_open(self)?;
-        self.check_is_no_copy()?;
+        self.check_not_a_copy()?;
         Ok(fleet)
     }
 
@@ -103,20 +111,24 @@ impl Client {
     /// If the server cannot be reached.
     pub fn complete_loss(&self, since: UnixTime) -> Result<(), StoreError> {
         self.record_loss_unless(|reading| {
-            let recorded = reading.current().and_then(|known| known.incarnation.first_seen);
+            let recorded = reading.current().and_then(|record| record.incarnation.first_seen);
             let oldest_valid = since.max(before(reading.now, SAME_LOSS_WITHIN));
             recorded.is_some_and(|recorded| recorded >= oldest_valid)
         })
     }
 
-    fn record_loss_unless(&self, has_waited: impl Fn(&Reading) -> bool) -> Result<(), StoreError> {
-        // A loss can only be recorded on a server that identifies itself. This call sees to that.
+    fn record_loss_unless(
+        &self,
+        is_recorded_already: impl Fn(&Reading) -> bool,
+    ) -> Result<(), StoreError> {
+        // Recording a loss needs the server's own identity, which changes in a failover and is not
+        // the fleet's. This call creates it if it is missing.
         self.identity()?;
 
         // A full listing may need privileges that this user lacks.
         for name in self.namespaces().or_else(|_| self.likely_namespaces())? {
             let read = self.namespaces.read(name, Some(Block::FIRST))?;
-            if !has_waited(&read.reading) {
+            if !is_recorded_already(&read.reading) {
                 self.namespaces.record_loss_of(name, &read)?;
             }
         }
@@ -130,8 +142,12 @@ impl Client {
     pub fn restore_identity(&self) -> Result<bool, StoreError> {
         let is_lost = check_open(self)?.id.is_none() && self.terms.fleet.is_some();
         if is_lost {
-            let named = Fleet { id: self.terms.fleet, ..Fleet::default() };
-            self.admit_knowing(&named.or_named(self.terms.nodes, self.terms.reserve))?;
+            // Pretend that this process has seen the address's terms on the server. The client then
+            // finds them missing, records the loss, and writes them back.
+            let from_address = Fleet { id: self.terms.fleet, ..Fleet::default() };
+            self.admit_expecting(
+                &from_address.or_from_address(self.terms.nodes, self.terms.reserve),
+            )?;
         }
         Ok(is_lost)
     }
@@ -152,7 +168,7 @@ impl Client {
     /// # Errors
     /// As for [`admit`](Self::admit), and if the namespace belongs to another scheme.
     pub fn declare_unused(&self, realm: &Realm) -> Result<bool, StoreError> {
-        let is_new = self.create(realm, None)?;
+        let is_new = self.create_namespace(realm, None)?;
         if is_new {
             self.create_unused_reserve(realm, None)?;
         }
@@ -161,12 +177,16 @@ impl Client {
 
     /// Creates a namespace, and returns `false` if it exists. Its first windows wait as after a
     /// loss at the time `lost_at`, or begin at once if that is `None`.
-    fn create(&self, realm: &Realm, lost_at: Option<UnixTime>) -> Result<bool, StoreError> {
+    fn create_namespace(
+        &self,
+        realm: &Realm,
+        lost_at: Option<UnixTime>,
+    ) -> Result<bool, StoreError> {
         for _ in 0..TRIES {
             let reading = self.read(realm, Some(Block::FIRST))?.reading;
             let fleet = self.admit_with_range(&reading)?;
             // This fails if the store's range does not fit the layout.
-            self.granted(realm, &fleet)?;
+            self.grantable_nodes(realm, &fleet)?;
             if reading.namespace.is_some() {
                 return Ok(false);
             }
@@ -178,15 +198,20 @@ impl Client {
 
             let realm_text = realm.describe();
             let margins = self.terms.margins;
-            // Another store may have used the node ids of a range until now. So grant no past tick,
-            // even to a holder whose clock is behind.
-            let past =
+
+            // Another store may have used the node ids of a range until now, so grant no past tick.
+            // Windows begin one wait after `first_seen`. Backdating it makes them begin exactly
+            // now.
+            let backdated =
                 if fleet.restricts() { Some(before(reading.now, margins.wait())) } else { None };
 
             // A counter with too few bits to skip a loss could never be used after a wait. So it
             // is created as unused.
-            let first_seen =
-                if is_short_counter(&realm_text, reading.now) { None } else { lost_at.max(past) };
+            let first_seen = if is_short_counter(&realm_text, reading.now) {
+                None
+            } else {
+                lost_at.max(backdated)
+            };
 
             let record = Namespace {
                 format: fleet.format(),
@@ -199,6 +224,6 @@ impl Client {
                 return Ok(true);
             }
         }
-        Err(self.namespaces.contended())
+        Err(self.namespaces.contention_error())
     }
 }

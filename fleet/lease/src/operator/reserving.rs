@@ -11,11 +11,13 @@ use core::time::Duration;
 
 use idgen_core::{Name, UnixTime};
 
-use super::fleet::{check_shares, record_range};
+use super::fleet::{check_voted_ranges, record_range};
 use crate::rules::fleet_record::{FENCED, Fleet};
 use crate::rules::margins::{after, before};
 use crate::rules::nodes::Nodes;
-use crate::rules::records::{Records, check_open, contended, error_with_remedy, update_fleet};
+use crate::rules::records::{
+    Records, check_open, contention_error, error_with_remedy, update_fleet,
+};
 use crate::rules::reserve::{Recorded, Reserve, Stage};
 use crate::stores::remote::{Client, Incarnation, Namespace, Rewrite, TRIES};
 use crate::{Block, Realm, Remedy, StoreError};
@@ -52,7 +54,7 @@ impl Client {
     pub fn open_reserve(&self, reserve: Reserve) -> Result<UnixTime, StoreError> {
         let fleet = check_open(self)?;
         if fleet.reserve().is_none() {
-            check_shares(self, fleet.nodes.or(self.terms.nodes), Some(reserve))?;
+            check_voted_ranges(self, fleet.nodes.or(self.terms.nodes), Some(reserve))?;
         }
         let mut usable_from = self.set_aside(reserve)?;
 
@@ -77,7 +79,8 @@ impl Client {
     pub fn restore_terms(&self) -> Result<(), StoreError> {
         let fleet = self.fleet()?;
 
-        // The range would be refused while the reserve of the address is still missing.
+        // `record_range` refuses if the address has a reserve that the store lacks. That is the
+        // very state to be repaired, so use a client whose address has none.
         let mut client = self.clone();
         let reserve = client.terms.reserve.take();
         if let Some(nodes) = self.terms.nodes
@@ -86,8 +89,9 @@ impl Client {
             record_range(&client, nodes)?;
         }
 
-        let is_settled = fleet.open_reserve().is_some() || fleet.end_of_reserve().is_some();
-        if !is_settled && let Some(reserve) = reserve {
+        let has_recorded_reserve =
+            fleet.open_reserve().is_some() || fleet.end_of_reserve().is_some();
+        if !has_recorded_reserve && let Some(reserve) = reserve {
             client.set_aside(reserve)?;
         }
         Ok(())
@@ -110,8 +114,9 @@ impl Client {
             return Ok(from);
         }
 
-        let fleet =
-            self.record_and_fence(&fleet, Some(Recorded { reserve, stage: Stage::Changing }))?;
+        // In the stage `Changing`, the reserve's node ids get no windows of either kind.
+        let fleet = self
+            .write_reserve_and_fence(&fleet, Some(Recorded { reserve, stage: Stage::Changing }))?;
 
         let namespaces = self.namespaces.read_all(None)?;
         // A loss may have hidden an earlier reserve, whose windows are still in use.
@@ -126,7 +131,7 @@ impl Client {
         // Usual windows that were granted before the fence may still cover the reserve's node ids.
         // The reserve begins after the longest of them.
         let from = seconds_after(self.clocks()?.later, wait);
-        self.record(&fleet, Some(Recorded { reserve, stage: Stage::Open(from) }))?;
+        self.write_reserve(&fleet, Some(Recorded { reserve, stage: Stage::Open(from) }))?;
 
         // The holders read the record again, and find the reserve open.
         self.fence_all(&fleet)?;
@@ -142,6 +147,9 @@ impl Client {
     /// the fleet's record.
     pub fn end_reserve(&self) -> Result<Option<UnixTime>, StoreError> {
         let fleet = check_open(self)?;
+
+        // If the address has terms that the store lacks, the store may have been emptied. Its
+        // missing reserve then does not mean that no process uses one.
         let lacks_id = fleet.id.is_none() && self.terms.fleet.is_some();
         if fleet.nodes.is_none() && (self.terms.reserve.is_some() || lacks_id) {
             let why = "may have lost the record of a reserve that is still in use; first run";
@@ -154,17 +162,17 @@ impl Client {
                 self.fence_all(&fleet)?;
                 Ok(None)
             }
-            Some(Recorded { stage: Stage::Ended(over), .. }) => {
-                let over = UnixTime::from_seconds(over.cast_signed());
-                if self.clocks()?.earlier < over {
-                    return Ok(Some(over));
+            Some(Recorded { stage: Stage::Ended(ends_at), .. }) => {
+                let ends_at = UnixTime::from_seconds(ends_at.cast_signed());
+                if self.clocks()?.earlier < ends_at {
+                    return Ok(Some(ends_at));
                 }
 
                 // A holder whose clock is behind must not get ticks that the reserve has issued.
                 for namespace in self.namespaces()? {
                     self.skip_past(namespace)?;
                 }
-                self.record_and_fence(&fleet, None)?;
+                self.write_reserve_and_fence(&fleet, None)?;
                 Ok(None)
             }
             Some(Recorded { reserve, .. }) => self.stop_granting(&fleet, reserve).map(Some),
@@ -173,10 +181,12 @@ impl Client {
 
     /// Makes the reserve grant no more windows. Records and returns the time at which all that it
     /// has granted are over.
-    fn stop_granting(&self, read: &Fleet, reserve: Reserve) -> Result<UnixTime, StoreError> {
+    fn stop_granting(&self, expected: &Fleet, reserve: Reserve) -> Result<UnixTime, StoreError> {
         // Read the clock only after the fence. Until then, a holder can still extend its window.
-        let fleet =
-            self.record_and_fence(read, Some(Recorded { reserve, stage: Stage::Changing }))?;
+        let fleet = self.write_reserve_and_fence(
+            expected,
+            Some(Recorded { reserve, stage: Stage::Changing }),
+        )?;
 
         // Namespaces may allow different clock skews, so take the longest wait of all.
         let outage = reserve.outage();
@@ -187,29 +197,34 @@ impl Client {
             }
         }
 
-        let over = seconds_after(self.clocks()?.later, wait);
-        self.record(&fleet, Some(Recorded { reserve, stage: Stage::Ended(over) }))?;
-        Ok(UnixTime::from_seconds(over.cast_signed()))
+        let ends_at = seconds_after(self.clocks()?.later, wait);
+        self.write_reserve(&fleet, Some(Recorded { reserve, stage: Stage::Ended(ends_at) }))?;
+        Ok(UnixTime::from_seconds(ends_at.cast_signed()))
     }
 
     /// Records a reserve, and makes every holder read it before its next window.
-    fn record_and_fence(
+    fn write_reserve_and_fence(
         &self,
-        read: &Fleet,
+        expected: &Fleet,
         reserve: Option<Recorded>,
     ) -> Result<Fleet, StoreError> {
-        let fleet = self.record(read, reserve)?;
+        let fleet = self.write_reserve(expected, reserve)?;
         self.fence_all(&fleet)?;
         Ok(fleet)
     }
 
     /// Records a reserve, unless the record has changed since it was read.
-    fn record(&self, read: &Fleet, reserve: Option<Recorded>) -> Result<Fleet, StoreError> {
+    fn write_reserve(
+        &self,
+        expected: &Fleet,
+        reserve: Option<Recorded>,
+    ) -> Result<Fleet, StoreError> {
         update_fleet(self, |fleet| {
-            if fleet != read {
-                return Err(contended(self));
+            if fleet != expected {
+                return Err(contention_error(self));
             }
 
+            // A reserve is a share of the range, so the record needs a range too.
             let nodes = fleet.nodes.or(self.terms.nodes).or(Some(Nodes::All));
             let set_at = fleet.next_set_at(self.wall());
             Ok(Fleet { nodes, reserve, set_at, ..fleet.clone() })
@@ -235,10 +250,14 @@ impl Client {
             if reading.namespace.is_some() {
                 return Ok(());
             }
+
+            // A server without an identity has just had a loss. The first process that needs the
+            // namespace then creates it, with the full wait.
             let Some(server) = reading.server else { return Ok(()) };
 
-            // Windows begin one wait after `first_seen`. Without a loss, they thus begin now and no
-            // earlier, so that a holder whose clock is behind gets no past tick.
+            // Windows begin one wait after `first_seen`. Backdating it by that wait makes them
+            // begin now: without a delay, and without past ticks for a holder whose clock is
+            // behind.
             let first_seen = last_loss.max(Some(before(reading.now, margins.wait())));
             let incarnation = Incarnation { token: self.server().random()?, server, first_seen };
             let realm = usual.realm.clone();
@@ -247,7 +266,7 @@ impl Client {
                 return Ok(());
             }
         }
-        Err(self.namespaces.contended())
+        Err(self.namespaces.contention_error())
     }
 
     fn clocks(&self) -> Result<Clocks, StoreError> {

@@ -40,7 +40,7 @@ pub struct Order {
     bits: u32,
     /// The remaining block numbers: from the starting block to the end of its half, then the rest
     /// of that half, then the other half.
-    stretches: [RangeInclusive<u64>; 3],
+    ranges: [RangeInclusive<u64>; 3],
 }
 
 impl Order {
@@ -60,9 +60,9 @@ impl Order {
 
         let below = match first.checked_sub(1) {
             Some(before) => *half.start()..=before,
-            None => NONE,
+            None => EMPTY,
         };
-        Self { realm: *realm, bits, stretches: [first..=*half.end(), below, other] }
+        Self { realm: *realm, bits, ranges: [first..=*half.end(), below, other] }
     }
 
     /// Like [`new`](Self::new), but only with the blocks that lie within `nodes`. If `first` lies
@@ -71,24 +71,30 @@ impl Order {
     pub fn within(realm: &Realm, bits: u32, first: u64, nodes: &RangeInclusive<u64>) -> Self {
         let start = *nodes.start();
         let end = *nodes.end();
+
+        // Choose the starting node id. The count overflows only if the range has all 2^64 of them.
         let node = first & realm.last_node();
         let first = match (end - start).checked_add(1) {
             Some(count) if !nodes.contains(&node) => start + first % count,
             _ => node,
         };
 
-        // The numbers of the first and the last whole block. A block at either end of the range is
-        // left out if it sticks out. `high` is `None` if even the block 0 does.
+        // Find the numbers of the first and the last block that lie entirely within the range.
         let lowest = Block::containing(start, bits);
+        let lowest_number = start >> lowest.bits();
+        let low = if lowest.first() < start { lowest_number + 1 } else { lowest_number };
+
+        // `high` is `None` if even the block 0 ends after the range.
         let highest = Block::containing(end, bits);
-        let low = (start >> lowest.bits()) + u64::from(lowest.first() < start);
-        let high = (end >> highest.bits()).checked_sub(u64::from(highest.last() > end));
+        let highest_number = end >> highest.bits();
+        let high =
+            if highest.last() > end { highest_number.checked_sub(1) } else { Some(highest_number) };
 
         let mut order = Self::new(realm, bits, first);
-        for stretch in &mut order.stretches {
-            *stretch = match high {
-                Some(high) => low.max(*stretch.start())..=high.min(*stretch.end()),
-                None => NONE,
+        for range in &mut order.ranges {
+            *range = match high {
+                Some(high) => low.max(*range.start())..=high.min(*range.end()),
+                None => EMPTY,
             };
         }
         order
@@ -101,30 +107,30 @@ impl Order {
     }
 
     /// Advances the iterator past `held`, if the next block overlaps `held`.
-    fn leave_out(&mut self, held: Block) {
+    fn skip_past(&mut self, held: Block) {
         let index = |node: u64| node.checked_shr(self.bits).unwrap_or(0);
         let overlapping = index(held.first())..=index(held.last());
 
-        let next = self.stretches.iter_mut().find(|stretch| !stretch.is_empty());
+        let next = self.ranges.iter_mut().find(|range| !range.is_empty());
         if let Some(next) = next
             && overlapping.contains(next.start())
         {
             *next = match overlapping.end().checked_add(1) {
                 Some(after) => after..=*next.end(),
-                None => NONE,
+                None => EMPTY,
             };
         }
     }
 }
 
 /// An empty range of block numbers.
-const NONE: RangeInclusive<u64> = RangeInclusive::new(1, 0);
+const EMPTY: RangeInclusive<u64> = RangeInclusive::new(1, 0);
 
 impl Iterator for Order {
     type Item = Block;
 
     fn next(&mut self) -> Option<Block> {
-        let index = self.stretches.iter_mut().find_map(Iterator::next)?;
+        let index = self.ranges.iter_mut().find_map(Iterator::next)?;
         // If blocks of this size do not fit the layout, the order is empty.
         self.realm.block(index.checked_shl(self.bits)?, self.bits).ok()
     }
@@ -190,7 +196,7 @@ pub fn take_any<T, E>(
             Some(_) => match take(block)? {
                 Ok(taken) => return Ok(Some(taken)),
                 // The held block may be larger than this one. Skip all blocks inside it.
-                Err(held) => order.leave_out(held),
+                Err(held) => order.skip_past(held),
             },
         }
     }

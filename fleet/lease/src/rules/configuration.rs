@@ -75,6 +75,7 @@ struct Stored {
 impl Configuration {
     /// Whether this can be the name of a configuration's namespace.
     pub(crate) fn is_namespace(name: Name) -> bool {
+        // Such a name ends in `-c` and a fingerprint, as in `orders-c1a2b3c4d`.
         Self::stem(name.as_str()) != name.as_str()
     }
 
@@ -89,7 +90,7 @@ impl Configuration {
     pub const LONGEST_STEM: usize = 13;
 
     /// Whether the layout and the tick stay as they are.
-    pub(crate) const fn keeps_ids(&self) -> bool {
+    pub(crate) const fn keeps_id_format(&self) -> bool {
         self.ids.is_none()
     }
 
@@ -113,9 +114,13 @@ impl Configuration {
         if !Self::is_namespace(new.name) {
             return Vec::new();
         }
+
+        // The file reserves old ids up to the end of the gap, so its last old id tells that time.
         let Some(gap_ends) = succession.time(old.last_id.into()) else { return Vec::new() };
         let Some(timebase) = new.timebase else { return Vec::new() };
 
+        // The file has no number, range or window. Assume the first vote, all node ids, and this
+        // process's window.
         let replacing = |replaces| Self {
             number: 1,
             namespace: new.name,
@@ -226,12 +231,15 @@ impl Configuration {
     /// If the new ids can equal those of `old`.
     pub fn succession(&self, old: &Scheme) -> Result<Option<Succession>, SuccessionError> {
         let Some(ids) = self.ids else { return Ok(None) };
+
+        // The old ids run from the id 0 to the last one before the end of the gap.
         let predecessor = Predecessor::until(*old, 0, ids.gap_ends, AfterEnd::Stop)?;
         Succession::new(predecessor, self.successor(ids, old), self.at).map(Some)
     }
 
     /// The first tick of this realm that begins at the fence or later.
-    pub(crate) fn fence(&self, realm: &Realm) -> u64 {
+    pub(crate) fn fence_tick(&self, realm: &Realm) -> u64 {
+        // Round up: take the tick after the one that contains the last nanosecond before the fence.
         let before = UnixTime::from_nanos(self.at.as_nanos() - 1);
         realm.tick_at(before).map_or(u64::MAX, |tick| tick.saturating_add(1))
     }
@@ -243,10 +251,10 @@ impl Configuration {
     }
 
     /// The node ids of `granted` that the configuration keeps. The range may be empty.
-    pub(crate) fn share(&self, granted: &RangeInclusive<u64>) -> RangeInclusive<u64> {
-        let Some(own) = &self.nodes else { return granted.clone() };
-        let first = *own.start().max(granted.start());
-        let last = *own.end().min(granted.end());
+    pub(crate) fn kept_nodes(&self, granted: &RangeInclusive<u64>) -> RangeInclusive<u64> {
+        let Some(voted) = &self.nodes else { return granted.clone() };
+        let first = *voted.start().max(granted.start());
+        let last = *voted.end().min(granted.end());
         first..=last
     }
 
@@ -308,7 +316,7 @@ impl Change {
     }
 
     /// The error of the old namespace, from the fence on.
-    pub(crate) fn replaced(&self) -> StoreError {
+    pub(crate) fn replaced_error(&self) -> StoreError {
         let Configuration { replaces: namespace, number, at, .. } = self.configuration;
         StoreError::Replaced { namespace, number, at }
     }
@@ -323,25 +331,25 @@ pub struct Known(List<Change>);
 
 impl Known {
     /// The change that ends this namespace, in any stage.
-    pub(crate) fn next(&self, namespace: Name) -> Option<Change> {
+    pub(crate) fn change_ending(&self, namespace: Name) -> Option<Change> {
         // Of equal ranks, this takes the one that was read last.
         let states = self.states().filter(|change| change.configuration.replaces == namespace);
         states.max_by_key(|change| change.rank()).cloned()
     }
 
     /// The change that begins this namespace, in any stage.
-    pub(crate) fn origin(&self, namespace: Name) -> Option<Change> {
+    pub(crate) fn change_beginning(&self, namespace: Name) -> Option<Change> {
         let begins_namespace = |change: &Change| change.configuration.namespace == namespace;
         let last_read = self.states().filter(|change| begins_namespace(change)).last()?;
 
         // A later proposal for the same old namespace may have replaced that change.
-        self.next(last_read.configuration.replaces).filter(begins_namespace)
+        self.change_ending(last_read.configuration.replaces).filter(begins_namespace)
     }
 
     /// The namespace that this one has come from by changes, or else itself.
     #[must_use]
     pub fn first_namespace(&self, namespace: Name) -> Name {
-        match self.origin(namespace) {
+        match self.change_beginning(namespace) {
             Some(origin) => self.first_namespace(origin.configuration.replaces),
             None => namespace,
         }
@@ -349,9 +357,9 @@ impl Known {
 
     /// Keeps a change, unless another thread has just read a later state.
     pub(crate) fn remember(&self, change: &Change) {
-        let known = self.next(change.configuration.replaces);
-        let is_news = known.is_none_or(|known| known != *change && known.rank() <= change.rank());
-        if is_news {
+        let known = self.change_ending(change.configuration.replaces);
+        let is_newer = known.is_none_or(|known| known != *change && known.rank() <= change.rank());
+        if is_newer {
             self.0.push(change.clone());
         }
     }

@@ -97,7 +97,7 @@ pub struct Fleet {
     pub(crate) reserve: Option<Recorded>,
     /// When the range or the reserve was last set, in Unix seconds. It grows with each change, so a
     /// running process can tell a newer record from one that a restore has brought back. It starts
-    /// at 0, and [taking the range from an address](Self::or_named) does not change it.
+    /// at 0, and [taking the range from an address](Self::or_from_address) does not change it.
     pub(crate) set_at: u64,
     /// The store's state in a move, which decides whether it grants anything.
     pub door: Door,
@@ -156,15 +156,15 @@ impl Fleet {
     /// If the reserve has ended, the time at which its last window ends.
     #[must_use]
     pub fn end_of_reserve(&self) -> Option<UnixTime> {
-        let Stage::Ended(over) = self.reserve?.stage else { return None };
-        Some(UnixTime::from_seconds(over.cast_signed()))
+        let Stage::Ended(ends_at) = self.reserve?.stage else { return None };
+        Some(UnixTime::from_seconds(ends_at.cast_signed()))
     }
 
     /// Returns this record with the range and the reserve that an address names, unless it has a
     /// range already. The reserve is open at once. If the store has granted node ids before, their
     /// usual windows may still cover the reserve. A caller that stores the result must then delay
     /// the reserve: see [`with_reserve_after`](Self::with_reserve_after).
-    pub(crate) fn or_named(&self, nodes: Option<Nodes>, reserve: Option<Reserve>) -> Self {
+    pub(crate) fn or_from_address(&self, nodes: Option<Nodes>, reserve: Option<Reserve>) -> Self {
         if self.nodes.is_some() {
             return self.clone();
         }
@@ -200,16 +200,16 @@ impl Fleet {
         u64::try_from(now.as_millis() / 1_000).unwrap_or(0).max(self.set_at + 1)
     }
 
-    /// Merges the store's record with `known`, the one that this process has seen before.
+    /// Merges the store's record with `remembered`, the one that this process has seen before.
     ///
     /// If the store returns an older record, as after a restore from a backup, the result keeps the
     /// newer range and reserve. With the older ones, the store would grant node ids that belong to
     /// another store or to the reserve by now. The state of a move always comes from the store.
-    pub(crate) fn restored(&self, known: &Self) -> Self {
+    pub(crate) fn merged_with(&self, remembered: &Self) -> Self {
         // No command removes a range, so a record without one is never the newer. `set_at` alone
-        // would miss that if `known` has its range from an address, because both times are then 0.
-        let is_outdated = self.nodes.is_none() || self.set_at < known.set_at;
-        let newer = if is_outdated { known } else { self };
+        // would miss that if `remembered` has its range from an address, because both times are then 0.
+        let is_outdated = self.nodes.is_none() || self.set_at < remembered.set_at;
+        let newer = if is_outdated { remembered } else { self };
 
         let is_active = |reserve: &Recorded| !matches!(reserve.stage, Stage::Ended(_));
         let was_ended = !newer.reserve.as_ref().is_some_and(is_active);
@@ -223,7 +223,7 @@ impl Fleet {
         };
 
         Self {
-            id: self.id.or(known.id),
+            id: self.id.or(remembered.id),
             nodes: newer.nodes,
             reserve,
             set_at: newer.set_at,
@@ -274,11 +274,11 @@ mod tests {
             let reserve = stage.map(|stage| Recorded { reserve, stage });
             Fleet { nodes: Some(Nodes::All), reserve, set_at, ..Fleet::default() }
         };
-        for known in [record(Some(Stage::Ended(9)), 2), record(None, 2)] {
-            let restored = record(Some(Stage::Open(0)), 1).restored(&known);
+        for remembered in [record(Some(Stage::Ended(9)), 2), record(None, 2)] {
+            let restored = record(Some(Stage::Open(0)), 1).merged_with(&remembered);
             assert_eq!(restored, record(Some(Stage::Changing), 2));
-            assert_eq!(restored.restored(&known), restored);
-            assert_eq!(Fleet::default().restored(&known), known);
+            assert_eq!(restored.merged_with(&remembered), restored);
+            assert_eq!(Fleet::default().merged_with(&remembered), remembered);
         }
     }
 

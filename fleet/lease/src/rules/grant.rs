@@ -55,6 +55,8 @@ impl Reach {
 
     /// Whether a window leaves enough room for ids that run this many ticks ahead of the clock.
     pub(crate) const fn has_room_for(self, drift: u64) -> bool {
+        // The lease renews within the ticks that the drift leaves. It needs half of the window for
+        // that, and at least two ticks.
         drift <= self.0 / 2 && drift + 2 <= self.0
     }
 
@@ -88,8 +90,8 @@ pub fn first_after(realm: &Realm, time: UnixTime, longest: Duration) -> u64 {
     }
 
     let longest = i128::try_from(longest.as_nanos()).unwrap_or(i128::MAX / 2);
-    let past = UnixTime::from_nanos(time.as_nanos().saturating_add(longest));
-    counter_at(&realm.scheme().layout, past)
+    let windows_end = UnixTime::from_nanos(time.as_nanos().saturating_add(longest));
+    counter_at(&realm.scheme().layout, windows_end)
 }
 
 /// Limits on how late a window may start. All numbers are ticks.

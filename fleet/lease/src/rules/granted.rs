@@ -75,7 +75,7 @@ impl GrantedNodes {
     /// The share of these node ids that a configuration keeps.
     pub(crate) fn within(self, configuration: Option<&Configuration>) -> Result<Self, StoreError> {
         let Some(configuration) = configuration else { return Ok(self) };
-        let nodes = configuration.share(&self.nodes);
+        let nodes = configuration.kept_nodes(&self.nodes);
         if nodes.is_empty() {
             let why = format!(
                 "grants only the node ids {granted:?} here, and {namespace} has none of them; widen \
@@ -93,7 +93,7 @@ impl GrantedNodes {
     }
 
     /// The error for a search that found no free block of 2^`bits` node ids at `place`.
-    pub(crate) fn none_free(
+    pub(crate) fn none_free_error(
         &self,
         realm: &Realm,
         bits: u32,

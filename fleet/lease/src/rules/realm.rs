@@ -102,7 +102,8 @@ impl Realm {
             _ => name.to_string(),
         };
 
-        // `--layout` alone leads to the namespaces of the scheme `custom`.
+        // Leave out `--namespace` if the command derives the same name by itself. With `--layout`,
+        // it always calls the scheme `custom`, so a scheme with another name needs the flag.
         let is_implied =
             self.namespace == self.original && (!self.by_layout || name.as_str() == "custom");
         if !is_implied {
@@ -167,7 +168,8 @@ pub struct Block {
 }
 
 impl Block {
-    /// Node id 0. A reader that needs no record of a block asks for this one.
+    /// Node id 0. A server reads either one block or all of them, so a caller that only needs the
+    /// namespace's own record asks for this block.
     pub(crate) const FIRST: Self = Self::containing(0, 0);
 
     /// The block of 2^`bits` node ids that contains `node`.

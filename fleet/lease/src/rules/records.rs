@@ -69,8 +69,10 @@ pub trait Records: Store + Changes {
     /// Whether the address was printed for this host, database and prefix, in any spelling. It is
     /// `None` if the address does not say for which place it was printed.
     fn is_at_printed_place(&self) -> Option<bool> {
-        let sum = self.named_terms().place?;
-        Some(self.labels().iter().any(|label| crc32fast::hash(label.as_bytes()) == sum))
+        let printed_checksum = self.named_terms().place?;
+        Some(
+            self.labels().iter().any(|label| crc32fast::hash(label.as_bytes()) == printed_checksum),
+        )
     }
 
     /// Takes the block that this process held in the store from which the fleet has moved. Returns
@@ -180,7 +182,7 @@ pub trait Records: Store + Changes {
     /// # Errors
     /// If the store cannot be reached, or the record cannot be read.
     fn fleet(&self) -> Result<Fleet, StoreError> {
-        parse(self, self.note(FLEET)?.as_deref())
+        parse_fleet(self, self.note(FLEET)?.as_deref())
     }
 }
 
@@ -253,7 +255,7 @@ pub(crate) fn error_with_remedy(store: &dyn Records, why: &str, remedy: Remedy) 
 }
 
 /// The error after [`TRIES`] attempts that other processes have all overtaken.
-pub(crate) fn contended(store: &dyn Records) -> StoreError {
+pub(crate) fn contention_error(store: &dyn Records) -> StoreError {
     error_with_remedy(store, "is being changed by other processes;", Remedy::Wait)
 }
 
@@ -273,7 +275,7 @@ pub(crate) fn check_terms(
 }
 
 /// Whether the address was printed for another host, database or prefix.
-pub(crate) fn is_elsewhere(store: &dyn Records) -> bool {
+pub(crate) fn is_address_for_other_place(store: &dyn Records) -> bool {
     store.is_at_printed_place() == Some(false)
 }
 
@@ -284,7 +286,7 @@ pub(crate) fn is_elsewhere(store: &dyn Records) -> bool {
 /// which it is, so the address's checksum decides.
 pub(crate) fn check_id(store: &dyn Records, fleet: &Fleet) -> Result<(), StoreError> {
     match (fleet.id, store.pinned()) {
-        (None, Some(id)) if is_elsewhere(store) => {
+        (None, Some(id)) if is_address_for_other_place(store) => {
             let moved = Remedy::MovedHere.text(&flag(store));
             let why = format!(
                 "has no record of the fleet {id}, whose address was printed for another place; \
@@ -304,17 +306,18 @@ pub(crate) fn check_id(store: &dyn Records, fleet: &Fleet) -> Result<(), StoreEr
 /// What to do about a store whose record, `fleet`, has another identity than its address.
 #[doc(hidden)]
 pub fn advice_for_other_fleet(store: &dyn Records, fleet: &Fleet) -> String {
-    let correct = Remedy::Redeploy.text("");
+    let correct_address = Remedy::Redeploy.text("");
     if store.is_at_printed_place() != Some(true) {
-        return correct;
+        return correct_address;
     }
 
-    // The address was right once, so another fleet's records may have replaced its own. The command
-    // must name that fleet, and must not claim that this place is its home.
+    // The address was printed for this very place, so a dump of another fleet's store may have
+    // overwritten it. To be accepted, the advised command needs that other fleet's terms. It gets
+    // no place checksum, which would declare this copy to be that fleet's real store.
     let terms = FleetTerms { window: store.named_terms().window, ..fleet.into() };
     format!(
-        "{correct}; or, if the store was just overwritten with a copy, as in a refresh of staging, \
-         run {}, and deploy the address that it prints",
+        "{correct_address}; or, if the store was just overwritten with a copy, as in a refresh of \
+         staging, run {}, and deploy the address that it prints",
         Remedy::NewFleet.text(&flag_for(&store.address_with(terms)))
     )
 }
@@ -335,7 +338,7 @@ pub(crate) fn update_fleet(
 ) -> Result<Fleet, StoreError> {
     for _ in 0..TRIES {
         let text = store.note(FLEET)?;
-        let old = parse(store, text.as_deref())?;
+        let old = parse_fleet(store, text.as_deref())?;
         let new = change(&old)?;
 
         // Serializing cannot fail: the record consists of numbers and strings.
@@ -344,7 +347,7 @@ pub(crate) fn update_fleet(
             return Ok(new);
         }
     }
-    Err(contended(store))
+    Err(contention_error(store))
 }
 
 /// Writes a note, whatever it was before.
@@ -356,10 +359,10 @@ pub fn put_note(store: &dyn Records, key: &str, text: &str) -> Result<(), StoreE
             return Ok(());
         }
     }
-    Err(contended(store))
+    Err(contention_error(store))
 }
 
-fn parse(store: &(impl Records + ?Sized), text: Option<&str>) -> Result<Fleet, StoreError> {
+fn parse_fleet(store: &(impl Records + ?Sized), text: Option<&str>) -> Result<Fleet, StoreError> {
     let Some(text) = text else { return Ok(Fleet::default()) };
     serde_json::from_str(text).map_err(|error| {
         let why = format!("has a record of its fleet that cannot be read ({error}); update idgen");

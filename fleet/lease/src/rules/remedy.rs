@@ -41,7 +41,7 @@ impl Remedy {
     #[must_use]
     pub fn text(&self, flags: &str) -> String {
         // A name that begins with `-` would be taken for a flag, unless it follows `--`.
-        let named = |verb, name: &str, rest| match name.starts_with('-') {
+        let sequence_command = |verb, name: &str, rest| match name.starts_with('-') {
             true => format!("sequence {verb} {flags} -- {}{rest}", quoted(name)),
             false => format!("sequence {verb} {}{rest} {flags}", quoted(name)),
         };
@@ -62,8 +62,8 @@ impl Remedy {
             }
             Self::Reserve(None) => format!("store reserve off {flags}"),
             Self::Abort => format!("fleet abort {flags}"),
-            Self::Create(name) => named("create", name, ""),
-            Self::Set(name) => named("set", name, " N"),
+            Self::Create(name) => sequence_command("create", name, ""),
+            Self::Set(name) => sequence_command("set", name, " N"),
             Self::Resume => format!("sequence resume --nothing-was-lost {flags}"),
             Self::Confirm => format!("sequence confirm --none-missing {flags}"),
         };

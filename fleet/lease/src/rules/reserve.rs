@@ -17,7 +17,7 @@ use serde::{Deserialize, Serialize};
 const HALF: u8 = 50;
 
 /// The longest outage, in seconds. A reserve is also unavailable for this long after a loss.
-const LONGEST: u32 = 7 * 86_400;
+const MAX_OUTAGE_SECONDS: u32 = 7 * 86_400;
 
 /// How long ids go on without the store, and how many node ids are set aside for that.
 ///
@@ -44,7 +44,7 @@ impl Reserve {
     /// Unless the length is a whole number of seconds, from 1 s to 7 days.
     pub fn new(outage: Duration) -> Result<Self, String> {
         match u32::try_from(outage.as_secs()) {
-            Ok(seconds @ 1..=LONGEST) if outage.subsec_nanos() == 0 => {
+            Ok(seconds @ 1..=MAX_OUTAGE_SECONDS) if outage.subsec_nanos() == 0 => {
                 Ok(Self { seconds, percent: HALF })
             }
             _ => Err("an outage is a whole number of seconds from 1s to 168h, such as 1h".into()),
@@ -93,6 +93,8 @@ impl Reserve {
     #[must_use]
     pub fn namespace(self, usual: Name) -> Name {
         let fingerprint = crc32fast::hash(format!("{usual} {self}").as_bytes());
+
+        // Truncate the name, so that it stays within the length limit with its suffix.
         let stem: String = usual.as_str().chars().take(13).collect();
         // The name is always valid: it is a short prefix of a valid one, with a plain suffix.
         Name::try_new(&format!("{stem}-r{fingerprint:08x}")).unwrap_or(usual)

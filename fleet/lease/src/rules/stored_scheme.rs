@@ -102,6 +102,7 @@ impl<'a> IdSpace<'a> {
 /// The name of the scheme in such a text, with a fingerprint of the whole text.
 /// Returns `None` if that is not a valid name.
 pub(crate) fn namespace_by_layout(description: &str) -> Option<Name> {
+    // Truncate the name, so that it stays within the length limit with its suffix.
     let stem: String = scheme_in(description).chars().take(14).collect();
     Name::try_new(&format!("{stem}-{:08x}", crc32fast::hash(description.as_bytes()))).ok()
 }

@@ -73,6 +73,7 @@ impl FleetTerms {
     /// Compares the terms of an address with those of its store. `flag` selects the store in commands.
     #[must_use]
     pub fn differences(&self, store: &Self, flag: &str) -> Vec<Difference> {
+        // A store without a range grants all node ids.
         let store = Self { nodes: store.nodes.or(Some(Nodes::All)), ..*store };
 
         let mut differences = Vec::new();
@@ -81,10 +82,11 @@ impl FleetTerms {
                 continue;
             }
 
-            // The store may also lack its identity, but `conflict` has its own words for that.
+            // The store can lack only a reserve or an identity here. For a missing identity,
+            // `conflict` does not use this text.
             let stored = store.option(term).unwrap_or_else(|| "no reserve".into());
             differences.push(match self.option(term) {
-                Some(named) => self.conflict(&store, term, &named, &stored, flag),
+                Some(in_address) => self.conflict(&store, term, &in_address, &stored, flag),
                 None => Difference {
                     term,
                     is_conflict: false,
@@ -105,25 +107,25 @@ impl FleetTerms {
             // An emptied store takes the length of its wait from the address. So a longer window
             // there is safe, and only a shorter one counts.
             Term::Window => {
-                let named = self.window.unwrap_or(Margins::default().longest_window);
-                store.window.is_some_and(|stored| named < stored)
+                let in_address = self.window.unwrap_or(Margins::default().longest_window);
+                store.window.is_some_and(|stored| in_address < stored)
             }
         }
     }
 
-    /// Describes a term for which the address has the option `named`, and the store has `stored`.
+    /// Describes a term for which the address has the option `in_address`, and the store has `stored`.
     fn conflict(
         &self,
         store: &Self,
         term: Term,
-        named: &str,
+        in_address: &str,
         stored: &str,
         flag: &str,
     ) -> Difference {
         let fact = match (term, self.id, store.id) {
             (Term::Id, Some(ours), Some(id)) => format!("belongs to the fleet {id}, not to {ours}"),
             (Term::Id, Some(ours), None) => format!("has no record of the fleet {ours}"),
-            _ => format!("has {stored}, but the address says {named}"),
+            _ => format!("has {stored}, but the address says {in_address}"),
         };
 
         // The command that adapts the store to the address, if there is one, with its introduction.

@@ -13,7 +13,7 @@ use std::sync::Arc;
 
 use idgen_core::{Name, UnixTime, Window};
 
-use super::notes::{advance, configuration, last_mark, sync_change};
+use super::notes::{advance_stage, configuration, interrupt_and_read_last_mark, sync_change};
 use crate::rules::configuration::{Change, Configuration, Stage};
 use crate::rules::grant::first_after;
 use crate::rules::margins::{before, nanos};
@@ -56,21 +56,23 @@ pub(crate) fn acquire_fenced(
     // A process that cannot follow a change asks again and again. If the change is known to be final,
     // refuse without a request to the store.
     let mut fences = Fences::new(Arc::new(store), realm, namespace);
-    if let Some(known) = fences.store.known().next(namespace)
+    if let Some(known) = fences.store.known().change_ending(namespace)
         && known.stage == Stage::Final
     {
         fences.check_not_over(&known)?;
     }
 
     fences.refresh()?;
-    if let Some(end) = &fences.end {
+    if let Some(end) = &fences.ending_change {
         fences.check_not_over(end)?;
     }
 
     let hold = take()?;
-    fences.prepare_next(hold.begins());
+    fences.prepare_next_namespace(hold.begins());
+
+    // `take` may have created the namespace's record, which the refresh above could not see.
     fences.recheck_at_next_refresh();
-    Ok(Box::new(FencedHold { hold, fences, kind, unchecked: None }))
+    Ok(Box::new(FencedHold { hold, fences, kind, unchecked_window: None }))
 }
 
 /// Wraps a hold, and cuts its windows at the fences.
@@ -80,7 +82,7 @@ struct FencedHold {
     fences: Fences,
     kind: StoreKind,
     /// A granted window after which the notes could not be read. The next call reads them again.
-    unchecked: Option<Window>,
+    unchecked_window: Option<Window>,
 }
 
 /// The changes around a namespace, as they were last read.
@@ -91,12 +93,12 @@ pub(crate) struct Fences {
     /// The usual namespace, which differs from that of `realm` for a reserve.
     namespace: Name,
     /// The changes that have led to the namespace, the latest first. All are final.
-    origins: Vec<Change>,
+    past_changes: Vec<Change>,
     /// The first tick that the namespace may grant.
     begins: u64,
     /// The binding change that ends the namespace.
-    end: Option<Change>,
-    /// Whether programs that know no changes are kept out, because of `end`.
+    ending_change: Option<Change>,
+    /// Whether programs that know no changes are kept out, because of `ending_change`.
     excludes_old_releases: bool,
     refreshed_at: UnixTime,
 }
@@ -108,16 +110,16 @@ impl Fences {
             store,
             realm: *realm,
             namespace,
-            origins: Vec::new(),
+            past_changes: Vec::new(),
             begins: 0,
-            end: None,
+            ending_change: None,
             excludes_old_releases: false,
             refreshed_at: UnixTime::EPOCH,
         }
     }
 
     /// The same fences, to be read through another connection to their store.
-    pub(crate) fn through(&self, store: Arc<dyn Records>) -> Self {
+    pub(crate) fn with_connection(&self, store: Arc<dyn Records>) -> Self {
         Self { store, ..self.clone() }
     }
 
@@ -125,8 +127,8 @@ impl Fences {
         self.begins
     }
 
-    pub(crate) const fn end(&self) -> Option<&Change> {
-        self.end.as_ref()
+    pub(crate) const fn ending_change(&self) -> Option<&Change> {
+        self.ending_change.as_ref()
     }
 
     fn is_for_reserve(&self) -> bool {
@@ -137,9 +139,11 @@ impl Fences {
     /// now.
     pub(crate) fn recheck_at_next_refresh(&mut self) {
         self.excludes_old_releases = false;
-        // The first tick after a forgotten change depends on that record. With such changes missing
-        // from the list, `refresh` computes it again.
-        self.origins.retain(|origin| !origin.was_forgotten());
+
+        // If the store has once forgotten a change, the first tick depends on the time of the loss
+        // in that record. `refresh` computes the first tick only if its list of changes differs
+        // from this one, so force that by dropping those changes here.
+        self.past_changes.retain(|origin| !origin.was_forgotten());
     }
 
     /// Reads the changes that begin and end the namespace.
@@ -147,20 +151,20 @@ impl Fences {
         let store = &*self.store;
         self.refreshed_at = store.wall();
 
-        let origins = self.finalize_origins()?;
-        if origins != self.origins {
-            self.begins = self.first_tick(&origins)?;
-            self.origins = origins;
+        let past_changes = self.finalize_past_changes()?;
+        if past_changes != self.past_changes {
+            self.begins = self.establish_first_tick(&past_changes)?;
+            self.past_changes = past_changes;
         }
 
         let end = sync_change(store, self.namespace)?.filter(Change::is_binding);
-        if end != self.end {
-            self.end = end;
+        if end != self.ending_change {
+            self.ending_change = end;
             self.excludes_old_releases = false;
         }
 
         // Keep old releases out. The operator's command does this too, but it may have been killed.
-        if self.end.is_some() && !self.excludes_old_releases {
+        if self.ending_change.is_some() && !self.excludes_old_releases {
             store.set_fenced(self.namespace, true)?;
             self.excludes_old_releases = true;
         }
@@ -168,25 +172,27 @@ impl Fences {
     }
 
     /// Makes the changes that have led to the namespace final, and returns them, the latest first.
-    fn finalize_origins(&self) -> Result<Vec<Change>, StoreError> {
+    fn finalize_past_changes(&self) -> Result<Vec<Change>, StoreError> {
         let store = &*self.store;
-        let mut origins = Vec::new();
+        let mut past_changes = Vec::new();
         let mut namespace = self.namespace;
 
         while let Some(origin) = configuration(store, namespace)? {
+            // A holder may enter the namespace this long before its fence. A reserve is taken
+            // earlier, so that it is ready if the store fails just before the fence.
             let lead = if self.is_for_reserve() { origin.reserve_lead() } else { origin.window };
-            origins.push(make_final(store, &origin, lead)?);
+            past_changes.push(make_final(store, &origin, lead)?);
             namespace = origin.replaces;
         }
-        Ok(origins)
+        Ok(past_changes)
     }
 
     /// Begins the wait of the next namespace, if the holder has to wait here until the tick `begins`.
     ///
     /// After the store has lost writes, both namespaces have a wait. A waiting holder does nothing
     /// else, so without this call the two would add up.
-    fn prepare_next(&self, begins: u64) {
-        let Some(end) = &self.end else { return };
+    fn prepare_next_namespace(&self, begins: u64) {
+        let Some(end) = &self.ending_change else { return };
         if self.is_for_reserve() {
             return;
         }
@@ -200,28 +206,35 @@ impl Fences {
 
     /// Whether a change that was last seen undecided has its fence before this tick.
     fn is_proposed_before(&self, tick: u64) -> bool {
-        let Some(change) = self.store.known().next(self.namespace) else { return false };
-        let is_undecided = self.end.is_none() && !change.is_aborted();
-        is_undecided && change.configuration.fence(&self.realm) < tick
+        let Some(change) = self.store.known().change_ending(self.namespace) else { return false };
+        let is_undecided = self.ending_change.is_none() && !change.is_aborted();
+        is_undecided && change.configuration.fence_tick(&self.realm) < tick
     }
 
-    fn is_older_than(&self, age: Duration) -> bool {
+    fn was_read_longer_ago_than(&self, age: Duration) -> bool {
         (self.store.wall().as_nanos() - self.refreshed_at.as_nanos()).abs() >= nanos(age)
     }
 
-    /// The fence, or the end of all windows of earlier namespaces with the same ids if that is later.
-    fn first_tick(&self, origins: &[Change]) -> Result<u64, StoreError> {
-        let Some(latest) = origins.first() else { return Ok(0) };
-        let mut first = latest.configuration.fence(&self.realm);
+    /// Returns the first tick that this namespace may grant, which is normally that of its fence.
+    ///
+    /// If a change has kept the layout, the old and the new namespace make the same ids. So the
+    /// result also lies after all old windows, and the old holders are made to read the change.
+    fn establish_first_tick(&self, past_changes: &[Change]) -> Result<u64, StoreError> {
+        let Some(latest) = past_changes.first() else { return Ok(0) };
+        let mut first = latest.configuration.fence_tick(&self.realm);
 
-        for change in origins.iter().take_while(|change| change.configuration.keeps_ids()) {
+        for change in
+            past_changes.iter().take_while(|change| change.configuration.keeps_id_format())
+        {
             let Configuration { replaces, old_wait, .. } = change.configuration;
             let reserve = self.store.fleet()?.reserve().map(|reserve| reserve.namespace(replaces));
             for namespace in [replaces].into_iter().chain(reserve) {
-                first = first.max(last_mark(&*self.store, namespace, change)?);
+                first = first.max(interrupt_and_read_last_mark(&*self.store, namespace, change)?);
             }
 
-            // The store may have forgotten the change, granted old windows, and forgotten those too.
+            // While the store had forgotten the change, it may have granted old windows past the
+            // fence. After a second loss, the marks above would not show them. So also wait for the
+            // longest old window, counted from the last loss.
             if change.was_forgotten() {
                 let written_back_at = UnixTime::from_nanos(change.restored.into());
                 let loss = self.store.last_loss(self.namespace)?.unwrap_or(written_back_at);
@@ -233,20 +246,20 @@ impl Fences {
 
     /// Fails if the change that ends the namespace has taken effect.
     fn check_not_over(&self, end: &Change) -> Result<(), StoreError> {
-        if self.store.wall() >= end.configuration.at { Err(end.replaced()) } else { Ok(()) }
+        if self.store.wall() >= end.configuration.at { Err(end.replaced_error()) } else { Ok(()) }
     }
 
     /// How many ticks from `from` on lie before the fence. Fails if there is none.
     pub(crate) fn ticks_left(&self, from: u64) -> Result<u64, StoreError> {
-        let Some(end) = &self.end else { return Ok(u64::MAX) };
-        let left = end.configuration.fence(&self.realm).saturating_sub(from);
-        if left == 0 { Err(end.replaced()) } else { Ok(left) }
+        let Some(end) = &self.ending_change else { return Ok(u64::MAX) };
+        let left = end.configuration.fence_tick(&self.realm).saturating_sub(from);
+        if left == 0 { Err(end.replaced_error()) } else { Ok(left) }
     }
 
     /// The part of a window that lies between the fences. Fails if there is none, or if the vote has
     /// excluded the block.
     pub(crate) fn cut(&self, window: Window, block: Block) -> Result<Window, StoreError> {
-        if let Some(origin) = self.origins.first()
+        if let Some(origin) = self.past_changes.first()
             && let Some(nodes) = &origin.configuration.nodes
             && !(nodes.contains(&block.first()) && nodes.contains(&block.last()))
         {
@@ -277,7 +290,7 @@ fn make_final(
         remedy.error(&store.place(), format!("has the configuration {number} of {replaces}, {why}"))
     };
 
-    advance(store, replaces, |change| {
+    advance_stage(store, replaces, |change| {
         let wanted_change =
             change.filter(|change| change.configuration.namespace == wanted.namespace);
         match wanted_change.map(|change| change.stage) {
@@ -294,13 +307,15 @@ fn make_final(
             return Err(refuse(Remedy::Wait, &why));
         }
 
-        // An old backup may have undone an abort. The old ids may then have grown into the range
-        // of the new ones, which begins after a gap.
+        // The ids of a new layout lie above all that the old one can make until `gap_ends`. If no
+        // process has followed by then, the change may have been aborted, and brought back by a
+        // restored backup. Old ids may since have grown into the new range.
         if wanted.ids.is_some_and(|ids| store.wall() >= ids.gap_ends) {
             let why = "but no process began it before its gap ended; run `idgen fleet abort`";
             return Err(refuse(Remedy::Abort, why));
         }
 
+        // Releases that know no votes would continue past the fence, so lock them out first.
         store.set_fenced(replaces, true)?;
         Ok(Stage::Final)
     })
@@ -312,12 +327,12 @@ impl FencedHold {
     /// If the process has too many open files, it cannot read a folder's notes, although renewals still
     /// work. A holder that knows of no change may then continue: it has not voted, so a commit takes
     /// its lock away.
-    fn refresh(&mut self) -> Result<(), StoreError> {
+    fn refresh_tolerating_file_limit(&mut self) -> Result<(), StoreError> {
         let Err(error) = self.fences.refresh() else { return Ok(()) };
 
-        let Fences { store, namespace, origins, .. } = &self.fences;
-        let knows_no_change = origins.is_empty()
-            && store.known().next(*namespace).is_none_or(|change| change.is_aborted());
+        let Fences { store, namespace, past_changes, .. } = &self.fences;
+        let knows_no_change = past_changes.is_empty()
+            && store.known().change_ending(*namespace).is_none_or(|change| change.is_aborted());
         let may_continue =
             self.kind == StoreKind::Folder && knows_no_change && error.is_limit_on_files();
         if may_continue { Ok(()) } else { Err(error) }
@@ -329,7 +344,7 @@ impl FencedHold {
 
         // At the fence, look whether the change was aborted, and keep the block in case it is.
         let is_at_fence = self.fences.ticks_left(from).is_err();
-        if is_at_fence && self.fences.is_older_than(FENCED_REFRESH) {
+        if is_at_fence && self.fences.was_read_longer_ago_than(FENCED_REFRESH) {
             self.fences.refresh()?;
             self.hold.keep()?;
         }
@@ -350,7 +365,7 @@ impl Hold for FencedHold {
     crate::forward_hold_queries!(hold);
 
     fn begins(&self) -> u64 {
-        let begins = match self.unchecked {
+        let begins = match self.unchecked_window {
             Some(window) => window.start(),
             None => self.hold.begins(),
         };
@@ -358,26 +373,28 @@ impl Hold for FencedHold {
     }
 
     fn grant(&mut self, ask: Ask) -> Result<Window, StoreError> {
-        let window = match self.unchecked {
+        let window = match self.unchecked_window {
             Some(window) => window,
             None => self.request_window(ask)?,
         };
 
-        // A change may have been committed meanwhile. The window is usable only after this check.
-        self.unchecked = Some(window);
-        self.refresh()?;
+        // A change may have been committed during the request, so read the notes before using the
+        // window. Save the window first: if the read fails, the next call must not request another.
+        self.unchecked_window = Some(window);
+        self.refresh_tolerating_file_limit()?;
         if self.kind == StoreKind::Folder {
-            // This checks that the record is still in place.
+            // If the folder was just removed, the missing notes looked like "no change". On a
+            // folder, `keep_resting` only checks the lock and the record, and so detects that.
             self.hold.keep_resting()?;
         }
 
-        self.unchecked = None;
+        self.unchecked_window = None;
         self.fences.cut(window, self.block())
     }
 
     fn keep(&mut self) -> Result<(), StoreError> {
         self.hold.keep()?;
-        if self.fences.is_older_than(IDLE_REFRESH) {
+        if self.fences.was_read_longer_ago_than(IDLE_REFRESH) {
             // No window depends on this refresh.
             let _ = self.fences.refresh();
         }
@@ -390,7 +407,11 @@ impl Hold for FencedHold {
 
     fn keep_resting(&mut self) -> Result<(), StoreError> {
         self.hold.keep_resting()?;
-        if self.fences.is_older_than(IDLE_REFRESH) { self.refresh() } else { Ok(()) }
+        if self.fences.was_read_longer_ago_than(IDLE_REFRESH) {
+            self.refresh_tolerating_file_limit()
+        } else {
+            Ok(())
+        }
     }
 
     fn release(self: Box<Self>, reached: u64) -> Result<(), StoreError> {

@@ -49,7 +49,7 @@ impl Side {
         }
     }
 
-    const fn in_use(has_moved: bool) -> Self {
+    const fn from_has_moved(has_moved: bool) -> Self {
         if has_moved { Self::Next } else { Self::First }
     }
 }
@@ -76,7 +76,7 @@ impl State {
     }
 
     const fn unpack(word: u64) -> Self {
-        Self { in_use: Side::in_use(word & 1 == 1), seal: word >> 1 }
+        Self { in_use: Side::from_has_moved(word & 1 == 1), seal: word >> 1 }
     }
 }
 
@@ -98,7 +98,7 @@ impl Following {
     /// # Errors
     /// If that store cannot be reached.
     pub fn is_sealed(&self) -> Result<bool, StoreError> {
-        Ok(self.has_moved() || self.read_seal()? != State::UNMOVED)
+        Ok(self.has_moved() || self.refresh_seal()? != State::UNMOVED)
     }
 
     /// Asks both stores whether the fleet has moved, and changes to the other store if it has.
@@ -108,27 +108,30 @@ impl Following {
     /// If the first store is sealed, and the next does not show the end of that move.
     pub fn follow(&self) -> Result<bool, StoreError> {
         // The store in use may have been shut down after the move. The other one can still tell.
-        let seen = self.read_seal().unwrap_or_else(|_| self.state());
-        let here = self.store(seen.in_use);
-        let there = self.store(seen.in_use.other());
+        let seen = self.refresh_seal().unwrap_or_else(|_| self.state());
+        let current_store = self.store(seen.in_use);
+        let other_store = self.store(seen.in_use.other());
 
         match self.has_arrived(seen) {
             Ok(true) => {
                 self.0.has_ever_moved.store(true, Ordering::Relaxed);
-                there.reopen();
+
+                // If the fleet is moving back, that store's client still remembers its old seal.
+                other_store.reopen();
                 self.replace_state(seen, State { in_use: seen.in_use.other(), seal: 0 });
             }
             // Without a sign of a move, a failure of the other store must not stop ids.
             _ if !seen.has_seal() => {}
-            // The next store's own error says where the fleet has gone from there.
+            // The next store is sealed, and the fleet has not come back to the first. It may have
+            // moved to a third store, which the error of the caller's request will name.
             _ if seen.in_use == Side::Next => {}
             Ok(false) => {
                 let why = format!(
                     "is sealed, and the fleet has not arrived at {}; wait for `idgen store move`, \
                      run it again if it was interrupted, or correct IDGEN_NEXT_STORE",
-                    there.place()
+                    other_store.place()
                 );
-                return Err(Remedy::FinishMove.error(&here.place(), why));
+                return Err(Remedy::FinishMove.error(&current_store.place(), why));
             }
             Err(error) => return Err(error),
         }
@@ -151,19 +154,21 @@ impl Following {
 
     /// Whether the other store shows the end of a move from the store in use.
     fn has_arrived(&self, seen: State) -> Result<bool, StoreError> {
-        let here = self.store(seen.in_use);
-        let there = self.store(seen.in_use.other());
+        let current_store = self.store(seen.in_use);
+        let other_store = self.store(seen.in_use.other());
 
-        if seen.has_seal() && there.note(&key_of_move(seen.seal))?.is_some() {
-            return Ok(!matches!(there.fleet()?.door, Door::Arriving { .. }));
+        // The move writes its note just before it opens the target, so check both.
+        if seen.has_seal() && other_store.note(&key_of_move(seen.seal))?.is_some() {
+            return Ok(!matches!(other_store.fleet()?.door, Door::Arriving { .. }));
         }
 
-        // The target also knows the source by its label, because a source can be cut off, or
-        // forget its seal and get another. That note cannot tell two moves apart.
+        // This process may never see the right seal: the source can be unreachable, or lose its
+        // seal and get another. So the target also has a note under the source's label. That note
+        // remains after a move back, so it is trusted only for the first move.
         if !self.has_ever_moved() {
-            for label in here.labels() {
-                if there.note(&key_of_source(&label))?.is_some() {
-                    return Ok(there.fleet()?.door == Door::Open);
+            for label in current_store.labels() {
+                if other_store.note(&key_of_source(&label))?.is_some() {
+                    return Ok(other_store.fleet()?.door == Door::Open);
                 }
             }
         }
@@ -171,7 +176,7 @@ impl Following {
     }
 
     /// Looks for a seal on the store in use, and returns the state.
-    fn read_seal(&self) -> Result<State, StoreError> {
+    fn refresh_seal(&self) -> Result<State, StoreError> {
         let old = self.state();
         if !old.has_seal()
             && let Door::Sealed { seal, .. } = self.store(old.in_use).fleet()?.door
@@ -206,7 +211,7 @@ impl Following {
         }
     }
 
-    fn present(&self) -> &dyn Store {
+    fn store_in_use(&self) -> &dyn Store {
         self.store(self.state().in_use)
     }
 
@@ -217,7 +222,8 @@ impl Following {
         wanted: Wanted,
         events: &dyn Fn(Event),
     ) -> Result<Box<dyn Hold>, StoreError> {
-        // This process may have taken the block on the source just before the move.
+        // If this process took the block just before the move, the target lists it as held.
+        // `acquire` would refuse it, but `resume` recognises this process as the holder.
         if let Wanted::This(block) = wanted
             && self.has_ever_moved()
             && let Some(hold) = self.store(side).resume(realm, block)?
@@ -238,13 +244,13 @@ impl Store for Following {
         events: &dyn Fn(Event),
     ) -> Result<Box<dyn Hold>, StoreError> {
         let has_moved = self.has_moved() || self.follow_patiently()?;
-        let mut side = Side::in_use(has_moved);
+        let mut side = Side::from_has_moved(has_moved);
 
         let hold = match self.acquire_on(side, realm, wanted, events) {
             Ok(hold) => hold,
             Err(error) => {
                 // The fleet may have moved during the request.
-                if Side::in_use(self.follow_patiently()?) == side {
+                if Side::from_has_moved(self.follow_patiently()?) == side {
                     return Err(error);
                 }
                 side = side.other();
@@ -257,34 +263,34 @@ impl Store for Following {
             realm: *realm,
             hold,
             side,
-            is_waiting: false,
+            awaits_window_after_move: false,
             polled_at: Duration::ZERO,
             is_starting: true,
         }))
     }
 
     fn nodes(&self, realm: &Realm) -> Result<Vec<NodeState>, StoreError> {
-        self.present().nodes(realm)
+        self.store_in_use().nodes(realm)
     }
 
     fn longest_window(&self) -> Duration {
-        self.present().longest_window()
+        self.store_in_use().longest_window()
     }
 
     fn longest_start(&self) -> Duration {
-        self.present().longest_start().max(self.0.from.longest_start())
+        self.store_in_use().longest_start().max(self.0.from.longest_start())
     }
 
     fn on_jump(&self) -> OnJump {
-        self.present().on_jump()
+        self.store_in_use().on_jump()
     }
 
     fn reserve(&self, realm: &Realm) -> Option<ReserveStore> {
-        self.present().reserve(realm)
+        self.store_in_use().reserve(realm)
     }
 
     fn changes(&self) -> Option<&dyn Changes> {
-        self.present().changes()
+        self.store_in_use().changes()
     }
 }
 
@@ -297,7 +303,7 @@ struct FollowingHold {
     /// The store that `hold` belongs to.
     side: Side,
     /// Whether it has had no window since a move.
-    is_waiting: bool,
+    awaits_window_after_move: bool,
     /// When the other store was last asked, by the monotonic clock.
     polled_at: Duration,
     /// Whether no window has been granted yet. A lease retries a failed renewal, but not a failed
@@ -312,6 +318,7 @@ impl FollowingHold {
         &mut self,
         request: impl Fn(&mut Self) -> Result<T, StoreError>,
     ) -> Result<T, StoreError> {
+        // Return early unless there is an error that a move could explain.
         let error = if self.is_store_outdated() {
             let place = self.stores.store(self.side).place();
             let to = self.stores.store(self.side.other()).place();
@@ -358,7 +365,7 @@ impl FollowingHold {
         } else {
             self.stores.follow()?
         };
-        Ok(Side::in_use(has_moved) != self.side)
+        Ok(Side::from_has_moved(has_moved) != self.side)
     }
 
     /// Takes the same block on the other store.
@@ -371,13 +378,15 @@ impl FollowingHold {
         })?;
 
         self.side = self.side.other();
-        self.is_waiting = true;
+        self.awaits_window_after_move = true;
         Ok(())
     }
 
-    fn grant_here(&mut self, ask: Ask) -> Result<Window, StoreError> {
-        // A generator drops its window when it gets a later one, so do not ask before that begins.
-        if self.is_waiting
+    fn grant_from_current_store(&mut self, ask: Ask) -> Result<Window, StoreError> {
+        // After a move, the new store's first window begins in the future. A generator drops its
+        // current window when it gets a later one, so asking now would stop ids early. On a server,
+        // `shown` returns the server's current tick.
+        if self.awaits_window_after_move
             && let Some(now) = self.hold.shown(0)?
             && now < self.hold.begins()
         {
@@ -387,7 +396,7 @@ impl FollowingHold {
 
         let window = self.hold.grant(ask)?;
         self.is_starting = false;
-        self.is_waiting = false;
+        self.awaits_window_after_move = false;
         Ok(window)
     }
 
@@ -417,7 +426,7 @@ impl Hold for FollowingHold {
     }
 
     fn grant(&mut self, ask: Ask) -> Result<Window, StoreError> {
-        self.request(|this| this.grant_here(ask))
+        self.request(|this| this.grant_from_current_store(ask))
     }
 
     fn keep(&mut self) -> Result<(), StoreError> {
@@ -438,7 +447,7 @@ impl Hold for FollowingHold {
         let block = hold.block();
 
         let released = hold.release(reached);
-        if released.is_err() && Side::in_use(stores.follow()?) != side {
+        if released.is_err() && Side::from_has_moved(stores.follow()?) != side {
             // The move has copied this holder. Taking its block and dropping it frees the block.
             return stores.store(side.other()).resume(&realm, block).map(drop);
         }

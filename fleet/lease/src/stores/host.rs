@@ -18,12 +18,12 @@ const MAX_HOST: usize = 200;
 
 impl Holder {
     /// This process.
-    pub(crate) fn here() -> Self {
+    pub(crate) fn this_process() -> Self {
         Self { host: host_name(), process: Some(std::process::id()) }
     }
 
     /// Parses a recorded name. A text that does not end in a process id counts as a host name.
-    pub(crate) fn read(text: &str) -> Self {
+    pub(crate) fn parse(text: &str) -> Self {
         if let Some((host, process)) = text.rsplit_once(':')
             && let Ok(process) = process.parse()
         {
@@ -81,12 +81,12 @@ mod tests {
 
     #[test]
     fn a_holder_is_read_as_it_is_written() {
-        let here = Holder::here();
-        assert_eq!(Holder::read(&here.to_string()), here);
-        assert_eq!(Holder::read(&here.as_lender()), here);
+        let here = Holder::this_process();
+        assert_eq!(Holder::parse(&here.to_string()), here);
+        assert_eq!(Holder::parse(&here.as_lender()), here);
         assert!(Holder::is_lender(&here.as_lender()) && !Holder::is_lender(&here.to_string()));
         let of_ipv6 = Holder { host: "fe80::1".into(), process: Some(7) };
-        assert_eq!(Holder::read("fe80::1:7"), of_ipv6);
-        assert_eq!(Holder::read("by hand"), Holder { host: "by hand".into(), process: None });
+        assert_eq!(Holder::parse("fe80::1:7"), of_ipv6);
+        assert_eq!(Holder::parse("by hand"), Holder { host: "by hand".into(), process: None });
     }
 }

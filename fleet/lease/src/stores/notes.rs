@@ -7,7 +7,7 @@
 //!
 //! | key | text |
 //! |---|---|
-//! | `next-HASH` | the [`State`] of the change that ends the namespace with this hash |
+//! | `next-HASH` | the [`StateNote`] of the change that ends the namespace with this hash |
 //! | `configuration-HASH` | the configuration that has this namespace; written before its state |
 //! | `recalled-HASH` | what a successor's file tells of the change that ends this namespace |
 //! | `retired-HASH` | the namespaces whose recalled changes lead to this one, so that a move finds them |
@@ -28,7 +28,9 @@ use crate::rules::configuration::{Ballot, Change, Configuration, Stage};
 use crate::rules::fleet_record::{FENCED, Fleet, PLAIN};
 use crate::rules::granted::GrantedNodes;
 use crate::rules::node::Node;
-use crate::rules::records::{Contents, Records, TRIES, check_open, contended, flag, put_note};
+use crate::rules::records::{
+    Contents, Records, TRIES, check_open, contention_error, flag, put_note,
+};
 use crate::{Block, Realm, Remedy, StoreError};
 
 /// The most characters of a reason that a ballot's note has room for.
@@ -43,11 +45,12 @@ pub(crate) const RECALLED: u64 = 0;
 /// A [`Change`] without its configuration, as its note has it.
 #[derive(Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
-struct State {
+struct StateNote {
     /// The namespace of the new configuration.
     next: String,
     serial: u64,
     stage: Stage,
+    /// When a process last wrote the change back after a loss, in Unix nanoseconds, or 0.
     restored: u64,
 }
 
@@ -59,16 +62,19 @@ fn state_text(change: &Change) -> String {
     let Change { stage, serial, restored, .. } = *change;
     let next = change.configuration.namespace.to_string();
     // Serializing cannot fail: the record consists of numbers and strings.
-    serde_json::to_string(&State { next, serial, stage, restored }).unwrap_or_default()
+    serde_json::to_string(&StateNote { next, serial, stage, restored }).unwrap_or_default()
 }
 
+/// Writes the notes that describe the new configuration of a change.
 fn put_configuration(store: &dyn Records, change: &Change) -> Result<(), StoreError> {
     let new = &change.configuration;
     if change.serial != RECALLED {
         return put_note(store, &key("configuration", new.namespace), &new.text());
     }
 
-    let mut names = retired(store, new.namespace)?;
+    // A recalled configuration is incomplete, and can replace several namespaces. So it is stored
+    // under each old namespace, and the new one gets a list of those.
+    let mut names = retired_namespaces(store, new.namespace)?;
     names.retain(|&name| name != new.replaces);
     names.push(new.replaces);
     let names: Vec<_> = names.iter().map(Name::as_str).collect();
@@ -79,7 +85,7 @@ fn put_configuration(store: &dyn Records, change: &Change) -> Result<(), StoreEr
 
 /// The namespaces whose recalled changes lead to this one. A word that is not a valid name cannot be a
 /// namespace, and is skipped.
-fn retired(store: &dyn Records, namespace: Name) -> Result<Vec<Name>, StoreError> {
+fn retired_namespaces(store: &dyn Records, namespace: Name) -> Result<Vec<Name>, StoreError> {
     let text = store.note(&key("retired", namespace))?.unwrap_or_default();
     Ok(text.split_whitespace().filter_map(|name| Name::try_new(name).ok()).collect())
 }
@@ -95,13 +101,13 @@ pub(crate) fn lineage(store: &dyn Records, namespace: Name) -> Result<Vec<Name>,
         names.push(name);
         if Configuration::is_namespace(name) {
             unread.extend(configuration(store, name)?.map(|origin| origin.replaces));
-            unread.extend(retired(store, name)?);
+            unread.extend(retired_namespaces(store, name)?);
         }
     }
     Ok(names)
 }
 
-fn unreadable(store: &dyn Records, namespace: Name) -> StoreError {
+fn unreadable_change_error(store: &dyn Records, namespace: Name) -> StoreError {
     let why = format!("has a change of {namespace} whose record cannot be read; update idgen");
     StoreError::fleet(&store.place(), why)
 }
@@ -111,8 +117,8 @@ pub(crate) fn configuration(
     store: &dyn Records,
     namespace: Name,
 ) -> Result<Option<Configuration>, StoreError> {
-    if let Some(known) = store.known().origin(namespace) {
-        return Ok(Some(known.configuration));
+    if let Some(remembered) = store.known().change_beginning(namespace) {
+        return Ok(Some(remembered.configuration));
     }
     if !Configuration::is_namespace(namespace) {
         return Ok(None);
@@ -125,7 +131,9 @@ fn stored_configuration(
     namespace: Name,
 ) -> Result<Option<Configuration>, StoreError> {
     let Some(text) = store.note(&key("configuration", namespace))? else { return Ok(None) };
-    Configuration::parse(namespace, &text).map(Some).ok_or_else(|| unreadable(store, namespace))
+    Configuration::parse(namespace, &text)
+        .map(Some)
+        .ok_or_else(|| unreadable_change_error(store, namespace))
 }
 
 /// The change that ends this namespace, as the store has it. Writes nothing.
@@ -139,15 +147,15 @@ pub(crate) fn stored_change(
     }
 }
 
-/// Parses the text of a [`State`], and reads its configuration. Returns `None` if the store has lost
+/// Parses the text of a [`StateNote`], and reads its configuration. Returns `None` if the store has lost
 /// that configuration.
 fn change_from_state(
     store: &dyn Records,
     namespace: Name,
     text: &str,
 ) -> Result<Option<Change>, StoreError> {
-    let broken = || unreadable(store, namespace);
-    let State { next, serial, stage, restored } =
+    let broken = || unreadable_change_error(store, namespace);
+    let StateNote { next, serial, stage, restored } =
         serde_json::from_str(text).map_err(|_| broken())?;
     let next = Name::try_new(&next).map_err(|_| broken())?;
 
@@ -185,8 +193,9 @@ pub(crate) fn replace_change(
         // Another process has written a whole change meanwhile.
         Some(text) if change_from_state(store, replaces, &text)?.is_some() => false,
         Some(text) => {
-            // Here the configuration comes last. Otherwise it would make the leftover state valid
-            // again, and that state does not tell of the loss.
+            // A failover has left a state without its configuration. Writing the configuration
+            // first would make that old state valid again, and readers would not learn that the
+            // store had lost the change. So here the state is replaced first.
             let is_replaced = replace_state(Some(&text))?;
             if is_replaced {
                 put_configuration(store, new)?;
@@ -208,13 +217,15 @@ pub(crate) fn sync_change(
     namespace: Name,
 ) -> Result<Option<Change>, StoreError> {
     for _ in 0..TRIES {
-        // Read this process's memory before the store. If it still has the later state, the store
-        // must have lost that.
-        let known = store.known().next(namespace).filter(|change| change.stage != Stage::Voting);
+        // Read this process's memory before the store. In the other order, another thread could
+        // advance the change in between, and the store would seem to have lost that. An undecided
+        // proposal is left out, because the operator's command writes it back itself.
+        let remembered =
+            store.known().change_ending(namespace).filter(|change| change.stage != Stage::Voting);
         let stored = stored_change(store, namespace)?;
 
-        if let (Some(known), Some(stored)) = (&known, &stored)
-            && are_conflicting(known, stored)
+        if let (Some(remembered), Some(stored)) = (&remembered, &stored)
+            && are_conflicting(remembered, stored)
         {
             let why = format!(
                 "has forgotten the change of {namespace} that this process follows, and has made \
@@ -223,9 +234,10 @@ pub(crate) fn sync_change(
             return Err(Remedy::Redeploy.error(&store.place(), why));
         }
 
-        let is_ahead_of_store =
-            |known: &Change| stored.as_ref().is_none_or(|stored| known.rank() > stored.rank());
-        let Some(forgotten) = known.filter(is_ahead_of_store) else {
+        let is_ahead_of_store = |remembered: &Change| {
+            stored.as_ref().is_none_or(|stored| remembered.rank() > stored.rank())
+        };
+        let Some(forgotten) = remembered.filter(is_ahead_of_store) else {
             if let Some(change) = &stored {
                 store.known().remember(change);
             }
@@ -233,11 +245,11 @@ pub(crate) fn sync_change(
         };
 
         check_open(store)?;
-        if replace_change(store, stored.as_ref(), &written_back(store, forgotten))? {
-            return Ok(store.known().next(namespace));
+        if replace_change(store, stored.as_ref(), &marked_as_forgotten(store, forgotten))? {
+            return Ok(store.known().change_ending(namespace));
         }
     }
-    Err(contended(store))
+    Err(contention_error(store))
 }
 
 /// Whether two different changes of one namespace have both become final. A recalled change lacks
@@ -255,7 +267,8 @@ pub(crate) fn learn_origin(store: &dyn Records, namespace: Name) -> Result<(), S
     Ok(())
 }
 
-/// See [`Changes::recall`](crate::change::Changes::recall).
+/// Rebuilds a voted change of the layout from the process's configuration file, and writes it to
+/// the store if that has lost the vote.
 pub(crate) fn recall(store: &dyn Records, succession: &Succession) -> Result<(), StoreError> {
     for configuration in Configuration::recalled(succession, store.own_window()) {
         if !has_lost_vote(store, &configuration)? {
@@ -284,7 +297,8 @@ fn has_lost_vote(store: &dyn Records, voted: &Configuration) -> Result<bool, Sto
         return Ok(false);
     }
 
-    // A store that has been intact since before the change has not voted for it.
+    // If the old namespace is in use and has had no loss since the time of the change, the store
+    // cannot have forgotten the vote. It never held one.
     let is_intact =
         |old: Contents| old.last_loss.is_none_or(|loss| loss < at) && !old.nodes.is_empty();
     Ok(!store.contents(replaces)?.is_some_and(is_intact))
@@ -294,19 +308,19 @@ fn has_lost_vote(store: &dyn Records, voted: &Configuration) -> Result<bool, Sto
 ///
 /// Every start in a later namespace needs that mark. So if there are many records, the first start
 /// leaves a note. The note is valid until the store forgets the change.
-pub(crate) fn last_mark(
+pub(crate) fn interrupt_and_read_last_mark(
     store: &dyn Records,
     namespace: Name,
     change: &Change,
 ) -> Result<u64, StoreError> {
     let key = key("ended", namespace);
     let Change { serial, restored, .. } = change;
-    let about = format!("{serial} {restored} ");
+    let version_prefix = format!("{serial} {restored} ");
 
     // The note is only a cache, so an outdated or malformed one is ignored.
     let old = store.note(&key)?;
     if let Some(text) = &old
-        && let Some(mark) = text.strip_prefix(&about)
+        && let Some(mark) = text.strip_prefix(&version_prefix)
         && let Ok(mark) = mark.parse()
     {
         return Ok(mark);
@@ -318,19 +332,21 @@ pub(crate) fn last_mark(
 
     // A folder gets no note, because its two copies can lose their files separately.
     if !contents.is_from_folder() && contents.nodes.len() > MANY_RECORDS {
-        store.replace_note(&key, old.as_deref(), &format!("{about}{mark}"))?;
+        store.replace_note(&key, old.as_deref(), &format!("{version_prefix}{mark}"))?;
     }
     Ok(mark)
 }
 
 /// Marks a change as one that the store had forgotten.
-pub(crate) fn written_back(store: &dyn Records, change: Change) -> Change {
+pub(crate) fn marked_as_forgotten(store: &dyn Records, change: Change) -> Change {
     let nanos = u64::try_from(store.wall().as_nanos()).unwrap_or(0);
+
+    // Readers detect a new loss by a new value, so it must grow even if the clock is behind.
     Change { restored: nanos.max(change.restored + 1), ..change }
 }
 
 /// Gives the change that ends a namespace the stage that `decide` returns, by compare-and-set.
-pub(crate) fn advance(
+pub(crate) fn advance_stage(
     store: &dyn Records,
     namespace: Name,
     decide: impl Fn(Option<&Change>) -> Result<Stage, StoreError>,
@@ -338,6 +354,8 @@ pub(crate) fn advance(
     for _ in 0..TRIES {
         let old = sync_change(store, namespace)?;
         let stage = decide(old.as_ref())?;
+
+        // Not reached in practice: each caller's `decide` fails if there is no change.
         let Some(old) = old else { break };
 
         let new = Change { stage, ..old.clone() };
@@ -345,7 +363,7 @@ pub(crate) fn advance(
             return Ok(new);
         }
     }
-    Err(contended(store))
+    Err(contention_error(store))
 }
 
 /// The format that a namespace needs in this fleet. One that ends at a fence must keep old releases out.
@@ -383,7 +401,7 @@ pub(crate) fn check_format_has_reason(
 pub(crate) fn copy(from: &dyn Records, to: &dyn Records, name: Name) -> Result<(), StoreError> {
     for name in lineage(from, name)? {
         if let Some(change) = stored_change(from, name)?
-            && stored_change(to, name)?.is_none_or(|present| present.rank() <= change.rank())
+            && stored_change(to, name)?.is_none_or(|in_target| in_target.rank() <= change.rank())
         {
             put_configuration(to, &change)?;
             put_note(to, &key("next", name), &state_text(&change))?;
@@ -392,7 +410,7 @@ pub(crate) fn copy(from: &dyn Records, to: &dyn Records, name: Name) -> Result<(
     Ok(())
 }
 
-/// See [`Changes::usual_nodes`](crate::change::Changes::usual_nodes).
+/// The node ids that the store grants, without those that it sets aside for outages.
 pub(crate) fn usual_nodes(
     store: &dyn Records,
     realm: &Realm,
@@ -411,7 +429,7 @@ fn ballot_key(namespace: Name, node: u64) -> String {
     format!("{}-{node}", key("vote", namespace))
 }
 
-/// See [`Changes::cast`](crate::change::Changes::cast).
+/// Records the ballot of the holder of this block.
 pub(crate) fn cast(
     store: &dyn Records,
     namespace: Name,

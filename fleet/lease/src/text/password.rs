@@ -110,6 +110,8 @@ fn secrets(address: &str) -> Vec<Secret> {
 /// Finds the password in front of the host.
 fn secret_login(address: &str) -> Option<Secret> {
     let colon = address.find(':')?;
+
+    // SQLite has no login, and its path may contain an `@`.
     if address.starts_with("sqlite:") {
         return None;
     }
@@ -162,22 +164,25 @@ fn start_of_options(text: &str) -> usize {
 
 /// Returns the option whose `=` is at the byte `equals`, if its name says that it is secret.
 fn secret_option(address: &str, equals: usize) -> Option<Secret> {
-    let named = address[..equals].trim_end();
-    let before = named.trim_end_matches(is_in_name);
-    let name = named[before.len()..].to_ascii_lowercase();
+    let up_to_name = address[..equals].trim_end();
+    let before = up_to_name.trim_end_matches(is_in_name);
+    let name = up_to_name[before.len()..].to_ascii_lowercase();
     if !is_secret_name(&name) {
         return None;
     }
 
     let start = address.len() - address[equals + 1..].trim_start().len();
-    let unquoted = start + quoted_length(&address[start..]);
+    let after_quotes = start + quoted_length(&address[start..]);
 
     // A separator ends the value only if another option follows. Otherwise it may be part of the
     // password.
     let end_at = |&separator: &char| {
-        let mut ends = address[unquoted..].match_indices(separator).map(|(at, _)| unquoted + at);
+        let mut ends =
+            address[after_quotes..].match_indices(separator).map(|(at, _)| after_quotes + at);
         ends.find(|&end| starts_with_option(&address[end + 1..], separator))
     };
+
+    // If several separators are possible, take the longest value, which hides the most.
     let end = separators_after(before).iter().filter_map(end_at).max().unwrap_or(address.len());
 
     Some(Secret { value: start..end, whole: before.len()..address.len().min(end + 1) })

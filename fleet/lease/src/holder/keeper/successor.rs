@@ -31,21 +31,21 @@ enum Answer {
 }
 
 impl<G: ErasedGenerator + 'static> LeaseState<G> {
-    /// Returns the period that is in force. If it has just begun, reports it, and frees the node
-    /// ids of earlier ones.
-    pub(super) fn announce_period(&self) -> &Period {
-        if self.upcoming().is_some() {
+    /// Switches to the next period if its fence has come, and returns the period that is in force.
+    /// If that has just begun, reports it, and frees the node ids of earlier ones.
+    pub(super) fn advance_period(&self) -> &Period {
+        if self.upcoming_period().is_some() {
             self.switch_if_due(ReserveUse::Never);
         }
 
-        let period = self.present();
+        let period = self.current_period();
         let lease = &period.lease;
         if period.is_announced.swap(true, Ordering::Relaxed) {
             return period;
         }
 
         // The first configuration began with no change, so there is nothing to report.
-        let Some(Change { configuration, .. }) = lease.origin() else { return period };
+        let Some(Change { configuration, .. }) = lease.beginning_change() else { return period };
         lease.report(&Event::Configured {
             number: configuration.number,
             namespace: configuration.namespace,
@@ -54,44 +54,49 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
         });
 
         // Events were suppressed while the period was being prepared, so report them now.
-        let earlier = || self.periods.iter().filter(|other| other.lease.order < lease.order);
+        let earlier_periods = || {
+            self.periods
+                .iter()
+                .filter(|other| other.lease.changes_followed < lease.changes_followed)
+        };
         if let Some(node) = period.node() {
-            let has_switched = earlier().next().is_some();
+            let has_switched = earlier_periods().next().is_some();
             if has_switched && let Some((block, term)) = node.held() {
                 lease.report(&Event::Acquired { block, term });
             }
-            let start = configuration.fence(&lease.realm).max(node.first);
+            let start = configuration.fence_tick(&lease.realm).max(node.first);
             lease.report(&Event::Granted { start, end: node.end() });
         }
 
         // An idle lease must renew its windows again.
         self.rest().interrupt();
         self.notify_new_window();
-        earlier().for_each(|old| self.release_period(old));
+        earlier_periods().for_each(|old| self.release_period(old));
         period
     }
 
     /// Whether more ids can come although the namespace ends at a fence. That is so if the lease can
     /// switch to the new configuration, or if the fence is still ahead.
-    pub(super) fn expects_ids(&self, lease: &Lease) -> bool {
-        lease.change().is_some_and(|Change { configuration, .. }| {
+    pub(super) fn can_continue_despite_change(&self, lease: &Lease) -> bool {
+        lease.ending_change().is_some_and(|Change { configuration, .. }| {
             lease.for_configuration(&configuration).is_ok()
-                || self.line().now() < configuration.fence(&lease.realm)
+                || self.line().now() < configuration.fence_tick(&lease.realm)
         })
     }
 
     /// Votes on the change that the store has shown, and follows it when it is due.
     pub(super) fn vote_and_follow(&self, period: &Period) {
         let Some(store) = period.lease.store.changes() else { return };
-        let change = period.lease.change().filter(|change| !change.is_aborted());
+        let change = period.lease.ending_change().filter(|change| !change.is_aborted());
         if self.health().is_good() {
             // After a failure, the next round tries again.
             let _ = self.vote(period, store, change.as_ref());
         }
 
-        // If the lease cannot have the new configuration, its ballot gives the reason.
+        // Follow a committed change, unless the next period has its node id already. If the lease
+        // cannot have the new configuration, its ballot has reported that error.
         if let Some(change) = change.filter(Change::is_binding)
-            && self.upcoming().and_then(Period::node).is_none()
+            && self.upcoming_period().and_then(Period::node).is_none()
             && let Ok(next) = period.lease.for_configuration(&change.configuration)
         {
             self.follow(period, store, &change, next);
@@ -109,13 +114,14 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
         let lease = &period.lease;
         let last_ballot = &self.process.here().last_ballot;
         let held = period.node().and_then(|node| node.held());
-        let origin = lease.origin();
+        let origin = lease.beginning_change();
         let Some((block, term)) = held else { return Ok(()) };
-        let Some(about) = change.or(origin.as_ref()) else { return Ok(()) };
+        let Some(subject) = change.or(origin.as_ref()) else { return Ok(()) };
 
         // If the store has lost the change and a process has written it back, `restored` differs. The
         // ballot was lost too, and is cast again.
-        let hash = fingerprint((about.serial, about.restored, lease.order, block, term));
+        let hash =
+            fingerprint((subject.serial, subject.restored, lease.changes_followed, block, term));
         if last_ballot.load(Ordering::Relaxed) == hash {
             return Ok(());
         }
@@ -130,7 +136,7 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
         let is_yes = matches!(answer, Answer::Yes(_));
         let (Answer::Yes(reason) | Answer::No(reason)) = answer;
 
-        let ballot = Ballot { is_yes, reason, about: (about.serial, term) };
+        let ballot = Ballot { is_yes, reason, about: (subject.serial, term) };
         store.cast(lease.realm.namespace(), block, &ballot)?;
         last_ballot.store(hash, Ordering::Relaxed);
 
@@ -155,7 +161,7 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
         };
 
         // The node ids outside the reserve that the new configuration keeps.
-        let nodes = new.share(&store.usual_nodes(&lease.realm)?);
+        let nodes = new.kept_nodes(&store.usual_nodes(&lease.realm)?);
         let block = match fitting_block(&lease, &nodes) {
             Ok(block) => block,
             Err(why) => return Ok(Answer::No(why)),
@@ -163,13 +169,14 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
 
         // Build a generator on trial, and check that its renewals fit the new length of a window.
         let reach = Reach::of(lease.realm.scheme().timebase, new.window);
-        let tried = match self.generators.build(&lease, block) {
-            // The new epoch may still lie in the future.
+        let trial = match self.generators.build(&lease, block) {
+            // The new epoch may still lie in the future. That error is gone by the time of the
+            // change.
             Err(LeaseError::Build(error)) if matches!(*error, BuildError::Time(_)) => Ok(()),
             Err(error) => Err(error),
-            Ok(built) => intervals(&lease, built.line(), reach).map(drop),
+            Ok(generator) => intervals(&lease, generator.line(), reach).map(drop),
         };
-        if let Err(error) = tried {
+        if let Err(error) = trial {
             return Ok(Answer::No(error.to_string()));
         }
 
@@ -184,17 +191,19 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
     fn follow(&self, period: &Period, store: &dyn Changes, change: &Change, next: Lease) {
         let new = &change.configuration;
         let lease = &period.lease;
-        let built = self.generators.current();
-        if built.order() != lease.order {
+        let generator = self.generators.current();
+        if generator.order() != lease.changes_followed {
             return; // a caller has just turned to the next period
         }
 
-        let now = built.line().now();
-        // This long before the fence, the old window already extends to it. The store can then grant
-        // the first new window.
-        let early = lease.longest_window().min(new.window) / 3;
-        if is_fence_within(early, lease, new, now) {
-            let next = Lease { early, is_quiet: true, ..next };
+        let now = generator.line().now();
+
+        // Take the new node id a third of a window before the fence. A lease renews when half of
+        // its window is left, so by then the old window extends to the fence, and needs no more
+        // renewals.
+        let request_lead = lease.longest_window().min(new.window) / 3;
+        if is_fence_within(request_lead, lease, new, now) {
+            let next = Lease { request_lead, is_quiet: true, ..next };
             self.take_next_node(period, store, change, next, now);
         } else if self.health().is_good() {
             self.prepare_namespace(period, store, change, &next, now);
@@ -233,6 +242,8 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
     /// the fence.
     fn prepare_reserve(&self, lease: &Lease, new: &Configuration, next: Lease, now: u64) {
         let Some(reserve) = self.reserve_health() else { return };
+
+        // A process that has no reserve now needs no replacement.
         if reserve.block.is_none() {
             return;
         }
@@ -245,8 +256,13 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
         let Some(time) = lease.realm.dated(now).time else { return };
         let Some(new_tick) = next.realm.tick_at(time) else { return };
 
-        let next = self.period_of(next);
-        next.reserve().keep(&next.lease, &self.generators, new_tick, FirstAttempt::Immediate);
+        let next = self.get_or_add_period(next);
+        next.reserve().extend_if_due(
+            &next.lease,
+            &self.generators,
+            new_tick,
+            FirstAttempt::Immediate,
+        );
     }
 
     /// Takes a node id in the new namespace. Callers switch to it at the fence.
@@ -260,17 +276,17 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
     ) {
         let new = &change.configuration;
         let lease = &period.lease;
-        let has_fence_passed = now >= new.fence(&lease.realm);
+        let has_fence_passed = now >= new.fence_tick(&lease.realm);
 
-        // After a pause, the old record may extend past the fence. Other processes would wait for
-        // its end, so release it.
+        // If this process was suspended, it may have missed the commit, and its recorded window may
+        // extend past the fence. The new namespace would wait for that window, so give it back.
         if has_fence_passed && let Some(node) = period.node() {
             node.release(lease, &self.generators);
         }
 
         match LeasedNode::begin(next, &self.generators, &self.generators.switch.is_closed) {
             Ok((next, node)) => {
-                self.install(self.period_of(next), node);
+                self.install(self.get_or_add_period(next), node);
                 self.report_healthy();
                 self.notify_new_window();
             }
@@ -278,7 +294,7 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
             Err(_) if !has_fence_passed => {}
             // The settings do not fit, so report the change itself: its error says what to deploy.
             Err(_) if matches!(self.can_follow(lease, store, new), Ok(Answer::No(_))) => {
-                let error = Arc::new(change.replaced());
+                let error = Arc::new(change.replaced_error());
                 let before = self.set_health(Health::Homeless { error: Arc::clone(&error) });
                 if before.is_good() {
                     lease.report(&Event::Failed { error });

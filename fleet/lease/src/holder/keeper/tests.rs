@@ -88,7 +88,7 @@ fn a_dropped_generator_gets_no_other_node_id() {
     let folder = tempfile::tempdir().unwrap();
     let (state, events) = dropped_at(&folder, |event| matches!(event, Event::Acquired { .. }));
     state.keep(); // dropped during this call
-    assert!(state.present().node().unwrap().is_abandoned(), "it took another node id");
+    assert!(state.current_period().node().unwrap().is_abandoned(), "it took another node id");
     state.keep(); // dropped before this call
     let events = events.lock().unwrap();
     assert!(events.len() == 1 && events[0].starts_with("Acquired"), "{events:?}");
@@ -174,7 +174,7 @@ fn a_window_that_comes_after_abandoning_is_not_given_back() {
     let granted = |event: &Event| matches!(event, Event::Granted { .. });
     let (state, events) = ended_at(&folder, granted, LeaseState::abandon);
     state.keep();
-    assert!(state.present().node().unwrap().is_abandoned());
+    assert!(state.current_period().node().unwrap().is_abandoned());
     let events = events.lock().unwrap();
     assert!(events.last().unwrap().starts_with("Granted"), "{events:?}");
     let nodes = state.lease().store.nodes(&state.lease().realm).unwrap();
@@ -207,7 +207,7 @@ fn ended_at(
             end(&kept);
         }
     }));
-    state.present().node().unwrap().abandon(&state.generators);
+    state.current_period().node().unwrap().abandon(&state.generators);
     *kept.lock().unwrap() = Some(Arc::downgrade(&state));
     events.lock().unwrap().clear();
     (state, events)
@@ -220,7 +220,7 @@ fn ended_at(
 fn a_child_goes_on_and_tells_its_health_whatever_is_locked() {
     let folder = tempfile::tempdir().unwrap();
     let state = begun(lease(&folder).node(7));
-    let node = state.present().node().unwrap();
+    let node = state.current_period().node().unwrap();
     let parent = state.process.here();
     let hold = lock(&node.hold);
     let health = lock(&parent.health);

@@ -16,7 +16,7 @@ use idgen_core::generator::{ErasedGenerator, Generator};
 use idgen_core::{FillError, GenerateError, Id, Stall};
 
 use super::Leased;
-use super::stalls::typed;
+use super::stalls::id_from_word;
 
 impl<G: Generator + ErasedGenerator + 'static> Leased<G> {
     /// [`generate`](Generator::generate) for any async runtime. It never blocks the thread.
@@ -45,7 +45,7 @@ impl<G: Generator + ErasedGenerator + 'static> Leased<G> {
             // The box keeps the future small for calls that need not wait.
             Err(_) => {
                 let served = Box::pin(self.wait_in_queue(Wants::One, G::try_generate)).await?;
-                Ok(served.or_given(typed))
+                Ok(served.or_given(id_from_word))
             }
         }
     }
@@ -57,7 +57,7 @@ impl<G: Generator + ErasedGenerator + 'static> Leased<G> {
     /// # Errors
     /// Those of `fill`, after the same `max_wait`.
     pub async fn fill_async(&self, out: &mut [Id<G::Scheme>]) -> Result<(), FillError> {
-        self.fill_all_async(out, G::try_fill, typed).await
+        self.fill_all_async(out, G::try_fill, id_from_word).await
     }
 }
 
@@ -124,7 +124,7 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
         let wants = Wants::of(out.len());
         let served =
             self.wait_in_queue_within(wants, max_wait, |ids| ids.try_fill_words(out)).await;
-        Ok(served.map_err(|error| self.explained(error))?.fill(out, identity))
+        Ok(served.map_err(|error| self.with_reason(error))?.fill(out, identity))
     }
 
     /// Waits in the queue until the caller is served, the lease is closed, or `max_wait` has passed.
@@ -133,8 +133,8 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
         wants: Wants,
         attempt: impl FnMut(&G) -> Result<R, Stall>,
     ) -> Result<Served<R>, GenerateError> {
-        let served = self.wait_in_queue_within(wants, self.max_wait(), attempt).await;
-        served.map_err(|error| self.give_up(error))
+        let served = self.wait_in_queue_within(wants, self.wait_limit(), attempt).await;
+        served.map_err(|error| self.report_failure(error))
     }
 
     async fn wait_in_queue_within<R>(
@@ -147,13 +147,15 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
         // pause gets the signal's count from before the attempt, and ends if the count has changed.
         let changed = &self.state().changed;
         let mut seen = changed.count();
-        let stall = match self.attempt(&mut attempt) {
+        let stall = match self.try_generators(&mut attempt) {
             Ok(made) => return Ok(Served::Own(made)),
             Err(stall) => stall,
         };
 
         let pause = |at_most| changed.pause(mem::replace(&mut seen, changed.count()), at_most);
         let timer = Timer { clock: SystemClock, pause, timebase: self.scheme().timebase };
-        self.call(wants, stall, max_wait).wait(timer, || self.attempt(&mut attempt)).await
+        self.queued_call(wants, stall, max_wait)
+            .wait(timer, || self.try_generators(&mut attempt))
+            .await
     }
 }

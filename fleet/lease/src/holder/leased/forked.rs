@@ -24,14 +24,15 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
     /// in all other processes.
     pub(super) fn health_of_new_child(&self) -> Option<Health> {
         let state = self.state();
-        let is_new = || state.is_inherited() && state.health().is_good() && !self.is_closed();
+        let is_new =
+            || state.uses_parents_generator() && state.health().is_good() && !self.is_closed();
         if !is_new() {
             return None;
         }
 
         // If the thread cannot be started, the next call tries again.
-        let is_kept = state.lease().has_keeper && state.start_keeper().is_ok();
-        if is_kept && !state.process.here().was_probed.swap(true, Ordering::Relaxed) {
+        let is_keeper_running = state.lease().has_keeper && state.start_keeper().is_ok();
+        if is_keeper_running && !state.process.here().was_probed.swap(true, Ordering::Relaxed) {
             let end = SystemClock.monotonic() + FIRST_WAIT;
             while is_new() && SystemClock.monotonic() < end {
                 SystemClock.wait(POLL);

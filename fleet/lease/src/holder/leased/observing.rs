@@ -68,7 +68,9 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
         scheme: Option<&Scheme>,
     ) -> Result<(), WindowError> {
         let guard = self.state().generators.switch.lock();
-        if scheme.is_some_and(|scheme| !self.state().generators.current().counts_in(scheme)) {
+        if scheme.is_some_and(|scheme| {
+            !self.state().generators.current().has_layout_and_timebase_of(scheme)
+        }) {
             return Ok(());
         }
 

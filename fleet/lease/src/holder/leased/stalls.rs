@@ -42,39 +42,41 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
     /// that has no window either, switches to the reserve or to the next configuration, and wakes
     /// the keeper thread.
     #[cold]
-    fn try_successors<R>(
+    fn retry_after_stall<R>(
         &self,
         stall: Stall,
         mut attempt: impl FnMut(&G) -> Result<R, Stall>,
     ) -> Result<R, Stall> {
-        let has_others = self.state().generators.switch.generators().nth(1).is_some();
+        let has_other_generators = self.state().generators.switch.generators().nth(1).is_some();
         let may_switch_help = |stall: &Stall| match stall {
             Stall::WindowEnded { .. } => true,
             // A clone that was idle for long may still refer to a layout that has ended since.
-            Stall::LayoutEnded { .. } => has_others,
+            Stall::LayoutEnded { .. } => has_other_generators,
             _ => false,
         };
         if !may_switch_help(&stall) || self.is_closed() {
             return Err(stall);
         }
 
-        let mut tried = Err(stall);
-        if has_others {
+        // The reserve and the next configuration each have a generator of their own. So a lease
+        // with only one has nothing to switch to.
+        let mut outcome = Err(stall);
+        if has_other_generators {
             let mut try_current = || {
                 self.cursor.move_to(LeaseState::generator);
                 attempt(self.state().generator())
             };
 
             // Another thread may have switched already. The keeper then has nothing to do.
-            tried = try_current();
-            if !tried.as_ref().is_err_and(may_switch_help) {
-                return tried;
+            outcome = try_current();
+            if !outcome.as_ref().is_err_and(may_switch_help) {
+                return outcome;
             }
 
             for _ in 1..TRIES {
                 let has_window = self.state().switch_if_due(ReserveUse::IfNoWindow);
-                tried = try_current();
-                let is_worth_retry = has_window && tried.as_ref().is_err_and(may_switch_help);
+                outcome = try_current();
+                let is_worth_retry = has_window && outcome.as_ref().is_err_and(may_switch_help);
                 if !is_worth_retry {
                     break;
                 }
@@ -82,11 +84,11 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
         }
 
         #[cfg(feature = "tracing")]
-        if matches!(tried, Err(Stall::WindowEnded { .. })) {
+        if matches!(outcome, Err(Stall::WindowEnded { .. })) {
             self.state().calls.lacks_window(&self.state().lease().realm);
         }
         self.ask_for_window();
-        tried
+        outcome
     }
 
     /// Ends the lease's rest, and wakes the keeper thread.
@@ -103,26 +105,26 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
         }
     }
 
-    /// Like `try_successors`, for calls that make only one attempt, such as `try_generate`.
+    /// Like `retry_after_stall`, for calls that make only one attempt, such as `try_generate`.
     ///
     /// With [`Idle::Auto`], an idle lease stops renewing its window, but that must not make these
     /// calls fail. So if the lease has been idle, this method waits for the next window, and keeps
     /// the lease renewing from then on.
     #[cold]
     #[inline(never)]
-    pub(super) fn try_successors_once<R>(
+    pub(super) fn retry_for_nonblocking_call<R>(
         &self,
         stall: Stall,
         mut attempt: impl FnMut(&G) -> Result<R, Stall>,
     ) -> Result<R, Stall> {
-        let tried = self.try_successors(stall, &mut attempt);
+        let outcome = self.retry_after_stall(stall, &mut attempt);
         let lease = self.state().lease();
-        let is_caused_by_rest = matches!(tried, Err(Stall::WindowEnded { .. }))
+        let is_caused_by_rest = matches!(outcome, Err(Stall::WindowEnded { .. }))
             && lease.idle == Idle::Auto
             && !self.is_closed()
             && self.state().rest().has_rested();
         if !is_caused_by_rest {
-            return tried;
+            return outcome;
         }
 
         self.never_rest();
@@ -131,11 +133,11 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
     }
 
     /// Tries this clone's cached generator and then the current one, without waiting.
-    pub(super) fn attempt<R>(
+    pub(super) fn try_generators<R>(
         &self,
         mut attempt: impl FnMut(&G) -> Result<R, Stall>,
     ) -> Result<R, Stall> {
-        attempt(self.generator()).or_else(|stall| self.try_successors(stall, attempt))
+        attempt(self.generator()).or_else(|stall| self.retry_after_stall(stall, attempt))
     }
 
     /// The slow path of a blocking call for one id. `from_word` converts the id if another caller in
@@ -148,12 +150,12 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
         attempt: impl Fn(&G) -> Result<R, Stall>,
         from_word: fn(u128) -> R,
     ) -> Result<R, GenerateError> {
-        let stall = match self.try_successors(stall, &attempt) {
+        let stall = match self.retry_after_stall(stall, &attempt) {
             Ok(id) => return Ok(id),
             Err(stall) => stall,
         };
 
-        let served = self.wait(Wants::One, stall, || self.attempt(&attempt))?;
+        let served = self.wait(Wants::One, stall, || self.try_generators(&attempt))?;
         Ok(served.or_given(from_word))
     }
 
@@ -168,17 +170,20 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
     ) -> Result<Served<R>, GenerateError> {
         let deadline = SystemClock.monotonic().saturating_add(self.state().lease().max_wait());
         let wait_for = |tick, at_most| self.state().line().wait_for(tick, at_most);
-        let served = self.call(wants, stall, self.max_wait()).block(wait_for, POLL, attempt);
+        let served =
+            self.queued_call(wants, stall, self.wait_limit()).block(wait_for, POLL, attempt);
 
         served.map_err(|error| {
-            self.end.at_exit.delay_failure(deadline);
-            self.give_up(error)
+            // If an exit hook has closed the lease, an error could make this thread panic during a
+            // normal exit. So give the process time to end first.
+            self.closer.at_exit.delay_failure(deadline);
+            self.report_failure(error)
         })
     }
 
     /// A stalled call in the lease's queue. It waits no longer once the lease is closed.
     #[expect(clippy::type_complexity, reason = "an alias cannot name closures")]
-    pub(super) fn call(
+    pub(super) fn queued_call(
         &self,
         wants: Wants,
         stall: Stall,
@@ -189,7 +194,7 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
             scheme: self.scheme().name,
             stall,
             wants,
-            words: |words: &mut [u128]| self.attempt(|ids| ids.try_fill_words(words)),
+            words: |words: &mut [u128]| self.try_generators(|ids| ids.try_fill_words(words)),
             max_wait: move |stall| if self.is_closed() { Duration::ZERO } else { max_wait(stall) },
         }
     }
@@ -199,13 +204,14 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
     /// A step of the clock looks like a restored snapshot: the [era](restore::era) changes, and the
     /// lease drops its window. That must not make calls fail. So unless the program has set
     /// `max_wait`, the call also waits for the end of a dropped window.
-    pub(super) fn max_wait(&self) -> impl Fn(Stall) -> Duration {
-        let period = self.state().present();
+    pub(super) fn wait_limit(&self) -> impl Fn(Stall) -> Duration {
+        let period = self.state().current_period();
         let lease = &period.lease;
         let era = period.node().map(|node| node.era());
         move |_| {
-            let is_dropped = || era.is_some_and(|era| era != restore::era());
-            if lease.settings.max_wait.is_none() && is_dropped() {
+            let has_dropped_window = || era.is_some_and(|era| era != restore::era());
+            if lease.settings.max_wait.is_none() && has_dropped_window() {
+                // The dropped window ends within one longest window. The rest is for the store.
                 return lease.max_wait().saturating_mul(2).saturating_add(lease.longest_window());
             }
             lease.max_wait()
@@ -224,7 +230,7 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
         G: Generator,
     {
         let (_, rest) = out.split_at_mut(filled);
-        self.fill_all(rest, |rest| self.attempt(|ids| ids.try_fill(rest)), typed)
+        self.fill_all(rest, |rest| self.try_generators(|ids| ids.try_fill(rest)), id_from_word)
             .map_err(|failed| FillError::new(filled + failed.filled, out.len(), failed.error))
     }
 
@@ -242,8 +248,8 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
     }
 
     /// The error for a call that has stopped waiting.
-    pub(super) fn give_up(&self, error: GenerateError) -> GenerateError {
-        let error = self.explained(error);
+    pub(super) fn report_failure(&self, error: GenerateError) -> GenerateError {
+        let error = self.with_reason(error);
         #[cfg(feature = "tracing")]
         if !self.is_closed() {
             self.state().calls.failed(&self.state().lease().realm, &error);
@@ -252,9 +258,9 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
     }
 
     /// If the error is that the window has ended, adds the reason why it was not renewed.
-    pub(super) fn explained(&self, error: GenerateError) -> GenerateError {
+    pub(super) fn with_reason(&self, error: GenerateError) -> GenerateError {
         let GenerateError::WindowEnded(ended) = error else { return error };
-        let node = self.state().present().node();
+        let node = self.state().current_period().node();
         let caused_by = |cause: &Arc<StoreError>| {
             // A running handle has no wrong argument. If the store now rejects its settings, an
             // operator has changed something.
@@ -262,7 +268,7 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
                 ErrorKind::Unavailable => ErrorKind::Unavailable,
                 ErrorKind::Invalid | ErrorKind::Refused => ErrorKind::Refused,
             };
-            ended.because(cause.in_short()).caused_by(kind, cause.kept()).into()
+            ended.because(cause.in_short()).caused_by(kind, cause.as_static_source()).into()
         };
 
         match self.state().health().error() {
@@ -270,11 +276,13 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
                 ended.because(CLOSED).caused_by(ErrorKind::Invalid, None).into()
             }
             Some(cause) => caused_by(cause),
-            None if self.state().is_inherited() => caused_by(&Arc::new(StoreError::Forked)),
+            None if self.state().uses_parents_generator() => {
+                caused_by(&Arc::new(StoreError::Forked))
+            }
             None if node.as_ref().is_some_and(|node| node.is_renewing()) => {
                 ended.because(STORE_HANGS).into()
             }
-            None if node.is_some_and(|node| !node.is_abandoned() && node.is_dropped()) => {
+            None if node.is_some_and(|node| !node.is_abandoned() && node.has_dropped_window()) => {
                 ended.because(RESTORED).into()
             }
             None => error,
@@ -283,7 +291,7 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
 }
 
 /// Converts an id that the generator has made for a caller in the queue.
-pub(super) fn typed<S: IdScheme>(word: u128) -> Id<S> {
+pub(super) fn id_from_word<S: IdScheme>(word: u128) -> Id<S> {
     match S::Word::from_u128(word).map(Id::from_word) {
         Some(Ok(id)) => id,
         _ => unreachable!("a generator makes only ids of its scheme"),

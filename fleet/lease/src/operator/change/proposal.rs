@@ -63,10 +63,10 @@ impl Default for Proposal {
 }
 
 /// The namespace that a proposal is about.
-pub(super) struct Present<'a> {
+pub(super) struct CurrentState<'a> {
     pub(super) realm: &'a Realm,
     /// The scheme that the operator has named. Earlier votes may have led from it to `realm`.
-    pub(super) named: &'a Scheme,
+    pub(super) requested_scheme: &'a Scheme,
     /// The configuration that is in force; `None` if no vote has changed the namespace.
     pub(super) origin: Option<&'a Configuration>,
     pub(super) contents: &'a Contents,
@@ -76,20 +76,22 @@ pub(super) struct Present<'a> {
     pub(super) inherited_wait: Duration,
 }
 
-impl Present<'_> {
+impl CurrentState<'_> {
     fn window(&self) -> Duration {
         self.origin.map_or(self.contents.window(), |origin| origin.window)
     }
 
     /// How long before the fence a change to windows of this length must be committed. By then all
     /// earlier windows have ended, and the wait of the new namespace is over.
-    pub(super) fn lead(&self, window: Duration) -> Duration {
+    pub(super) fn commit_lead(&self, window: Duration) -> Duration {
+        // A server waits for its longest window plus the allowed clock skew. A folder has no skew.
         let skew = match self.contents.margins {
             Some(margins) => margins.wait() - margins.longest_window,
             None => Duration::ZERO,
         };
         let outage = self.fleet.reserve().map_or(Duration::ZERO, |reserve| reserve.outage());
 
+        // The new namespace of a reserve has to wait too, for the length of its outage.
         let old_wait = self.contents.reach;
         let new_wait = window.max(outage) + skew;
         old_wait.max(new_wait).max(self.inherited_wait) + SPARE
@@ -109,19 +111,24 @@ impl Proposal {
     }
 
     /// Returns the configuration, or why the proposal cannot work.
-    pub(super) fn configuration(&self, present: &Present<'_>) -> Result<Configuration, String> {
-        let realm = present.realm;
-        let old = present.realm.scheme();
+    pub(super) fn configuration(
+        &self,
+        current: &CurrentState<'_>,
+    ) -> Result<Configuration, String> {
+        let realm = current.realm;
+        let old = current.realm.scheme();
         let base = old.timebase.ok_or("its ids contain no time, so no fence can separate them")?;
 
-        let window = whole_millis(match self.window {
+        let window = round_up_to_milli(match self.window {
             Some(window) => Self::check_window(window)?,
-            None => present.window(),
+            None => current.window(),
         });
-        let at = self.fence_time(present, window)?;
+        let at = self.fence_time(current, window)?;
 
         let layout = self.layout.unwrap_or(old.layout);
         let tick = self.tick.unwrap_or(base.tick());
+
+        // A layout is either 64 or 128 bits wide, and a successor must have 64.
         if self.layout.is_some_and(|new| new.width() != 64) {
             return Err("the new layout has more than 64 bits; give its fields fewer".into());
         }
@@ -132,28 +139,28 @@ impl Proposal {
         let ids = if Realm::of(wanted).has_same_ids(realm) {
             None
         } else {
-            let ids = self.successor(present, wanted, at)?;
+            let ids = self.compute_new_ids(current, wanted, at)?;
             let new = Scheme { timebase: Some(ids.timebase), ..wanted };
-            following::check(present.named, &self.settings, &new, at, window)?;
+            following::check(current.requested_scheme, &self.settings, &new, at, window)?;
             Some(ids)
         };
 
-        let present_nodes = present.origin.and_then(|origin| origin.nodes.clone());
+        let current_nodes = current.origin.and_then(|origin| origin.nodes.clone());
         let nodes = match self.nodes {
-            None => present_nodes.clone(),
+            None => current_nodes.clone(),
             Some(Nodes::All) => None,
             Some(nodes) => Some(nodes.of(&layout)?),
         };
-        let changes_nothing = ids.is_none() && window == present.window() && nodes == present_nodes;
+        let changes_nothing = ids.is_none() && window == current.window() && nodes == current_nodes;
         if changes_nothing {
             return Err(
                 "it has this configuration; name another layout, tick, range or window".into()
             );
         }
 
-        let number = present.origin.map_or(1, |origin| origin.number + 1);
+        let number = current.origin.map_or(1, |origin| origin.number + 1);
         let replaces = realm.namespace();
-        let old_wait = whole_millis(present.contents.reach);
+        let old_wait = round_up_to_milli(current.contents.reach);
         let new = Configuration {
             number,
             namespace: replaces, // until `with_own_namespace` below
@@ -165,7 +172,7 @@ impl Proposal {
             old_wait,
         };
 
-        check_nodes(&new, present)?;
+        check_nodes(&new, current)?;
         if new.text().len() > LONGEST_NOTE {
             return Err(
                 "the layout does not fit into a record; give its fields shorter names".into()
@@ -175,37 +182,37 @@ impl Proposal {
     }
 
     /// The time of the fence. Fails if the operator's choice is too early or too late.
-    fn fence_time(&self, present: &Present<'_>, window: Duration) -> Result<UnixTime, String> {
-        let lead = present.lead(window);
+    fn fence_time(&self, current: &CurrentState<'_>, window: Duration) -> Result<UnixTime, String> {
+        let lead = current.commit_lead(window);
         // The default leaves time for the vote, and for one loss of the store. After a loss, it takes
         // the store's wait (`reach`) until all holders have a record again.
-        let soon = after(present.now, self.wait + present.contents.reach + lead);
-        let at = whole_seconds(self.at.unwrap_or(soon));
+        let default_time = after(current.now, self.wait + current.contents.reach + lead);
+        let at = round_up_to_second(self.at.unwrap_or(default_time));
 
-        if at < after(present.now, lead) {
+        if at < after(current.now, lead) {
             return Err(format!(
                 "the change must lie at least {seconds} s after the vote, so that all earlier windows \
                  have ended; {default} leaves time for the vote too, and is the default",
                 seconds = lead.as_secs(),
-                default = whole_seconds(soon)
+                default = round_up_to_second(default_time)
             ));
         }
-        if present.realm.scheme().has_ended(at) {
-            let way = "choose an earlier time, or use `idgen plan --successor-of`";
-            return Err(format!("its layout ends before {at}; {way}"));
+        if current.realm.scheme().has_ended(at) {
+            let advice = "choose an earlier time, or use `idgen plan --successor-of`";
+            return Err(format!("its layout ends before {at}; {advice}"));
         }
         Ok(at)
     }
 
     /// Computes the epoch that puts the ids of `wanted` above all old ids up to the end of the gap.
-    fn successor(
+    fn compute_new_ids(
         &self,
-        present: &Present<'_>,
+        current: &CurrentState<'_>,
         wanted: Scheme,
         at: UnixTime,
     ) -> Result<NewIds, String> {
         // The epoch depends on the time. Stores that share the ids must compute the same one.
-        if self.at.is_none() && present.fleet.nodes.is_some_and(|nodes| nodes != Nodes::All) {
+        if self.at.is_none() && current.fleet.nodes.is_some_and(|nodes| nodes != Nodes::All) {
             return Err("the store has a range, so other stores may make these ids too; name a \
                  time, and make the same change with the same time on each of them"
                 .into());
@@ -213,12 +220,14 @@ impl Proposal {
 
         // If the store forgets the change, old windows can reach past the fence. The gap keeps
         // their ids apart from the new ones.
-        if self.gap < present.contents.reach {
+        if self.gap < current.contents.reach {
             return Err("the gap is shorter than a window; choose a longer one".into());
         }
 
-        let gap_ends = whole_seconds(after(at, self.gap));
-        let old = Predecessor::until(*present.realm.scheme(), 0, gap_ends, AfterEnd::Stop);
+        let gap_ends = round_up_to_second(after(at, self.gap));
+
+        // The old ids run from the id 0 to the last one before the end of the gap.
+        let old = Predecessor::until(*current.realm.scheme(), 0, gap_ends, AfterEnd::Stop);
         let succession = old.and_then(|old| Succession::above(old, wanted, at));
         let timebase = match succession.map(|succession| succession.successor().timebase) {
             Ok(Some(timebase)) if timebase.epoch() >= EARLIEST_EPOCH => timebase,
@@ -241,14 +250,14 @@ impl Proposal {
 }
 
 /// Fails if the configuration keeps no usual node id of the store, or none of its reserve.
-fn check_nodes(new: &Configuration, present: &Present<'_>) -> Result<(), String> {
-    let realm = new.realm(present.realm);
-    let all = GrantedNodes::new(present.fleet.nodes, &realm.scheme().layout, "the store");
+fn check_nodes(new: &Configuration, current: &CurrentState<'_>) -> Result<(), String> {
+    let realm = new.realm(current.realm);
+    let all = GrantedNodes::new(current.fleet.nodes, &realm.scheme().layout, "the store");
     let all = all.map_err(|error| error.to_string())?;
-    let (usual, reserved) = all.split(&realm, present.fleet.reserve());
+    let (usual, reserved) = all.split(&realm, current.fleet.reserve());
 
     let check_part = |name: &str, GrantedNodes { nodes, .. }| {
-        if new.share(&nodes).is_empty() {
+        if new.kept_nodes(&nodes).is_empty() {
             return Err(format!(
                 "the range has none of the store's {name}, {nodes:?}; include some"
             ));
@@ -263,13 +272,13 @@ fn check_nodes(new: &Configuration, present: &Present<'_>) -> Result<(), String>
 }
 
 /// Rounds up to a second.
-fn whole_seconds(time: UnixTime) -> UnixTime {
+fn round_up_to_second(time: UnixTime) -> UnixTime {
     // Rounding the negated time down rounds the time up.
     let seconds = -(-time.as_nanos()).div_euclid(1_000_000_000);
     UnixTime::from_nanos(seconds * 1_000_000_000)
 }
 
 /// Rounds up to a millisecond.
-fn whole_millis(time: Duration) -> Duration {
+fn round_up_to_milli(time: Duration) -> Duration {
     Duration::from_millis(time.as_nanos().div_ceil(1_000_000).try_into().unwrap_or(u64::MAX))
 }

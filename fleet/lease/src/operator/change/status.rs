@@ -48,7 +48,7 @@ pub struct Status {
 }
 
 /// The store's time, or this machine's if that is later.
-pub(super) fn now(store: &dyn Records, contents: Option<&Contents>) -> UnixTime {
+pub(super) fn latest_time(store: &dyn Records, contents: Option<&Contents>) -> UnixTime {
     contents.map_or(UnixTime::EPOCH, |contents| contents.now).max(store.wall())
 }
 
@@ -88,7 +88,7 @@ pub fn starting_nodes(
 
     let usual = usual_nodes(store, &realm)?;
     Ok(match last {
-        Some(configuration) => configuration.share(&usual),
+        Some(configuration) => configuration.kept_nodes(&usual),
         None => usual,
     })
 }
@@ -113,6 +113,7 @@ pub fn status(store: &dyn Records, realm: &Realm) -> Result<Status, StoreError> 
         // The vote has checked the two layouts. An error here means that the caller has named
         // another scheme, for which there is no succession to show.
         if let Ok(Some(latest)) = binding.configuration.succession(realm.scheme()) {
+            // `after` records when the old layout itself began, if an earlier vote brought it.
             let previous_change = succession.map(|previous| previous.change());
             succession = Some(latest.after(previous_change));
         }
@@ -146,27 +147,30 @@ pub fn status(store: &dyn Records, realm: &Realm) -> Result<Status, StoreError> 
     Ok(Status { realm, configuration, succession, contents, change, holders, left_behind })
 }
 
-/// A status's [succession](Status::succession) as a configuration file must have it. The status was
-/// read for the scheme `given`, which has come from the change `earlier` if it is a successor.
+/// Prepares a status's [succession](Status::succession) for a configuration file, by filling in the
+/// old scheme's start time and full name.
+///
+/// `given` is the scheme for which the status was read. If that is itself a successor, `earlier` is
+/// the change that introduced it.
 #[must_use]
-pub fn for_file(both: Succession, given: &Scheme, earlier: Option<Succession>) -> Succession {
-    let mut old = *both.predecessor();
+pub fn for_file(succession: Succession, given: &Scheme, earlier: Option<Succession>) -> Succession {
+    let mut old = *succession.predecessor();
     old.since = old.since.or(earlier.map(|earlier| earlier.change()));
 
     // `idgen serve` names its generator after the predecessor. An earlier vote may have truncated that
     // name, so take the whole one from before the votes.
-    let first = match earlier {
+    let original_name = match earlier {
         Some(earlier) if Configuration::is_namespace(given.name) => {
             earlier.predecessor().scheme.name
         }
         _ => given.name,
     };
-    if Configuration::stem(first.as_str()).len() >= Configuration::LONGEST_STEM {
-        old.scheme.name = first;
+    if Configuration::stem(original_name.as_str()).len() >= Configuration::LONGEST_STEM {
+        old.scheme.name = original_name;
     }
 
     // Only a name and a date have changed. If they are refused, the original is still valid.
-    Succession::new(old, *both.successor(), both.change()).unwrap_or(both)
+    Succession::new(old, *succession.successor(), succession.change()).unwrap_or(succession)
 }
 
 /// See [`Status::left_behind`].

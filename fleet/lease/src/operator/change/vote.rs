@@ -8,14 +8,14 @@ use core::time::Duration;
 
 use idgen_core::{Name, UnixTime};
 
-use super::proposal::{Present, Proposal};
-use super::status::{Voter, holders, now, present};
+use super::proposal::{CurrentState, Proposal};
+use super::status::{Voter, holders, latest_time, present};
 use crate::rules::configuration::{Change, Configuration, Stage};
 use crate::rules::margins::after;
 use crate::rules::records::{Records, check_open, flag};
 use crate::rules::stored_scheme::is_same_space;
 use crate::stores::notes::{
-    advance, configuration, replace_change, stored_change, sync_change, written_back,
+    advance_stage, configuration, marked_as_forgotten, replace_change, stored_change, sync_change,
 };
 use crate::{Realm, Remedy, StoreError};
 
@@ -26,10 +26,10 @@ pub struct Vote {
     /// The realm that the change replaces.
     realm: Realm,
     /// How long before the fence the change must be committed.
-    lead: Duration,
-    opened: UnixTime,
+    commit_lead: Duration,
+    opened_at: UnixTime,
     /// When the vote stops waiting for silent holders.
-    ends: UnixTime,
+    deadline: UnixTime,
     voters: Vec<Voter>,
 }
 
@@ -45,10 +45,10 @@ impl Vote {
         proposal: &Proposal,
     ) -> Result<Self, StoreError> {
         let fleet = check_open(store)?;
-        let named = realm;
+        let requested_realm = realm;
         let realm = present(store, realm)?;
         let namespace = realm.namespace();
-        let refuse = |why: &str| cannot(store, "change", namespace, why);
+        let refuse = |why: &str| refusal(store, "change", namespace, why);
 
         let contents = store.contents(namespace)?.ok_or_else(|| {
             refuse("it has no records; check the scheme and the store, or start a process first")
@@ -57,9 +57,11 @@ impl Vote {
             return Err(refuse(&format!("it has {}; name that scheme", contents.realm)));
         }
 
+        // A namespace has one change at a time. Only an aborted one may be replaced.
         let old = stored_change(store, namespace)?;
         if old.as_ref().is_some_and(|old| old.stage != Stage::Aborted) {
-            let abort = Remedy::Abort.text(&format!("{} {}", named.arguments(), flag(store)));
+            let abort =
+                Remedy::Abort.text(&format!("{} {}", requested_realm.arguments(), flag(store)));
             let why = format!("another change is under way; wait for it, or end it with {abort}");
             return Err(
                 Remedy::Abort.error(&store.place(), format!("cannot change {namespace}: {why}"))
@@ -67,22 +69,22 @@ impl Vote {
         }
 
         let origin = configuration(store, namespace)?;
-        let now = now(store, Some(&contents));
-        let keeps_ids = proposal.layout.is_none() && proposal.tick.is_none();
+        let now = latest_time(store, Some(&contents));
+        let keeps_id_format = proposal.layout.is_none() && proposal.tick.is_none();
         let inherited_wait =
-            if keeps_ids { forgotten_wait(store, namespace)? } else { Duration::ZERO };
-        let present = Present {
+            if keeps_id_format { forgotten_wait(store, namespace)? } else { Duration::ZERO };
+        let current = CurrentState {
             realm: &realm,
-            named: named.scheme(),
+            requested_scheme: requested_realm.scheme(),
             origin: origin.as_ref(),
             contents: &contents,
             fleet: &fleet,
             now,
             inherited_wait,
         };
-        let configuration = proposal.configuration(&present).map_err(|why| refuse(&why))?;
+        let configuration = proposal.configuration(&current).map_err(|why| refuse(&why))?;
         store.check_successor(namespace)?;
-        let lead = present.lead(configuration.window);
+        let commit_lead = current.commit_lead(configuration.window);
 
         let millis = u64::try_from(now.as_millis()).unwrap_or(0);
         // The serial number is a time, so that it also grows if the store has lost earlier
@@ -93,9 +95,9 @@ impl Vote {
             return Err(refuse("another process has just proposed a change"));
         }
 
-        let ends = after(now, proposal.wait);
+        let deadline = after(now, proposal.wait);
         let voters = Vec::new();
-        Ok(Self { change, realm, lead, opened: now, ends, voters })
+        Ok(Self { change, realm, commit_lead, opened_at: now, deadline, voters })
     }
 
     /// What the vote is about.
@@ -120,13 +122,13 @@ impl Vote {
     /// it is a release of idgen that knows no votes.
     #[must_use]
     pub fn has_renewed(&self, voter: &Voter) -> bool {
-        voter.node.record.written > after(self.opened, Duration::from_secs(1))
+        voter.node.record.written > after(self.opened_at, Duration::from_secs(1))
     }
 
     /// Whether it is too late to commit, by this machine's clock.
     #[must_use]
     pub fn is_late(&self, store: &dyn Records) -> bool {
-        after(store.wall(), self.lead) > self.configuration().at
+        after(store.wall(), self.commit_lead) > self.configuration().at
     }
 
     /// Reads the ballots. Returns whether the vote is over, because every holder has voted or the
@@ -136,18 +138,24 @@ impl Vote {
     /// If the store cannot be reached; call it again then. Also if the change was aborted.
     pub fn count(&mut self, store: &dyn Records) -> Result<bool, StoreError> {
         let namespace = self.realm.namespace();
-        let found = sync_change(store, namespace)?;
-        let is_forgotten = found.as_ref().is_none_or(|found| found.rank() < self.change.rank());
+        let stored = sync_change(store, namespace)?;
+        let is_forgotten = stored.as_ref().is_none_or(|stored| stored.rank() < self.change.rank());
         if is_forgotten {
             check_open(store)?;
-            replace_change(store, found.as_ref(), &written_back(store, self.change.clone()))?;
+
+            // If another process writes first, the next count sees its state.
+            replace_change(
+                store,
+                stored.as_ref(),
+                &marked_as_forgotten(store, self.change.clone()),
+            )?;
             return Ok(false);
         }
-        self.check_is_open(store, found.as_ref())?;
+        self.check_is_open(store, stored.as_ref())?;
 
         let contents = store.contents(namespace)?;
         self.voters = holders(store, namespace, contents.as_ref(), Some(&self.change))?;
-        let now = now(store, contents.as_ref());
+        let now = latest_time(store, contents.as_ref());
 
         // A loss counts as happening now until a process records it. If no process runs, the wait
         // below would never end, so record it here.
@@ -165,7 +173,7 @@ impl Vote {
             contents.last_loss.is_none_or(|loss| now >= after(loss, wait))
         });
         let have_all_voted = self.voters.iter().all(|voter| voter.ballot.is_some());
-        let is_over = lists_all_holders && (have_all_voted || now >= self.ends);
+        let is_over = lists_all_holders && (have_all_voted || now >= self.deadline);
         Ok(is_over || self.is_late(store))
     }
 
@@ -186,34 +194,39 @@ impl Vote {
         let namespace = self.realm.namespace();
         let yes = self.in_favour();
         let all = self.voters.len();
-        let passes = yes == all || (may_leave_behind && 2 * yes > all);
+        let has_enough_votes = yes == all || (may_leave_behind && 2 * yes > all);
 
         check_open(store)?;
-        if passes && !self.is_late(store) {
+        if has_enough_votes && !self.is_late(store) {
             // A new namespace waits as after a loss. Begun now, that wait is over by the fence, even
             // if no process runs until then. If this fails, the first process begins it.
             let _ = store.prepare(&self.configuration().realm(&self.realm));
         }
 
-        let commits = passes && !self.is_late_by_either_clock(store)?;
+        let commits = has_enough_votes && !self.is_late_by_either_clock(store)?;
         let stage = if commits { Stage::Committed } else { Stage::Aborted };
-        advance(store, namespace, |found| {
-            self.check_is_open(store, found)?;
+        advance_stage(store, namespace, |stored| {
+            self.check_is_open(store, stored)?;
             Ok(stage)
         })?;
-        if !passes {
+        if !has_enough_votes {
             return Ok(stage);
+        }
+
+        let too_late = || {
+            let why =
+                "the vote has ended too close to the change, so it is aborted; choose a later time";
+            refusal(store, "change", namespace, why)
+        };
+        if !commits {
+            return Err(too_late());
         }
 
         // Check the time again, because this process may have been paused before its write. Holders
         // may then have got old windows that reach past the fence, so the commit must be undone.
-        if !commits || self.is_late_by_either_clock(store)? {
-            if commits {
-                abort(store, &self.realm)?;
-            }
-            let why =
-                "the vote has ended too close to the change, so it is aborted; choose a later time";
-            return Err(cannot(store, "change", namespace, why));
+        if self.is_late_by_either_clock(store)? {
+            abort(store, &self.realm)?;
+            return Err(too_late());
         }
 
         // Keep out releases that know no votes, which would go on past the fence. Then make each
@@ -227,14 +240,18 @@ impl Vote {
     /// Like [`is_late`](Self::is_late), but also asks for the store's time.
     fn is_late_by_either_clock(&self, store: &dyn Records) -> Result<bool, StoreError> {
         let contents = store.contents(self.realm.namespace())?;
-        let now = now(store, contents.as_ref());
-        Ok(after(now, self.lead) > self.configuration().at)
+        let now = latest_time(store, contents.as_ref());
+        Ok(after(now, self.commit_lead) > self.configuration().at)
     }
 
     /// Fails unless the store has this change, undecided or committed by an earlier attempt.
-    fn check_is_open(&self, store: &dyn Records, found: Option<&Change>) -> Result<(), StoreError> {
-        let found = match found {
-            Some(found) if found.serial >= self.change.serial => found,
+    fn check_is_open(
+        &self,
+        store: &dyn Records,
+        stored: Option<&Change>,
+    ) -> Result<(), StoreError> {
+        let stored = match stored {
+            Some(stored) if stored.serial >= self.change.serial => stored,
             _ => {
                 let place = store.place();
                 let source = "it has forgotten the proposal".into();
@@ -242,12 +259,12 @@ impl Vote {
             }
         };
 
-        let is_ours = found.serial == self.change.serial;
-        if is_ours && matches!(found.stage, Stage::Voting | Stage::Committed) {
+        let is_ours = stored.serial == self.change.serial;
+        if is_ours && matches!(stored.stage, Stage::Voting | Stage::Committed) {
             return Ok(());
         }
         let why = "the proposal was aborted or replaced meanwhile";
-        Err(cannot(store, "change", self.realm.namespace(), why))
+        Err(refusal(store, "change", self.realm.namespace(), why))
     }
 }
 
@@ -259,7 +276,7 @@ impl Vote {
 fn forgotten_wait(store: &dyn Records, mut namespace: Name) -> Result<Duration, StoreError> {
     let mut longest = Duration::ZERO;
     while let Some(origin) = configuration(store, namespace)?
-        && origin.keeps_ids()
+        && origin.keeps_id_format()
     {
         namespace = origin.replaces;
         if stored_change(store, namespace)?.is_some_and(|change| change.was_forgotten()) {
@@ -277,34 +294,36 @@ pub fn abort(store: &dyn Records, realm: &Realm) -> Result<Change, StoreError> {
     let fleet = check_open(store)?;
     let mut namespace = realm.namespace();
 
-    // Find the latest change. An aborted successor hides a final change, but not one that is only
-    // committed: if no process has run since that one, it can still be aborted too.
-    while let Some(done) = stored_change(store, namespace)?.filter(Change::is_binding) {
-        let is_latest = match stored_change(store, done.configuration.namespace)? {
+    // Follow the chain of changes to the latest one. If that is aborted already, and the one before
+    // it is committed but no process has followed it yet, abort that earlier one.
+    while let Some(binding) = stored_change(store, namespace)?.filter(Change::is_binding) {
+        let is_latest = match stored_change(store, binding.configuration.namespace)? {
             None => true,
-            Some(later) => later.stage == Stage::Aborted && done.stage != Stage::Final,
+            Some(later) => later.stage == Stage::Aborted && binding.stage != Stage::Final,
         };
         if is_latest {
             break;
         }
-        namespace = done.configuration.namespace;
+        namespace = binding.configuration.namespace;
     }
 
-    let aborted = advance(store, namespace, |found| match found.map(|change| change.stage) {
-        None => Err(cannot(store, "abort a change of", namespace, "none was proposed")),
-        Some(Stage::Final) => Err(cannot(
-            store,
-            "abort the change of",
-            namespace,
-            "the new configuration grants windows already; propose another change instead",
-        )),
-        Some(_) => Ok(Stage::Aborted),
-    })?;
+    let aborted =
+        advance_stage(store, namespace, |stored| match stored.map(|change| change.stage) {
+            None => Err(refusal(store, "abort a change of", namespace, "none was proposed")),
+            Some(Stage::Final) => Err(refusal(
+                store,
+                "abort the change of",
+                namespace,
+                "the new configuration grants windows already; propose another change instead",
+            )),
+            Some(_) => Ok(Stage::Aborted),
+        })?;
 
+    // Let older releases in again, unless the fleet's range or reserve must keep them out.
     store.set_fenced(namespace, fleet.restricts())?;
     Ok(aborted)
 }
 
-fn cannot(store: &dyn Records, verb: &str, namespace: Name, why: &str) -> StoreError {
+fn refusal(store: &dyn Records, verb: &str, namespace: Name, why: &str) -> StoreError {
     StoreError::fleet(&store.place(), format!("cannot {verb} {namespace}: {why}"))
 }

@@ -18,7 +18,7 @@ use crate::rules::stored_scheme::{is_same_space, namespace_by_layout, scheme_in,
 const OUT_OF_USE: Duration = Duration::from_secs(7 * 86_400);
 
 /// Returns a warning for each pair of namespaces whose ids can be equal, or only for the pairs that
-/// include the namespace `of`. Writes nothing.
+/// include the namespace `subject`. Writes nothing.
 ///
 /// `is_built_in` says whether a name is that of a built-in scheme. These pairs get no warning:
 ///
@@ -31,10 +31,10 @@ const OUT_OF_USE: Duration = Duration::from_secs(7 * 86_400);
 /// If the store cannot be reached.
 pub fn overlaps(
     store: &dyn Records,
-    of: Option<Name>,
+    subject: Option<Name>,
     is_built_in: &dyn Fn(&str) -> bool,
 ) -> Result<Vec<String>, StoreError> {
-    let warnings = overlaps_with_advice(store, of, is_built_in)?;
+    let warnings = overlaps_with_advice(store, subject, is_built_in)?;
     Ok(warnings.iter().map(|parts| parts.join("; ")).collect())
 }
 
@@ -42,23 +42,24 @@ pub fn overlaps(
 #[doc(hidden)]
 pub fn overlaps_with_advice(
     store: &dyn Records,
-    of: Option<Name>,
+    subject: Option<Name>,
     is_built_in: &dyn Fn(&str) -> bool,
 ) -> Result<Vec<[String; 2]>, StoreError> {
-    Ok(overlapping_pairs(store, of, is_built_in)?.iter().map(Pair::warning).collect())
+    Ok(overlapping_pairs(store, subject, is_built_in)?.iter().map(Pair::warning).collect())
 }
 
-/// Like [`overlaps`] for the namespace `of`, but merges all its warnings into one line.
+/// Like [`overlaps`] for the namespace `subject`, but merges all its warnings into one line.
 #[doc(hidden)]
 pub fn overlap_summary(
     store: &dyn Records,
-    of: Name,
+    subject: Name,
     is_built_in: &dyn Fn(&str) -> bool,
 ) -> Result<Option<String>, StoreError> {
-    let pairs = overlapping_pairs(store, Some(of), is_built_in)?;
+    let pairs = overlapping_pairs(store, Some(subject), is_built_in)?;
 
     // Shared node ids can repeat an id at any moment, so their advice matters most.
-    let Some(worst) = pairs.iter().min_by_key(|pair| !pair.shares_node_ids) else {
+    let sharing_pair = pairs.iter().find(|pair| pair.shares_node_ids);
+    let Some(worst) = sharing_pair.or(pairs.first()) else {
         return Ok(None);
     };
     let [mut fact, advice] = worst.warning();
@@ -66,7 +67,7 @@ pub fn overlap_summary(
     let others = pairs.iter().filter(|pair| pair.first != worst.first);
     let others: Vec<_> = others.map(|pair| pair.first.as_str()).collect();
     if !others.is_empty() {
-        fact += &format!(", and {of} ids can also equal those of {}", others.join(", "));
+        fact += &format!(", and {subject} ids can also equal those of {}", others.join(", "));
     }
     Ok(Some(format!("{fact}; {advice}")))
 }
@@ -74,13 +75,14 @@ pub fn overlap_summary(
 /// Reads the namespaces that may overlap another, sorted by name.
 fn read_candidates(
     store: &dyn Records,
-    of: Option<Name>,
+    subject: Option<Name>,
     is_built_in: &dyn Fn(&str) -> bool,
-) -> Result<Vec<Space>, StoreError> {
-    let all = if of.is_some() { store.used_namespaces()? } else { store.namespaces()? };
+) -> Result<Vec<Candidate>, StoreError> {
+    let all = if subject.is_some() { store.used_namespaces()? } else { store.namespaces()? };
 
-    // Read only the namespaces that can be in a pair. Each pair has a built-in scheme, or a name
-    // that ends in a fingerprint.
+    // Read only the namespaces that can be in a pair. A flag that changes a scheme gives a name
+    // such as `orders-1a2b3c4d`: a stem, which may be truncated, and a fingerprint. So a candidate
+    // is a built-in scheme, such a name, or the scheme from which such a name was derived.
     let stems: Vec<_> = all.iter().filter_map(|name| stem(name.as_str(), "-")).collect();
     let is_candidate = |name: &str| {
         is_built_in(name)
@@ -88,46 +90,48 @@ fn read_candidates(
             || stems.iter().any(|stem| name.starts_with(stem))
     };
     let names: Vec<_> = all.iter().copied().filter(|name| is_candidate(name.as_str())).collect();
-    if names.len() < 2 || of.is_some_and(|of| !names.contains(&of)) {
+    if names.len() < 2 || subject.is_some_and(|subject| !names.contains(&subject)) {
         return Ok(Vec::new());
     }
 
     let read = |name| {
         let contents = store.contents(name)?;
-        Ok::<_, StoreError>(contents.and_then(|contents| Space::new(name, contents, is_built_in)))
+        Ok::<_, StoreError>(
+            contents.and_then(|contents| Candidate::new(name, contents, is_built_in)),
+        )
     };
-    let mut spaces = Vec::new();
-    for name in names.into_iter().filter(|&name| Some(name) != of) {
-        spaces.extend(read(name)?);
+    let mut candidates = Vec::new();
+    for name in names.into_iter().filter(|&name| Some(name) != subject) {
+        candidates.extend(read(name)?);
     }
 
     // The caller's own namespace can have thousands of records, and usually no other is in use. So
     // read it last, and only if there is one to compare it with.
-    if !spaces.is_empty()
-        && let Some(of) = of
+    if !candidates.is_empty()
+        && let Some(subject) = subject
     {
-        spaces.extend(read(of)?);
+        candidates.extend(read(subject)?);
     }
 
-    spaces.sort_by(|a, b| a.name.as_str().cmp(b.name.as_str()));
-    Ok(spaces)
+    candidates.sort_by(|a, b| a.name.as_str().cmp(b.name.as_str()));
+    Ok(candidates)
 }
 
-/// The pairs of namespaces whose ids can be equal, or only those that include `of`.
+/// The pairs of namespaces whose ids can be equal, or only those that include `subject`.
 fn overlapping_pairs(
     store: &dyn Records,
-    of: Option<Name>,
+    subject: Option<Name>,
     is_built_in: &dyn Fn(&str) -> bool,
 ) -> Result<Vec<Pair>, StoreError> {
-    let spaces = read_candidates(store, of, is_built_in)?;
+    let candidates = read_candidates(store, subject, is_built_in)?;
 
     let mut pairs = Vec::new();
-    for (index, later) in spaces.iter().enumerate() {
-        for earlier in &spaces[..index] {
+    for (index, later) in candidates.iter().enumerate() {
+        for earlier in &candidates[..index] {
             // A warning advises using its first namespace, so the caller's own comes second.
             let (first, second) =
-                if of == Some(earlier.name) { (later, earlier) } else { (earlier, later) };
-            let is_requested = of.is_none_or(|of| of == second.name);
+                if subject == Some(earlier.name) { (later, earlier) } else { (earlier, later) };
+            let is_requested = subject.is_none_or(|subject| subject == second.name);
             if is_requested && first.overlaps(second) {
                 let shares_node_ids = is_same_space(&first.contents.realm, &second.contents.realm);
                 pairs.push(Pair { first: first.name, second: second.name, shares_node_ids });
@@ -138,17 +142,17 @@ fn overlapping_pairs(
 }
 
 /// A namespace whose name the user did not choose with `--namespace`.
-struct Space {
+struct Candidate {
     name: Name,
     contents: Contents,
     layout: Layout,
     /// The name of the scheme, if the user defined it.
-    own_scheme: Option<String>,
+    user_scheme: Option<String>,
     /// Whether this is a built-in scheme that no flag has changed.
     is_built_in: bool,
 }
 
-impl Space {
+impl Candidate {
     /// Returns `None` if the user named the namespace, or if it has never granted a node id.
     fn new(name: Name, contents: Contents, is_built_in: &dyn Fn(&str) -> bool) -> Option<Self> {
         let scheme = scheme_in(&contents.realm);
@@ -160,11 +164,11 @@ impl Space {
         }
 
         // `--layout` alone leads to the scheme `custom`.
-        let is_ours = is_built_in(scheme) || (!has_scheme_name && scheme == "custom");
-        let own_scheme = if is_ours { None } else { Some(scheme.into()) };
+        let is_idgen_scheme = is_built_in(scheme) || (!has_scheme_name && scheme == "custom");
+        let user_scheme = if is_idgen_scheme { None } else { Some(scheme.into()) };
         let layout = contents.layout()?;
-        let is_built_in = has_scheme_name && is_ours;
-        Some(Self { name, contents, layout, own_scheme, is_built_in })
+        let is_built_in = has_scheme_name && is_idgen_scheme;
+        Some(Self { name, contents, layout, user_scheme, is_built_in })
     }
 
     fn overlaps(&self, other: &Self) -> bool {
@@ -173,7 +177,7 @@ impl Space {
         let are_presets_with_other_times =
             self.is_built_in && other.is_built_in && time_in(ours) != time_in(theirs);
         // These schemes differ by the user's own choice, and not by a forgotten flag.
-        if self.own_scheme != other.own_scheme || are_presets_with_other_times {
+        if self.user_scheme != other.user_scheme || are_presets_with_other_times {
             return false;
         }
 
@@ -187,6 +191,8 @@ impl Space {
         let their_ids = other.future_ids();
         let ranges_meet = our_ids.start() <= their_ids.end() && their_ids.start() <= our_ids.end();
 
+        // If a bit is always 0 in one layout and always 1 in the other, no ids are equal.
+        // `stamp(0)` gives the values of a layout's constant bits.
         let constant_in_both = constant_bits(&self.layout) & constant_bits(&other.layout);
         let constants_agree =
             (self.layout.stamp(0) ^ other.layout.stamp(0)) & constant_in_both == 0;
@@ -202,6 +208,7 @@ impl Space {
 
     /// Bounds on the ids that the namespace has yet to issue.
     fn future_ids(&self) -> RangeInclusive<u128> {
+        // Each node id continues at its mark, the end of its last window.
         let tick = self.contents.nodes.iter().map(|node| node.record.mark).min().unwrap_or(0);
         let first = match self.layout.pack(Parts { tick, ..Parts::default() }) {
             Ok(first) if self.layout.is_time_ordered() => first,

@@ -8,7 +8,7 @@ use core::time::Duration;
 
 use idgen_core::{Name, UnixTime};
 
-use super::shares::check_shares;
+use super::shares::check_voted_ranges;
 use crate::rules::fleet_record::Fleet;
 use crate::rules::node::Node;
 use crate::rules::nodes::Nodes;
@@ -114,7 +114,7 @@ fn kept_nodes(
 /// If the store cannot be reached, belongs to another fleet, has a reserve, or takes part in a move.
 /// Also if a vote has given a namespace only other node ids.
 pub fn set_range(store: &dyn Records, nodes: Nodes) -> Result<(), StoreError> {
-    check_shares(store, Some(nodes), None)?;
+    check_voted_ranges(store, Some(nodes), None)?;
     record_range(store, nodes)
 }
 

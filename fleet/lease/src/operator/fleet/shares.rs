@@ -33,23 +33,28 @@ pub struct Shortfall {
 #[doc(hidden)]
 pub fn shortfalls(store: &dyn Records) -> Result<Vec<Shortfall>, StoreError> {
     let fleet = store.fleet()?;
-    let shares = shares(store)?.into_iter();
-    Ok(shares.filter_map(|share| share.shortfall(fleet.nodes, fleet.reserve())).collect())
+    let voted_ranges = voted_ranges(store)?.into_iter();
+    Ok(voted_ranges
+        .filter_map(|voted_range| voted_range.shortfall(fleet.nodes, fleet.reserve()))
+        .collect())
 }
 
 /// Fails if this range and reserve would take the last usual node id from a namespace of the store.
-pub(crate) fn check_shares(
+pub(crate) fn check_voted_ranges(
     store: &dyn Records,
     nodes: Option<Nodes>,
     reserve: Option<Reserve>,
 ) -> Result<(), StoreError> {
     let fleet = store.fleet()?;
-    for share in shares(store)? {
-        let stop = |nodes, reserve| {
-            share.shortfall(nodes, reserve).filter(|shortfall| shortfall.stops_ids)
+    for voted_range in voted_ranges(store)? {
+        let fatal_shortfall = |nodes, reserve| {
+            voted_range.shortfall(nodes, reserve).filter(|shortfall| shortfall.stops_ids)
         };
-        let is_stopped_already = stop(fleet.nodes, fleet.reserve()).is_some();
-        if !is_stopped_already && let Some(Shortfall { fact, .. }) = stop(nodes, reserve) {
+
+        // If the namespace has no usable node id today, the new settings are not the cause.
+        let is_stopped_already = fatal_shortfall(fleet.nodes, fleet.reserve()).is_some();
+        if !is_stopped_already && let Some(Shortfall { fact, .. }) = fatal_shortfall(nodes, reserve)
+        {
             let why = format!(
                 "would stop ids, so nothing has changed: {fact}; first widen the voted range, with \
                  `idgen fleet propose --nodes all {}` and the flags of its scheme",
@@ -62,12 +67,12 @@ pub(crate) fn check_shares(
 }
 
 /// A configuration with a range of its own.
-struct Share {
+struct VotedRange {
     configuration: Configuration,
     layout: Layout,
 }
 
-impl Share {
+impl VotedRange {
     /// What the voted range would lack in a store with this range and reserve.
     fn shortfall(&self, nodes: Option<Nodes>, reserve: Option<Reserve>) -> Option<Shortfall> {
         let Configuration { namespace, nodes: voted, .. } = &self.configuration;
@@ -75,7 +80,7 @@ impl Share {
         let all = nodes.unwrap_or(Nodes::All).of(&self.layout).ok()?;
         let voted = voted.as_ref()?;
 
-        let lacks = |part: &RangeInclusive<u64>| self.configuration.share(part).is_empty();
+        let lacks = |part: &RangeInclusive<u64>| self.configuration.kept_nodes(part).is_empty();
         let fact = |part: RangeInclusive<u64>, name: &str| {
             format!(
                 "a vote has given {namespace} the node ids {voted:?}, and so none of {name}, {part:?}"
@@ -98,15 +103,15 @@ impl Share {
 }
 
 /// The voted ranges that are in force, or may come into force.
-fn shares(store: &dyn Records) -> Result<Vec<Share>, StoreError> {
-    let mut shares = Vec::<Share>::new();
+fn voted_ranges(store: &dyn Records) -> Result<Vec<VotedRange>, StoreError> {
+    let mut voted_ranges = Vec::<VotedRange>::new();
     for name in store.likely_namespaces()?.into_iter().filter(|&name| !Reserve::is_namespace(name))
     {
         // Follow the chain of changes from each namespace that has records. Begin with the change
         // that created the namespace, if one did. No single start is enough: a new configuration
         // may have no records yet, and after a loss its predecessor may have none.
         let mut change = match configuration(store, name)? {
-            Some(own) => live_change(store, own.replaces)?
+            Some(origin) => live_change(store, origin.replaces)?
                 .filter(|change| change.configuration.namespace == name),
             None => live_change(store, name)?,
         };
@@ -126,13 +131,14 @@ fn shares(store: &dyn Records) -> Result<Vec<Share>, StoreError> {
             let is_replaced = change
                 .as_ref()
                 .is_some_and(|next| next.is_binding() && store.wall() >= next.configuration.at);
-            let is_listed = shares.iter().any(|share| share.configuration == configuration);
+            let is_listed =
+                voted_ranges.iter().any(|voted_range| voted_range.configuration == configuration);
             if configuration.nodes.is_some() && !is_replaced && !is_listed {
-                shares.push(Share { configuration, layout });
+                voted_ranges.push(VotedRange { configuration, layout });
             }
         }
     }
-    Ok(shares)
+    Ok(voted_ranges)
 }
 
 /// The change that ends this namespace, unless it was aborted.

@@ -50,8 +50,8 @@ impl CopiedNamespace {
         let read = to.namespaces.read(name, Some(Block::FIRST))?;
         to.namespaces.check_clocks(&read, &to.terms.margins)?;
 
-        if let Some(known) = &read.reading.namespace {
-            to.check_realm(name, &source.realm, known)?;
+        if let Some(existing) = &read.reading.namespace {
+            to.check_realm(name, &source.realm, existing)?;
         }
         Ok(())
     }
@@ -63,21 +63,23 @@ impl CopiedNamespace {
         to: &Client,
         namespace: Name,
     ) -> Result<Option<Self>, StoreError> {
-        let Some(before) = from.contents(namespace)? else { return Ok(None) };
+        let Some(before_fence) = from.contents(namespace)? else { return Ok(None) };
         notes::copy(from, to, namespace)?;
 
-        // A folder forgets its holders in the fence. If the move were interrupted there, new
-        // processes could take their node ids. So the target learns of them first.
+        // Fencing a folder removes its lock files, which are its only record of the holders. If the
+        // move were interrupted then, their node ids would look free in the target. So copy the
+        // records once before the fence too.
         let mut folder_holders = Vec::new();
-        if before.is_from_folder() {
-            folder_holders.extend(before.nodes.iter().filter(|node| node.record.has_holder()));
+        if before_fence.is_from_folder() {
+            folder_holders
+                .extend(before_fence.nodes.iter().filter(|node| node.record.has_holder()));
         }
         if !folder_holders.is_empty() {
-            Self::write(to, namespace, before.clone())?;
+            Self::write_to_target(to, namespace, before_fence.clone())?;
         }
 
         from.fence(namespace, sealed)?;
-        let mut source = from.contents(namespace)?.unwrap_or_else(|| before.clone());
+        let mut source = from.contents(namespace)?.unwrap_or_else(|| before_fence.clone());
 
         // These marks are final. Put back the holders that the folder has just forgotten.
         for held in folder_holders {
@@ -86,26 +88,28 @@ impl CopiedNamespace {
                 node.holder = held.holder.clone();
             }
         }
-        Self::write(to, namespace, source).map(Some)
+        Self::write_to_target(to, namespace, source).map(Some)
     }
 
     /// Fences the target's namespace, and raises its marks to those of `source`.
-    fn write(to: &Client, namespace: Name, source: Contents) -> Result<Self, StoreError> {
-        // If the source's clock is far ahead, the holders' windows still followed their own clocks.
-        // A wait from the source's time would stop ids for no reason.
+    fn write_to_target(to: &Client, namespace: Name, source: Contents) -> Result<Self, StoreError> {
+        // Holders ask for windows by their own clocks. If the source's clock is far ahead, a wait
+        // from its time would stop ids for no reason. So this machine's clock caps that time.
         let now = source.now.min(after(to.server().clock().wall(), CLOCKS_AGREE_WITHIN));
         let granted_until = source.last_loss.map_or(now, |loss| loss.max(now));
 
         let mut copied = Self { namespace, source, granted_until };
-        copied.rewrite(to, FENCED)?;
+
+        // Older releases know nothing of moves. This format keeps them out during the copy.
+        copied.begin_incarnation(to, FENCED)?;
         copied.raise_marks(to)?;
         Ok(copied)
     }
 
     /// Gives the namespace the incarnation with which the target opens.
-    pub(super) fn begin(&self, to: &Client, fleet: &Fleet) -> Result<Copied, StoreError> {
+    pub(super) fn prepare_to_open(&self, to: &Client, fleet: &Fleet) -> Result<Copied, StoreError> {
         let format = notes::format_of(to, self.namespace, fleet)?;
-        let Namespace { margins, incarnation, .. } = self.rewrite(to, format)?;
+        let Namespace { margins, incarnation, .. } = self.begin_incarnation(to, format)?;
 
         let begins = match incarnation.first_seen {
             Some(first_seen) => after(first_seen, margins.wait()),
@@ -121,16 +125,16 @@ impl CopiedNamespace {
     }
 
     /// Gives the target's namespace this format and a new incarnation, and returns its record.
-    fn rewrite(&self, to: &Client, format: u64) -> Result<Namespace, StoreError> {
+    fn begin_incarnation(&self, to: &Client, format: u64) -> Result<Namespace, StoreError> {
         let name = self.namespace;
         let realm = &self.source.realm;
         for _ in 0..TRIES {
             let read = to.namespaces.read(name, Some(Block::FIRST))?;
-            let known = read.reading.namespace.as_ref();
-            let settings = match known {
-                Some(known) => {
-                    to.check_realm(name, realm, known)?;
-                    NamespaceSettings { format, ..NamespaceSettings::of(known) }
+            let existing = read.reading.namespace.as_ref();
+            let settings = match existing {
+                Some(existing) => {
+                    to.check_realm(name, realm, existing)?;
+                    NamespaceSettings { format, ..NamespaceSettings::from_record(existing) }
                 }
                 None => {
                     let margins = self.source.margins.unwrap_or(to.terms.margins);
@@ -139,7 +143,7 @@ impl CopiedNamespace {
             };
             let margins = settings.margins;
 
-            let target_had_no_loss = known.is_none() || read.reading.last_loss().is_none();
+            let target_had_no_loss = existing.is_none() || read.reading.last_loss().is_none();
             let is_written = match &read.reading.server {
                 // A recorded loss would stop a short counter for good. Its copied marks suffice.
                 Some(server) if target_had_no_loss && self.is_intact_short_counter() => {
@@ -147,7 +151,7 @@ impl CopiedNamespace {
                     let server = server.clone();
                     let incarnation = Incarnation { token, server, first_seen: None };
                     let record = Namespace { format, realm: realm.clone(), margins, incarnation };
-                    let replaces = known.map(|known| known.incarnation.token);
+                    let replaces = existing.map(|existing| existing.incarnation.token);
                     to.server().rewrite(name, Rewrite { replaces, record, is_loss: false })?
                 }
                 _ => {
@@ -161,11 +165,13 @@ impl CopiedNamespace {
                 return Ok(record);
             }
         }
-        Err(to.namespaces.contended())
+        Err(to.namespaces.contention_error())
     }
 
     /// The time from which a wait with these margins must count, to outlast the source's windows.
     fn wait_from(&self, margins: &Margins) -> UnixTime {
+        // If the source's windows reach further than the target waits, start later by the
+        // difference.
         after(self.granted_until, self.source.reach.saturating_sub(margins.wait()))
     }
 
@@ -184,17 +190,18 @@ impl CopiedNamespace {
         // Some servers allow only one block size in a namespace. Use that of the target's present
         // records, or else that of the source's latest.
         if to.server().has_one_block_size() {
-            let present = to.namespaces.read(self.namespace, None)?.reading.nodes;
-            let bits = present.first().or(nodes.last()).map_or(0, |node| node.bits);
-            nodes = nodes.into_iter().flat_map(|node| self.resized(node, bits)).collect();
+            let target_nodes = to.namespaces.read(self.namespace, None)?.reading.nodes;
+            let bits = target_nodes.first().or(nodes.last()).map_or(0, |node| node.bits);
+            nodes =
+                nodes.into_iter().flat_map(|node| self.resize_or_extend_wait(node, bits)).collect();
         }
 
-        nodes.iter().try_for_each(|node| self.raise(to, node))
+        nodes.iter().try_for_each(|node| self.copy_record(to, node))
     }
 
     /// Returns records of blocks with 2^`bits` node ids that cover `node`. If the ids have a time,
     /// the target's wait covers a block of another size instead, which needs no write.
-    fn resized(&mut self, node: Node, bits: u32) -> Vec<Node> {
+    fn resize_or_extend_wait(&mut self, node: Node, bits: u32) -> Vec<Node> {
         if node.bits == bits {
             return vec![node];
         }
@@ -203,6 +210,7 @@ impl CopiedNamespace {
             return Vec::new();
         }
 
+        // A counter needs its mark, so give that to every overlapping block, without the holder.
         let record = Record { stamp: 0, ..node.record };
         let indices = (node.first >> bits)..=(node.last() >> bits);
         indices.map(|index| Node { first: index << bits, bits, record, ..node.clone() }).collect()
@@ -210,32 +218,36 @@ impl CopiedNamespace {
 
     /// Raises the mark of one block, and names its holder if the target has none. A holder that the
     /// folder has forgotten stays.
-    fn raise(&self, to: &Client, node: &Node) -> Result<(), StoreError> {
+    fn copy_record(&self, to: &Client, node: &Node) -> Result<(), StoreError> {
         let block = node.block();
         let is_held = node.record.has_holder();
 
         for _ in 0..TRIES {
             let reading = to.namespaces.read(self.namespace, Some(block))?.reading;
-            let Some(known) = reading.current() else { break };
+
+            // If the target has had a loss during the copy, fail, so that the move is run again.
+            let Some(existing) = reading.current() else { break };
             let overlapping: Vec<_> =
                 reading.nodes.iter().map(|other| (other.block(), other.record)).collect();
 
-            let own = overlapping.iter().find(|(other, _)| *other == block);
-            let is_copied = own.is_some_and(|(_, own)| {
-                let lacks_holder = is_held && !own.has_holder();
-                own.mark >= node.record.mark && !lacks_holder
+            let target_record = overlapping.iter().find(|(other, _)| *other == block);
+            let is_copied = target_record.is_some_and(|(_, target_record)| {
+                let lacks_holder = is_held && !target_record.has_holder();
+                target_record.mark >= node.record.mark && !lacks_holder
             });
             if is_copied {
                 return Ok(());
             }
 
-            let kept = self.holder_to_keep(to, &reading, node);
-            let holder = kept.unwrap_or(node).holder.clone();
+            // A server creates records only by acquisitions, so acquire the block in its holder's
+            // name.
+            let earlier_holder = self.holder_to_keep(to, &reading, node);
+            let holder = earlier_holder.unwrap_or(node).holder.clone();
             let records = || overlapping.iter().map(|(_, record)| record).chain([&node.record]);
             let acquisition = Acquisition {
-                incarnation: known.incarnation.token,
+                incarnation: existing.incarnation.token,
                 block,
-                stamp: if is_held || kept.is_some() { to.server().random()? } else { 0 },
+                stamp: if is_held || earlier_holder.is_some() { to.server().random()? } else { 0 },
                 mark: records().map(|record| record.mark).max().unwrap_or(0),
                 term: records().map(|record| record.term).max().unwrap_or(0),
                 overlapping,
@@ -244,7 +256,7 @@ impl CopiedNamespace {
                 return Ok(());
             }
         }
-        Err(to.namespaces.contended())
+        Err(to.namespaces.contention_error())
     }
 
     /// The target's record of `node`'s block, if its holder must stay although the source shows none.
@@ -266,23 +278,27 @@ impl CopiedNamespace {
     }
 }
 
-/// Like [`CopiedNamespace::begin`], for a namespace that exists only in the target.
+/// Like [`CopiedNamespace::prepare_to_open`], for a namespace that exists only in the target.
 ///
 /// It waits too, because the source may have lost that namespace just before the move.
-pub(super) fn begin_other(to: &Client, fleet: &Fleet, name: Name) -> Result<(), StoreError> {
+pub(super) fn prepare_target_only_namespace(
+    to: &Client,
+    fleet: &Fleet,
+    name: Name,
+) -> Result<(), StoreError> {
     for _ in 0..TRIES {
         let read = to.namespaces.read(name, Some(Block::FIRST))?;
-        let Some(known) = &read.reading.namespace else { return Ok(()) };
-        if is_short_counter(&known.realm, read.reading.now) {
+        let Some(existing) = &read.reading.namespace else { return Ok(()) };
+        if is_short_counter(&existing.realm, read.reading.now) {
             // It has too few bits to skip a loss, and a recorded loss would stop it for good.
             return to.fence(name, fleet);
         }
 
         let format = notes::format_of(to, name, fleet)?;
-        let settings = NamespaceSettings { format, ..NamespaceSettings::of(known) };
+        let settings = NamespaceSettings { format, ..NamespaceSettings::from_record(existing) };
         if to.namespaces.record_loss(name, &read, settings, UnixTime::EPOCH)? {
             return Ok(());
         }
     }
-    Err(to.namespaces.contended())
+    Err(to.namespaces.contention_error())
 }

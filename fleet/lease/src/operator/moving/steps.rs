@@ -4,22 +4,24 @@
 //! random numbers keep moves apart: `seal` identifies the move, and `arrival` its target.
 //!
 //! The source is *sealed* when it grants nothing more, and the target is *arriving* until it opens.
-//! Once the copy is complete, the source *names* its target by recording that target's `arrival`.
+//! Once the copy is complete, the source *commits* to its target by recording that target's `arrival`.
 //!
 //! Throughout this file, `from` and `to` are the two stores, and `source` and `target` are their
 //! [`Fleet`] records. A fleet's *terms* are its identity, its range of node ids, and its *reserve*:
 //! the node ids that are set aside for outages.
 
+use core::time::Duration;
+
 use idgen_core::Name;
 
-use super::copy::{Copied, CopiedNamespace, begin_other};
+use super::copy::{Copied, CopiedNamespace, prepare_target_only_namespace};
 use super::votes::check_votes;
 use crate::operator::fleet;
 use crate::rules::fleet_record::{Door, Fleet, unfinished_move};
 use crate::rules::nodes::Nodes;
 use crate::rules::records::{Records, check_id, error_with_remedy, put_note, update_fleet};
 use crate::rules::reserve::Reserve;
-use crate::rules::terms::{FleetTerms, Term};
+use crate::rules::terms::FleetTerms;
 use crate::stores::following::{key_of_move, key_of_source};
 use crate::stores::remote::{Client, Margins};
 use crate::text::shell::{flag_for, quoted};
@@ -68,7 +70,9 @@ pub fn run<E: From<StoreError>>(
         check_id(to, &Fleet { id: id_after_move, ..Fleet::default() })?;
     }
     check_seal_was_not_replicated(from, &source, to, &target)?;
-    // The operator may be trying to move back.
+
+    // An operator who finds both stores sealed may try to move back. So check with the roles
+    // swapped too.
     check_seal_was_not_replicated(to, &target, from, &source)?;
 
     let Some(seal) = seal_to_use(from, &source, to, &target)? else {
@@ -77,6 +81,8 @@ pub fn run<E: From<StoreError>>(
 
     let terms = merged_terms(from, &source, to, &target)?;
     check_copyable(from, to)?;
+
+    // If the source is sealed, an earlier attempt has passed this check.
     if source.door == Door::Open {
         check_votes(from, to, &terms)?;
     }
@@ -95,11 +101,11 @@ pub fn run<E: From<StoreError>>(
     }
     copy_more()?;
 
-    // Steps 4 and 5. Once the source names this target, no other can open. So first check that the
-    // target is still arriving.
+    // Steps 4 and 5. Once the source commits to this target, no other can open. So first check that
+    // the target is still arriving. The open record is only computed here, and written last.
     let fleet = opened_record(to, &to.fleet()?, arrival)?;
-    name_target(from, to, seal, arrival)?;
-    let namespaces = begin_target(to, &fleet, &copies)?;
+    commit_to_target(from, to, seal, arrival)?;
+    let namespaces = prepare_target(to, &fleet, &copies)?;
     record_arrival(from, to, seal, arrival)?;
 
     // A server that failed over may have kept a later write of the move and lost an earlier one.
@@ -122,9 +128,11 @@ fn check_seal_was_not_replicated(
     replicated: &Fleet,
 ) -> Result<(), StoreError> {
     let Door::Sealed { seal, to, arrival } = &sealed.door else { return Ok(()) };
-    let has_same_seal = matches!(&replicated.door, Door::Sealed { seal: own, .. } if own == seal);
-    let is_target =
-        |store: &dyn Records| store.labels().iter().any(|label| *to == address_in(sealed, label));
+    let has_same_seal =
+        matches!(&replicated.door, Door::Sealed { seal: replica_seal, .. } if replica_seal == seal);
+    let is_target = |store: &dyn Records| {
+        store.labels().iter().any(|label| *to == shortened_address(sealed, label))
+    };
     if !has_same_seal || !is_target(replica) || is_target(original) {
         return Ok(());
     }
@@ -134,13 +142,8 @@ fn check_seal_was_not_replicated(
         let to = quoted(&replica.advised_address());
         format!("run `idgen store move {from} {to}`")
     } else {
-        // The original has named its target, so the move cannot be repeated.
-        let recorded = fleet::terms(original)?.window;
-        let longer = recorded.filter(|&window| window > Margins::default().longest_window);
-        let terms =
-            FleetTerms { window: longer.max(original.named_terms().window), ..sealed.into() };
-        let recover = if sealed.id.is_some() { Remedy::MovedHere } else { Remedy::Recover };
-        let command = recover.text(&flag_for(&replica.address_with(terms)));
+        // The original has committed to its target, so the move cannot be repeated.
+        let command = recovery_command(original, sealed, replica)?;
         format!("run {command} with the issued numbers of all sequences")
     };
     let why = format!(
@@ -150,6 +153,30 @@ fn check_seal_was_not_replicated(
         replica = replica.place()
     );
     Err(Remedy::Redeploy.error(&replica.place(), why))
+}
+
+/// The command that makes the emptied `replica` the store of the fleet. `sealed` is the record of
+/// `original`.
+fn recovery_command(
+    original: &dyn Records,
+    sealed: &Fleet,
+    replica: &dyn Records,
+) -> Result<String, StoreError> {
+    let terms = FleetTerms { window: window_for_address(original)?, ..sealed.into() };
+    let remedy = if sealed.id.is_some() { Remedy::MovedHere } else { Remedy::Recover };
+    Ok(remedy.text(&flag_for(&replica.address_with(terms))))
+}
+
+/// The `window=` option for the address of a store that replaces this one, if it needs the option.
+///
+/// An emptied store learns only from its address how long it must wait for forgotten windows. So the
+/// option must cover both the recorded windows and the one in the old address.
+fn window_for_address(store: &dyn Records) -> Result<Option<Duration>, StoreError> {
+    let recorded = fleet::terms(store)?.window;
+    let in_old_address = store.named_terms().window;
+
+    let exceeds_default = recorded.is_some_and(|window| window > Margins::default().longest_window);
+    Ok(if exceeds_default { recorded.max(in_old_address) } else { in_old_address })
 }
 
 /// Returns the seal of an interrupted move, or a new one. Returns `None` if the move is complete.
@@ -162,31 +189,32 @@ fn seal_to_use(
     let seal = match (&source.door, &target.door) {
         // The source is itself the target of an unfinished move, which is an error.
         (Door::Arriving { .. }, _) => return Err(unfinished_move(&from.place())),
-        (Door::Sealed { seal, arrival: Some(named), to: first }, door) => {
-            // The source has named a target. Only that one may open, or two stores would grant the
-            // same node ids.
-            let is_named = matches!(door, Door::Arriving { arrival, .. } if arrival == named);
-            if is_named || named_attempt(source, to, door).is_some() {
+        (Door::Sealed { seal, arrival: Some(committed_arrival), to: target_address }, door) => {
+            // The source has committed to a target. Only that one may open, or two stores would
+            // grant the same node ids.
+            let is_committed_target =
+                matches!(door, Door::Arriving { arrival, .. } if arrival == committed_arrival);
+            if is_committed_target || committed_door(source, to, door).is_some() {
                 return Ok(Some(*seal));
             }
 
-            let has_opened = to.note(&key_of_move(*seal))? == Some(named.to_string());
+            let has_opened = to.note(&key_of_move(*seal))? == Some(committed_arrival.to_string());
             if has_opened {
                 return Ok(None);
             }
 
             let why = format!(
-                "has moved to {first} already, so its records are outdated; use that store, or \
+                "has moved to {target_address} already, so its records are outdated; use that store, or \
                  move the fleet on from there"
             );
             return Err(Remedy::Redeploy.error(&from.place(), why));
         }
-        // An earlier attempt was interrupted before it named a target, so any target may go on.
+        // An earlier attempt was interrupted before it committed, so any target may continue it.
         (Door::Sealed { seal, .. }, _) => *seal,
         // The source has lost the seal of this very move, as in a failover. The target still has
         // it.
-        (Door::Open, Door::Arriving { seal, source, .. })
-            if from.labels().iter().any(|label| *source == key_of_source(label)) =>
+        (Door::Open, Door::Arriving { seal, source: source_key, .. })
+            if from.labels().iter().any(|label| *source_key == key_of_source(label)) =>
         {
             *seal
         }
@@ -197,27 +225,28 @@ fn seal_to_use(
     Ok(Some(seal))
 }
 
-/// Returns the state that the target must have for the attempt that the source has named.
+/// If the source has committed to the address of `to`, returns the state that `to` must have.
 ///
 /// A failover can take the target back to an earlier attempt of this move, with another `arrival`.
-/// The move could then never finish. So the target's address counts too. The result is `None` if
-/// the source has named another address, or none.
-fn named_attempt(source: &Fleet, to: &Client, door: &Door) -> Option<Door> {
-    let Door::Sealed { seal, to: named_address, arrival: Some(arrival) } = &source.door else {
+/// The move could then never finish. So the target is also recognised by its address, and gets the
+/// right `arrival` back.
+fn committed_door(source: &Fleet, to: &Client, door: &Door) -> Option<Door> {
+    let Door::Sealed { seal, to: committed_address, arrival: Some(arrival) } = &source.door else {
         return None;
     };
     let Door::Arriving { seal: target_seal, source: source_key, .. } = door else { return None };
 
-    let is_named_target = target_seal == seal
-        && to.labels().iter().any(|label| *named_address == address_in(source, label));
-    if !is_named_target {
+    let is_committed_target = target_seal == seal
+        && to.labels().iter().any(|label| *committed_address == shortened_address(source, label));
+    if !is_committed_target {
         return None;
     }
     Some(Door::Arriving { seal: *seal, arrival: *arrival, source: source_key.clone() })
 }
 
 /// The target's address for the source's record. One that does not fit is cut, and ends in its hash.
-fn address_in(source: &Fleet, label: &str) -> String {
+fn shortened_address(source: &Fleet, label: &str) -> String {
+    // Leave out characters that JSON would escape, so that the length in the record is known.
     let is_plain = |letter: &char| letter.is_ascii_graphic() && !"\"\\".contains(*letter);
     let address: String = label.chars().filter(is_plain).collect();
     let room = source.room_for_address();
@@ -255,57 +284,83 @@ fn merged_terms(
     to: &Client,
     target: &Fleet,
 ) -> Result<Fleet, StoreError> {
-    // If the source has lost its terms, its address still has them.
-    let source_address = from.named_terms();
-    let target_address = to.named_terms();
-    let mut source = source.or_named(source_address.nodes, source_address.reserve);
-    source.id = source.id.or(source_address.id);
+    let incoming = source_terms(from, source);
+    let mut merged = target_with_final_range(to, target, &incoming)?;
+    check_reserve_is_kept(from, &incoming, to, &merged)?;
 
-    let mut new = target.or_named(target_address.nodes, target_address.reserve);
-    if matches!(target.door, Door::Sealed { .. }) {
-        // The fleet comes back, so the terms that it has left here are outdated.
-        new.nodes = source.nodes.or(new.nodes);
-        new.reserve = source.reserve;
+    merged.id = target.id.or(incoming.id);
+    merged.reserve = incoming.reserve.or(merged.reserve);
+
+    // Running processes may remember an earlier range of the target. Of two records, they trust the
+    // one with the greater `set_at`.
+    if target.nodes.is_some() {
+        merged.set_at += 1;
+    }
+    Ok(merged)
+}
+
+/// The source's record. Terms that the source has lost are filled in from its address.
+fn source_terms(from: &dyn Records, source: &Fleet) -> Fleet {
+    let address = from.named_terms();
+    Fleet { id: source.id.or(address.id), ..source.or_from_address(address.nodes, address.reserve) }
+}
+
+/// The target's record with its range after the move: its own if it has one, or else the source's.
+fn target_with_final_range(
+    to: &Client,
+    target: &Fleet,
+    source: &Fleet,
+) -> Result<Fleet, StoreError> {
+    let address = to.named_terms();
+    let mut merged = target.or_from_address(address.nodes, address.reserve);
+
+    // If the fleet once moved away from the target, the terms that it left there are outdated.
+    let is_moving_back = matches!(target.door, Door::Sealed { .. });
+    if is_moving_back {
+        merged.nodes = source.nodes.or(merged.nodes);
+        merged.reserve = source.reserve;
     }
 
-    // A target with a reserve records the range `all` even if its address names none. If it kept
+    // A target with a reserve records the range `all` even if the operator chose none. If it kept
     // that, it would grant the node ids that the source has left to other stores.
     let is_all_implied =
-        new.reserve.is_some() && new.nodes == Some(Nodes::All) && target_address.nodes.is_none();
+        merged.reserve.is_some() && merged.nodes == Some(Nodes::All) && address.nodes.is_none();
     let is_source_narrower = source.nodes.is_some_and(|nodes| nodes != Nodes::All);
-    if new.nodes.is_none() || (is_all_implied && is_source_narrower) {
-        new.nodes = source.nodes;
+    if merged.nodes.is_none() || (is_all_implied && is_source_narrower) {
+        merged.nodes = source.nodes;
         let namespaces = to.namespaces()?;
         if is_all_implied {
             check_reserve_is_unused(to, &namespaces)?;
         }
     }
+    Ok(merged)
+}
 
-    // Windows of the source's reserve last far longer than the target's wait. So the target must
-    // set exactly the same node ids aside.
-    let kept = FleetTerms {
-        reserve: new.reserve().or(target_address.reserve).or(source.reserve()),
-        ..FleetTerms::from(&new)
-    };
-    let differences = kept.differences(&FleetTerms::from(&source), "");
-    let has_other_nodes = differences.iter().any(|difference| difference.term != Term::Id);
-    if source.reserve.is_some() && has_other_nodes {
-        let why = format!(
-            "has a reserve, so {} needs the same range and the same reserve; use a new store, or end \
-             the reserve first with",
-            to.place()
-        );
-        return Err(error_with_remedy(from, &why, Remedy::Reserve(None)));
+/// Fails if the source has a reserve, and the target would not set exactly the same node ids aside.
+///
+/// Windows of a reserve last far longer than the target's wait after the move. So the target would
+/// grant node ids that running processes can still use.
+fn check_reserve_is_kept(
+    from: &dyn Records,
+    source: &Fleet,
+    to: &Client,
+    target: &Fleet,
+) -> Result<(), StoreError> {
+    let Some(source_reserve) = source.reserve() else { return Ok(()) };
+
+    // A target without a reserve of its own inherits the source's.
+    let target_reserve = target.reserve().or(to.named_terms().reserve).unwrap_or(source_reserve);
+    let has_same_range = target.nodes.unwrap_or(Nodes::All) == source.nodes.unwrap_or(Nodes::All);
+    if has_same_range && target_reserve == source_reserve {
+        return Ok(());
     }
 
-    // Processes that remember the target's earlier range must take this record for the newer one.
-    let set_at = new.set_at + u64::from(target.nodes.is_some());
-    Ok(Fleet {
-        id: target.id.or(source.id),
-        reserve: source.reserve.or(new.reserve),
-        set_at,
-        ..new
-    })
+    let why = format!(
+        "has a reserve, so {} needs the same range and the same reserve; use a new store, or end \
+         the reserve first with",
+        to.place()
+    );
+    Err(error_with_remedy(from, &why, Remedy::Reserve(None)))
 }
 
 /// Fails if the target's reserve has granted a node id, so that its range must not change.
@@ -342,13 +397,16 @@ fn check_copyable(from: &dyn Records, to: &Client) -> Result<(), StoreError> {
 /// Step 1: makes the source stop granting.
 fn seal_source(from: &dyn Records, to: &Client, our_seal: u64) -> Result<Fleet, StoreError> {
     update_fleet(from, |fleet| match fleet.door {
-        // An earlier attempt has named its target. That must never be undone.
+        // An earlier attempt has committed to its target. That must never be undone.
         Door::Sealed { seal, arrival: Some(_), .. } if seal == our_seal => Ok(fleet.clone()),
         Door::Sealed { seal, .. } if seal != our_seal => Err(changed_during_move(from)),
         Door::Arriving { .. } => Err(changed_during_move(from)),
         _ => {
-            let door =
-                Door::Sealed { seal: our_seal, to: address_in(fleet, &to.label()), arrival: None };
+            let door = Door::Sealed {
+                seal: our_seal,
+                to: shortened_address(fleet, &to.label()),
+                arrival: None,
+            };
             Ok(Fleet { door, ..fleet.clone() })
         }
     })
@@ -363,12 +421,15 @@ fn close_target(
     seal: u64,
 ) -> Result<u64, StoreError> {
     let arrival = to.server().random()?;
-    let source = key_of_source(&from.label());
+    let source_key = key_of_source(&from.label());
 
     let fleet = update_fleet(to, |fleet| {
         check_target(from, to, fleet, seal)?;
+
+        // An earlier attempt has closed the target, and has merged the terms already.
         if matches!(fleet.door, Door::Arriving { .. }) {
-            let door = named_attempt(sealed, to, &fleet.door).unwrap_or_else(|| fleet.door.clone());
+            let door =
+                committed_door(sealed, to, &fleet.door).unwrap_or_else(|| fleet.door.clone());
             return Ok(Fleet { door, ..fleet.clone() });
         }
 
@@ -377,7 +438,7 @@ fn close_target(
         if matches!(from.fleet()?.door, Door::Sealed { arrival: Some(_), .. }) {
             return Err(changed_during_move(from));
         }
-        let door = Door::Arriving { seal, arrival, source: source.clone() };
+        let door = Door::Arriving { seal, arrival, source: source_key.clone() };
         Ok(Fleet { door, ..merged_terms(from, sealed, to, fleet)? })
     })?;
 
@@ -389,7 +450,7 @@ fn close_target(
 }
 
 /// Step 4: records in the source that only this target may open.
-fn name_target(
+fn commit_to_target(
     from: &dyn Records,
     to: &Client,
     our_seal: u64,
@@ -399,13 +460,14 @@ fn name_target(
         let Door::Sealed { seal, arrival, .. } = fleet.door else {
             return Err(changed_during_move(from));
         };
-        let has_other_target = arrival.is_some_and(|named| named != our_arrival);
+        let has_other_target =
+            arrival.is_some_and(|committed_arrival| committed_arrival != our_arrival);
         if seal != our_seal || has_other_target {
             return Err(changed_during_move(from));
         }
 
         // A move to another target may have left its address since step 1.
-        let address = address_in(fleet, &to.label());
+        let address = shortened_address(fleet, &to.label());
         let door = Door::Sealed { seal, to: address, arrival: Some(our_arrival) };
         Ok(Fleet { door, ..fleet.clone() })
     })?;
@@ -413,17 +475,17 @@ fn name_target(
 }
 
 /// Step 5: makes the target's namespaces ready to grant. `fleet` is the record that will open it.
-fn begin_target(
+fn prepare_target(
     to: &Client,
     fleet: &Fleet,
     copies: &[CopiedNamespace],
 ) -> Result<Vec<Copied>, StoreError> {
-    let namespaces = copies.iter().map(|copy| copy.begin(to, fleet));
+    let namespaces = copies.iter().map(|copy| copy.prepare_to_open(to, fleet));
     let namespaces: Vec<_> = namespaces.collect::<Result<_, _>>()?;
 
     for other in to.namespaces()? {
         if namespaces.iter().all(|copied| copied.namespace != other) {
-            begin_other(to, fleet, other)?;
+            prepare_target_only_namespace(to, fleet, other)?;
         }
     }
 

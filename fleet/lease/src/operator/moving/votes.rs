@@ -5,7 +5,7 @@
 
 use idgen_core::{Name, UnixTime};
 
-use crate::operator::fleet::check_shares;
+use crate::operator::fleet::check_voted_ranges;
 use crate::rules::configuration::{Change, Stage};
 use crate::rules::fleet_record::Fleet;
 use crate::rules::margins::after;
@@ -41,8 +41,10 @@ pub(super) fn check_votes(
         }
     }
 
-    check_shares(from, terms.nodes, terms.reserve())?;
-    if is_one_fleet { Ok(()) } else { check_shares(to, terms.nodes, terms.reserve()) }
+    check_voted_ranges(from, terms.nodes, terms.reserve())?;
+
+    // The target's votes stay in force only if they are another fleet's.
+    if is_one_fleet { Ok(()) } else { check_voted_ranges(to, terms.nodes, terms.reserve()) }
 }
 
 /// The harm that comes from joining the changes that end a namespace in the two stores, if any.
@@ -52,17 +54,19 @@ fn conflict(
     name: Name,
     is_one_fleet: bool,
 ) -> Result<Option<String>, StoreError> {
-    let ours = stored_change(from, name)?;
-    let theirs = stored_change(to, name)?;
-    if let (Some(ours), Some(theirs)) = (&ours, &theirs)
-        && is_same_vote(from, ours, to, theirs)?
+    let in_source = stored_change(from, name)?;
+    let in_target = stored_change(to, name)?;
+    if let (Some(in_source), Some(in_target)) = (&in_source, &in_target)
+        && is_same_vote(from, in_source, to, in_target)?
     {
         return Ok(None);
     }
 
     // A missing change ranks lowest.
-    let is_target_later = ours.as_ref().map(Change::rank) < theirs.as_ref().map(Change::rank);
-    let (kept, undone) = if is_target_later { (theirs, ours) } else { (ours, theirs) };
+    let is_target_later =
+        in_source.as_ref().map(Change::rank) < in_target.as_ref().map(Change::rank);
+    let (kept, undone) =
+        if is_target_later { (in_target, in_source) } else { (in_source, in_target) };
     let store_of_undone = if is_target_later { from } else { to };
 
     // Processes use the windows of a final change. A committed one matters only if it belongs to
@@ -78,7 +82,7 @@ fn conflict(
     // then.
     if let Some(kept) = kept
         && kept.is_binding()
-        && kept.configuration.keeps_ids()
+        && kept.configuration.keeps_id_format()
         && let Some(end) = end_of_reserve(store_of_undone, name)?
         && end > kept.configuration.at.max(to.wall())
     {
@@ -90,13 +94,14 @@ fn conflict(
 /// Whether both stores have the same change, perhaps in different stages.
 fn is_same_vote(
     from: &dyn Records,
-    ours: &Change,
+    in_source: &Change,
     to: &dyn Records,
-    theirs: &Change,
+    in_target: &Change,
 ) -> Result<bool, StoreError> {
-    Ok(ours.configuration.namespace == theirs.configuration.namespace
-        || is_recalled_from(to, ours, theirs)?
-        || is_recalled_from(from, theirs, ours)?)
+    // Either store may have lost the vote and got it back from a file, so check both directions.
+    Ok(in_source.configuration.namespace == in_target.configuration.namespace
+        || is_recalled_from(to, in_source, in_target)?
+        || is_recalled_from(from, in_target, in_source)?)
 }
 
 /// Whether `change` may be the same vote as `other`, or as a change that follows `other` in

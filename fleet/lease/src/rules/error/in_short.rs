@@ -18,7 +18,7 @@ const MAX_CAUSE_CHARS: usize = 400;
 impl StoreError {
     /// This error, or an earlier one with the same message, as the source of a generator's error. It
     /// is never freed. Returns `None` if the process has kept too many.
-    pub(crate) fn kept(self: &Arc<Self>) -> Option<&'static (dyn Error + Send + Sync)> {
+    pub(crate) fn as_static_source(self: &Arc<Self>) -> Option<&'static (dyn Error + Send + Sync)> {
         static ERRORS: List<(String, Arc<StoreError>)> = List::new();
 
         let text = self.to_string();
@@ -59,7 +59,7 @@ impl StoreError {
             Self::Server { place, source, .. } => interned(&format!(
                 "{place} grants no window: {}; a retry may help, or else check the server and the \
                  network",
-                quoted(source)
+                redacted(source)
             ))
             .unwrap_or("the server grants no window; see the health of the lease"),
             Self::Damaged { .. } => {
@@ -86,8 +86,8 @@ impl StoreError {
             }
             Self::Reassigned { .. } => "the process is changing to another node id",
             Self::Forked => "the store has not yet given this forked child a node id of its own",
-            Self::Declined { in_short, .. } => interned(&quoted(self)).unwrap_or(in_short),
-            Self::Unsupported { why } => interned(&quoted(why)).unwrap_or(
+            Self::Declined { in_short, .. } => interned(&redacted(self)).unwrap_or(in_short),
+            Self::Unsupported { why } => interned(&redacted(why)).unwrap_or(
                 "the store refuses this process's settings; see the health of the lease",
             ),
             Self::Foreign { .. } => "the namespace belongs to another scheme",
@@ -97,7 +97,7 @@ impl StoreError {
 }
 
 /// The text of a server's error. A client library may quote an address with its password.
-fn quoted(cause: &dyn ToString) -> String {
+fn redacted(cause: &dyn ToString) -> String {
     let words: Vec<_> = cause.to_string().split(' ').map(without_password).collect();
     words.join(" ").chars().take(MAX_CAUSE_CHARS).collect()
 }

@@ -10,7 +10,7 @@ use std::io;
 use std::sync::Arc;
 
 use idgen_core::clock::Clock;
-use idgen_core::{Timebase, UnixTime, Window, restore};
+use idgen_core::{UnixTime, Window, restore};
 
 use super::folders::{Folders, MAIN};
 use super::lock::Locks;
@@ -36,39 +36,41 @@ pub(super) struct FileHold {
     last_term: u64,
     /// The first tick that belongs to this process. When the process took the block, this tick was
     /// at or after the high-water marks of all overlapping blocks.
-    first: u64,
+    first_tick: u64,
     /// The end of the last window that was handed out. The next window cannot begin before this
     /// tick.
     mark: u64,
     /// The high-water mark in the record on disk, or `None` until this process has written one. It
     /// can be greater than `mark`, if a window was written to disk but an error then kept it from
     /// being handed out.
-    recorded: Option<u64>,
+    mark_on_disk: Option<u64>,
     /// The era of the last successful write.
-    recorded_in: u64,
+    last_write_era: u64,
     /// The monotonic time of the last successful write.
-    recorded_at: Duration,
+    last_write_time: Duration,
     /// Each write stamps the record with the time. These are the stamps of this process's last
     /// successful write, and of its failed writes since then. A record with any other stamp was
     /// written by another process.
     stamps: Vec<u64>,
-    max_ahead: u64,
+    /// How far ahead of the clock a window may start.
+    max_ticks_ahead: u64,
     /// The longest window length that is allowed. It must be stored in the namespace's record
     /// before the first window is granted. `None` once that is done.
-    longest: Option<Duration>,
+    unsaved_longest_window: Option<Duration>,
     /// The stored scheme in the namespace's record, once that has been read.
     stored_scheme: StoredScheme,
     /// Makes the names of this holder's drafts unique. A draft is a record's temporary file.
-    draft: String,
+    draft_suffix: String,
     /// A tick that an earlier holder's clock is known to have reached.
-    shown: Option<u64>,
-    created: Option<Created>,
+    earlier_clock_tick: Option<u64>,
+    future_creation: Option<FutureCreation>,
 }
 
-/// The details for the error [`StoreError::CreatedAhead`], which explains them.
-pub(super) struct Created {
+/// A folder's creation time that lies in the future, for the error [`StoreError::CreatedAhead`].
+pub(super) struct FutureCreation {
     pub(super) time: UnixTime,
-    pub(super) release: String,
+    /// The arguments of the `idgen node release` command that repairs the folder.
+    pub(super) release_arguments: String,
 }
 
 /// What the records say about a block when it is taken.
@@ -79,10 +81,11 @@ pub(super) struct BlockHistory {
     pub(super) mark: u64,
     /// The greatest high-water mark in the records, or `None` if there is no record. It is used
     /// to work out how far an earlier holder's clock had advanced.
-    pub(super) recorded: Option<u64>,
+    pub(super) recorded_mark: Option<u64>,
     /// The greatest window length that any process in this namespace was ever allowed.
-    pub(super) longest: Duration,
-    pub(super) created: Option<Created>,
+    pub(super) longest_window: Duration,
+    /// Set if `mark` is far ahead because the folder's creation time lies in the future.
+    pub(super) future_creation: Option<FutureCreation>,
 }
 
 impl FileHold {
@@ -92,50 +95,60 @@ impl FileHold {
         folders: Folders,
         block: Block,
         locks: Locks,
-        BlockHistory { term: last_term, mark, recorded, longest, created }: BlockHistory,
+        history: BlockHistory,
     ) -> Self {
-        let base = folders.realm().scheme().timebase;
-        let reach = Reach::of(base, longest);
-        // `max_ahead` limits how far ahead of the clock a window may start. In a normal renewal,
-        // the new window starts where the last one ends, and that can be up to `longest` ahead of
-        // the clock. Raise the limit if necessary, so that a normal renewal is not refused.
-        let ahead = |base: Timebase| base.ticks_in(max_ahead).max(reach.ticks());
+        let timebase = folders.realm().scheme().timebase;
+        let reach = Reach::of(timebase, history.longest_window);
 
+        // `max_ahead` limits how far ahead of the clock a window may start. In a normal renewal,
+        // the new window starts where the last one ends, which can be a whole window ahead of the
+        // clock. Raise the limit if necessary, so that a normal renewal is not refused.
+        let max_ticks_ahead = match timebase {
+            Some(timebase) => timebase.ticks_in(max_ahead).max(reach.ticks()),
+            None => u64::MAX,
+        };
+
+        // A holder reserves at most one window ahead. So its clock must have reached the recorded
+        // mark minus the longest window, which is what `Reach::shown` computes.
+        let earlier_clock_tick = history.recorded_mark.map(|mark| reach.shown(mark));
+
+        let term = history.term + 1;
         let nanos = clock.wall().as_nanos();
         Self {
-            draft: format!("{}-{nanos:x}", last_term + 1),
+            draft_suffix: format!("{term}-{nanos:x}"),
             clock: Arc::clone(clock),
             stored_scheme: folders.realm().stored_scheme(),
             folders,
             block,
             locks,
-            last_term,
-            first: mark,
-            mark,
-            recorded: None,
-            recorded_in: 0,
-            recorded_at: Duration::ZERO,
+            last_term: history.term,
+            first_tick: history.mark,
+            mark: history.mark,
+            mark_on_disk: None,
+            last_write_era: 0,
+            last_write_time: Duration::ZERO,
             stamps: Vec::new(),
-            max_ahead: base.map_or(u64::MAX, ahead),
-            longest: Some(longest),
-            shown: recorded.map(|mark| reach.shown(mark)),
-            created,
+            max_ticks_ahead,
+            unsaved_longest_window: Some(history.longest_window),
+            earlier_clock_tick,
+            future_creation: history.future_creation,
         }
     }
 
     /// Overwrites the block's record with `self.mark`, whatever the record says now.
     pub(super) fn reset(mut self) -> Result<(), StoreError> {
-        self.record(self.mark)
+        self.write_mark(self.mark)
     }
 
     /// Like `check_record`. If the block is lost because the folder has forgotten a window of this
     /// process, also records that loss for all other processes.
-    fn check(&mut self) -> Result<(), StoreError> {
+    fn check_held_or_record_loss(&mut self) -> Result<(), StoreError> {
         let checked = self.check_record();
 
-        // A restored snapshot cannot prove a loss: the original may have given the window back.
-        let may_prove_loss =
-            checked.as_ref().is_err_and(StoreError::is_lost) && self.recorded_in == restore::era();
+        // If this process is a restored snapshot, the original may have released its window since.
+        // The record then has a lower mark although the folder has lost nothing.
+        let may_prove_loss = checked.as_ref().is_err_and(StoreError::is_lost)
+            && self.last_write_era == restore::era();
         if may_prove_loss {
             // The block is lost in any case, and that is what the caller must learn.
             let _ = self.record_loss();
@@ -145,7 +158,7 @@ impl FileHold {
 
     /// Records the loss in the folders that are at the store's paths now.
     fn record_loss(&self) -> Result<(), StoreError> {
-        let folders = self.folders.at_present()?;
+        let folders = self.folders.open_again()?;
         folders.record_loss_if_behind(&*self.clock, self.block, self.mark)
     }
 
@@ -162,13 +175,13 @@ impl FileHold {
     /// readable record there is no way to tell.
     fn check_record(&mut self) -> Result<(), StoreError> {
         self.check_lock(MAIN)?;
-        if self.recorded.is_none() {
+        if self.mark_on_disk.is_none() {
             return Ok(());
         }
 
         let folder = self.folders.main().path().display();
         let lost = |why: String| StoreError::Lost { what: self.block.to_string(), why };
-        let record = match self.folders.record(self.block, &|_| ()) {
+        let record = match self.folders.read_record(self.block, &|_| ()) {
             Err(error @ StoreError::Damaged { .. }) => return Err(lost(error.to_string())),
             read => read?,
         };
@@ -193,7 +206,7 @@ impl FileHold {
             )));
         }
 
-        self.recorded = Some(record.mark);
+        self.mark_on_disk = Some(record.mark);
         // When `stamps` is full, its first entry is dropped. The stamp that is on disk must not be
         // forgotten, so move it to the end.
         self.stamps.retain(|stamp| *stamp != record.stamp);
@@ -223,12 +236,12 @@ impl FileHold {
     /// later of the two: the end of the last window, plus the monotonic time since that window was
     /// granted (which can be days if the lease was idle).
     fn current_tick(&self) -> Option<u64> {
-        let elapsed = self.clock.monotonic().saturating_sub(self.recorded_at);
+        let elapsed = self.clock.monotonic().saturating_sub(self.last_write_time);
         let wall = self.clock.wall();
         let base = self.folders.realm().scheme().timebase?;
 
         let by_wall_clock = base.nearest_tick(wall);
-        if self.recorded.is_none() {
+        if self.mark_on_disk.is_none() {
             return Some(by_wall_clock);
         }
         let by_last_window = self.mark.saturating_add(base.ticks_in(elapsed));
@@ -236,40 +249,45 @@ impl FileHold {
     }
 
     /// The window that would be granted at this moment.
-    fn next(&self, ask: Ask) -> Result<Window, StoreError> {
+    fn compute_window(&self, ask: Ask) -> Result<Window, StoreError> {
         let request = Request { from: ask.from, length: ask.length, now: self.current_tick() };
         // Skew needs no limit here, because the holder and the store run on the same machine and
         // share its clock.
-        let limits = Limits { max_skew: u64::MAX, max_ahead: self.max_ahead };
-        grant::next(self.mark, request, limits).map_err(|refusal| self.refused(refusal))
+        let limits = Limits { max_skew: u64::MAX, max_ahead: self.max_ticks_ahead };
+        grant::next(self.mark, request, limits).map_err(|refusal| self.refusal_error(refusal))
     }
 
     /// The error for a refused window. It names the folder's creation time if that is the cause.
-    fn refused(&self, refusal: Refusal) -> StoreError {
-        match (&self.created, refusal) {
-            (Some(created), Refusal::TooFarAhead { start, .. })
-                if start == self.mark && self.recorded.is_none() =>
-            {
-                StoreError::CreatedAhead {
-                    path: self.folders.main().path().into(),
-                    created: whole_seconds(created.time),
-                    now: whole_seconds(self.clock.wall()),
-                    release: created.release.clone(),
-                }
-            }
-            _ => StoreError::refused(self.folders.realm(), self.block, refusal),
+    fn refusal_error(&self, refusal: Refusal) -> StoreError {
+        // The creation time only decides where the first window starts. A start after `self.mark`
+        // was the caller's own choice.
+        let is_first_window = self.mark_on_disk.is_none();
+        let is_mark_too_far_ahead =
+            matches!(refusal, Refusal::TooFarAhead { start, .. } if start == self.mark);
+
+        if is_first_window
+            && is_mark_too_far_ahead
+            && let Some(creation) = &self.future_creation
+        {
+            return StoreError::CreatedAhead {
+                path: self.folders.main().path().into(),
+                created: whole_seconds(creation.time),
+                now: whole_seconds(self.clock.wall()),
+                release: creation.release_arguments.clone(),
+            };
         }
+        StoreError::refused(self.folders.realm(), self.block, refusal)
     }
 
     /// Writes a high-water mark to the disk.
     ///
     /// If the main state folder has been removed, the write fails. This is reported as the loss of
     /// the node id, rather than as an I/O error.
-    fn record(&mut self, mark: u64) -> Result<(), StoreError> {
-        self.locks.restore(&mut self.folders, self.block)?;
-        if let Some(longest) = self.longest {
+    fn write_mark(&mut self, mark: u64) -> Result<(), StoreError> {
+        self.locks.relock_second_folder(&mut self.folders, self.block)?;
+        if let Some(longest) = self.unsaved_longest_window {
             self.stored_scheme = self.folders.allow_windows_of(&*self.clock, longest)?;
-            self.longest = None;
+            self.unsaved_longest_window = None;
         }
 
         let stored_scheme = self.stored_scheme.clone();
@@ -278,16 +296,17 @@ impl FileHold {
         let record = Record::new(stored_scheme, self.block, self.term(), mark, now, stamp);
 
         let check = |index| self.check_lock_for_write(index);
-        if let Err(error) = self.folders.put_record(self.block, &self.draft, &record, check) {
+        if let Err(error) = self.folders.put_record(self.block, &self.draft_suffix, &record, check)
+        {
             return Err(match self.check_lock(MAIN) {
                 Err(lost) if lost.is_lost() => lost,
                 _ => error,
             });
         }
 
-        self.recorded = Some(mark);
-        self.recorded_in = restore::era();
-        self.recorded_at = self.clock.monotonic();
+        self.mark_on_disk = Some(mark);
+        self.last_write_era = restore::era();
+        self.last_write_time = self.clock.monotonic();
         self.stamps = vec![stamp];
         self.mark = mark;
         Ok(())
@@ -340,7 +359,10 @@ impl Hold for FileHold {
     }
 
     fn shown(&self, from: u64) -> Result<Option<u64>, StoreError> {
-        self.next(Ask { from: self.mark.max(from), length: 1 }).map(|_| self.shown)
+        // The caller may move its clock forward to the returned tick. It must not do that if its
+        // window would be refused anyway. So compute a trial window, only to get that error.
+        self.compute_window(Ask { from: self.mark.max(from), length: 1 })?;
+        Ok(self.earlier_clock_tick)
     }
 
     fn latest_time(&self) -> Option<UnixTime> {
@@ -348,9 +370,9 @@ impl Hold for FileHold {
     }
 
     fn grant(&mut self, ask: Ask) -> Result<Window, StoreError> {
-        self.check()?;
-        let window = self.next(ask)?;
-        self.record(window.end())?;
+        self.check_held_or_record_loss()?;
+        let window = self.compute_window(ask)?;
+        self.write_mark(window.end())?;
         Ok(window)
     }
 
@@ -363,14 +385,16 @@ impl Hold for FileHold {
     }
 
     fn keep_resting(&mut self) -> Result<(), StoreError> {
-        self.check()
+        self.check_held_or_record_loss()
     }
 
     fn release(mut self: Box<Self>, reached: u64) -> Result<(), StoreError> {
-        self.check()?;
-        let reached = reached.max(self.first);
-        match self.recorded {
-            Some(mark) if reached < mark => self.record(reached),
+        self.check_held_or_record_loss()?;
+
+        // Lower the mark to the first unused tick, but never into the ticks of earlier holders.
+        let reached = reached.max(self.first_tick);
+        match self.mark_on_disk {
+            Some(mark) if reached < mark => self.write_mark(reached),
             _ => Ok(()),
         }
     }
@@ -378,7 +402,7 @@ impl Hold for FileHold {
 
 impl fmt::Debug for FileHold {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let mut shown = f.debug_struct("FileHold");
-        shown.field("block", &self.block).field("mark", &self.mark).finish_non_exhaustive()
+        let mut debug = f.debug_struct("FileHold");
+        debug.field("block", &self.block).field("mark", &self.mark).finish_non_exhaustive()
     }
 }

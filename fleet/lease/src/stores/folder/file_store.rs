@@ -12,9 +12,9 @@ use idgen_core::UnixTime;
 use idgen_core::clock::{Clock, OnJump, SystemClock};
 
 use super::disk::Disk;
-use super::file_hold::{BlockHistory, Created, FileHold};
+use super::file_hold::{BlockHistory, FileHold, FutureCreation};
 use super::folders::{Folders, is_unreadable};
-use super::free::{Search, Times};
+use super::free::{Search, StartLimits};
 use super::lock::Locks;
 use super::record::{NamespaceRecord, Record};
 use super::system::SystemDisk;
@@ -37,7 +37,7 @@ const LONGEST: Duration = Duration::from_secs(2);
 const MAX_AHEAD: Duration = Duration::from_secs(24 * 60 * 60);
 
 /// A record that is older than this causes an `Event::OldRecord`.
-const OLD: Duration = Duration::from_secs(24 * 60 * 60);
+const OLD_RECORD_AGE: Duration = Duration::from_secs(24 * 60 * 60);
 
 /// A store that keeps high-water marks in a folder, on this machine or on a network file system
 /// whose locks work. Any number of processes share the folder.
@@ -95,6 +95,7 @@ pub struct FileStore<D = SystemDisk> {
     pub(super) first_node: u64,
     pub(super) clock: Arc<dyn Clock>,
     pub(super) disk: Arc<D>,
+    /// The voted changes of configuration that this process has read from the folder.
     pub(super) known: Arc<Known>,
 }
 
@@ -231,6 +232,9 @@ impl<D: Disk> FileStore<D> {
         }
 
         fleet.check_not_moving(&self.place())?;
+
+        // A namespace is fenced only for a range, a move or a vote. If the folder shows none of
+        // them, it has lost that record.
         if namespace.is_fenced() {
             check_format_has_reason(self, &fleet, realm.namespace(), FENCED)?;
         }
@@ -240,7 +244,7 @@ impl<D: Disk> FileStore<D> {
     /// Returns the `--state` and `--replica` arguments for an `idgen node release` command. The
     /// command needs both folders: if it discarded a high-water mark in only one, the store would
     /// read the mark again from the other.
-    pub(super) fn arguments(&self) -> String {
+    pub(super) fn folder_flags(&self) -> String {
         let quoted = |path: &Path| quoted(&path.display().to_string());
         let mut arguments = format!("--state {}", quoted(&self.folder));
         if let Some(second) = &self.second {
@@ -251,7 +255,7 @@ impl<D: Disk> FileStore<D> {
 }
 
 /// A node id without a record, if there is one.
-fn unused(folders: &Folders, first: u64) -> Result<Option<Block>, StoreError> {
+fn find_unused_node(folders: &Folders, first: u64) -> Result<Option<Block>, StoreError> {
     let recorded = folders.recorded_blocks()?;
     let is_unused = |block: &Block| !recorded.iter().any(|other| other.overlaps(*block));
     Ok(Order::new(folders.realm(), 0, first).find(is_unused))
@@ -260,9 +264,9 @@ fn unused(folders: &Folders, first: u64) -> Result<Option<Block>, StoreError> {
 /// Returns whether any readable record has a high-water mark at `tick` or later. A holder can
 /// reserve only a little ahead of its clock, so this proves that some holder's clock once came
 /// close to `tick`.
-fn was_reached(folders: &Folders, tick: u64) -> Result<bool, StoreError> {
+fn any_mark_reaches(folders: &Folders, tick: u64) -> Result<bool, StoreError> {
     // A record that cannot be read proves nothing.
-    let record = |block| folders.record(block, &|_| ()).ok().flatten();
+    let record = |block| folders.read_record(block, &|_| ()).ok().flatten();
     let blocks = folders.recorded_blocks()?;
     Ok(blocks.into_iter().filter_map(record).any(|record| record.mark >= tick))
 }
@@ -273,7 +277,7 @@ struct EarlierUse {
     /// How many times the block itself was taken.
     term: u64,
     /// The greatest high-water mark, or `None` if there is no record.
-    recorded: Option<u64>,
+    recorded_mark: Option<u64>,
 }
 
 impl EarlierUse {
@@ -285,13 +289,13 @@ impl EarlierUse {
     ) -> Result<Self, StoreError> {
         let mut earlier = Self::default();
         for other in folders.recorded_blocks()?.into_iter().filter(|other| block.overlaps(*other)) {
-            let Some(record) = folders.record(other, events)? else { continue };
-            earlier.recorded = earlier.recorded.max(Some(record.mark));
+            let Some(record) = folders.read_record(other, events)? else { continue };
+            earlier.recorded_mark = earlier.recorded_mark.max(Some(record.mark));
 
             if other == block {
                 earlier.term = record.term;
                 let age = now.as_nanos() - record.written().as_nanos();
-                if age > nanos(OLD) {
+                if age > nanos(OLD_RECORD_AGE) {
                     events(Event::OldRecord { block, written: record.written() });
                 }
             }
@@ -310,47 +314,53 @@ impl<D: Disk> FileStore<D> {
     ) -> Result<Box<dyn Hold>, StoreError> {
         let folders = Folders::create(self.disk.clone(), realm, &self.paths(realm))?;
         let clock = &*self.clock;
-        let (namespace, is_new) = folders.namespace_record(clock, self.first_node, events)?;
+        let (namespace, is_new) =
+            folders.read_or_create_namespace(clock, self.first_node, events)?;
 
         // The folder's range and a vote can both restrict the node ids.
         let fleet = self.admit(realm, &namespace)?;
-        let origin = self.known.origin(realm.namespace()).map(|change| change.configuration);
+        let voted =
+            self.known.change_beginning(realm.namespace()).map(|change| change.configuration);
         let granted = GrantedNodes::new(fleet.nodes, &realm.scheme().layout, &self.place())?;
-        let granted = granted.within(origin.as_ref())?;
+        let granted = granted.within(voted.as_ref())?;
 
-        // The folder may replace a removed one, so no window begins before the tick `fresh`.
-        let own_longest = origin.map_or(self.longest, |origin| origin.window);
-        let longest = namespace.longest_window().max(own_longest);
+        // The folder may replace a removed one, so no window begins before the tick `earliest_start`.
+        let configured_window = voted.map_or(self.longest, |voted| voted.window);
+        let longest = namespace.longest_window().max(configured_window);
         let now = clock.wall();
-        let fresh = first_after(realm, namespace.created(), longest);
+        let earliest_start = first_after(realm, namespace.created(), longest);
         let reach = Reach::of(realm.scheme().timebase, longest);
         if is_new {
-            events(Event::NewStore { begins: realm.dated(fresh).time });
+            events(Event::NewStore { begins: realm.dated(earliest_start).time });
         }
 
         let (block, locks) = match wanted {
             Wanted::This(block) => {
                 granted.check(block)?;
-                (block, Locks::take_this(&folders, block, clock)?)
+                (block, Locks::take_with_retry(&folders, block, clock)?)
             }
             Wanted::Any { bits } => {
                 let order = Order::within(realm, bits, namespace.first_node, &granted.nodes);
-                let times = Times::new(realm, now, fresh, reach, self.max_ahead);
-                Search { folders: &folders, clock, order, times, granted: &granted }
+                let start_limits =
+                    StartLimits::new(realm, now, earliest_start, reach, self.max_ahead);
+                Search { folders: &folders, clock, order, start_limits, granted: &granted }
                     .lock_any(events)?
             }
         };
 
-        // If the fleet's record has changed meanwhile, its fence may have missed these locks.
+        // An operator who changes the fleet's record then revokes all existing locks. If that
+        // happened since the record was read above, our locks may have come too late to be revoked.
+        // So start again with the new record.
         if self.fleet()? != fleet {
             drop(locks);
             return self.take(realm, wanted, events);
         }
 
         // The block is locked, so no other process changes the records that overlap it.
-        let EarlierUse { term, mut recorded } = EarlierUse::read(&folders, block, now, events)?;
+        let EarlierUse { term, mut recorded_mark } =
+            EarlierUse::read(&folders, block, now, events)?;
         events(Event::Acquired { block, term: term + 1 });
-        let mark = fresh.max(recorded.unwrap_or(0));
+        let mark = earliest_start.max(recorded_mark.unwrap_or(0));
 
         // The first window begins at `mark`, which is normally at most `longest` from now. If
         // `mark` is later, and does not come from the block's own record, then the folder's
@@ -362,21 +372,34 @@ impl<D: Disk> FileStore<D> {
         // The creation time cannot tell the two causes apart. But if the record of any other node
         // id reaches `mark`, a holder's clock really came that far. Then treat `mark` as if it came
         // from a record.
-        let is_far = realm.tick_at(now).is_some_and(|now| mark > reach.end(now));
-        let mut created = None;
-        let is_mark_recorded = recorded == Some(mark);
-        if is_far && !is_mark_recorded {
-            created = unused(&folders, namespace.first_node)?.map(|unused| Created {
-                time: namespace.created(),
-                release: realm.release_arguments(unused, &self.arguments()),
-            });
-            if was_reached(&folders, mark)? {
-                recorded = Some(mark);
+        let is_far_ahead = realm.tick_at(now).is_some_and(|now| mark > reach.end(now));
+        let is_created_in_future = is_far_ahead && recorded_mark != Some(mark);
+        let mut future_creation = None;
+        if is_created_in_future {
+            future_creation = self.describe_future_creation(&folders, &namespace)?;
+            if any_mark_reaches(&folders, mark)? {
+                recorded_mark = Some(mark);
             }
         }
 
-        let history = BlockHistory { term, mark, recorded, longest, created };
+        let history =
+            BlockHistory { term, mark, recorded_mark, longest_window: longest, future_creation };
         Ok(Box::new(FileHold::new(&self.clock, self.max_ahead, folders, block, locks, history)))
+    }
+
+    /// Collects the details for an error about a creation time in the future.
+    ///
+    /// The error advises `idgen node release --forget`, which resets that time. The command also
+    /// discards the mark of a node id, so the advice names an unused one. Returns `None` if every
+    /// node id has a record.
+    fn describe_future_creation(
+        &self,
+        folders: &Folders,
+        namespace: &NamespaceRecord,
+    ) -> Result<Option<FutureCreation>, StoreError> {
+        let Some(block) = find_unused_node(folders, namespace.first_node)? else { return Ok(None) };
+        let release_arguments = folders.realm().release_arguments(block, &self.folder_flags());
+        Ok(Some(FutureCreation { time: namespace.created(), release_arguments }))
     }
 }
 
@@ -398,16 +421,19 @@ impl<D: Disk> Store for FileStore<D> {
 
         let mut nodes = Vec::new();
         for block in folders.recorded_blocks()? {
-            let record = match folders.record(block, &|_| ()) {
+            let record = match folders.read_record(block, &|_| ()) {
                 Ok(Some(record)) => Some(record),
                 Ok(None) => continue,
                 Err(error) if is_unreadable(&error) => None,
                 Err(error) => return Err(error),
             };
 
-            // Name the holder of exactly this block, if there is one.
-            let overlapping = held.iter().copied().filter(|held| held.overlaps(block));
-            let holder = overlapping.min_by_key(|&held| (held != block, held));
+            // Prefer the holder of exactly this block to one whose block only overlaps it.
+            let holder = if held.contains(&block) {
+                Some(block)
+            } else {
+                held.iter().copied().filter(|held| held.overlaps(block)).min()
+            };
             let state = state_of(&folders, block, holder);
             nodes.push(match record {
                 Some(record @ Record { term, mark, .. }) => {
@@ -431,6 +457,8 @@ impl<D: Disk> Store for FileStore<D> {
     }
 
     fn on_jump(&self) -> OnJump {
+        // A folder has no clock of its own that could confirm a forward jump of wall time, so
+        // generators follow one after a delay. They do not if the program has lowered `max_ahead`.
         if self.max_ahead >= MAX_AHEAD { OnJump::Delayed } else { OnJump::Confirmed }
     }
 
@@ -455,9 +483,9 @@ impl<D> Clone for FileStore<D> {
 /// The state of a block with this holder, without what its record says.
 fn state_of(folders: &Folders, block: Block, holder: Option<Block>) -> NodeState {
     let mut state = NodeState { holder, ..NodeState::new(block) };
-    if let Some(named) = holder.and_then(|holder| folders.holder(holder)) {
-        state.process = named.process();
-        state.host = named.host();
+    if let Some(process) = holder.and_then(|holder| folders.holder(holder)) {
+        state.process = process.process();
+        state.host = process.host();
     }
     state
 }
@@ -470,7 +498,7 @@ fn absolute(folder: PathBuf) -> PathBuf {
 
 impl<D> std::fmt::Debug for FileStore<D> {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        let mut shown = f.debug_struct("FileStore");
-        shown.field("folder", &self.folder).field("second", &self.second).finish_non_exhaustive()
+        let mut debug = f.debug_struct("FileStore");
+        debug.field("folder", &self.folder).field("second", &self.second).finish_non_exhaustive()
     }
 }

@@ -98,7 +98,7 @@ impl Folders {
     }
 
     /// Opens the folders that are at the same paths now. They may have replaced these.
-    pub(super) fn at_present(&self) -> Result<Self, StoreError> {
+    pub(super) fn open_again(&self) -> Result<Self, StoreError> {
         let paths: Vec<_> = self.all.iter().map(|folder| folder.path.clone()).collect();
         Self::open_existing(self.disk.clone(), &self.realm, &paths)
     }
@@ -129,7 +129,7 @@ impl Folders {
     ///
     /// If one copy cannot be read, the other copy is enough, because a window is recorded in both
     /// folders before any id from the window is issued.
-    pub(super) fn record(
+    pub(super) fn read_record(
         &self,
         block: Block,
         events: &dyn Fn(Event),
@@ -155,7 +155,7 @@ impl Folders {
             }
         }
 
-        // Of equal copies, this takes the one in the first folder.
+        // `max_by_key` returns the last of equal items. Reversing makes the first folder win a tie.
         let best = copies.into_iter().rev().max_by_key(|copy| (copy.mark, copy.term));
         match damaged {
             Some(error) if best.is_none() => return Err(error),
@@ -170,6 +170,9 @@ impl Folders {
     /// The first folder is written last, because it decides whether this process still holds its
     /// node id. If that folder has been removed, the final write fails, and the new window is not
     /// used. So no id is issued from a window that is recorded only in a removed folder.
+    ///
+    /// `draft` makes the temporary file's name unique. `check` gets each folder's index just before
+    /// the rename there, and can cancel the write.
     pub(super) fn put_record(
         &self,
         block: Block,
@@ -231,7 +234,7 @@ impl Folders {
     /// that is held. For example, the holder of node id 5 also takes shared locks on the larger
     /// blocks 4-5, 4-7 and so on. A process that wants 4-7 then fails on the lock file of 4-7. So
     /// this function looks for the block that is really held (here 5), and names its holder.
-    pub(super) fn held(&self, wanted: Block, locked: Block) -> StoreError {
+    pub(super) fn held_error(&self, wanted: Block, locked: Block) -> StoreError {
         // If the search fails, the error names `locked`.
         let held = self.held_blocks().unwrap_or_default();
         let holder = held.into_iter().find(|held| held.overlaps(wanted)).unwrap_or(locked);

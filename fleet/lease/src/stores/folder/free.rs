@@ -16,23 +16,23 @@ use crate::{Block, Event, Realm, StoreError};
 
 /// The limits on when a block's first window can start. All numbers are ticks.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Times {
+pub(super) struct StartLimits {
     now: u64,
     /// The tick at which a block's first window starts if the block has no record. It is the
     /// folder's creation time plus the longest window length. No other block starts earlier.
-    fresh: u64,
-    /// Whether the clock must have been set back. With a correct clock, `fresh` is at most `now` plus
-    /// the longest window or `MAX_START_WAIT`, whichever is longer.
+    earliest_start: u64,
+    /// Whether the clock must have been set back. With a correct clock, `earliest_start` is at most
+    /// `now` plus the longest window or `MAX_START_WAIT`, whichever is longer.
     is_set_back: bool,
     /// The latest tick at which a window may start. A block that begins later cannot be used.
-    last: u64,
+    latest_start: u64,
 }
 
-impl Times {
+impl StartLimits {
     pub(super) fn new(
         realm: &Realm,
         now: UnixTime,
-        fresh: u64,
+        earliest_start: u64,
         reach: Reach,
         max_ahead: Duration,
     ) -> Self {
@@ -42,8 +42,8 @@ impl Times {
         let base = realm.scheme().timebase;
         let after = |time| now.saturating_add(base.map_or(0, |base| base.ticks_in(time)));
 
-        let is_set_back = fresh > reach.end(now).max(after(MAX_START_WAIT));
-        Self { now, fresh, is_set_back, last: after(max_ahead) }
+        let is_set_back = earliest_start > reach.end(now).max(after(MAX_START_WAIT));
+        Self { now, earliest_start, is_set_back, latest_start: after(max_ahead) }
     }
 }
 
@@ -52,7 +52,7 @@ pub(super) struct Search<'a> {
     pub(super) folders: &'a Folders,
     pub(super) clock: &'a dyn Clock,
     pub(super) order: Order,
-    pub(super) times: Times,
+    pub(super) start_limits: StartLimits,
     pub(super) granted: &'a GrantedNodes,
 }
 
@@ -67,6 +67,9 @@ impl Search<'_> {
 
         let mut unusable = None;
         let mut free = self.lock_free(&marks, &mut unusable)?;
+
+        // A process that only lists the node ids takes each lock for a moment. So a free block can
+        // look held, and is worth a second attempt.
         if free.is_none() {
             self.clock.wait(LOCK_RETRY_PAUSE);
             free = self.lock_free(&marks, &mut unusable)?;
@@ -81,13 +84,13 @@ impl Search<'_> {
         }
         let damaged = marks.iter().filter(|(_, mark)| mark.is_none()).count();
         let place = format!("lock files in {}", self.folders.main().path().display());
-        Err(self.granted.none_free(self.folders.realm(), self.order.bits(), damaged, &place))
+        Err(self.granted.none_free_error(self.folders.realm(), self.order.bits(), damaged, &place))
     }
 
     fn read_marks(&self, events: &dyn Fn(Event)) -> Result<Vec<(Block, Option<u64>)>, StoreError> {
         let mut marks = Vec::new();
         for block in self.folders.recorded_blocks()? {
-            match self.folders.record(block, events) {
+            match self.folders.read_record(block, events) {
                 Ok(record) => marks.push((block, Some(record.map_or(0, |record| record.mark)))),
                 Err(error) if is_unreadable(&error) => {
                     events(Event::Damaged { error: Arc::new(error) });
@@ -123,21 +126,21 @@ impl Search<'_> {
             Err(Blocked::Failed(error)) => Err(error),
         };
 
-        if self.times.is_set_back {
-            for block in self.recorded(marks) {
+        if self.start_limits.is_set_back {
+            for block in self.previously_used_blocks(marks) {
                 if let Ok(taken) = take(block)? {
                     return Ok(Some(taken));
                 }
             }
         }
 
-        let due = self.times.now.max(self.times.fresh);
+        let due = self.start_limits.now.max(self.start_limits.earliest_start);
         take_any(self.order.clone(), due, |block| mark_of(block, marks), take)
     }
 
     /// Lists the blocks of the wanted size that overlap a recorded block, sorted by when their next
     /// window can start. Leaves out a block if that start is too far in the future.
-    fn recorded(&self, marks: &Marks) -> Vec<Block> {
+    fn previously_used_blocks(&self, marks: &Marks) -> Vec<Block> {
         let mut candidates = Vec::new();
         for (recorded, _) in marks {
             let block = recorded.sized(self.order.bits());
@@ -146,8 +149,8 @@ impl Search<'_> {
             }
             let Some(mark) = mark_of(block, marks) else { continue };
 
-            let begins = mark.max(self.times.fresh);
-            if begins <= self.times.last {
+            let begins = mark.max(self.start_limits.earliest_start);
+            if begins <= self.start_limits.latest_start {
                 candidates.push((begins, block));
             }
         }

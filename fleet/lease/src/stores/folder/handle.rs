@@ -77,7 +77,7 @@ mod unix {
         }
 
         /// Whether `name` in this folder refers to the open `file`.
-        pub(crate) fn leads_to(&self, name: &str, file: &File) -> io::Result<bool> {
+        pub(crate) fn is_name_of(&self, name: &str, file: &File) -> io::Result<bool> {
             let found = match statat(&self.0, name, AtFlags::SYMLINK_NOFOLLOW) {
                 Err(Errno::NOENT) => return Ok(false),
                 found => found?,
@@ -182,7 +182,7 @@ mod elsewhere {
 
         /// Always returns `false`, because this platform cannot tell whether a name refers to a
         /// given open file.
-        pub(crate) fn leads_to(&self, _: &str, _: &File) -> io::Result<bool> {
+        pub(crate) fn is_name_of(&self, _: &str, _: &File) -> io::Result<bool> {
             Ok(false)
         }
 

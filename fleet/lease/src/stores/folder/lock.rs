@@ -60,7 +60,7 @@ impl Blocked {
     /// and so cannot try another block.
     pub(super) fn into_error(self, folders: &Folders, wanted: Block) -> StoreError {
         match self {
-            Self::Held(holder) => folders.held(wanted, holder),
+            Self::Held(holder) => folders.held_error(wanted, holder),
             Self::Unusable(_, error) => *error,
             Self::Failed(error) => error,
         }
@@ -74,9 +74,9 @@ pub(super) struct Locks(Vec<FolderLocks>);
 #[derive(Debug)]
 struct FolderLocks {
     /// The exclusive lock on the block itself.
-    own: Box<dyn Lock>,
+    exclusive: Box<dyn Lock>,
     /// The shared locks on the larger blocks that contain it.
-    around: Vec<Box<dyn Lock>>,
+    enclosing: Vec<Box<dyn Lock>>,
 }
 
 impl Locks {
@@ -88,7 +88,7 @@ impl Locks {
     }
 
     /// Locks exactly this block. If the first attempt is blocked, waits briefly and tries again.
-    pub(super) fn take_this(
+    pub(super) fn take_with_retry(
         folders: &Folders,
         block: Block,
         clock: &dyn Clock,
@@ -110,7 +110,7 @@ impl Locks {
 
     /// Repairs the second folder, which holds the copies of the records. If the folder or one of
     /// our lock files in it was removed, recreates what is missing and takes the locks again.
-    pub(super) fn restore(
+    pub(super) fn relock_second_folder(
         &mut self,
         folders: &mut Folders,
         block: Block,
@@ -125,9 +125,10 @@ impl Locks {
             let folder = &folders.all()[index];
             let realm = folders.realm();
 
-            // Our exclusive lock would refuse a second one on the same file.
-            let restored = match locks.own.is_in_place() {
-                Ok(true) => locks.lock_around(folder, realm, block),
+            // If only a shared lock file was removed, keep the exclusive lock. Locking that file a
+            // second time would conflict with our own lock.
+            let restored = match locks.exclusive.is_in_place() {
+                Ok(true) => locks.lock_enclosing_and_cancel_drafts(folder, realm, block),
                 // If our lock file cannot be inspected, taking it anew reports any lasting error.
                 _ => FolderLocks::take(folder, realm, block).map(|taken| *locks = taken),
             };
@@ -139,24 +140,27 @@ impl Locks {
 
 impl FolderLocks {
     fn take(folder: &OpenFolder, realm: &Realm, block: Block) -> Result<Self, Blocked> {
-        let own = Self::lock(folder, block, LockMode::Exclusive)?;
-        let mut locks = Self { own, around: Vec::new() };
-        locks.lock_around(folder, realm, block)?;
+        let exclusive = Self::lock(folder, block, LockMode::Exclusive)?;
+        let mut locks = Self { exclusive, enclosing: Vec::new() };
+        locks.lock_enclosing_and_cancel_drafts(folder, realm, block)?;
 
         let path = folder.path().join(lock_name(block));
-        locks.own.note(&Holder::here().to_text()).map_err(StoreError::io("write", path))?;
+        locks
+            .exclusive
+            .note(&Holder::this_process().to_text())
+            .map_err(StoreError::io("write", path))?;
         Ok(locks)
     }
 
-    fn lock_around(
+    fn lock_enclosing_and_cancel_drafts(
         &mut self,
         folder: &OpenFolder,
         realm: &Realm,
         block: Block,
     ) -> Result<(), Blocked> {
-        let mut around = Vec::new();
+        let mut enclosing = Vec::new();
         for larger in block.around(realm.scheme().layout.node_bits()) {
-            around.push(Self::lock(folder, larger, LockMode::Shared)?);
+            enclosing.push(Self::lock(folder, larger, LockMode::Shared)?);
         }
 
         // An earlier holder whose lock file was removed may still be writing its record. Move its
@@ -168,7 +172,7 @@ impl FolderLocks {
             done => done?,
         }
 
-        self.around = around;
+        self.enclosing = enclosing;
         Ok(())
     }
 
@@ -190,12 +194,12 @@ impl FolderLocks {
     fn are_in_place(&self, folder: &OpenFolder) -> std::io::Result<bool> {
         // On Windows, checking a file means opening it, so one listing replaces a dozen opens. If the
         // listing fails, each lock checks itself and reports the error.
-        let listed = match self.own.identifying_name() {
+        let listed = match self.exclusive.identifying_name() {
             Some(_) => folder.names().unwrap_or_default(),
             None => Vec::new(),
         };
 
-        for lock in std::iter::once(&self.own).chain(&self.around) {
+        for lock in std::iter::once(&self.exclusive).chain(&self.enclosing) {
             let is_listed = listed.iter().any(|name| lock.identifying_name() == Some(name));
             if !is_listed && !lock.is_in_place()? {
                 return Ok(false);

@@ -63,7 +63,7 @@ impl Copies {
     }
 
     /// The merged record, or `None` if a folder lacks its copy.
-    fn complete(&self) -> Option<NamespaceRecord> {
+    fn merged_if_complete(&self) -> Option<NamespaceRecord> {
         let is_complete = self.0.iter().all(Option::is_some);
         if is_complete { self.merged() } else { None }
     }
@@ -113,19 +113,21 @@ impl Folders {
     ///
     /// `first_node` is the node id at which the search for a free one begins. It is used only if no
     /// folder has the record yet.
-    pub(super) fn namespace_record(
+    pub(super) fn read_or_create_namespace(
         &self,
         clock: &dyn Clock,
         first_node: u64,
         events: &dyn Fn(Event),
     ) -> Result<(NamespaceRecord, bool), StoreError> {
-        if let Some(record) = Copies::read(self, events)?.complete() {
+        if let Some(record) = Copies::read(self, events)?.merged_if_complete() {
             return Ok((record, false));
         }
 
         let _lock = self.lock_namespace(clock)?;
         // Another process may have written the record meanwhile.
         let mut copies = Copies::read(self, &|_| ())?;
+
+        // The argument may be any random number. Masking it gives a node id of the layout.
         let first_node = copies.first_node().unwrap_or(first_node & self.realm().last_node());
 
         // A folder that lacks the namespace's record counts as new: it knows nothing of the windows
@@ -188,7 +190,7 @@ impl Folders {
         self.all().iter().try_for_each(|folder| folder.put_namespace(&record, clock))
     }
 
-    /// Records a loss if these folders show less than `granted`, the end of a window that they have
+    /// Records a loss if these folders show less than `granted_end`, the end of a window that they have
     /// granted for `block`. That happens if an old copy was restored.
     ///
     /// The folders then count as created now. So all node ids wait for the forgotten windows.
@@ -196,19 +198,21 @@ impl Folders {
         &self,
         clock: &dyn Clock,
         block: Block,
-        granted: u64,
+        granted_end: u64,
     ) -> Result<(), StoreError> {
-        let Some(known) = Copies::read(self, &|_| ())?.merged() else { return Ok(()) };
-        let created = known.created();
-        let longest = known.longest_window();
-        let mark = self.record(block, &|_| ())?.map_or(0, |record| record.mark);
+        let Some(namespace) = Copies::read(self, &|_| ())?.merged() else { return Ok(()) };
+        let created = namespace.created();
+        let longest = namespace.longest_window();
+        let mark = self.read_record(block, &|_| ())?.map_or(0, |record| record.mark);
 
-        let shows_window = mark.max(first_after(self.realm(), created, longest)) >= granted;
+        // The window is safe if the block's next one would begin after it, either because of the
+        // recorded mark or because the folder is new.
+        let remembers_window = mark.max(first_after(self.realm(), created, longest)) >= granted_end;
         // The creation time must never move back.
-        if shows_window || created >= clock.wall() {
+        if remembers_window || created >= clock.wall() {
             return Ok(());
         }
-        self.recreate_namespace(clock, longest, known.first_node)
+        self.recreate_namespace(clock, longest, namespace.first_node)
     }
 
     /// Takes the lock that a process must hold to write the namespace's record. The record stores

@@ -65,7 +65,7 @@ impl OpenRecord {
     /// The contents of the record. `None` if the record has to be opened by its name.
     pub(super) fn read(&self, folder: &Handle) -> io::Result<Option<Vec<u8>>> {
         let Some(mut file) = self.record.as_ref() else { return Ok(None) };
-        if !self.has_swapped || !folder.leads_to(&self.record_name, file)? {
+        if !self.has_swapped || !folder.is_name_of(&self.record_name, file)? {
             return Ok(None);
         }
 
@@ -77,7 +77,7 @@ impl OpenRecord {
 
     /// Writes the draft, and waits until its contents are durable.
     pub(super) fn write(&mut self, folder: &Handle, contents: &[u8]) -> io::Result<()> {
-        if !is_at(folder, &self.draft_name, &self.draft)? {
+        if !is_open_as(folder, &self.draft_name, &self.draft)? {
             self.draft = Some(self.new_draft(folder)?);
             self.replaced = None;
         }
@@ -98,12 +98,12 @@ impl OpenRecord {
     }
 
     /// Puts the draft in the record's place.
-    pub(super) fn put(&mut self, folder: &Handle) -> io::Result<()> {
-        if !is_at(folder, &self.draft_name, &self.draft)? {
+    pub(super) fn replace_record(&mut self, folder: &Handle) -> io::Result<()> {
+        if !is_open_as(folder, &self.draft_name, &self.draft)? {
             return Err(io::ErrorKind::NotFound.into()); // another process has renamed it
         }
 
-        if is_at(folder, &self.record_name, &self.record)? {
+        if is_open_as(folder, &self.record_name, &self.record)? {
             match folder.exchange(&self.draft_name, &self.record_name) {
                 Ok(()) => {
                     self.replaced = self.record.take();
@@ -114,7 +114,7 @@ impl OpenRecord {
                 // If the swap failed, fall back to a rename. But first check that the draft still
                 // has its name. If the swap took effect despite the error, the old record has that
                 // name now, and the rename would put it back in place.
-                Err(_) if is_at(folder, &self.draft_name, &self.draft)? => {}
+                Err(_) if is_open_as(folder, &self.draft_name, &self.draft)? => {}
                 Err(error) => return Err(error),
             }
         }
@@ -129,7 +129,7 @@ impl OpenRecord {
     }
 
     /// Makes the replaced record the next draft. Call this only after the folder was synced.
-    pub(super) fn synced(&mut self) {
+    pub(super) fn reuse_replaced_record(&mut self) {
         if let Some(replaced) = self.replaced.take() {
             self.draft = Some(replaced);
         }
@@ -137,12 +137,12 @@ impl OpenRecord {
 
     /// Removes the draft, unless this process is a forked child of the process that renews the
     /// record.
-    pub(super) fn end(&self, folder: &Handle) {
+    pub(super) fn remove_draft(&self, folder: &Handle) {
         let draft = self.draft.as_ref().or(self.replaced.as_ref());
         // A file that cannot be inspected may not be ours, and stays.
         if let Some(draft) = draft
             && self.fork_generation == generation()
-            && folder.leads_to(&self.draft_name, draft).unwrap_or(false)
+            && folder.is_name_of(&self.draft_name, draft).unwrap_or(false)
         {
             // A failure is harmless. The next holder of the node id moves any leftover draft out of
             // the way, so it can never become the record.
@@ -152,9 +152,9 @@ impl OpenRecord {
 }
 
 /// Whether the file is open, and has this name.
-fn is_at(folder: &Handle, name: &str, file: &Option<File>) -> io::Result<bool> {
+fn is_open_as(folder: &Handle, name: &str, file: &Option<File>) -> io::Result<bool> {
     match file {
-        Some(file) => folder.leads_to(name, file),
+        Some(file) => folder.is_name_of(name, file),
         None => Ok(false),
     }
 }

@@ -33,7 +33,7 @@ use crate::{Block, Realm, Remedy, Store, StoreError};
 
 impl<D: Disk> FileStore<D> {
     /// Opens the subfolder `name` in each of the store's folders that has it.
-    fn existing(&self, name: &str) -> Result<Vec<OpenFolder>, StoreError> {
+    fn open_subfolders(&self, name: &str) -> Result<Vec<OpenFolder>, StoreError> {
         let mut folders = Vec::new();
         for root in self.roots() {
             match OpenFolder::open(&*self.disk, root.join(name)) {
@@ -47,19 +47,21 @@ impl<D: Disk> FileStore<D> {
 
     /// Fails if writing this note would stop another user's ids. Every process reads the notes.
     fn check_note_is_readable(&self, key: &str, text: &str) -> Result<(), StoreError> {
-        let Some(namespace) = self.excluded_by_note(key)? else { return Ok(()) };
+        let Some(namespace) = self.namespace_unable_to_read_note(key)? else { return Ok(()) };
         let seals_folder = key == FLEET && is_seal(text);
         if !seals_folder {
-            return Err(self.excludes_users(namespace));
+            return Err(self.other_users_error(namespace));
         }
 
-        // After a move, the folder grants nothing. Only a running process must read the seal, to follow.
+        // A seal is the exception. The folder grants nothing after a move anyway, so an unreadable
+        // seal only hurts a running process, which needs it to find the new store. And if the
+        // folder is sealed already, a refusal would just leave the move unfinished.
         let is_move_under_way = self.note(FLEET)?.is_some_and(|old| is_seal(&old));
         if is_move_under_way {
             return Ok(());
         }
         if self.has_holders()? {
-            return Err(self.excludes_users(namespace));
+            return Err(self.other_users_error(namespace));
         }
 
         warn(&format!(
@@ -71,25 +73,31 @@ impl<D: Disk> FileStore<D> {
     }
 
     /// Returns a namespace whose users could not read this note if this process wrote it.
-    fn excluded_by_note(&self, key: &str) -> Result<Option<Name>, StoreError> {
+    fn namespace_unable_to_read_note(&self, key: &str) -> Result<Option<Name>, StoreError> {
         for root in self.roots() {
             // The write itself reports any other error of opening the folder.
-            let notes = OpenFolder::open(&*self.disk, root.join(NOTES));
-            let creates_folder = notes.is_err_and(|error| is_missing(&error));
+            let notes_path = root.join(NOTES);
+            let opened = OpenFolder::open(&*self.disk, notes_path.clone());
+            let creates_notes_folder = opened.is_err_and(|error| is_missing(&error));
 
-            // Apart from the fleet's record, notes belong to a vote, which `check_successor` has
-            // allowed. But another user may abort that vote, and the holders must be able to read that.
-            let hides_vote =
-                !notes::is_ballot(key) && self.disk.would_hide_files(&root.join(NOTES));
-            let may_exclude = creates_folder || key == FLEET || hides_vote;
-            if !may_exclude {
+            // Notes other than the fleet's record belong to a vote, and `check_successor` has
+            // checked the user who proposed it. But a second user, such as root with a strict
+            // umask, may abort the vote, and the holders must be able to read that. Ballots are
+            // exempt: they come from the holders themselves, and do not change the state of the
+            // vote.
+            let may_change_vote = !notes::is_ballot(key);
+            let is_unreadable_vote_update =
+                may_change_vote && self.new_files_would_be_unreadable(&notes_path);
+            let needs_check = creates_notes_folder || key == FLEET || is_unreadable_vote_update;
+            if !needs_check {
                 continue;
             }
 
             for namespace in self.names_in(root)? {
                 let subfolder = root.join(namespace.as_str());
-                let is_shut_out = creates_folder && self.disk.would_shut_out(&subfolder);
-                if is_shut_out || self.disk.would_hide_files(&subfolder) {
+                let cannot_enter_notes_folder =
+                    creates_notes_folder && self.new_folder_would_be_private(&subfolder);
+                if cannot_enter_notes_folder || self.new_files_would_be_unreadable(&subfolder) {
                     return Ok(Some(namespace));
                 }
             }
@@ -97,7 +105,19 @@ impl<D: Disk> FileStore<D> {
         Ok(None)
     }
 
-    fn excludes_users(&self, namespace: Name) -> StoreError {
+    /// Whether `subfolder` has other users, who could not enter a *folder* that this process creates
+    /// beside it. That happens if the state folder is not shared with their group.
+    fn new_folder_would_be_private(&self, subfolder: &Path) -> bool {
+        self.disk.would_shut_out(subfolder)
+    }
+
+    /// Whether `subfolder` has other users, who could not read a *file* that this process creates.
+    /// That happens with a strict umask, for example.
+    fn new_files_would_be_unreadable(&self, subfolder: &Path) -> bool {
+        self.disk.would_hide_files(subfolder)
+    }
+
+    fn other_users_error(&self, namespace: Name) -> StoreError {
         let roots = Vec::from_iter(self.roots().map(|root| quoted(&root.to_string_lossy())));
         let roots = roots.join(" ");
         let why = format!(
@@ -111,7 +131,7 @@ impl<D: Disk> FileStore<D> {
 
     fn has_holders(&self) -> Result<bool, StoreError> {
         for namespace in self.namespaces()? {
-            for folder in self.existing(namespace.as_str())? {
+            for folder in self.open_subfolders(namespace.as_str())? {
                 for block in folder.blocks(".lock")? {
                     if folder.is_locked(&lock_name(block))? {
                         return Ok(true);
@@ -135,7 +155,7 @@ impl<D: Disk> FileStore<D> {
     fn latest_note(&self, key: &str) -> Result<Option<Note>, StoreError> {
         let mut copies = Vec::new();
         let mut failed = None;
-        for folder in self.existing(NOTES)? {
+        for folder in self.open_subfolders(NOTES)? {
             match folder.read::<Note>(&format!("{key}.json")) {
                 Ok(copy) => copies.extend(copy),
                 Err(error) if is_unreadable(&error) => failed = Some(error),
@@ -143,7 +163,7 @@ impl<D: Disk> FileStore<D> {
             }
         }
 
-        // Of equal copies, this takes the one in the first folder.
+        // `max_by_key` returns the last of equal items. Reversing makes the first folder win a tie.
         let latest = copies.into_iter().rev().max_by_key(|copy| copy.version);
         match failed {
             Some(error) if latest.is_none() => Err(error),
@@ -194,7 +214,7 @@ impl<D: Disk> Records for FileStore<D> {
     }
 
     fn label(&self) -> String {
-        format!("{}:{}", host::Holder::here().host, self.place())
+        format!("{}:{}", host::Holder::this_process().host, self.place())
     }
 
     fn wall(&self) -> UnixTime {
@@ -211,12 +231,12 @@ impl<D: Disk> Records for FileStore<D> {
         let folders = self.roots().map(|root| OpenFolder::create(&*self.disk, root.join(NOTES)));
         let folders: Vec<_> = folders.collect::<Result<_, _>>()?;
         let _lock = folders[0].wait_for_lock("notes.lock", &*self.clock)?;
-        let present = self.latest_note(key)?;
-        if present.as_ref().map(|note| &*note.text) != old {
+        let stored = self.latest_note(key)?;
+        if stored.as_ref().map(|note| &*note.text) != old {
             return Ok(false);
         }
 
-        let version = present.map_or(0, |note| note.version) + 1;
+        let version = stored.map_or(0, |note| note.version) + 1;
         let note = Note { format: 1, text: new.into(), version };
         for folder in &folders {
             folder.put(&format!("{key}.new"), &format!("{key}.json"), &note, || Ok(()))?;
@@ -224,11 +244,15 @@ impl<D: Disk> Records for FileStore<D> {
         Ok(true)
     }
 
+    /// A vote creates a subfolder for the new namespace, and all present users must be able to use
+    /// it.
     fn check_successor(&self, namespace: Name) -> Result<(), StoreError> {
         for root in self.roots() {
             let subfolder = root.join(namespace.as_str());
-            if self.disk.would_shut_out(&subfolder) || self.disk.would_hide_files(&subfolder) {
-                return Err(self.excludes_users(namespace));
+            if self.new_folder_would_be_private(&subfolder)
+                || self.new_files_would_be_unreadable(&subfolder)
+            {
+                return Err(self.other_users_error(namespace));
             }
         }
         Ok(())
@@ -245,7 +269,7 @@ impl<D: Disk> Records for FileStore<D> {
         // Only a subfolder with the record is a namespace.
         let mut namespaces = Vec::new();
         for name in names {
-            for folder in self.existing(name.as_str())? {
+            for folder in self.open_subfolders(name.as_str())? {
                 if folder.names()?.iter().any(|file| file == RECORD) {
                     namespaces.push(name);
                     break;
@@ -259,7 +283,7 @@ impl<D: Disk> Records for FileStore<D> {
         let mut realm = None;
         let mut reach = self.longest_window();
         let mut nodes = Vec::new();
-        for folder in self.existing(namespace.as_str())? {
+        for folder in self.open_subfolders(namespace.as_str())? {
             if let Some(record) = folder.read::<NamespaceRecord>(RECORD)? {
                 realm = Some(record.stored_scheme.describe());
                 reach = reach.max(record.longest_window());
@@ -277,7 +301,7 @@ impl<D: Disk> Records for FileStore<D> {
 
     fn fence(&self, namespace: Name, fleet: &Fleet) -> Result<(), StoreError> {
         let is_fenced = notes::format_of(self, namespace, fleet)? == FENCED;
-        let folders = self.existing(namespace.as_str())?;
+        let folders = self.open_subfolders(namespace.as_str())?;
         let Some(first) = folders.first() else { return Ok(()) };
 
         let _lock = first.wait_for_lock(LOCK, &*self.clock)?;
@@ -305,19 +329,19 @@ impl<D: Disk> Changes for FileStore<D> {
 
     fn prepare(&self, realm: &Realm) -> Result<(), StoreError> {
         let folders = Folders::create(self.disk.clone(), realm, &self.paths(realm))?;
-        folders.namespace_record(&*self.clock, self.first_node, &|_| ()).map(drop)
+        folders.read_or_create_namespace(&*self.clock, self.first_node, &|_| ()).map(drop)
     }
 
     /// A holder that has voted keeps its lock, because it reads the notes after each grant anyway.
     fn interrupt(&self, namespace: Name) -> Result<(), StoreError> {
-        let folders = self.existing(namespace.as_str())?;
+        let folders = self.open_subfolders(namespace.as_str())?;
         let Some(first) = folders.first() else { return Ok(()) };
         let _lock = first.wait_for_lock(LOCK, &*self.clock)?;
         revoke_locks(&folders, &notes::voters(self, namespace)?)
     }
 
     fn set_fenced(&self, namespace: Name, is_fenced: bool) -> Result<(), StoreError> {
-        let folders = self.existing(namespace.as_str())?;
+        let folders = self.open_subfolders(namespace.as_str())?;
         let mut is_done = true;
         for folder in &folders {
             let record = folder.read::<NamespaceRecord>(RECORD)?;
@@ -329,6 +353,8 @@ impl<D: Disk> Changes for FileStore<D> {
 
         let Some(first) = folders.first() else { return Ok(()) };
         let _lock = first.wait_for_lock(LOCK, &*self.clock)?;
+
+        // Letting older releases in again requires nothing of the present holders.
         if !is_fenced {
             return self.write_format(&folders, false);
         }
@@ -355,6 +381,7 @@ fn revoke_locks(folders: &[OpenFolder], spared: &[Block]) -> Result<(), StoreErr
 
     for folder in folders {
         for block in folder.blocks(".lock")?.into_iter().filter(|&block| is_revoked(block)) {
+            // `Folder` cannot delete a file, so all revoked locks are renamed to one unused name.
             folder.rename_if_exists(&lock_name(block), "lock.void").map_err(explain_held_lock)?;
         }
         folder.cancel_drafts(is_revoked)?;
@@ -390,7 +417,8 @@ fn holder_of(folder: &OpenFolder, block: Block) -> Option<String> {
     let bytes = folder.bytes(&lock_name(block)).ok().flatten().unwrap_or_default();
     let held = Holder::from_text(&String::from_utf8_lossy(&bytes));
 
-    let host = held.as_ref().and_then(Holder::host).unwrap_or_else(|| host::Holder::here().host);
+    let host =
+        held.as_ref().and_then(Holder::host).unwrap_or_else(|| host::Holder::this_process().host);
     let process = held.as_ref().and_then(Holder::process);
     Some(host::Holder { host, process }.to_string())
 }

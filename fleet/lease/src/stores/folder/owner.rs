@@ -17,31 +17,31 @@ pub(super) struct Holder {
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct Container {
     /// The namespace of its process ids, as Linux names it: `pid:[4026532210]`.
-    processes: String,
+    pid_namespace: String,
     host: String,
 }
 
 /// The namespace of process ids outside of containers.
-const MACHINE: &str = "pid:[4026531836]";
+const HOST_PID_NAMESPACE: &str = "pid:[4026531836]";
 
 impl Container {
     /// The container that this process runs in, if any.
     fn here() -> Option<Self> {
         // Without `/proc`, as on other systems than Linux, no container can be detected.
-        let processes = fs::read_link("/proc/self/ns/pid").ok()?.to_str()?.to_owned();
+        let pid_namespace = fs::read_link("/proc/self/ns/pid").ok()?.to_str()?.to_owned();
         // An empty host name is not shown.
         let host = fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default();
 
-        if processes == MACHINE {
+        if pid_namespace == HOST_PID_NAMESPACE {
             return None;
         }
-        Some(Self { processes, host: host.trim().into() })
+        Some(Self { pid_namespace, host: host.trim().into() })
     }
 }
 
 impl Holder {
     /// This process.
-    pub(super) fn here() -> Self {
+    pub(super) fn this_process() -> Self {
         Self { process: std::process::id(), container: Container::here() }
     }
 
@@ -50,7 +50,9 @@ impl Holder {
     pub(super) fn to_text(&self) -> String {
         match &self.container {
             None => self.process.to_string(),
-            Some(Container { processes, host }) => format!("{}\n{processes}\n{host}", self.process),
+            Some(Container { pid_namespace, host }) => {
+                format!("{}\n{pid_namespace}\n{host}", self.process)
+            }
         }
     }
 
@@ -58,8 +60,8 @@ impl Holder {
     pub(super) fn from_text(text: &str) -> Option<Self> {
         let mut lines = text.lines();
         let process = lines.next()?.trim().parse().ok()?;
-        let container = lines.next().map(|processes| Container {
-            processes: processes.into(),
+        let container = lines.next().map(|pid_namespace| Container {
+            pid_namespace: pid_namespace.into(),
             host: lines.next().unwrap_or_default().into(),
         });
         Some(Self { process, container })
@@ -67,8 +69,8 @@ impl Holder {
 
     /// The holder's process id, if it is valid in this process's PID namespace.
     pub(super) fn process(&self) -> Option<u32> {
-        let theirs = self.container.as_ref().map(|container| &container.processes);
-        let ours = Container::here().map(|container| container.processes);
+        let theirs = self.container.as_ref().map(|container| &container.pid_namespace);
+        let ours = Container::here().map(|container| container.pid_namespace);
         if theirs == ours.as_ref() { Some(self.process) } else { None }
     }
 
@@ -89,7 +91,7 @@ mod tests {
 
     #[test]
     fn a_process_id_counts_in_its_own_container_only() {
-        let here = Holder::here();
+        let here = Holder::this_process();
         assert_eq!(Holder::from_text(&here.to_text()), Some(here.clone()));
         assert_eq!((here.process(), here.host()), (Some(std::process::id()), None));
         let other = Holder::from_text("1\npid:[7]\nweb-3").unwrap();

@@ -31,7 +31,7 @@ impl<D: Disk> FileStore<D> {
     /// - [`StoreError::Damaged`] if the record of an overlapping block is damaged.
     /// - If the block has a holder, or the folder cannot be written.
     pub fn reset(&self, realm: &Realm, block: Block) -> Result<(), StoreError> {
-        self.renew_record(realm, block, OldMark::Keep)
+        self.replace_record(realm, block, OldMark::Keep)
     }
 
     /// Like [`reset`](Self::reset), but also discards a high-water mark that is ahead of the clock.
@@ -47,10 +47,10 @@ impl<D: Disk> FileStore<D> {
     ///   that block's mark first.
     /// - If the block has a holder, or the folder cannot be written.
     pub fn forget(&self, realm: &Realm, block: Block) -> Result<(), StoreError> {
-        self.renew_record(realm, block, OldMark::Forget)
+        self.replace_record(realm, block, OldMark::Forget)
     }
 
-    fn renew_record(
+    fn replace_record(
         &self,
         realm: &Realm,
         block: Block,
@@ -58,10 +58,10 @@ impl<D: Disk> FileStore<D> {
     ) -> Result<(), StoreError> {
         let clock = &*self.clock;
         let folders = Folders::create(self.disk.clone(), realm, &self.paths(realm))?;
-        let (namespace, _) = folders.namespace_record(clock, self.first_node, &|_| ())?;
+        let (namespace, _) = folders.read_or_create_namespace(clock, self.first_node, &|_| ())?;
         let longest = namespace.longest_window().max(self.longest_window());
         let now = clock.wall();
-        let locks = Locks::take_this(&folders, block, clock)?;
+        let locks = Locks::take_with_retry(&folders, block, clock)?;
         let begins = first_after(realm, now, longest);
 
         // A mark far in the future suggests a wrong clock, but only if the scheme's ids contain
@@ -69,14 +69,18 @@ impl<D: Disk> FileStore<D> {
         // discards it.
         let checks_marks = old_mark == OldMark::Forget || realm.scheme().timebase.is_some();
         let is_ahead = |mark: u64| checks_marks && mark > begins;
-        let recorded = own_record(&folders, block, &self.arguments(), is_ahead)?;
+        let recorded =
+            read_record_and_check_overlaps(&folders, block, &self.folder_flags(), is_ahead)?;
 
         let mark = match old_mark {
             OldMark::Keep => {
                 let mark = recorded.as_ref().map_or(0, |record| record.mark);
+
+                // A creation time in the future delays the block just as a mark does, so check
+                // both.
                 let latest = mark.max(first_after(realm, namespace.created(), longest));
                 if is_ahead(latest) {
-                    return Err(ahead(realm, block, latest, &self.arguments()));
+                    return Err(mark_ahead_error(realm, block, latest, &self.folder_flags()));
                 }
                 begins.max(mark)
             }
@@ -89,14 +93,20 @@ impl<D: Disk> FileStore<D> {
         };
 
         let term = recorded.map_or(0, |record| record.term);
-        let history = BlockHistory { term, mark, recorded: None, longest, created: None };
+        let history = BlockHistory {
+            term,
+            mark,
+            recorded_mark: None,
+            longest_window: longest,
+            future_creation: None,
+        };
         FileHold::new(&self.clock, self.max_ahead, folders, block, locks, history).reset()
     }
 }
 
 /// The record of a block, or `None` if it is missing or damaged. Fails if an overlapping block has
 /// a high-water mark that is unreadable or ahead of the clock.
-fn own_record(
+fn read_record_and_check_overlaps(
     folders: &Folders,
     block: Block,
     arguments: &str,
@@ -104,11 +114,12 @@ fn own_record(
 ) -> Result<Option<Record>, StoreError> {
     let mut own = None;
     for other in folders.recorded_blocks()?.into_iter().filter(|other| block.overlaps(*other)) {
-        match folders.record(other, &|_| ()) {
+        match folders.read_record(other, &|_| ()) {
             Ok(record) if other == block => own = record,
+            // This is the record that the caller is about to replace.
             Err(StoreError::Damaged { .. }) if other == block => {}
             Ok(Some(record)) if is_ahead(record.mark) => {
-                return Err(ahead(folders.realm(), other, record.mark, arguments));
+                return Err(mark_ahead_error(folders.realm(), other, record.mark, arguments));
             }
             Ok(_) => {}
             Err(error) => return Err(error),
@@ -119,7 +130,7 @@ fn own_record(
 
 /// The error for a block whose high-water mark is ahead of the clock. `folders` are the
 /// command-line arguments that name the store's folders.
-fn ahead(realm: &Realm, block: Block, mark: u64, folders: &str) -> StoreError {
+fn mark_ahead_error(realm: &Realm, block: Block, mark: u64, folders: &str) -> StoreError {
     let what = block.to_string();
     let release = realm.release_arguments(block, folders);
     StoreError::Ahead { what, until: realm.dated(mark), release }

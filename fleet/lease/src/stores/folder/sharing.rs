@@ -53,18 +53,19 @@ pub(super) fn share_lock(file: &File, path: &Path) -> io::Result<()> {
 }
 
 /// Whether other users use this subfolder, and a new one beside it would be closed to them.
-pub(super) fn would_shut_out(subfolder: &Path) -> bool {
+pub(super) fn new_folder_would_be_private(subfolder: &Path) -> bool {
+    // Only this subfolder is shared, and its parent is not. A new sibling would inherit nothing.
     if is_shared(subfolder) && !is_in_shared_folder(subfolder) {
         return true;
     }
-    Sample::for_other_users(subfolder).is_some_and(|new| new.folder.mode() & SHARED != SHARED)
+    Sample::take_if_others_use(subfolder).is_some_and(|new| new.folder.mode() & SHARED != SHARED)
 }
 
 /// Whether other users use this subfolder, and could not read the files that this process creates.
-pub(super) fn would_hide_files(subfolder: &Path) -> bool {
+pub(super) fn new_files_would_be_unreadable(subfolder: &Path) -> bool {
     let has_group = is_shared(subfolder) || is_in_shared_folder(subfolder);
     let readers = if has_group { GROUP_READS } else { OTHERS_READ };
-    Sample::for_other_users(subfolder).is_some_and(|new| new.file.mode() & readers == 0)
+    Sample::take_if_others_use(subfolder).is_some_and(|new| new.file.mode() & readers == 0)
 }
 
 /// A subfolder and a file that this process has created and removed again.
@@ -78,7 +79,7 @@ struct Sample {
 
 impl Sample {
     /// Takes a sample beside a subfolder, unless this process's user and root own all files in it.
-    fn for_other_users(subfolder: &Path) -> Option<Self> {
+    fn take_if_others_use(subfolder: &Path) -> Option<Self> {
         let mut others = owners_in(subfolder);
         others.remove(&ROOT);
         others.remove(&rustix::process::geteuid().as_raw());
@@ -88,6 +89,9 @@ impl Sample {
 
         // If this process cannot create a subfolder, its real write reports the cause.
         let sample = Self::take(subfolder.parent()?).ok()?;
+
+        // An NFS server may store this user's files under another user id. The sample shows which,
+        // and that id does not count as another user.
         others.remove(&sample.file.uid());
         if others.is_empty() { None } else { Some(sample) }
     }
@@ -103,6 +107,7 @@ impl Sample {
             DirBuilder::new().mode(PRIVATE).create(&path)?;
         }
 
+        // Remove the sample before returning an error, so that nothing is left behind.
         let folder = fs::metadata(&path);
         let file = File::create_new(path.join("file")).and_then(|file| file.metadata());
         fs::remove_dir_all(&path)?;
@@ -130,6 +135,6 @@ fn is_in_shared_folder(path: &Path) -> bool {
 
 /// A folder that cannot be inspected counts as private.
 fn is_shared(folder: &Path) -> bool {
-    const SIGNS: u32 = SETGID | GROUP_WRITES;
-    fs::metadata(folder).is_ok_and(|metadata| metadata.mode() & SIGNS == SIGNS)
+    const REQUIRED_BITS: u32 = SETGID | GROUP_WRITES;
+    fs::metadata(folder).is_ok_and(|metadata| metadata.mode() & REQUIRED_BITS == REQUIRED_BITS)
 }

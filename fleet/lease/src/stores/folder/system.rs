@@ -57,12 +57,12 @@ impl Disk for SystemDisk {
 
     #[cfg(unix)]
     fn would_shut_out(&self, subfolder: &Path) -> bool {
-        super::sharing::would_shut_out(subfolder)
+        super::sharing::new_folder_would_be_private(subfolder)
     }
 
     #[cfg(unix)]
     fn would_hide_files(&self, subfolder: &Path) -> bool {
-        super::sharing::would_hide_files(subfolder)
+        super::sharing::new_files_would_be_unreadable(subfolder)
     }
 
     fn open_folder(&self, folder: &Path) -> io::Result<Box<dyn Folder>> {
@@ -91,14 +91,16 @@ impl Disk for SystemDisk {
 struct SystemFolder {
     handle: Handle,
     path: PathBuf,
-    /// The record that this process renews.
+    /// The record that this process renews, and its *draft*: the temporary file of the next
+    /// renewal. Both stay open, so renewals work even at the limit of open files. The methods below
+    /// use these handles when a name matches.
     open_record: RefCell<Option<OpenRecord>>,
 }
 
 impl Drop for SystemFolder {
     fn drop(&mut self) {
         if let Some(open_record) = self.open_record.get_mut() {
-            open_record.end(&self.handle);
+            open_record.remove_draft(&self.handle);
         }
     }
 }
@@ -142,7 +144,7 @@ impl Folder for SystemFolder {
             && open_record.is_draft(from)
             && open_record.is_record(to)
         {
-            return open_record.put(&self.handle);
+            return open_record.replace_record(&self.handle);
         }
         self.handle.rename(from, to)
     }
@@ -150,7 +152,7 @@ impl Folder for SystemFolder {
     fn sync(&self) -> io::Result<()> {
         self.handle.sync()?;
         if let Some(open_record) = &mut *self.open_record.borrow_mut() {
-            open_record.synced();
+            open_record.reuse_replaced_record();
         }
         Ok(())
     }
@@ -195,6 +197,8 @@ impl Folder for SystemFolder {
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(false),
             opened => opened?,
         };
+
+        // The only way to test for an exclusive lock is to try a conflicting one.
         match file.try_lock_shared() {
             Ok(()) => {
                 // If this fails, closing the file releases the lock. Under Wine it always reports an error.

@@ -44,7 +44,7 @@ pub(super) struct BlockRequest {
 }
 
 /// Whether a start finds its block by probes.
-pub(super) fn is_probed(realm: &Realm, wanted: Wanted) -> bool {
+pub(super) fn should_probe(realm: &Realm, wanted: Wanted) -> bool {
     matches!(wanted, Wanted::Any { bits } if bits <= MOST_PROBED_BITS)
         && realm.last_node() >= FEW_NODES
 }
@@ -52,16 +52,17 @@ pub(super) fn is_probed(realm: &Realm, wanted: Wanted) -> bool {
 impl Client {
     /// The group of the first probe, if the address tells it. Opening the namespace can then read
     /// that group, which saves a round trip.
-    pub(super) fn likely_home(&self, realm: &Realm) -> Option<Block> {
+    pub(super) fn guess_first_probe(&self, realm: &Realm) -> Option<Block> {
         let id = self.terms.fleet?;
         if self.server().has_one_block_size() {
             return None;
         }
 
         // This is only a guess. Opening the namespace reports a range that does not fit.
-        let named = Fleet::default().or_named(self.terms.nodes, self.terms.reserve);
-        let granted = self.granted(realm, &named).ok()?;
-        Some(Block::containing(node_at(id.0, &granted.nodes), GROUP_BITS))
+        let fleet_from_address =
+            Fleet::default().or_from_address(self.terms.nodes, self.terms.reserve);
+        let granted = self.grantable_nodes(realm, &fleet_from_address).ok()?;
+        Some(Block::containing(node_from_seed(id.0, &granted.nodes), GROUP_BITS))
     }
 
     /// Looks for a block that can be used at once, after `lost_races` attempts that other clients
@@ -99,7 +100,13 @@ impl Client {
 
             let nodes = group.first().max(low)..=group.last().min(high);
             let order = Order::within(realm, bits, first, &nodes);
-            let free = self.occupancy(opened).free(order, due(realm, opened), Wait::Forbidden);
+            let free = self.occupancy(opened).free(
+                order,
+                first_usable_tick(realm, opened),
+                Wait::Forbidden,
+            );
+
+            // The two greatest node ids are a last resort, which only the full search may take.
             if let Some(block) = free
                 && !comes_last(realm, block)
             {
@@ -123,14 +130,16 @@ impl Client {
         wait: Wait,
     ) -> Result<Block, StoreError> {
         let BlockRequest { taker, bits, lost_races, random } = request;
+
+        // Each lost race adds a bit, and so doubles the stretch over which the rivals spread.
         let first = self.first_to_try(opened, occupancy, bits + lost_races, random);
         let order = Order::within(realm, bits, first, &opened.granted.nodes);
 
-        let rule = occupancy.rule_for(taker, realm, opened.margins.longest_window);
-        let free = occupancy.free_or_lapsed(order, due(realm, opened), wait, &rule);
+        let rule = occupancy.availability_for(taker, realm, opened.margins.longest_window);
+        let free = occupancy.free_or_lapsed(order, first_usable_tick(realm, opened), wait, &rule);
         let damaged_records = 0; // only a folder has those
         free.ok_or_else(|| {
-            opened.granted.none_free(realm, bits, damaged_records, self.server().place())
+            opened.granted.none_free_error(realm, bits, damaged_records, self.server().place())
         })
     }
 
@@ -151,6 +160,7 @@ impl Client {
         let blocks = (2 * held).max(SMALLEST_STRETCH).next_power_of_two();
         let stretch = blocks.saturating_mul(1 << bits_each.min(63));
         if stretch > nodes.end() - nodes.start() {
+            // The stretch covers the whole range. `Order::within` maps any number into it.
             return random;
         }
 
@@ -162,7 +172,7 @@ impl Client {
     /// A node id on which all clients of a store agree, and two stores rarely do.
     fn home(&self, opened: &OpenNamespace) -> u64 {
         let seed = self.memory().fleet.id.map_or(opened.incarnation.token, |id| id.0);
-        node_at(seed, &opened.granted.nodes)
+        node_from_seed(seed, &opened.granted.nodes)
     }
 }
 
@@ -177,12 +187,14 @@ fn stretch_around(home: u64, doublings: u32, realm: &Realm) -> Block {
     Block::containing(home, if needs_all { all_bits } else { wanted_bits.min(half_bits) })
 }
 
-fn node_at(seed: u64, nodes: &RangeInclusive<u64>) -> u64 {
+fn node_from_seed(seed: u64, nodes: &RangeInclusive<u64>) -> u64 {
     nodes.start() + seed % (nodes.end() - nodes.start()).max(1)
 }
 
 /// The tick at which a new holder's first window can begin.
-fn due(realm: &Realm, opened: &OpenNamespace) -> u64 {
+fn first_usable_tick(realm: &Realm, opened: &OpenNamespace) -> u64 {
     let begins = opened.incarnation.begins(realm, &opened.margins);
+
+    // A scheme without time never waits for a clock, so with `u64::MAX` every block is usable.
     realm.tick_at(opened.now).unwrap_or(u64::MAX).max(begins)
 }

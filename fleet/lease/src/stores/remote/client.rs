@@ -24,7 +24,8 @@ use crate::rules::fleet_record::{Door, Fleet, FleetId, PLAIN};
 use crate::rules::granted::GrantedNodes;
 use crate::rules::nodes::Nodes;
 use crate::rules::records::{
-    Records, check_id, check_terms, error_with_remedy, flag, is_elsewhere, update_fleet,
+    Records, check_id, check_terms, error_with_remedy, flag, is_address_for_other_place,
+    update_fleet,
 };
 use crate::rules::reserve::Reserve;
 use crate::rules::stored_scheme::is_same_space;
@@ -74,7 +75,7 @@ impl Terms {
         with_options(&named.address(server.place()), options.into_iter().flatten())
     }
 
-    /// See [`Hold::keep_period`](crate::Hold::keep_period).
+    /// How often the lease checks whether a heartbeat is due: each second, by default.
     pub(crate) fn keep_period(&self) -> Duration {
         self.time_to_live / 60
     }
@@ -118,14 +119,15 @@ struct LeasedReserve {
 /// What the clones of a [`Client`] have in common.
 #[derive(Debug, Default)]
 pub(crate) struct Shared {
+    /// The voted changes of configuration that this process has read.
     pub(crate) known: Known,
     /// A forked child starts without a memory, as a new process does.
     memory: PerProcess<Mutex<Memory>>,
     /// The smallest `longest_window` of the namespaces opened so far, in nanoseconds, or 0 before
     /// the first is opened. That margin limits how far ahead a holder may reserve ticks.
-    pub(super) longest: AtomicU64,
+    pub(super) window_limit_nanos: AtomicU64,
     /// Whether the process [lends](super::Lending) node ids. It guards no other memory.
-    pub(super) lends: AtomicBool,
+    pub(super) is_lender: AtomicBool,
 }
 
 /// What a running process knows that the server may forget.
@@ -140,7 +142,7 @@ pub(crate) struct Memory {
     pub(crate) has_started: bool,
     /// The namespaces in which a later holder has taken this process's node id. Taking it back would
     /// let the two processes starve each other.
-    pub(crate) replaced_in: Vec<Name>,
+    pub(crate) evicted_from: Vec<Name>,
     /// The server's time without its jumps, once an answer has shown it.
     pub(crate) time: Option<SteadyTime>,
     /// The namespaces that this process has opened.
@@ -175,7 +177,7 @@ impl Client {
     }
 
     /// The same client on another connection to its server.
-    pub(crate) fn through(&self, server: Arc<dyn Server>) -> Self {
+    pub(crate) fn with_connection(&self, server: Arc<dyn Server>) -> Self {
         Self { namespaces: Namespaces(server), ..self.clone() }
     }
 
@@ -196,21 +198,25 @@ impl Client {
     /// If the server cannot be reached, does not belong to [`Terms::fleet`], or takes part in a
     /// move. A process that has seen a seal fails from then on, even if the server forgets the seal.
     pub fn admit(&self) -> Result<Fleet, StoreError> {
-        let known = self.memory().fleet.clone();
-        self.admit_knowing(&known)
+        let remembered = self.memory().fleet.clone();
+        self.admit_expecting(&remembered)
     }
 
-    /// Like `admit`. `known` is the record that the server should have, or an earlier one.
-    pub(crate) fn admit_knowing(&self, known: &Fleet) -> Result<Fleet, StoreError> {
+    /// Like `admit`. `remembered` is the record that the server should have, or an earlier one.
+    pub(crate) fn admit_expecting(&self, remembered: &Fleet) -> Result<Fleet, StoreError> {
         let place = self.server().place();
-        known.check_not_moving(place)?;
 
+        // A seal that this process has seen before counts, whatever the server says now.
+        remembered.check_not_moving(place)?;
+
+        // If merging in what this process remembers changes the server's record, the server has
+        // lost some of it. Write it back, unless the server is in a move or is another fleet's.
         let mut fleet = self.fleet()?;
-        let merged = fleet.restored(known);
+        let merged = fleet.merged_with(remembered);
         let has_lost_terms = merged != fleet;
         if has_lost_terms && fleet.door == Door::Open {
             check_id(self, &merged)?;
-            fleet = self.restore(known)?;
+            fleet = self.restore_fleet_record(remembered)?;
         }
         check_id(self, &fleet)?;
 
@@ -221,21 +227,21 @@ impl Client {
         fleet.check_not_moving(place)?;
 
         // A process that does not know the fleet's identity yet may have come to the wrong server.
-        if known.id.is_none() {
+        if remembered.id.is_none() {
             check_terms(self, (&fleet).into(), &[Term::Id])?;
-            self.check_is_no_copy()?;
+            self.check_not_a_copy()?;
         }
 
         let mut memory = self.memory();
         // Another thread may have seen a seal meanwhile.
         memory.fleet.check_not_moving(place)?;
-        memory.fleet = fleet.restored(&memory.fleet);
+        memory.fleet = fleet.merged_with(&memory.fleet);
         Ok(fleet)
     }
 
     /// Fails on a copy of the store for which the address was printed.
-    pub(crate) fn check_is_no_copy(&self) -> Result<(), StoreError> {
-        if !is_elsewhere(self) || !self.server().is_copy()? {
+    pub(crate) fn check_not_a_copy(&self) -> Result<(), StoreError> {
+        if !is_address_for_other_place(self) || !self.server().is_copy()? {
             return Ok(());
         }
         let why = format!(
@@ -246,32 +252,36 @@ impl Client {
         Err(error_with_remedy(self, &why, Remedy::NewFleet))
     }
 
-    /// Records a loss everywhere, and then writes back the parts of `known` that the server lacks.
-    fn restore(&self, known: &Fleet) -> Result<Fleet, StoreError> {
+    /// Records a loss everywhere, and then writes back the parts of `remembered` that the server
+    /// lacks.
+    fn restore_fleet_record(&self, remembered: &Fleet) -> Result<Fleet, StoreError> {
         let read = self.namespaces.read_all(None)?;
 
         // Many processes notice the same loss. If another has restored the record by now, the
         // namespaces that were just read may be newer than the loss, and need no second wait.
         let fleet = self.fleet()?;
-        if fleet.restored(known) == fleet {
+        if fleet.merged_with(remembered) == fleet {
             return Ok(fleet);
         }
 
-        // If the terms have come back from an address, the record lacks only their times. That loss is
-        // recorded already, and the operator may have set the sequences since.
+        // An operator may have rebuilt the record from the store's address. It then has the right
+        // terms, but no time of their last change (`set_at`). That recovery has recorded the loss.
+        // Recording it again would stop the sequences that the operator has repaired since.
         let is_restored_from_address =
-            fleet.set_at == 0 && FleetTerms::from(&fleet) == FleetTerms::from(known);
+            fleet.set_at == 0 && FleetTerms::from(&fleet) == FleetTerms::from(remembered);
         if !is_restored_from_address {
             self.namespaces.record_loss_in(&read)?;
         }
 
         // While the record was missing, usual windows may have covered the node ids of the reserve.
-        let settled =
+        let usual_windows_end =
             read.iter().filter_map(|(_, timed)| end_of_unrestricted_windows(&timed.reading)).max();
-        let fleet =
-            update_fleet(self, |fleet| Ok(fleet.restored(known).with_reserve_after(settled)))?;
+        let fleet = update_fleet(self, |fleet| {
+            Ok(fleet.merged_with(remembered).with_reserve_after(usual_windows_end))
+        })?;
 
-        // Processes that know no range may have opened namespaces while the record was missing.
+        // While the record was missing, processes may have taken node ids outside its range. Make
+        // them read it.
         if fleet.restricts() {
             for name in self.likely_namespaces()? {
                 self.fence(name, &fleet)?;
@@ -285,8 +295,8 @@ impl Client {
     pub(crate) fn admit_with_range(&self, reading: &Reading) -> Result<Fleet, StoreError> {
         let mut fleet = self.admit()?;
         let Terms { nodes, reserve, .. } = self.terms;
-        let names_nothing = nodes.is_none() && reserve.is_none();
-        if names_nothing || self.memory().is_range_checked {
+        let address_has_no_range = nodes.is_none() && reserve.is_none();
+        if address_has_no_range || self.memory().is_range_checked {
             return Ok(fleet);
         }
 
@@ -294,11 +304,12 @@ impl Client {
         if fleet.nodes.is_none() {
             let is_unused = reading.namespace.is_none() && self.likely_namespaces()?.is_empty();
             if is_unused {
-                update_fleet(self, |fleet| Ok(fleet.or_named(nodes, reserve)))?;
+                update_fleet(self, |fleet| Ok(fleet.or_from_address(nodes, reserve)))?;
             }
             fleet = self.admit()?;
         }
 
+        // These are two calls, so that the reserve is reported first if both differ.
         check_terms(self, (&fleet).into(), &[Term::Reserve])?;
         check_terms(self, (&fleet).into(), &[Term::Nodes])?;
         self.memory().is_range_checked = true;
@@ -306,16 +317,20 @@ impl Client {
     }
 
     /// The node ids that this client may take: the usual ones, or those of its reserve.
-    pub(crate) fn granted(&self, realm: &Realm, fleet: &Fleet) -> Result<GrantedNodes, StoreError> {
+    pub(crate) fn grantable_nodes(
+        &self,
+        realm: &Realm,
+        fleet: &Fleet,
+    ) -> Result<GrantedNodes, StoreError> {
         let place = self.server().place();
         let all = GrantedNodes::of_store(fleet.nodes, &realm.scheme().layout, self)?;
         let (usual, reserved) = all.split(realm, fleet.reserve());
-        let origin = self.origin(realm);
-        let Some(leased) = self.leased_reserve else { return usual.within(origin.as_ref()) };
+        let voted = self.voted_configuration(realm);
+        let Some(leased) = self.leased_reserve else { return usual.within(voted.as_ref()) };
 
         let is_open = fleet.open_reserve().is_some_and(|(open, _)| open == leased.reserve);
         match reserved {
-            Some(reserved) if is_open => reserved.within(origin.as_ref()),
+            Some(reserved) if is_open => reserved.within(voted.as_ref()),
             _ => Err(StoreError::fleet(place, "has ended its reserve")),
         }
     }
@@ -328,14 +343,17 @@ impl Client {
         }
     }
 
-    /// The configuration that has this realm, unless it is the first.
-    pub(super) fn origin(&self, realm: &Realm) -> Option<Configuration> {
-        self.shared.known.origin(self.usual_namespace(realm)).map(|change| change.configuration)
+    /// The configuration that a vote has given this realm. `None` if no vote has created the realm.
+    pub(super) fn voted_configuration(&self, realm: &Realm) -> Option<Configuration> {
+        self.shared
+            .known
+            .change_beginning(self.usual_namespace(realm))
+            .map(|change| change.configuration)
     }
 
     /// The margins with which this client creates a namespace.
     fn new_margins(&self, realm: &Realm) -> Margins {
-        match self.origin(realm) {
+        match self.voted_configuration(realm) {
             Some(voted) if !self.is_for_reserve() => self.terms.margins.with_window(voted.window),
             _ => self.terms.margins,
         }
@@ -359,15 +377,16 @@ impl Client {
                 // Write back a vote that the server has forgotten.
                 notes::sync_change(self, self.usual_namespace(realm))?;
             }
-            let granted = self.granted(realm, &fleet)?;
+            let granted = self.grantable_nodes(realm, &fleet)?;
 
-            // The namespace's format may show that the fleet's record is lost. But it looks the same
-            // if a move has ended between the two reads. That changes the token, so fail only if the
-            // next round finds the same token.
-            if let Some(known) = &read.reading.namespace
-                && let Err(lost) = check_format_has_reason(self, &fleet, name, known.format)
+            // A namespace has the fenced format only during a move, or for a range or a vote. If
+            // the fleet's record shows none of them, the server has lost that record. But a move
+            // may also have ended between the two reads above. That changes the token, so fail only
+            // if the next round finds the same token.
+            if let Some(record) = &read.reading.namespace
+                && let Err(lost) = check_format_has_reason(self, &fleet, name, record.format)
             {
-                let token = Some(known.incarnation.token);
+                let token = Some(record.incarnation.token);
                 if suspect_token == token {
                     return Err(lost);
                 }
@@ -375,35 +394,37 @@ impl Client {
                 continue;
             }
 
-            self.visit_namespace(&read.reading);
-            let Some(known) = read.reading.current() else {
+            self.record_server_identity(&read.reading);
+
+            // There is no current record if the namespace is new, or the server has had a loss.
+            let Some(record) = read.reading.current() else {
                 self.begin_incarnation(realm, &read, &fleet)?;
                 continue;
             };
 
-            let must_exclude_old_releases = known.format == PLAIN && fleet.restricts();
+            let must_exclude_old_releases = record.format == PLAIN && fleet.restricts();
             if must_exclude_old_releases {
-                self.namespaces.replace_token(name, known, fleet.format())?;
+                self.namespaces.replace_token(name, record, fleet.format())?;
                 continue;
             }
-            let has_changed = self.cover_forgotten_window(name, known, read.reading.now)?;
+            let has_changed = self.extend_wait_for_lost_vote(name, record, read.reading.now)?;
             if has_changed {
                 continue;
             }
 
             self.observe_time(read.reading.now);
-            self.check_counter_can_continue(realm, known)?;
-            self.adopt_window(realm, known.margins.longest_window)?;
+            self.check_counter_can_continue(realm, record)?;
+            self.adopt_window(realm, record.margins.longest_window)?;
             return Ok(OpenNamespace {
-                margins: known.margins,
-                incarnation: known.incarnation.clone(),
+                margins: record.margins,
+                incarnation: record.incarnation.clone(),
                 now: read.reading.now,
                 nodes: read.reading.nodes,
                 block,
                 granted,
             });
         }
-        Err(self.namespaces.contended())
+        Err(self.namespaces.contention_error())
     }
 
     /// Records a loss in a namespace, and creates it if necessary. Another client may be faster, so
@@ -416,7 +437,7 @@ impl Client {
     ) -> Result<(), StoreError> {
         let description = realm.describe();
         let mut settings = match &read.reading.namespace {
-            Some(known) => NamespaceSettings::of(known),
+            Some(record) => NamespaceSettings::from_record(record),
             None => NamespaceSettings {
                 format: PLAIN,
                 realm: &description,
@@ -436,8 +457,8 @@ impl Client {
         block: Option<Block>,
     ) -> Result<TimedReading, StoreError> {
         let read = self.namespaces.read(realm.namespace(), block)?;
-        if let Some(known) = &read.reading.namespace {
-            self.check_realm(realm.namespace(), &realm.describe(), known)?;
+        if let Some(record) = &read.reading.namespace {
+            self.check_realm(realm.namespace(), &realm.describe(), record)?;
         }
         Ok(read)
     }
@@ -446,13 +467,13 @@ impl Client {
         &self,
         namespace: Name,
         ours: &str,
-        known: &Namespace,
+        record: &Namespace,
     ) -> Result<(), StoreError> {
-        if is_same_space(&known.realm, ours) {
+        if is_same_space(&record.realm, ours) {
             return Ok(());
         }
 
-        let theirs = known.realm.clone();
+        let theirs = record.realm.clone();
         let path = self.server().place().into();
         Err(StoreError::Foreign { namespace, theirs, ours: ours.into(), path })
     }
@@ -461,15 +482,18 @@ impl Client {
     fn check_counter_can_continue(
         &self,
         realm: &Realm,
-        known: &Namespace,
+        record: &Namespace,
     ) -> Result<(), StoreError> {
-        let had_loss = known.incarnation.first_seen.is_some();
+        let had_loss = record.incarnation.first_seen.is_some();
         let is_counter = realm.scheme().timebase.is_none();
-        if had_loss && is_counter && known.incarnation.begins(realm, &known.margins) == 0 {
+
+        // After a loss, a counter jumps to the microseconds since 1970. `begins` returns 0 if the
+        // layout is too small for that.
+        if had_loss && is_counter && record.incarnation.begins(realm, &record.margins) == 0 {
             let why = "the server may have lost writes, and these ids have no timestamp and too \
                 few tick bits to skip the lost range; use a state folder, or run \
                 `idgen store init` before a namespace's first use";
-            return Err(self.namespaces.failed("read node ids", why));
+            return Err(self.namespaces.server_error("read node ids", why));
         }
         Ok(())
     }
@@ -478,9 +502,12 @@ impl Client {
     #[allow(deprecated, reason = "`try_update` needs Rust 1.95")]
     fn adopt_window(&self, realm: &Realm, window: Duration) -> Result<(), StoreError> {
         // Around a voted change, an address may name the old window or the new one.
-        let is_voted = self.origin(realm).is_some();
-        let is_ending =
-            self.shared.known.next(realm.namespace()).is_some_and(|change| change.is_binding());
+        let is_voted = self.voted_configuration(realm).is_some();
+        let is_ending = self
+            .shared
+            .known
+            .change_ending(realm.namespace())
+            .is_some_and(|change| change.is_binding());
         if self.terms.requires_window && !is_voted && !is_ending {
             let recorded = FleetTerms { window: Some(window), ..self.named_terms() };
             check_terms(self, recorded, &[Term::Window])?;
@@ -494,8 +521,12 @@ impl Client {
         // If namespaces have different limits, the shortest is safe for all of them.
         // The update cannot fail, because the closure always returns a value.
         let nanos = u64::try_from(window.as_nanos()).unwrap_or(u64::MAX);
-        let shortest = |known| Some(if known == 0 { nanos } else { nanos.min(known) });
-        _ = self.shared.longest.fetch_update(Ordering::Relaxed, Ordering::Relaxed, shortest);
+        let shortest = |limit| Some(if limit == 0 { nanos } else { nanos.min(limit) });
+        _ = self.shared.window_limit_nanos.fetch_update(
+            Ordering::Relaxed,
+            Ordering::Relaxed,
+            shortest,
+        );
         Ok(())
     }
 
@@ -506,7 +537,7 @@ impl Client {
     }
 
     /// A client that leases the node ids of this reserve.
-    pub(crate) fn leasing(&self, reserve: Reserve, usual: Name) -> Self {
+    pub(crate) fn for_reserve(&self, reserve: Reserve, usual: Name) -> Self {
         let mut client = self.clone();
         client.leased_reserve = Some(LeasedReserve { reserve, usual_namespace: usual });
         client.terms.takes_over = false;
@@ -515,10 +546,13 @@ impl Client {
         client
     }
 
-    /// Fails if a starting process would not tell an emptied server of the fleet's reserve. It could
-    /// then take a node id that a running process still uses. A process with
-    /// [`Terms::fleet`](super::Terms::fleet) refuses such a server anyway.
-    pub(crate) fn check_reserve_is_named(&self) -> Result<(), StoreError> {
+    /// Notes that this process has started. Fails instead if the fleet has a reserve that the
+    /// process's address does not mention.
+    ///
+    /// If the server were emptied, a process with that address would not know of the reserve, and
+    /// could take a node id that a running process still uses. An address with
+    /// [`Terms::fleet`](super::Terms::fleet) is safe too, because it refuses an emptied server.
+    pub(crate) fn admit_start(&self) -> Result<(), StoreError> {
         let mut memory = self.memory();
         let is_safe = self.terms.reserve.is_some() || self.terms.fleet.is_some();
         if let Some((reserve, _)) = memory.fleet.open_reserve()

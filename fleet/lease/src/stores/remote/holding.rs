@@ -27,13 +27,13 @@ pub struct Holding {
     /// The high-water mark in the record, as last read or written.
     mark: u64,
     /// The first tick that belongs to this holder. A release never lowers the mark below it.
-    first: u64,
+    first_tick: u64,
     /// The requested window and its stamp, while the outcome of the request is unknown.
-    asked: Option<(Window, u64)>,
+    pending_request: Option<(Window, u64)>,
     /// The end of the last window that this holder was granted, or 0. Unlike `mark`, it does not
     /// follow the record down after a loss.
     granted_end: u64,
-    /// Whether a counter without time is kept behind the server's microseconds.
+    /// Whether the server's clock limits the windows. Only a counter without time can be exempt.
     is_paced: bool,
 }
 
@@ -60,11 +60,11 @@ impl Holding {
         acquisition: &Acquisition,
     ) -> Self {
         let Acquisition { block, stamp, mark, .. } = *acquisition;
-        Self::of(realm, margins, incarnation, block, stamp, mark)
+        Self::from_record(realm, margins, incarnation, block, stamp, mark)
     }
 
     /// The state of a holder whose record has this stamp and this mark.
-    pub(super) const fn of(
+    pub(super) const fn from_record(
         realm: Realm,
         margins: Margins,
         incarnation: Incarnation,
@@ -79,8 +79,8 @@ impl Holding {
             block,
             stamp,
             mark,
-            first: mark,
-            asked: None,
+            first_tick: mark,
+            pending_request: None,
             granted_end: 0,
             is_paced: true,
         }
@@ -90,6 +90,8 @@ impl Holding {
     /// server that never loses a write.
     #[must_use]
     pub const fn unpaced(mut self) -> Self {
+        // A scheme with a time stays limited by the server's clock, so the call has no effect on
+        // it.
         self.is_paced = self.realm.scheme().timebase.is_some();
         self
     }
@@ -104,6 +106,9 @@ impl Holding {
         }
 
         let end = self.begins().max(ask.from).saturating_add(ask.length);
+
+        // `not_before` includes an allowance for clock skew. A counter does not use that allowance
+        // (see `next_counter_window`), so its window is due that much later.
         Some(after(self.margins.not_before(&self.realm, end), self.margins.max_skew))
     }
 
@@ -122,6 +127,8 @@ impl Holding {
         if next_grant >= self.granted_end {
             return None;
         }
+
+        // The server has granted that window, so its clock had reached at least this time.
         Some(self.margins.not_before(&self.realm, self.granted_end))
     }
 
@@ -161,11 +168,11 @@ impl Holding {
     /// - If the window would end before `ask.from`, which means that the client's clock is far
     ///   ahead of the store's.
     pub fn ask(&mut self, ask: Ask, now: UnixTime) -> Result<Update, Refusal> {
-        let (window, stamp) = match self.asked {
-            Some(asked) => asked,
+        let (window, stamp) = match self.pending_request {
+            Some(pending_request) => pending_request,
             None => (self.next_window(ask, now)?, next_stamp(self.stamp, now)),
         };
-        self.asked = Some((window, stamp));
+        self.pending_request = Some((window, stamp));
 
         let update = self.update(stamp, window.end());
         let not_before = self.margins.not_before(&self.realm, window.end());
@@ -213,7 +220,8 @@ impl Holding {
             return Ok(window);
         }
 
-        // A counter leaves the skew unused, because `now` is only an estimate.
+        // `last_end` adds `max_skew` to the time, and subtracting it here cancels that. `now` is
+        // only an estimate, so the server might refuse a request right at the limit.
         let last_end = self.margins.last_end(&self.realm, before(now, self.margins.max_skew));
         let end = window.end().min(last_end);
         if end <= window.start() {
@@ -224,7 +232,7 @@ impl Holding {
 
     /// Call this when the store has accepted the request. Returns the granted window.
     pub fn granted(&mut self) -> Option<Window> {
-        let (window, stamp) = self.asked.take()?;
+        let (window, stamp) = self.pending_request.take()?;
         self.stamp = stamp;
         self.mark = window.end();
         self.granted_end = window.end();
@@ -238,7 +246,7 @@ impl Holding {
     /// record.
     pub fn look(&mut self, incarnation: &Incarnation, record: Option<&Record>) -> Seen {
         let Some(record) = record else { return Seen::Lost };
-        if holder(record.stamp) != holder(self.stamp) {
+        if holder_bits(record.stamp) != holder_bits(self.stamp) {
             return Seen::Lost;
         }
 
@@ -248,9 +256,11 @@ impl Holding {
             self.incarnation = incarnation.clone();
         }
 
-        let shows_request =
-            self.asked.is_some_and(|(window, stamp)| (stamp, window.end()) == written);
-        if shows_request && let Some(window) = self.granted() {
+        // The write may have succeeded although its answer was lost. `granted` then adopts its
+        // stamp and its mark.
+        let was_request_applied =
+            self.pending_request.is_some_and(|(window, stamp)| (stamp, window.end()) == written);
+        if was_request_applied && let Some(window) = self.granted() {
             return Seen::Granted(window);
         }
 
@@ -260,7 +270,7 @@ impl Holding {
             // incarnation's token, so the store would refuse it if it still arrived.
             self.stamp = record.stamp;
             self.mark = record.mark;
-            self.asked = None;
+            self.pending_request = None;
         }
 
         // The record's stamp names this holder, as checked above. So if the record is not what this
@@ -278,8 +288,9 @@ impl Holding {
     /// no id at or after the tick `reached` was or will be issued.
     #[must_use]
     pub fn release(&self, reached: u64) -> Update {
-        // The stamp 0 means that the block has no holder.
-        self.update(0, reached.max(self.first).min(self.mark))
+        // The stamp 0 means that the block has no holder. The mark never rises here, and never
+        // drops into the ticks of earlier holders.
+        self.update(0, reached.max(self.first_tick).min(self.mark))
     }
 
     const fn update(&self, stamp: u64, mark: u64) -> Update {
@@ -294,13 +305,13 @@ impl Holding {
 }
 
 /// The part of a stamp that identifies the holder, and stays the same across renewals.
-pub(super) const fn holder(stamp: u64) -> u64 {
-    stamp & HOLDER
+pub(super) const fn holder_bits(stamp: u64) -> u64 {
+    stamp & HOLDER_MASK
 }
 
 /// `stamp`, but with the holder of `other`.
-pub(super) const fn with_holder(stamp: u64, other: u64) -> u64 {
-    (stamp & !HOLDER) | holder(other)
+pub(super) const fn with_holder_bits_of(stamp: u64, other: u64) -> u64 {
+    (stamp & !HOLDER_MASK) | holder_bits(other)
 }
 
 /// The stamp for the holder's next window, derived from the time of the request.
@@ -309,12 +320,13 @@ pub(super) const fn with_holder(stamp: u64, other: u64) -> u64 {
 /// clone got it. A random number would not work, because the random generator may be cloned too.
 /// The time does work, because two clones rarely ask in the same nanosecond.
 fn next_stamp(stamp: u64, now: UnixTime) -> u64 {
+    // A stamp has 63 bits, so 31 remain above the holder's 32.
     let moment = u64::try_from(now.as_nanos().rem_euclid(1 << 31)).unwrap_or(0);
-    holder(stamp) | (moment << HOLDER.count_ones())
+    holder_bits(stamp) | (moment << HOLDER_MASK.count_ones())
 }
 
 /// The bits of a stamp that identify the holder: the lower 32.
-const HOLDER: u64 = u32::MAX as u64;
+const HOLDER_MASK: u64 = u32::MAX as u64;
 
 #[cfg(test)]
 mod tests {

@@ -43,20 +43,20 @@ pub struct Initialised {
 impl Client {
     /// Changes a namespace's record, if it has one, and gives it a new token. `change` also gets
     /// the server's time.
-    fn replace_token(
+    fn update_and_fence(
         &self,
         name: Name,
         change: impl Fn(&mut Namespace, UnixTime),
     ) -> Result<(), StoreError> {
         for _ in 0..TRIES {
             let reading = self.namespaces.read(name, Some(Block::FIRST))?.reading;
-            let Some(mut known) = reading.namespace else { return Ok(()) };
-            change(&mut known, reading.now);
-            if self.namespaces.replace_token(name, &known, known.format)? {
+            let Some(mut record) = reading.namespace else { return Ok(()) };
+            change(&mut record, reading.now);
+            if self.namespaces.replace_token(name, &record, record.format)? {
                 return Ok(());
             }
         }
-        Err(self.namespaces.contended())
+        Err(self.namespaces.contention_error())
     }
 }
 
@@ -84,7 +84,7 @@ impl Records for Client {
     }
 
     fn resume(&self, realm: &Realm, block: Block) -> Result<Option<Box<dyn Hold>>, StoreError> {
-        self.take_again(realm, block)
+        self.retake_after_move(realm, block)
     }
 
     fn reopen(&self) {
@@ -103,7 +103,7 @@ impl Records for Client {
                 None => self.server().prepare()?,
             }
         }
-        Err(self.namespaces.contended())
+        Err(self.namespaces.contention_error())
     }
 
     fn note(&self, key: &str) -> Result<Option<String>, StoreError> {
@@ -129,19 +129,20 @@ impl Records for Client {
     fn contents(&self, namespace: Name) -> Result<Option<Contents>, StoreError> {
         let reading = self.namespaces.read(namespace, None)?.reading;
         let last_loss = reading.last_loss();
-        let Reading { namespace: known, now, mut nodes, .. } = reading;
-        let Some(known) = known else { return Ok(None) };
+        let Reading { namespace: record, now, mut nodes, .. } = reading;
+        let Some(record) = record else { return Ok(None) };
 
         // A holder that has been silent for too long counts as gone.
         for node in
             nodes.iter_mut().filter(|node| node.record.is_free(now, self.terms.time_to_live))
         {
+            // The stamp 0 means "no holder".
             node.record.stamp = 0;
         }
 
-        let margins = Some(known.margins);
-        let reach = known.margins.wait();
-        Ok(Some(Contents { realm: known.realm, margins, now, reach, last_loss, nodes }))
+        let margins = Some(record.margins);
+        let reach = record.margins.wait();
+        Ok(Some(Contents { realm: record.realm, margins, now, reach, last_loss, nodes }))
     }
 
     fn last_loss(&self, namespace: Name) -> Result<Option<UnixTime>, StoreError> {
@@ -154,16 +155,18 @@ impl Records for Client {
 
     fn fence(&self, namespace: Name, fleet: &Fleet) -> Result<(), StoreError> {
         let format = notes::format_of(self, namespace, fleet)?;
-        self.replace_token(namespace, |known, _| known.format = format)
+        self.update_and_fence(namespace, |record, _| record.format = format)
     }
 
     fn skip_past(&self, namespace: Name) -> Result<(), StoreError> {
-        self.replace_token(namespace, |known, now| {
+        self.update_and_fence(namespace, |record, now| {
             // A counter with few bits cannot skip ahead, and would stop for good.
-            if !is_short_counter(&known.realm, now) {
-                // Windows begin one wait after `first_seen`, so this makes them begin now.
-                let past = before(now.min(self.wall()), known.margins.wait());
-                known.incarnation.first_seen = known.incarnation.first_seen.max(Some(past));
+            if !is_short_counter(&record.realm, now) {
+                // Windows begin one wait after `first_seen`. Backdating it by that wait makes them
+                // begin now, which excludes past ticks without a delay. Taking the earlier of the
+                // two clocks keeps a wrong one from stopping ids.
+                let past = before(now.min(self.wall()), record.margins.wait());
+                record.incarnation.first_seen = record.incarnation.first_seen.max(Some(past));
             }
         })
     }
@@ -196,25 +199,25 @@ impl Changes for Client {
 
         let Some((reserve, _)) = self.fleet()?.open_reserve() else { return Ok(()) };
         let reserved = realm.named(reserve.namespace(realm.namespace()));
-        self.leasing(reserve, realm.namespace()).open(&reserved, Some(Block::FIRST)).map(drop)
+        self.for_reserve(reserve, realm.namespace()).open(&reserved, Some(Block::FIRST)).map(drop)
     }
 
     fn interrupt(&self, namespace: Name) -> Result<(), StoreError> {
-        let known = self.namespaces.read(namespace, Some(Block::FIRST))?.reading.namespace;
-        if let Some(known) = known {
+        let record = self.namespaces.read(namespace, Some(Block::FIRST))?.reading.namespace;
+        if let Some(record) = record {
             // If the write is refused, another client has just changed the token.
-            self.namespaces.replace_token(namespace, &known, FENCED)?;
+            self.namespaces.replace_token(namespace, &record, FENCED)?;
         }
         Ok(())
     }
 
     fn set_fenced(&self, namespace: Name, is_fenced: bool) -> Result<(), StoreError> {
         let format = if is_fenced { FENCED } else { PLAIN };
-        let known = self.namespaces.read(namespace, Some(Block::FIRST))?.reading.namespace;
-        if known.is_none_or(|known| known.format == format) {
+        let record = self.namespaces.read(namespace, Some(Block::FIRST))?.reading.namespace;
+        if record.is_none_or(|record| record.format == format) {
             return Ok(());
         }
-        self.replace_token(namespace, |known, _| known.format = format)
+        self.update_and_fence(namespace, |record, _| record.format = format)
     }
 }
 

@@ -66,10 +66,10 @@ impl Lending {
     /// The node ids that `client` takes from now on are marked as a lender's own. No lender lends
     /// those while this one restarts.
     pub fn new(client: &Client, spare: impl IntoIterator<Item = Arc<dyn Server>>) -> Self {
-        client.shared.lends.store(true, Ordering::Relaxed);
+        client.shared.is_lender.store(true, Ordering::Relaxed);
 
         let mut clients = vec![Arc::new(client.clone())];
-        clients.extend(spare.into_iter().map(|server| Arc::new(client.through(server))));
+        clients.extend(spare.into_iter().map(|server| Arc::new(client.with_connection(server))));
         let connections = Connections::new(clients);
         Self { connections, caches: Caches::default(), lists: RecordLists::default() }
     }
@@ -94,7 +94,7 @@ impl Lending {
                 Some(loan) => {
                     self.renew(client, &realm_of(client, realm, loan)?, borrower, loan)?
                 }
-                None => self.take(client, &first::present(client, realm), borrower, &[])?,
+                None => self.take(client, &first::realm_in_force(client, realm), borrower, &[])?,
             };
             cache.vote(&mut loan);
             Ok((cache, loan))
@@ -135,11 +135,11 @@ impl Lending {
         cap: Option<u64>,
     ) -> Result<Usage, LendError> {
         let client = self.connections.first();
-        let realm = first::present(client, realm);
+        let realm = first::realm_in_force(client, realm);
         // Only the account and the cap matter for the count.
         let borrower = Borrower { holder: "", account, cap, digest: 0 };
 
-        let shared = self.lists.of(&realm);
+        let shared = self.lists.get_or_create(&realm);
         let mut list = lock(&shared);
         if let Some(cache) = self.caches.get(client, &realm)
             && let Some(list) = list.as_ref()
@@ -164,7 +164,7 @@ impl Lending {
     #[must_use]
     pub fn window(&self, realm: &Realm) -> Duration {
         let client = self.connections.first();
-        match self.caches.get(client, &first::present(client, realm)) {
+        match self.caches.get(client, &first::realm_in_force(client, realm)) {
             Some(cache) => cache.window(),
             None => client.longest_window(),
         }
@@ -176,7 +176,7 @@ fn realm_of(client: &Client, first: &Realm, loan: &Loan) -> Result<Realm, LendEr
     let mut realm = *first;
     while realm.namespace().as_str() != loan.namespace {
         // Any stage but the final one may have changed, so it is read from the store.
-        let known = client.shared.known.next(realm.namespace());
+        let known = client.shared.known.change_ending(realm.namespace());
         let change = match known.filter(|change| change.stage == Stage::Final) {
             Some(change) => change,
             None => notes::sync_change(client, realm.namespace())?.ok_or(LendError::Outdated)?,
@@ -188,12 +188,14 @@ fn realm_of(client: &Client, first: &Realm, loan: &Loan) -> Result<Realm, LendEr
 
 /// The pause until half of the window is left, or until the borrower has to attend to a fence.
 fn pause_until_renewal(cache: &NamespaceCache, loan: &Loan) -> Duration {
-    let end = cache.time_of(loan.mark.max(cache.begins()));
-    let due = match cache.fences.end().map(|change| &change.configuration) {
-        Some(next) if end >= next.at && next.keeps_ids() => {
+    let end = cache.time_of(loan.mark.max(cache.first_safe_tick()));
+    let due = match cache.fences.ending_change().map(|change| &change.configuration) {
+        // The window reaches the fence. The borrower must come back shortly before that, during the
+        // *lead*, to get a node id in the next namespace. `jitter` is below 256.
+        Some(next) if end >= next.at && next.keeps_id_format() => {
             // Spread the borrowers over the first half of the lead, so that the last one has time left
             // for a retry.
-            let half_lead = cache.lead_to(next) / 2;
+            let half_lead = cache.lead_before_fence(next) / 2;
             before(next.at, half_lead + half_lead * loan.jitter() / 256)
         }
         // The borrower cannot follow to a new layout, and learns that at the fence.

@@ -51,20 +51,22 @@ impl Client {
     fn assume_named_window_in(&self, name: Name) -> Result<(), StoreError> {
         for _ in 0..TRIES {
             let reading = self.namespaces.read(name, Some(Block::FIRST))?.reading;
-            let Some(known) = &reading.namespace else { return Ok(()) };
-            let Some(wait) = self.short_wait(name, known, reading.now) else { return Ok(()) };
+            let Some(record) = &reading.namespace else { return Ok(()) };
+            let Some(wait) = self.short_wait(name, record, reading.now) else { return Ok(()) };
 
-            let lost_at = self.time_of_loss(name, wait, reading.now)?;
-            let needed = after(lost_at, wait.extra);
-            if wait.first_seen >= needed || self.raise(name, known, needed)? {
+            let lost_at = self.read_or_note_loss_time(name, wait, reading.now)?;
+            let needed_first_seen = after(lost_at, wait.extra);
+            if wait.first_seen >= needed_first_seen
+                || self.postpone_first_seen(name, record, needed_first_seen)?
+            {
                 return Ok(());
             }
         }
-        Err(self.namespaces.contended())
+        Err(self.namespaces.contention_error())
     }
 
     /// The time of the loss that has caused this wait. Writes the note of that loss if it is missing.
-    fn time_of_loss(
+    fn read_or_note_loss_time(
         &self,
         name: Name,
         wait: ShortWait,
@@ -89,24 +91,25 @@ impl Client {
     /// store may then have forgotten a vote. Returns whether the caller must read the record again.
     ///
     /// A process does this only when it first opens the namespace. Later it would know of the vote.
-    pub(super) fn cover_forgotten_window(
+    pub(super) fn extend_wait_for_lost_vote(
         &self,
         name: Name,
-        known: &Namespace,
+        record: &Namespace,
         now: UnixTime,
     ) -> Result<bool, StoreError> {
         if self.memory().opened.contains(&name) {
             return Ok(false);
         }
 
-        if let Some(wait) = self.short_wait(name, known, now)
+        if let Some(wait) = self.short_wait(name, record, now)
             && let Some(lost_at) = self.namespaces.lost_at(name)?
         {
-            let needed = after(lost_at, wait.extra);
-            let would_delay = needed > wait.first_seen && after(needed, known.margins.wait()) > now;
-            if would_delay && !self.has_named_window()? {
+            let needed_first_seen = after(lost_at, wait.extra);
+            let would_delay = needed_first_seen > wait.first_seen
+                && after(needed_first_seen, record.margins.wait()) > now;
+            if would_delay && !self.any_namespace_has_address_window()? {
                 // If the write is refused, the record has changed too.
-                self.raise(name, known, needed)?;
+                self.postpone_first_seen(name, record, needed_first_seen)?;
                 return Ok(true);
             }
         }
@@ -117,12 +120,14 @@ impl Client {
 
     /// Compares the namespace's wait with the address's window. Returns `None` if the wait covers that
     /// window, or if any such window has ended by now.
-    fn short_wait(&self, name: Name, known: &Namespace, now: UnixTime) -> Option<ShortWait> {
-        let extra = self.named_terms().window?.checked_sub(known.margins.longest_window)?;
-        let first_seen = known.incarnation.first_seen?;
+    fn short_wait(&self, name: Name, record: &Namespace, now: UnixTime) -> Option<ShortWait> {
+        let extra = self.named_terms().window?.checked_sub(record.margins.longest_window)?;
+        let first_seen = record.incarnation.first_seen?;
 
-        let can_vote = !Reserve::is_namespace(name) && time_in(&known.realm).is_some();
-        let is_recent = after(first_seen, extra + known.margins.wait()) > now;
+        // Only a vote lengthens a window, and neither a reserve nor a scheme without time has
+        // votes.
+        let can_vote = !Reserve::is_namespace(name) && time_in(&record.realm).is_some();
+        let is_recent = after(first_seen, extra + record.margins.wait()) > now;
         if can_vote && is_recent && !extra.is_zero() {
             Some(ShortWait { first_seen, extra })
         } else {
@@ -132,17 +137,23 @@ impl Client {
 
     /// Whether some namespace has the window that the address names. An address rounds it up to
     /// whole seconds.
-    fn has_named_window(&self) -> Result<bool, StoreError> {
+    fn any_namespace_has_address_window(&self) -> Result<bool, StoreError> {
         let all = self.namespaces.read_all(None)?;
         let usual = all.iter().filter(|(name, _)| !Reserve::is_namespace(*name));
         let mut records = usual.filter_map(|(_, read)| read.reading.namespace.as_ref());
-        let named = self.terms.margins.longest_window;
-        Ok(records.any(|record| record.margins.longest_window + Duration::from_secs(1) > named))
+        let address_window = self.terms.margins.longest_window;
+        Ok(records
+            .any(|record| record.margins.longest_window + Duration::from_secs(1) > address_window))
     }
 
     /// Sets `first_seen`, and makes every client read the record again. Returns `false` if another
     /// client has changed it since `old` was read.
-    fn raise(&self, name: Name, old: &Namespace, to: UnixTime) -> Result<bool, StoreError> {
+    fn postpone_first_seen(
+        &self,
+        name: Name,
+        old: &Namespace,
+        to: UnixTime,
+    ) -> Result<bool, StoreError> {
         let incarnation = Incarnation { first_seen: Some(to), ..old.incarnation.clone() };
         self.namespaces.replace_token(name, &Namespace { incarnation, ..old.clone() }, old.format)
     }

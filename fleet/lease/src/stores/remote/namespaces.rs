@@ -33,8 +33,8 @@ const SAME_MOMENT: Duration = Duration::from_millis(100);
 /// A [`Reading`], with this machine's wall time before and after the request.
 pub(crate) struct TimedReading {
     pub(crate) reading: Reading,
-    asked: UnixTime,
-    answered: UnixTime,
+    sent_at: UnixTime,
+    answered_at: UnixTime,
 }
 
 /// A namespace's record without its incarnation: see [`Namespace`].
@@ -46,7 +46,7 @@ pub(crate) struct NamespaceSettings<'a> {
 }
 
 impl<'a> NamespaceSettings<'a> {
-    pub(crate) fn of(record: &'a Namespace) -> Self {
+    pub(crate) fn from_record(record: &'a Namespace) -> Self {
         Self { format: record.format, realm: &record.realm, margins: record.margins }
     }
 }
@@ -62,19 +62,19 @@ impl Namespaces {
         name: Name,
         block: Option<Block>,
     ) -> Result<TimedReading, StoreError> {
-        let asked = self.0.clock().wall();
+        let sent_at = self.0.clock().wall();
         let reading = self.0.read(name, block)?;
 
-        if let Some(format) = reading.namespace.as_ref().map(|known| known.format)
+        if let Some(format) = reading.namespace.as_ref().map(|record| record.format)
             && ![PLAIN, FENCED].contains(&format)
         {
             let why = format!(
                 "its records have format {format}, and this version of idgen only knows {PLAIN} \
                  and {FENCED}; update the program"
             );
-            return Err(self.failed("read node ids", why));
+            return Err(self.server_error("read node ids", why));
         }
-        Ok(TimedReading { reading, asked, answered: self.0.clock().wall() })
+        Ok(TimedReading { reading, sent_at, answered_at: self.0.clock().wall() })
     }
 
     /// Begins a new incarnation, whose windows begin after all that the server may have forgotten.
@@ -97,9 +97,11 @@ impl Namespaces {
         };
         self.check_clocks(read, &margins)?;
 
-        // If the server's clock has fallen behind, this machine's clock shows by how much.
-        let lost_at = before(read.asked, margins.max_skew).max(*now).max(granted_until);
-        let old = namespace.as_ref().map(|known| &known.incarnation);
+        // The wait must count from the latest time at which a forgotten window can have been
+        // granted. The server's clock may have fallen behind in the failover, so this machine's
+        // clock counts too, minus the skew by which it may be ahead.
+        let lost_at = before(read.sent_at, margins.max_skew).max(*now).max(granted_until);
+        let old = namespace.as_ref().map(|record| &record.incarnation);
         if old.is_some() {
             self.note_loss(name, lost_at)?;
         }
@@ -150,9 +152,11 @@ impl Namespaces {
 
     /// Records a loss in one namespace, if it exists.
     pub(crate) fn record_loss_of(&self, name: Name, read: &TimedReading) -> Result<(), StoreError> {
-        let Some(known) = &read.reading.namespace else { return Ok(()) };
-        // If the write is refused, another client has just begun a new incarnation.
-        self.record_loss(name, read, NamespaceSettings::of(known), UnixTime::EPOCH)?;
+        let Some(record) = &read.reading.namespace else { return Ok(()) };
+
+        // The caller knows of no lost window, so `EPOCH` lets the wait count from now. If the write
+        // is refused, another client has just begun a new incarnation, which is as good.
+        self.record_loss(name, read, NamespaceSettings::from_record(record), UnixTime::EPOCH)?;
         Ok(())
     }
 
@@ -177,29 +181,29 @@ impl Namespaces {
         margins: &Margins,
     ) -> Result<(), StoreError> {
         let now = read.reading.now;
-        let within = CLOCKS_AGREE_WITHIN.max(margins.max_skew + margins.server_skew);
-        let (way, own_time) = if now > after(read.answered, within) {
-            ("ahead of", read.answered)
-        } else if after(now, within.max(CLIENT_AHEAD_WITHIN)) < read.asked {
-            ("behind", read.asked)
+        let tolerance = CLOCKS_AGREE_WITHIN.max(margins.max_skew + margins.server_skew);
+        let (direction, own_time) = if now > after(read.answered_at, tolerance) {
+            ("ahead of", read.answered_at)
+        } else if after(now, tolerance.max(CLIENT_AHEAD_WITHIN)) < read.sent_at {
+            ("behind", read.sent_at)
         } else {
             return Ok(());
         };
 
         let seconds = (now.as_nanos() - own_time.as_nanos()).abs() / nanos(Duration::from_secs(1));
         let why = format!(
-            "the server is new or may have lost writes, and its clock is {seconds} s {way} this \
+            "the server is new or may have lost writes, and its clock is {seconds} s {direction} this \
              machine's; correct the clock that is wrong (date -u), and ids will begin"
         );
-        Err(self.failed("begin granting node ids", why))
+        Err(self.server_error("begin granting node ids", why))
     }
 
-    pub(crate) fn failed(&self, doing: &'static str, why: impl Into<String>) -> StoreError {
+    pub(crate) fn server_error(&self, doing: &'static str, why: impl Into<String>) -> StoreError {
         StoreError::Server { doing, place: self.0.place().into(), source: why.into().into() }
     }
 
-    pub(crate) fn contended(&self) -> StoreError {
-        self.failed("read node ids", "other clients keep changing the namespace's record")
+    pub(crate) fn contention_error(&self) -> StoreError {
+        self.server_error("read node ids", "other clients keep changing the namespace's record")
     }
 }
 

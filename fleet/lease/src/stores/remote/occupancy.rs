@@ -92,6 +92,7 @@ impl Occupancy {
             self.nodes.get(&(Block::containing(block.first(), bits).first(), bits))
         });
 
+        // A larger block can begin at the same node id. It is listed above, so leave it out here.
         let starting_inside = self.nodes.range((block.first(), 0)..=(block.last(), u32::MAX));
         let inside =
             starting_inside.map(|(_, node)| node).filter(move |node| node.bits <= block.bits());
@@ -109,20 +110,21 @@ impl Occupancy {
         self.search(order, due, wait, &|node| self.is_held(node))
     }
 
-    /// Like [`free`](Self::free), by a [rule](Self::rule_for) that can also offer a lapsed block.
+    /// Like [`free`](Self::free), but falls back on a lapsed block. `availability` comes from
+    /// [`availability_for`](Self::availability_for).
     pub(super) fn free_or_lapsed(
         &self,
         order: Order,
         due: u64,
         wait: Wait,
-        rule: &dyn Fn(&Node) -> Availability,
+        availability: &dyn Fn(&Node) -> Availability,
     ) -> Option<Block> {
-        let is_not_free = |node: &Node| rule(node) != Availability::Free;
+        let is_not_free = |node: &Node| availability(node) != Availability::Free;
         if let Some(free) = self.search(order.clone(), due, wait, &is_not_free) {
             return Some(free);
         }
 
-        let is_taken = |node: &Node| rule(node) == Availability::Taken;
+        let is_taken = |node: &Node| availability(node) == Availability::Taken;
         self.search(order, due, wait, &is_taken)
     }
 
@@ -134,14 +136,16 @@ impl Occupancy {
     ///   for a time to live after its last write, even if it has released it.
     /// - While a killed lender is down, its borrowers cannot renew, and their blocks may lapse before
     ///   its own. The restarted lender must not take those, so it waits for its predecessor's.
-    pub(super) fn rule_for(
+    pub(super) fn availability_for(
         &self,
         taker: Taker,
         realm: &Realm,
         window: Duration,
     ) -> impl Fn(&Node) -> Availability {
         let is_lender = |node: &Node| Holder::is_lender(&node.holder);
-        // A running lender renews when half of its window is left.
+
+        // A running lender renews when half of its window is left. One that has less left was
+        // probably killed, and is taken for the predecessor of the lender that is starting now.
         let is_overdue = |node: &Node| {
             let end = realm.dated(node.record.mark).time;
             self.is_held(node) && end.is_some_and(|end| end <= after(self.read_at, window / 2))
@@ -171,14 +175,15 @@ impl Occupancy {
         order: Order,
         due: u64,
         wait: Wait,
-        is_in_the_way: &dyn Fn(&Node) -> bool,
+        is_obstacle: &dyn Fn(&Node) -> bool,
     ) -> Option<Block> {
-        // `take_any` skips a block without a mark.
+        // `take_any` skips a block for which this returns `None`: here, one that needs a forbidden
+        // wait.
         let mark_of = |block| {
             let mark = self.mark(block);
             if mark <= due || wait == Wait::Allowed { Some(mark) } else { None }
         };
-        let check_free = |block| match self.overlapping(block).find(|node| is_in_the_way(node)) {
+        let check_free = |block| match self.overlapping(block).find(|node| is_obstacle(node)) {
             Some(obstacle) => Err(obstacle.block()),
             None => Ok(block),
         };
@@ -244,8 +249,8 @@ mod tests {
         ] {
             let nodes = [node(0, "a (lender):1", stamp, 4), node(1, "b (lent to shop):2", 1, 0)];
             let occupancy = Occupancy::new(nodes.to_vec(), at(now), Duration::from_secs(60));
-            let rule = occupancy.rule_for(taker, &realm, Duration::from_secs(10));
-            assert_eq!(nodes.each_ref().map(rule), expected, "{taker:?} at {now}");
+            let availability = occupancy.availability_for(taker, &realm, Duration::from_secs(10));
+            assert_eq!(nodes.each_ref().map(availability), expected, "{taker:?} at {now}");
         }
     }
 

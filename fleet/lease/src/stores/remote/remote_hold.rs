@@ -27,16 +27,19 @@ use crate::{Ask, Block, Hold, Realm, StoreError};
 const TRIES: u32 = 3;
 
 /// The first pause after a failure. It doubles with each failure, up to the longest one.
-const PAUSE: Duration = Duration::from_millis(50);
+const FIRST_PAUSE: Duration = Duration::from_millis(50);
 const LONGEST_PAUSE: Duration = Duration::from_secs(1);
 
 /// A counter that has caught up with the server's microseconds waits until this many ticks are
 /// available. It then writes four times a second at most, however many ids it needs.
-const LEAST_COUNT: u64 = 250_000;
+const MIN_COUNTER_WINDOW: u64 = 250_000;
+
+/// A release gives back the ticks from its argument on. With this value it only frees the block.
+const RETURN_NO_TICKS: u64 = u64::MAX;
 
 /// Exponential backoff: limits how often a holder retries after failed requests.
 #[derive(Default)]
-struct Pause {
+struct Backoff {
     failures: u32,
     /// When to ask again, by the monotonic clock.
     until: Duration,
@@ -52,14 +55,15 @@ pub(super) struct RemoteHold {
     term: u64,
     holding: Holding,
     server_clock: ServerClock,
-    pause: Pause,
+    backoff: Backoff,
     /// The fork generation of the process that took the block. A child of fork has a different
     /// generation.
     fork_generation: u64,
     /// The era in which the last window was granted.
-    granted_in: u64,
+    last_grant_era: u64,
     /// Whether the block was given back or lost.
     is_over: bool,
+    /// Whether this process took the block from a holder that may still be running.
     pub(super) was_taken_over: bool,
 }
 
@@ -79,9 +83,9 @@ impl RemoteHold {
             realm,
             block,
             term,
-            pause: Pause::default(),
+            backoff: Backoff::default(),
             fork_generation: generation(),
-            granted_in: restore::era(),
+            last_grant_era: restore::era(),
             is_over: false,
             was_taken_over: false,
         }
@@ -92,7 +96,7 @@ impl RemoteHold {
     }
 
     /// The server's time, as far as this process knows.
-    fn now(&self) -> UnixTime {
+    fn server_now(&self) -> UnixTime {
         self.server_clock.now(self.clock())
     }
 
@@ -101,7 +105,9 @@ impl RemoteHold {
         &mut self,
         attempt: impl FnOnce(&mut Self) -> Result<T, StoreError>,
     ) -> Result<T, StoreError> {
-        let Pause { failures, until, error } = &self.pause;
+        let Backoff { failures, until, error } = &self.backoff;
+
+        // Repeat the last error during the pause, and for good once the block is lost.
         if let Some(error) = error
             && (self.is_over || self.clock().monotonic() < *until)
         {
@@ -110,11 +116,13 @@ impl RemoteHold {
 
         let failures = *failures;
         let result = attempt(self);
-        self.pause = match &result {
-            Ok(_) => Pause::default(),
+        self.backoff = match &result {
+            Ok(_) => Backoff::default(),
             Err(error) => {
-                let length = (PAUSE * (1 << failures.min(5))).min(LONGEST_PAUSE);
-                Pause {
+                // Five doublings exceed the longest pause, and the cap keeps the shift from
+                // overflowing.
+                let length = (FIRST_PAUSE * (1 << failures.min(5))).min(LONGEST_PAUSE);
+                Backoff {
                     failures: failures + 1,
                     until: self.clock().monotonic() + length,
                     error: Some(self.copy_of(error)),
@@ -134,13 +142,13 @@ impl RemoteHold {
                 StoreError::Moved { place: place.clone(), to: to.clone() }
             }
             StoreError::Fleet { place, why } => StoreError::fleet(place, why),
-            StoreError::Server { source, .. } => self.failed(source.to_string()),
-            error => self.failed(error.to_string()),
+            StoreError::Server { source, .. } => self.renewal_error(source.to_string()),
+            error => self.renewal_error(error.to_string()),
         }
     }
 
-    fn failed(&self, why: String) -> StoreError {
-        self.client.namespaces.failed("renew a node id", why)
+    fn renewal_error(&self, why: String) -> StoreError {
+        self.client.namespaces.server_error("renew a node id", why)
     }
 
     /// Updates the record of this block, and returns whether the server accepted the update.
@@ -159,22 +167,24 @@ impl RemoteHold {
         let opened = self.open_and_detect_loss()?;
         self.server_clock = ServerClock::new(opened.now, self.clock());
 
-        let own = opened.node(self.block).map(|node| &node.record);
+        let record = opened.node(self.block).map(|node| &node.record);
         let place = self.client.server().place();
-        let why = match self.holding.look(&opened.incarnation, own) {
+        let why = match self.holding.look(&opened.incarnation, record) {
             Seen::Lost => {
-                // Do not take the block back from a later holder, or the two would starve each other.
+                // With `take-over=true`, this process would take the block back from its new
+                // holder, which could do the same, without end. Noting the namespace prevents that.
                 let is_later = |node: &Node| node.record.term > self.term;
                 if self.client.terms.takes_over && opened.nodes.iter().any(is_later) {
-                    self.client.memory().replaced_in.push(self.realm.namespace());
+                    self.client.memory().evicted_from.push(self.realm.namespace());
                 }
                 format!("another process took it on {place}, or its record was removed there")
             }
+            // The block is still ours, but an operator has removed it from the store's range.
             _ if !opened.granted.contains(self.block) => {
                 let why =
                     format!("{place} now grants only the node ids {:?}", opened.granted.nodes);
                 // If this fails, the block is free after its time to live.
-                let _ = self.write(self.holding.release(u64::MAX));
+                let _ = self.write(self.holding.release(RETURN_NO_TICKS));
                 why
             }
             Seen::Granted(window) => return Ok(Some(window)),
@@ -192,26 +202,32 @@ impl RemoteHold {
         let block = Some(self.block);
         for _ in 0..TRIES {
             let opened = client.open(&self.realm, block)?;
-            let own = opened.node(self.block).map(|node| &node.record);
+            let record = opened.node(self.block).map(|node| &node.record);
 
-            // A restored snapshot cannot prove a loss: the original may have given the window back.
-            if self.granted_in != restore::era() {
+            // If this process is a restored snapshot, the original may have released its window
+            // since. The record then has a lower mark although the server has lost nothing.
+            if self.last_grant_era != restore::era() {
                 return Ok(opened);
             }
 
-            let Some(granted_until) = self.holding.forgotten(&opened.incarnation, own) else {
-                if self.holding.proves_loss(&opened.incarnation, own) {
-                    // Ids are safe without this write, so its failure must not stop them.
-                    let _ = client.server().record_proof();
+            // The server has lost our window without noticing, and would grant its ticks again.
+            if let Some(granted_until) = self.holding.forgotten(&opened.incarnation, record) {
+                let is_recorded = self.record_loss_everywhere(granted_until)?;
+                if is_recorded {
+                    return client.open(&self.realm, block);
                 }
-                return Ok(opened);
-            };
-
-            if self.record_loss_everywhere(granted_until)? {
-                return client.open(&self.realm, block);
+                continue;
             }
+
+            // The server may already suspect a loss, and be waiting it out. If our window is missing,
+            // that loss was real. Record this, so that no operator can declare that nothing was lost.
+            if self.holding.proves_loss(&opened.incarnation, record) {
+                // Ids are safe without this write, so its failure must not stop them.
+                let _ = client.server().record_proof();
+            }
+            return Ok(opened);
         }
-        Err(client.namespaces.contended())
+        Err(client.namespaces.contention_error())
     }
 
     /// Records a loss in all namespaces. Returns `false` if this one has changed meanwhile, so that
@@ -220,14 +236,15 @@ impl RemoteHold {
         let namespaces = &self.client.namespaces;
         let name = self.realm.namespace();
 
-        // Once this namespace shows the loss, no holder in it can detect it any more. So it
-        // comes last.
-        let others = namespaces.read_all(Some(name))?;
+        // Record the loss in this namespace last. If this process dies halfway, the other holders
+        // here can then still detect the loss, and finish the job.
+        let except = Some(name);
+        let others = namespaces.read_all(except)?;
         namespaces.record_loss_in(&others)?;
 
         let read = self.client.read(&self.realm, Some(self.block))?;
-        let Some(known) = &read.reading.namespace else { return Ok(false) };
-        namespaces.record_loss(name, &read, NamespaceSettings::of(known), granted_until)
+        let Some(record) = &read.reading.namespace else { return Ok(false) };
+        namespaces.record_loss(name, &read, NamespaceSettings::from_record(record), granted_until)
     }
 
     /// Fails if it is too early to ask for the next window.
@@ -239,26 +256,29 @@ impl RemoteHold {
         let Some(begins) = self.holding.begins_after_gap() else { return Ok(()) };
         let Some(base) = self.realm.scheme().timebase else { return Ok(()) };
 
-        let left = seconds_until(base.time_of(begins), self.now());
+        let left = seconds_until(base.time_of(begins), self.server_now());
         if left <= 0.0 {
             return Ok(());
         }
         let why = format!("it may have lost writes, so its next window begins in {left:.1} s");
-        Err(self.failed(why))
+        Err(self.renewal_error(why))
     }
 
     /// In a scheme without time, waits until the server's microseconds have caught up with the
     /// counter. Fails if that would take longer than it does after a loss.
-    fn pace(&self, ask: Ask) -> Result<(), StoreError> {
-        let ask = Ask { length: ask.length.min(LEAST_COUNT), ..ask };
+    fn wait_for_counter(&self, ask: Ask) -> Result<(), StoreError> {
+        // Wait only for a minimal window. The request is shortened later to what is available.
+        let ask = Ask { length: ask.length.min(MIN_COUNTER_WINDOW), ..ask };
         let Some(due) = self.holding.counter_due(ask) else { return Ok(()) };
 
-        let now = self.now();
+        let now = self.server_now();
         let margins = self.client.terms.margins;
         let left = seconds_until(due, now);
+
+        // After a loss, the counter is ahead by the two skews. The seconds on top are slack.
         let longest_wait = margins.max_skew + margins.server_skew + Duration::from_secs(3);
         if due > after(now, longest_wait) {
-            return Err(self.failed(format!(
+            return Err(self.renewal_error(format!(
                 "the counter is ahead of the server's microseconds, so ids would repeat if the \
                  server lost writes; wait {left:.0} s, or add durable=true to the address if the \
                  server never loses a write"
@@ -272,13 +292,13 @@ impl RemoteHold {
     }
 
     /// Gets the next window from the server.
-    fn next(&mut self, ask: Ask) -> Result<Window, StoreError> {
+    fn next_window(&mut self, ask: Ask) -> Result<Window, StoreError> {
         let mut refusal = None;
         for _ in 0..TRIES {
             self.check_next_window_has_begun()?;
-            self.pace(ask)?;
+            self.wait_for_counter(ask)?;
 
-            match self.holding.ask(ask, self.now()) {
+            match self.holding.ask(ask, self.server_now()) {
                 Ok(update) => {
                     if let Some(window) = self.request_window(update)? {
                         return Ok(window);
@@ -298,7 +318,7 @@ impl RemoteHold {
         // All attempts were refused, so find the best explanation.
         self.check_next_window_has_begun()?;
         let refusal = refusal.unwrap_or_else(|| {
-            let now = self.realm.tick_at(self.now()).unwrap_or(0);
+            let now = self.realm.tick_at(self.server_now()).unwrap_or(0);
             Refusal::TooFarAhead { start: self.begins().max(now), now }
         });
         Err(StoreError::refused(&self.realm, self.block, refusal))
@@ -323,7 +343,7 @@ impl RemoteHold {
     }
 
     /// Sends a heartbeat if the server's last answer is at least this old.
-    fn heartbeat_after(&mut self, age: Duration) -> Result<(), StoreError> {
+    fn heartbeat_if_older_than(&mut self, age: Duration) -> Result<(), StoreError> {
         if self.server_clock.age(self.clock()) < age {
             return Ok(());
         }
@@ -380,31 +400,31 @@ impl Hold for RemoteHold {
         // The caller compares its clock with this tick, to find out whether the clock was set back.
         // The server's current tick is good enough for that: the server grants no window far ahead
         // of its own clock, so no earlier holder can have reached a much later tick.
-        Ok(self.realm.tick_at(self.now()))
+        Ok(self.realm.tick_at(self.server_now()))
     }
 
     fn latest_time(&self) -> Option<UnixTime> {
-        Some(after(self.now(), self.client.terms.margins.max_skew))
+        Some(after(self.server_now(), self.client.terms.margins.max_skew))
     }
 
     fn grant(&mut self, ask: Ask) -> Result<Window, StoreError> {
         let era = restore::era();
-        let window = self.with_backoff(|hold| hold.next(ask))?;
-        self.granted_in = era;
+        let window = self.with_backoff(|hold| hold.next_window(ask))?;
+        self.last_grant_era = era;
         Ok(window)
     }
 
     fn keep(&mut self) -> Result<(), StoreError> {
         // Send a heartbeat after a quarter of the time to live. If it fails, three quarters are
         // left for retries.
-        self.heartbeat_after(self.client.terms.time_to_live / 4)
+        self.heartbeat_if_older_than(self.client.terms.time_to_live / 4)
     }
 
     fn keep_resting(&mut self) -> Result<(), StoreError> {
         // An idle lease calls this only once per `rest_period`. If the heartbeat is skipped now,
         // the next one is a whole period away. So skip it only if the server answered very
         // recently.
-        self.heartbeat_after(self.client.terms.time_to_live / 12)
+        self.heartbeat_if_older_than(self.client.terms.time_to_live / 12)
     }
 
     fn keep_period(&self) -> Duration {
@@ -427,19 +447,19 @@ impl Drop for RemoteHold {
     fn drop(&mut self) {
         // The last tick used is unknown here, so no part of the last window is given back. If the
         // release fails, the node id still becomes free when its time to live ends.
-        let _ = self.give_back(u64::MAX);
+        let _ = self.give_back(RETURN_NO_TICKS);
     }
 }
 
 impl fmt::Debug for RemoteHold {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let mut shown = f.debug_struct("RemoteHold");
-        shown.field("server", &self.client.server()).field("block", &self.block);
-        shown.finish_non_exhaustive()
+        let mut debug = f.debug_struct("RemoteHold");
+        debug.field("server", &self.client.server()).field("block", &self.block);
+        debug.finish_non_exhaustive()
     }
 }
 
-/// The seconds from `now` to `time`; negative if `time` has passed.
+/// The seconds from `server_now` to `time`; negative if `time` has passed.
 fn seconds_until(time: UnixTime, now: UnixTime) -> f64 {
     (time.as_nanos() - now.as_nanos()) as f64 / 1e9
 }

@@ -149,20 +149,21 @@ impl Reading {
     /// The namespace's record, unless the server may have lost writes since it was written.
     #[must_use]
     pub fn current(&self) -> Option<&Namespace> {
-        let known = self.namespace.as_ref()?;
-        let is_same = Some(&known.incarnation.server) == self.server.as_ref();
+        let record = self.namespace.as_ref()?;
+        let is_same = Some(&record.incarnation.server) == self.server.as_ref();
         let sign = if is_same { Sign::None } else { Sign::Change };
 
-        // Windows wait even with `durable=true`. And only a holder can prove a loss, with its own
-        // record: see `Holding::forgotten`.
+        // Neither flag applies here. New windows wait after a change of the server even with
+        // `durable=true`. And proving a loss takes a holder's memory of its last window, which a
+        // reading lacks: see `Holding::forgotten`.
         let is_durable = false;
         let is_proven = false;
-        if Verdict::of(sign, is_durable, is_proven).delays_windows() { None } else { Some(known) }
+        if Verdict::of(sign, is_durable, is_proven).delays_windows() { None } else { Some(record) }
     }
 
     /// The last time at which the server may have lost writes of the namespace, if it ever has.
     pub(crate) fn last_loss(&self) -> Option<UnixTime> {
-        let recorded = self.namespace.as_ref().and_then(|known| known.incarnation.first_seen);
+        let recorded = self.namespace.as_ref().and_then(|record| record.incarnation.first_seen);
         if self.current().is_some() {
             return recorded;
         }
@@ -201,7 +202,7 @@ impl Rewrite {
     /// Returns the record to write.
     #[must_use]
     pub fn decide(&self, now: UnixTime, present: Option<&Namespace>) -> Option<Namespace> {
-        if present.map(|known| known.incarnation.token) != self.replaces {
+        if present.map(|record| record.incarnation.token) != self.replaces {
             return None;
         }
 

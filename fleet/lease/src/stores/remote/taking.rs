@@ -10,7 +10,7 @@ use std::sync::atomic::Ordering;
 
 use idgen_core::UnixTime;
 
-use super::choosing::{BlockRequest, is_probed};
+use super::choosing::{BlockRequest, should_probe};
 use super::client::{Client, OpenNamespace};
 use super::namespaces::{CLOCKS_AGREE_WITHIN, TRIES};
 use super::occupancy::{Taker, Wait};
@@ -39,7 +39,7 @@ pub(crate) const MOVE_POLL_PERIOD: Duration = Duration::from_millis(200);
 pub(crate) const MOVE_POLLS_AT_START: u32 = 50;
 
 /// The state of a search for a block, across its attempts.
-struct Attempt {
+struct Search {
     wanted: Wanted,
     /// How many earlier attempts other clients have won.
     lost_races: u32,
@@ -55,20 +55,23 @@ impl Client {
     /// As for [`admit`](Self::admit). Also if a process holds node ids of the block as part of
     /// another block, or if the namespace belongs to another scheme.
     pub fn release(&self, realm: &Realm, block: Block) -> Result<bool, StoreError> {
+        // `open` below would create a missing namespace.
         if self.read(realm, Some(block))?.reading.namespace.is_none() {
             return Ok(false);
         }
 
         for _ in 0..TRIES {
             let opened = self.open(realm, Some(block))?;
-            let own = opened.node(block).map(|node| node.record).filter(Record::has_holder);
-            let Some(Record { stamp, mark, .. }) = own else {
-                return match self.holder(&opened, block) {
+            let held_record = opened.node(block).map(|node| node.record).filter(Record::has_holder);
+            let Some(Record { stamp, mark, .. }) = held_record else {
+                return match self.live_holder(&opened, block) {
                     Some(other) => Err(self.held_as_other_block(realm, other)),
                     None => Ok(false),
                 };
             };
 
+            // The stamp 0 removes the holder. The mark stays, because that holder may still be
+            // using its window.
             let update = Update {
                 incarnation: opened.incarnation.token,
                 block,
@@ -81,7 +84,9 @@ impl Client {
                 return Ok(true);
             }
         }
-        Err(self.namespaces.failed("release a node id", "its holder keeps renewing; try again"))
+        Err(self
+            .namespaces
+            .server_error("release a node id", "its holder keeps renewing; try again"))
     }
 
     /// The error for a release of node ids that are held as part of the block `held`.
@@ -94,35 +99,39 @@ impl Client {
             "{holder} holds the node ids {first}..={last} as one block; name exactly that block: \
              `idgen node release {arguments} --yes`"
         );
-        self.namespaces.failed("release a node id", why)
+        self.namespaces.server_error("release a node id", why)
     }
 
     /// Takes the block that this process held before the fleet moved here: see `Records::resume`.
-    pub(super) fn take_again(
+    pub(super) fn retake_after_move(
         &self,
         realm: &Realm,
         block: Block,
     ) -> Result<Option<Box<dyn Hold>>, StoreError> {
         // The node ids and the margins depend on the configuration.
         learn_origin(self, realm.namespace())?;
-        let here = Holder::here();
+        let this_process = Holder::this_process();
 
         for _ in 0..TRIES {
             let opened = self.open(realm, Some(block))?;
-            let holder = self.holder(&opened, block).map(|node| Holder::read(&node.holder));
-            let is_taken = holder.is_some_and(|holder| holder != here);
+            let holder = self.live_holder(&opened, block).map(|node| Holder::parse(&node.holder));
+
+            // The move has copied the holders, so the record may name this very process.
+            let is_taken = holder.is_some_and(|holder| holder != this_process);
             if is_taken || !opened.granted.contains(block) {
                 return Ok(None);
             }
 
-            if let Some(hold) = self.take(realm, &opened, block)? {
+            if let Some(hold) = self.try_take(realm, &opened, block)? {
                 let namespace = realm.namespace();
+
+                // Wrap the hold, so that its windows end where a voted change takes effect.
                 let fenced =
                     acquire_fenced(self.clone(), realm, namespace, StoreKind::Server, || Ok(hold))?;
                 return Ok(Some(fenced));
             }
         }
-        Err(self.namespaces.contended())
+        Err(self.namespaces.contention_error())
     }
 
     fn take_wanted(
@@ -134,27 +143,27 @@ impl Client {
         let clock = self.server().clock();
         let begun = clock.monotonic();
 
-        let mut attempt = Attempt { wanted, lost_races: 0, is_probing: is_probed(realm, wanted) };
+        let mut search = Search { wanted, lost_races: 0, is_probing: should_probe(realm, wanted) };
         let block_to_read = match wanted {
             Wanted::This(block) => Some(block),
-            Wanted::Any { .. } if attempt.is_probing => {
-                Some(self.likely_home(realm).unwrap_or(Block::FIRST))
+            Wanted::Any { .. } if search.is_probing => {
+                Some(self.guess_first_probe(realm).unwrap_or(Block::FIRST))
             }
             Wanted::Any { .. } => None, // all records
         };
         let mut opened = self.open_after_move(realm, block_to_read)?;
-        self.check_reserve_is_named()?;
+        self.admit_start()?;
 
-        while attempt.lost_races < ATTEMPTS {
+        while search.lost_races < ATTEMPTS {
             self.announce_wait(realm, &opened, events)?;
 
-            let block = self.choose(realm, &mut opened, &mut attempt)?;
-            if let Some(hold) = self.take(realm, &opened, block)? {
+            let block = self.choose(realm, &mut opened, &mut search)?;
+            if let Some(hold) = self.try_take(realm, &opened, block)? {
                 events(Event::Acquired { block, term: hold.term() });
                 return Ok(hold);
             }
 
-            attempt.lost_races += 1;
+            search.lost_races += 1;
             if clock.monotonic().saturating_sub(begun) > TAKE_WITHIN {
                 break;
             }
@@ -168,7 +177,7 @@ impl Client {
         }
 
         let why = "other clients took every free node id first; try again later";
-        Err(self.namespaces.failed("take a node id", why))
+        Err(self.namespaces.server_error("take a node id", why))
     }
 
     /// Reports it if windows begin only in the future, because the server is new or may have lost
@@ -185,10 +194,12 @@ impl Client {
             return Ok(());
         }
 
-        // The reserve of a voted configuration is not needed before that takes effect.
+        // A lease takes the reserve of a voted configuration in advance. A wait that ends before
+        // that configuration takes effect does no harm.
         let begins = base.time_of(first_tick);
-        let is_in_time = self.origin(realm).is_some_and(|voted| begins <= voted.at);
-        if self.is_for_reserve() && !is_in_time {
+        let is_ready_before_needed =
+            self.voted_configuration(realm).is_some_and(|voted| begins <= voted.at);
+        if self.is_for_reserve() && !is_ready_before_needed {
             let why = format!("is new or may have lost writes, so its reserve begins at {begins}");
             return Err(Remedy::Wait.error(self.server().place(), why));
         }
@@ -215,7 +226,7 @@ impl Client {
     }
 
     /// The record of a live holder that overlaps `block`.
-    fn holder<'a>(&self, opened: &'a OpenNamespace, block: Block) -> Option<&'a Node> {
+    fn live_holder<'a>(&self, opened: &'a OpenNamespace, block: Block) -> Option<&'a Node> {
         opened.nodes.iter().find(|node| node.block().overlaps(block) && self.is_held(opened, node))
     }
 
@@ -234,13 +245,15 @@ impl Client {
         let place = self.server().place();
         opened.granted.check(block)?;
 
-        let takes_over = self.terms.takes_over && !self.memory().replaced_in.contains(&namespace);
+        // With `take-over=true`, a held block is available too. But a process that was itself
+        // evicted must not take it back, or two processes would evict each other without end.
+        let takes_over = self.terms.takes_over && !self.memory().evicted_from.contains(&namespace);
         if takes_over {
             return Ok(());
         }
-        let Some(node) = self.holder(opened, block) else { return Ok(()) };
+        let Some(node) = self.live_holder(opened, block) else { return Ok(()) };
 
-        let Holder { host, process } = Holder::read(&node.holder);
+        let Holder { host, process } = Holder::parse(&node.holder);
         let what = block.to_string();
         let place = format!("{place} of {host}");
         Err(StoreError::Held { what, namespace, process, place })
@@ -252,10 +265,10 @@ impl Client {
         &self,
         realm: &Realm,
         opened: &mut OpenNamespace,
-        attempt: &mut Attempt,
+        search: &mut Search,
     ) -> Result<Block, StoreError> {
-        let lost_races = attempt.lost_races;
-        let bits = match attempt.wanted {
+        let lost_races = search.lost_races;
+        let bits = match search.wanted {
             Wanted::This(block) => {
                 self.check_available(realm, opened, block)?;
                 return Ok(block);
@@ -263,12 +276,12 @@ impl Client {
             Wanted::Any { bits } => bits,
         };
 
-        if attempt.is_probing {
+        if search.is_probing {
             if let Some(block) = self.probe(realm, opened, bits, lost_races)? {
                 return Ok(block);
             }
             *opened = self.open(realm, None)?;
-            attempt.is_probing = false;
+            search.is_probing = false;
         }
 
         let random = self.server().random()?;
@@ -279,12 +292,12 @@ impl Client {
     }
 
     fn taker(&self) -> Taker {
-        if self.shared.lends.load(Ordering::Relaxed) { Taker::Lender } else { Taker::Process }
+        if self.shared.is_lender.load(Ordering::Relaxed) { Taker::Lender } else { Taker::Process }
     }
 
     /// Tries to take `block`, which was free when the records in `opened` were read. Returns `None`
     /// if the records on the server have changed since then.
-    fn take(
+    fn try_take(
         &self,
         realm: &Realm,
         opened: &OpenNamespace,
@@ -299,8 +312,8 @@ impl Client {
         let term = acquisition.term;
 
         let holder = match self.taker() {
-            Taker::Lender => Holder::here().as_lender(),
-            _ => Holder::here().to_string(),
+            Taker::Lender => Holder::this_process().as_lender(),
+            _ => Holder::this_process().to_string(),
         };
         let now = match self.server().acquire(realm.namespace(), acquisition, holder) {
             Ok(Some(now)) => now,
@@ -308,11 +321,11 @@ impl Client {
             Err(fault) => {
                 // The request may have succeeded although its answer was lost. Check the record.
                 // If that fails too, the first error names the cause best.
-                let Ok(again) = self.open(realm, Some(block)) else { return Err(fault) };
-                if again.node(block).is_none_or(|node| node.record.stamp != stamp) {
+                let Ok(reread) = self.open(realm, Some(block)) else { return Err(fault) };
+                if reread.node(block).is_none_or(|node| node.record.stamp != stamp) {
                     return Err(fault);
                 }
-                again.now
+                reread.now
             }
         };
 
@@ -322,7 +335,7 @@ impl Client {
         let mut client = self.clone();
         client.terms.margins = margins;
         let mut hold = RemoteHold::new(client, *realm, block, term, holding, now);
-        hold.was_taken_over = self.holder(opened, block).is_some();
+        hold.was_taken_over = self.live_holder(opened, block).is_some();
         Ok(Some(Box::new(hold)))
     }
 }
@@ -349,7 +362,8 @@ impl Store for Client {
     }
 
     fn longest_window(&self) -> Duration {
-        match self.shared.longest.load(Ordering::Relaxed) {
+        match self.shared.window_limit_nanos.load(Ordering::Relaxed) {
+            // No namespace has been opened yet.
             0 => self.terms.margins.longest_window,
             nanos => Duration::from_nanos(nanos),
         }
@@ -374,8 +388,8 @@ impl Store for Client {
         }
 
         // An error means that the reserve has no node id for this scheme or configuration.
-        let client = self.leasing(reserve, realm.namespace());
-        client.granted(realm, &fleet).ok()?;
+        let client = self.for_reserve(reserve, realm.namespace());
+        client.grantable_nodes(realm, &fleet).ok()?;
 
         let realm = realm.named(reserve.namespace(realm.namespace()));
         Some(ReserveStore { store: Arc::new(client), realm, outage: reserve.outage(), from })
@@ -394,10 +408,11 @@ fn state_of(node: &Node, held: &[&Node]) -> NodeState {
     state.mark = node.record.mark;
     state.written = Some(node.record.written);
 
-    // Name the holder of exactly this block, if there is one.
+    // Prefer the holder of exactly this block to one whose block only overlaps it.
+    let exact = held.iter().find(|other| other.block() == block);
     let overlapping = held.iter().filter(|other| other.block().overlaps(block));
-    if let Some(held) = overlapping.min_by_key(|other| (other.block() != block, other.block())) {
-        let Holder { host, process } = Holder::read(&held.holder);
+    if let Some(held) = exact.or_else(|| overlapping.min_by_key(|other| other.block())) {
+        let Holder { host, process } = Holder::parse(&held.holder);
         state.holder = Some(held.block());
         state.process = process;
         state.host = Some(host);

@@ -38,18 +38,18 @@ impl Client {
     /// No grant depends on the call, so a failure is left for a later call to repair.
     #[doc(hidden)]
     pub fn visit(&self, identity: &str, has_changed: bool) {
-        let is_known = self.memory().visited.as_deref() == Some(identity);
-        let mut is_new_run = has_changed;
-        if !is_known
+        let is_already_recorded = self.memory().visited.as_deref() == Some(identity);
+        let mut has_restarted = has_changed;
+        if !is_already_recorded
             && self.is_at_printed_place() == Some(true)
             && let Ok(is_first) = self.server().record_visit(identity)
         {
             self.memory().visited = Some(identity.into());
-            is_new_run |= is_first;
+            has_restarted |= is_first;
         }
 
         // A server that has restarted or failed over may have other settings.
-        if is_new_run && self.terms.is_durable {
+        if has_restarted && self.terms.is_durable {
             let _ = self.server().review_settings(identity);
         }
     }
@@ -58,11 +58,14 @@ impl Client {
     ///
     /// Call this before a loss is recorded there. Earlier releases recorded no visits, so the identity
     /// in the namespace's record can be the only sign of a copy.
-    pub(super) fn visit_namespace(&self, reading: &Reading) {
-        let Some(known) = &reading.namespace else { return };
+    pub(super) fn record_server_identity(&self, reading: &Reading) {
+        let Some(record) = &reading.namespace else { return };
+
+        // The address was printed for another host or database, so this server may be a copy. Save
+        // the identity under which the record was written, before a new one overwrites it.
         if self.is_at_printed_place() == Some(false) {
             // As in `visit`, no grant depends on this write.
-            let _ = self.server().presume_visit(&known.incarnation.server);
+            let _ = self.server().presume_visit(&record.incarnation.server);
         }
         if let Some(identity) = &reading.server {
             let has_changed = reading.current().is_none();

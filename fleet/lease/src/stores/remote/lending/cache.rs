@@ -41,13 +41,13 @@ impl Caches {
     /// A copy of the cache of a namespace. Its requests go through `client`.
     pub(super) fn get(&self, client: &Arc<Client>, realm: &Realm) -> Option<NamespaceCache> {
         let cache = lock(&self.0).iter().find(|cache| cache.realm == *realm).cloned()?;
-        let fences = cache.fences.through(Arc::clone(client) as _);
+        let fences = cache.fences.with_connection(Arc::clone(client) as _);
         Some(NamespaceCache { client: Arc::clone(client), fences, ..cache })
     }
 
     pub(super) fn put(&self, cache: NamespaceCache) {
         let mut caches = lock(&self.0);
-        caches.retain(|kept| kept.realm != cache.realm);
+        caches.retain(|cached| cached.realm != cache.realm);
         caches.push(cache);
     }
 
@@ -58,16 +58,17 @@ impl Caches {
         realm: &Realm,
         block: Option<Block>,
     ) -> Result<(NamespaceCache, Vec<Node>), StoreError> {
-        let kept = self.get(client, realm);
-        let token = kept.as_ref().map(|cache| cache.opened.incarnation.token);
+        let cached = self.get(client, realm);
+        let token = cached.as_ref().map(|cache| cache.opened.incarnation.token);
 
-        // An emptied store gets back the margins that running holders have, not the address's.
+        // If the store was emptied, `open` creates the namespace again. It must get the margins
+        // that running holders use, which can differ from those in this lender's address.
         let mut opener = Client::clone(client);
-        if let Some(cache) = &kept {
+        if let Some(cache) = &cached {
             opener.terms.margins = cache.opened.margins;
             opener.terms.requires_window = false;
         }
-        let mut fences = match kept {
+        let mut fences = match cached {
             Some(cache) => cache.fences,
             None => Fences::new(Arc::clone(client) as _, realm, realm.namespace()),
         };
@@ -75,6 +76,9 @@ impl Caches {
         // The node ids and the margins depend on the configuration, so the fences are read first.
         fences.refresh()?;
         let mut opened = opener.open(realm, block)?;
+
+        // With a new token, the namespace's record may be newer than the fences that were just
+        // read.
         if token != Some(opened.incarnation.token) {
             fences.recheck_at_next_refresh();
         }
@@ -92,14 +96,14 @@ impl Caches {
     ///
     /// The record does not say where the window began. If the store had lost writes by then, it began
     /// only after the forgotten windows. So this call reads the incarnation again, after the record.
-    pub(super) fn repeat(
+    pub(super) fn answer_repeated_request(
         &self,
         cache: &NamespaceCache,
         loan: Loan,
         from: u64,
     ) -> Result<(NamespaceCache, Loan), StoreError> {
         let (mut cache, _) = self.open(&cache.client, &cache.realm, Some(loan.block()))?;
-        let loan = cache.with_window(loan, from)?;
+        let loan = cache.add_granted_window(loan, from)?;
         Ok((cache, loan))
     }
 }
@@ -130,19 +134,21 @@ impl NamespaceCache {
     }
 
     /// The first tick after all windows that the store may have forgotten.
-    pub(super) fn begins(&self) -> u64 {
+    pub(super) fn first_safe_tick(&self) -> u64 {
         self.opened.incarnation.begins(&self.realm, &self.opened.margins)
     }
 
     /// How long before the fence a borrower may take a node id in the next configuration.
-    pub(super) fn lead_to(&self, next: &Configuration) -> Duration {
+    pub(super) fn lead_before_fence(&self, next: &Configuration) -> Duration {
+        // This is less than a whole window. So the old window can already reach the fence, and the
+        // first new one can extend past it.
         self.window().min(next.window) * 2 / 3
     }
 
     /// Whether a window that is granted now would reach a fence.
     pub(super) fn is_near_fence(&self) -> bool {
         self.fences
-            .end()
+            .ending_change()
             .is_some_and(|end| after(self.now(), self.window()) >= end.configuration.at)
     }
 
@@ -153,12 +159,13 @@ impl NamespaceCache {
         silence >= self.opened.margins.wait()
     }
 
-    pub(super) fn fleet(&self) -> Option<String> {
+    pub(super) fn fleet_id(&self) -> Option<String> {
         self.client.memory().fleet.id.map(|id| id.to_string())
     }
 
     pub(super) fn check_fleet(&self, loan: &Loan) -> Result<(), LendError> {
-        let is_ours = loan.fleet.is_none() || loan.fleet == self.fleet();
+        // A loan from before the store got its identity names no fleet, and stays valid.
+        let is_ours = loan.fleet.is_none() || loan.fleet == self.fleet_id();
         if is_ours { Ok(()) } else { Err(LendError::OtherFleet) }
     }
 
@@ -181,12 +188,15 @@ impl NamespaceCache {
             0 => holding.stay(),
             _ => self.ask(&mut holding, Ask { from, length }, loan.block())?,
         };
+
+        // Replace the stamp that `Holding` has chosen with the request's own. A repeated request
+        // recognises its write by that stamp.
         let (_, mark) = update.write;
         if !self.write(Update { write: (stamp, mark), ..update })? {
             return Ok(None);
         }
 
-        self.with_window(Loan { stamp, mark, ..loan.clone() }, from).map(Some)
+        self.add_granted_window(Loan { stamp, mark, ..loan.clone() }, from).map(Some)
     }
 
     /// How many ticks from `from` on lie within one window of the clock, within the layout, and before
@@ -214,11 +224,11 @@ impl NamespaceCache {
     }
 
     /// Adds the ticks from `from` to the loan's mark to its windows. The store has granted them.
-    fn with_window(&mut self, mut loan: Loan, from: u64) -> Result<Loan, StoreError> {
+    fn add_granted_window(&mut self, mut loan: Loan, from: u64) -> Result<Loan, StoreError> {
         self.fences.refresh()?;
 
         // If no usable tick remains, the loan just keeps its earlier windows.
-        if let Ok(window) = Window::new(from.max(self.begins()), loan.mark)
+        if let Ok(window) = Window::new(from.max(self.first_safe_tick()), loan.mark)
             && let Ok(window) = self.fences.cut(window, loan.block())
         {
             loan.add(window);
@@ -236,17 +246,22 @@ impl NamespaceCache {
     pub(super) fn vote(&self, loan: &mut Loan) {
         let known = self.client.known();
         let namespace = self.realm.namespace();
-        let pending = known.next(namespace).filter(|change| !change.is_aborted());
+        let pending = known.change_ending(namespace).filter(|change| !change.is_aborted());
         // Without a pending change, the ballot is about the one that has begun this namespace.
-        let Some(about) = pending.clone().or_else(|| known.origin(namespace)) else { return };
+        let Some(about) = pending.clone().or_else(|| known.change_beginning(namespace)) else {
+            return;
+        };
 
+        // A new ballot is needed for another proposal, after the store has lost the change, and for
+        // a new holder. The loan carries a checksum of these three.
         let subject = [about.serial, about.restored, loan.term].map(u64::to_le_bytes);
         let checksum = crc32fast::hash(subject.as_flattened());
         if loan.ballot == checksum {
             return;
         }
 
-        let is_yes = pending.as_ref().is_none_or(|change| change.configuration.keeps_ids());
+        // A borrower can follow any change except one of the layout or the tick.
+        let is_yes = pending.as_ref().is_none_or(|change| change.configuration.keeps_id_format());
         let reason = match pending {
             Some(_) if is_yes => "it borrows from a server, and takes a free node id",
             Some(_) => "it borrows from a server, and keeps its layout",
@@ -261,7 +276,14 @@ impl NamespaceCache {
 
     fn holding(&self, loan: &Loan) -> Holding {
         let OpenNamespace { margins, incarnation, .. } = &self.opened;
-        Holding::of(self.realm, *margins, incarnation.clone(), loan.block(), loan.stamp, loan.mark)
+        Holding::from_record(
+            self.realm,
+            *margins,
+            incarnation.clone(),
+            loan.block(),
+            loan.stamp,
+            loan.mark,
+        )
     }
 
     fn write(&mut self, update: Update) -> Result<bool, StoreError> {

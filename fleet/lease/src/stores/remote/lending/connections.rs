@@ -102,6 +102,8 @@ impl Load {
     /// Returns the connection for a request, and a spare one that the caller must open.
     fn assign(&mut self, now: Duration) -> (usize, Option<usize>) {
         let all = 0..self.states.len();
+
+        // The lender's own leases keep the first connection open.
         let is_open = |&index: &usize| index == 0 || now < self.states[index].open_until;
         let closed = all.clone().find(|index| !is_open(index));
         let index =

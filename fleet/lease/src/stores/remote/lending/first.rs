@@ -19,7 +19,7 @@ use crate::rules::configuration::Change;
 use crate::rules::records::Records;
 use crate::stores::remote::choosing::BlockRequest;
 use crate::stores::remote::client::OpenNamespace;
-use crate::stores::remote::holding::holder;
+use crate::stores::remote::holding::holder_bits;
 use crate::stores::remote::occupancy::{Taker, Wait};
 use crate::stores::remote::{Acquisition, Client, Node, Record, TRIES};
 use crate::{Block, Realm};
@@ -40,31 +40,31 @@ struct Acquired {
 }
 
 impl Lending {
-    /// Takes a free node id, and grants its first window. `earlier` are the windows of a borrower that
-    /// follows a vote. Without any, the window must begin at once, because the answer replaces the
-    /// windows that the borrower may still have.
+    /// Takes a free node id, and grants its first window. `old_windows` are those of a borrower
+    /// that follows a vote. Without any, the window must begin at once, because the answer replaces
+    /// the windows that the borrower may still have.
     pub(super) fn take(
         &self,
         client: &Arc<Client>,
         realm: &Realm,
         borrower: &Borrower<'_>,
-        earlier: &[LentWindow],
+        old_windows: &[LentWindow],
     ) -> Result<(NamespaceCache, Loan), LendError> {
-        let must_begin_now = earlier.is_empty();
+        let must_begin_now = old_windows.is_empty();
 
         for _ in 0..TRIES {
             let acquired = self.acquire(client, realm, borrower, must_begin_now)?;
             let Some(Acquired { mut cache, block, record }) = acquired else { continue };
             let Record { stamp, mark, term, .. } = record;
             let loan = Loan {
-                fleet: cache.fleet(),
+                fleet: cache.fleet_id(),
                 namespace: realm.namespace().to_string(),
                 node: block.first(),
                 stamp,
                 mark,
                 term,
                 ballot: 0,
-                windows: earlier.into(),
+                windows: old_windows.into(),
             };
 
             // The range may have changed since an earlier copy of the request took the node id.
@@ -73,17 +73,23 @@ impl Lending {
                 continue;
             }
 
-            let owned = first_owned(realm, term);
+            // Taking a node id grants no window yet. So a mark past this holder's first tick means
+            // that the request is a retry, whose first attempt got a window. Return that one again.
+            let first_tick = first_tick_of_term(realm, term);
             let now = cache.now_tick();
-            let has_granted_earlier_copy = mark > owned;
-            if has_granted_earlier_copy {
-                return Ok(self.caches.repeat(&cache, loan, owned.max(now))?);
+            let was_already_granted = mark > first_tick;
+            if was_already_granted {
+                return Ok(self.caches.answer_repeated_request(
+                    &cache,
+                    loan,
+                    first_tick.max(now),
+                )?);
             }
             if let Some(loan) = cache.extend(&loan, stamp, now)? {
                 return Ok((cache, loan));
             }
         }
-        Err(client.namespaces.contended().into())
+        Err(client.namespaces.contention_error().into())
     }
 
     /// Makes one attempt to take a node id. Returns `None` if the list was wrong.
@@ -94,10 +100,10 @@ impl Lending {
         borrower: &Borrower<'_>,
         must_begin_now: bool,
     ) -> Result<Option<Acquired>, LendError> {
-        let shared = self.lists.of(realm);
+        let shared = self.lists.get_or_create(realm);
         let mut list = lock(&shared);
         let decide = |cache: &NamespaceCache, list: &mut RecordList| {
-            suggest(cache, list, borrower, must_begin_now)
+            choose_and_add_to_list(cache, list, borrower, must_begin_now)
         };
         let (cache, suggestion) =
             self.with_record_list(&mut list, client, realm, borrower, decide)?;
@@ -107,7 +113,7 @@ impl Lending {
             Suggestion::Free(acquisition) => {
                 let Acquisition { block, stamp, mark, term, .. } = acquisition;
                 let server = client.server();
-                let name = borrower.recorded();
+                let name = borrower.holder_name();
                 if let Some(written) = server.acquire(realm.namespace(), acquisition, name)? {
                     let record = Record { stamp, mark, term, written };
                     return Ok(Some(Acquired { cache, block, record }));
@@ -118,11 +124,11 @@ impl Lending {
 
         // The block seems to be taken. Its record shows whether an earlier copy of this request has it.
         let (cache, nodes) = self.caches.open(client, realm, Some(block))?;
-        if let Some(node) = own_record(&nodes, borrower)? {
+        if let Some(node) = borrowers_record(&nodes, borrower)? {
             return Ok(Some(Acquired { cache, block: node.block(), record: node.record }));
         }
         if let Some(list) = list.as_mut() {
-            list.correct(borrower, block, nodes);
+            list.undo_wrong_suggestion(borrower, block, nodes);
         }
         Ok(None)
     }
@@ -158,9 +164,10 @@ impl Lending {
 
 /// The realm of the configuration that is in force. The lender's own lease has read the changes, so
 /// this needs no request.
-pub(super) fn present(client: &Client, first: &Realm) -> Realm {
+pub(super) fn realm_in_force(client: &Client, first: &Realm) -> Realm {
     let mut realm = *first;
-    while let Some(change) = client.shared.known.next(realm.namespace()).filter(Change::is_binding)
+    while let Some(change) =
+        client.shared.known.change_ending(realm.namespace()).filter(Change::is_binding)
         && client.wall() >= change.configuration.at
     {
         realm = change.configuration.realm(&realm);
@@ -169,14 +176,15 @@ pub(super) fn present(client: &Client, first: &Realm) -> Realm {
 }
 
 /// The record that an earlier copy of this request has taken.
-fn own_record<'a>(
+fn borrowers_record<'a>(
     nodes: &'a [Node],
     borrower: &Borrower<'_>,
 ) -> Result<Option<&'a Node>, LendError> {
     let stamp = borrower.stamp();
-    let recorded = borrower.recorded();
-    let is_own =
-        |node: &&Node| holder(node.record.stamp) == holder(stamp) && node.holder == recorded;
+    let recorded = borrower.holder_name();
+    let is_own = |node: &&Node| {
+        holder_bits(node.record.stamp) == holder_bits(stamp) && node.holder == recorded
+    };
 
     match nodes.iter().find(is_own) {
         // The borrower has had its answer, and has renewed since.
@@ -189,12 +197,13 @@ fn own_record<'a>(
 ///
 /// The record does not say where its holder's ticks begin, but its *term* gives a bound. An acquisition
 /// sets the term to at least the time of the mark that it found, in whole microseconds.
-fn first_owned(realm: &Realm, term: u64) -> u64 {
+fn first_tick_of_term(realm: &Realm, term: u64) -> u64 {
+    // The term was rounded down, so add a microsecond before converting it to nanoseconds.
     realm.tick_at(UnixTime::from_nanos((i128::from(term) + 1) * 1_000)).unwrap_or(u64::MAX)
 }
 
 /// Chooses a node id from the list, and prepares the write that takes it.
-fn suggest(
+fn choose_and_add_to_list(
     cache: &NamespaceCache,
     list: &mut RecordList,
     borrower: &Borrower<'_>,
@@ -218,6 +227,7 @@ fn suggest(
         taker: Taker::Borrower,
         bits: 0,
         lost_races: 0,
+        // The lowest bit of a stamp is always set, so it is not random.
         random: borrower.stamp() >> 1,
     };
     let choose = |wait| client.choose_any(realm, &opened, &list.occupancy, request, wait);
@@ -236,13 +246,16 @@ fn suggest(
     // Add the node id to the list at once, because the answer to the write can be lost.
     let Acquisition { stamp, mark, term, .. } = acquisition;
     let record = Record { stamp, mark, term, written: opened.now };
-    list.add(borrower, Node { first: block.first(), bits: 0, record, holder: borrower.recorded() });
+    list.add(
+        borrower,
+        Node { first: block.first(), bits: 0, record, holder: borrower.holder_name() },
+    );
     Ok(Suggestion::Free(acquisition))
 }
 
 /// Fails if the namespace cannot grant the tick `now` to any node id.
 fn check_windows_have_begun(cache: &NamespaceCache, now: u64) -> Result<(), LendError> {
-    if cache.begins() > now {
+    if cache.first_safe_tick() > now {
         return Err(LendError::NotYet("the store is new or may have lost writes"));
     }
 

@@ -18,7 +18,7 @@ use super::cache::NamespaceCache;
 use super::loan::{Borrower, LendError, Usage, tag_in};
 use crate::process::lock;
 use crate::stores::remote::Node;
-use crate::stores::remote::holding::holder;
+use crate::stores::remote::holding::holder_bits;
 use crate::stores::remote::occupancy::Occupancy;
 use crate::{Block, Realm};
 
@@ -26,10 +26,10 @@ use crate::{Block, Realm};
 const FEW_RECORDS: u32 = 8;
 
 /// Each record beyond `FEW_RECORDS` lets the list suggest node ids for this much longer.
-const SUGGESTS_FOR: Duration = Duration::from_millis(10);
+const SUGGESTION_AGE_PER_RECORD: Duration = Duration::from_millis(10);
 
 /// The same for refusing a borrower. The store does not check a refusal, so that needs a fresher list.
-const REFUSES_FOR: Duration = Duration::from_millis(1);
+const REFUSAL_AGE_PER_RECORD: Duration = Duration::from_millis(1);
 
 /// An older list justifies no refusal, and gives no figure for a metric.
 pub(super) const RECENT: Duration = Duration::from_secs(1);
@@ -68,13 +68,13 @@ pub(super) struct RecordList {
 #[derive(Clone, Copy, Debug, Default)]
 struct Count {
     /// Those that it had when the list was read.
-    read: u64,
+    at_reading: u64,
     /// Those that this lender has granted since.
     added: u64,
 }
 
 impl RecordLists {
-    pub(super) fn of(&self, realm: &Realm) -> SharedList {
+    pub(super) fn get_or_create(&self, realm: &Realm) -> SharedList {
         let mut lists = lock(&self.0);
         if let Some((_, list)) = lists.iter().find(|(other, _)| other == realm) {
             return Arc::clone(list);
@@ -101,13 +101,13 @@ impl RecordList {
             let record = node.record;
             let Some(tag) = tag_in(&node.holder) else { continue };
             if record.has_holder() {
-                borrowers.insert((holder(record.stamp), node.holder.clone()), node.block());
+                borrowers.insert((holder_bits(record.stamp), node.holder.clone()), node.block());
             }
 
             // A released node id counts until its last window has ended.
             let has_window = record.mark > now;
             if has_window || (record.has_holder() && !cache.is_abandoned(record.mark)) {
-                counts.entry(tag.to_owned()).or_default().read += 1;
+                counts.entry(tag.to_owned()).or_default().at_reading += 1;
             }
         }
 
@@ -128,11 +128,11 @@ impl RecordList {
 
     /// Whether the list is still good enough to grant this borrower a node id.
     pub(super) fn may_suggest(&self, cache: &NamespaceCache, borrower: &Borrower<'_>) -> bool {
-        let Count { read, added } = self.count(borrower);
-        let room = self.usage(cache, borrower).cap.saturating_sub(read);
+        let Count { at_reading, added } = self.count(borrower);
+        let room = self.usage(cache, borrower).cap.saturating_sub(at_reading);
 
         let is_same_incarnation = self.token == cache.opened.incarnation.token;
-        let max_age = SUGGESTS_FOR * self.records.saturating_sub(FEW_RECORDS);
+        let max_age = SUGGESTION_AGE_PER_RECORD * self.records.saturating_sub(FEW_RECORDS);
         let is_accurate = self.misses <= self.records / RECORDS_PER_MISS;
         let is_far_from_cap = added < (room / SHARE_OF_ROOM).max(1);
         is_same_incarnation && self.age(cache) < max_age && is_accurate && is_far_from_cap
@@ -140,14 +140,15 @@ impl RecordList {
 
     /// Whether the list is fresh enough to refuse a borrower.
     pub(super) fn may_refuse(&self, cache: &NamespaceCache) -> bool {
-        self.age(cache) < RECENT.min(REFUSES_FOR * self.records.saturating_sub(FEW_RECORDS))
+        self.age(cache)
+            < RECENT.min(REFUSAL_AGE_PER_RECORD * self.records.saturating_sub(FEW_RECORDS))
     }
 
     pub(super) fn usage(&self, cache: &NamespaceCache, borrower: &Borrower<'_>) -> Usage {
         let granted = &cache.opened.granted.nodes;
         let count = self.count(borrower);
         let half = (granted.end() - granted.start()).div_ceil(2).max(1);
-        Usage { lent: count.read + count.added, cap: borrower.cap.unwrap_or(half) }
+        Usage { lent: count.at_reading + count.added, cap: borrower.cap.unwrap_or(half) }
     }
 
     /// Fails if the account has as many node ids as it may.
@@ -178,10 +179,16 @@ impl RecordList {
     }
 
     /// Notes that the borrower has not got this block, whose records are `nodes`.
-    pub(super) fn correct(&mut self, borrower: &Borrower<'_>, block: Block, nodes: Vec<Node>) {
+    pub(super) fn undo_wrong_suggestion(
+        &mut self,
+        borrower: &Borrower<'_>,
+        block: Block,
+        nodes: Vec<Node>,
+    ) {
         self.misses += 1;
         self.occupancy.replace(block, nodes);
 
+        // `add` has counted the node id before the store answered, so take that back.
         if self.borrowers.remove(&key(borrower)).is_some()
             && let Some(count) = self.counts.get_mut(&borrower.tag())
         {
@@ -195,5 +202,5 @@ impl RecordList {
 }
 
 fn key(borrower: &Borrower<'_>) -> (u64, String) {
-    (holder(borrower.stamp()), borrower.recorded())
+    (holder_bits(borrower.stamp()), borrower.holder_name())
 }

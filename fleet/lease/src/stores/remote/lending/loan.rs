@@ -106,8 +106,8 @@ impl From<StoreError> for LendError {
 
 impl Borrower<'_> {
     /// The holder in a record, such as `web-1 (lent to shop):4711`.
-    pub(super) fn recorded(&self) -> String {
-        let Holder { host, process } = Holder::read(self.holder);
+    pub(super) fn holder_name(&self) -> String {
+        let Holder { host, process } = Holder::parse(self.holder);
         Holder { host: host + &self.tag(), process }.to_string()
     }
 
@@ -117,7 +117,8 @@ impl Borrower<'_> {
         format!("{TAG_START}{})", account.collect::<String>())
     }
 
-    /// The digest as a stamp: 63 bits, of which those for the holder are not all zero.
+    /// The digest as a record's stamp, which has 63 bits. The lowest bit is set, because a stamp of
+    /// 0 would mean that the node id has no holder.
     pub(super) const fn stamp(&self) -> u64 {
         (self.digest >> 1) | 1
     }
@@ -143,6 +144,8 @@ impl Loan {
 
     /// A number below 256 that differs among borrowers, and stays the same across renewals.
     pub(super) fn jitter(&self) -> u32 {
+        // The lower four bytes are random, and identify the holder. Byte 0 has a bit that is always
+        // set.
         self.stamp.to_le_bytes()[1].into()
     }
 

@@ -18,7 +18,7 @@ use super::loan::{Borrower, LendError, Loan};
 use crate::Realm;
 use crate::process::lock;
 use crate::rules::margins::before;
-use crate::stores::remote::holding::{holder, with_holder};
+use crate::stores::remote::holding::{holder_bits, with_holder_bits_of};
 use crate::stores::remote::{Client, Record, TRIES};
 
 /// What the store's record says about a renewal that has not been written.
@@ -50,19 +50,21 @@ impl Lending {
         }
 
         // The new stamp names the same holder, and this request.
-        let stamp = with_holder(borrower.stamp(), loan.stamp);
+        let stamp = with_holder_bits_of(borrower.stamp(), loan.stamp);
 
         // After a long outage, the cap counts none of the borrowers, so each has to fit in again.
         if cache.is_abandoned(loan.mark)
-            && let Err(refusal) = self.count_again(client, realm, borrower)
+            && let Err(refusal) = self.readmit_under_cap(client, realm, borrower)
         {
-            // It may be an earlier copy of this very request that fills the cap.
+            // This request may be a retry, whose first attempt succeeded and took the last place
+            // below the cap. It then gets the same answer again, instead of the refusal.
             return match self.reread_record(&mut cache, loan, stamp)? {
                 Finding::Answered(answer) => Ok((cache, answer)),
                 Finding::Held(_) => Err(refusal),
             };
         }
 
+        // Try the write first. If it is refused, the record shows why, and whether to try again.
         let mut held = loan.clone();
         for _ in 0..TRIES {
             if cache.opened.granted.contains(loan.block())
@@ -76,7 +78,7 @@ impl Lending {
                 Finding::Held(current) => held = current,
             }
         }
-        Err(client.namespaces.contended().into())
+        Err(client.namespaces.contention_error().into())
     }
 
     /// Returns what this lender knows of the namespace.
@@ -113,20 +115,21 @@ impl Lending {
         *cache = fresh;
 
         let found = nodes.iter().find(|node| node.block() == block).map(|node| node.record);
-        let record = own_record(cache, loan, found)?;
+        let record = borrowers_record(cache, loan, found)?;
         let current = Loan { stamp: record.stamp, mark: record.mark, ..loan.clone() };
 
         let is_repeated_request = record.stamp == stamp;
         if is_repeated_request {
-            let (fresh, answer) = self.caches.repeat(cache, current, loan.mark)?;
+            let (fresh, answer) = self.caches.answer_repeated_request(cache, current, loan.mark)?;
             *cache = fresh;
             return Ok(Finding::Answered(answer));
         }
 
-        // If the store has lost writes and recorded that, it can show an earlier request of this
-        // borrower. Any other difference means that a later request has replaced the loan.
+        // After a failover, the record may have gone back to an earlier renewal of this borrower.
+        // That is harmless if the store has noticed, and grants nothing before the loan's mark. Any
+        // other difference means that a later request has replaced the loan.
         let is_unchanged = record.stamp == loan.stamp && record.mark == loan.mark;
-        let is_set_back = record.mark < loan.mark && loan.mark <= cache.begins();
+        let is_set_back = record.mark < loan.mark && loan.mark <= cache.first_safe_tick();
         if !is_unchanged && !is_set_back {
             return Err(LendError::Outdated);
         }
@@ -140,13 +143,13 @@ impl Lending {
     }
 
     /// Counts the node id of an abandoned loan again. Fails if the account is at its cap.
-    fn count_again(
+    fn readmit_under_cap(
         &self,
         client: &Arc<Client>,
         realm: &Realm,
         borrower: &Borrower<'_>,
     ) -> Result<(), LendError> {
-        let shared = self.lists.of(realm);
+        let shared = self.lists.get_or_create(realm);
         self.with_record_list(&mut lock(&shared), client, realm, borrower, |cache, list| {
             list.check_cap(cache, borrower)?;
             list.count_one(borrower);
@@ -158,22 +161,22 @@ impl Lending {
 
 /// The realm of the next configuration, if it is time for the borrower to take a node id there.
 fn realm_to_follow(cache: &NamespaceCache, loan: &Loan) -> Result<Option<Realm>, LendError> {
-    let Some(change) = cache.fences.end() else { return Ok(None) };
+    let Some(change) = cache.fences.ending_change() else { return Ok(None) };
     let next = &change.configuration;
     let now = cache.now();
 
     // After the fence, the borrower has to start anew. It cannot do that with another layout.
     if now >= next.at {
-        return Err(if next.keeps_ids() {
+        return Err(if next.keeps_id_format() {
             LendError::Outdated
         } else {
-            LendError::Replaced(change.replaced().into())
+            LendError::Replaced(change.replaced_error().into())
         });
     }
 
-    let reaches_fence = loan.mark >= next.fence(&cache.realm);
-    let is_fence_near = now >= before(next.at, cache.lead_to(next));
-    if next.keeps_ids() && reaches_fence && is_fence_near {
+    let reaches_fence = loan.mark >= next.fence_tick(&cache.realm);
+    let is_fence_near = now >= before(next.at, cache.lead_before_fence(next));
+    if next.keeps_id_format() && reaches_fence && is_fence_near {
         Ok(Some(next.realm(&cache.realm)))
     } else {
         Ok(None)
@@ -181,7 +184,7 @@ fn realm_to_follow(cache: &NamespaceCache, loan: &Loan) -> Result<Option<Realm>,
 }
 
 /// Returns the record if it still names the borrower as its holder.
-fn own_record(
+fn borrowers_record(
     cache: &NamespaceCache,
     loan: &Loan,
     record: Option<Record>,
@@ -189,12 +192,13 @@ fn own_record(
     // If the store would grant the loan's ticks again, it has lost a window without noticing. Until the
     // lender's own lease has recorded that loss, other node ids are no safer than this one.
     let recorded_mark = record.map_or(0, |record| record.mark);
-    let next_grant = recorded_mark.max(cache.begins()).max(cache.now_tick());
+    let next_grant = recorded_mark.max(cache.first_safe_tick()).max(cache.now_tick());
     if next_grant < loan.mark {
         return Err(LendError::NotYet("the store seems to have lost writes"));
     }
 
-    let is_own =
-        |record: &Record| holder(record.stamp) == holder(loan.stamp) && record.term == loan.term;
+    let is_own = |record: &Record| {
+        holder_bits(record.stamp) == holder_bits(loan.stamp) && record.term == loan.term
+    };
     record.filter(is_own).ok_or(LendError::Outdated)
 }

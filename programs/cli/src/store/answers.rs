@@ -43,10 +43,23 @@ pub(super) fn issued_of(name: &str, text: &str) -> Result<Issued, Failure> {
 /// Parses a text as a shell and clap would parse a command line.
 pub(super) fn flags<T: Args>(text: &str) -> Result<T, Failure> {
     let refuse = |why: &str| Failure::Usage(format!("in '{text}': {why}"));
-    let words = shlex::split(text).ok_or_else(|| refuse("a quote is not closed"))?;
+    let line = if cfg!(windows) { with_forward_slashes(text) } else { text.into() };
+    let words = shlex::split(&line).ok_or_else(|| refuse("a quote is not closed"))?;
     let command = T::augment_args(Command::new("").no_binary_name(true).disable_help_flag(true));
     command.try_get_matches_from(words).and_then(|it| T::from_arg_matches(&it)).map_err(|error| {
         let message = error.to_string();
         refuse(message.trim_start_matches("error: ").split("\n\n").next().unwrap_or_default())
     })
+}
+
+/// Protects Windows paths, whose backslashes would be read as escapes and dropped.
+fn with_forward_slashes(text: &str) -> String {
+    let mut parts = text.split('\\');
+    let mut line = parts.next().unwrap_or_default().to_owned();
+    for part in parts {
+        let is_escape = part.starts_with([' ', '"', '\'']);
+        line.push(if is_escape { '\\' } else { '/' });
+        line.push_str(part);
+    }
+    line
 }

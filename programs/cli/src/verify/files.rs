@@ -52,11 +52,12 @@ impl Input {
         let (source, bytes): (Box<dyn Read>, _) = if path == Path::new("-") {
             (Box::new(io::stdin()), None)
         } else {
-            let file = File::open(path)?;
-            let found = file.metadata()?;
-            if found.is_dir() {
+            // Windows would only say "access denied" when we open a folder.
+            if path.is_dir() {
                 return Err(io::Error::other("it is a folder").into());
             }
+            let file = File::open(path)?;
+            let found = file.metadata()?;
             (Box::new(file), found.is_file().then_some(found.len()))
         };
         let mut source =

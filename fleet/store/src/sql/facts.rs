@@ -63,9 +63,9 @@ impl Facts {
         }
 
         // Managed services lack or forbid some functions. Try each probe alone, and keep those that
-        // work. Facts are stored by name, so the order of the probes makes no difference.
+        // work.
         facts.probes = vec![token];
-        for probe in probes.into_iter().rev() {
+        for probe in probes {
             if is_allowed::<DB>(connection, &probe).await? {
                 facts.probes.push(probe);
             }

@@ -203,9 +203,9 @@ step_powerset() {
     run cargo hack clippy --locked -p idgen-core --feature-powerset --exclude-features "$foreign,rusqlite044" \
         -- -D warnings
     run cargo hack clippy --locked -p idgen-core --each-feature --include-features "$foreign" -- -D warnings
-    # idgen-migrate needs at least one engine, so the feature failpoints cannot be checked alone.
+    # idgen-migrate needs at least one engine, so the features failpoints and tls cannot be checked alone.
     run cargo hack clippy --locked -p idgen-migrate --each-feature --exclude-no-default-features \
-        --exclude-features failpoints -- -D warnings
+        --exclude-features failpoints,tls -- -D warnings
     run cargo hack clippy --locked --workspace --ignore-private --exclude idgen-core --exclude idgen-command \
         --exclude idgen-migrate --exclude idgen \
         --feature-powerset --depth 2 -- -D warnings

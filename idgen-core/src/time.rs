@@ -268,7 +268,8 @@ mod tests {
         #[cfg(feature = "std")]
         #[test]
         fn prop_a_system_time_converts_back(nanos in i128::from(i64::MIN)..i128::from(i64::MAX)) {
-            let time = UnixTime::from_nanos(nanos);
+            let resolution = if cfg!(windows) { 100 } else { 1 };
+            let time = UnixTime::from_nanos(nanos - nanos % resolution);
             let system = std::time::SystemTime::try_from(time).unwrap();
             prop_assert_eq!(UnixTime::from(system), time);
         }

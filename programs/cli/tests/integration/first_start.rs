@@ -59,8 +59,9 @@ fn without_a_writable_home_the_error_suggests_alternatives() {
     let file = tempfile::NamedTempFile::new().unwrap();
     let run = |arguments: &str, home: Option<&std::path::Path>| {
         let mut command = idgen(arguments);
-        command.env_remove("IDGEN_STATE").env_remove("HOME");
-        command.envs(home.map(|home| ("HOME", home))).run()
+        command.env_remove("IDGEN_STATE").env_remove("HOME").env_remove("LOCALAPPDATA");
+        let variable = if cfg!(windows) { "LOCALAPPDATA" } else { "HOME" };
+        command.envs(home.map(|home| (variable, home))).run()
     };
     let alternative = ", or use --node N --stateless to work without one\n";
     for (home, code) in [(None, 2), (Some(file.path()), 1)] {

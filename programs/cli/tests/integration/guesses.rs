@@ -32,11 +32,12 @@ fn a_recent_id_of_ours_is_named_although_it_looks_like_a_tweet() {
     let later = expect(&format!("inspect {OURS} --now 2027-06-01"), "", 0, "twitter");
     assert!(!later.contains("if snowflake"), "{later}");
 
+    // These fill several batches. Further ids of the series would fit Baidu's layout too.
     let table =
-        format!("id\n{}", lines((0..2_000).map(|n| OURS - (n << 40) - ((n * 7 % 29) << 12))));
+        format!("id\n{}", lines((0..1_000).map(|n| OURS - (n << 40) - ((n * 7 % 29) << 12))));
     let shown = expect("inspect --column id --add-column at --now 2026-12-30", table, 0, ",2017-");
     assert_eq!(shown.matches("note:").count(), 1, "{shown}");
-    assert!(shown.contains("fits 2,000 ids too") && shown.contains("if snowflake"), "{shown}");
+    assert!(shown.contains("fits 1,000 ids too") && shown.contains("if snowflake"), "{shown}");
 }
 
 #[test]

@@ -3,6 +3,7 @@
 use std::process::Command;
 use std::{env, fs, thread};
 
+use idgen::lease::shell::quoted;
 use serde_json::{Value, json};
 use tempfile::{TempDir, tempdir};
 
@@ -101,12 +102,14 @@ fn the_remedies_for_a_damaged_folder_work() {
     for file in fs::read_dir(state.path().join("sequences.d")).unwrap() {
         fs::write(file.unwrap().path(), "").unwrap();
     }
-    assert!(sequence(&state, "next orders", 1).contains("`idgen store recover --state /"));
+    let advice =
+        format!("`idgen store recover --state {}`", quoted(state.path().to_str().unwrap()));
+    assert!(sequence(&state, "next orders", 1).contains(&advice));
     sequence(&state, "resume", 1);
     sequence(&state, "resume --nothing-was-lost", 1);
     sequence(&state, "set orders 50", 0);
     assert_eq!(sequence(&state, "next orders", 0), "50\n");
-    assert!(sequence(&state, "create other", 1).contains("`idgen store recover --state /"));
+    assert!(sequence(&state, "create other", 1).contains(&advice));
     sequence(&state, "confirm", 0);
     sequence(&state, "create other", 0);
 }
@@ -118,7 +121,7 @@ fn a_sequence_of_the_folder_does_not_begin_again_on_a_server() {
     let run = |line, code| on_server(&state, &store, line, code);
     sequence(&state, "create orders --first 500", 0);
     sequence(&state, "create other", 0);
-    let advice = format!("`idgen store move {} '{store}'`", state.path().display());
+    let advice = format!("`idgen store move {} '{store}'`", quoted(state.path().to_str().unwrap()));
     for line in ["create orders", "create orders --first 499", "set orders 9", "next orders"] {
         assert!(run(line, 1).stderr.contains(&advice), "{line}");
     }

@@ -21,7 +21,7 @@ use self::trial::{Outcome, Trial};
 
 /// Declares the tools, and a test for each.
 macro_rules! tools {
-    ($($tool:ident = $module:ident::$test:ident, $pace:ident;)*) => {
+    ($($(#[$attribute:meta])* $tool:ident = $module:ident::$test:ident, $pace:ident;)*) => {
         #[derive(Clone, Copy, Debug, PartialEq, Eq)]
         enum Tool {
             $($tool,)*
@@ -45,6 +45,7 @@ macro_rules! tools {
 
         $(
             #[test]
+            $(#[$attribute])*
             fn $test() {
                 check(Tool::$tool, &usual_schemes(Tool::$tool));
             }
@@ -71,6 +72,7 @@ tools! {
     StoreSetup = stores::store_setup, Waits;
     StoreSql = stores::store_sql, Quick;
     Bench = commands::bench, Slow;
+    #[cfg_attr(windows, ignore = "`idgen torture` needs Unix signals")]
     Torture = commands::torture, Slow;
     Plan = changes::plan, Quick;
     Successor = changes::plan_a_successor, Quick;

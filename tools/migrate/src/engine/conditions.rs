@@ -55,6 +55,8 @@ pub(crate) fn and_refers(plan: &Plan, carrier: &Carrier, cell: &dyn Fn(&str) -> 
     for reference in plan.references_through(carrier) {
         let others = reference.columns.iter().filter(|other| **other != carrier.column.name);
         let others: Vec<_> = others.map(|other| format!("{} IS NOT NULL", cell(other))).collect();
+
+        // A foreign key on this column alone checks every value, whatever the other keys allow.
         if others.is_empty() {
             return String::new();
         }
@@ -64,7 +66,7 @@ pub(crate) fn and_refers(plan: &Plan, carrier: &Carrier, cell: &dyn Fn(&str) -> 
     if cases.is_empty() { String::new() } else { format!(" AND ({})", cases.join(" OR ")) }
 }
 
-/// Returns an SQL condition that is true if the value in the column `known` passes through
+/// Returns an SQL condition that is true if the value in the column `given_column` passes through
 /// unchanged, so that the old and the new column must be equal. That holds for the values of a
 /// declared reference that are not ids of the migrated table, and for all values in a widening. The
 /// condition is never NULL. Returns `None` if no value passes through.
@@ -72,7 +74,7 @@ pub(crate) fn passes(
     plan: &Plan,
     carrier: &Carrier,
     cell: &dyn Fn(&str) -> String,
-    known: &str,
+    given_column: &str,
 ) -> Option<String> {
     if plan.widens() {
         return Some("(1 = 1)".into());
@@ -80,14 +82,19 @@ pub(crate) fn passes(
     let Declared { when, zero } = plan.declared(carrier)?;
 
     let mut cases = Vec::new();
+
+    // In a polymorphic reference, a type column says which table the id belongs to. `values` are
+    // the types that mean the migrated table.
     if let Some((column, values)) = when {
         let values: Vec<_> =
             values.iter().map(|value| type_constant(plan, &column, value)).collect();
         let type_cell = cell(&column.name);
         cases.push(format!("{type_cell} IS NULL OR {type_cell} NOT IN ({})", values.join(", ")));
     }
+
+    // The app writes 0 to mean "no row".
     if zero {
-        let id = cell(known);
+        let id = cell(given_column);
         cases.push(format!("{id} IS NOT NULL AND {id} = 0"));
     }
 
@@ -104,29 +111,32 @@ pub(crate) fn type_constant(plan: &Plan, column: &Column, value: &str) -> String
 
 /// The quoted names with which a trigger looks up one id of a reference from the other.
 pub(crate) struct Lookup {
-    /// The reference's column that has its id, and the one that gets it.
-    pub(crate) known: String,
-    pub(crate) other: String,
-    /// The migrated table, and its columns that match `known` and `other`.
+    /// The reference's column whose id the lookup starts from.
+    pub(crate) given_column: String,
+    /// The reference's column that gets the result.
+    pub(crate) derived_column: String,
+    /// The migrated table.
     pub(crate) root: String,
-    pub(crate) key: String,
-    pub(crate) other_key: String,
-    /// The result of [`passes`] for the row that the trigger writes.
-    pub(crate) passes: Option<String>,
+    /// Its key that matches `given_column`.
+    pub(crate) given_key: String,
+    /// Its key that matches `derived_column`.
+    pub(crate) derived_key: String,
+    /// The condition under which the value is copied without a lookup: see [`passes`].
+    pub(crate) keeps_value: Option<String>,
 }
 
 impl Lookup {
     /// Prepares a lookup that starts from the id on the side `given`.
     pub(crate) fn new(sql: &dyn Dialect, plan: &Plan, carrier: &Carrier, given: Side) -> Self {
-        let known = given.column(carrier);
+        let given_column = given.column(carrier);
         let cell = |column: &str| format!("NEW.{}", sql.quote(column));
         Self {
-            known: sql.quote(known),
-            other: sql.quote(given.other().column(carrier)),
+            given_column: sql.quote(given_column),
+            derived_column: sql.quote(given.other().column(carrier)),
             root: sql.table(plan, 0),
-            key: sql.quote(given.column(plan.key())),
-            other_key: sql.quote(given.other().column(plan.key())),
-            passes: passes(plan, carrier, &cell, known),
+            given_key: sql.quote(given.column(plan.key())),
+            derived_key: sql.quote(given.other().column(plan.key())),
+            keeps_value: passes(plan, carrier, &cell, given_column),
         }
     }
 }

@@ -136,7 +136,7 @@ pub(crate) trait Dialect: Reader + Numbers + Sync {
     /// referring table has the alias `c`.
     fn follow(&self, link: &Link<'_>, condition: &str) -> String {
         let Link { child, reference, new, root, root_old, root_new, .. } = link;
-        if let Some((value, is_ready)) = link.mixed("c") {
+        if let Some((value, is_ready)) = link.fill_for_mixed_values("c") {
             return format!(
                 "UPDATE {child} AS c SET {new} = {value} WHERE {is_ready} AND {condition}"
             );
@@ -386,7 +386,7 @@ pub(crate) struct Link<'a> {
 impl Link<'_> {
     /// For a column that also holds other values than ids, returns two pieces of SQL about the row
     /// `alias`: the value of its new column, and a condition that the row is ready to be filled.
-    pub(super) fn mixed(&self, alias: &str) -> Option<(String, String)> {
+    pub(super) fn fill_for_mixed_values(&self, alias: &str) -> Option<(String, String)> {
         let Link { reference, new, root, root_old, root_new, .. } = self;
         let keeps_value = (self.passes)(alias)?;
         let value = format!(
@@ -399,9 +399,9 @@ impl Link<'_> {
 
     /// Returns SQL that selects `column` from at most `rows` referring rows that are ready to be
     /// filled. A row is ready if it lacks its new id, and the row that it refers to has one.
-    pub(super) fn open_rows(&self, column: &str, rows: i64) -> String {
+    pub(super) fn fillable_rows(&self, column: &str, rows: i64) -> String {
         let Link { child, reference, new, root, root_old, root_new, .. } = self;
-        if let Some((_, is_ready)) = self.mixed("o") {
+        if let Some((_, is_ready)) = self.fill_for_mixed_values("o") {
             return format!("SELECT o.{column} FROM {child} AS o WHERE {is_ready} LIMIT {rows}");
         }
 

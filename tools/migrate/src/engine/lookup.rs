@@ -45,12 +45,12 @@ pub(crate) async fn of_earlier(session: &mut Session, plan: &Plan) -> Option<Fin
 }
 
 /// Returns the statements that let the view read the migrated table.
-pub(super) fn of_table(plan: &Plan) -> Vec<String> {
+pub(super) fn point_at_table(plan: &Plan) -> Vec<String> {
     define(plan, &mapping::select(plan))
 }
 
 /// Returns the statements that let the view read the mapping.
-pub(super) fn of_mapping(plan: &Plan) -> Vec<String> {
+pub(super) fn point_at_mapping(plan: &Plan) -> Vec<String> {
     define(plan, &format!("SELECT old_id, new_id FROM {}", mapping::table(plan)))
 }
 
@@ -73,6 +73,8 @@ fn define(plan: &Plan, query: &str) -> Vec<String> {
 
 pub(crate) fn drop(plan: &Plan) -> String {
     let view = view(plan);
+
+    // This only asks whether the engine uses such a function, so the query can be empty.
     match dialect(plan.engine).pairs_function(plan, &view, "") {
         Some(_) => format!("DROP VIEW IF EXISTS {view}; DROP FUNCTION IF EXISTS {view}()"),
         None => format!("DROP VIEW IF EXISTS {view}"),
@@ -82,8 +84,8 @@ pub(crate) fn drop(plan: &Plan) -> String {
 /// Returns the step that creates the view. It replaces that of an earlier migration with this name,
 /// whose columns may have other types.
 pub(super) fn creating(plan: &Plan) -> Option<Step> {
-    let mut sql = [vec![drop(plan)], of_table(plan)].concat();
-    // On SQLite, `of_table` begins with the same DROP.
+    let mut sql = [vec![drop(plan)], point_at_table(plan)].concat();
+    // On SQLite, `point_at_table` begins with the same DROP.
     sql.dedup();
     step(plan, format!("create {}, which leads from old to new ids", view(plan)), sql)
 }

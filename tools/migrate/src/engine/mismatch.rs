@@ -117,9 +117,9 @@ impl<'a> Mismatch<'a> {
 
     /// The id that the other side must have, by the id on the side `given`.
     fn derived_from(&self, given: Side) -> String {
-        let known = self.id(given);
+        let given_id = self.id(given);
         if self.plan.widens() {
-            return known;
+            return given_id;
         }
 
         let [key, other_key] =
@@ -130,10 +130,13 @@ impl<'a> Mismatch<'a> {
             root = format!("(SELECT DISTINCT {key}, {other_key} FROM {root})");
         }
 
-        let found = format!("(SELECT r.{other_key} FROM {root} r WHERE r.{key} = {known})");
+        let found = format!("(SELECT r.{other_key} FROM {root} r WHERE r.{key} = {given_id})");
         let cell = |column: &str| self.cell(column);
         match passes(self.plan, self.carrier, &cell, given.column(self.carrier)) {
-            Some(passes) => format!("CASE WHEN {passes} THEN {known} ELSE {found} END"),
+            // A value that is not an id of the migrated table is the same in both columns.
+            Some(keeps_value) => {
+                format!("CASE WHEN {keeps_value} THEN {given_id} ELSE {found} END")
+            }
             None => found,
         }
     }

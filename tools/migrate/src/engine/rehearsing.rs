@@ -18,7 +18,7 @@ pub(crate) struct Rehearsing {
     /// Statements whose rows are [`SchemaObject`]s.
     pub(super) objects: &'static str,
     /// Statements whose rows are [`Callable`]s.
-    pub(super) questions: &'static str,
+    pub(super) callables: &'static str,
     /// Lists the objects that may block a phase. An object comes after those that it needs.
     pub(crate) blocking: for<'a> fn(&'a mut Session, &'a Plan) -> Answer<'a, Vec<Blocking>>,
 }
@@ -37,7 +37,7 @@ impl Rehearsing {
         &self,
         session: &mut Session,
     ) -> Result<Vec<Callable>, Error> {
-        session.batch_as(self.questions, "").await
+        session.batch_as(self.callables, "").await
     }
 }
 

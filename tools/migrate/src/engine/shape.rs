@@ -50,6 +50,9 @@ impl Twin {
 /// Returns the shape of a planned index on its old columns. `None` for a plain list of columns.
 pub(crate) fn original_shape(plan: &Plan, index: &Index) -> Option<String> {
     let shape = plan.text_of(Property::Shape(index.table, &index.name))?;
+
+    // The plan stores the shape on the new columns. `mirrored` exchanges the old and the new names,
+    // so the same rewrite leads back.
     Some(Twin::rewrite(dialect(plan.engine), &plan.mirrored(), index.table, shape).shape)
 }
 

@@ -154,6 +154,8 @@ impl Step {
 
     /// Whether the step is atomic, so that a failure changes nothing.
     pub(crate) fn is_atomic(&self) -> bool {
+        // The query `none` checks the rows after the statements. Without a transaction, it can fail
+        // the step when even a single statement has already been committed.
         let is_lone_statement = self.sql.len() <= 1 && self.none.is_none();
         self.transaction || is_lone_statement
     }
@@ -165,7 +167,7 @@ impl Step {
 
     /// Skips the step if `query` yields no row.
     pub(crate) fn only_if(self, query: &str) -> Self {
-        self.unless(none_of(query))
+        self.unless(yields_no_row(query))
     }
 
     /// Sets the SQL that prepares the session before the step, and the SQL that restores it
@@ -180,7 +182,7 @@ impl Step {
 }
 
 /// A query that yields 1 if `query` yields no row.
-pub(super) fn none_of(query: &str) -> String {
+pub(super) fn yields_no_row(query: &str) -> String {
     format!("SELECT 1 WHERE NOT EXISTS ({query})")
 }
 

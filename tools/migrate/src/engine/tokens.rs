@@ -37,7 +37,12 @@ impl<'a> Token<'a> {
         match self.text.chars().next()? {
             quote @ ('"' | '`') => self.inner(quote),
             '[' => self.inner(']'),
-            first if is_of_word(first) && !first.is_ascii_digit() && !self.text.ends_with('\'') => {
+            // A literal of bytes, such as `x'00'`, also begins with a letter, but ends in a quote.
+            first
+                if is_word_character(first)
+                    && !first.is_ascii_digit()
+                    && !self.text.ends_with('\'') =>
+            {
                 Some(self.text.to_owned())
             }
             _ => None,
@@ -69,8 +74,8 @@ pub(super) fn tokens_of(syntax: Syntax, sql: &str) -> Vec<Token<'_>> {
             // Search after the opening `/*`, so that `/*/` does not count as a closed comment.
             '/' if rest.starts_with("/*") => rest[2..].find("*/").map_or(rest.len(), |end| end + 4),
             _ => {
-                let is_sign = first == '[' && !syntax.brackets_quote;
-                let length = if is_sign { 1 } else { length_of(first, rest) };
+                let is_plain_bracket = first == '[' && !syntax.brackets_quote;
+                let length = if is_plain_bracket { 1 } else { length_of(first, rest) };
                 found.push(Token { text: &rest[..length], start: at });
                 length
             }
@@ -101,29 +106,30 @@ pub(super) fn replaced(
 
 /// The length in bytes of the token at the start of `rest`, whose first character is `first`.
 fn length_of(first: char, rest: &str) -> usize {
-    let word = |text: &str| text.find(|c| !is_of_word(c)).unwrap_or(text.len());
+    let word = |text: &str| text.find(|c| !is_word_character(c)).unwrap_or(text.len());
     let next = rest[first.len_utf8()..].chars().next();
     match first {
-        '"' | '`' | '\'' => quoted(rest, first),
+        '"' | '`' | '\'' => quoted_length(rest, first),
         '[' => rest.find(']').map_or(rest.len(), |end| end + 1),
         // A literal of bytes.
-        'x' | 'X' if next == Some('\'') => 1 + quoted(&rest[1..], '\''),
-        '0'..='9' => number(rest),
-        '.' if next.is_some_and(|next| next.is_ascii_digit()) => number(rest),
-        _ if is_of_word(first) => word(rest),
+        'x' | 'X' if next == Some('\'') => 1 + quoted_length(&rest[1..], '\''),
+        '0'..='9' => number_length(rest),
+        '.' if next.is_some_and(|next| next.is_ascii_digit()) => number_length(rest),
+        _ if is_word_character(first) => word(rest),
         _ => first.len_utf8(),
     }
 }
 
 /// Whether SQLite counts a character as part of a keyword or an unquoted name. Every non-ASCII
 /// character counts.
-fn is_of_word(c: char) -> bool {
+fn is_word_character(c: char) -> bool {
     c.is_ascii_alphanumeric() || c == '_' || c == '$' || !c.is_ascii()
 }
 
 /// The length of a number. It may have a decimal point, and its exponent may have a sign.
-fn number(rest: &str) -> usize {
-    let digits = |text: &str| text.find(|c| !is_of_word(c) && c != '.').unwrap_or(text.len());
+fn number_length(rest: &str) -> usize {
+    let digits =
+        |text: &str| text.find(|c| !is_word_character(c) && c != '.').unwrap_or(text.len());
     let length = digits(rest);
 
     let is_hex = rest.starts_with("0x") || rest.starts_with("0X");
@@ -135,7 +141,7 @@ fn number(rest: &str) -> usize {
 }
 
 /// The length of the quoted text at the start of `rest`. A doubled quote does not end the text.
-fn quoted(rest: &str, quote: char) -> usize {
+fn quoted_length(rest: &str, quote: char) -> usize {
     let mut at = 1;
     while let Some(end) = rest[at..].find(quote) {
         at += end + 1;

@@ -3,7 +3,7 @@
 //! A *twin* is the copy of an index or a constraint on the new columns. The *swap* is the step that
 //! moves the keys to the new ids.
 
-use super::alter::{on_mysql_unless, with_locks};
+use super::alter::{mark_blocking_steps, skip_on_mysql_if};
 use super::lookup::has_column;
 use super::new_ids::NewIds;
 use super::{Dialect, MariaDb, indexes, steps};
@@ -30,14 +30,14 @@ impl Adopting for NewIds {
     ) -> Result<Vec<Step>, Error> {
         let add = backlog.carriers.iter().map(|carrier| {
             let exists = has_column(&plan.tables[carrier.table].name, &carrier.new);
-            on_mysql_unless(plan, steps::add_columns(plan, carrier.table, [carrier]), exists)
+            skip_on_mysql_if(plan, steps::add_columns(plan, carrier.table, [carrier]), exists)
         });
         let triggers = steps::switch_triggers(plan, lanes, Stage::of(phase))?;
-        Ok(with_locks(add.chain(triggers).collect()))
+        Ok(mark_blocking_steps(add.chain(triggers).collect()))
     }
 
     fn add_index(&self, plan: &Plan, index: &Index) -> Vec<Step> {
-        with_locks(vec![indexes::index(plan, index)])
+        mark_blocking_steps(vec![indexes::create_index(plan, index)])
     }
 
     fn drop_primary_key(&self, _name: &str) -> String {
@@ -60,6 +60,6 @@ impl Adopting for NewIds {
         if phase >= Phase::Swapped {
             steps.extend(steps::swap(plan, lanes)?);
         }
-        Ok(with_locks(steps))
+        Ok(mark_blocking_steps(steps))
     }
 }

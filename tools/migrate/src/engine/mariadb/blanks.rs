@@ -14,7 +14,7 @@
 //! **Invariant:** a column has its blank only while the table has triggers that recognize the
 //! blank.
 
-use super::alter::{INSTANT, quick};
+use super::alter::{INSTANT, brief_step};
 use super::lookup::has_column;
 use super::{Dialect, MariaDb, is_unsigned};
 use crate::engine::Step;
@@ -23,19 +23,21 @@ use crate::engine::numbers::Numbers;
 use crate::schema::{Carrier, Column, Kind, Plan, Property};
 
 /// The default that marks a new id as left out. No scheme generates this value.
-pub(super) fn of_new(plan: &Plan) -> String {
+pub(super) fn for_new_id(plan: &Plan) -> String {
     if plan.target.is_uuid() { format!("x'{}'", "00".repeat(16)) } else { "-1".into() }
 }
 
 /// Returns the blank for an old id column: the default that means "left out". Returns `None` if the
 /// column needs no blank. We never use 0 as the blank, because some schemas have a real row with
 /// id 0.
-fn of_old(column: &Column) -> Option<String> {
+fn for_old_id(column: &Column) -> Option<String> {
     if column.nullable || column.default.is_some() {
         return None;
     }
 
     let greatest = MariaDb.greatest(column);
+
+    // Choose a value that is unlikely to be an id, such as the far end of an integer's range.
     Some(match column.kind {
         Kind::Integer if is_unsigned(&column.sql_type) => greatest.to_string(),
         Kind::Integer => (-greatest - 1).to_string(),
@@ -54,7 +56,7 @@ pub(super) fn is_default_of(plan: &Plan, carrier: &Carrier, column: &Column) -> 
         return !added.is_some_and(|added| added.starts_with(" DEFAULT "));
     }
 
-    let blank = of_old(&Column { nullable: false, ..carrier.column.clone() });
+    let blank = for_old_id(&Column { nullable: false, ..carrier.column.clone() });
     // The catalog does not show the exact bytes of a binary default.
     blank.is_some_and(|blank| column.kind == Kind::Bytes || column.default.as_ref() == Some(&blank))
 }
@@ -65,14 +67,15 @@ pub(super) fn is_default_of(plan: &Plan, carrier: &Carrier, column: &Column) -> 
 /// An existing row might have the blank as its real old id, for example the empty string. An INSERT
 /// must still be able to refer to that row. So the SQL looks for the row before it treats an old id
 /// as left out.
-pub(super) fn clear(plan: &Plan, table: usize, stage: Stage) -> String {
+pub(super) fn replace_with_null(plan: &Plan, table: usize, stage: Stage) -> String {
     let mut sql = String::new();
     for carrier in plan.carriers_of(table).filter(|carrier| !carrier.column.nullable) {
         let old = MariaDb.quote(&carrier.column.name);
         let new = MariaDb.quote(&carrier.new);
-        sql += &format!("IF NEW.{new} = {} THEN SET NEW.{new} = NULL;\nEND IF;\n", of_new(plan));
+        sql +=
+            &format!("IF NEW.{new} = {} THEN SET NEW.{new} = NULL;\nEND IF;\n", for_new_id(plan));
 
-        let Some(blank) = of_old(&carrier.column) else { continue };
+        let Some(blank) = for_old_id(&carrier.column) else { continue };
         let is_left_out = if carrier != plan.key() {
             let root = MariaDb.table(plan, 0);
             let key = MariaDb.quote(&plan.key().column.name);
@@ -96,18 +99,18 @@ pub(super) fn clear(plan: &Plan, table: usize, stage: Stage) -> String {
 }
 
 /// Returns the steps that give each old column its blank (the default that means "left out").
-pub(super) fn set_old(plan: &Plan, carriers: &[Carrier]) -> Vec<Step> {
+pub(super) fn set_on_old_columns(plan: &Plan, carriers: &[Carrier]) -> Vec<Step> {
     let step = |carrier: &Carrier| {
-        Some(set(plan, carrier.table, &carrier.column.name, &of_old(&carrier.column)?))
+        Some(set(plan, carrier.table, &carrier.column.name, &for_old_id(&carrier.column)?))
     };
     carriers.iter().filter_map(step).collect()
 }
 
 /// Returns the steps that give each NOT NULL new column its blank. This is needed for migrations
 /// that were begun by the first release, which set no such default.
-pub(super) fn set_new(plan: &Plan) -> Vec<Step> {
+pub(super) fn set_on_new_columns(plan: &Plan) -> Vec<Step> {
     let carriers = plan.carriers.iter().filter(|carrier| !carrier.column.nullable);
-    carriers.map(|carrier| set(plan, carrier.table, &carrier.new, &of_new(plan))).collect()
+    carriers.map(|carrier| set(plan, carrier.table, &carrier.new, &for_new_id(plan))).collect()
 }
 
 fn set(plan: &Plan, table: usize, column: &str, blank: &str) -> Step {
@@ -115,20 +118,20 @@ fn set(plan: &Plan, table: usize, column: &str, blank: &str) -> Step {
     let change = [format!("ALTER {} SET DEFAULT {blank}", MariaDb.quote(column)), INSTANT.into()];
     let title = format!("let INSERT leave out {name}.{column}");
     let done = format!("{} AND column_default IS NOT NULL", has_column(name, column));
-    quick(plan, table, title, &change).unless(done)
+    brief_step(plan, table, title, &change).unless(done)
 }
 
 /// Removes the defaults that mean "left out" from old columns. A default of the app stays.
-pub(super) fn drop_old(plan: &Plan, carriers: &[Carrier]) -> Vec<Step> {
+pub(super) fn drop_from_old_columns(plan: &Plan, carriers: &[Carrier]) -> Vec<Step> {
     carriers.iter().filter_map(|carrier| drop_blank(plan, carrier)).collect()
 }
 
 fn drop_blank(plan: &Plan, Carrier { table, column, .. }: &Carrier) -> Option<Step> {
-    let blank = of_old(column)?;
+    let blank = for_old_id(column)?;
     let table_name = &plan.tables[*table].name;
     let change = [format!("ALTER {} DROP DEFAULT", MariaDb.quote(&column.name)), INSTANT.into()];
     let title = format!("require {table_name}.{} in INSERT again", column.name);
-    let step = quick(plan, *table, title, &change);
+    let step = brief_step(plan, *table, title, &change);
 
     // The catalog does not show the exact bytes of a binary default, so it cannot be compared.
     if column.kind == Kind::Bytes {

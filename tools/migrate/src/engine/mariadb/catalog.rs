@@ -59,12 +59,12 @@ SELECT table_name FROM information_schema.tables WHERE table_schema = DATABASE()
     AND table_type IN ('BASE TABLE', 'SYSTEM VERSIONED') AND table_name NOT LIKE 'idgen\\_migrate\\_%'";
 
 /// Lists the columns with ON UPDATE CURRENT_TIMESTAMP.
-const TOUCHED: &str = "
+const AUTO_UPDATED_COLUMNS: &str = "
 SELECT table_name, column_name FROM information_schema.columns
 WHERE table_schema = DATABASE() AND extra LIKE '%on update%' ORDER BY table_name, ordinal_position";
 
 #[derive(Deserialize)]
-struct TouchedRow {
+struct AutoUpdatedRow {
     table_name: String,
     column_name: String,
 }
@@ -128,7 +128,7 @@ impl IndexRow {
         if options.is_empty() && !self.is_descending() {
             return None;
         }
-        Some(directed(&self.column_names, self.directions.as_ref()?) + &options)
+        Some(columns_with_directions(&self.column_names, self.directions.as_ref()?) + &options)
     }
 }
 
@@ -148,19 +148,22 @@ struct OutsideRow {
 }
 
 /// Maps a table's name to its index in the catalog.
-type Known = BTreeMap<String, usize>;
+type TablePositions = BTreeMap<String, usize>;
 
 pub(super) async fn read(session: &mut Session) -> Result<Catalog, Error> {
     let mut catalog = Catalog::default();
-    let known = tables(session, &mut catalog).await?;
-    columns(session, &mut catalog, &known).await?;
-    indexes(session, &mut catalog, &known).await?;
-    references(session, &mut catalog, &known).await?;
-    outside_references(session, &mut catalog, &known).await?;
+    let table_positions = read_tables(session, &mut catalog).await?;
+    read_columns(session, &mut catalog, &table_positions).await?;
+    read_indexes(session, &mut catalog, &table_positions).await?;
+    read_references(session, &mut catalog, &table_positions).await?;
+    read_outside_references(session, &mut catalog, &table_positions).await?;
     Ok(catalog)
 }
 
-async fn tables(session: &mut Session, catalog: &mut Catalog) -> Result<Known, Error> {
+async fn read_tables(
+    session: &mut Session,
+    catalog: &mut Catalog,
+) -> Result<TablePositions, Error> {
     for row in session.rows_as::<TableRow>(TABLES, &[]).await? {
         catalog.tables.push(Table {
             rows: row.row_estimate,
@@ -169,20 +172,27 @@ async fn tables(session: &mut Session, catalog: &mut Catalog) -> Result<Known, E
             ..Table::new(None, row.table_name)
         });
     }
-    find_touched(session, &mut catalog.tables).await?;
+    record_auto_updated_columns(session, &mut catalog.tables).await?;
 
-    let named = catalog.tables.iter().enumerate();
-    Ok(named.map(|(number, table)| (table.name.clone(), number)).collect())
+    let numbered = catalog.tables.iter().enumerate();
+    Ok(numbered.map(|(number, table)| (table.name.clone(), number)).collect())
 }
 
 /// Whether a table's row format or a setting of the server rules out an instant change at present.
-pub(super) async fn is_rewritten(session: &mut Session, table: &Table) -> Result<bool, Error> {
+pub(super) async fn needs_copy_to_alter(
+    session: &mut Session,
+    table: &Table,
+) -> Result<bool, Error> {
     let rows = session.rows_as::<TableRow>(TABLES, &[]).await?;
     Ok(rows.iter().any(|row| row.table_name == table.name && row.is_rewritten))
 }
 
-async fn columns(session: &mut Session, catalog: &mut Catalog, known: &Known) -> Result<(), Error> {
-    let all = session.texts(ALL_TABLES).await?;
+async fn read_columns(
+    session: &mut Session,
+    catalog: &mut Catalog,
+    table_positions: &TablePositions,
+) -> Result<(), Error> {
+    let app_tables = session.texts(ALL_TABLES).await?;
     for row in session.rows_as::<ColumnRow>(COLUMNS, &[]).await? {
         let kind = kind(&row.data_type);
         let extra = row.extra.unwrap_or_default();
@@ -196,9 +206,9 @@ async fn columns(session: &mut Session, catalog: &mut Catalog, known: &Known) ->
         };
 
         let name = row.table_name;
-        match known.get(&name) {
+        match table_positions.get(&name) {
             Some(&table) => catalog.columns.push((table, column)),
-            None if all.contains(&name) => {
+            None if app_tables.contains(&name) => {
                 catalog.unmigratable.push((Table::new(None, name), column))
             }
             // The column belongs to a view, or to one of our own tables.
@@ -208,11 +218,11 @@ async fn columns(session: &mut Session, catalog: &mut Catalog, known: &Known) ->
     Ok(())
 }
 
-/// Returns a column's default as SQL, or `identity` for AUTO_INCREMENT. `shown` and `extra` are
+/// Returns a column's default as SQL, or `identity` for AUTO_INCREMENT. `catalog_text` and `extra` are
 /// from `information_schema.columns`, where MariaDB shows SQL already.
 pub(super) fn default_as_sql(
     session: &Session,
-    shown: Option<String>,
+    catalog_text: Option<String>,
     extra: &str,
     kind: Kind,
 ) -> Option<String> {
@@ -220,20 +230,22 @@ pub(super) fn default_as_sql(
         return Some("identity".into());
     }
     if !session.is_mysql() {
-        return shown.filter(|shown| shown != "NULL");
+        return catalog_text.filter(|catalog_text| catalog_text != "NULL");
     }
-    shown.map(|shown| match kind {
-        _ if extra.contains("DEFAULT_GENERATED") => format!("({})", unescaped(&shown)),
-        Kind::Integer => shown,
-        Kind::Bytes => format!("x'{}'", shown.trim_start_matches("0x")),
-        _ => MariaDb.literal(&shown),
+
+    // MySQL shows a constant default as its bare value, and marks an expression in `extra`.
+    catalog_text.map(|catalog_text| match kind {
+        _ if extra.contains("DEFAULT_GENERATED") => format!("({})", unescaped(&catalog_text)),
+        Kind::Integer => catalog_text,
+        Kind::Bytes => format!("x'{}'", catalog_text.trim_start_matches("0x")),
+        _ => MariaDb.literal(&catalog_text),
     })
 }
 
 /// Returns the SQL of an expression in MySQL's catalog. The catalog escapes each quote and
 /// backslash once more, and shows each byte of a literal as a character.
-pub(super) fn unescaped(shown: &str) -> String {
-    let parts: Vec<_> = shown.split("\\\\").map(|part| part.replace("\\'", "'")).collect();
+pub(super) fn unescaped(catalog_text: &str) -> String {
+    let parts: Vec<_> = catalog_text.split("\\\\").map(|part| part.replace("\\'", "'")).collect();
     let text = parts.join("\\");
 
     // If the characters are not the bytes of UTF-8, the server has already decoded the text.
@@ -241,9 +253,13 @@ pub(super) fn unescaped(shown: &str) -> String {
     bytes.and_then(|bytes| String::from_utf8(bytes).ok()).unwrap_or(text)
 }
 
-async fn indexes(session: &mut Session, catalog: &mut Catalog, known: &Known) -> Result<(), Error> {
+async fn read_indexes(
+    session: &mut Session,
+    catalog: &mut Catalog,
+    table_positions: &TablePositions,
+) -> Result<(), Error> {
     for row in session.rows_as::<IndexRow>(INDEXES, &[]).await? {
-        let Some(&table) = known.get(&row.table_name) else { continue };
+        let Some(&table) = table_positions.get(&row.table_name) else { continue };
         let odd = row.oddity();
         let primary = row.index_name == "PRIMARY";
 
@@ -261,7 +277,8 @@ async fn indexes(session: &mut Session, catalog: &mut Catalog, known: &Known) ->
             catalog.odd.push(Odd { table, columns: columns.clone(), name: LOST, what });
         }
 
-        // The backfill cannot divide a table by a key without an order.
+        // The backfill splits a table into ranges of a unique key. If a column's type has no usable
+        // order, report 0 unique columns, so that this index is not chosen.
         let has_order = catalog
             .columns_of(table)
             .filter(|column| columns.contains(&column.name))
@@ -275,7 +292,7 @@ async fn indexes(session: &mut Session, catalog: &mut Catalog, known: &Known) ->
 
 /// Returns an index's column list as SQL. `directions` has a letter for each column, where `D`
 /// means descending.
-fn directed(columns: &[String], directions: &str) -> String {
+fn columns_with_directions(columns: &[String], directions: &str) -> String {
     let each = columns.iter().zip(directions.split(',')).map(|(column, direction)| {
         MariaDb.quote(column) + if direction == "D" { " DESC" } else { "" }
     });
@@ -308,10 +325,10 @@ pub(super) fn references_query(condition: &str) -> String {
     )
 }
 
-async fn references(
+async fn read_references(
     session: &mut Session,
     catalog: &mut Catalog,
-    known: &Known,
+    table_positions: &TablePositions,
 ) -> Result<(), Error> {
     let action = |event: &str, rule: String| match rule.as_str() {
         "RESTRICT" | "NO ACTION" => String::new(),
@@ -320,13 +337,16 @@ async fn references(
 
     for row in session.rows_as::<ReferenceRow>(&references_query("TRUE"), &[]).await? {
         let ReferenceRow { table_name: from, constraint_name: name, to_columns, .. } = row;
-        let Some(&to) = known.get(&row.to_table) else { continue };
+        let Some(&to) = table_positions.get(&row.to_table) else { continue };
 
         // The copies of another migration's tables have the same foreign keys as the tables.
         if from.starts_with(OWN_PREFIX) {
             continue;
         }
-        let Some(&table) = known.get(&from) else {
+
+        // `TABLES` leaves out partitioned and system-versioned tables. Only the latter can have
+        // foreign keys.
+        let Some(&table) = table_positions.get(&from) else {
             let what = format!(
                 "{name} of {from} refers to old ids, but {from} is system-versioned, so the server \
                  cannot change its columns: drop this foreign key before the last phase"
@@ -350,13 +370,13 @@ async fn references(
 
 /// Records the foreign keys that point into this database from other databases. The migration
 /// cannot change them.
-async fn outside_references(
+async fn read_outside_references(
     session: &mut Session,
     catalog: &mut Catalog,
-    known: &Known,
+    table_positions: &TablePositions,
 ) -> Result<(), Error> {
     for row in session.rows_as::<OutsideRow>(OUTSIDE_REFERENCES, &[]).await? {
-        let Some(&table) = known.get(&row.to_table) else { continue };
+        let Some(&table) = table_positions.get(&row.to_table) else { continue };
         let what = format!(
             "{} of {} refers to old ids, but is in another database, so it is not migrated: drop \
              this foreign key before the last phase",
@@ -368,10 +388,15 @@ async fn outside_references(
 }
 
 /// Finds the columns with ON UPDATE CURRENT_TIMESTAMP, and stores their names in `Table::touched`.
-pub(super) async fn find_touched(session: &mut Session, tables: &mut [Table]) -> Result<(), Error> {
+pub(super) async fn record_auto_updated_columns(
+    session: &mut Session,
+    tables: &mut [Table],
+) -> Result<(), Error> {
     tables.iter_mut().for_each(|table| table.touched.clear());
-    for TouchedRow { table_name, column_name } in session.rows_as(TOUCHED, &[]).await? {
-        if let Some(table) = tables.iter_mut().find(|known| known.name == table_name) {
+    for AutoUpdatedRow { table_name, column_name } in
+        session.rows_as(AUTO_UPDATED_COLUMNS, &[]).await?
+    {
+        if let Some(table) = tables.iter_mut().find(|table| table.name == table_name) {
             table.touched.push(column_name);
         }
     }

@@ -8,14 +8,14 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::alter::{ONLINE, SERVER_CHOICE, quick, rewritten, titled};
-use super::lookup::has_ids;
+use super::alter::{ONLINE, SERVER_CHOICE, brief_step, copying_step, title_with_table};
+use super::lookup::has_id_columns;
 use super::{Dialect, MariaDb, flavor};
 use crate::Error;
 use crate::check::{DEPENDENTS, LOCKED};
 use crate::engine::reader::Dependents;
 use crate::engine::shape::twin_of_check;
-use crate::engine::step::none_of;
+use crate::engine::step::yields_no_row;
 use crate::engine::{Side, Step};
 use crate::schema::{Finding, Plan, Property};
 use crate::session::Session;
@@ -86,7 +86,7 @@ fn moving_checks(plan: &Plan, table: usize) -> Vec<Check> {
 /// Stores the checks that move in a new plan.
 pub(super) async fn inspect(session: &mut Session, plan: &mut Plan) -> Result<(), Error> {
     for table in 0..plan.tables.len() {
-        find(session, plan, table).await?;
+        record_moving_checks(session, plan, table).await?;
     }
     plan.findings.extend(findings(plan));
     Ok(())
@@ -96,24 +96,29 @@ pub(super) async fn inspect(session: &mut Session, plan: &mut Plan) -> Result<()
 /// the plan before it moves a check, so [`around_rename`] later knows the checks that have moved.
 pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<(), Error> {
     for table in 0..plan.tables.len() {
-        let [old, new] = [Side::Old, Side::New].map(|side| has_ids(plan, table, side));
+        let [old, new] = [Side::Old, Side::New].map(|side| has_id_columns(plan, table, side));
         if session.number(&format!("{old} AND EXISTS ({new})"), &[]).await? == 1 {
-            find(session, plan, table).await?;
+            record_moving_checks(session, plan, table).await?;
         }
     }
     Ok(())
 }
 
 /// Stores a table's `moving_checks` in the plan.
-async fn find(session: &mut Session, plan: &mut Plan, table: usize) -> Result<(), Error> {
-    let mut known = moving_checks(plan, table);
+async fn record_moving_checks(
+    session: &mut Session,
+    plan: &mut Plan,
+    table: usize,
+) -> Result<(), Error> {
+    let mut recorded = moving_checks(plan, table);
     let mut checks = Vec::new();
     for check in read(session, plan, table).await? {
         if check.moves(plan, table) {
             checks.push(check);
         } else if !check.names_old_ids(plan, table) {
-            // If the plan knows this check, it has already moved.
-            checks.extend(known.extract_if(.., |known| known.name == check.name));
+            // If the plan has recorded a check of this name, the last phase has already moved it.
+            // Keep the recorded text, whose column names are right again after the rename.
+            checks.extend(recorded.extract_if(.., |recorded| recorded.name == check.name));
         }
     }
 
@@ -160,7 +165,7 @@ fn add(check: &Check, sql: &str) -> String {
 }
 
 /// A query that yields a row if the table has one of these checks.
-fn any_of(plan: &Plan, table: usize, checks: &[Check]) -> String {
+fn has_any_check(plan: &Plan, table: usize, checks: &[Check]) -> String {
     let names: Vec<_> = checks.iter().map(|check| MariaDb.literal(&check.name)).collect();
     format!("{} AND constraint_name IN ({})", query(plan, table), names.join(", "))
 }
@@ -181,8 +186,9 @@ pub(super) fn replace(plan: &Plan, table: usize) -> Option<Step> {
         format!("INSTR(check_clause, {})", MariaDb.literal(&MariaDb.quote(&carrier.column.name)))
     });
     let names_old = names_old.collect::<Vec<_>>().join(" OR ");
-    let step = rewritten(plan, table, titled("move the checks of", plan, table), &changes);
-    Some(step.only_if(&format!("{} AND ({names_old})", any_of(plan, table, &checks))))
+    let step =
+        copying_step(plan, table, title_with_table("move the checks of", plan, table), &changes);
+    Some(step.only_if(&format!("{} AND ({names_old})", has_any_check(plan, table, &checks))))
 }
 
 /// Returns the steps before and after a table's columns get their old names. MySQL renames no column
@@ -193,15 +199,20 @@ pub(super) fn around_rename(plan: &Plan, table: usize) -> (Option<Step>, Option<
         return (None, None);
     }
 
-    let exists = any_of(plan, table, &checks);
+    let exists = has_any_check(plan, table, &checks);
     let dropped: Vec<_> = checks.iter().map(drop).chain([ONLINE.into()]).collect();
-    let before = quick(plan, table, titled("drop the checks of", plan, table), &dropped);
+    let before =
+        brief_step(plan, table, title_with_table("drop the checks of", plan, table), &dropped);
     // If the columns already have the old names, the checks are those that were added again.
-    let is_dropped =
-        format!("{} OR EXISTS ({})", none_of(&exists), has_ids(plan, table, Side::Old));
+    let is_dropped = format!(
+        "{} OR EXISTS ({})",
+        yields_no_row(&exists),
+        has_id_columns(plan, table, Side::Old)
+    );
 
     let added: Vec<_> =
         checks.iter().map(|check| add(check, &check.sql)).chain([SERVER_CHOICE.into()]).collect();
-    let after = rewritten(plan, table, titled("add the checks of", plan, table), &added);
+    let after =
+        copying_step(plan, table, title_with_table("add the checks of", plan, table), &added);
     (Some(before.unless(is_dropped)), Some(after.unless(format!("SELECT EXISTS ({exists})"))))
 }

@@ -5,10 +5,10 @@
 //! it. A *blank* is a placeholder default, by which a trigger sees that an INSERT left a column
 //! out.
 
-use super::alter::{ONLINE, alter, on_mariadb, on_mysql_unless, quick, rewritten};
+use super::alter::{ONLINE, alter, brief_step, copying_step, on_mariadb, skip_on_mysql_if};
 use super::lookup::{has_column, has_reference};
-use super::{Dialect, MariaDb, blanks, untouched};
-use crate::engine::step::none_of;
+use super::{Dialect, MariaDb, blanks, keep_timestamps};
+use crate::engine::step::yields_no_row;
 use crate::engine::{Step, Work};
 use crate::schema::{Carrier, Plan, Property, Reference};
 
@@ -23,8 +23,11 @@ pub(super) fn set_nullable(plan: &Plan, carrier: &Carrier, column: &str) -> Step
 
     let definition = if column == new {
         let kind = MariaDb.new_column(&plan.target, "").sql_type;
-        let blank =
-            if old.nullable { String::new() } else { format!(" DEFAULT {}", blanks::of_new(plan)) };
+        let blank = if old.nullable {
+            String::new()
+        } else {
+            format!(" DEFAULT {}", blanks::for_new_id(plan))
+        };
         let hidden = if plan.has(Property::Visible(*table, new)) { "" } else { " INVISIBLE" };
         format!("{kind} {null}{blank}{hidden}")
     } else {
@@ -39,11 +42,16 @@ pub(super) fn set_nullable(plan: &Plan, carrier: &Carrier, column: &str) -> Step
         true => format!("allow NULL in {name}.{column} again"),
         false => format!("make {name}.{column} NOT NULL"),
     };
-    rewritten(plan, *table, title, &change).unless(nullable(plan, *table, column, is_nullable))
+    copying_step(plan, *table, title, &change).unless(has_nullability(
+        plan,
+        *table,
+        column,
+        is_nullable,
+    ))
 }
 
 /// A query that yields 1 if the column exists, and the catalog's `is_nullable` is `yes_or_no`.
-pub(super) fn nullable(plan: &Plan, table: usize, column: &str, yes_or_no: &str) -> String {
+pub(super) fn has_nullability(plan: &Plan, table: usize, column: &str, yes_or_no: &str) -> String {
     format!("{} AND is_nullable = '{yes_or_no}'", has_column(&plan.tables[table].name, column))
 }
 
@@ -61,7 +69,7 @@ pub(super) fn add_reference(plan: &Plan, reference: &Reference) -> Step {
 pub(super) fn rename_reference(plan: &Plan, from: &str, to: &Reference) -> Step {
     let changes =
         [format!("DROP FOREIGN KEY {}", MariaDb.quote(from)), add_clause(plan, to), ONLINE.into()];
-    unchecked(quick(plan, to.table, format!("rename {from} to {}", to.name), &changes))
+    unchecked(brief_step(plan, to.table, format!("rename {from} to {}", to.name), &changes))
 }
 
 fn add_clause(plan: &Plan, reference: &Reference) -> String {
@@ -87,9 +95,9 @@ pub(super) fn check_reference(plan: &Plan, reference: &Reference) -> Step {
     let follow = carriers.map(|carrier| {
         let old = MariaDb.quote(&carrier.column.name);
         let new = MariaDb.quote(&carrier.new);
-        let untouched = untouched("c", &plan.tables[reference.table].touched);
+        let keep_timestamps = keep_timestamps("c", &plan.tables[reference.table].touched);
         format!(
-            "UPDATE {child} c SET c.{new} = NULL{untouched} WHERE c.{old} IS NULL AND c.{new} IS NOT NULL"
+            "UPDATE {child} c SET c.{new} = NULL{keep_timestamps} WHERE c.{old} IS NULL AND c.{new} IS NOT NULL"
         )
     });
 
@@ -101,6 +109,6 @@ pub(super) fn check_reference(plan: &Plan, reference: &Reference) -> Step {
 pub(super) fn drop_reference(plan: &Plan, table: usize, name: &str) -> Step {
     let if_exists = on_mariadb(plan, "IF EXISTS ");
     let change = [format!("DROP FOREIGN KEY {if_exists}{}", MariaDb.quote(name)), ONLINE.into()];
-    let step = quick(plan, table, format!("drop {name}"), &change);
-    on_mysql_unless(plan, step, none_of(&has_reference(&plan.tables[table].name, name)))
+    let step = brief_step(plan, table, format!("drop {name}"), &change);
+    skip_on_mysql_if(plan, step, yields_no_row(&has_reference(&plan.tables[table].name, name)))
 }

@@ -7,7 +7,7 @@
 
 use serde::Deserialize;
 
-use super::lookup::is_about;
+use super::lookup::describes_table;
 use super::{catalog, flavor};
 use crate::check::{DEPENDENTS, LOCKED};
 use crate::schema::{Finding, Order, Plan, Property};
@@ -21,19 +21,19 @@ const ACCESS_DENIED: &str = "1227";
 pub(super) async fn inspect(session: &mut Session, plan: &mut Plan) -> Result<(), Error> {
     for table in 0..plan.tables.len() {
         if flavor(plan).needs_innodb {
-            let other = other_engine(session, plan, table).await?;
+            let other = non_innodb_finding(session, plan, table).await?;
             plan.findings.extend(other);
         }
 
-        let mut reasons = of_storage(session, plan, table).await?;
+        let mut reasons = storage_lock_reasons(session, plan, table).await?;
         // The phase `constrained` is still to come, and makes columns NOT NULL.
-        let changes_nulls = true;
-        reasons.extend(of_generated(session, plan, table, changes_nulls).await?);
+        let changes_nullability = true;
+        reasons.extend(inspect_generated_columns(session, plan, table, changes_nullability).await?);
         plan.set(Property::Locked(table), !reasons.is_empty());
         if reasons.is_empty() {
-            find_hidden_column(session, plan, table).await?;
+            record_hidden_column(session, plan, table).await?;
         }
-        plan.findings.extend(reasons.iter().map(|reason| locked(reason)));
+        plan.findings.extend(reasons.iter().map(|reason| lock_finding(reason)));
 
         // Warn now of what the rename after the last phase will need.
         if !reasons.is_empty() && !plan.keep_key {
@@ -56,35 +56,42 @@ pub(super) async fn inspect_again(
         return Ok(Vec::new());
     }
 
-    let changes_nulls = phase == Phase::Constrained || plan.has(Property::Clustered(table));
+    // The phase `constrained` makes columns NOT NULL. If a table stores its rows in a unique index
+    // on old ids (`Clustered`), the last phase also makes those columns nullable.
+    let changes_nullability = phase == Phase::Constrained || plan.has(Property::Clustered(table));
 
     // The functions below change the plan, which must keep the findings with which it began.
     let mut scratch = plan.clone();
-    let mut reasons = of_storage(session, &scratch, table).await?;
-    reasons.extend(of_generated(session, &mut scratch, table, changes_nulls).await?);
+    let mut reasons = storage_lock_reasons(session, &scratch, table).await?;
+    reasons.extend(
+        inspect_generated_columns(session, &mut scratch, table, changes_nullability).await?,
+    );
 
     // Even without a lock, the server may now need a copy to add or drop columns.
     let changes_columns = matches!(phase, Phase::Expanded | Phase::Contracted);
     if reasons.is_empty() && changes_columns && !plan.tables[table].rewritten {
-        find_hidden_column(session, &mut scratch, table).await?;
+        record_hidden_column(session, &mut scratch, table).await?;
         let now = &scratch.tables[table];
+
+        // If this user may not look for the column (`CopiesUnknown`), `rewritten` is only a
+        // precaution.
         let has_hidden_column = now.rewritten && !scratch.has(Property::CopiesUnknown);
-        if has_hidden_column || catalog::is_rewritten(session, now).await? {
+        if has_hidden_column || catalog::needs_copy_to_alter(session, now).await? {
             let what = "is now copied online when columns are added or dropped, because of its row \
                 format, a server setting or a dropped FULLTEXT index: accept that copy";
             return Ok(vec![Finding::stop(LOCKED, format!("{} {what}", now.name))]);
         }
     }
-    Ok(reasons.iter().map(|reason| locked(reason)).collect())
+    Ok(reasons.iter().map(|reason| lock_finding(reason)).collect())
 }
 
 /// Returns a finding for each unique HASH index of a table. The server builds such an index on a hidden
 /// virtual column, and copies the table for any change, even of a name or of a foreign key.
-pub(super) async fn of_hash_indexes(
+pub(super) async fn hash_index_findings(
     session: &mut Session,
     table: &str,
 ) -> Result<Vec<Finding>, Error> {
-    Ok(hash_indexes(session, table).await?.iter().map(|reason| locked(reason)).collect())
+    Ok(hash_indexes(session, table).await?.iter().map(|reason| lock_finding(reason)).collect())
 }
 
 /// Returns the findings about the rename of a table's new columns. While the server copies a table, it
@@ -96,11 +103,14 @@ pub(super) async fn inspect_rename(
 ) -> Result<Vec<Finding>, Error> {
     let name = &plan.tables[table].name;
     let has_foreign_key = plan.references.iter().any(|key| key.tables().contains(&table));
+
+    // Without a foreign key, the rename needs at most a lock, which the operator may already have
+    // accepted.
     if !has_foreign_key && plan.has(Property::Locked(table)) {
         return Ok(Vec::new());
     }
     if !has_foreign_key {
-        return of_hash_indexes(session, name).await;
+        return hash_index_findings(session, name).await;
     }
 
     let what = "so the server cannot rename the columns of its foreign keys: drop the index just for \
@@ -113,12 +123,12 @@ async fn hash_indexes(session: &mut Session, table: &str) -> Result<Vec<String>,
     let query = format!(
         "SELECT DISTINCT CONCAT('index ', index_name, ' of ', table_name, ' is HASH') \
          FROM information_schema.statistics WHERE {} AND index_type = 'HASH'",
-        is_about(table)
+        describes_table(table)
     );
     session.texts(&query).await
 }
 
-fn locked(reason: &str) -> Finding {
+fn lock_finding(reason: &str) -> Finding {
     let what = "so the server copies the table under a lock: remove the cause until the \
         migration ends, or accept that writes are blocked during each copy";
     Finding::stop(LOCKED, format!("{reason}, {what}"))
@@ -126,7 +136,7 @@ fn locked(reason: &str) -> Finding {
 
 /// Returns a finding if a table's engine has no transactions. With GTIDs, MySQL refuses to write
 /// such a table together with the migration's own tables.
-pub(super) async fn other_engine(
+pub(super) async fn non_innodb_finding(
     session: &mut Session,
     plan: &Plan,
     table: usize,
@@ -134,7 +144,7 @@ pub(super) async fn other_engine(
     let query = format!(
         "SELECT CONCAT(table_name, ' has the engine ', engine, ': convert it to InnoDB first') \
          FROM information_schema.tables WHERE {} AND engine <> 'InnoDB'",
-        is_about(&plan.tables[table].name)
+        describes_table(&plan.tables[table].name)
     );
     let what = session.text(&query, &[]).await?;
     Ok(what.map(|what| Finding::stop(DEPENDENTS, what)))
@@ -143,12 +153,12 @@ pub(super) async fn other_engine(
 /// Lists the reasons why a table cannot be altered online: a storage engine other than InnoDB, or
 /// an index that is not a B-tree. Even a unique HASH index is such a reason, because the server
 /// builds it on a hidden virtual column.
-async fn of_storage(
+async fn storage_lock_reasons(
     session: &mut Session,
     plan: &Plan,
     table: usize,
 ) -> Result<Vec<String>, Error> {
-    let of_table = is_about(&plan.tables[table].name);
+    let of_table = describes_table(&plan.tables[table].name);
     let query = format!(
         "SELECT CONCAT(table_name, ' has the engine ', engine, ' and not InnoDB') \
          FROM information_schema.tables WHERE {of_table} AND engine <> 'InnoDB' \
@@ -171,13 +181,13 @@ struct GeneratedColumn {
 ///
 /// A generated column that holds ids is not listed. It stops the migration with a finding, because
 /// triggers cannot fill it in.
-async fn of_generated(
+async fn inspect_generated_columns(
     session: &mut Session,
     plan: &mut Plan,
     table: usize,
-    changes_nulls: bool,
+    changes_nullability: bool,
 ) -> Result<Vec<String>, Error> {
-    let of_table = is_about(&plan.tables[table].name);
+    let of_table = describes_table(&plan.tables[table].name);
     let name = plan.tables[table].name.clone();
     let query = format!(
         "SELECT column_name, extra LIKE '%STORED%' AS is_stored, column_name IN \
@@ -188,35 +198,35 @@ async fn of_generated(
     // With a STORED generated column, only one step needs a lock: the step that makes a new id
     // column NOT NULL. That step exists only if one of the table's old id columns is NOT NULL.
     let sets_not_null =
-        changes_nulls && plan.carriers_of(table).any(|carrier| !carrier.column.nullable);
+        changes_nullability && plan.carriers_of(table).any(|carrier| !carrier.column.nullable);
 
     let mut reasons = Vec::new();
     for row in session.rows_as(&query, &[]).await? {
         let GeneratedColumn { column_name: generated, is_stored, is_indexed } = row;
         let is_creation_time = table == 0
             && matches!(&plan.order, Order::Time { column, .. } if column.name == generated);
-        let named = format!("column {generated} of {name}");
+        let subject = format!("column {generated} of {name}");
 
         if plan.carriers_of(table).any(|carrier| carrier.column.name == generated) {
             let what = "holds ids and is generated, so triggers cannot fill it in: make it an \
                 ordinary column";
-            plan.findings.push(Finding::stop(DEPENDENTS, format!("{named} {what}")));
+            plan.findings.push(Finding::stop(DEPENDENTS, format!("{subject} {what}")));
         } else if flavor(plan).alters_generated_online {
             // MySQL needs a lock only to drop an AUTO_INCREMENT column before a virtual one.
             let has_auto_increment =
                 plan.carriers_of(table).any(|carrier| carrier.column.is_identity());
             if has_auto_increment && !is_stored && !plan.keep_key {
-                reasons.push(format!("{named} is virtual, and the old id has AUTO_INCREMENT"));
+                reasons.push(format!("{subject} is virtual, and the old id has AUTO_INCREMENT"));
             }
         } else if is_stored {
             if sets_not_null {
-                reasons.push(format!("{named} is generated and STORED"));
+                reasons.push(format!("{subject} is generated and STORED"));
             }
         } else if is_indexed == Some(true) {
-            reasons.push(format!("{named} is virtual and has an index"));
+            reasons.push(format!("{subject} is virtual and has an index"));
         } else if is_creation_time {
             reasons.push(format!(
-                "{named} is virtual and needs an index because it is the time of creation"
+                "{subject} is virtual and needs an index because it is the time of creation"
             ));
         }
     }
@@ -225,7 +235,7 @@ async fn of_generated(
 
 /// Looks for the hidden column `FTS_DOC_ID`, which a dropped FULLTEXT index leaves behind. The
 /// server must copy such a table to add a column.
-async fn find_hidden_column(
+async fn record_hidden_column(
     session: &mut Session,
     plan: &mut Plan,
     table: usize,
@@ -242,7 +252,9 @@ async fn find_hidden_column(
         }
         Err(error) if error.has_code(&[ACCESS_DENIED]) => {
             plan.set(Property::CopiesUnknown, true);
-            // If MySQL may copy a table to add or drop a column, it always does.
+
+            // We cannot tell, so the steps will allow a copy. MariaDB still avoids it if it can,
+            // but MySQL then always copies the table.
             plan.tables[table].rewritten |= flavor(plan).copies_if_allowed;
         }
         Err(error) => return Err(error),

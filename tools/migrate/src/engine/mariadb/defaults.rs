@@ -11,7 +11,7 @@ use crate::target::Lanes;
 
 /// Returns, as SQL, the value that a trigger sees in this column if an INSERT leaves the column
 /// out. Returns `None` if that value is NULL, is binary, or is not a constant.
-pub(super) fn omitted(column: &Column) -> Option<&str> {
+pub(super) fn value_if_omitted(column: &Column) -> Option<&str> {
     match column.default.as_deref()? {
         // The server assigns AUTO_INCREMENT values only after the trigger has run. Until then, the
         // column holds 0.
@@ -26,8 +26,9 @@ pub(super) fn omitted(column: &Column) -> Option<&str> {
 /// default, because the server's catalog does not show the exact bytes.
 pub(super) fn findings(plan: &Plan) -> Vec<Finding> {
     let references = plan.carriers.iter().skip(1).map(|carrier| (carrier.table, &carrier.column));
-    let unrecognisable = references
-        .filter(|(_, column)| column.constant_default().is_some() && omitted(column).is_none());
+    let unrecognisable = references.filter(|(_, column)| {
+        column.constant_default().is_some() && value_if_omitted(column).is_none()
+    });
     let findings = unrecognisable.map(|(table, column)| {
         let table = &plan.tables[table].name;
         let column = &column.name;

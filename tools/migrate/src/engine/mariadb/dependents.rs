@@ -7,7 +7,7 @@
 
 use serde::Deserialize;
 
-use super::lookup::{is_about, is_trigger_of};
+use super::lookup::{describes_table, is_trigger_of};
 use super::triggers::PREFIX;
 use super::{Dialect, MariaDb, catalog, flavor};
 use crate::Error;
@@ -115,7 +115,7 @@ pub(super) async fn columns_and_indexes(
     blockers.dedup();
 
     let catalog = catalog::read(session).await?;
-    let advised = advise_on_needed_indexes(plan, &catalog, &mut blockers);
+    let advised = extract_needed_indexes(plan, &catalog, &mut blockers);
     let droppable = blockers.into_iter().map(|blocker| (DEPENDENTS.into(), blocker.what));
     Ok(droppable.chain(advised).collect())
 }
@@ -126,24 +126,25 @@ fn query(plan: &Plan) -> String {
     let each = plan.carriers.iter().map(|carrier| {
         let table = &plan.tables[carrier.table].name;
         let column = &carrier.column.name;
-        let named = MariaDb.literal(&MariaDb.quote(column));
+        let quoted_column = MariaDb.literal(&MariaDb.quote(column));
         let on = MariaDb.literal(table);
         let or_computed = match flavor(plan).indexes_expressions {
-            true => format!(" OR max(INSTR(expression, {named}) > 0)"),
+            true => format!(" OR max(INSTR(expression, {quoted_column}) > 0)"),
             false => String::new(),
         };
 
         // An index is in the way if it has the old column, and also a part that is not dropped.
+        // A part that is an expression has no name, so `'()'` stands for it.
         format!(
             "SELECT CONCAT('column ', column_name, ' of ', table_name) AS what, table_name, NULL AS index_name \
              FROM information_schema.columns WHERE table_schema = DATABASE() AND table_name = {on} \
-             AND INSTR(generation_expression, {named}) > 0 \
+             AND INSTR(generation_expression, {quoted_column}) > 0 \
              UNION ALL SELECT CONCAT('index ', index_name, ' of ', table_name), table_name, index_name \
              FROM information_schema.statistics WHERE table_schema = DATABASE() AND table_name = {on} \
-             AND index_name NOT IN ({ours}) GROUP BY table_name, index_name \
-             HAVING max(column_name = {name}) AND max(coalesce(column_name, '()') NOT IN ({going})){or_computed}",
-            ours = literals(indexes(plan, carrier.table)),
-            going = literals(plan.carriers_of(carrier.table).map(|other| other.column.name.clone())),
+             AND index_name NOT IN ({handled_indexes}) GROUP BY table_name, index_name \
+             HAVING max(column_name = {name}) AND max(coalesce(column_name, '()') NOT IN ({dropped_columns})){or_computed}",
+            handled_indexes = literals(handled_index_names(plan, carrier.table)),
+            dropped_columns = literals(plan.carriers_of(carrier.table).map(|other| other.column.name.clone())),
             name = MariaDb.literal(column)
         )
     });
@@ -152,7 +153,7 @@ fn query(plan: &Plan) -> String {
 
 /// Takes each index that a foreign key needs out of `blockers`, and returns it with its own advice,
 /// because the server would refuse to drop that index.
-fn advise_on_needed_indexes(
+fn extract_needed_indexes(
     plan: &Plan,
     catalog: &Catalog,
     blockers: &mut Vec<Blocker>,
@@ -169,6 +170,8 @@ fn advise_on_needed_indexes(
         if serving.iter().any(|index| position(index).is_none()) {
             continue;
         }
+
+        // All indexes that serve the foreign key must go. It is enough to replace one of them.
         let Some(first) = serving.first() else { continue };
         let Some(position) = position(first) else { continue };
 
@@ -196,7 +199,7 @@ pub(super) fn staying_narrow(plan: &Plan) -> String {
             "SELECT '{READERS}' AS kind, CONCAT('column ', column_name, ' of ', table_name, ' (stays ', data_type, ')') AS what \
              FROM information_schema.columns WHERE {of_table} AND data_type IN ('int', 'mediumint', 'smallint') \
              AND INSTR(generation_expression, {column}) > 0 AND generation_expression NOT REGEXP '^[(]*`[^`]+` (MOD|is|[%&<=>])'",
-            of_table = is_about(&plan.tables[carrier.table].name),
+            of_table = describes_table(&plan.tables[carrier.table].name),
             column = MariaDb.literal(&MariaDb.quote(&carrier.column.name))
         )
     });
@@ -205,7 +208,7 @@ pub(super) fn staying_narrow(plan: &Plan) -> String {
 
 /// Returns the names of the indexes that the migration handles itself. They are dropped or changed
 /// before the old column is dropped, so they are not reported as obstacles.
-fn indexes(plan: &Plan, table: usize) -> impl Iterator<Item = String> {
+fn handled_index_names(plan: &Plan, table: usize) -> impl Iterator<Item = String> {
     let of_table = plan.indexes.iter().filter(move |index| index.table == table);
     let each = of_table.flat_map(|index| {
         [index.name.clone(), plan.twin_name(&index.name), plan.kept_name(&index.name)]

@@ -10,7 +10,7 @@ pub(super) struct Flavor {
     /// Whether the server has CREATE SEQUENCE.
     pub(super) has_sequences: bool,
     /// Whether an UPDATE with a join may have a LIMIT.
-    pub(super) limits_joins: bool,
+    pub(super) allows_limit_with_join: bool,
     /// Whether the server has CREATE OR REPLACE TRIGGER.
     pub(super) replaces_triggers: bool,
     /// Whether an AUTO_INCREMENT or an indexed column can be dropped without a copy of the table.
@@ -30,7 +30,7 @@ pub(super) struct Flavor {
     /// The clause that changes only the schema. MySQL refuses any LOCK clause in it.
     pub(super) instant: &'static str,
     /// How the catalog shows a foreign key without an action.
-    pub(super) usual_action: &'static str,
+    pub(super) default_action: &'static str,
     /// The rest of a query for checks: the column `is_plain`, and the FROM and WHERE clauses.
     pub(super) checks: &'static str,
     /// Turns a check's text in the catalog into a condition in parentheses.
@@ -39,7 +39,7 @@ pub(super) struct Flavor {
     /// its file. MySQL cannot encode such a name, so any text may stand for an encoded character.
     pub(super) hidden_column: &'static str,
     /// Given a setting and the rest of a REPLACE, returns a statement that skips locked rows.
-    pub(super) replace_unlocked: fn(&str, &str) -> String,
+    pub(super) replace_skipping_locked: fn(&str, &str) -> String,
     /// The name of the warning that prepared statements may fail, and its text for a table.
     pub(super) prepared: (&'static str, fn(&str) -> String),
 }
@@ -52,7 +52,7 @@ pub(super) fn flavor(plan: &Plan) -> &'static Flavor {
 static MARIADB: Flavor = Flavor {
     has_if_exists: true,
     has_sequences: true,
-    limits_joins: true,
+    allows_limit_with_join: true,
     replaces_triggers: true,
     drops_in_place: true,
     copies_if_allowed: false,
@@ -62,13 +62,13 @@ static MARIADB: Flavor = Flavor {
     keeps_checks: true,
     indexes_expressions: false,
     instant: "ALGORITHM=INSTANT, LOCK=NONE",
-    usual_action: "RESTRICT",
+    default_action: "RESTRICT",
     checks: "level = 'Table' AS is_plain FROM information_schema.check_constraints WHERE TRUE",
     condition: |shown| format!("({shown})"),
     hidden_column: "SELECT count(*) FROM information_schema.innodb_sys_tables t \
         JOIN information_schema.innodb_sys_columns c USING (table_id) WHERE c.name = 'FTS_DOC_ID' \
         AND BINARY t.name = CONCAT(BINARY CONVERT(DATABASE() USING filename), '/', BINARY CONVERT(? USING filename))",
-    replace_unlocked: |mode, rest| {
+    replace_skipping_locked: |mode, rest| {
         format!(
             "SET STATEMENT {mode}, innodb_lock_wait_timeout = 0 FOR REPLACE{rest} LOCK IN SHARE MODE SKIP LOCKED"
         )
@@ -84,7 +84,7 @@ static MARIADB: Flavor = Flavor {
 static MYSQL: Flavor = Flavor {
     has_if_exists: false,
     has_sequences: false,
-    limits_joins: false,
+    allows_limit_with_join: false,
     replaces_triggers: false,
     drops_in_place: false,
     copies_if_allowed: true,
@@ -94,7 +94,7 @@ static MYSQL: Flavor = Flavor {
     keeps_checks: false,
     indexes_expressions: true,
     instant: "ALGORITHM=INSTANT",
-    usual_action: "NO ACTION",
+    default_action: "NO ACTION",
     checks: "enforced = 'YES' AS is_plain FROM information_schema.check_constraints \
         JOIN information_schema.table_constraints USING (constraint_schema, constraint_name) \
         WHERE constraint_type = 'CHECK'",
@@ -103,7 +103,7 @@ static MYSQL: Flavor = Flavor {
             JOIN information_schema.innodb_tables f \
             ON f.name = CONCAT(SUBSTRING_INDEX(t.name, '/', 1), '/fts_', lower(lpad(hex(t.table_id), 16, '0')), '_config') \
             WHERE t.name LIKE REGEXP_REPLACE(CONCAT(DATABASE(), '/', ?), '[^0-9A-Za-z_/]', '%')",
-    replace_unlocked: |mode, rest| {
+    replace_skipping_locked: |mode, rest| {
         format!("REPLACE /*+ SET_VAR({mode}) */{rest} FOR SHARE OF c SKIP LOCKED")
     },
     prepared: ("prepared-again", |_| {

@@ -1,17 +1,18 @@
 //! Builds the steps that create and drop indexes and change primary keys, in place.
 
-use super::alter::{ONLINE, alter, quick, rewritten};
+use super::alter::{ONLINE, alter, brief_step, copying_step};
 use super::lookup::has_index;
 use super::{Dialect, MariaDb};
 use crate::engine::{Step, Work};
 use crate::schema::{Index, Plan};
 
 /// Returns the step that creates one of the migration's indexes, unless it exists.
-pub(super) fn index(plan: &Plan, index: &Index) -> Step {
+pub(super) fn create_index(plan: &Plan, index: &Index) -> Step {
     shaped_index(plan, index, plan.shape_of_twin(index.table, &index.name))
 }
 
-/// Like `index`, with the SQL that follows the index's name, unless that is a plain list of columns.
+/// Like `create_index`, with the SQL that follows the index's name, unless that is a plain list of
+/// columns.
 pub(super) fn shaped_index(plan: &Plan, index: &Index, shape: Option<&str>) -> Step {
     let &Index { table, ref name, ref columns, unique, .. } = index;
     let unique = if unique { "UNIQUE " } else { "" };
@@ -37,11 +38,11 @@ fn exists_as_planned(plan: &Plan, table: usize, name: &str, columns: &[String]) 
 }
 
 pub(super) fn drop_index(plan: &Plan, Index { table, name, columns, .. }: &Index) -> Step {
-    drop_named(plan, *table, name).only_if(&exists_as_planned(plan, *table, name, columns))
+    drop_index_named(plan, *table, name).only_if(&exists_as_planned(plan, *table, name, columns))
 }
 
 /// Drops the index with this name, whatever its columns are.
-pub(super) fn drop_named(plan: &Plan, table: usize, name: &str) -> Step {
+pub(super) fn drop_index_named(plan: &Plan, table: usize, name: &str) -> Step {
     let change = [format!("DROP INDEX {}", MariaDb.quote(name)), ONLINE.into()];
     let title = format!("drop index {name} of {}", plan.tables[table].name);
     Step::online(title, vec![alter(plan, table, &change)])
@@ -52,7 +53,7 @@ pub(super) fn drop_named(plan: &Plan, table: usize, name: &str) -> Step {
 /// Renames an index. The caller must skip the step if the index does not exist.
 pub(super) fn rename_index(plan: &Plan, table: usize, from: &str, to: &str) -> Step {
     let change = format!("RENAME INDEX {} TO {}", MariaDb.quote(from), MariaDb.quote(to));
-    quick(plan, table, format!("rename index {from} to {to}"), &[change, ONLINE.into()])
+    brief_step(plan, table, format!("rename index {from} to {to}"), &[change, ONLINE.into()])
 }
 
 /// Makes the columns of this index the primary key.
@@ -60,6 +61,6 @@ pub(super) fn change_primary_key(plan: &Plan, &Index { table, ref columns, .. }:
     let add = format!("ADD PRIMARY KEY ({})", MariaDb.quote_all(columns));
     let name = &plan.tables[table].name;
     let title = format!("change the primary key of {name} to ({})", columns.join(", "));
-    let step = rewritten(plan, table, title, &["DROP PRIMARY KEY".into(), add, ONLINE.into()]);
+    let step = copying_step(plan, table, title, &["DROP PRIMARY KEY".into(), add, ONLINE.into()]);
     step.unless(exists_as_planned(plan, table, "PRIMARY", columns))
 }

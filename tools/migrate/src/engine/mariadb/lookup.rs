@@ -5,11 +5,11 @@ use crate::engine::Side;
 use crate::schema::Plan;
 
 /// Returns a WHERE condition that selects the rows of a view that describe this table.
-pub(super) fn is_about(table: &str) -> String {
+pub(super) fn describes_table(table: &str) -> String {
     format!("table_schema = DATABASE() AND table_name = {}", MariaDb.literal(table))
 }
 
-/// Like `is_about`, for `information_schema.triggers`.
+/// Like `describes_table`, for `information_schema.triggers`.
 pub(super) fn is_trigger_of(table: &str) -> String {
     format!("event_object_schema = DATABASE() AND event_object_table = {}", MariaDb.literal(table))
 }
@@ -23,24 +23,24 @@ pub(super) fn triggers_of(table: &str) -> String {
 }
 
 pub(super) fn has_table(table: &str) -> String {
-    format!("SELECT 1 FROM information_schema.tables WHERE {}", is_about(table))
+    format!("SELECT 1 FROM information_schema.tables WHERE {}", describes_table(table))
 }
 
 pub(super) fn has_column(table: &str, column: &str) -> String {
-    let about = is_about(table);
+    let about = describes_table(table);
     let column = MariaDb.literal(column);
     format!("SELECT 1 FROM information_schema.columns WHERE {about} AND column_name = {column}")
 }
 
 /// One statement adds or drops all old or all new columns of a table, so its first stands for all.
-pub(super) fn has_ids(plan: &Plan, table: usize, side: Side) -> String {
+pub(super) fn has_id_columns(plan: &Plan, table: usize, side: Side) -> String {
     let first = plan.carriers_of(table).next();
     let column = first.map_or("", |carrier| side.column(carrier));
     has_column(&plan.tables[table].name, column)
 }
 
 pub(super) fn has_index(table: &str, name: &str) -> String {
-    let about = is_about(table);
+    let about = describes_table(table);
     let name = MariaDb.literal(name);
     format!("SELECT 1 FROM information_schema.statistics WHERE {about} AND index_name = {name}")
 }
@@ -55,6 +55,6 @@ pub(super) fn has_reference(table: &str, name: &str) -> String {
 }
 
 /// Returns SQL that selects the number that AUTO_INCREMENT gives next.
-pub(super) fn next_number(table: &str) -> String {
-    format!("SELECT auto_increment FROM information_schema.tables WHERE {}", is_about(table))
+pub(super) fn next_auto_increment(table: &str) -> String {
+    format!("SELECT auto_increment FROM information_schema.tables WHERE {}", describes_table(table))
 }

@@ -4,7 +4,7 @@
 //! gone. A comparison finds the writes that came in between. With the triggers first, clients would
 //! wait for the rows that the copy has locked.
 
-use super::alter::exclusive;
+use super::alter::exclusive_step;
 use super::lookup::{has_table, triggers_of};
 use super::triggers::{self, OUTLIVES_COLUMNS};
 use super::{Dialect, MariaDb, own_name};
@@ -12,8 +12,9 @@ use crate::engine::expected::Expected;
 use crate::engine::{Step, Work, mapping};
 use crate::schema::Plan;
 
-/// The events of the triggers. An inserted pair must always be deleted with its row, so the triggers
-/// are created in this order.
+/// The events of the triggers, in the order of their creation. If the INSERT trigger existed
+/// without the DELETE trigger, a deleted row would leave its pair behind. For the same reason, they
+/// are dropped in reverse.
 const EVENTS: [&str; 3] = ["DELETE", "UPDATE", "INSERT"];
 
 fn trigger(plan: &Plan, event: &str) -> String {
@@ -21,7 +22,7 @@ fn trigger(plan: &Plan, event: &str) -> String {
 }
 
 /// The table in which the comparison collects the pairs that no row has any more.
-fn stale(plan: &Plan) -> String {
+fn stale_pairs_table(plan: &Plan) -> String {
     own_name(plan, "_stale")
 }
 
@@ -36,7 +37,7 @@ pub(super) fn prepare(plan: &Plan) -> Vec<Step> {
         pairs = mapping::select(plan)
     );
     let copy = Step::online(mapping::TITLE, vec![copy]).on([0]).doing(Work::Index);
-    vec![copy, create_triggers(plan), compare(plan)]
+    vec![copy, create_triggers(plan), compare_and_repair(plan)]
 }
 
 fn create_triggers(plan: &Plan) -> Step {
@@ -59,13 +60,13 @@ fn create_triggers(plan: &Plan) -> Step {
             MariaDb.quote(&trigger(plan, event))
         )
     });
-    exclusive(0, "create the triggers that keep the mapping complete", each.collect())
+    exclusive_step(0, "create the triggers that keep the mapping complete", each.collect())
 }
 
 /// Finds the differences without locks, and then writes only those pairs.
-fn compare(plan: &Plan) -> Step {
+fn compare_and_repair(plan: &Plan) -> Step {
     let table = mapping::table(plan);
-    let stale = stale(plan);
+    let stale = stale_pairs_table(plan);
     let root = MariaDb.table(plan, 0);
     let [old, new] = [&plan.key().column.name, &plan.key().new].map(|name| MariaDb.quote(name));
 
@@ -99,15 +100,16 @@ pub(super) fn expected_triggers(plan: &Plan) -> Expected {
 
 pub(super) fn drop_triggers(plan: &Plan) -> Step {
     let each = EVENTS.iter().rev().map(|event| triggers::drop(&trigger(plan, event)));
-    exclusive(0, "drop the triggers that keep the mapping complete", each.collect())
+    exclusive_step(0, "drop the triggers that keep the mapping complete", each.collect())
 }
 
 /// Returns the step that drops what [`prepare`] has left, if the last phase did not follow.
 pub(super) fn discard(plan: &Plan) -> Step {
     let mut sql = drop_triggers(plan).sql;
     sql.extend(
-        [stale(plan), mapping::table(plan)].map(|table| format!("DROP TABLE IF EXISTS {table}")),
+        [stale_pairs_table(plan), mapping::table(plan)]
+            .map(|table| format!("DROP TABLE IF EXISTS {table}")),
     );
     let name = format!("idgen_migrate_{}", mapping::name(plan));
-    exclusive(0, mapping::DISCARDING, sql).only_if(&has_table(&name))
+    exclusive_step(0, mapping::DISCARDING, sql).only_if(&has_table(&name))
 }

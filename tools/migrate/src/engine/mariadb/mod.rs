@@ -164,38 +164,39 @@ impl Dialect for MariaDb {
         let new_name = self.quote(&new.name);
         format!(
             "UPDATE JSON_TABLE(?, '$[*]' COLUMNS (o VARCHAR(3072) CHARACTER SET utf8mb4 PATH '$[0]', n VARCHAR(40) PATH '$[1]')) v \
-             STRAIGHT_JOIN {table} t ON t.{old_name} = {old_id} SET t.{new_name} = {new_id}{untouched} WHERE t.{new_name} IS NULL",
+             STRAIGHT_JOIN {table} t ON t.{old_name} = {old_id} SET t.{new_name} = {new_id}{keep_timestamps} WHERE t.{new_name} IS NULL",
             table = self.table(plan, 0),
             old_id = self.write("v.o", old),
             new_id = self.write("v.n", new),
-            untouched = untouched("t", &plan.root().touched),
+            keep_timestamps = keep_timestamps("t", &plan.root().touched),
         )
     }
 
     fn follow(&self, link: &Link<'_>, condition: &str) -> String {
         let Link { child, reference, new, touched, root, root_old, root_new, .. } = link;
-        let untouched = untouched("c", touched);
+        let keep_timestamps = keep_timestamps("c", touched);
 
-        // MySQL refuses a subquery that reads the updated table, so join the table to itself.
+        // A reference that may also hold values other than ids normally gets a subquery (see
+        // below). If the table refers to itself, MySQL refuses that subquery, so use an outer join.
         if child == root
-            && let Some(passes) = (link.passes)("c")
+            && let Some(keeps_value) = (link.passes)("c")
         {
-            let value = format!("CASE WHEN {passes} THEN c.{reference} ELSE r.{root_new} END");
+            let value = format!("CASE WHEN {keeps_value} THEN c.{reference} ELSE r.{root_new} END");
             return format!(
-                "UPDATE {child} c LEFT JOIN {root} r ON r.{root_old} = c.{reference} SET c.{new} = {value}{untouched} \
+                "UPDATE {child} c LEFT JOIN {root} r ON r.{root_old} = c.{reference} SET c.{new} = {value}{keep_timestamps} \
                  WHERE c.{new} IS NULL AND {value} IS NOT NULL AND {condition}"
             );
         }
 
         // The column may also hold values that are not ids of the migrated table.
-        if let Some((value, is_ready)) = link.mixed("c") {
+        if let Some((value, is_ready)) = link.fill_for_mixed_values("c") {
             return format!(
-                "UPDATE {child} c SET c.{new} = {value}{untouched} WHERE {is_ready} AND {condition}"
+                "UPDATE {child} c SET c.{new} = {value}{keep_timestamps} WHERE {is_ready} AND {condition}"
             );
         }
 
         format!(
-            "UPDATE {child} c STRAIGHT_JOIN {root} r ON r.{root_old} = c.{reference} SET c.{new} = r.{root_new}{untouched} \
+            "UPDATE {child} c STRAIGHT_JOIN {root} r ON r.{root_old} = c.{reference} SET c.{new} = r.{root_new}{keep_timestamps} \
              WHERE c.{new} IS NULL AND r.{root_new} IS NOT NULL AND {condition}"
         )
     }
@@ -203,15 +204,17 @@ impl Dialect for MariaDb {
     /// MySQL allows no LIMIT in an UPDATE with a join.
     fn sweep(&self, plan: &Plan, link: &Link<'_>, rows: i64) -> String {
         let Link { child, reference, new, touched, root, root_old, root_new, .. } = link;
-        let limits_joins = flavor(plan).limits_joins;
+        let allows_limit_with_join = flavor(plan).allows_limit_with_join;
 
         // For a table that refers to itself, put the LIMIT into a derived table of keys.
-        if !limits_joins && child == root {
-            let keys = link.open_rows(root_old, rows);
+        if !allows_limit_with_join && child == root {
+            let keys = link.fillable_rows(root_old, rows);
             return self.follow(link, &format!("c.{root_old} IN (SELECT * FROM ({keys}) k)"));
         }
 
-        if limits_joins || link.mixed("c").is_some() {
+        // For a column that also holds values other than ids, `follow` uses no join here, so MySQL
+        // accepts the LIMIT too.
+        if allows_limit_with_join || link.fill_for_mixed_values("c").is_some() {
             // `follow` puts the condition at the very end of the statement.
             return self.follow(link, &format!("1 = 1 LIMIT {rows}"));
         }
@@ -221,7 +224,7 @@ impl Dialect for MariaDb {
             format!("(SELECT r.{root_new} FROM {root} r WHERE r.{root_old} = c.{reference})");
         format!(
             "UPDATE {child} c SET c.{new} = {value}{} WHERE c.{new} IS NULL AND {value} IS NOT NULL LIMIT {rows}",
-            untouched("c", touched)
+            keep_timestamps("c", touched)
         )
     }
 
@@ -289,7 +292,7 @@ fn in_character_set_of(column: &Column, value: &str) -> String {
 ///
 /// `columns` are those with ON UPDATE CURRENT_TIMESTAMP. Assigning each column to itself stops the
 /// server from setting it to the time of our update.
-fn untouched(table: &str, columns: &[String]) -> String {
+fn keep_timestamps(table: &str, columns: &[String]) -> String {
     let each = columns.iter().map(|column| MariaDb.quote(column));
     each.map(|column| format!(", {table}.{column} = {table}.{column}")).collect()
 }

@@ -2,10 +2,10 @@
 //!
 //! A *twin* is the copy of an index or a constraint on the new columns.
 
-use super::alter::{ONLINE, quick, titled, with_locks};
+use super::alter::{ONLINE, brief_step, mark_blocking_steps, title_with_table};
 use super::constraints::rename_reference;
 use super::indexes::rename_index;
-use super::lookup::{has_ids, has_index, has_reference};
+use super::lookup::{has_id_columns, has_index, has_reference};
 use super::{Dialect, MariaDb, checks, flavor};
 use crate::engine::{Side, Step};
 use crate::schema::{Index, Plan};
@@ -33,7 +33,7 @@ pub(super) fn rename(plan: &Plan) -> Vec<Step> {
         let exists = has_reference(&plan.tables[reference.table].name, &twin);
         steps.push(rename_reference(plan, &twin, reference).only_if(&exists));
     }
-    with_locks(steps)
+    mark_blocking_steps(steps)
 }
 
 /// Returns the step that renames a table's new columns, and on MariaDB also their indexes.
@@ -49,6 +49,6 @@ fn rename_columns(plan: &Plan, table: usize) -> Step {
     }
     changes.push(ONLINE.into());
 
-    let title = titled("give the old names to the columns and indexes of", plan, table);
-    quick(plan, table, title, &changes).unless(has_ids(plan, table, Side::Old))
+    let title = title_with_table("give the old names to the columns and indexes of", plan, table);
+    brief_step(plan, table, title, &changes).unless(has_id_columns(plan, table, Side::Old))
 }

@@ -4,7 +4,7 @@
 //! placeholder default, by which a trigger sees that an INSERT left a column out. A *finding* is a
 //! message in the plan: `Finding::care` warns, and `Finding::stop` blocks the migration.
 
-use super::alter::with_locks;
+use super::alter::mark_blocking_steps;
 use super::contract::{contract, last_triggers};
 use super::{
     blanks, cascades, catalog, checks, copies, defaults, dependents, flavor, mapping, numbers,
@@ -28,7 +28,10 @@ impl Method for NewIds {
         let what =
             format!("REPLACE gives a row of {} another new id: use an upsert", plan.root().name);
         let replace = Breakage { name: "replace", from: Phase::Expanded, what };
-        [prepared(plan), replace, replace_count()].into_iter().chain(locked_tables(plan)).collect()
+        [prepared_statement_breakage(plan), replace, replace_count_breakage()]
+            .into_iter()
+            .chain(lock_tables_breakage(plan))
+            .collect()
     }
 
     fn complete<'a>(&self, session: &'a mut Session, plan: &'a mut Plan) -> Answer<'a, ()> {
@@ -58,7 +61,7 @@ impl Method for NewIds {
 
     fn refresh<'a>(&self, session: &'a mut Session, plan: &'a mut Plan) -> Answer<'a, ()> {
         Box::pin(async {
-            catalog::find_touched(session, &mut plan.tables).await?;
+            catalog::record_auto_updated_columns(session, &mut plan.tables).await?;
             checks::refresh(session, plan).await?;
             server::refresh(session, plan).await
         })
@@ -93,9 +96,10 @@ impl Method for NewIds {
     }
 
     fn enter(&self, plan: &Plan, lanes: &Lanes, to: Phase) -> Result<Vec<Step>, Error> {
-        Ok(with_locks(match to {
+        Ok(mark_blocking_steps(match to {
             Phase::Expanded => steps::expand(plan, lanes)?,
             Phase::Constrained => steps::constrain(plan, lanes)?,
+            // If the old key stays, the migration ends here, so the backfill's index goes now.
             Phase::ReadingNew if plan.keep_key => {
                 [steps::repair_triggers(plan, lanes, to)?, steps::drop_order_index(plan)].concat()
             }
@@ -106,7 +110,7 @@ impl Method for NewIds {
     }
 
     fn leave(&self, plan: &Plan, lanes: &Lanes, from: Phase) -> Result<Vec<Step>, Error> {
-        Ok(with_locks(match from {
+        Ok(mark_blocking_steps(match from {
             Phase::Expanded => steps::undo_expand(plan),
             Phase::Constrained => steps::undo_constrain(plan, lanes)?,
             Phase::ReadingNew if plan.keep_key => {
@@ -122,7 +126,7 @@ impl Method for NewIds {
     }
 
     fn repair(&self, plan: &Plan, repair: &Repair) -> Vec<Step> {
-        with_locks(repairs::steps(plan, repair))
+        mark_blocking_steps(repairs::steps(plan, repair))
     }
 
     fn has_placeholder(&self, plan: &Plan, carrier: &Carrier, column: &Column) -> bool {
@@ -130,7 +134,7 @@ impl Method for NewIds {
     }
 
     fn blank(&self, plan: &Plan) -> Option<String> {
-        Some(blanks::of_new(plan))
+        Some(blanks::for_new_id(plan))
     }
 
     fn expected_triggers(&self, plan: &Plan, _: [Phase; 2]) -> Vec<Expected> {
@@ -146,7 +150,8 @@ impl Method for NewIds {
     }
 
     fn prepare_end(&self, plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
-        // Replacing a missing trigger would hide that it has missed writes.
+        // If a trigger is missing, writes have gone past it, and replacing it would hide that. So
+        // each table's step fails unless its present triggers exist.
         let steps = last_triggers(plan, lanes)?.into_iter().zip(plan.tables_with_old_ids());
         let steps =
             steps.map(|(step, table)| step.relying_on(plan, &[triggers::expected(plan, table)]));
@@ -185,13 +190,13 @@ fn check_binary_key(plan: &Plan) -> Result<(), Error> {
 }
 
 /// The breakage that any change of a table causes.
-pub(super) fn prepared(plan: &Plan) -> Breakage {
+pub(super) fn prepared_statement_breakage(plan: &Plan) -> Breakage {
     let (name, what) = flavor(plan).prepared;
     Breakage { name, from: Phase::Expanded, what: what(&plan.root().name) }
 }
 
 /// A further unique index or a DELETE trigger keeps the server from replacing a row in place.
-pub(super) fn replace_count() -> Breakage {
+pub(super) fn replace_count_breakage() -> Breakage {
     let what = "REPLACE of an identical row can report two affected rows instead of one";
     Breakage { name: "replace-count", from: Phase::Expanded, what: what.into() }
 }
@@ -200,7 +205,7 @@ pub(super) fn replace_count() -> Breakage {
 ///
 /// Once a statement has read a table that several triggers write, the server takes its cached handle
 /// for one in use. Flushing our tables would not last, because any backup reads them again.
-pub(super) fn locked_tables(plan: &Plan) -> Option<Breakage> {
+pub(super) fn lock_tables_breakage(plan: &Plan) -> Option<Breakage> {
     let what = "a write under LOCK TABLES can fail (error 1442): use a transaction instead, or run \
         FLUSH TABLES first";
     let breakage = Breakage { name: "lock-tables", from: Phase::Expanded, what: what.into() };

@@ -2,7 +2,7 @@
 
 use serde::Deserialize;
 
-use super::lookup::next_number;
+use super::lookup::next_auto_increment;
 use super::{Dialect, MariaDb};
 use crate::check::ROOM;
 use crate::engine::numbers::{Grant, Numbers, check_increment, unsupported_counter};
@@ -19,6 +19,7 @@ struct SequenceSettings {
 }
 
 impl Numbers for MariaDb {
+    /// Returns the counter's last number, and the greatest one that it can give this column.
     fn counted<'a>(
         &self,
         session: &'a mut Session,
@@ -71,6 +72,7 @@ impl Numbers for MariaDb {
         })
     }
 
+    /// Returns the SQL that reserves a range, and the SQL that cleans up if it fails.
     fn take(&self, source: &Source, grant: &Grant) -> Result<(String, &'static str), Error> {
         let Grant { size, record, granting, table: grants } = grant;
         match &source.counter {
@@ -94,7 +96,7 @@ impl Numbers for MariaDb {
                      PREPARE idgen FROM @idgen_sql; EXECUTE idgen; \
                      UNLOCK TABLES; \
                      SELECT CAST(@idgen_first AS SIGNED), CAST(@idgen_first + {size} - 1 AS SIGNED) FROM DUAL WHERE @idgen_taken = 1",
-                    next_number = next_number(&source.name)
+                    next_number = next_auto_increment(&source.name)
                 );
                 Ok((batch, "UNLOCK TABLES"))
             }
@@ -102,12 +104,14 @@ impl Numbers for MariaDb {
         }
     }
 
+    /// Returns a query for the counter's last value, and how many numbers that query uses up.
     fn position(&self, source: &Source) -> Result<(String, i64), Error> {
         match &source.counter {
             Counter::Sequence { name, .. } => Ok((format!("SELECT NEXTVAL({name})"), 1)),
-            Counter::AutoIncrement => {
-                Ok((format!("SELECT CAST(({}) AS SIGNED) - 1", next_number(&source.name)), 0))
-            }
+            Counter::AutoIncrement => Ok((
+                format!("SELECT CAST(({}) AS SIGNED) - 1", next_auto_increment(&source.name)),
+                0,
+            )),
             Counter::Identity { .. } | Counter::Rowid => Err(unsupported_counter(source)),
         }
     }
@@ -128,32 +132,36 @@ pub(super) async fn unsigned_runs_out(
 ) -> Result<Option<Finding>, Error> {
     let root = plan.root();
     let key = &plan.key().column;
-    let Some((before, top)) = MariaDb.counted(session, root, key).await? else { return Ok(None) };
-    if !super::is_unsigned(&key.sql_type) || !is_nearly_full((before, top)) {
+    let Some((before, greatest)) = MariaDb.counted(session, root, key).await? else {
+        return Ok(None);
+    };
+    if !super::is_unsigned(&key.sql_type) || !is_nearly_full((before, greatest)) {
         return Ok(None);
     }
 
     // Measure how fast the counter moves.
     tokio::time::sleep(std::time::Duration::from_secs(1)).await;
     let last = MariaDb.counted(session, root, key).await?.map_or(before, |(last, _)| last);
-    // A second without an insert says little, so assume one a minute.
+
+    // A day has 86,400 seconds. If no row was inserted in this one, assume one a minute: 1,440 a
+    // day.
     let in_a_day = ((last - before) * 86_400).max(1_440);
 
-    let left = i64::try_from(top - last).unwrap_or(i64::MAX).max(0);
+    let left = i64::try_from(greatest - last).unwrap_or(i64::MAX).max(0);
     let fact = format!(
         "the unsigned key {key} of {table} has {numbers} left, and each insert needs one until the migration ends",
         key = key.name,
         table = root.name,
         numbers = plural::counted_as(left, "number", "numbers")
     );
-    let way = "widen the key first, with --to bigint";
-    Ok(Some(match top - last < in_a_day {
-        true => Finding::stop(ROOM, format!("{fact}: {way}")),
-        false => Finding::care(format!("{fact}: if they may run out by then, {way}")),
+    let advice = "widen the key first, with --to bigint";
+    Ok(Some(match greatest - last < in_a_day {
+        true => Finding::stop(ROOM, format!("{fact}: {advice}")),
+        false => Finding::care(format!("{fact}: if they may run out by then, {advice}")),
     }))
 }
 
 /// Whether nine tenths of a counter's numbers are used, given its last and its greatest number.
-pub(super) fn is_nearly_full((last, top): (i128, i128)) -> bool {
-    last > top / 10 * 9
+pub(super) fn is_nearly_full((last, greatest): (i128, i128)) -> bool {
+    last > greatest / 10 * 9
 }

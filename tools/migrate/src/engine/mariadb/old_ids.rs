@@ -33,6 +33,7 @@ pub(super) fn create_sequence(plan: &Plan) -> String {
         );
     }
 
+    // MariaDB's sequences cannot reach the very ends of the range of an `i64`.
     let (top, least): (i64, i64) = match greatest_unsigned(plan) {
         Some(top) => (top, 1),
         None => (-1, -9_223_372_036_854_775_806),
@@ -58,6 +59,7 @@ fn take_number(plan: &Plan) -> String {
         return format!("SET NEW.{old} = NEXTVAL({sequence})");
     }
 
+    // AUTO_INCREMENT counts up from 1, so subtracting it counts down from the first number.
     // The server restores the client's `LAST_INSERT_ID()` when the trigger ends.
     format!(
         "INSERT INTO {sequence} VALUES ();\n\
@@ -130,7 +132,7 @@ END IF"
 /// Returns the part of a trigger that spares an AUTO_INCREMENT that is about to run out. A row that
 /// is written with its new id gets a negative old id. Other rows still use the counter, because
 /// their clients may need `LAST_INSERT_ID()`.
-pub(super) fn spare_counter(plan: &Plan) -> String {
+pub(super) fn bypass_nearly_full_counter(plan: &Plan) -> String {
     if !plan.has(Property::NearlyFull) {
         return String::new();
     }
@@ -138,5 +140,7 @@ pub(super) fn spare_counter(plan: &Plan) -> String {
     let old = MariaDb.quote(&plan.key().column.name);
     let new = MariaDb.quote(&plan.key().new);
     let repeat = until_unused(plan, &take_number(plan));
+
+    // In a BEFORE trigger, an AUTO_INCREMENT column that the INSERT has left out is still 0.
     format!("IF NEW.{new} IS NOT NULL AND coalesce(NEW.{old}, 0) = 0 THEN\n{repeat}END IF;\n")
 }

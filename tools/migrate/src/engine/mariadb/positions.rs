@@ -58,16 +58,16 @@ pub(super) fn last_tick(plan: &Plan, lanes: &Lanes) -> String {
 pub(super) fn give_id(plan: &Plan, lanes: &Lanes, new: &str) -> Result<String, Error> {
     let table = table(plan);
     let per_tick = lanes.per_tick();
-    let each = ids_per_shard(lanes);
-    let take = begin_and_take(plan, lanes);
+    let per_shard = ids_per_shard(lanes);
+    let advance = begin_and_advance(plan, lanes);
     let id = ids::of_position(&MariaDb, lanes, &Uuid)?;
 
     // The shard `s` counts only its own ids. The second SET turns that count into a position: the
     // start of the tick, plus the start of the shard's share, plus the offset in that share.
     Ok(format!(
-        "{take}\
+        "{advance}\
 SET p = (SELECT last FROM {table} WHERE shard = s);
-SET p = p DIV {each} * {per_tick} + s * {each} + p MOD {each};
+SET p = p DIV {per_shard} * {per_tick} + s * {per_shard} + p MOD {per_shard};
 SET NEW.{new} = {id};
 END;
 "
@@ -79,25 +79,25 @@ END;
 /// A trigger runs this block when a client writes a row using only old ids. The counter follows the
 /// clock, so it then shows when that last happened. The migration checks this time before it enters
 /// the phase `old-writes-stopped`.
-pub(super) fn take(plan: &Plan, lanes: &Lanes) -> String {
-    format!("{}END;\n", begin_and_take(plan, lanes))
+pub(super) fn record_old_id_write(plan: &Plan, lanes: &Lanes) -> String {
+    format!("{}END;\n", begin_and_advance(plan, lanes))
 }
 
 /// Returns the start of an SQL block that advances the counter. The counter goes up by one, or
 /// jumps to the current tick if it is behind the clock. The caller must close the block with `END`.
-fn begin_and_take(plan: &Plan, lanes: &Lanes) -> String {
+fn begin_and_advance(plan: &Plan, lanes: &Lanes) -> String {
     let table = table(plan);
     let base = lanes.timebase();
     let fence = plan.fence.unwrap_or(0);
     let shards = shard_count(lanes);
-    let each = ids_per_shard(lanes);
+    let per_shard = ids_per_shard(lanes);
     let epoch_micros = base.epoch().as_nanos() / 1_000;
     let tick_nanos = base.tick_nanos();
 
     // This update runs inside the app's transaction. With `innodb_snapshot_isolation` on, the
     // server would refuse it if another connection had advanced the counter since that transaction
     // took its snapshot. So turn the setting off for this one statement.
-    let latest = match plan.has(Property::SnapshotIsolation) {
+    let without_snapshot = match plan.has(Property::SnapshotIsolation) {
         true => "SET STATEMENT innodb_snapshot_isolation = OFF FOR ",
         false => "",
     };
@@ -107,7 +107,7 @@ BEGIN
 DECLARE p, tick BIGINT;
 DECLARE s INT DEFAULT CONNECTION_ID() MOD {shards};
 SET tick = greatest({fence}, (TIMESTAMPDIFF(MICROSECOND, '1970-01-01', UTC_TIMESTAMP(6)) - ({epoch_micros})) * 1000 DIV {tick_nanos});
-{latest}UPDATE {table} SET last = greatest(last + 1, tick * {each}) WHERE shard = s;
+{without_snapshot}UPDATE {table} SET last = greatest(last + 1, tick * {per_shard}) WHERE shard = s;
 "
     )
 }
@@ -138,7 +138,7 @@ mod tests {
     fn shards_divide_all_positions_of_a_tick() {
         let lanes = example().target.lanes().unwrap();
         let shards = shard_count(&lanes);
-        let each = ids_per_shard(&lanes);
-        assert_eq!(shards * each, lanes.per_tick());
+        let per_shard = ids_per_shard(&lanes);
+        assert_eq!(shards * per_shard, lanes.per_tick());
     }
 }

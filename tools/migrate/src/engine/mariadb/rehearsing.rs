@@ -37,7 +37,7 @@ SELECT CONCAT('options of ', table_name) AS what, NULL AS owning_column,
 SELECT CONCAT('options of ', table_name) AS what, NULL AS owning_column,
     concat_ws(', ', engine, table_collation, create_options, table_comment) AS definition
     FROM information_schema.tables WHERE table_schema = DATABASE() AND table_type <> 'VIEW'",
-    questions: "
+    callables: "
 SELECT CONCAT('view ', table_name) AS what, CONCAT('SELECT * FROM `', replace(table_name, '`', '``'), '`') AS call_sql,
     0 AS argument_count
     FROM information_schema.views WHERE table_schema = DATABASE() ORDER BY 1;

@@ -6,7 +6,7 @@
 
 use super::blanks;
 use super::constraints::{add_reference, drop_reference, rename_reference, set_nullable};
-use super::indexes::{drop_named, rename_index, shaped_index};
+use super::indexes::{drop_index_named, rename_index, shaped_index};
 use super::lookup::{has_index, has_reference};
 use crate::engine::{Step, original_shape};
 use crate::schema::{Plan, Reference, Repair};
@@ -21,7 +21,7 @@ pub(super) fn steps(plan: &Plan, repair: &Repair) -> Vec<Step> {
                     .only_if(&format!("{has_from} AND NOT EXISTS ({has_to})")),
             ]
         }
-        Repair::DropIndex { table, ref name } => vec![drop_named(plan, table, name)],
+        Repair::DropIndex { table, ref name } => vec![drop_index_named(plan, table, name)],
         Repair::CreateIndex { table, ref name } => {
             let Some(index) = plan.index_named(table, name) else { return Vec::new() };
             vec![shaped_index(plan, index, original_shape(plan, index).as_deref())]
@@ -45,7 +45,7 @@ pub(super) fn steps(plan: &Plan, repair: &Repair) -> Vec<Step> {
             let mut steps = vec![set_nullable(plan, carrier, column)];
             let is_reference = number > 0;
             if is_reference {
-                steps.extend(blanks::set_old(plan, std::slice::from_ref(carrier)));
+                steps.extend(blanks::set_on_old_columns(plan, std::slice::from_ref(carrier)));
             }
             steps
         }

@@ -7,7 +7,7 @@
 
 use serde::Deserialize;
 
-use super::lookup::{is_about, is_trigger_of};
+use super::lookup::{describes_table, is_trigger_of};
 use super::{Dialect, MariaDb, blanks, catalog, numbers, triggers};
 use crate::Error;
 use crate::check::RIGHTS;
@@ -17,9 +17,9 @@ use crate::session::Session;
 
 /// A statement that tests whether this user may create triggers. It always fails, because its table
 /// does not exist. But the server checks rights first, so the error code gives the answer.
-const PROBE: &str = "CREATE TRIGGER idgen_migrate_probe BEFORE INSERT ON idgen_migrate_no_such_table FOR EACH ROW DO 0";
+const TRIGGER_PROBE: &str = "CREATE TRIGGER idgen_migrate_probe BEFORE INSERT ON idgen_migrate_no_such_table FOR EACH ROW DO 0";
 
-/// Like `PROBE`, for the right to create views.
+/// Like `TRIGGER_PROBE`, for the right to create views.
 const VIEW_PROBE: &str =
     "CREATE OR REPLACE VIEW idgen_migrate_probe AS SELECT 1 FROM idgen_migrate_no_such_table";
 
@@ -28,7 +28,7 @@ const VIEW_PROBE: &str =
 pub(super) async fn inspect(session: &mut Session, plan: &mut Plan) -> Result<(), Error> {
     plan.set(Property::MySql, session.is_mysql());
 
-    match session.run(PROBE).await {
+    match session.run(TRIGGER_PROBE).await {
         Err(error) if error.has_code(&["1419"]) => plan.findings.push(Finding::stop(
             RIGHTS,
             "the server writes a binary log, so this user may not create triggers (error 1419): \
@@ -63,7 +63,10 @@ pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<()
 
     let key = &plan.key().column;
     let counted = MariaDb.counted(session, plan.root(), key).await?;
-    // The property is never cleared, because the last phase removes the counter while it is needed.
+
+    // If a signed AUTO_INCREMENT is about to run out, the triggers use negative old ids. Never
+    // clear this property: the last phase removes the AUTO_INCREMENT while the triggers still need
+    // it.
     if counted.is_some_and(numbers::is_nearly_full) && !super::is_unsigned(&key.sql_type) {
         plan.set(Property::NearlyFull, true);
     }
@@ -71,7 +74,7 @@ pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<()
     let mut has_other_definer = false;
     for table in 0..plan.tables.len() {
         refresh_columns(session, plan, table).await?;
-        find_first_trigger(session, plan, table).await?;
+        record_first_trigger(session, plan, table).await?;
         has_other_definer |= triggers_run_as_other_user(session, plan, table).await?;
     }
     plan.set(Property::OtherDefiner, has_other_definer);
@@ -96,7 +99,7 @@ async fn triggers_run_as_other_user(
 
 /// Records the app's first BEFORE INSERT trigger, which our trigger that clears blanks must
 /// precede.
-async fn find_first_trigger(
+async fn record_first_trigger(
     session: &mut Session,
     plan: &mut Plan,
     table: usize,
@@ -154,7 +157,7 @@ async fn refresh_columns(
     let query = format!(
         "SELECT column_name, extra, column_default, nullif(column_comment, '') AS comment_text, is_nullable, column_key \
          FROM information_schema.columns WHERE {}",
-        is_about(&plan.tables[table].name)
+        describes_table(&plan.tables[table].name)
     );
     let columns: Vec<ColumnRow> = session.rows_as(&query, &[]).await?;
     let has_virtual = columns.iter().any(|column| column.extra().contains("VIRTUAL"));
@@ -170,6 +173,7 @@ async fn refresh_columns(
     let has_key = plan.primaries().any(|primary| primary.table == table);
     plan.set(Property::Clustered(table), is_marked_as_key && !has_key);
 
+    // `refresh_carrier` sets this again if it finds a NOT NULL column without a default.
     plan.set(Property::LacksBlanks(table), false);
     for carrier in &carriers {
         refresh_carrier(session, plan, carrier, &columns).await?;
@@ -194,14 +198,15 @@ async fn refresh_carrier(
     plan.set(Property::Visible(table, new), is_visible);
 
     // A default other than the blank comes from the operator.
-    let mut added = String::new();
+    let mut extra_clauses = String::new();
     if let Some(column) = new_column {
         let kind = MariaDb.new_column(&plan.target, "").kind;
-        let shown = column.column_default.clone();
-        if let Some(default) = catalog::default_as_sql(session, shown, column.extra(), kind) {
+        let catalog_text = column.column_default.clone();
+        if let Some(default) = catalog::default_as_sql(session, catalog_text, column.extra(), kind)
+        {
             let default = exact_default(session, plan, table, new, default).await?;
-            if default != blanks::of_new(plan) {
-                added += &format!(" DEFAULT {default}");
+            if default != blanks::for_new_id(plan) {
+                extra_clauses += &format!(" DEFAULT {default}");
             }
         } else if column.is_nullable == "NO" {
             plan.set(Property::LacksBlanks(table), true);
@@ -213,9 +218,12 @@ async fn refresh_carrier(
     let old_comment = column_named(columns, old).and_then(ColumnRow::comment_clause);
     plan.set_text(Property::ColumnComment(table, new), new_comment.clone());
     plan.set_text(Property::ColumnComment(table, old), old_comment.clone());
-    added.extend(new_comment.or(old_comment));
+    extra_clauses.extend(new_comment.or(old_comment));
 
-    plan.set_text(Property::Added(table, new), if added.is_empty() { None } else { Some(added) });
+    plan.set_text(
+        Property::Added(table, new),
+        if extra_clauses.is_empty() { None } else { Some(extra_clauses) },
+    );
     Ok(())
 }
 
@@ -226,23 +234,25 @@ async fn exact_default(
     plan: &Plan,
     table: usize,
     column: &str,
-    shown: String,
+    catalog_text: String,
 ) -> Result<String, Error> {
-    let is_literal = shown.trim_start_matches('x').starts_with('\'');
+    let is_literal = catalog_text.trim_start_matches('x').starts_with('\'');
     if !plan.target.is_uuid() || !is_literal {
-        return Ok(shown);
+        return Ok(catalog_text);
     }
 
-    // MySQL shows only the bytes before the first 0.
-    if shown == format!("'{}'", "\\0".repeat(16)) || shown == "x''" {
-        return Ok(blanks::of_new(plan));
+    // Recognize the blank, which is 16 zero bytes. MySQL shows only the bytes before the first
+    // zero, so there it appears as `x''`.
+    if catalog_text == format!("'{}'", "\\0".repeat(16)) || catalog_text == "x''" {
+        return Ok(blanks::for_new_id(plan));
     }
 
+    // DEFAULT() needs a row, and the outer join yields one even if the table is empty.
     let query = format!(
         "SELECT lower(hex(DEFAULT(t.{column}))) FROM (SELECT 1) one LEFT JOIN {table} t ON TRUE LIMIT 1",
         column = MariaDb.quote(column),
         table = MariaDb.table(plan, table)
     );
     let digits = session.text(&query, &[]).await?;
-    Ok(digits.map_or(shown, |digits| format!("x'{digits}'")))
+    Ok(digits.map_or(catalog_text, |digits| format!("x'{digits}'")))
 }

@@ -7,13 +7,16 @@
 //! The server commits after each change of the schema, so an interrupted step may be half done. Each
 //! statement must therefore be safe to run again.
 
-use super::alter::{INSTANT, ONLINE, columns, exclusive, on_mariadb, on_mysql_unless, titled};
+use super::alter::{
+    INSTANT, ONLINE, column_change_step, exclusive_step, on_mariadb, skip_on_mysql_if,
+    title_with_table,
+};
 use super::constraints::{add_reference, check_reference, drop_reference, set_nullable};
-use super::indexes::{change_primary_key, drop_index, drop_named, index};
-use super::lookup::has_ids;
+use super::indexes::{change_primary_key, create_index, drop_index, drop_index_named};
+use super::lookup::has_id_columns;
 use super::{Dialect, MariaDb, blanks, triggers};
 use crate::engine::conditions::Stage;
-use crate::engine::step::none_of;
+use crate::engine::step::yields_no_row;
 use crate::engine::{Side, Step};
 use crate::schema::{Carrier, Index, Plan, Property, Reference};
 use crate::target::Lanes;
@@ -43,8 +46,8 @@ pub(super) fn repair_triggers(
         // The old key, which is the first carrier, has a blank only from the phase `swapped` on.
         let carriers =
             if stage == Stage::Swapped { &plan.carriers[..] } else { &plan.carriers[1..] };
-        steps.extend(blanks::set_old(plan, carriers));
-        steps.extend(blanks::set_new(plan));
+        steps.extend(blanks::set_on_old_columns(plan, carriers));
+        steps.extend(blanks::set_on_new_columns(plan));
     }
     Ok(steps)
 }
@@ -56,10 +59,14 @@ pub(super) fn expand(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
         vec![Step::online("create the triggers' counters", triggers::create_counters(plan, lanes))];
     for table in 0..plan.tables.len() {
         let step = add_columns(plan, table, plan.carriers_of(table));
-        steps.push(on_mysql_unless(plan, step, has_ids(plan, table, Side::New)));
+        steps.push(skip_on_mysql_if(plan, step, has_id_columns(plan, table, Side::New)));
 
-        let made = triggers::triggers(plan, lanes, table, Stage::Filling)?;
-        steps.push(exclusive(table, titled("create the triggers of", plan, table), made));
+        let sql = triggers::triggers(plan, lanes, table, Stage::Filling)?;
+        steps.push(exclusive_step(
+            table,
+            title_with_table("create the triggers of", plan, table),
+            sql,
+        ));
     }
     steps.extend(create_order_index(plan));
     Ok(steps)
@@ -71,37 +78,43 @@ pub(super) fn add_columns<'a>(
     table: usize,
     carriers: impl IntoIterator<Item = &'a Carrier>,
 ) -> Step {
-    let kind = MariaDb.new_column(&plan.target, "").sql_type;
+    let sql_type = MariaDb.new_column(&plan.target, "").sql_type;
     // Make the column INVISIBLE, so that an INSERT without column names keeps working.
     let if_not_exists = on_mariadb(plan, "IF NOT EXISTS ");
     let new = carriers.into_iter().map(|carrier| MariaDb.quote(&carrier.new));
-    let added =
-        new.map(|new| format!("ADD COLUMN {if_not_exists}{new} {kind} NULL INVISIBLE")).collect();
+    let added = new
+        .map(|new| format!("ADD COLUMN {if_not_exists}{new} {sql_type} NULL INVISIBLE"))
+        .collect();
 
-    let title = titled("add columns to", plan, table);
+    let title = title_with_table("add columns to", plan, table);
     match plan.has(Property::CopiesUnknown) {
         // Without access to InnoDB's catalog, we cannot tell whether the server must copy the
         // table to add a column. So allow a copy. The server still avoids it if it can.
         true => {
             let title = title + " (copies the table online if it once had a FULLTEXT index)";
-            columns(plan, table, title, added, ONLINE)
+            column_change_step(plan, table, title, added, ONLINE)
         }
-        false => columns(plan, table, title, added, INSTANT),
+        false => column_change_step(plan, table, title, added, INSTANT),
     }
 }
 
 /// Creates the index by which the backfill reads old rows in order.
 pub(super) fn create_order_index(plan: &Plan) -> Vec<Step> {
-    plan.backfill_index().iter().map(|planned| index(plan, planned)).collect()
+    plan.backfill_index().iter().map(|planned| create_index(plan, planned)).collect()
 }
 
 pub(super) fn drop_order_index(plan: &Plan) -> Vec<Step> {
     // The app may have renamed or dropped a column of this index.
-    plan.backfill_index().iter().map(|index| drop_named(plan, index.table, &index.name)).collect()
+    plan.backfill_index()
+        .iter()
+        .map(|index| drop_index_named(plan, index.table, &index.name))
+        .collect()
 }
 
 pub(super) fn undo_expand(plan: &Plan) -> Vec<Step> {
     let mut steps = Vec::new();
+
+    // The other tables' triggers read the migrated table's new column, so that table goes last.
     for table in (0..plan.tables.len()).rev() {
         steps.push(triggers::drop_triggers(plan, table));
 
@@ -110,9 +123,18 @@ pub(super) fn undo_expand(plan: &Plan) -> Vec<Step> {
             .carriers_of(table)
             .map(|carrier| format!("DROP COLUMN {if_exists}{}", MariaDb.quote(&carrier.new)))
             .collect();
-        let step =
-            columns(plan, table, titled("drop the new columns of", plan, table), dropped, INSTANT);
-        steps.push(on_mysql_unless(plan, step, none_of(&has_ids(plan, table, Side::New))));
+        let step = column_change_step(
+            plan,
+            table,
+            title_with_table("drop the new columns of", plan, table),
+            dropped,
+            INSTANT,
+        );
+        steps.push(skip_on_mysql_if(
+            plan,
+            step,
+            yields_no_row(&has_id_columns(plan, table, Side::New)),
+        ));
     }
 
     steps.extend(drop_order_index(plan));
@@ -123,7 +145,7 @@ pub(super) fn undo_expand(plan: &Plan) -> Vec<Step> {
 // ---- constrained -------------------------------------------------------------------
 
 pub(super) fn constrain(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
-    let mut steps: Vec<_> = plan.added_indexes().map(|added| index(plan, &added)).collect();
+    let mut steps: Vec<_> = plan.added_indexes().map(|added| create_index(plan, &added)).collect();
     steps.extend(switch_triggers(plan, lanes, Stage::Enforced)?);
     steps.extend(add_constraints(plan, &plan.carriers, &plan.references));
     Ok(steps)
@@ -138,7 +160,7 @@ pub(super) fn add_constraints(
 ) -> Vec<Step> {
     let referring =
         Vec::from_iter(carriers.iter().filter(|carrier| *carrier != plan.key()).cloned());
-    let mut steps = blanks::set_old(plan, &referring);
+    let mut steps = blanks::set_on_old_columns(plan, &referring);
     let required = carriers.iter().filter(|carrier| !carrier.column.nullable);
     steps.extend(required.map(|carrier| set_nullable(plan, carrier, &carrier.new)));
 
@@ -157,22 +179,24 @@ pub(super) fn switch_triggers(
 ) -> Result<Vec<Step>, Error> {
     let each = (0..plan.tables.len()).map(|table| {
         let sql = triggers::triggers(plan, lanes, table, stage)?;
-        Ok(exclusive(table, titled("replace the triggers of", plan, table), sql))
+        Ok(exclusive_step(table, title_with_table("replace the triggers of", plan, table), sql))
     });
     each.collect()
 }
 
 pub(super) fn undo_constrain(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
     let mut steps = switch_triggers(plan, lanes, Stage::Filling)?;
-    steps.extend(blanks::drop_old(plan, &plan.carriers[1..]));
+    steps.extend(blanks::drop_from_old_columns(plan, &plan.carriers[1..]));
 
     for reference in &plan.references {
         steps.push(drop_reference(plan, reference.table, &plan.twin_name(&reference.name)));
     }
-    steps
-        .extend(plan.references.iter().filter_map(|reference| drop_servers_index(plan, reference)));
+    steps.extend(
+        plan.references.iter().filter_map(|reference| drop_implicit_index(plan, reference)),
+    );
 
-    // Let the new columns allow NULL again, as if their old columns did.
+    // `set_nullable` gives the new column the nullability of the old one. To allow NULL again, pass
+    // it a copy of the carrier whose old column is marked as nullable.
     for mut carrier in plan.carriers.iter().filter(|carrier| !carrier.column.nullable).cloned() {
         carrier.column.nullable = true;
         steps.push(set_nullable(plan, &carrier, &carrier.new));
@@ -183,7 +207,7 @@ pub(super) fn undo_constrain(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Er
 
 /// A foreign key needs an index. If the migration has added none that serves a twin, the server has
 /// made one with the twin's name, which outlasts the twin. Returns the step that drops it.
-fn drop_servers_index(plan: &Plan, reference: &Reference) -> Option<Step> {
+fn drop_implicit_index(plan: &Plan, reference: &Reference) -> Option<Step> {
     let serves = |index: &Index| {
         index.table == reference.table && index.columns.starts_with(&reference.columns)
     };
@@ -207,8 +231,8 @@ fn drop_servers_index(plan: &Plan, reference: &Reference) -> Option<Step> {
 /// column to the other. Each column needs its own foreign key to receive the cascade.
 pub(super) fn swap(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
     let mut steps = switch_triggers(plan, lanes, Stage::Swapped)?;
-    steps.extend(blanks::set_new(plan));
-    steps.extend(blanks::set_old(plan, &plan.carriers));
+    steps.extend(blanks::set_on_new_columns(plan));
+    steps.extend(blanks::set_on_old_columns(plan, &plan.carriers));
     steps.extend(
         plan.primaries().map(|primary| change_primary_key(plan, &plan.twin_index(primary))),
     );
@@ -218,7 +242,9 @@ pub(super) fn swap(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
 pub(super) fn swap_back(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
     let mut steps: Vec<_> =
         plan.primaries().map(|primary| change_primary_key(plan, primary)).collect();
-    steps.extend(blanks::drop_old(plan, &plan.carriers[..1]));
+
+    // Only the key loses its blank. The references have had theirs since the phase `constrained`.
+    steps.extend(blanks::drop_from_old_columns(plan, &plan.carriers[..1]));
     steps.extend(switch_triggers(plan, lanes, Stage::Enforced)?);
     Ok(steps)
 }

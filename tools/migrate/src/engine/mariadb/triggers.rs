@@ -10,10 +10,10 @@
 //! because the foreign key on the new id has the same `ON DELETE` and `ON UPDATE` actions as the
 //! foreign key on the old id.
 
-use super::alter::{exclusive, titled};
-use super::defaults::omitted;
+use super::alter::{exclusive_step, title_with_table};
+use super::defaults::value_if_omitted;
 use super::lookup::triggers_of;
-use super::{Dialect, MariaDb, blanks, flavor, old_ids, positions, untouched};
+use super::{Dialect, MariaDb, blanks, flavor, keep_timestamps, old_ids, positions};
 use crate::Error;
 use crate::engine::conditions::{self, Lookup, Stage};
 use crate::engine::expected::Expected;
@@ -58,23 +58,24 @@ pub(super) fn drop_triggers(plan: &Plan, table: usize) -> Step {
     let mut names = Vec::new();
     for event in events {
         if !flavor(plan).replaces_triggers {
-            names.push(stand_in(plan, table, event));
+            names.push(stand_in_name(plan, table, event));
         }
         names.push(name(plan, table, event));
     }
-    // A backfill may have been killed while it completed the keys.
+
+    // If the step of `complete_keys` was interrupted, its temporary trigger still exists.
     if table == 0 && plan.has(Property::UnplannedRows) {
         names.push(name(plan, 0, "fill"));
     }
 
-    let title = titled("drop the triggers of", plan, table);
-    exclusive(table, title, names.iter().map(|name| drop(name)).collect())
+    let title = title_with_table("drop the triggers of", plan, table);
+    exclusive_step(table, title, names.iter().map(|name| drop(name)).collect())
 }
 
 /// The triggers of a table. They have the same names in every stage.
 pub(super) fn expected(plan: &Plan, table: usize) -> Expected {
     let names = ["insert", "update"]
-        .map(|event| vec![name(plan, table, event), stand_in(plan, table, event)]);
+        .map(|event| vec![name(plan, table, event), stand_in_name(plan, table, event)]);
     Expected::of_table(plan, table, triggers_of(&plan.tables[table].name), names.into())
 }
 
@@ -87,7 +88,7 @@ pub(super) fn complete_keys(plan: &Plan) -> Result<Step, Error> {
     let trigger = name(plan, 0, "fill");
     let [old, new] = [&plan.key().column.name, &plan.key().new].map(|name| MariaDb.quote(name));
     let lacks_id =
-        |row: &str| format!("{row}.{new} IS NULL OR {row}.{new} = {}", blanks::of_new(plan));
+        |row: &str| format!("{row}.{new} IS NULL OR {row}.{new} = {}", blanks::for_new_id(plan));
 
     // Create a temporary trigger, and fire it with an update that changes nothing.
     let create = format!(
@@ -96,10 +97,11 @@ pub(super) fn complete_keys(plan: &Plan) -> Result<Step, Error> {
         lacks_id = lacks_id("NEW"),
         give_id = positions::give_id(plan, &plan.target.lanes()?, &new)?
     );
-    let untouched = untouched("c", &plan.root().touched);
+    let keep_timestamps = keep_timestamps("c", &plan.root().touched);
     let update =
-        format!("UPDATE {root} c SET c.{old} = c.{old}{untouched} WHERE {}", lacks_id("c"));
-    let step = exclusive(0, COMPLETING_KEYS, vec![drop(&trigger), create, update, drop(&trigger)]);
+        format!("UPDATE {root} c SET c.{old} = c.{old}{keep_timestamps} WHERE {}", lacks_id("c"));
+    let step =
+        exclusive_step(0, COMPLETING_KEYS, vec![drop(&trigger), create, update, drop(&trigger)]);
 
     // The step must also run if an interrupted attempt has left the trigger behind.
     let is_needed = format!(
@@ -118,7 +120,7 @@ pub(super) fn drop(name: &str) -> String {
 }
 
 /// The name of the trigger that works while another one is replaced: see [`replace`].
-fn stand_in(plan: &Plan, table: usize, event: &str) -> String {
+fn stand_in_name(plan: &Plan, table: usize, event: &str) -> String {
     name(plan, table, &format!("{event}_next"))
 }
 
@@ -128,7 +130,7 @@ fn stand_in(plan: &Plan, table: usize, event: &str) -> String {
 /// trigger is dropped and created again. If both fire, the second finds the ids consistent.
 fn replace(plan: &Plan, table: usize, event: &str, definition: &str) -> Vec<String> {
     let name = name(plan, table, event);
-    let stand_in = stand_in(plan, table, event);
+    let stand_in = stand_in_name(plan, table, event);
     let create =
         |how: &str, name: &str| format!("CREATE {how} {} {definition}", MariaDb.quote(name));
     if flavor(plan).replaces_triggers {
@@ -170,15 +172,15 @@ fn create(
     stage: Stage,
     declarations: &str,
 ) -> Result<Vec<String>, Error> {
-    let clear = declarations.to_owned() + &blanks::clear(plan, table, stage);
-    let mut insert = clear.clone();
+    let clear_blanks = declarations.to_owned() + &blanks::replace_with_null(plan, table, stage);
+    let mut insert = clear_blanks.clone();
     let mut update = declarations.to_owned();
     if table == 0 {
         insert += &insert_key(plan, lanes, stage)?;
         update += &update_key(plan, lanes, stage)?;
     }
     for carrier in plan.carriers.iter().skip(1).filter(|carrier| carrier.table == table) {
-        let code = reference(plan, lanes, carrier, stage);
+        let code = reference_code(plan, lanes, carrier, stage);
         insert += &code.on_insert;
         update += &code.on_update;
     }
@@ -194,12 +196,14 @@ fn create(
     // (see `blanks`). The app's own triggers must not see that placeholder. So add a trigger that
     // fires before them, and replaces the placeholder with NULL.
     if let Some(first) = plan.text_of(Property::FirstTrigger(table)) {
+        // The name is empty if the app has dropped its trigger since, so there is none to precede.
         let order = if first.is_empty() {
             String::new()
         } else {
             format!("PRECEDES {} ", MariaDb.quote(first))
         };
-        let definition = format!("BEFORE INSERT ON {on} FOR EACH ROW {order}BEGIN\n{clear}END");
+        let definition =
+            format!("BEFORE INSERT ON {on} FOR EACH ROW {order}BEGIN\n{clear_blanks}END");
         sql.extend(replace(plan, table, "blanks", &definition));
     }
     Ok(sql)
@@ -222,7 +226,7 @@ fn insert_key(plan: &Plan, lanes: &Lanes, stage: Stage) -> Result<String, Error>
     }
 
     // After the swap, a client may leave out the old id too.
-    Ok([old_ids::spare_counter(plan), new_id, old_ids::generate_old_id(plan)].concat())
+    Ok([old_ids::bypass_nearly_full_counter(plan), new_id, old_ids::generate_old_id(plan)].concat())
 }
 
 /// Returns the trigger code for updates of the migrated table.
@@ -253,7 +257,7 @@ fn update_key(plan: &Plan, lanes: &Lanes, stage: Stage) -> Result<String, Error>
         // see when such a write last happened.
         Stage::Swapped => format!(
             "{give_id}{record}IF NEW.{new} <=> OLD.{new} AND NOT (NEW.{old} <=> OLD.{old}) THEN\n{}END IF;\n",
-            positions::take(plan, lanes)
+            positions::record_old_id_write(plan, lanes)
         ),
     })
 }
@@ -270,7 +274,7 @@ struct TriggerCode {
 ///
 /// The old column may have a default. If an INSERT leaves that column out, the trigger sees the
 /// default there. The code must not mistake this value for an id that the client wrote.
-fn reference(plan: &Plan, lanes: &Lanes, carrier: &Carrier, stage: Stage) -> TriggerCode {
+fn reference_code(plan: &Plan, lanes: &Lanes, carrier: &Carrier, stage: Stage) -> TriggerCode {
     match stage {
         Stage::Filling | Stage::Enforced => reference_before_swap(plan, carrier, stage),
         Stage::Swapped => reference_after_swap(plan, lanes, carrier),
@@ -281,24 +285,24 @@ fn reference(plan: &Plan, lanes: &Lanes, carrier: &Carrier, stage: Stage) -> Tri
 fn reference_after_swap(plan: &Plan, lanes: &Lanes, carrier: &Carrier) -> TriggerCode {
     let old = MariaDb.quote(&carrier.column.name);
     let new = MariaDb.quote(&carrier.new);
-    let new_from_old = other_id(plan, carrier, Stage::Swapped, Side::Old);
-    let old_from_new = other_id(plan, carrier, Stage::Swapped, Side::New);
+    let new_from_old = derive_id_from(plan, carrier, Stage::Swapped, Side::Old);
+    let old_from_new = derive_id_from(plan, carrier, Stage::Swapped, Side::New);
 
     // This SQL records that a client wrote only the old id. It does so by advancing the triggers'
     // id counter, which the check `old-writers` later reads.
-    let by_old = format!("{new_from_old}{}", positions::take(plan, lanes));
+    let on_old_id_write = format!("{new_from_old}{}", positions::record_old_id_write(plan, lanes));
 
     // If the new id is NULL and the old id is the column's default, the INSERT probably left out
     // both columns. That does not show that the app still writes old ids.
-    let by_default = match omitted(&carrier.column) {
+    let default_branch = match value_if_omitted(&carrier.column) {
         Some(default) => format!("ELSEIF NEW.{old} <=> {default} THEN\n{new_from_old}"),
         None => String::new(),
     };
     let on_insert = format!(
         "\
 IF NEW.{new} IS NOT NULL OR NEW.{old} IS NULL THEN
-{old_from_new}{by_default}ELSE
-{by_old}END IF;
+{old_from_new}{default_branch}ELSE
+{on_old_id_write}END IF;
 "
     );
 
@@ -308,7 +312,7 @@ IF NEW.{new} IS NOT NULL OR NEW.{old} IS NULL THEN
         "\
 IF {new_changed} THEN
 {old_from_new}ELSEIF {old_changed} THEN
-{by_old}END IF;
+{on_old_id_write}END IF;
 "
     );
     TriggerCode { on_insert, on_update }
@@ -316,12 +320,18 @@ IF {new_changed} THEN
 
 /// Before the swap, the old id wins, unless the client has written only the new one.
 fn reference_before_swap(plan: &Plan, carrier: &Carrier, stage: Stage) -> TriggerCode {
-    let Lookup { known: old, other: new, root, key: id, other_key: id_new, .. } =
-        Lookup::new(&MariaDb, plan, carrier, Side::Old);
-    let new_from_old = other_id(plan, carrier, stage, Side::Old);
-    let old_from_new = other_id(plan, carrier, stage, Side::New);
+    let Lookup {
+        given_column: old,
+        derived_column: new,
+        root,
+        given_key: id,
+        derived_key: id_new,
+        ..
+    } = Lookup::new(&MariaDb, plan, carrier, Side::Old);
+    let new_from_old = derive_id_from(plan, carrier, stage, Side::Old);
+    let old_from_new = derive_id_from(plan, carrier, stage, Side::New);
 
-    let on_insert = match omitted(&carrier.column) {
+    let on_insert = match value_if_omitted(&carrier.column) {
         None => format!(
             "\
 IF NEW.{old} IS NOT NULL OR NEW.{new} IS NULL THEN
@@ -329,7 +339,8 @@ IF NEW.{old} IS NOT NULL OR NEW.{new} IS NULL THEN
 {old_from_new}END IF;
 "
         ),
-        // The default counts as left out if the client has given the new id of another row.
+        // If the old id equals its default, the client may have written it or left it out. If the
+        // client has also given the new id of a different row, assume the latter: the new id wins.
         Some(default) => format!(
             "\
 IF NEW.{new} IS NOT NULL AND (NEW.{old} IS NULL OR NEW.{old} <=> {default} AND NOT (NEW.{new} <=> \
@@ -363,49 +374,59 @@ IF {old_wins} THEN
 /// `NEW.customer_id_new`. It works in either direction.
 ///
 /// If no row has the known id, the trigger raises an error.
-fn other_id(plan: &Plan, carrier: &Carrier, stage: Stage, given: Side) -> String {
-    let Lookup { known, other, root, key, other_key, passes } =
+fn derive_id_from(plan: &Plan, carrier: &Carrier, stage: Stage, given: Side) -> String {
+    let Lookup { given_column, derived_column, root, given_key, derived_key, keeps_value } =
         Lookup::new(&MariaDb, plan, carrier, given);
 
     // A row that refers to itself is not in the table yet, so take the id from NEW.
-    let itself = match carrier.table {
-        0 => format!("ELSEIF NEW.{known} = NEW.{key} THEN SET NEW.{other} = NEW.{other_key};\n"),
+    let self_reference_branch = match carrier.table {
+        0 => format!(
+            "ELSEIF NEW.{given_column} = NEW.{given_key} THEN SET NEW.{derived_column} = NEW.{derived_key};\n"
+        ),
         _ => String::new(),
     };
     // A value that is not an id of the migrated table is copied as it is.
-    let passes = match passes {
-        Some(passes) => format!("ELSEIF {passes} THEN SET NEW.{other} = NEW.{known};\n"),
+    let copy_branch = match keeps_value {
+        Some(keeps_value) => {
+            format!("ELSEIF {keeps_value} THEN SET NEW.{derived_column} = NEW.{given_column};\n")
+        }
         None => String::new(),
     };
 
     // While the backfill runs, the referenced row may not have its new id yet.
     let may_be_missing = stage == Stage::Filling && given == Side::Old;
-    // In the last phase, a row may have been inserted without an old id.
+
+    // In the last phase, a referenced row may have been inserted without an old id. A lookup that
+    // yields NULL then does not prove that the row is missing, so test that separately.
     let has_no_row = match (stage, given) {
         (Stage::Swapped, Side::New) => {
             format!(
-                " AND NOT EXISTS (SELECT 1 FROM {root} r WHERE r.{key} = NEW.{known} LOCK IN SHARE MODE)"
+                " AND NOT EXISTS (SELECT 1 FROM {root} r WHERE r.{given_key} = NEW.{given_column} LOCK IN SHARE MODE)"
             )
         }
         _ => String::new(),
     };
-    let is_missing = format!("NEW.{other} IS NULL{has_no_row}");
-    let refuse = if may_be_missing { String::new() } else { refuse(plan, carrier, &is_missing) };
+    let is_missing = format!("NEW.{derived_column} IS NULL{has_no_row}");
+    let refuse = if may_be_missing {
+        String::new()
+    } else {
+        raise_missing_parent(plan, carrier, &is_missing)
+    };
 
     // LOCK IN SHARE MODE locks the referenced row. This causes no extra waiting, because the
     // foreign key check would take the same lock at the end of the statement.
     format!(
         "\
-IF NEW.{known} IS NULL THEN SET NEW.{other} = NULL;
-{passes}{itself}ELSE SET NEW.{other} = \
-(SELECT r.{other_key} FROM {root} r WHERE r.{key} = NEW.{known} LOCK IN SHARE MODE);
+IF NEW.{given_column} IS NULL THEN SET NEW.{derived_column} = NULL;
+{copy_branch}{self_reference_branch}ELSE SET NEW.{derived_column} = \
+(SELECT r.{derived_key} FROM {root} r WHERE r.{given_key} = NEW.{given_column} LOCK IN SHARE MODE);
 {refuse}END IF;
 "
     )
 }
 
 /// Returns SQL that raises a foreign key error if the condition `is_missing` holds.
-fn refuse(plan: &Plan, carrier: &Carrier, is_missing: &str) -> String {
+fn raise_missing_parent(plan: &Plan, carrier: &Carrier, is_missing: &str) -> String {
     // Shorten the column's name, because an error message has at most 128 characters.
     let column = format!("{}.{}", plan.tables[carrier.table].name, carrier.column.name);
     let column = suffixed(&column, "");

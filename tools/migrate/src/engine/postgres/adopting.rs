@@ -34,7 +34,7 @@ impl Adopting for NewIds {
     }
 
     fn add_index(&self, plan: &Plan, index: &Index) -> Vec<Step> {
-        indexes::index(plan, index)
+        indexes::create_index(plan, index)
     }
 
     fn drop_primary_key(&self, name: &str) -> String {

@@ -44,7 +44,7 @@ struct TriggerRow {
 
 /// Returns SQL that lists the triggers. In `tgtype`, the flags 1 and 2 mean FOR EACH ROW and BEFORE.
 pub(super) fn query(plan: &Plan) -> String {
-    let ours = names::is_ours();
+    let ours = names::is_migration_trigger();
     let each = (0..plan.tables.len()).map(|table| {
         let tree = tree_of(plan, table);
         let old = plan.carriers_of(table).map(|carrier| Postgres.literal(&carrier.column.name));
@@ -77,11 +77,15 @@ pub(super) async fn read(
     meaning: &mut Meaning,
 ) -> Result<Vec<Recreated>, Error> {
     let rows = session.rows_as(&query(plan), &[]).await?;
-    rows.iter().map(|row| trigger(plan, meaning, row)).collect()
+    rows.iter().map(|row| plan_recreation(plan, meaning, row)).collect()
 }
 
 /// Works out how to extend a trigger, and how to create it again in the last phase.
-fn trigger(plan: &Plan, meaning: &mut Meaning, row: &TriggerRow) -> Result<Recreated, Error> {
+fn plan_recreation(
+    plan: &Plan,
+    meaning: &mut Meaning,
+    row: &TriggerRow,
+) -> Result<Recreated, Error> {
     let TriggerRow { what, create_sql, .. } = row;
     let table = row.table_number;
     let definition = Definition::parse(create_sql).ok_or_else(|| {
@@ -94,27 +98,20 @@ fn trigger(plan: &Plan, meaning: &mut Meaning, row: &TriggerRow) -> Result<Recre
     let listed: Vec<&Carrier> =
         plan.carriers_of(table).filter(|carrier| columns.contains(&carrier.column.name)).collect();
     let apps_write_new_ids = !plan.widens();
-    let missed = if apps_write_new_ids {
+    let unlisted_new_column = if apps_write_new_ids {
         listed.iter().find(|carrier| !definition.columns.contains(&carrier.new))
     } else {
         None
     };
 
-    let is_extensible = (missed.is_some() || definition.is_extended) && row.may_execute;
+    let is_extensible =
+        (unlisted_new_column.is_some() || definition.is_extended) && row.may_execute;
     let extended = if is_extensible { Some(definition.extended(&columns, &listed)) } else { None };
 
-    // If the trigger runs before ours has filled in the old id, it must not rely on that id alone.
-    let stale = match &row.early_code {
-        Some(code) if apps_write_new_ids => {
-            let code = format!("{condition} {code}");
-            listed.iter().find(|carrier| {
-                mentions(&code, &carrier.column.name) && !mentions(&code, &carrier.new)
-            })
-        }
-        _ => None,
-    };
+    let read_too_early =
+        if apps_write_new_ids { old_id_read_too_early(row, condition, &listed) } else { None };
 
-    let warning = match (stale, missed) {
+    let warning = match (read_too_early, unlisted_new_column) {
         (Some(Carrier { column, new, .. }), _) => Some(format!(
             "{what} sees the previous {} if an UPDATE sets only {new}: before the phase verified, \
              make it read {new} too, or give it a name that sorts after the triggers {LAST}*",
@@ -129,19 +126,35 @@ fn trigger(plan: &Plan, meaning: &mut Meaning, row: &TriggerRow) -> Result<Recre
     };
 
     let with_details = |sql: String| [vec![sql], row.details.clone()].concat();
+
+    // A trial creates the trigger on a temporary table of the same name.
     let temporary = format!("pg_temp.{}", Postgres.quote(&plan.tables[table].name));
     Ok(Recreated {
         what: what.clone(),
         digest: row.digest.clone(),
         drop: row.drop_sql.clone(),
-        create: with_details(definition.with(&columns, condition, None)),
-        trial: definition.with(&columns, condition, Some(&temporary)),
+        create: with_details(definition.rewritten(&columns, condition, None)),
+        trial: definition.rewritten(&columns, condition, Some(&temporary)),
         obstacle: obstacle(plan, meaning, row, condition).map(String::from),
-        awaits_extension: stale.is_none() && is_extensible,
+        awaits_extension: read_too_early.is_none() && is_extensible,
         extended: extended.map(with_details),
         warning,
         ..Recreated::default()
     })
+}
+
+/// If an UPDATE sets only a new id, a trigger that fires before ours still sees the previous old id.
+/// Finds a carrier of which such a trigger reads the old column, but not the new one.
+fn old_id_read_too_early<'a>(
+    row: &TriggerRow,
+    condition: &str,
+    carriers: &[&'a Carrier],
+) -> Option<&'a Carrier> {
+    let code = format!("{condition} {}", row.early_code.as_ref()?);
+    carriers
+        .iter()
+        .copied()
+        .find(|carrier| mentions(&code, &carrier.column.name) && !mentions(&code, &carrier.new))
 }
 
 /// Replaces each new column in the list with its old column, and drops the duplicates.
@@ -223,10 +236,12 @@ impl<'a> Definition<'a> {
         let execute = find(&["EXECUTE", "FUNCTION"])?;
         let marker = format!("'{SETTLING}'");
         let is_extended = all[when..execute].iter().any(|token| token.text == marker);
-        let own = if is_extended {
-            // The text is `WHEN (((…) AND condition))`.
+        let app_condition = if is_extended {
+            // The text is `WHEN (((our test) AND condition))`, so leave out two closing
+            // parentheses. If the app had no condition, there is no AND.
             find(&["AND"]).map(|and| and + 1..execute - 2)
         } else if when < execute {
+            // Leave out `WHEN (` and `)`.
             Some(when + 2..execute - 1)
         } else {
             None
@@ -239,7 +254,7 @@ impl<'a> Definition<'a> {
         Some(Self {
             sql,
             columns: all[listed.clone()].iter().filter_map(Token::name).collect(),
-            condition: own.map(|own| &sql[bytes_of(own)]),
+            condition: app_condition.map(|app_condition| &sql[bytes_of(app_condition)]),
             is_extended,
             list: bytes_of(listed),
             // The server always writes the table with its schema.
@@ -256,14 +271,14 @@ impl<'a> Definition<'a> {
         let mut condition = format!(
             "current_setting('{SETTLING}', true) IS DISTINCT FROM pg_trigger_depth()::text"
         );
-        if let Some(own) = self.condition {
-            condition += &format!(" AND {own}");
+        if let Some(app_condition) = self.condition {
+            condition += &format!(" AND {app_condition}");
         }
-        self.with(&columns, &condition, None)
+        self.rewritten(&columns, &condition, None)
     }
 
     /// Returns the definition with other columns and another condition, and perhaps another table.
-    fn with(&self, columns: &[String], condition: &str, table: Option<&str>) -> String {
+    fn rewritten(&self, columns: &[String], condition: &str, table: Option<&str>) -> String {
         let mut sql = self.sql.to_owned();
         let when =
             if condition.is_empty() { String::new() } else { format!("WHEN ({condition}) ") };

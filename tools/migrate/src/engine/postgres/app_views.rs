@@ -8,7 +8,7 @@ use serde::Deserialize;
 
 use super::app_object::Recreated;
 use super::meaning::Meaning;
-use super::names::for_each;
+use super::names::execute_for_each;
 use super::partitions::tree_of;
 use super::{Dialect, Postgres, SCHEMA, view_schema};
 use crate::Error;
@@ -220,7 +220,11 @@ fn create_statements(view: &ViewRow) -> Vec<String> {
     }
 
     if view.is_closed {
-        return view_schema::opened(&view.schema_name, &format!("CURRENT_USER, {owner}"), sql);
+        return view_schema::with_create_privilege(
+            &view.schema_name,
+            &format!("CURRENT_USER, {owner}"),
+            sql,
+        );
     }
     sql
 }
@@ -228,7 +232,7 @@ fn create_statements(view: &ViewRow) -> Vec<String> {
 /// Returns SQL that takes back the rights that a new view has by default.
 fn revoke_all(view: &str) -> String {
     let view = Postgres.literal(view);
-    for_each(
+    execute_for_each(
         &format!(
             "SELECT DISTINCT grantee FROM pg_class, aclexplode(coalesce(relacl, acldefault('r', relowner))) \
              WHERE oid = {view}::regclass"

@@ -141,6 +141,7 @@ struct ReferenceRow {
     columns: Vec<String>,
     to_columns: Vec<String>,
     clauses: String,
+    /// The columns that ON DELETE SET NULL or SET DEFAULT lists, if it sets only some.
     cleared: Vec<String>,
     is_valid: bool,
 }
@@ -211,37 +212,37 @@ pub(super) async fn read(session: &mut Session) -> Result<Catalog, Error> {
 
 async fn read_with_present_path(session: &mut Session) -> Result<Catalog, Error> {
     let mut catalog = Catalog::default();
-    let known = tables(session, &mut catalog).await?;
-    columns(session, &mut catalog, &known).await?;
-    indexes(session, &mut catalog, &known).await?;
-    references(session, &mut catalog, &known).await?;
-    partitions(session, &mut catalog, &known).await?;
-    settings(session, &mut catalog, &known).await?;
-    periods(session, &mut catalog, &known).await?;
-    inheritance(session, &mut catalog, &known).await?;
+    let table_oids = read_tables(session, &mut catalog).await?;
+    read_columns(session, &mut catalog, &table_oids).await?;
+    read_indexes(session, &mut catalog, &table_oids).await?;
+    read_references(session, &mut catalog, &table_oids).await?;
+    read_partitions(session, &mut catalog, &table_oids).await?;
+    read_settings(session, &mut catalog, &table_oids).await?;
+    read_periods(session, &mut catalog, &table_oids).await?;
+    read_inheritance(session, &mut catalog, &table_oids).await?;
     Ok(catalog)
 }
 
-async fn settings(
+async fn read_settings(
     session: &mut Session,
     catalog: &mut Catalog,
-    known: &TableOids,
+    table_oids: &TableOids,
 ) -> Result<(), Error> {
     for row in session.rows_as::<SettingRow>(rights::SETTINGS, &[]).await? {
-        let Some(table) = known.number(row.table_oid) else { continue };
+        let Some(table) = table_oids.position_of(row.table_oid) else { continue };
         let setting = row.setting();
         catalog.settings.entry((table, row.column_name)).or_default().insert(setting, row.value);
     }
     Ok(())
 }
 
-async fn periods(
+async fn read_periods(
     session: &mut Session,
     catalog: &mut Catalog,
-    known: &TableOids,
+    table_oids: &TableOids,
 ) -> Result<(), Error> {
     for PeriodRow { table_oid, name, columns } in session.rows_as(PERIODS, &[]).await? {
-        let Some(table) = known.number(table_oid) else { continue };
+        let Some(table) = table_oids.position_of(table_oid) else { continue };
         let what = format!(
             "{name} of {} has a PERIOD, so it cannot be copied to the new ids: drop it until the \
              migration has ended",
@@ -252,13 +253,13 @@ async fn periods(
     Ok(())
 }
 
-async fn inheritance(
+async fn read_inheritance(
     session: &mut Session,
     catalog: &mut Catalog,
-    known: &TableOids,
+    table_oids: &TableOids,
 ) -> Result<(), Error> {
     for row in session.rows_as::<InheritanceRow>(INHERITANCE, &[]).await? {
-        let Some(table) = known.number(row.table_oid) else { continue };
+        let Some(table) = table_oids.position_of(row.table_oid) else { continue };
         let name = &catalog.tables[table].name;
         let other = row.other_table;
 
@@ -283,12 +284,12 @@ struct TableOids(Vec<i64>);
 
 impl TableOids {
     /// The table's position in the catalog. `None` if the catalog does not include the table.
-    fn number(&self, oid: i64) -> Option<usize> {
-        self.0.iter().position(|known| *known == oid)
+    fn position_of(&self, oid: i64) -> Option<usize> {
+        self.0.iter().position(|listed| *listed == oid)
     }
 }
 
-async fn tables(session: &mut Session, catalog: &mut Catalog) -> Result<TableOids, Error> {
+async fn read_tables(session: &mut Session, catalog: &mut Catalog) -> Result<TableOids, Error> {
     let mut oids = Vec::new();
     for row in session.rows_as::<TableRow>(TABLES, &[]).await? {
         oids.push(row.oid);
@@ -298,13 +299,13 @@ async fn tables(session: &mut Session, catalog: &mut Catalog) -> Result<TableOid
     Ok(TableOids(oids))
 }
 
-async fn columns(
+async fn read_columns(
     session: &mut Session,
     catalog: &mut Catalog,
-    known: &TableOids,
+    table_oids: &TableOids,
 ) -> Result<(), Error> {
     for row in session.rows_as::<ColumnRow>(COLUMNS, &[]).await? {
-        let Some(table) = known.number(row.table_oid) else { continue };
+        let Some(table) = table_oids.position_of(row.table_oid) else { continue };
         let column = Column {
             name: row.name,
             sql_type: row.sql_type,
@@ -330,13 +331,13 @@ async fn columns(
     Ok(())
 }
 
-async fn indexes(
+async fn read_indexes(
     session: &mut Session,
     catalog: &mut Catalog,
-    known: &TableOids,
+    table_oids: &TableOids,
 ) -> Result<(), Error> {
     for row in session.rows_as::<IndexRow>(INDEXES, &[]).await? {
-        let Some(table) = known.number(row.table_oid) else { continue };
+        let Some(table) = table_oids.position_of(row.table_oid) else { continue };
         let index = Index {
             table,
             name: row.name,
@@ -358,7 +359,9 @@ async fn indexes(
         let is_plain = odd.is_none() && properties.is_empty();
         let shape = if is_plain { None } else { row.definition.as_deref().and_then(shape_of) };
 
-        // Without a shape, the copy on the new ids is a plain list of columns.
+        // The definition of some indexes, such as a deferrable one, cannot be reused, so they have
+        // no shape. The copy on the new ids is then a plain list of columns, without the
+        // properties.
         let loses_properties = shape.is_none() && odd.is_none() && !properties.is_empty();
         if loses_properties {
             let name = &index.name;
@@ -382,14 +385,14 @@ fn shape_of(definition: &str) -> Option<String> {
     Some(definition[method.start..].into())
 }
 
-async fn references(
+async fn read_references(
     session: &mut Session,
     catalog: &mut Catalog,
-    known: &TableOids,
+    table_oids: &TableOids,
 ) -> Result<(), Error> {
     for row in session.rows_as::<ReferenceRow>(REFERENCES, &[]).await? {
-        let Some(table) = known.number(row.table_oid) else { continue };
-        let Some(to) = known.number(row.to_oid) else { continue };
+        let Some(table) = table_oids.position_of(row.table_oid) else { continue };
+        let Some(to) = table_oids.position_of(row.to_oid) else { continue };
 
         if !row.is_valid {
             catalog.unvalidated.push((table, row.name.clone()));
@@ -408,26 +411,27 @@ async fn references(
 }
 
 /// Reads how tables are partitioned. A partitioned table gets the rows and bytes of its partitions.
-async fn partitions(
+async fn read_partitions(
     session: &mut Session,
     catalog: &mut Catalog,
-    known: &TableOids,
+    table_oids: &TableOids,
 ) -> Result<(), Error> {
     for row in session.rows_as::<PartitionRow>(PARTITIONS, &[]).await? {
-        let Some(root) = known.number(row.root_oid) else { continue };
+        let Some(root) = table_oids.position_of(row.root_oid) else { continue };
         let name = row.name;
-        let whole = catalog.tables[root].name.clone();
+        let root_name = catalog.tables[root].name.clone();
 
-        let Some(table) = known.number(row.table_oid) else {
+        // `TABLES` leaves out foreign tables, so that is what an unlisted partition is.
+        let Some(table) = table_oids.position_of(row.table_oid) else {
             let what = "is a foreign table, which cannot get the new columns: detach it first";
-            refuse_table(catalog, root, format!("the partition {name} of {whole} {what}"));
+            refuse_table(catalog, root, format!("the partition {name} of {root_name} {what}"));
             continue;
         };
 
         if table != root {
             let what = format!(
-                "{name} is a partition of {whole}, so it cannot have columns of its own: move its \
-                 keys and foreign keys to {whole}, and name that table instead"
+                "{name} is a partition of {root_name}, so it cannot have columns of its own: move its \
+                 keys and foreign keys to {root_name}, and name that table instead"
             );
             refuse_table(catalog, table, what);
             catalog.partitions.push((table, root));
@@ -458,15 +462,16 @@ fn refuse_table(catalog: &mut Catalog, table: usize, what: String) {
 
 fn refuse_references_to_partitions(catalog: &mut Catalog) {
     for reference in &catalog.references {
+        // For a partition, this is the partitioned table at the top. Any other table yields itself.
         let table = catalog.whole(reference.to);
         let from = &catalog.tables[reference.table].name;
         if table != reference.to {
             let what = format!(
-                "{name} of {from} refers to the partition {partition}: make it refer to {whole} before you start, or \
+                "{name} of {from} refers to the partition {partition}: make it refer to {root_name} before you start, or \
                  drop it before the phase swapped",
                 name = reference.name,
                 partition = catalog.tables[reference.to].name,
-                whole = catalog.tables[table].name
+                root_name = catalog.tables[table].name
             );
             let columns = reference.to_columns.clone();
             catalog.odd.push(Odd { table, columns, name: OUTSIDE, what });

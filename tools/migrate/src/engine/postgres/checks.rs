@@ -40,7 +40,7 @@ struct CheckRow {
 }
 
 /// The twins that [`refresh`] has stored for a table.
-pub(super) fn of(plan: &Plan, table: usize) -> Vec<Twin> {
+pub(super) fn recorded_twins(plan: &Plan, table: usize) -> Vec<Twin> {
     // The property is absent if the list is empty. `refresh` replaces damaged text with the checks
     // that still name old ids.
     plan.json_of(Property::Checks(table)).unwrap_or_default()
@@ -51,7 +51,7 @@ pub(super) fn of(plan: &Plan, table: usize) -> Vec<Twin> {
 pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<(), Error> {
     let mut meaning = Meaning::read(session, plan).await?;
     for table in 0..plan.tables.len() {
-        let mut known = of(plan, table);
+        let mut recorded = recorded_twins(plan, table);
         let mut twins = Vec::new();
         let parameters = [Postgres.table(plan, table).into()];
         for row in session.rows_as(CHECKS, &parameters).await? {
@@ -62,10 +62,13 @@ pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<()
             let uses_old_ids = on_new_ids != sql;
             if !uses_old_ids {
                 // If the plan knows this check, it has already moved.
-                twins.extend(known.extract_if(.., |known| known.name == name));
+                twins.extend(recorded.extract_if(.., |recorded| recorded.name == name));
             } else if plan.widens() {
-                // A widening keeps the values and the names, so every check keeps its text.
-                let was_valid = known.iter().any(|known| known.name == name && known.is_valid);
+                // A widening keeps the values and the names, so every check keeps its text. The
+                // last phase adds it again as NOT VALID. If that phase is interrupted, the plan
+                // must remember that the check was valid, or it would never be validated.
+                let was_valid =
+                    recorded.iter().any(|recorded| recorded.name == name && recorded.is_valid);
                 twins.push(Twin {
                     name,
                     sql: sql.into(),
@@ -83,7 +86,10 @@ pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<()
 
 /// Adds a finding for each NOT VALID check or NOT NULL that a row violates. The backfill cannot update
 /// that row.
-pub(super) async fn find_violated(session: &mut Session, plan: &mut Plan) -> Result<(), Error> {
+pub(super) async fn warn_of_violations(
+    session: &mut Session,
+    plan: &mut Plan,
+) -> Result<(), Error> {
     #[derive(Deserialize)]
     struct Unvalidated {
         check_name: String,
@@ -124,7 +130,7 @@ pub(super) async fn find_violated(session: &mut Session, plan: &mut Plan) -> Res
 pub(super) fn replace(plan: &Plan, table: usize) -> Vec<String> {
     let on = Postgres.table(plan, table);
     let mut statements = Vec::new();
-    for Twin { name, sql, comment, .. } in of(plan, table) {
+    for Twin { name, sql, comment, .. } in recorded_twins(plan, table) {
         let name = Postgres.quote(&name);
         statements.push(format!(
             "ALTER TABLE {on} DROP CONSTRAINT IF EXISTS {name}, ADD CONSTRAINT {name} {sql} NOT VALID"
@@ -139,6 +145,6 @@ pub(super) fn replace(plan: &Plan, table: usize) -> Vec<String> {
 
 /// The steps that validate the twins of a table's valid checks.
 pub(super) fn validations(plan: &Plan, table: usize) -> Vec<Step> {
-    let valid = of(plan, table).into_iter().filter(|twin| twin.is_valid);
+    let valid = recorded_twins(plan, table).into_iter().filter(|twin| twin.is_valid);
     valid.map(|twin| validate(plan, table, &twin.name)).collect()
 }

@@ -9,7 +9,7 @@
 //!
 //! The other triggers also undo a change of a row's new id. A client of the views gets an error instead.
 
-use super::names::{changed, create_function, own, trigger};
+use super::names::{changed, create_function, object_name, trigger_name};
 use super::{Dialect, Postgres};
 use crate::engine::conditions::Stage;
 use crate::schema::{Plan, Property};
@@ -18,7 +18,7 @@ use crate::schema::{Plan, Property};
 pub(super) const EVENTS: [&str; 2] = ["both", "cleared"];
 
 pub(super) fn function(plan: &Plan, carrier: usize) -> String {
-    own(plan, &format!("_{carrier:02}_clear"))
+    object_name(plan, &format!("_{carrier:02}_clear"))
 }
 
 /// Returns the statements that create the triggers of `plan.carriers[i]`, if it needs them.
@@ -45,7 +45,7 @@ pub(super) fn triggers(plan: &Plan, i: usize, stage: Stage) -> Vec<String> {
             "CREATE TRIGGER {name} BEFORE UPDATE{columns} ON {table} FOR EACH ROW \
              WHEN (NEW.{new} IS NULL AND OLD.{new} IS NOT NULL AND NEW.{old} = OLD.{old}) \
              EXECUTE FUNCTION {function}('{event}')",
-            name = Postgres.quote(&trigger(plan, i, event)),
+            name = Postgres.quote(&trigger_name(plan, i, event)),
             table = Postgres.table(plan, carrier.table)
         )
     };
@@ -76,7 +76,7 @@ fn refuse_other_key(plan: &Plan, schema: &str) -> Vec<String> {
     let trigger = format!(
         "CREATE TRIGGER {name} BEFORE UPDATE OF {new} ON {table} FOR EACH ROW \
          WHEN ({new_changed} AND {schema} = ANY (current_schemas(false))) EXECUTE FUNCTION {function}()",
-        name = Postgres.quote(&trigger(plan, 0, EVENTS[0])),
+        name = Postgres.quote(&trigger_name(plan, 0, EVENTS[0])),
         new = Postgres.quote(&key.new),
         table = Postgres.table(plan, 0),
         new_changed = changed(&key.new),

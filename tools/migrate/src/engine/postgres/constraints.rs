@@ -4,7 +4,7 @@
 //! A *carrier* is a column that holds migrated ids: the key (`plan.carriers[0]`), or a reference to
 //! it. The *swap* is the step that moves the keys to the new ids.
 
-use super::names::{block, for_each, literals, table_literal};
+use super::names::{do_block, execute_for_each, literals, table_literal};
 use super::partitions::tree_of;
 use super::template::fill;
 use super::{Dialect, Postgres};
@@ -50,9 +50,12 @@ fn replaced_constraints(plan: &Plan) -> impl Iterator<Item = Replaced> {
 /// Returns statements that save the constraints' comments, which would be lost when the constraints
 /// are recreated. Each comment is stored in a custom setting (`set_config`) that lasts until the
 /// transaction ends.
-pub(super) fn keep_comments(plan: &Plan) -> Vec<String> {
+pub(super) fn save_comments(plan: &Plan) -> Vec<String> {
     let numbered = replaced_constraints(plan).enumerate();
-    let kept = numbered.map(|(number, Replaced { table, old, twin })| {
+
+    // Both the original and its twin may exist. NULL sorts last, so the ORDER BY picks one that has
+    // a comment.
+    let statements = numbered.map(|(number, Replaced { table, old, twin })| {
         format!(
             "SELECT set_config('idgen_migrate.comment_{number}', coalesce((SELECT obj_description(oid, 'pg_constraint') \
              FROM pg_constraint WHERE conrelid = {table}::regclass AND conname IN ({old}, {twin}) \
@@ -62,15 +65,15 @@ pub(super) fn keep_comments(plan: &Plan) -> Vec<String> {
             twin = Postgres.literal(&twin)
         )
     });
-    kept.collect()
+    statements.collect()
 }
 
 /// Returns statements that put the saved comments back on the constraints of this side.
 pub(super) fn restore_comments(plan: &Plan, side: Side) -> Vec<String> {
     let numbered = replaced_constraints(plan).enumerate();
-    let given = numbered.map(|(number, Replaced { table, old, twin })| {
+    let statements = numbered.map(|(number, Replaced { table, old, twin })| {
         let name = if side == Side::New { twin } else { old };
-        block(&format!(
+        do_block(&format!(
             "BEGIN IF current_setting('idgen_migrate.comment_{number}') <> '' THEN \
              EXECUTE format('COMMENT ON CONSTRAINT %I ON %s IS %L', {name}, {table}, current_setting('idgen_migrate.comment_{number}')); \
              END IF; END",
@@ -78,7 +81,7 @@ pub(super) fn restore_comments(plan: &Plan, side: Side) -> Vec<String> {
             table = table_literal(plan, table)
         ))
     });
-    given.collect()
+    statements.collect()
 }
 
 /// Returns the step that validates a constraint, unless it is valid or the app has dropped it.
@@ -102,7 +105,7 @@ pub(super) fn check_name(carrier: &Carrier) -> String {
 
 /// Returns the steps that make a new column NOT NULL. SET NOT NULL would read all rows under its
 /// lock, unless a valid check already proves that none is NULL. So such a check comes first.
-pub(super) fn not_null(plan: &Plan, carrier: &Carrier) -> [Step; 3] {
+pub(super) fn set_not_null(plan: &Plan, carrier: &Carrier) -> [Step; 3] {
     let table = Postgres.table(plan, carrier.table);
     let new = Postgres.quote(&carrier.new);
     let name = check_name(carrier);
@@ -146,13 +149,13 @@ fn drop_not_null(plan: &Plan, table: usize, column: &str) -> String {
 
     let parts =
         format!("SELECT relid FROM pg_partition_tree({}) ORDER BY level", Postgres.literal(&on));
-    for_each(
+    execute_for_each(
         &parts,
         &format!("format('ALTER TABLE %s %s', it.relid, {})", Postgres.literal(&clause)),
     )
 }
 
-/// Undoes `not_null`, however far it got.
+/// Undoes `set_not_null`, however far it got.
 pub(super) fn allow_null(plan: &Plan, carrier: &Carrier) -> Step {
     let on = Postgres.table(plan, carrier.table);
     let check = Postgres.quote(&check_name(carrier));
@@ -179,7 +182,7 @@ fn not_null_name(plan: &Plan, carrier: &Carrier, side: Side) -> String {
 /// until the transaction ends. It also copies the constraint's comment to the new column's constraint.
 pub(super) fn keep_not_null_name(plan: &Plan, number: usize) -> String {
     let carrier = &plan.carriers[number];
-    block(&fill(
+    do_block(&fill(
         include_str!("sql/keep_not_null_name.sql"),
         &[
             ("old_constraint", &not_null_name(plan, carrier, Side::Old)),
@@ -200,7 +203,7 @@ pub(super) fn rename_not_null(plan: &Plan, number: usize, side: Side) -> String 
     let table = &plan.tables[carrier.table].name;
     let derived_from = |column: &str| Postgres.literal(&format!("{table}_{column}_not_null"));
 
-    block(&fill(
+    do_block(&fill(
         include_str!("sql/rename_not_null.sql"),
         &[
             ("present_name", &not_null_name(plan, carrier, side)),

@@ -7,7 +7,7 @@
 //! **Invariant:** one transaction drops the triggers and the old columns. So a write by an old id
 //! either passes the triggers, or fails because its column is gone.
 
-use super::constraints::{keep_comments, keep_not_null_name, rename_not_null, restore_comments};
+use super::constraints::{keep_not_null_name, rename_not_null, restore_comments, save_comments};
 use super::indexes::{copy_index_settings, take_over_name};
 use super::locks::lock_all;
 use super::references::{drop_reference, rename_twin};
@@ -47,7 +47,7 @@ fn final_transaction(plan: &Plan, lanes: &Lanes) -> Result<Step, Error> {
 
     // The swap has dropped the original foreign keys, but the app may have added one again.
     let originals = plan.references.iter().filter(|reference| plan.has_old_ids(reference.table));
-    sql.extend(keep_comments(plan));
+    sql.extend(save_comments(plan));
     sql.extend(originals.map(|reference| drop_reference(plan, reference, Side::Old)));
     sql.extend(plan.tables_with_old_ids().rev().flat_map(|table| drop_old_ids(plan, table)));
     sql.extend(restore_comments(plan, Side::Old));
@@ -58,10 +58,11 @@ fn final_transaction(plan: &Plan, lanes: &Lanes) -> Result<Step, Error> {
     // The step must fail if a trigger is missing, because new ids or the mapping could be stale.
     let mut needed = expected::of_new_ids(plan, [Stage::Swapped; 2]);
     needed.push(mapping::expected_triggers(plan));
-    let mut step = recreated::locked_around(plan, &needed, step);
+    let mut step = recreated::lock_and_recreate_around(plan, &needed, step);
 
-    // A client locks the lookup before the table, so the same order avoids a deadlock.
-    step.sql.splice(..0, lookup::of_mapping(plan));
+    // A client that reads the lookup view locks it before the table. Redefine the view at the very
+    // start, so that we take the locks in the same order, and cannot deadlock.
+    step.sql.splice(..0, lookup::point_at_mapping(plan));
     Ok(step)
 }
 
@@ -107,12 +108,16 @@ pub(super) fn restore_triggers(plan: &Plan, lanes: &Lanes) -> Result<Step, Error
     let mut sql = lock_all(plan);
     sql.extend(triggers::functions(plan, lanes, Stage::Swapped)?);
 
-    // The triggers refuse a reference to a row that lacks an old id.
+    // A row that was inserted while the triggers were missing may lack its old id, and they would
+    // refuse references to it. An identity column has filled itself in.
     if !plan.key().column.is_identity() {
         sql.push(format!(
             "UPDATE {root} SET {old} = {} WHERE {old} IS NULL",
             old_ids::expression(plan)
         ));
+
+        // The UPDATE may have queued deferred triggers. Run them now, because the server refuses to
+        // alter a table that has pending trigger events.
         sql.push("SET CONSTRAINTS ALL IMMEDIATE".into());
     }
 

@@ -34,7 +34,7 @@ impl Reader for Postgres {
     /// Trigger arguments and parameter types are added to the text, because they can also name
     /// tables and columns. Transition tables are added as common table expressions.
     fn programs(&self) -> String {
-        let is_ours = names::is_ours();
+        let is_ours = names::is_migration_trigger();
         let triggers = format!(
             "SELECT 'trigger ' || g.tgname || ' on table ' || g.tgrelid::regclass::text AS what, \
              array_to_string(ARRAY(SELECT format('%I AS (SELECT * FROM %I);', it, c.relname) \
@@ -76,7 +76,7 @@ impl Reader for Postgres {
     }
 
     fn unready_triggers(&self, plan: &Plan) -> Vec<String> {
-        recreated::of(plan).into_iter().filter_map(|object| object.warning).collect()
+        recreated::objects_in(plan).into_iter().filter_map(|object| object.warning).collect()
     }
 
     /// Lists the policies, views and rules that use a new column.
@@ -109,7 +109,7 @@ impl Reader for Postgres {
                  FROM pg_constraint k JOIN pg_depend d ON d.refclassid = 'pg_constraint'::regclass AND d.refobjid = k.oid \
                  WHERE k.contype = 'p' AND k.conrelid IN {tree} AND d.deptype NOT IN ('i', 'P', 'S') AND EXISTS ({is_on_side})",
                 tree = tree_of(plan, primary.table),
-                is_on_side = steps::primary_has(plan, primary, side)
+                is_on_side = steps::primary_is_on(plan, primary, side)
             )
         });
         let each: Vec<_> = each.collect();
@@ -140,24 +140,26 @@ fn query(plan: &Plan) -> String {
     let each = plan.carriers.iter().flat_map(|carrier| {
         let tree = tree_of(plan, carrier.table);
         let column = Postgres.literal(&carrier.column.name);
-        let twinned = checks::of(plan, carrier.table).into_iter().map(|check| check.name);
-        let twinned: Vec<_> = twinned.map(|name| Postgres.literal(&name)).collect();
-        let twinned = twinned.join(", ");
+        let checks_with_twin =
+            checks::recorded_twins(plan, carrier.table).into_iter().map(|check| check.name);
+        let checks_with_twin: Vec<_> =
+            checks_with_twin.map(|name| Postgres.literal(&name)).collect();
+        let checks_with_twin = checks_with_twin.join(", ");
 
         [
-            of_column(&tree, &column, &twinned),
-            of_owned_sequences(&tree, &column),
+            users_of_column(&tree, &column, &checks_with_twin),
+            users_of_owned_sequences(&tree, &column),
             special_primary_keys(&tree, &column),
             subscriptions(&tree),
-            of_partitions(&tree, &column),
+            partition_only_objects(&tree, &column),
         ]
     });
     each.collect::<Vec<_>>().join(" UNION ALL ")
 }
 
 /// The part of `query` for the objects that use the column itself. `tree` lists a table with its
-/// partitions, `column` is a literal, and `twinned` lists the checks that have a twin.
-fn of_column(tree: &str, column: &str, twinned: &str) -> String {
+/// partitions, `column` is a literal, and `checks_with_twin` lists the checks that have a twin.
+fn users_of_column(tree: &str, column: &str, checks_with_twin: &str) -> String {
     format!(
         "SELECT CASE WHEN k.contype = 'c' OR d.classid = 'pg_statistic_ext'::regclass THEN '{LOST}' \
          ELSE '{DEPENDENTS}' END AS kind, pg_describe_object(d.classid, d.objid, d.objsubid) AS what \
@@ -168,13 +170,13 @@ fn of_column(tree: &str, column: &str, twinned: &str) -> String {
          WHERE d.refclassid = 'pg_class'::regclass AND d.refobjid IN {tree} AND a.attname = {column} \
          AND (d.classid <> 'pg_class'::regclass OR d.objsubid > 0) AND (k.oid IS NULL OR k.contype = 'c' AND k.coninhcount = 0) \
          AND w.rulename IS DISTINCT FROM '_RETURN' AND d.classid NOT IN ('pg_trigger'::regclass, 'pg_policy'::regclass) \
-         AND (k.oid IS NULL OR k.conname <> ALL (ARRAY[{twinned}]::name[])) \
+         AND (k.oid IS NULL OR k.conname <> ALL (ARRAY[{checks_with_twin}]::name[])) \
          AND (f.oid IS NULL OR f.adrelid <> d.refobjid OR f.adnum <> d.refobjsubid)"
     )
 }
 
 /// The part of `query` for the other users of a sequence that the column owns.
-fn of_owned_sequences(tree: &str, column: &str) -> String {
+fn users_of_owned_sequences(tree: &str, column: &str) -> String {
     format!(
         "SELECT '{DEPENDENTS}', pg_describe_object(d.classid, d.objid, d.objsubid) || ' (' || CASE own.deptype \
          WHEN 'a' THEN 'ALTER SEQUENCE ' || s.oid::regclass::text || ' OWNED BY NONE lets you keep it' \
@@ -213,7 +215,7 @@ fn subscriptions(tree: &str) -> String {
 
 /// Like `query`, for what only partitions have: their own indexes and foreign keys, and partition
 /// keys. `tree` lists a table with its partitions, and `column` is a literal.
-fn of_partitions(tree: &str, column: &str) -> String {
+fn partition_only_objects(tree: &str, column: &str) -> String {
     let columns = format!(
         "(SELECT attrelid, attnum FROM pg_attribute JOIN pg_class ON oid = attrelid \
          WHERE relispartition AND attrelid IN {tree} AND attname = {column})"

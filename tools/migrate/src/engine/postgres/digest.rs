@@ -4,7 +4,7 @@
 //! The originals are the indexes and constraints on the old columns. The plan stores a digest at
 //! the time of the comparison, and the step computes it again under its locks.
 
-use super::names::{block, literals, table_literal};
+use super::names::{do_block, literals, table_literal};
 use super::{Dialect, Postgres, triggers};
 use crate::engine::expected::Expected;
 use crate::engine::missing::{self, ADVANCE_AGAIN};
@@ -59,7 +59,7 @@ pub(super) fn guard(plan: &Plan, needed: &[Expected]) -> Option<String> {
         has_changed += &format!(" OR EXISTS ({})", missing::lacking(plan, needed));
     }
 
-    Some(block(&format!(
+    Some(do_block(&format!(
         "BEGIN IF ({present_digest}) <> {digest} THEN RAISE EXCEPTION \
          'the schema has just changed, so this step has done nothing: advance again'; END IF; \
          IF {has_changed} THEN RAISE EXCEPTION \

@@ -4,7 +4,7 @@
 //! it. A *finding* is a message in the plan: `Finding::care` warns, and `Finding::stop` blocks the
 //! migration.
 
-use super::late::late;
+use super::late::late_carriers;
 use super::{old_ids, settle};
 use crate::Error;
 use crate::check::{DOMAINS, LATE};
@@ -19,7 +19,7 @@ use crate::session::Session;
 /// - an old id, as a trigger would generate it;
 /// - the placeholder that a trigger writes while a referenced row does not exist yet.
 pub(super) async fn inspect(session: &mut Session, plan: &mut Plan) -> Result<(), Error> {
-    let late = late(plan);
+    let late = late_carriers(plan);
 
     // Skip the sample old id if the old key is kept. Clients then supply an old id in every row, so
     // the triggers never generate one.

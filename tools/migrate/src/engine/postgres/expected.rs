@@ -3,8 +3,8 @@
 //! The mode is either the usual one, or ENABLE ALWAYS. A *carrier* is a column that holds migrated
 //! ids: the key (`plan.carriers[0]`), or a reference to it.
 
-use super::names::trigger;
-use super::triggers::for_every_write;
+use super::names::trigger_name;
+use super::triggers::always_enabled_names;
 use super::{Dialect, Postgres, clearing, partitions, rekey};
 use crate::engine::conditions::Stage;
 use crate::engine::expected::Expected;
@@ -18,7 +18,7 @@ pub(super) fn of_new_ids(plan: &Plan, stages: [Stage; 2]) -> Vec<Expected> {
     let each = carriers.map(|(i, carrier)| {
         // The writes of a subscription fire only the triggers that are enabled ALWAYS.
         let mut usual = Vec::new();
-        let mut always = for_every_write(plan, i, stages[0]);
+        let mut always = always_enabled_names(plan, i, stages[0]);
         if !plan.has(Property::Subscribed(carrier.table)) {
             usual.append(&mut always);
         }
@@ -28,7 +28,7 @@ pub(super) fn of_new_ids(plan: &Plan, stages: [Stage; 2]) -> Vec<Expected> {
             [Stage::Swapped, _] if is_key => usual.extend(rekey::created_names(plan)),
             // The first release with views gave the key no such trigger, so it may lack one.
             [Stage::Enforced, Stage::Enforced] if !is_key && plan.has(Property::Views) => {
-                usual.extend(clearing::EVENTS.map(|event| trigger(plan, i, event)));
+                usual.extend(clearing::EVENTS.map(|event| trigger_name(plan, i, event)));
             }
             _ => {}
         }
@@ -53,6 +53,6 @@ pub(super) fn in_modes(plan: &Plan, i: usize, usual: Vec<String>, always: &[Stri
 
 /// The one trigger of each column of a widening.
 pub(super) fn of_widening(plan: &Plan) -> Vec<Expected> {
-    let each = |i| in_modes(plan, i, Vec::new(), &[trigger(plan, i, "insert")]);
+    let each = |i| in_modes(plan, i, Vec::new(), &[trigger_name(plan, i, "insert")]);
     (0..plan.carriers.len()).map(each).collect()
 }

@@ -20,7 +20,7 @@ const SEARCH_PATH: &str = "if the migration's triggers fire this trigger, it run
 /// Returns SQL that lists the enabled triggers and rules, each as a [`Fired`].
 /// In `tgtype`, the flag 1 means FOR EACH ROW, and the flag 16 means UPDATE.
 fn query(plan: &Plan) -> String {
-    let ours = names::is_ours();
+    let ours = names::is_migration_trigger();
     let each = (0..plan.tables.len()).map(|table| {
         let name = names::table_literal(plan, table);
         let tree = partitions::tree_of(plan, table);

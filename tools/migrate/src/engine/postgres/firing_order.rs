@@ -7,7 +7,7 @@
 //! again acts later than before. A DELETE can depend on that order: one cascade may remove the rows
 //! that would block another one.
 
-use super::names::{for_each, table_literal};
+use super::names::{execute_for_each, table_literal};
 use super::references::{family, name_on};
 use super::{Dialect, Postgres};
 use crate::engine::Side;
@@ -20,12 +20,12 @@ const LAST: &str = "RI_ConstraintTrigger_b_";
 
 /// Returns SQL that makes a twin act after its original. If the twin acted first and cleared a column
 /// that both foreign keys share, the original would not find the row, and would leave the old id.
-pub(super) fn act_last(plan: &Plan, reference: &Reference) -> String {
+pub(super) fn fire_twin_last(plan: &Plan, reference: &Reference) -> String {
     replace_prefix(plan, reference, USUAL, LAST)
 }
 
-/// Undoes `act_last`.
-pub(super) fn act_as_usual(plan: &Plan, reference: &Reference) -> String {
+/// Undoes `fire_twin_last`.
+pub(super) fn fire_twin_in_usual_order(plan: &Plan, reference: &Reference) -> String {
     replace_prefix(plan, reference, LAST, USUAL)
 }
 
@@ -39,7 +39,7 @@ fn replace_prefix(plan: &Plan, reference: &Reference, from: &str, to: &str) -> S
     let rename = format!(
         "format('ALTER TRIGGER %I ON %s RENAME TO %I', it.tgname, it.tgrelid, replace(it.tgname, '{from}', '{to}'))"
     );
-    for_each(&triggers, &rename)
+    execute_for_each(&triggers, &rename)
 }
 
 /// Returns statements that save the names of each foreign key's triggers until the transaction ends.
@@ -66,7 +66,7 @@ pub(super) fn restore(plan: &Plan, side: Side) -> Vec<String> {
             "SELECT tgname, tgrelid::regclass, {saved} AS saved FROM {} AND tgname <> ({saved})",
             triggers_of(plan, reference, side)
         );
-        for_each(
+        execute_for_each(
             &triggers,
             "format('ALTER TRIGGER %I ON %s RENAME TO %I', it.tgname, it.tgrelid, it.saved)",
         )

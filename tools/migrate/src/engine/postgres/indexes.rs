@@ -4,7 +4,7 @@
 //! SQL after the table name, if that is more than a list of columns.
 
 use super::locks::lock;
-use super::names::{for_each, table_literal};
+use super::names::{execute_for_each, table_literal};
 use super::{Dialect, Postgres, partition_indexes};
 use crate::engine::{Step, Work};
 use crate::schema::{Index, Plan, Property};
@@ -46,11 +46,12 @@ pub(super) fn index_exists(plan: &Plan, table: usize, name: &str) -> String {
 
 /// Creates an index. A failed attempt leaves an invalid index behind, so the step first drops any
 /// such index.
-pub(super) fn index(plan: &Plan, index: &Index) -> Vec<Step> {
+pub(super) fn create_index(plan: &Plan, index: &Index) -> Vec<Step> {
     shaped_index(plan, index, plan.shape_of_twin(index.table, &index.name))
 }
 
-/// Like `index`, with the SQL that follows the table's name, unless that is a plain list of columns.
+/// Like `create_index`, with the SQL that follows the table's name, unless that is a plain list of
+/// columns.
 pub(super) fn shaped_index(plan: &Plan, index: &Index, shape: Option<&str>) -> Vec<Step> {
     let &Index { table, ref name, ref columns, unique, .. } = index;
     let quoted = Postgres.quote(name);
@@ -78,6 +79,8 @@ pub(super) fn shaped_index(plan: &Plan, index: &Index, shape: Option<&str>) -> V
 
     let make = format!("CREATE {kind}INDEX CONCURRENTLY {quoted} ON {on} {shape}");
     let mut step = Step::online(title, vec![make]).on([table]).doing(Work::Index).unless(done);
+
+    // Before each attempt, drop the invalid index that an interrupted one may have left.
     step.ruin = Some((exists_and("AND NOT i.indisvalid"), drop_concurrently(plan, index)));
     vec![step]
 }
@@ -86,14 +89,14 @@ pub(super) fn drop_index(plan: &Plan, index: &Index) -> Step {
     drop_if(plan, index, &exists_as_planned(plan, index, ""))
 }
 
-/// Drops an index if the query `ours` yields a row.
-pub(super) fn drop_if(plan: &Plan, index: &Index, ours: &str) -> Step {
+/// Drops an index if the query `exists_query` yields a row.
+pub(super) fn drop_if(plan: &Plan, index: &Index, exists_query: &str) -> Step {
     let &Index { table, ref name, .. } = index;
     if plan.is_partitioned(table) {
-        return partition_indexes::drop(plan, table, name, ours);
+        return partition_indexes::drop(plan, table, name, exists_query);
     }
     let sql = vec![drop_concurrently(plan, index)];
-    Step::online(format!("drop index {name}"), sql).on([table]).only_if(ours)
+    Step::online(format!("drop index {name}"), sql).on([table]).only_if(exists_query)
 }
 
 fn drop_concurrently(plan: &Plan, index: &Index) -> String {
@@ -133,7 +136,7 @@ pub(super) fn copy_index_settings(plan: &Plan, original: &Index, twin: &str) -> 
          format('COMMENT ON INDEX %s IS %L', h.oid::regclass, said))) AS v (applies, sql) \
          WHERE indexrelid = to_regclass({from}) AND h.oid = to_regclass({to}) AND applies"
     );
-    for_each(&query, "it.sql")
+    execute_for_each(&query, "it.sql")
 }
 
 /// Returns the step that gathers statistics, without which the planner may avoid the new indexes.

@@ -4,7 +4,7 @@
 //! migration. The sequence belongs to no column: tools set such a sequence to the greatest key, but
 //! this one counts positions (an id's tick and sequence number, as one integer).
 
-use super::names::{block, literals, positions};
+use super::names::{do_block, literals, positions};
 use super::template::fill;
 use super::{Dialect, Postgres, next};
 use crate::Error;
@@ -39,7 +39,7 @@ pub(super) fn statements(plan: &Plan, lanes: &Lanes) -> Result<Vec<String>, Erro
             ("create_function", &next::create_next(plan, lanes, &function, &sequence)?),
         ],
     );
-    Ok(vec![block(&code)])
+    Ok(vec![do_block(&code)])
 }
 
 /// The qualified names of the default's function and of its sequence.
@@ -58,7 +58,7 @@ pub(super) fn zeros(plan: &Plan) -> impl Iterator<Item = String> {
         let table = Postgres.table(plan, carrier.table);
         let new = Postgres.quote(&carrier.new);
         let [on, _, column] = literals(plan, carrier);
-        block(&format!(
+        do_block(&format!(
             "BEGIN IF NOT (SELECT atthasdef FROM pg_attribute WHERE attrelid = {on}::regclass AND attname = {column}) \
              THEN ALTER TABLE {table} ALTER COLUMN {new} SET DEFAULT 0; END IF; END"
         ))

@@ -12,7 +12,7 @@ use crate::schema::{Carrier, Finding, Plan, Reference};
 /// A late column may hold the id of a row that will only be inserted later in the transaction. This
 /// is possible if the column's foreign key is deferrable, or if that foreign key points to another
 /// late column. A declared reference has no foreign key, so it is late too.
-pub(super) fn late(plan: &Plan) -> Vec<bool> {
+pub(super) fn late_carriers(plan: &Plan) -> Vec<bool> {
     let mut late = vec![false; plan.carriers.len()];
     // A column that refers to a late column is late too, so repeat until the result is stable.
     // Every round that changes anything marks at least one column, so one round per column is
@@ -34,9 +34,9 @@ fn references_of<'a>(
     carrier: &'a Carrier,
 ) -> impl Iterator<Item = (&'a Reference, Option<usize>)> {
     plan.references_through(carrier).filter_map(move |reference| {
-        let place = reference.columns.iter().position(|name| *name == carrier.column.name)?;
+        let position = reference.columns.iter().position(|name| *name == carrier.column.name)?;
         let is_target = |to: &Carrier| {
-            to.table == reference.to && to.column.name == reference.to_columns[place]
+            to.table == reference.to && to.column.name == reference.to_columns[position]
         };
         Some((reference, plan.carriers.iter().position(is_target)))
     })
@@ -46,8 +46,8 @@ fn references_of<'a>(
 ///
 /// - Foreign keys that an app can defer with `SET CONSTRAINTS name DEFERRED`. That statement would
 ///   miss the copy of the foreign key on the new ids, which has a different name.
-/// - Foreign keys that are checked immediately, but point to a [`late`] column. That column might
-///   get its new id only at commit, which is too late for the check.
+/// - Foreign keys that are checked immediately, but point to a [late](late_carriers) column. That
+///   column might get its new id only at commit, which is too late for the check.
 pub(super) fn findings(plan: &Plan) -> Vec<Finding> {
     let mut findings = Vec::new();
     for reference in plan.references.iter().filter(|key| key.is_deferrable() && !key.is_deferred())
@@ -59,7 +59,7 @@ pub(super) fn findings(plan: &Plan) -> Vec<Finding> {
         )));
     }
 
-    let late = late(plan);
+    let late = late_carriers(plan);
     for carrier in plan.carriers.iter().skip(1) {
         for (reference, to) in references_of(plan, carrier) {
             let Some(to) = to else { continue };

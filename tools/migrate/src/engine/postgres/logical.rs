@@ -7,7 +7,7 @@
 
 use serde::Deserialize;
 
-use super::names::for_each;
+use super::names::execute_for_each;
 use super::partition_indexes::full_name;
 use super::partitions::{tree, tree_of};
 use super::{Dialect, Postgres};
@@ -103,10 +103,10 @@ pub(super) async fn inspect(session: &mut Session, plan: &mut Plan) -> Result<()
     Ok(())
 }
 
-/// Says how a subscriber follows the last phase, or the rename if `phase` is the last one.
-///
-/// A subscriber matches columns by name. If it kept its old columns, it would take the renamed new ids
-/// for old ones, find no row, and skip updates and deletes.
+/// Says what a subscriber must do before the next change of columns. In the phase `contracted`,
+/// that change is the rename. In any earlier `phase`, it is the drop of the old columns. A
+/// subscriber matches columns by name: if it kept its old columns, it would take the renamed new
+/// ids for old ones, find no row, and skip updates and deletes.
 pub(super) fn subscriber_steps(plan: &Plan, phase: Phase) -> Option<String> {
     let is_published = |table: usize| plan.has(Property::Published(table));
     if plan.keep_key || !(0..plan.tables.len()).any(is_published) {
@@ -164,13 +164,15 @@ fn set_identity(plan: &Plan, table: usize, condition: &str, index: Option<&str>)
         ),
     };
     let set = format!("format('ALTER TABLE %s REPLICA IDENTITY %s', it.oid, {to})");
-    Some(for_each(&tables, &set))
+    Some(execute_for_each(&tables, &set))
 }
 
 /// Returns SQL that keeps the replica identity on the old ids when the primary key moves to the new
 /// ids. If the identity was the primary key, the SQL sets it to the unique index that remains on
 /// the old ids.
 pub(super) fn keep_identity(plan: &Plan, primary: &Index) -> Option<String> {
+    // The old primary key has just been dropped. It was the identity if that is DEFAULT (`d`), or
+    // is an index (`i`) that no longer exists.
     let was_key = "c.relreplident IN ('d', 'i') AND i.indexrelid IS NULL";
     set_identity(plan, primary.table, was_key, Some(&plan.kept_name(&primary.name)))
 }
@@ -190,6 +192,9 @@ pub(super) fn move_identity(plan: &Plan, index: &Index) -> Option<String> {
     }
 
     let twin = plan.twin_name(&index.name);
+
+    // For a primary key, `keep_identity` has moved the identity to the index that was kept on the
+    // old ids. It now returns to the primary key, which is on the new ids.
     let (from, to) = match index.primary {
         true => (plan.kept_name(&index.name), key_as_identity(plan, index)),
         false => (index.name.clone(), Some(twin.as_str())),

@@ -7,7 +7,7 @@
 //! ends the command, and the next command compares all pairs again.
 
 use super::locks::lock;
-use super::names::{changed, create_function, for_each, own, trigger};
+use super::names::{changed, create_function, execute_for_each, object_name, trigger_name};
 use super::steps::is_contracted;
 use super::{Dialect, Postgres, expected, partitions};
 use crate::engine::expected::Expected;
@@ -17,12 +17,12 @@ use crate::schema::{Plan, Property};
 /// The name suffixes of the trigger for inserts and deletions, and of the trigger for updates.
 const EVENTS: [&str; 2] = ["log", "log_update"];
 
-fn log(plan: &Plan) -> String {
-    own(plan, "_changed")
+fn log_table(plan: &Plan) -> String {
+    object_name(plan, "_changed")
 }
 
 fn function(plan: &Plan) -> String {
-    own(plan, "_log")
+    object_name(plan, "_log")
 }
 
 fn exists(table: &str) -> String {
@@ -46,7 +46,8 @@ pub(super) fn prepare(plan: &Plan) -> Vec<Step> {
     ];
     let update = Step::online(title, update).on([0]);
 
-    // No index keeps the ids of a partitioned table unique.
+    // A partitioned table's unique indexes must include its partition key, so the same old id may
+    // occur in two rows.
     let key = if plan.is_partitioned(0) { "old_id, new_id" } else { "old_id" };
     let create = vec![
         format!("CREATE TABLE {table} AS {select}"),
@@ -63,7 +64,7 @@ pub(super) fn prepare(plan: &Plan) -> Vec<Step> {
 
 fn start_log(plan: &Plan) -> Step {
     let root = Postgres.table(plan, 0);
-    let log = log(plan);
+    let log = log_table(plan);
     let function = function(plan);
     let key = plan.key();
     let old = Postgres.quote(&key.column.name);
@@ -71,6 +72,8 @@ fn start_log(plan: &Plan) -> Step {
     let mut sql = lock(plan, &[0]);
     sql.extend(end_log(plan));
     sql.push(format!("CREATE UNLOGGED TABLE {log} (old_id {})", key.column.stored_type()));
+
+    // OLD is NULL in an INSERT, and NEW in a DELETE. A NULL in the log matches no pair.
     let body = format!("    INSERT INTO {log} VALUES (OLD.{old}), (NEW.{old});\n");
     sql.push(create_function(&function, "", &body));
 
@@ -79,7 +82,7 @@ fn start_log(plan: &Plan) -> Step {
     for (event, writes, when) in
         [(on_insert_or_delete, "INSERT OR DELETE", ""), (on_update, "UPDATE", &if_ids_change)]
     {
-        let name = Postgres.quote(&trigger(plan, 0, event));
+        let name = Postgres.quote(&trigger_name(plan, 0, event));
         sql.push(format!(
             "CREATE TRIGGER {name} AFTER {writes} ON {root} FOR EACH ROW{when} EXECUTE FUNCTION {function}()"
         ));
@@ -91,14 +94,14 @@ fn start_log(plan: &Plan) -> Step {
 
 /// The triggers that fill the log, from [`prepare`] on.
 pub(super) fn expected_triggers(plan: &Plan) -> Expected {
-    expected::in_modes(plan, 0, Vec::new(), &EVENTS.map(|event| trigger(plan, 0, event)))
+    expected::in_modes(plan, 0, Vec::new(), &EVENTS.map(|event| trigger_name(plan, 0, event)))
 }
 
 /// The statements that drop the log, its function, and with that its triggers.
 fn end_log(plan: &Plan) -> [String; 2] {
     [
         format!("DROP FUNCTION IF EXISTS {}() CASCADE", function(plan)),
-        format!("DROP TABLE IF EXISTS {}", log(plan)),
+        format!("DROP TABLE IF EXISTS {}", log_table(plan)),
     ]
 }
 
@@ -106,17 +109,19 @@ fn end_log(plan: &Plan) -> [String; 2] {
 /// of the migrated table.
 pub(super) fn complete(plan: &Plan) -> Vec<String> {
     let table = mapping::table(plan);
-    let log = log(plan);
+    let log = log_table(plan);
     let old = Postgres.quote(&plan.key().column.name);
     let mut sql = Vec::new();
 
     // No trigger has seen the rows of a partition that was attached during the copy.
-    if let Some(known) = plan.text_of(Property::Partitioned(0)) {
+    if let Some(earlier_partitions) = plan.text_of(Property::Partitioned(0)) {
         let leaves = partitions::leaves(plan, 0);
-        let known = Postgres.literal(known);
+        let earlier_partitions = Postgres.literal(earlier_partitions);
         let insert = Postgres.literal(&format!("INSERT INTO {log} SELECT {old} FROM "));
-        sql.push(for_each(
-            &format!("SELECT leaf FROM {leaves} WHERE leaf::oid <> ALL ({known}::oid[])"),
+        sql.push(execute_for_each(
+            &format!(
+                "SELECT leaf FROM {leaves} WHERE leaf::oid <> ALL ({earlier_partitions}::oid[])"
+            ),
             &format!("{insert} || it.leaf::text"),
         ));
     }
@@ -126,7 +131,7 @@ pub(super) fn complete(plan: &Plan) -> Vec<String> {
     sql.push(format!("DELETE FROM {table} WHERE old_id {is_logged}"));
     sql.push(format!("INSERT INTO {table} {} AND {old} {is_logged}", mapping::select(plan)));
 
-    sql.push(grant(plan));
+    sql.push(grant_to_readers(plan));
     sql.extend(end_log(plan));
     sql
 }
@@ -135,7 +140,7 @@ pub(super) fn complete(plan: &Plan) -> Vec<String> {
 ///
 /// Different roles may have run the phases. So the owners of the lookup and of the migration's state
 /// count as readers, although they need no grant on their own objects.
-fn grant(plan: &Plan) -> String {
+fn grant_to_readers(plan: &Plan) -> String {
     let view = Postgres.literal(&lookup::view(plan));
     let state = Postgres.literal(&Postgres.own_name("state"));
     let readers = format!(
@@ -150,7 +155,7 @@ fn grant(plan: &Plan) -> String {
     ));
     let role =
         "CASE it.grantee WHEN 0 THEN 'PUBLIC' ELSE quote_ident(pg_get_userbyid(it.grantee)) END";
-    for_each(&readers, &format!("{grant} || {role}"))
+    execute_for_each(&readers, &format!("{grant} || {role}"))
 }
 
 /// Returns the step that drops what [`prepare`] has left, if the last phase did not follow.
@@ -159,5 +164,5 @@ pub(super) fn discard(plan: &Plan) -> Step {
     sql.extend(end_log(plan));
     sql.push(format!("DROP TABLE IF EXISTS {}", mapping::table(plan)));
     let step = Step::exclusive(mapping::DISCARDING, sql).on([0]);
-    step.only_if(&format!("SELECT WHERE {}", exists(&log(plan))))
+    step.only_if(&format!("SELECT WHERE {}", exists(&log_table(plan))))
 }

@@ -88,7 +88,7 @@ struct Scope {
     /// The items of its FROM clause.
     relations: Vec<Columns>,
     /// The queries of its WITH clause.
-    named: HashMap<String, Columns>,
+    ctes: HashMap<String, Columns>,
 }
 
 /// Follows the ids through the stored trees of views, checks and conditions.
@@ -154,7 +154,7 @@ impl Meaning {
     /// views that it reads first.
     pub(super) fn fault_of_view(&mut self, view: usize, tree: &str) -> Option<&'static str> {
         for query in Node::parse(tree).items() {
-            let columns = self.query(query);
+            let columns = self.read_query(query);
             self.relations.insert(view, columns);
         }
         self.fault.take()
@@ -170,29 +170,29 @@ impl Meaning {
     }
 
     /// Records a fault. Returns a value with which the walk can go on.
-    fn refuse(&mut self, fault: &'static str) -> Value {
+    fn record_fault(&mut self, fault: &'static str) -> Value {
         self.fault.get_or_insert(fault);
         Value::Packed
     }
 
     /// Reads a query, and returns what its columns yield.
-    fn query(&mut self, query: &Node<'_>) -> Columns {
+    fn read_query(&mut self, query: &Node<'_>) -> Columns {
         let depth = self.scopes.len();
         self.scopes.push(Scope::default());
 
         // Read WITH and FROM first, because the rest refers to them.
-        for named in query.field("cteList").items() {
-            self.named_query(named, depth);
+        for cte in query.field("cteList").items() {
+            self.read_cte(cte, depth);
         }
         for entry in query.field("rtable").items() {
-            let columns = self.relation(entry);
+            let columns = self.read_from_item(entry);
             self.scopes[depth].relations.push(columns);
         }
 
         let targets = query.field("targetList");
-        let mut columns = self.list(targets);
+        let mut columns = self.read_list(targets);
         if !query.field("setOperations").is_none() {
-            columns = self.union(query.field("setOperations"), depth);
+            columns = self.read_set_operation(query.field("setOperations"), depth);
         }
 
         self.check_orders(query, &columns, depth);
@@ -215,25 +215,27 @@ impl Meaning {
         if !is_limited && query.field("hasDistinctOn").text == "true" {
             // The leading expressions only form the groups. The others choose a row of each.
             let choosing = sorted.skip(query.field("distinctClause").items().count());
-            self.order(choosing, targets, columns);
+            self.refuse_sorting_by_ids(choosing, targets, columns);
         } else if is_limited || is_subquery {
-            self.order(sorted, targets, columns);
+            self.refuse_sorting_by_ids(sorted, targets, columns);
         }
 
         for window in query.field("windowClause").items() {
-            self.order(window.field("orderClause").items(), targets, columns);
+            self.refuse_sorting_by_ids(window.field("orderClause").items(), targets, columns);
         }
     }
 
     /// Reads a query of a WITH clause. A recursive one is read until its columns no longer change.
-    fn named_query(&mut self, named: &Node<'_>, depth: usize) {
-        let count = named.field("ctecolnames").items().count();
+    fn read_cte(&mut self, cte: &Node<'_>, depth: usize) {
+        let count = cte.field("ctecolnames").items().count();
+
+        // A recursive query reads its own columns. Start them as NULL, which merges with anything.
         let mut columns: Columns = (1..=count).map(|number| (number, Value::Null)).collect();
         loop {
-            let name = named.field("ctename").text.to_owned();
-            self.scopes[depth].named.insert(name, columns.clone());
-            let found = self.query(named.field("ctequery"));
-            let next = self.either_columns(&columns, &found);
+            let name = cte.field("ctename").text.to_owned();
+            self.scopes[depth].ctes.insert(name, columns.clone());
+            let found = self.read_query(cte.field("ctequery"));
+            let next = self.merge_columns(&columns, &found);
             if next == columns {
                 break;
             }
@@ -241,45 +243,48 @@ impl Meaning {
         }
 
         // SEARCH DEPTH FIRST and SEARCH BREADTH FIRST sort the rows.
-        let is_searched = !named.field("search_clause").is_none();
+        let is_searched = !cte.field("search_clause").is_none();
         if is_searched && columns.values().any(|value| value.has_ids()) {
-            self.refuse(ORDERS);
+            self.record_fault(ORDERS);
         }
     }
 
     /// Reads an item of FROM.
-    fn relation(&mut self, entry: &Node<'_>) -> Columns {
+    fn read_from_item(&mut self, entry: &Node<'_>) -> Columns {
         for part in entry.except(&["subquery", "joinaliasvars", "groupexprs"]) {
             self.expect_no_ids(part);
         }
 
         match entry.number("rtekind") {
             Some(RTE_RELATION) => self.columns_of(entry.number("relid")),
-            Some(RTE_SUBQUERY) => self.query(entry.field("subquery")),
-            Some(RTE_JOIN) => self.list(entry.field("joinaliasvars")),
+            Some(RTE_SUBQUERY) => self.read_query(entry.field("subquery")),
+            Some(RTE_JOIN) => self.read_list(entry.field("joinaliasvars")),
             Some(RTE_CTE) => {
+                // `ctelevelsup` counts the queries outwards from the current one, which is last.
                 let scope = self.scopes.iter().rev().nth(entry.number("ctelevelsup").unwrap_or(0));
                 let found =
-                    scope.and_then(|scope| scope.named.get(entry.field("ctename").text)).cloned();
+                    scope.and_then(|scope| scope.ctes.get(entry.field("ctename").text)).cloned();
                 // A query that cannot be found might yield anything, so it is a fault.
-                found.unwrap_or_else(|| [(0, self.refuse(COMPUTES))].into())
+                found.unwrap_or_else(|| [(0, self.record_fault(COMPUTES))].into())
             }
             // Since PostgreSQL 18, the expressions of GROUP BY form a relation.
-            _ => self.list(entry.field("groupexprs")),
+            _ => self.read_list(entry.field("groupexprs")),
         }
     }
 
     /// Reads UNION, INTERSECT or EXCEPT.
-    fn union(&mut self, node: &Node<'_>, depth: usize) -> Columns {
+    fn read_set_operation(&mut self, node: &Node<'_>, depth: usize) -> Columns {
+        // A leaf names an item of FROM, counted from 1. Any other node has two operands.
         if let Some(number) = node.number("rtindex") {
             return self.scopes[depth].relations.get(number - 1).cloned().unwrap_or_default();
         }
-        let [left, right] = ["larg", "rarg"].map(|side| self.union(node.field(side), depth));
-        self.either_columns(&left, &right)
+        let [left, right] =
+            ["larg", "rarg"].map(|side| self.read_set_operation(node.field(side), depth));
+        self.merge_columns(&left, &right)
     }
 
     /// Reads an ORDER BY that affects which rows or values a query yields.
-    fn order<'a>(
+    fn refuse_sorting_by_ids<'a>(
         &mut self,
         clauses: impl Iterator<Item = &'a Node<'a>>,
         targets: &Node<'_>,
@@ -291,73 +296,82 @@ impl Meaning {
             };
             let Some(at) = targets.items().position(is_sort_key) else { continue };
             if columns.get(&(at + 1)).is_some_and(|value| value.has_ids()) {
-                self.refuse(ORDERS);
+                self.record_fault(ORDERS);
             }
         }
     }
 
     /// Reads a list of expressions as the columns of a relation.
-    fn list(&mut self, list: &Node<'_>) -> Columns {
-        (1..).zip(list.items().map(|item| self.value(item))).collect()
+    fn read_list(&mut self, list: &Node<'_>) -> Columns {
+        (1..).zip(list.items().map(|item| self.read_expression(item))).collect()
     }
 
     /// Reads a part that must not yield an id.
     fn expect_no_ids(&mut self, node: &Node<'_>) -> Value {
-        if self.value(node).has_ids() { self.refuse(COMPUTES) } else { Value::Plain }
-    }
-
-    /// The value of an expression that yields one of two values.
-    fn either(&mut self, one: Value, other: Value) -> Value {
-        match (one, other) {
-            (Value::Null, value) | (value, Value::Null) => value,
-            _ if one == other => one,
-            _ => self.refuse(MIXES),
+        if self.read_expression(node).has_ids() {
+            self.record_fault(COMPUTES)
+        } else {
+            Value::Plain
         }
     }
 
-    /// Applies `either` to each pair of columns.
-    fn either_columns(&mut self, one: &Columns, other: &Columns) -> Columns {
-        let of = |number| other.get(number).copied().unwrap_or(Value::Plain);
-        one.iter().map(|(number, value)| (*number, self.either(*value, of(number)))).collect()
+    /// The value of an expression that yields one of two values.
+    fn merge(&mut self, one: Value, other: Value) -> Value {
+        match (one, other) {
+            (Value::Null, value) | (value, Value::Null) => value,
+            _ if one == other => one,
+            _ => self.record_fault(MIXES),
+        }
+    }
+
+    /// Applies `merge` to each pair of columns.
+    fn merge_columns(&mut self, one: &Columns, other: &Columns) -> Columns {
+        let other_value = |number| other.get(number).copied().unwrap_or(Value::Plain);
+        one.iter()
+            .map(|(number, value)| (*number, self.merge(*value, other_value(number))))
+            .collect()
     }
 
     /// Reads an expression, and returns what it yields.
-    fn value(&mut self, node: &Node<'_>) -> Value {
+    fn read_expression(&mut self, node: &Node<'_>) -> Value {
         match node.text {
-            "VAR" => self.variable(node),
+            "VAR" => self.read_variable(node),
             "CONST" if node.field("constisnull").text == "true" => Value::Null,
             "PARAM" => {
                 let found = node.number("paramid").and_then(|number| self.compared.get(&number));
                 found.copied().unwrap_or(Value::Plain)
             }
-            "TARGETENTRY" => self.value(node.field("expr")),
+            "TARGETENTRY" => self.read_expression(node.field("expr")),
             "NULLTEST" => {
-                self.value(node.field("arg"));
+                // Any value may be tested for NULL. Read the operand only for the faults inside it.
+                self.read_expression(node.field("arg"));
                 Value::Plain
             }
             // Older versions leave out the suffix.
             "COALESCEEXPR" | "COALESCE" => {
-                let values = self.list(node.field("args")).into_values();
-                values.fold(Value::Null, |all, value| self.either(all, value))
+                let values = self.read_list(node.field("args")).into_values();
+                values.fold(Value::Null, |all, value| self.merge(all, value))
             }
             "CASEEXPR" | "CASE" => {
                 self.expect_no_ids(node.field("arg"));
-                let mut all = self.value(node.field("defresult"));
+                let mut all = self.read_expression(node.field("defresult"));
                 for branch in node.field("args").items() {
                     self.expect_no_ids(branch.field("expr"));
-                    let result = self.value(branch.field("result"));
-                    all = self.either(all, result);
+                    let result = self.read_expression(branch.field("result"));
+                    all = self.merge(all, result);
                 }
                 all
             }
-            "SUBLINK" => self.subquery(node),
-            "OPEXPR" | "DISTINCTEXPR" => self.call(node, "opno"),
-            "FUNCEXPR" => self.call(node, "funcid"),
-            "AGGREF" => self.call(node, "aggfnoid"),
-            "WINDOWFUNC" => self.call(node, "winfnoid"),
+            "SUBLINK" => self.read_subquery(node),
+            "OPEXPR" | "DISTINCTEXPR" => self.read_call(node, "opno"),
+            "FUNCEXPR" => self.read_call(node, "funcid"),
+            "AGGREF" => self.read_call(node, "aggfnoid"),
+            "WINDOWFUNC" => self.read_call(node, "winfnoid"),
             // No id may reach any other kind of node.
             _ => {
                 let values: Vec<_> = node.items().map(|part| self.expect_no_ids(part)).collect();
+
+                // `expect_no_ids` returns `Packed` only after it has recorded a fault.
                 if values.contains(&Value::Packed) { Value::Packed } else { Value::Plain }
             }
         }
@@ -365,13 +379,14 @@ impl Meaning {
 
     /// The columns of the item of FROM that a variable refers to.
     fn relation_of(&self, variable: &Node<'_>) -> Option<&Columns> {
+        // `varlevelsup` counts the queries outwards from the current one. `varno` counts from 1.
         let scope = self.scopes.iter().rev().nth(variable.number("varlevelsup")?)?;
         scope.relations.get(variable.number("varno")?.checked_sub(1)?)
     }
 
     /// Reads a reference to a column.
-    fn variable(&mut self, node: &Node<'_>) -> Value {
-        let Some(columns) = self.relation_of(node) else { return self.refuse(COMPUTES) };
+    fn read_variable(&mut self, node: &Node<'_>) -> Value {
+        let Some(columns) = self.relation_of(node) else { return self.record_fault(COMPUTES) };
 
         match node.number("varattno") {
             // The number 0 stands for the whole row.
@@ -382,8 +397,8 @@ impl Meaning {
         }
     }
 
-    fn subquery(&mut self, node: &Node<'_>) -> Value {
-        let columns = self.query(node.field("subselect"));
+    fn read_subquery(&mut self, node: &Node<'_>) -> Value {
+        let columns = self.read_query(node.field("subselect"));
         let first = columns.get(&1).copied().unwrap_or(Value::Plain);
 
         // In the comparison of IN or ANY, PARAM nodes stand for the subquery's columns.
@@ -399,10 +414,10 @@ impl Meaning {
         }
     }
 
-    /// Reads the call of an operator or a function, whose object id is in the field `called`.
-    fn call(&mut self, node: &Node<'_>, called: &str) -> Value {
-        let arguments = self.list(node.field("args"));
-        self.order(node.field("aggorder").items(), node.field("args"), &arguments);
+    /// Reads the call of an operator or a function, whose object id is in the field `oid_field`.
+    fn read_call(&mut self, node: &Node<'_>, oid_field: &str) -> Value {
+        let arguments = self.read_list(node.field("args"));
+        self.refuse_sorting_by_ids(node.field("aggorder").items(), node.field("args"), &arguments);
         for part in node.except(&["args"]) {
             self.expect_no_ids(part);
         }
@@ -411,12 +426,12 @@ impl Meaning {
             return Value::Plain;
         }
         let are_ids = arguments.values().all(|value| matches!(value, Value::Id | Value::Null));
-        match node.number(called).and_then(|oid| self.harmless.get(&oid)) {
+        match node.number(oid_field).and_then(|oid| self.harmless.get(&oid)) {
             Some(Effect::Compares) if are_ids => Value::Plain,
-            Some(Effect::Compares) => self.refuse(COMPARES),
+            Some(Effect::Compares) => self.record_fault(COMPARES),
             Some(Effect::Counts) => Value::Plain,
             Some(Effect::Packs) => Value::Packed,
-            None => self.refuse(COMPUTES),
+            None => self.record_fault(COMPUTES),
         }
     }
 }

@@ -156,11 +156,11 @@ impl Dialect for Postgres {
     }
 
     fn takes_no_bigint(&self, function: &str, arguments: usize) -> bool {
-        const USUAL: &str = "chr hashint4 left lpad make_date make_interval repeat right rpad \
+        const INTEGER_FUNCTIONS: &str = "chr hashint4 left lpad make_date make_interval repeat right rpad \
             split_part substr substring";
         // An advisory lock takes one `bigint`, or two `integer`s.
         let is_lock = function.starts_with("pg_") && function.contains("_advisory_");
-        USUAL.split(' ').any(|name| name == function) || (is_lock && arguments == 2)
+        INTEGER_FUNCTIONS.split(' ').any(|name| name == function) || (is_lock && arguments == 2)
     }
 
     fn own_name(&self, name: &str) -> String {
@@ -190,8 +190,9 @@ impl Dialect for Postgres {
         spelling::normalized(printed)
     }
 
-    /// The server records no dependency on the text of a function. The planner puts that text into
-    /// the caller's query, so a lookup uses the index.
+    /// A view on the id columns would keep them from being dropped, but the server records no
+    /// dependency for the text of a function. The planner inlines that text, so a lookup still uses
+    /// the index.
     fn pairs_function(&self, plan: &Plan, name: &str, query: &str) -> Option<String> {
         Some(format!(
             "CREATE OR REPLACE FUNCTION {name}() RETURNS TABLE (old_id {old_type}, new_id {new_type}) LANGUAGE sql STABLE AS {body}",
@@ -244,7 +245,7 @@ impl Dialect for Postgres {
     /// Selects the rows by `ctid`, their physical location. A concurrent update can move a row, so
     /// that this statement misses it. The row then stays unfilled, and the next attempt finds it.
     fn sweep(&self, _: &Plan, link: &Link<'_>, rows: i64) -> String {
-        self.follow(link, &format!("c.ctid = ANY (ARRAY ({}))", link.open_rows("ctid", rows)))
+        self.follow(link, &format!("c.ctid = ANY (ARRAY ({}))", link.fillable_rows("ctid", rows)))
     }
 
     fn trigger_tick(&self, plan: &Plan, lanes: &Lanes) -> String {
@@ -256,6 +257,7 @@ impl Dialect for Postgres {
         format!("SET lock_timeout = {millis}")
     }
 
+    /// Lists the sessions that hold a lock on a relation whose name occurs in `statements`.
     fn lock_holders(&self, statements: &str) -> Option<String> {
         Some(format!(
             "SELECT 'pid ' || a.pid || ' (' || coalesce(a.state, 'unknown') || ' since ' || a.xact_start || ')' \

@@ -17,7 +17,7 @@ pub(super) const LAST: &str = "zz_idgen_";
 pub(super) const FIRST: &str = "00_idgen_";
 
 /// Returns an SQL condition that is true if the trigger with the alias `g` belongs to a migration.
-pub(super) fn is_ours() -> String {
+pub(super) fn is_migration_trigger() -> String {
     let ours = [LAST, FIRST].map(|prefix| {
         let length = prefix.len();
         format!("left(g.tgname, {length}) = '{prefix}'")
@@ -27,7 +27,7 @@ pub(super) fn is_ours() -> String {
 
 /// The name of the trigger that handles `event` for a column of ids. It contains the migration's
 /// name, so it differs from the trigger names of all other migrations.
-pub(super) fn trigger(plan: &Plan, carrier: usize, event: &str) -> String {
+pub(super) fn trigger_name(plan: &Plan, carrier: usize, event: &str) -> String {
     suffixed(&format!("{LAST}{}", plan.name), &format!("_{carrier:02}_{event}"))
 }
 
@@ -38,48 +38,48 @@ pub(super) fn settling_trigger(plan: &Plan, carrier: usize) -> String {
 }
 
 /// The name of the trigger function for a column of ids.
-pub(super) fn function(plan: &Plan, carrier: usize) -> String {
-    own(plan, &format!("_{carrier:02}"))
+pub(super) fn function_name(plan: &Plan, carrier: usize) -> String {
+    object_name(plan, &format!("_{carrier:02}"))
 }
 
 /// The name of the function that the `settling_trigger` calls.
 pub(super) fn settling_function(plan: &Plan, carrier: usize) -> String {
-    own(plan, &format!("_{carrier:02}_settle"))
+    object_name(plan, &format!("_{carrier:02}_settle"))
 }
 
 /// The name of the function from which triggers get their next new id.
 pub(super) fn next_function(plan: &Plan) -> String {
-    own(plan, "_next")
+    object_name(plan, "_next")
 }
 
 /// The name of the function that records rows whose key or time of creation has changed.
 pub(super) fn edited_function(plan: &Plan) -> String {
-    own(plan, "_edited")
+    object_name(plan, "_edited")
 }
 
 /// The name of the triggers' id counter. It stores the tick and sequence number of their last id as
 /// one integer.
 pub(super) fn positions(plan: &Plan) -> String {
-    own(plan, "_position")
+    object_name(plan, "_position")
 }
 
 /// The name of the function that makes the new id of a row that is inserted through a view.
 pub(super) fn view_function(plan: &Plan) -> String {
-    own(plan, "_view_next")
+    object_name(plan, "_view_next")
 }
 
 /// Like `positions`, for the `view_function`.
 pub(super) fn view_positions(plan: &Plan) -> String {
-    own(plan, "_view_position")
+    object_name(plan, "_view_position")
 }
 
 /// The name of the sequence from which triggers generate old ids, if the key has no default.
 pub(super) fn old_ids(plan: &Plan) -> String {
-    own(plan, "_old")
+    object_name(plan, "_old")
 }
 
 /// Returns the qualified name of one of this migration's functions or sequences.
-pub(super) fn own(plan: &Plan, suffix: &str) -> String {
+pub(super) fn object_name(plan: &Plan, suffix: &str) -> String {
     Postgres.own_name(&suffixed(&plan.name, suffix))
 }
 
@@ -107,22 +107,22 @@ pub(super) fn literals(plan: &Plan, Carrier { table, column, new }: &Carrier) ->
 }
 
 /// Wraps PL/pgSQL code in a `DO` statement.
-pub(super) fn block(code: &str) -> String {
+pub(super) fn do_block(code: &str) -> String {
     format!("DO {}", dollar_quoted(code))
 }
 
 /// Returns a `DO` statement from a template whose placeholders are the [`literals`] of a column.
 pub(super) fn column_block(template: &str, plan: &Plan, carrier: &Carrier) -> String {
     let [table, old, new] = literals(plan, carrier);
-    block(&fill(
+    do_block(&fill(
         template,
         &[("table_literal", &table), ("old_literal", &old), ("new_literal", &new)],
     ))
 }
 
 /// Returns SQL that runs `statement`, an expression of text, for each row `it` of `query`.
-pub(super) fn for_each(query: &str, statement: &str) -> String {
-    block(&format!(
+pub(super) fn execute_for_each(query: &str, statement: &str) -> String {
+    do_block(&format!(
         "DECLARE\n    it record;\nBEGIN\n    FOR it IN {query} LOOP\n        EXECUTE {statement};\n    END LOOP;\nEND"
     ))
 }

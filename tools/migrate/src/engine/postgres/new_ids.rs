@@ -60,14 +60,15 @@ impl Method for NewIds {
             server::find_unenforced(plan);
             logical::inspect(session, plan).await?;
             generated::inspect(session, plan).await?;
-            checks::find_violated(session, plan).await?;
+            checks::warn_of_violations(session, plan).await?;
             domains::inspect(session, plan).await?;
 
             // The remaining findings need the properties that a refresh records.
             Self.refresh(session, plan).await?;
             partitions::inspect(plan);
 
-            // Say what subscribers must do for the last phase, and for the rename.
+            // `Planned` yields the advice for dropping the old columns, and `Contracted` that for
+            // the rename afterwards. The plan shows both.
             for phase in [Phase::Planned, Phase::Contracted] {
                 plan.findings.extend(logical::subscriber_steps(plan, phase).map(Finding::care));
             }
@@ -105,12 +106,14 @@ impl Method for NewIds {
                 let steps = steps::constrain(plan, lanes)?.into_iter();
                 steps.chain(recreated::extend_triggers(plan)).collect()
             }
+
+            // If the old key stays, the migration ends here, so the backfill's index goes now.
             Phase::ReadingNew if plan.keep_key => steps::drop_order_index(plan),
             Phase::Swapped => steps::swap(plan, lanes)?,
             Phase::Contracted => contract::contract(plan, lanes)?,
             _ => Vec::new(),
         };
-        Ok(steps.into_iter().chain(wrapping::begin(plan, to)).collect())
+        Ok(steps.into_iter().chain(wrapping::allow_negative_ids(plan, to)).collect())
     }
 
     fn leave(&self, plan: &Plan, lanes: &Lanes, from: Phase) -> Result<Vec<Step>, Error> {
@@ -135,7 +138,8 @@ impl Method for NewIds {
         expected::of_new_ids(plan, phases.map(Stage::of))
     }
 
-    /// Once the new id is the primary key, the server lets no row lack either id.
+    /// Only new ids can be missing, so the phase does not matter: once the new id is the primary
+    /// key, the server lets no row lack either id.
     fn complete_keys(&self, plan: &Plan, _: Phase) -> Result<Vec<Step>, Error> {
         let root = Postgres.table(plan, 0);
         let new = Postgres.quote(&plan.key().new);

@@ -106,9 +106,10 @@ fn advance(plan: &Plan, lanes: &Lanes, sequence: &str) -> String {
 /// Returns statements that advance the counter and set `p`, if the lock is free. Otherwise `p` is
 /// NULL.
 ///
-/// This takes the lock for the session, which can release it without the cost of an exception. But
-/// no rollback releases such a lock. So one expression takes and releases it: the server cancels a
-/// function between its statements. The handler covers an error inside the expression.
+/// This uses a session-level lock, which can be released without the cost of an exception. But a
+/// rollback does not release it, so a query that is cancelled while it holds the lock would block
+/// all other writers. The server cancels a function between its statements, so a single expression
+/// both takes and releases the lock. An exception handler covers an error inside that expression.
 fn try_advance(plan: &Plan, lanes: &Lanes, sequence: &str) -> String {
     fill(
         include_str!("sql/try_advance.sql"),
@@ -129,6 +130,7 @@ impl Pieces for Uuid {
     }
 
     fn random(&self, digits: usize) -> String {
+        // Only the first 12 digits are all random. The 13th is the UUID's version.
         format!("left(replace(gen_random_uuid()::text, '-', ''), {})", digits.min(12))
     }
 

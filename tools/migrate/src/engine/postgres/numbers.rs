@@ -12,7 +12,7 @@ use crate::session::Session;
 /// Finds the sequence that generates a column's values. Unless the column is an identity column,
 /// the query reads the sequence's name from the column's default. A serial column also owns a
 /// sequence, but its default might have been changed to use a different one.
-const FIND: &str = "\
+const FIND_SEQUENCE: &str = "\
     SELECT CASE WHEN a.attidentity <> '' THEN pg_get_serial_sequence(?::text, ?::text) \
     ELSE (SELECT format('%I.%I', n.nspname, s.relname) FROM pg_class s JOIN pg_namespace n ON n.oid = s.relnamespace \
     WHERE s.oid = to_regclass(replace(substring(pg_get_expr(d.adbin, d.adrelid) \
@@ -39,18 +39,19 @@ struct SettingsRow {
 }
 
 /// Reads the last and the greatest value of the ascending sequence that fills a column.
-const COUNTED: &str = "\
+const SEQUENCE_USAGE: &str = "\
     SELECT coalesce(pg_sequence_last_value(s.seqrelid), 0) AS last_value, s.seqmax FROM pg_attribute a, pg_sequence s \
     WHERE a.attrelid = to_regclass(?::text) AND a.attname = ?::text AND s.seqincrement > 0 \
     AND has_sequence_privilege(s.seqrelid, 'SELECT, USAGE') AND s.seqrelid IN";
 
 #[derive(Deserialize)]
-struct CountedRow {
+struct UsageRow {
     last_value: i64,
     seqmax: i64,
 }
 
 impl Numbers for Postgres {
+    /// Returns the counter's last number, and the greatest one that it can give this column.
     fn counted<'a>(
         &self,
         session: &'a mut Session,
@@ -59,9 +60,11 @@ impl Numbers for Postgres {
     ) -> Answer<'a, Option<(i128, i128)>> {
         Box::pin(async {
             let table = Self.name_of(table);
-            let query = format!("{COUNTED} {} ORDER BY 2", counters::feeding());
+
+            // If several sequences feed the column, take the one with the lowest maximum.
+            let query = format!("{SEQUENCE_USAGE} {} ORDER BY 2", counters::feeding());
             let parameters = [table.into(), column.name.as_str().into()];
-            let Some(row) = session.row_as::<CountedRow>(&query, &parameters).await? else {
+            let Some(row) = session.row_as::<UsageRow>(&query, &parameters).await? else {
                 return Ok(None);
             };
 
@@ -88,7 +91,7 @@ impl Numbers for Postgres {
             let table = Self.name_of(table);
             let parameters =
                 [&table, &key.name, &table, &key.name].map(|name| name.as_str().into());
-            let Some(found) = session.row_as::<FoundRow>(FIND, &parameters).await? else {
+            let Some(found) = session.row_as::<FoundRow>(FIND_SEQUENCE, &parameters).await? else {
                 return Ok(None);
             };
             let Some(name) = found.sequence_name else { return Ok(None) };
@@ -107,6 +110,8 @@ impl Numbers for Postgres {
         })
     }
 
+    /// Returns the SQL that reserves the numbers. It is one statement, so the SQL that cleans up
+    /// after a failure is empty.
     fn take(&self, source: &Source, grant: &Grant) -> Result<(String, &'static str), Error> {
         let query = format!(
             "WITH kept AS ({record} RETURNING name) SELECT nextval({sequence}::regclass) FROM kept, generate_series(1, {size})",
@@ -117,6 +122,7 @@ impl Numbers for Postgres {
         Ok((query, ""))
     }
 
+    /// Returns a query for the counter's last value, and how many numbers that query uses up.
     fn position(&self, source: &Source) -> Result<(String, i64), Error> {
         // Also read the sequence's last value, because `nextval` may return a much older number
         // from this session's cache.

@@ -1,6 +1,6 @@
 //! The queries for a migration whose operator is not always the owner of the table.
 
-use super::names::{is_ours, old_ids, positions, table_literal, view_positions};
+use super::names::{is_migration_trigger, old_ids, positions, table_literal, view_positions};
 use super::{Dialect, Postgres, SCHEMA, key_default};
 use crate::engine::mapping;
 use crate::schema::Plan;
@@ -39,6 +39,6 @@ pub(super) fn of_functions(plan: &Plan) -> String {
          OR p.oid IN (SELECT tgfoid FROM pg_trigger g WHERE tgrelid = to_regclass({table}) AND {is_ours}))",
         prefix = Postgres.literal(&format!("{}_", plan.name)),
         table = table_literal(plan, 0),
-        is_ours = is_ours()
+        is_ours = is_migration_trigger()
     )
 }

@@ -8,7 +8,7 @@
 //! arrived in between.
 
 use super::locks::lock;
-use super::names::{block, for_each};
+use super::names::{do_block, execute_for_each};
 use super::partitions::{leaves, tree, tree_of};
 use super::template::fill;
 use super::{Dialect, Postgres};
@@ -23,6 +23,7 @@ pub(super) fn full_name(plan: &Plan, table: usize, name: &str) -> String {
 /// Returns SQL for the name of the piece that the partition `leaf` has of the index `name`. The name
 /// ends in the partition's object id, which has at most ten digits.
 fn piece_name(name: &str) -> String {
+    // `suffixed` shortens the name so that it fits with ten digits. Then cut the dummy digits off.
     let longest = suffixed(name, "_0123456789");
     format!("{} || leaf::oid", Postgres.literal(&longest[..longest.len() - 10]))
 }
@@ -74,26 +75,26 @@ pub(super) fn adopt_as_constraint(
     let on = Postgres.table(plan, table);
     let quoted = Postgres.quote(name);
     vec![
-        for_each(&pieces(plan, table, name), constrain),
+        execute_for_each(&pieces(plan, table, name), constrain),
         format!("ALTER TABLE {on} ADD CONSTRAINT {quoted} UNIQUE {columns}"),
     ]
 }
 
-/// Drops an index, or the pieces of an unfinished one. `ours` is a query that yields 1 if the index
-/// exists.
-pub(super) fn drop(plan: &Plan, table: usize, name: &str, ours: &str) -> Step {
+/// Drops an index, or the pieces of an unfinished one. `exists_query` is a query that yields 1 if
+/// the index exists.
+pub(super) fn drop(plan: &Plan, table: usize, name: &str, exists_query: &str) -> Step {
     let on = Postgres.table(plan, table);
     let index = full_name(plan, table, name);
     let pieces = pieces(plan, table, name);
 
     let mut sql = lock(plan, &[table]);
-    sql.push(block(&format!(
-        "BEGIN IF EXISTS ({ours}) THEN ALTER TABLE {on} DROP CONSTRAINT IF EXISTS {}; DROP INDEX IF EXISTS {index}; END IF; END",
+    sql.push(do_block(&format!(
+        "BEGIN IF EXISTS ({exists_query}) THEN ALTER TABLE {on} DROP CONSTRAINT IF EXISTS {}; DROP INDEX IF EXISTS {index}; END IF; END",
         Postgres.quote(name)
     )));
-    sql.push(for_each(&pieces, "format('DROP INDEX %s', it.piece)"));
+    sql.push(execute_for_each(&pieces, "format('DROP INDEX %s', it.piece)"));
 
-    let done = format!("SELECT 1 WHERE NOT EXISTS ({ours}) AND NOT EXISTS ({pieces})");
+    let done = format!("SELECT 1 WHERE NOT EXISTS ({exists_query}) AND NOT EXISTS ({pieces})");
     Step::exclusive(format!("drop index {name}"), sql).on([table]).unless(done)
 }
 
@@ -107,25 +108,25 @@ fn key_pieces(plan: &Plan, primary: &Index, side: Side) -> Index {
 }
 
 /// The primary keys of partitioned tables that the migration replaces.
-pub(super) fn primaries(plan: &Plan) -> impl Iterator<Item = &Index> {
+pub(super) fn partitioned_primaries(plan: &Plan) -> impl Iterator<Item = &Index> {
     plan.replaced().filter(|primary| plan.is_partitioned(primary.table))
 }
 
 /// Creates the pieces for `replace_key`. The pieces of the twin cannot serve, because an adopted
 /// index cannot be detached.
-pub(super) fn prepare_key(plan: &Plan, primary: &Index, side: Side) -> Step {
+pub(super) fn create_key_pieces(plan: &Plan, primary: &Index, side: Side) -> Step {
     let key = key_pieces(plan, primary, side);
     create_pieces(plan, &key, &format!("({})", Postgres.quote_all(&key.columns)))
 }
 
-/// Undoes `prepare_key` for the new ids.
-pub(super) fn unprepare_key(plan: &Plan, primary: &Index) -> Step {
+/// Undoes `create_key_pieces` for the new ids.
+pub(super) fn drop_key_pieces(plan: &Plan, primary: &Index) -> Step {
     // These pieces belong to no index of the whole table.
     let never_exists = "SELECT WHERE false";
     drop(plan, primary.table, &key_pieces(plan, primary, Side::New).name, never_exists)
 }
 
-/// Returns SQL that replaces a primary key with the pieces from `prepare_key`. The key of each
+/// Returns SQL that replaces a primary key with the pieces from `create_key_pieces`. The key of each
 /// partition keeps its name.
 pub(super) fn replace_key(plan: &Plan, primary: &Index, side: Side) -> String {
     let key = key_pieces(plan, primary, side);
@@ -134,7 +135,7 @@ pub(super) fn replace_key(plan: &Plan, primary: &Index, side: Side) -> String {
         tree_of(plan, primary.table)
     );
 
-    block(&fill(
+    do_block(&fill(
         include_str!("sql/replace_partitioned_key.sql"),
         &[
             ("table", &Postgres.table(plan, primary.table)),
@@ -154,7 +155,7 @@ pub(super) fn swap_index_names(plan: &Plan, table: usize) -> Vec<String> {
     }
 
     let originals = plan.indexes.iter().filter(|index| index.table == table && !index.primary);
-    let pass = |original: &Index| {
+    let hand_over_name = |original: &Index| {
         let [old, new] = [&original.name, &plan.twin_name(&original.name)]
             .map(|name| tree(&full_name(plan, table, name)));
         let pairs = format!(
@@ -162,8 +163,10 @@ pub(super) fn swap_index_names(plan: &Plan, table: usize) -> Vec<String> {
              FROM pg_index o JOIN pg_class c ON c.oid = o.indexrelid JOIN pg_index n USING (indrelid) \
              WHERE o.indexrelid IN {old} AND n.indexrelid IN {new} ORDER BY c.oid"
         );
+
+        // The original gets a throwaway name first, which frees its name for the twin.
         let rename = "format('ALTER INDEX %s RENAME TO idgen_%s; ALTER INDEX %s RENAME TO %I', it.original, it.oid, it.twin, it.relname)";
-        for_each(&pairs, rename)
+        execute_for_each(&pairs, rename)
     };
-    originals.map(pass).collect()
+    originals.map(hand_over_name).collect()
 }

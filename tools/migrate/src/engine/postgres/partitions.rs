@@ -3,7 +3,7 @@
 //! The app may create, attach or drop a partition at any time. So no step names a partition: its
 //! SQL lists them when it runs.
 
-use super::names::{block, table_literal};
+use super::names::{do_block, table_literal};
 use super::template::fill;
 use super::{Dialect, Postgres};
 use crate::Error;
@@ -83,7 +83,9 @@ pub(super) fn inspect(plan: &mut Plan) {
 pub(super) fn check_latecomers(plan: &Plan) -> Vec<String> {
     let mut sql = Vec::new();
     for carrier in plan.carriers.iter().filter(|carrier| plan.has_old_ids(carrier.table)) {
-        let Some(known) = plan.text_of(Property::Partitioned(carrier.table)) else { continue };
+        let Some(earlier_partitions) = plan.text_of(Property::Partitioned(carrier.table)) else {
+            continue;
+        };
         let old = Postgres.quote(&carrier.column.name);
         let new = Postgres.quote(&carrier.new);
         let lacks = match plan.widens() {
@@ -95,11 +97,11 @@ pub(super) fn check_latecomers(plan: &Plan) -> Vec<String> {
             include_str!("sql/check_latecomers.sql"),
             &[
                 ("leaves", &leaves(plan, carrier.table)),
-                ("known_oids", &Postgres.literal(known)),
+                ("known_oids", &Postgres.literal(earlier_partitions)),
                 ("lacks_literal", &Postgres.literal(&lacks)),
             ],
         );
-        sql.push(block(&code));
+        sql.push(do_block(&code));
     }
     sql
 }

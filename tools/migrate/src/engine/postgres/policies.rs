@@ -63,7 +63,8 @@ pub(super) async fn describe(session: &mut Session, plan: &Plan) -> Result<Depen
         (SAFEGUARD.to_owned(), what)
     };
 
-    let policies = read(session, plan, &uses(plan, |carrier| &carrier.column.name)).await?;
+    let policies =
+        read(session, plan, &policy_uses_columns(plan, |carrier| &carrier.column.name)).await?;
     Ok(policies.into_iter().map(describe).collect())
 }
 
@@ -85,14 +86,14 @@ pub(super) async fn for_both_versions(
         )
     };
 
-    let old = uses(plan, |carrier| &carrier.column.name);
-    let new = uses(plan, |carrier| &carrier.new);
+    let old = policy_uses_columns(plan, |carrier| &carrier.column.name);
+    let new = policy_uses_columns(plan, |carrier| &carrier.new);
     let policies = read(session, plan, &format!("{old} AND NOT {new}")).await?;
     Ok(policies.into_iter().map(describe).collect())
 }
 
 /// Returns an SQL condition: the policy `p` uses one of these columns of the plan.
-fn uses(plan: &Plan, column: impl Fn(&Carrier) -> &str) -> String {
+fn policy_uses_columns(plan: &Plan, column: impl Fn(&Carrier) -> &str) -> String {
     let columns = plan.carriers.iter().map(|carrier| {
         let table = table_literal(plan, carrier.table);
         let column = Postgres.literal(column(carrier));
@@ -131,7 +132,7 @@ async fn read(session: &mut Session, plan: &Plan, condition: &str) -> Result<Vec
 
     let mut policies = Vec::new();
     for row in session.rows_as::<PolicyRow>(&query, &[]).await? {
-        let own = plan
+        let policy_table = plan
             .tables
             .iter()
             .position(|table| table.schema == row.root_schema && table.name == row.root_name);
@@ -139,10 +140,10 @@ async fn read(session: &mut Session, plan: &Plan, condition: &str) -> Result<Vec
         let mut clauses = Vec::new();
         for (keyword, expression) in [("USING", row.using_sql), ("WITH CHECK", row.check_sql)] {
             let Some(expression) = expression else { continue };
-            let all = tokens_of(FACTS.syntax, &expression);
-            let texts: Vec<_> = all.iter().map(|token| token.text.to_owned()).collect();
-            let old = one_line(&all, &texts);
-            let new = rewrite(session, plan, own, &expression).await?;
+            let tokens = tokens_of(FACTS.syntax, &expression);
+            let texts: Vec<_> = tokens.iter().map(|token| token.text.to_owned()).collect();
+            let old = one_line(&tokens, &texts);
+            let new = rewrite(session, plan, policy_table, &expression).await?;
             clauses.push(Clause { keyword, old, new });
         }
 
@@ -153,45 +154,47 @@ async fn read(session: &mut Session, plan: &Plan, condition: &str) -> Result<Vec
 }
 
 /// Replaces the old columns in an expression, and the constants and casts that are compared with
-/// them. `own` is the policy's table, if it is in the plan. The result is one line.
+/// them. `policy_table` is the policy's table, if it is in the plan. The result is one line.
 async fn rewrite(
     session: &mut Session,
     plan: &Plan,
-    own: Option<usize>,
+    policy_table: Option<usize>,
     expression: &str,
 ) -> Result<String, Error> {
-    let all = tokens_of(FACTS.syntax, expression);
-    let mut texts: Vec<_> = all.iter().map(|token| token.text.to_owned()).collect();
-    for at in 0..all.len() {
-        let Some(carrier) = carrier_at(plan, own, &all, at) else { continue };
+    let tokens = tokens_of(FACTS.syntax, expression);
+    let mut texts: Vec<_> = tokens.iter().map(|token| token.text.to_owned()).collect();
+    for at in 0..tokens.len() {
+        let Some(carrier) = carrier_at(plan, policy_table, &tokens, at) else { continue };
         texts[at] = Postgres.quote(&carrier.new);
 
         // Whatever is compared with the column must be a new id too, of the same type.
-        let sql_type = match comparisons::is_as_text(&all, at) {
+        let sql_type = match comparisons::is_as_text(&tokens, at) {
             true => "text".into(),
             false => Postgres.new_column(&plan.target, "").sql_type,
         };
-        for place in comparisons::operands(&all, at) {
-            let operand = &all[place.clone()];
-            let start = place.start;
+        for operand_range in comparisons::operands(&tokens, at) {
+            let operand = &tokens[operand_range.clone()];
+            let start = operand_range.start;
             if !plan.widens()
                 && let Some(old) = comparisons::constant(operand)
             {
-                texts[place].fill(String::new());
+                // A constant such as `'3'::integer` has several tokens. Blank them all, and put the
+                // replacement into the first.
+                texts[operand_range].fill(String::new());
                 texts[start] = new_constant(session, plan, &old, &sql_type).await?;
-            } else if let Some(cast) = comparisons::cast(operand) {
+            } else if let Some(cast) = comparisons::cast_type_position(operand) {
                 texts[start + cast].clone_from(&sql_type);
             }
         }
     }
-    Ok(one_line(&all, &texts))
+    Ok(one_line(&tokens, &texts))
 }
 
 /// Joins the texts that stand for these tokens, with one space where the tokens have any.
-fn one_line(all: &[Token<'_>], texts: &[String]) -> String {
+fn one_line(tokens: &[Token<'_>], texts: &[String]) -> String {
     let mut line = String::new();
     for (i, text) in texts.iter().enumerate().filter(|(_, text)| !text.is_empty()) {
-        let follows_space = i > 0 && all[i - 1].end() < all[i].start;
+        let follows_space = i > 0 && tokens[i - 1].end() < tokens[i].start;
         if follows_space {
             line += " ";
         }
@@ -204,34 +207,36 @@ fn one_line(all: &[Token<'_>], texts: &[String]) -> String {
 /// subquery, so a bare name belongs to the policy's own table.
 fn carrier_at<'a>(
     plan: &'a Plan,
-    own: Option<usize>,
-    all: &[Token<'_>],
+    policy_table: Option<usize>,
+    tokens: &[Token<'_>],
     at: usize,
 ) -> Option<&'a Carrier> {
-    let name = all[at].name()?;
-    let follows = |words: &[&str]| at > 0 && all[at - 1].is_any(words);
+    let name = tokens[at].name()?;
+    let follows = |words: &[&str]| at > 0 && tokens[at - 1].is_any(words);
 
-    let is_function_or_qualifier = all.get(at + 1).is_some_and(|next| next.is_any(&["(", "."]));
+    let is_function_or_qualifier = tokens.get(at + 1).is_some_and(|next| next.is_any(&["(", "."]));
     let is_type_alias_or_table = follows(&[":", "AS", "FROM", "JOIN"]);
     if is_function_or_qualifier || is_type_alias_or_table {
         return None;
     }
 
     let table = if follows(&["."]) {
-        let table_name = resolve_alias(all, all[at.checked_sub(2)?].name()?);
+        let table_name = resolve_alias(tokens, tokens[at.checked_sub(2)?].name()?);
         // If tables in several schemas have this name, prefer the policy's own.
-        let mut candidates = own.into_iter().chain(0..plan.tables.len());
+        let mut candidates = policy_table.into_iter().chain(0..plan.tables.len());
         candidates.find(|number| plan.tables[*number].name == table_name)?
     } else {
-        own?
+        policy_table?
     };
     plan.carriers_of(table).find(|carrier| carrier.column.name == name)
 }
 
 /// Returns the table that a qualifier stands for: `orders` for the `o` of `FROM orders o`. A
 /// qualifier that is not an alias is returned as it is.
-fn resolve_alias(all: &[Token<'_>], qualifier: String) -> String {
-    for window in all.windows(3) {
+fn resolve_alias(tokens: &[Token<'_>], qualifier: String) -> String {
+    // Look for `table alias`. Before `.` or `(`, the word is a qualifier or a function instead.
+    // After one of the keywords, no table stands before it.
+    for window in tokens.windows(3) {
         if let [before, alias, after] = window
             && alias.name().as_ref() == Some(&qualifier)
             && !after.is_any(&[".", "("])

@@ -21,7 +21,7 @@ use crate::schema::{Carrier, Column, Kind, Plan, Property};
 use crate::session::Session;
 
 /// Lists the objects. Each comes after those that it needs.
-pub(super) fn of(plan: &Plan) -> Vec<Recreated> {
+pub(super) fn objects_in(plan: &Plan) -> Vec<Recreated> {
     // `refresh` writes the property before each command, and leaves it out if the list is empty.
     plan.json_of(Property::Recreated).unwrap_or_default()
 }
@@ -38,13 +38,13 @@ pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<()
 
 /// Describes each object, and lists the routines that read ids through a view.
 pub(super) async fn dependents(session: &mut Session, plan: &Plan) -> Result<Dependents, Error> {
-    let objects = of(plan);
-    let misfits = trial::misfits(session, plan, &objects).await?;
+    let objects = objects_in(plan);
+    let type_errors = trial::type_errors(session, plan, &objects).await?;
 
     let mut found = Dependents::new();
-    for (object, misfit) in objects.iter().zip(misfits) {
+    for (object, type_error) in objects.iter().zip(type_errors) {
         let what = &object.what;
-        found.push(match object.obstacle.clone().or(misfit) {
+        found.push(match object.obstacle.clone().or(type_error) {
             Some(obstacle) => (DEPENDENTS.into(), format!("{what} ({obstacle})")),
             None if object.has_rows => (
                 SAFEGUARD.into(),
@@ -79,6 +79,8 @@ async fn readers_of_views(
     plan: &Plan,
     objects: Vec<Recreated>,
 ) -> Result<Dependents, Error> {
+    // The search reads only the names of a plan's tables and old columns. So build a plan whose
+    // carriers are the views' columns of ids, with dummy types.
     let mut of_views = Plan { carriers: Vec::new(), ..plan.clone() };
     for (view, columns) in objects.into_iter().filter_map(|object| object.view) {
         let table = of_views.tables.len();
@@ -101,12 +103,14 @@ async fn readers_of_views(
 
 /// Completes the step that drops the old columns. It first locks all tables and drops the objects,
 /// and creates them again in the end. The step fails unless the triggers `needed` work.
-pub(super) fn locked_around(plan: &Plan, needed: &[Expected], mut step: Step) -> Step {
-    let objects = of(plan);
+pub(super) fn lock_and_recreate_around(plan: &Plan, needed: &[Expected], mut step: Step) -> Step {
+    let objects = objects_in(plan);
     let (views, triggers): (Vec<_>, Vec<_>) =
         objects.iter().partition(|object| object.view.is_some());
 
-    // A query locks a view before its tables. The same order avoids deadlocks.
+    // A client's query locks a view before its tables, so drop the views before locking the tables,
+    // or the two could deadlock. A view is listed after those that it reads, so drop them in
+    // reverse.
     let mut sql = locks::lock_all_after(plan, views.iter().rev().map(|view| view.drop.clone()));
     sql.extend(digest::guard(plan, needed));
     sql.extend(triggers.iter().map(|trigger| trigger.drop.clone()));
@@ -129,11 +133,11 @@ pub(super) fn locked_around(plan: &Plan, needed: &[Expected], mut step: Step) ->
         let new = Postgres.quote(&carrier.new);
         sql.push(format!("ALTER TABLE {table} RENAME COLUMN {old} TO {new}"));
     }
-    Step { sql, guard: Some(changes(plan, &objects)), ..step }
+    Step { sql, guard: Some(changed_objects_query(plan, &objects)), ..step }
 }
 
 /// Returns a query that lists the objects that have changed since they were read.
-fn changes(plan: &Plan, objects: &[Recreated]) -> String {
+fn changed_objects_query(plan: &Plan, objects: &[Recreated]) -> String {
     let known = objects.iter().map(|object| {
         format!("({}, {})", Postgres.literal(&object.what), Postgres.literal(&object.digest))
     });
@@ -166,7 +170,7 @@ fn replace_triggers(
     title: &str,
     create: fn(&Recreated) -> Vec<String>,
 ) -> Option<Step> {
-    let mut triggers = of(plan);
+    let mut triggers = objects_in(plan);
     triggers.retain(|trigger| trigger.extended.is_some());
     if triggers.is_empty() {
         return None;
@@ -178,5 +182,5 @@ fn replace_triggers(
         sql.extend(create(trigger));
     }
     let step = Step::exclusive(title, sql).on(0..plan.tables.len());
-    Some(Step { guard: Some(changes(plan, &triggers)), ..step })
+    Some(Step { guard: Some(changed_objects_query(plan, &triggers)), ..step })
 }

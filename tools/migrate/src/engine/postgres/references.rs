@@ -8,7 +8,7 @@
 
 use super::constraints::{constraint_exists, validate};
 use super::locks::lock_both;
-use super::names::{block, for_each};
+use super::names::{do_block, execute_for_each};
 use super::partitions::{leaves, tree_of};
 use super::template::fill;
 use super::{Dialect, Postgres};
@@ -22,8 +22,9 @@ pub(super) fn is_enforced(reference: &Reference) -> bool {
     !reference.clauses.contains("NOT ENFORCED")
 }
 
-/// Records which foreign keys are NOT VALID. Once the migration has begun, its own steps add such
-/// foreign keys for a while. So from then on, the plan only learns that the app has validated one.
+/// Records which foreign keys the app has left NOT VALID. Once the migration has begun, a NOT VALID
+/// key may instead be one that our own steps have added and not validated yet. So from then on, the
+/// mark is only ever cleared.
 pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<(), Error> {
     let query = "SELECT convalidated FROM pg_constraint \
         WHERE conrelid = to_regclass(?::text) AND conname::text = ?::text";
@@ -40,6 +41,7 @@ pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<()
     Ok(())
 }
 
+/// A foreign key that the app itself has left NOT VALID stays so.
 fn needs_validation(plan: &Plan, reference: &Reference) -> bool {
     is_enforced(reference) && !plan.is_not_valid(reference)
 }
@@ -71,7 +73,7 @@ fn add_clause(plan: &Plan, reference: &Reference, side: Side) -> String {
 }
 
 /// Returns SQL that adds a foreign key to a whole partitioned table, with its comment.
-fn add_to_whole(plan: &Plan, reference: &Reference, side: Side) -> String {
+fn add_to_partitioned_table(plan: &Plan, reference: &Reference, side: Side) -> String {
     let on = Postgres.table(plan, reference.table);
     let comment = plan.text_of(Property::Comment(reference.table, &reference.name));
     format!(
@@ -91,19 +93,19 @@ fn key_of_partition(name: &str) -> String {
     )
 }
 
-/// Returns SQL that adds a foreign key. The steps from `validation` must follow.
+/// Returns SQL that adds a foreign key. The steps from `validation_steps` must follow.
 pub(super) fn add_reference(plan: &Plan, reference: &Reference, side: Side) -> String {
     let clause = format!("{} NOT VALID", add_clause(plan, reference, side));
     if !plan.is_partitioned(reference.table) {
         return format!("ALTER TABLE {} {clause}", Postgres.table(plan, reference.table));
     }
 
-    let whole = add_to_whole(plan, reference, side);
+    let whole = add_to_partitioned_table(plan, reference, side);
     let leaves = leaves(plan, reference.table);
     if !needs_validation(plan, reference) {
         return whole;
     }
-    block(&fill(
+    do_block(&fill(
         include_str!("sql/add_reference_to_partitions.sql"),
         &[
             ("leaves", &leaves),
@@ -116,7 +118,7 @@ pub(super) fn add_reference(plan: &Plan, reference: &Reference, side: Side) -> S
 
 /// The steps that validate a foreign key. On a partitioned table they end by adding it to the whole
 /// table, and by running the statement `then`.
-pub(super) fn validation(
+pub(super) fn validation_steps(
     plan: &Plan,
     reference: &Reference,
     side: Side,
@@ -140,7 +142,7 @@ pub(super) fn validation(
     );
 
     let mut sql = lock_both(plan, reference);
-    sql.push(add_to_whole(plan, reference, side));
+    sql.push(add_to_partitioned_table(plan, reference, side));
     sql.extend(then);
 
     let steps = [
@@ -165,14 +167,14 @@ pub(super) fn drop_named(plan: &Plan, table: usize, name: &str) -> String {
         return whole;
     }
 
-    let left = format!(
+    let partitions_with_key = format!(
         "SELECT leaf FROM {leaves} WHERE EXISTS ({key})",
         leaves = leaves(plan, table),
         key = key_of_partition(name)
     );
     let drop =
         format!("format('ALTER TABLE %s DROP CONSTRAINT %I', it.leaf, {})", Postgres.literal(name));
-    format!("{whole}; {}", for_each(&left, &drop))
+    format!("{whole}; {}", execute_for_each(&partitions_with_key, &drop))
 }
 
 /// Returns a WITH clause for the table `family`. It lists a twin, and the constraints that the server
@@ -203,8 +205,10 @@ pub(super) fn rename_twin(plan: &Plan, reference: &Reference) -> String {
     // parent's name with `_`, and the numbers begin at 1.
     let table = &plan.tables[reference.table].name;
     let usual = format!("{table}_{}_fkey", reference.columns.join("_"));
-    // Leave room for the number.
-    let short = |name: &str| {
+
+    // `suffixed` shortens a name so that it fits with the suffix. Adding four digits and taking
+    // them off again thus leaves room for the number.
+    let stem_literal = |name: &str| {
         Postgres.literal(suffixed(name, "_0000").strip_suffix("_0000").unwrap_or(name))
     };
 
@@ -215,8 +219,8 @@ pub(super) fn rename_twin(plan: &Plan, reference: &Reference) -> String {
          FROM pg_constraint JOIN family ON oid = member ORDER BY conname <> {new}, oid",
         family = family(plan, reference),
         original = Postgres.literal(old),
-        usual_stem = short(&usual),
-        original_stem = short(old),
+        usual_stem = stem_literal(&usual),
+        original_stem = stem_literal(old),
         new = Postgres.literal(&new)
     );
 
@@ -224,5 +228,5 @@ pub(super) fn rename_twin(plan: &Plan, reference: &Reference) -> String {
         FROM generate_series(it.first, (SELECT count(*) FROM pg_constraint WHERE conrelid = it.conrelid)) AS n, \
         concat(it.stem, nullif(n, 0)) AS free \
         WHERE NOT EXISTS (SELECT FROM pg_constraint WHERE conrelid = it.conrelid AND conname = free) ORDER BY n LIMIT 1)";
-    for_each(&members, rename)
+    execute_for_each(&members, rename)
 }

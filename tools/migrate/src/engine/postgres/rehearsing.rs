@@ -49,7 +49,7 @@ UNION ALL SELECT format('policy %s of %s.%s', policyname, schemaname, tablename)
 UNION ALL SELECT 'routine ' || oid::regprocedure::text, concat_ws(', ', proowner::regrole, proacl, proconfig,
     CASE WHEN prosecdef THEN 'SECURITY DEFINER' END, obj_description(oid, 'pg_proc')), NULL FROM pg_proc WHERE pronamespace IN (TABLE n)
 UNION ALL SELECT 'statistics ' || stxname, pg_get_statisticsobjdef(oid), NULL FROM pg_statistic_ext",
-    questions: "
+    callables: "
 WITH n AS (SELECT oid FROM pg_namespace WHERE nspname !~ '^(pg_|information_schema$|idgen_migrate$)'),
 extensions AS (SELECT objid FROM pg_depend WHERE deptype = 'e')
 SELECT 'view ' || oid::regclass::text AS what, 'SELECT * FROM ' || oid::regclass::text AS call_sql, 0 AS argument_count
@@ -73,5 +73,5 @@ async fn blocking(session: &mut Session, plan: &Plan) -> Result<Vec<Blocking>, E
         drop: object.drop,
         create: object.create.join(";\n"),
     };
-    Ok(recreated::of(&plan).into_iter().map(describe).collect())
+    Ok(recreated::objects_in(&plan).into_iter().map(describe).collect())
 }

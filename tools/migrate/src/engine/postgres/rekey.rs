@@ -4,7 +4,7 @@
 //! the old ids. If an old id changes, the triggers do what the old foreign key would have done:
 //! they update the referring rows, or refuse the change.
 
-use super::names::{changed, create_function, own, trigger};
+use super::names::{changed, create_function, object_name, trigger_name};
 use super::{Dialect, Postgres};
 use crate::engine::conditions::others_not_null;
 use crate::engine::on_update::{OnUpdate, on_update};
@@ -34,12 +34,12 @@ impl Timing {
 struct Trigger {
     name: String,
     timing: Timing,
-    /// Whether it handles the rows that also move to another partition: see [`announce`].
+    /// Whether it handles the rows that also move to another partition: see [`note_changed_old_id`].
     for_moved_rows: bool,
 }
 
 fn function(plan: &Plan, timing: Timing) -> String {
-    own(plan, &format!("_{}", timing.suffix()))
+    object_name(plan, &format!("_{}", timing.suffix()))
 }
 
 /// The setting that holds the new id of the row whose old id the transaction has changed last.
@@ -49,13 +49,13 @@ const CHANGED: &str = "idgen_migrate.rekeyed";
 fn possible_triggers(plan: &Plan) -> Vec<Trigger> {
     let mut all = Vec::new();
     for timing in Timing::ALL {
-        let name = trigger(plan, 0, timing.suffix());
+        let name = trigger_name(plan, 0, timing.suffix());
         all.push(Trigger { name, timing, for_moved_rows: false });
     }
 
     if plan.is_partitioned(0) {
         for timing in Timing::ALL {
-            let name = trigger(plan, 0, &format!("{}_moved", timing.suffix()));
+            let name = trigger_name(plan, 0, &format!("{}_moved", timing.suffix()));
             all.push(Trigger { name, timing, for_moved_rows: true });
         }
     }
@@ -65,7 +65,7 @@ fn possible_triggers(plan: &Plan) -> Vec<Trigger> {
 /// Those of `possible_triggers` that this plan needs.
 fn needed_triggers(plan: &Plan) -> Vec<Trigger> {
     let mut triggers = possible_triggers(plan);
-    if !plan.references.iter().any(is_late) {
+    if !plan.references.iter().any(checks_at_commit) {
         triggers.retain(|trigger| trigger.timing == Timing::Immediate);
     }
     triggers
@@ -85,7 +85,7 @@ pub(super) fn created_names(plan: &Plan) -> Vec<String> {
 ///
 /// If the update also moves the row to another partition, the server fires AFTER INSERT triggers
 /// instead of AFTER UPDATE triggers. The note tells such a row from a new one.
-pub(super) fn announce(plan: &Plan) -> String {
+pub(super) fn note_changed_old_id(plan: &Plan) -> String {
     let new = Postgres.quote(&plan.key().new);
     let note = format!("\n        PERFORM set_config('{CHANGED}', NEW.{new}::text, true);");
     if plan.is_partitioned(0) { note } else { String::new() }
@@ -96,17 +96,18 @@ pub(super) fn functions(plan: &Plan) -> Vec<String> {
     // A foreign key either refuses a changed id or updates the referring rows. Only a refusal can
     // wait for the trigger that fires at commit. Updates happen at once, even if the foreign key is
     // deferred.
-    let (late, now): (Vec<_>, Vec<_>) = plan.references.iter().partition(|found| is_late(found));
+    let (deferred, immediate): (Vec<_>, Vec<_>) =
+        plan.references.iter().partition(|reference| checks_at_commit(reference));
 
     let create = |timing, references: &[&Reference]| {
         let mut parts: Vec<_> =
-            references.iter().flat_map(|reference| parts(plan, reference)).collect();
+            references.iter().flat_map(|reference| emulated_actions(plan, reference)).collect();
         // Decide on refusals last, because a cascade can change the rows that they examine.
         parts.sort_by_key(|(action, _)| *action == OnUpdate::Refuse);
         let body: String = parts.into_iter().map(|(_, sql)| sql).collect();
         create_function(&function(plan, timing), "", &body)
     };
-    vec![create(Timing::Immediate, &now), create(Timing::Deferred, &late)]
+    vec![create(Timing::Immediate, &immediate), create(Timing::Deferred, &deferred)]
 }
 
 /// The statements that drop the functions.
@@ -143,7 +144,7 @@ pub(super) fn triggers(plan: &Plan) -> Vec<String> {
 
 /// Whether this foreign key can postpone its check of a changed key until commit. This is true for
 /// a deferrable foreign key with ON UPDATE NO ACTION.
-fn is_late(reference: &Reference) -> bool {
+fn checks_at_commit(reference: &Reference) -> bool {
     reference.is_deferrable()
         && on_update(reference) == OnUpdate::Refuse
         && !reference.clauses.contains("RESTRICT")
@@ -151,13 +152,15 @@ fn is_late(reference: &Reference) -> bool {
 
 /// Builds the SQL that emulates a foreign key's ON UPDATE action. There is one entry for each
 /// column of the foreign key that holds an id. Each entry has the action and its SQL.
-fn parts(plan: &Plan, reference: &Reference) -> Vec<(OnUpdate, String)> {
+fn emulated_actions(plan: &Plan, reference: &Reference) -> Vec<(OnUpdate, String)> {
     let carriers = plan.carriers_in(reference);
-    carriers.map(|carrier| part(plan, reference, &carrier.column.name, &carrier.new)).collect()
+    carriers
+        .map(|carrier| emulated_action(plan, reference, &carrier.column.name, &carrier.new))
+        .collect()
 }
 
-/// The entry of `parts` for the referring column `old`, whose new column is `new`.
-fn part(plan: &Plan, reference: &Reference, old: &str, new: &str) -> (OnUpdate, String) {
+/// The entry of `emulated_actions` for the referring column `old`, whose new column is `new`.
+fn emulated_action(plan: &Plan, reference: &Reference, old: &str, new: &str) -> (OnUpdate, String) {
     let action = on_update(reference);
     let key = plan.key();
     let id = Postgres.quote(&key.column.name);

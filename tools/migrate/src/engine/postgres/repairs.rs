@@ -5,11 +5,11 @@
 //! (`plan.carriers[0]`), or a reference to it. A *twin* is the copy of an index or a constraint on
 //! the new columns.
 
-use super::constraints::{allow_null, constraint_exists, not_null, validate};
+use super::constraints::{allow_null, constraint_exists, set_not_null, validate};
 use super::indexes::{index_exists, shaped_index};
 use super::locks::{lock_all, lock_both};
 use super::partition_indexes::full_name;
-use super::references::{add_reference, drop_named, validation};
+use super::references::{add_reference, drop_named, validation_steps};
 use super::{Dialect, Postgres, firing_order, rights};
 use crate::engine::{Side, Step, original_shape};
 use crate::schema::{Carrier, Plan, Repair};
@@ -50,12 +50,12 @@ pub(super) fn steps(plan: &Plan, repair: &Repair) -> Vec<Step> {
             let Some(reference) = plan.foreign_key_named(table, name) else { return Vec::new() };
             let mut sql = lock_both(plan, reference);
             sql.push(add_reference(plan, reference, Side::Old));
-            sql.push(firing_order::act_last(plan, reference));
+            sql.push(firing_order::fire_twin_last(plan, reference));
 
             let add = Step::exclusive(format!("add {name}, not validated yet"), sql)
                 .on(reference.tables());
             let add = add.unless(constraint_exists(plan, table, name, ""));
-            [add].into_iter().chain(validation(plan, reference, Side::Old, None)).collect()
+            [add].into_iter().chain(validation_steps(plan, reference, Side::Old, None)).collect()
         }
         Repair::ValidateForeignKey { table, ref name } => vec![validate(plan, table, name)],
         Repair::SetNullable { carrier, ref column } => {
@@ -63,7 +63,7 @@ pub(super) fn steps(plan: &Plan, repair: &Repair) -> Vec<Step> {
             let carrier = Carrier { new: column.clone(), ..plan.carriers[carrier].clone() };
             match carrier.column.nullable {
                 true => vec![allow_null(plan, &carrier)],
-                false => not_null(plan, &carrier).into(),
+                false => set_not_null(plan, &carrier).into(),
             }
         }
         Repair::CopySetting { carrier, ref setting, ref value } => {

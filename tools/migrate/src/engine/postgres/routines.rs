@@ -3,7 +3,7 @@
 //! A session compiles a PL/pgSQL routine once, with the types of `NEW.id` and of `%TYPE`. It compiles
 //! the routine again only if the routine's own row of `pg_proc` changes.
 
-use super::names::for_each;
+use super::names::execute_for_each;
 use super::partitions::tree_of;
 use super::{Dialect, Postgres, SCHEMA};
 use crate::Error;
@@ -26,7 +26,7 @@ const MAY_ALTER: &str = "(pg_has_role(proowner, 'USAGE') AND has_schema_privileg
 /// Returns SQL that makes all sessions compile the operator's routines again. It takes every
 /// routine, because a row can reach a routine that never names its table.
 pub(super) fn recompile() -> String {
-    for_each(&rewrites(MAY_ALTER), "it.sql")
+    execute_for_each(&rewrites(MAY_ALTER), "it.sql")
 }
 
 /// Adds a finding for each routine on the plan's tables that the operator may not alter.

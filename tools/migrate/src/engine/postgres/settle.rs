@@ -18,7 +18,7 @@
 //! BEFORE trigger writes stand-ins, and keeps their functions until no BEFORE trigger does so any
 //! more.
 
-use super::late::late;
+use super::late::late_carriers;
 use super::names::{create_function, settling_function, settling_trigger};
 use super::template::fill;
 use super::{Dialect, Postgres, names};
@@ -37,12 +37,13 @@ pub(super) const SETTLING: &str = "idgen_migrate.settling";
 /// has dropped one of its columns. A column that is being replaced is recognised by the other
 /// migration's update trigger, which depends on it.
 pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<(), Error> {
-    let ours =
-        (0..plan.carriers.len()).map(|i| Postgres.literal(&names::trigger(plan, i, "update")));
-    let ours = ours.collect::<Vec<_>>().join(", ");
+    let our_triggers =
+        (0..plan.carriers.len()).map(|i| Postgres.literal(&names::trigger_name(plan, i, "update")));
+    let our_triggers = our_triggers.collect::<Vec<_>>().join(", ");
 
     for table in 0..plan.tables.len() {
-        // Our own columns of ids stay as long as our triggers do.
+        // This migration's own columns of ids stay as long as its triggers do, so look only at the
+        // key's other columns. For those, `plan.twin` returns the name unchanged.
         let key = plan.tables[table].key.iter().map(|column| &column.name);
         let key = key.filter(|name| plan.twin(table, name) == *name);
         let key: Vec<_> = key.map(|name| Postgres.literal(name)).collect();
@@ -52,10 +53,10 @@ pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<()
              ON a.attrelid = to_regclass({table}) AND a.attname = name WHERE a.attnum IS NULL OR EXISTS (\
              SELECT FROM pg_trigger g JOIN pg_depend d ON d.classid = 'pg_trigger'::regclass AND d.objid = g.oid \
              WHERE d.refobjid = a.attrelid AND d.refobjsubid = a.attnum AND {is_of_migration} \
-             AND right(g.tgname, 7) = '_update' AND g.tgname NOT IN ({ours}))",
+             AND right(g.tgname, 7) = '_update' AND g.tgname NOT IN ({our_triggers}))",
             key = key.join(", "),
             table = names::table_literal(plan, table),
-            is_of_migration = names::is_ours()
+            is_of_migration = names::is_migration_trigger()
         );
         let count = session.number(&query, &[]).await?;
         plan.set(Property::UnstableKey(table), count > 0);
@@ -68,13 +69,13 @@ pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<()
 /// deferrable foreign key do.
 pub(super) fn is_needed(plan: &Plan, i: usize, stage: Stage) -> bool {
     let is_reference = i > 0;
-    is_reference && (stage != Stage::Filling || late(plan)[i])
+    is_reference && (stage != Stage::Filling || late_carriers(plan)[i])
 }
 
 /// Returns SQL that creates the function of each AFTER trigger that is needed in `stage`.
 pub(super) fn functions(plan: &Plan, stage: Stage) -> Vec<String> {
     let carriers = plan.carriers.iter().enumerate().filter(|(i, _)| is_needed(plan, *i, stage));
-    carriers.map(|(i, carrier)| complete(plan, i, carrier, stage)).collect()
+    carriers.map(|(i, carrier)| create_settling_function(plan, i, carrier, stage)).collect()
 }
 
 /// Returns SQL that creates the AFTER trigger for `plan.carriers[i]`, if the column needs that
@@ -95,16 +96,16 @@ pub(super) fn trigger(plan: &Plan, i: usize, stage: Stage) -> Option<String> {
         }
     };
     if !carrier.column.nullable {
-        let for_new = stand_in_of(plan, carrier, "NEW", Side::Old);
-        let for_old = stand_in_of(plan, carrier, "NEW", Side::New);
+        let for_new = stand_in_for(plan, carrier, "NEW", Side::New);
+        let for_old = stand_in_for(plan, carrier, "NEW", Side::Old);
         lacks += &format!(" OR NEW.{new} = {for_new} OR NEW.{old} = {for_old}");
     }
 
     // Defer the trigger until commit if the referenced row can arrive in a later statement. That
     // happens with a deferrable foreign key. It also happens with logical replication, which
     // replays a statement's rows one at a time.
-    let is_late = late(plan)[i] || plan.has(Property::Subscribed(carrier.table));
-    let when = if is_late { " DEFERRABLE INITIALLY DEFERRED" } else { "" };
+    let is_deferred = late_carriers(plan)[i] || plan.has(Property::Subscribed(carrier.table));
+    let when = if is_deferred { " DEFERRABLE INITIALLY DEFERRED" } else { "" };
     Some(format!(
         "CREATE CONSTRAINT TRIGGER {name} AFTER INSERT OR UPDATE ON {table}{when} FOR EACH ROW WHEN ({lacks}) \
          EXECUTE FUNCTION {function}()",
@@ -114,25 +115,24 @@ pub(super) fn trigger(plan: &Plan, i: usize, stage: Stage) -> Option<String> {
     ))
 }
 
-/// Returns `AND` and an SQL condition about an inserted reference: its id on the side opposite
-/// `given` is not a stand-in.
+/// Returns `AND` and an SQL condition: an inserted reference's id on this `side` is not a stand-in.
 ///
 /// Only a partitioned table needs this. A row that moves to another partition is inserted there with
 /// the ids that our triggers have given it.
-pub(super) fn and_is_real(plan: &Plan, carrier: &Carrier, given: Side) -> String {
+pub(super) fn and_is_real(plan: &Plan, carrier: &Carrier, side: Side) -> String {
     if carrier.column.nullable || !plan.is_partitioned(carrier.table) {
         return String::new();
     }
-    let other = Postgres.quote(given.other().column(carrier));
-    format!(" AND (NEW.{other} = {}) IS NOT TRUE", stand_in_of(plan, carrier, "NEW", given))
+    let column = Postgres.quote(side.column(carrier));
+    format!(" AND (NEW.{column} = {}) IS NOT TRUE", stand_in_for(plan, carrier, "NEW", side))
 }
 
-/// Returns SQL for the placeholder of the id that `row` lacks, derived from the id that is `given`.
+/// Returns SQL for the placeholder of `row`'s id on the side `missing`, derived from its other id.
 /// That of a new id is a negative number, which no scheme generates, or a UUID that looks random.
-pub(super) fn stand_in_of(plan: &Plan, carrier: &Carrier, row: &str, given: Side) -> String {
-    let (column, other) = match given {
-        Side::Old => (&Postgres.new_column(&plan.target, ""), &carrier.column.name),
-        Side::New => (&carrier.column, &carrier.new),
+pub(super) fn stand_in_for(plan: &Plan, carrier: &Carrier, row: &str, missing: Side) -> String {
+    let (column, other) = match missing {
+        Side::New => (&Postgres.new_column(&plan.target, ""), &carrier.column.name),
+        Side::Old => (&carrier.column, &carrier.new),
     };
     stand_in(column, &format!("{row}.{}", Postgres.quote(other)))
 }
@@ -157,6 +157,7 @@ pub(super) fn stand_in(column: &Column, other: &str) -> String {
     let sql_type = column.stored_type();
     let value = match column.kind {
         Kind::Integer => {
+            // Mask the hash to the type's range, and mirror it into the negative numbers.
             format!("-1 - ({} & {})", hash(0), Postgres.greatest(column))
         }
         Kind::Bytes => format!("decode({}, 'hex')", hex()),
@@ -170,20 +171,20 @@ pub(super) fn stand_in(column: &Column, other: &str) -> String {
 /// The id may be missing because the referenced row did not exist yet, or because one of the app's
 /// triggers set the reference after our BEFORE trigger ran. From the phase `constrained` on, the
 /// function also raises an error unless the old and the new id point to the same row.
-fn complete(plan: &Plan, i: usize, carrier: &Carrier, stage: Stage) -> String {
+fn create_settling_function(plan: &Plan, i: usize, carrier: &Carrier, stage: Stage) -> String {
     let cell = |column: &str| format!("t.{}", Postgres.quote(column));
     let lacks = |side: Side| {
         let id = cell(side.column(carrier));
         if carrier.column.nullable {
             return format!("{id} IS NULL");
         }
-        format!("({id} IS NULL OR {id} = {})", stand_in_of(plan, carrier, "t", side.other()))
+        format!("({id} IS NULL OR {id} = {})", stand_in_for(plan, carrier, "t", side))
     };
 
     // A value needs no parent row if its foreign key is partly NULL, or if it is not an id.
     let mut refers = conditions::and_refers(plan, carrier, &cell);
-    if let Some(passes) = conditions::passes(plan, carrier, &cell, &carrier.column.name) {
-        refers += &format!(" AND NOT {passes}");
+    if let Some(is_no_id) = conditions::passes(plan, carrier, &cell, &carrier.column.name) {
+        refers += &format!(" AND NOT {is_no_id}");
     }
 
     let values: &[(&str, &str)] = &[
@@ -198,7 +199,7 @@ fn complete(plan: &Plan, i: usize, carrier: &Carrier, stage: Stage) -> String {
         ("lacks_new", &lacks(Side::New)),
         ("lacks_old", &lacks(Side::Old)),
         ("refers", &refers),
-        ("refuse", &refuse(plan, carrier)),
+        ("refuse", &raise_missing_parent(plan, carrier)),
     ];
     let mut body = fill(include_str!("sql/settle_reference.sql"), values) + "\n";
     if stage != Stage::Filling {
@@ -232,7 +233,7 @@ fn this_row(plan: &Plan, carrier: &Carrier) -> String {
 
 /// Returns SQL that raises a foreign key error for a missing referenced row. If the transaction's
 /// snapshot may be too old to see that row, the error tells the client to retry instead.
-pub(super) fn refuse(plan: &Plan, carrier: &Carrier) -> String {
+pub(super) fn raise_missing_parent(plan: &Plan, carrier: &Carrier) -> String {
     let table = &plan.tables[carrier.table].name;
     let message = format!(
         "idgen: {table}.{} breaks its foreign key: no row has this id, or that row lacks its old \

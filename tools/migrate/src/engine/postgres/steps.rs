@@ -6,12 +6,14 @@
 //! is the migrated table.
 
 use super::constraints::{
-    allow_null, constraint_exists, keep_comments, not_null, rename_not_null, restore_comments,
+    allow_null, constraint_exists, rename_not_null, restore_comments, save_comments, set_not_null,
 };
-use super::firing_order::{act_as_usual, act_last};
-use super::indexes::{analyze, copy_index_settings, drop_if, drop_index, index, index_exists};
+use super::firing_order::{fire_twin_in_usual_order, fire_twin_last};
+use super::indexes::{
+    analyze, copy_index_settings, create_index, drop_if, drop_index, index_exists,
+};
 use super::locks::{lock_all, lock_both};
-use super::references::{add_reference, drop_reference, validation};
+use super::references::{add_reference, drop_reference, validation_steps};
 use super::{
     Dialect, Postgres, digest, firing_order, logical, names, partition_indexes, rekey, rights,
     routines, settle, triggers, wrapping,
@@ -36,9 +38,9 @@ pub(super) fn expand(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
 
 /// Returns the step that adds the new columns to a table, and then runs `triggers`.
 pub(super) fn add_columns(plan: &Plan, table: usize, triggers: Vec<String>) -> Step {
-    let kind = Postgres.new_column(&plan.target, "").sql_type;
+    let sql_type = Postgres.new_column(&plan.target, "").sql_type;
     let add = |carrier: &Carrier| {
-        format!("ADD COLUMN IF NOT EXISTS {} {kind}", Postgres.quote(&carrier.new))
+        format!("ADD COLUMN IF NOT EXISTS {} {sql_type}", Postgres.quote(&carrier.new))
     };
     let mut sql = vec![alter_each(plan, table, add)];
 
@@ -64,7 +66,7 @@ pub(super) fn drop_column(name: &str) -> String {
 
 /// Creates the index by which the backfill reads old rows in order.
 pub(super) fn create_order_index(plan: &Plan) -> Vec<Step> {
-    plan.backfill_index().iter().flat_map(|planned| index(plan, planned)).collect()
+    plan.backfill_index().iter().flat_map(|planned| create_index(plan, planned)).collect()
 }
 
 pub(super) fn drop_order_index(plan: &Plan) -> Vec<Step> {
@@ -74,7 +76,9 @@ pub(super) fn drop_order_index(plan: &Plan) -> Vec<Step> {
 }
 
 pub(super) fn undo_expand(plan: &Plan) -> Vec<Step> {
-    let mut steps = Vec::from_iter(wrapping::end(plan));
+    let mut steps = Vec::from_iter(wrapping::restore_sequence_bounds(plan));
+
+    // The other tables' triggers read the migrated table's new column, so that table goes last.
     for table in (0..plan.tables.len()).rev() {
         let mut sql = triggers::drop_triggers(plan, table);
         sql.push(alter_each(plan, table, |carrier| drop_column(&carrier.new)));
@@ -90,7 +94,8 @@ pub(super) fn undo_expand(plan: &Plan) -> Vec<Step> {
 // ---- constrained -------------------------------------------------------------------
 
 pub(super) fn constrain(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
-    let mut steps: Vec<_> = plan.added_indexes().flat_map(|added| index(plan, &added)).collect();
+    let mut steps: Vec<_> =
+        plan.added_indexes().flat_map(|added| create_index(plan, &added)).collect();
     // A client can write a child row before its parent row. NOT NULL and the foreign keys on the
     // new ids would refuse the child row, unless the triggers are in the mode `Enforced`. So switch
     // the triggers first.
@@ -103,19 +108,24 @@ pub(super) fn constrain(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> 
 pub(super) fn add_constraints(plan: &Plan) -> Vec<Step> {
     let mut steps = Vec::new();
     for carrier in plan.carriers.iter().filter(|carrier| !carrier.column.nullable) {
-        steps.extend(not_null(plan, carrier));
+        steps.extend(set_not_null(plan, carrier));
     }
 
     for reference in &plan.references {
         let mut sql = lock_both(plan, reference);
         sql.push(add_reference(plan, reference, Side::New));
-        sql.push(act_last(plan, reference));
+        sql.push(fire_twin_last(plan, reference));
 
         let name = plan.twin_name(&reference.name);
         let step =
             Step::exclusive(format!("add {name}, not validated yet"), sql).on(reference.tables());
         steps.push(step.unless(constraint_exists(plan, reference.table, &name, "")));
-        steps.extend(validation(plan, reference, Side::New, Some(act_last(plan, reference))));
+        steps.extend(validation_steps(
+            plan,
+            reference,
+            Side::New,
+            Some(fire_twin_last(plan, reference)),
+        ));
     }
 
     steps.push(analyze(plan));
@@ -141,6 +151,9 @@ pub(super) fn switch_triggers(
     });
 
     let settling = settle::functions(plan, stage);
+
+    // A rollback to `Filling` removes AFTER triggers, so the functions must stop relying on them
+    // first. If there are no such triggers, the order does not matter.
     if stage == Stage::Filling || settling.is_empty() {
         return Ok([functions].into_iter().chain(triggers).collect());
     }
@@ -182,23 +195,26 @@ pub(super) fn swap(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
     swap_part(plan, plan, lanes)
 }
 
-/// Like `swap`, for a `plan` that has only some of the indexes and foreign keys of `whole`.
-pub(super) fn swap_part(whole: &Plan, plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
+/// Like `swap`, for a `plan` that has only some of the indexes and foreign keys of `full_plan`.
+pub(super) fn swap_part(full_plan: &Plan, plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
     // The primary key of a partitioned table cannot take over the twin's index. So that index is
     // dropped, and the foreign keys that need it are created again.
     let recreated = plan.references.iter().filter(|reference| {
-        partition_indexes::primaries(plan).any(|primary| primary.table == reference.to)
+        partition_indexes::partitioned_primaries(plan).any(|primary| primary.table == reference.to)
     });
 
-    // Save what would be lost with the constraints.
     let mut sql = lock_all(plan);
+
+    // Fail if the schema has changed since it was checked, before the locks were taken.
     sql.extend(digest::guard(plan, &[]));
-    sql.extend(keep_comments(plan));
+
+    // Save what would be lost with the constraints.
+    sql.extend(save_comments(plan));
     sql.extend(firing_order::save(plan));
 
     // A primary key can move only while no foreign key depends on it.
     sql.extend(plan.references.iter().map(|reference| drop_reference(plan, reference, Side::Old)));
-    sql.extend(plan.references.iter().map(|reference| act_as_usual(plan, reference)));
+    sql.extend(plan.references.iter().map(|reference| fire_twin_in_usual_order(plan, reference)));
     sql.extend(recreated.clone().map(|reference| drop_reference(plan, reference, Side::New)));
     sql.extend(plan.primaries().flat_map(|primary| move_primary(plan, primary, Side::New)));
     sql.extend(recreated.clone().map(|reference| add_reference(plan, reference, Side::New)));
@@ -207,25 +223,28 @@ pub(super) fn swap_part(whole: &Plan, plan: &Plan, lanes: &Lanes) -> Result<Vec<
     sql.extend(plan.primaries().filter_map(|primary| logical::keep_identity(plan, primary)));
     sql.extend(restore_comments(plan, Side::New));
     sql.extend(firing_order::restore(plan, Side::New));
-    sql.extend(switch_triggers_sql(whole, lanes, Stage::Swapped)?);
+    sql.extend(switch_triggers_sql(full_plan, lanes, Stage::Swapped)?);
 
     let title = "make the new id the primary key, and point references to it";
-    let mut steps = moving_primaries(plan, Side::New, Step::exclusive(title, sql));
-    steps.extend(recreated.flat_map(|reference| validation(plan, reference, Side::New, None)));
+    let mut steps = with_partition_preparation(plan, Side::New, Step::exclusive(title, sql));
+    steps
+        .extend(recreated.flat_map(|reference| validation_steps(plan, reference, Side::New, None)));
     Ok(steps)
 }
 
 /// Undoes `swap`.
 pub(super) fn swap_back(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
-    // The primary key takes over the index on the old ids, and its own index is dropped. So the new
-    // ids need another one first. That on the old ids exists, unless the app has dropped it.
+    // Moving the primary key back drops its index on the new ids, which their foreign keys still
+    // need. So build the twin again first. The primary key then takes over the unique index that
+    // was kept on the old ids, which is built here only if the app has dropped it.
     let needed =
         plan.primaries().flat_map(|primary| [plan.twin_index(primary), plan.kept_index(primary)]);
-    let mut steps: Vec<_> = needed.flat_map(|needed| index(plan, &needed)).collect();
+    let mut steps: Vec<_> = needed.flat_map(|needed| create_index(plan, &needed)).collect();
+
+    let mut sql = lock_all(plan);
 
     // Save what would be lost with the constraints.
-    let mut sql = lock_all(plan);
-    sql.extend(keep_comments(plan));
+    sql.extend(save_comments(plan));
     sql.extend(firing_order::save(plan));
 
     // Drop the foreign keys on both kinds of ids. Normally only the new ids have foreign keys here,
@@ -237,7 +256,7 @@ pub(super) fn swap_back(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> 
     for side in [Side::Old, Side::New] {
         sql.extend(plan.references.iter().map(|reference| add_reference(plan, reference, side)));
     }
-    sql.extend(plan.references.iter().map(|reference| act_last(plan, reference)));
+    sql.extend(plan.references.iter().map(|reference| fire_twin_last(plan, reference)));
 
     // Give the new constraints what their predecessors had.
     sql.extend(plan.primaries().filter_map(|primary| logical::restore_identity(plan, primary)));
@@ -247,26 +266,35 @@ pub(super) fn swap_back(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> 
     sql.extend(rekey::drop_functions(plan));
 
     let step = Step::exclusive("make the old id the primary key again", sql);
-    steps.extend(moving_primaries(plan, Side::Old, step));
+    steps.extend(with_partition_preparation(plan, Side::Old, step));
 
     // Without the locks, validate the foreign keys, and restore the indexes that a swap starts
     // from.
     for reference in &plan.references {
-        steps.extend(validation(plan, reference, Side::Old, None));
-        steps.extend(validation(plan, reference, Side::New, Some(act_last(plan, reference))));
+        steps.extend(validation_steps(plan, reference, Side::Old, None));
+        steps.extend(validation_steps(
+            plan,
+            reference,
+            Side::New,
+            Some(fire_twin_last(plan, reference)),
+        ));
     }
-    steps.extend(plan.primaries().flat_map(|primary| index(plan, &plan.kept_index(primary))));
-    let prepared = partition_indexes::primaries(plan);
-    steps.extend(prepared.map(|primary| partition_indexes::unprepare_key(plan, primary)));
+    steps
+        .extend(plan.primaries().flat_map(|primary| create_index(plan, &plan.kept_index(primary))));
+    let prepared = partition_indexes::partitioned_primaries(plan);
+    steps.extend(prepared.map(|primary| partition_indexes::drop_key_pieces(plan, primary)));
     Ok(steps)
 }
 
 /// Returns `step`, which moves the primary keys, after the steps that prepare the partitions for it.
 /// All of them are skipped once the keys have moved.
-fn moving_primaries(plan: &Plan, side: Side, step: Step) -> Vec<Step> {
-    let prepared = partition_indexes::primaries(plan);
-    let prepared = prepared.map(|primary| partition_indexes::prepare_key(plan, primary, side));
-    let done = plan.primaries().next().map(|primary| primary_has(plan, primary, side));
+fn with_partition_preparation(plan: &Plan, side: Side, step: Step) -> Vec<Step> {
+    let prepared = partition_indexes::partitioned_primaries(plan);
+    let prepared =
+        prepared.map(|primary| partition_indexes::create_key_pieces(plan, primary, side));
+
+    // One transaction moves all primary keys, so the first one stands for all.
+    let done = plan.primaries().next().map(|primary| primary_is_on(plan, primary, side));
     let steps = prepared.chain([step.on(0..plan.tables.len())]);
     steps.map(|step| Step { done: done.clone(), ..step }).collect()
 }
@@ -298,7 +326,7 @@ fn move_primary(plan: &Plan, primary: &Index, side: Side) -> Vec<String> {
 }
 
 /// A query that yields 1 if the primary key is on the columns of this side.
-pub(super) fn primary_has(plan: &Plan, primary: &Index, side: Side) -> String {
+pub(super) fn primary_is_on(plan: &Plan, primary: &Index, side: Side) -> String {
     let mut carriers = plan.carriers_of(primary.table);
     let carrier = carriers.find(|carrier| primary.columns.contains(&carrier.column.name));
     let column = carrier.map_or("", |carrier| side.column(carrier));

@@ -6,8 +6,9 @@
 //! position in `plan.tables`, where 0 is the migrated table.
 
 use super::names::{
-    changed, create_function, edited_function, function, next_function, old_ids as old_sequence,
-    positions, settling_function, settling_trigger, trigger, view_function, view_positions,
+    changed, create_function, edited_function, function_name, next_function,
+    old_ids as old_sequence, positions, settling_function, settling_trigger, trigger_name,
+    view_function, view_positions,
 };
 use super::template::fill;
 use super::{Dialect, Postgres, clearing, generated, next, old_ids, rekey, settle};
@@ -23,12 +24,14 @@ pub(super) fn functions(plan: &Plan, lanes: &Lanes, stage: Stage) -> Result<Vec<
     let mut sql = vec![
         format!("CREATE SEQUENCE IF NOT EXISTS {} AS bigint MINVALUE 0 START 0", positions(plan)),
         next::create_next(plan, lanes, &next_function(plan), &positions(plan))?,
-        complete_key(plan, lanes, stage)?,
-        create_edited(plan, lanes)?,
+        create_key_function(plan, lanes, stage)?,
+        create_edited_function(plan, lanes)?,
     ];
     sql.extend(settle::functions(plan, stage));
     let references = plan.carriers.iter().enumerate().skip(1);
-    sql.extend(references.map(|(i, carrier)| complete_reference(plan, lanes, i, carrier, stage)));
+    sql.extend(
+        references.map(|(i, carrier)| create_reference_function(plan, lanes, i, carrier, stage)),
+    );
     if stage == Stage::Swapped {
         sql.extend(rekey::functions(plan));
         sql.extend(old_ids::create_sequence(plan));
@@ -39,7 +42,7 @@ pub(super) fn functions(plan: &Plan, lanes: &Lanes, stage: Stage) -> Result<Vec<
 /// The statements that drop all functions and sequences.
 pub(super) fn drop_functions(plan: &Plan) -> Vec<String> {
     let carriers = || 0..plan.carriers.len();
-    let mut functions: Vec<_> = carriers().map(|i| function(plan, i)).collect();
+    let mut functions: Vec<_> = carriers().map(|i| function_name(plan, i)).collect();
     functions.extend(carriers().map(|i| settling_function(plan, i)));
     functions.extend(carriers().map(|i| clearing::function(plan, i)));
     functions.extend([next_function(plan), edited_function(plan)]);
@@ -74,7 +77,7 @@ pub(super) fn triggers(plan: &Plan, table: usize, stage: Stage) -> Vec<String> {
         // The table may receive rows through logical replication (a subscription). Those writes do
         // not fire ordinary triggers, so mark our triggers as ENABLE ALWAYS.
         if plan.has(Property::Subscribed(table)) {
-            for trigger in for_every_write(plan, i, stage) {
+            for trigger in always_enabled_names(plan, i, stage) {
                 let trigger = Postgres.quote(&trigger);
                 sql.push(format!("ALTER TABLE {name} ENABLE ALWAYS TRIGGER {trigger}"));
             }
@@ -87,7 +90,7 @@ pub(super) fn triggers(plan: &Plan, table: usize, stage: Stage) -> Vec<String> {
     sql
 }
 
-/// Creates the trigger that calls the function of [`create_edited`].
+/// Creates the trigger that calls the function of [`create_edited_function`].
 fn edited_trigger(plan: &Plan) -> String {
     // An update that moves a row to another partition fires no AFTER UPDATE trigger.
     let (when, moves) = if plan.is_partitioned(0) {
@@ -98,7 +101,7 @@ fn edited_trigger(plan: &Plan) -> String {
     format!(
         "CREATE TRIGGER {name} {when} UPDATE ON {table} FOR EACH ROW \
          WHEN (OLD.{new} IS NOT NULL AND ({moves})) EXECUTE FUNCTION {function}()",
-        name = Postgres.quote(&trigger(plan, 0, "edited")),
+        name = Postgres.quote(&trigger_name(plan, 0, "edited")),
         table = Postgres.table(plan, 0),
         new = Postgres.quote(&plan.key().new),
         function = edited_function(plan)
@@ -109,15 +112,21 @@ fn edited_trigger(plan: &Plan) -> String {
 fn completing_triggers(plan: &Plan, i: usize, stage: Stage) -> [String; 2] {
     let carrier = &plan.carriers[i];
     let is_key = i == 0;
-    let insert_when =
-        if is_key { format!(" WHEN ({})", key_is_lacking(plan, stage)) } else { String::new() };
-    let update_fires =
-        if is_key { key_fires(plan, stage) } else { reference_fires(plan, carrier, stage) };
+    let insert_when = if is_key {
+        format!(" WHEN ({})", key_insert_condition(plan, stage))
+    } else {
+        String::new()
+    };
+    let update_fires = if is_key {
+        key_update_condition(plan, stage)
+    } else {
+        reference_update_condition(plan, carrier, stage)
+    };
 
     let table = Postgres.table(plan, carrier.table);
-    let function = function(plan, i);
+    let function = function_name(plan, i);
     let [insert, update] =
-        ["insert", "update"].map(|event| Postgres.quote(&trigger(plan, i, event)));
+        ["insert", "update"].map(|event| Postgres.quote(&trigger_name(plan, i, event)));
     [
         format!(
             "CREATE TRIGGER {insert} BEFORE INSERT ON {table} \
@@ -131,10 +140,10 @@ fn completing_triggers(plan: &Plan, i: usize, stage: Stage) -> [String; 2] {
 }
 
 /// The triggers of `plan.carriers[i]` that must also fire for the writes of a subscription.
-pub(super) fn for_every_write(plan: &Plan, i: usize, stage: Stage) -> Vec<String> {
-    let mut names = vec![trigger(plan, i, "insert"), trigger(plan, i, "update")];
+pub(super) fn always_enabled_names(plan: &Plan, i: usize, stage: Stage) -> Vec<String> {
+    let mut names = vec![trigger_name(plan, i, "insert"), trigger_name(plan, i, "update")];
     if i == 0 {
-        names.push(trigger(plan, i, "edited"));
+        names.push(trigger_name(plan, i, "edited"));
     }
     if settle::is_needed(plan, i, stage) {
         names.push(settling_trigger(plan, i));
@@ -143,7 +152,7 @@ pub(super) fn for_every_write(plan: &Plan, i: usize, stage: Stage) -> Vec<String
 }
 
 /// Returns the WHEN condition of the INSERT trigger for the migrated key.
-fn key_is_lacking(plan: &Plan, stage: Stage) -> String {
+fn key_insert_condition(plan: &Plan, stage: Stage) -> String {
     let old = Postgres.quote(&plan.key().column.name);
     let new = Postgres.quote(&plan.key().new);
     match stage {
@@ -154,7 +163,7 @@ fn key_is_lacking(plan: &Plan, stage: Stage) -> String {
 
 /// Returns the WHEN condition of the UPDATE trigger for the migrated key. The server parses it for
 /// each statement, so it must be short.
-fn key_fires(plan: &Plan, stage: Stage) -> String {
+fn key_update_condition(plan: &Plan, stage: Stage) -> String {
     let key = plan.key();
     let new = Postgres.quote(&key.new);
     let moved = generated::may_move(plan);
@@ -164,19 +173,19 @@ fn key_fires(plan: &Plan, stage: Stage) -> String {
     // The backfill visits rows in the order of their key or time of creation. If an update changes
     // those values, a row without a new id could move into the part that the backfill has already
     // passed. So fire on such an update, and give the row its new id at once.
-    let early = format!("OLD.{new} IS NULL AND NEW.{new} IS NULL AND ({moved})");
+    let may_escape_backfill = format!("OLD.{new} IS NULL AND NEW.{new} IS NULL AND ({moved})");
     match stage {
         // The trigger has to detect a client that changes the old id alone.
         Stage::Swapped => format!("{old_changed} AND NOT {new_changed}"),
         // If a client changes a new id, the trigger restores it.
         Stage::Filling | Stage::Enforced => {
-            format!("{early} OR (OLD.{new} IS NOT NULL AND {new_changed})")
+            format!("{may_escape_backfill} OR (OLD.{new} IS NOT NULL AND {new_changed})")
         }
     }
 }
 
 /// Returns the WHEN condition of the UPDATE trigger for a referring column.
-fn reference_fires(plan: &Plan, carrier: &Carrier, stage: Stage) -> String {
+fn reference_update_condition(plan: &Plan, carrier: &Carrier, stage: Stage) -> String {
     let old_changed = conditions::old_changed(plan, carrier, changed);
     let new_changed = changed(&carrier.new);
     match stage {
@@ -200,8 +209,8 @@ pub(super) fn drop_triggers(plan: &Plan, table: usize) -> Vec<String> {
 pub(super) fn possible_names(plan: &Plan, table: usize) -> Vec<String> {
     let mut triggers = Vec::new();
     for (i, _) in plan.carriers.iter().enumerate().filter(|(_, carrier)| carrier.table == table) {
-        triggers.extend(["insert", "update", "edited"].map(|event| trigger(plan, i, event)));
-        triggers.extend(clearing::EVENTS.map(|event| trigger(plan, i, event)));
+        triggers.extend(["insert", "update", "edited"].map(|event| trigger_name(plan, i, event)));
+        triggers.extend(clearing::EVENTS.map(|event| trigger_name(plan, i, event)));
         triggers.push(settling_trigger(plan, i));
     }
     if table == 0 {
@@ -216,7 +225,7 @@ pub(super) fn possible_names(plan: &Plan, table: usize) -> Vec<String> {
 /// The backfill assigns new ids in the order of those values. After such an update, the row's new
 /// id can look out of order. So if the row was backfilled, the function lists it in the table
 /// `edited`, and the verification does not check its order.
-fn create_edited(plan: &Plan, lanes: &Lanes) -> Result<String, Error> {
+fn create_edited_function(plan: &Plan, lanes: &Lanes) -> Result<String, Error> {
     let backfilled = conditions::is_backfilled(&Postgres, plan, lanes)?;
     let record = conditions::record_edited(&Postgres, plan, "INSERT INTO");
     let body = format!("    {record} WHERE {backfilled} ON CONFLICT DO NOTHING;\n");
@@ -224,7 +233,7 @@ fn create_edited(plan: &Plan, lanes: &Lanes) -> Result<String, Error> {
 }
 
 /// Creates the function that fills in the missing ids of a row in the migrated table.
-fn complete_key(plan: &Plan, lanes: &Lanes, stage: Stage) -> Result<String, Error> {
+fn create_key_function(plan: &Plan, lanes: &Lanes, stage: Stage) -> Result<String, Error> {
     let key = plan.key();
     let old = Postgres.quote(&key.column.name);
     let new = Postgres.quote(&key.new);
@@ -247,12 +256,12 @@ fn complete_key(plan: &Plan, lanes: &Lanes, stage: Stage) -> Result<String, Erro
                 ("new", &new),
                 ("assign_new_id", &assign),
                 ("next_function", &next),
-                ("announce_change", &rekey::announce(plan)),
+                ("announce_change", &rekey::note_changed_old_id(plan)),
                 ("next_old_id", &old_ids::expression(plan)),
             ],
         ),
     };
-    Ok(create_function(&function(plan, 0), next::DECLARATIONS, &(body + "\n")))
+    Ok(create_function(&function_name(plan, 0), next::DECLARATIONS, &(body + "\n")))
 }
 
 /// Returns SQL that creates the trigger function for a referring column. A reference has an old id
@@ -261,22 +270,22 @@ fn complete_key(plan: &Plan, lanes: &Lanes, stage: Stage) -> Result<String, Erro
 /// The function prefers the old id before the swap, and the new id afterwards. If the client wrote
 /// only the id that is not preferred, the function uses that id instead, and the SQL variable
 /// `wins` is false.
-fn complete_reference(
+fn create_reference_function(
     plan: &Plan,
     lanes: &Lanes,
     i: usize,
     carrier: &Carrier,
     stage: Stage,
 ) -> String {
-    let new_from_old = other_id(plan, carrier, stage, Side::Old);
-    let old_from_new = other_id(plan, carrier, stage, Side::New);
+    let new_from_old = derive_id_from(plan, carrier, stage, Side::Old);
+    let old_from_new = derive_id_from(plan, carrier, stage, Side::New);
 
     let body = match stage {
         Stage::Filling | Stage::Enforced => fill(
             include_str!("sql/reference_before_swap.sql"),
             &[
                 ("old_is_given", &conditions::old_is_given(&Postgres, carrier)),
-                ("and_old_is_real", &settle::and_is_real(plan, carrier, Side::New)),
+                ("and_old_is_real", &settle::and_is_real(plan, carrier, Side::Old)),
                 ("old_wins_update", &conditions::old_wins(plan, carrier, changed)),
                 ("new_from_old", &new_from_old),
                 ("old_from_new", &old_from_new),
@@ -290,7 +299,7 @@ fn complete_reference(
             &[
                 ("old", &Postgres.quote(&carrier.column.name)),
                 ("new", &Postgres.quote(&carrier.new)),
-                ("and_new_is_real", &settle::and_is_real(plan, carrier, Side::Old)),
+                ("and_new_is_real", &settle::and_is_real(plan, carrier, Side::New)),
                 ("new_changed", &changed(&carrier.new)),
                 ("old_from_new", &old_from_new),
                 ("new_from_old", &new_from_old),
@@ -300,42 +309,29 @@ fn complete_reference(
             ],
         ),
     };
-    create_function(&function(plan, i), "DECLARE\n    wins boolean;\n", &(body + "\n"))
+    create_function(&function_name(plan, i), "DECLARE\n    wins boolean;\n", &(body + "\n"))
 }
 
 /// Returns SQL that looks up one id of a reference from the other: the new id from the old, or the
 /// old id from the new.
-fn other_id(plan: &Plan, carrier: &Carrier, stage: Stage, given: Side) -> String {
-    let Lookup { known, other, root, key, other_key, passes } =
+fn derive_id_from(plan: &Plan, carrier: &Carrier, stage: Stage, given: Side) -> String {
+    let Lookup { given_column, derived_column, root, given_key, derived_key, keeps_value } =
         Lookup::new(&Postgres, plan, carrier, given);
 
-    // Decide what happens if the lookup finds no id.
-    let if_missing = |then: String| format!("\n        IF NEW.{other} IS NULL{then} END IF;");
-    let missing = match (stage, given) {
-        // The backfill may not have reached the referenced row yet.
-        (Stage::Filling, Side::Old) => String::new(),
-        (Stage::Filling, Side::New) => {
-            let cell = |column: &str| format!("NEW.{}", Postgres.quote(column));
-            let refers = conditions::and_refers(plan, carrier, &cell);
-            if_missing(format!("{refers} THEN {}", settle::refuse(plan, carrier)))
-        }
-        _ if carrier.column.nullable => String::new(),
-        // A missing row is not an error yet, because the transaction may still insert it. An AFTER
-        // trigger (see `settle`) then replaces the placeholder with the real id.
-        _ => {
-            let stand_in = settle::stand_in_of(plan, carrier, "NEW", given);
-            if_missing(format!(" THEN NEW.{other} := {stand_in};"))
-        }
-    };
+    let if_not_found = handle_failed_lookup(plan, carrier, stage, given);
 
     // A row that refers to itself is not in the table yet, so take the id from NEW.
-    let itself = match carrier.table {
-        0 => format!("ELSIF NEW.{known} = NEW.{key} THEN NEW.{other} := NEW.{other_key}; "),
+    let self_reference_branch = match carrier.table {
+        0 => format!(
+            "ELSIF NEW.{given_column} = NEW.{given_key} THEN NEW.{derived_column} := NEW.{derived_key}; "
+        ),
         _ => String::new(),
     };
     // A value that is not an id of the migrated table is copied as it is.
-    let passes = match passes {
-        Some(passes) => format!("ELSIF {passes} THEN NEW.{other} := NEW.{known}; "),
+    let copy_branch = match keeps_value {
+        Some(keeps_value) => {
+            format!("ELSIF {keeps_value} THEN NEW.{derived_column} := NEW.{given_column}; ")
+        }
         None => String::new(),
     };
 
@@ -345,10 +341,36 @@ fn other_id(plan: &Plan, carrier: &Carrier, stage: Stage, given: Side) -> String
     // at the end of the statement, and it compares only new ids.
     let lock = if stage == Stage::Swapped { " FOR KEY SHARE" } else { "" };
     format!(
-        "IF NEW.{known} IS NULL THEN NEW.{other} := NULL; {passes}{itself}ELSE
-        SELECT r.{other_key} INTO NEW.{other} FROM {root} r WHERE r.{key} = NEW.{known}{lock};{missing}
+        "IF NEW.{given_column} IS NULL THEN NEW.{derived_column} := NULL; {copy_branch}{self_reference_branch}ELSE
+        SELECT r.{derived_key} INTO NEW.{derived_column} FROM {root} r WHERE r.{given_key} = NEW.{given_column}{lock};{if_not_found}
     END IF;"
     )
+}
+
+/// Returns the SQL that follows the lookup of [`derive_id_from`], in case it has found no id.
+fn handle_failed_lookup(plan: &Plan, carrier: &Carrier, stage: Stage, given: Side) -> String {
+    let cell = |column: &str| format!("NEW.{}", Postgres.quote(column));
+    let derived_side = given.other();
+    let derived_id = cell(derived_side.column(carrier));
+
+    match (stage, given) {
+        // The backfill may not have reached the referenced row yet, so the new id stays NULL.
+        (Stage::Filling, Side::Old) => String::new(),
+        // The client has written a new id that no row has, and no foreign key checks new ids yet.
+        (Stage::Filling, Side::New) => {
+            let and_needs_parent = conditions::and_refers(plan, carrier, &cell);
+            let raise = settle::raise_missing_parent(plan, carrier);
+            format!("\n        IF {derived_id} IS NULL{and_needs_parent} THEN {raise} END IF;")
+        }
+        // In later stages, the transaction may still insert the referenced row. An AFTER trigger
+        // (see `settle`) then fills in the id, which stays NULL until then.
+        _ if carrier.column.nullable => String::new(),
+        // A NOT NULL column waits for that trigger with a placeholder.
+        _ => {
+            let stand_in = settle::stand_in_for(plan, carrier, "NEW", derived_side);
+            format!("\n        IF {derived_id} IS NULL THEN {derived_id} := {stand_in}; END IF;")
+        }
+    }
 }
 
 #[cfg(test)]

@@ -11,15 +11,15 @@
 //! has just arrived.
 
 use super::constraints::{
-    allow_null, keep_comments, keep_not_null_name, not_null, rename_not_null, restore_comments,
+    allow_null, keep_not_null_name, rename_not_null, restore_comments, save_comments, set_not_null,
 };
-use super::indexes::{analyze, copy_index_settings, drop_index, index, take_over_name};
-use super::names::{column_block, create_function, function, trigger};
+use super::indexes::{analyze, copy_index_settings, create_index, drop_index, take_over_name};
+use super::names::{column_block, create_function, function_name, trigger_name};
 use super::new_ids::prepared_star;
 use super::partition_indexes::{
-    prepare_key, primaries, replace_key, swap_index_names, unprepare_key,
+    create_key_pieces, drop_key_pieces, partitioned_primaries, replace_key, swap_index_names,
 };
-use super::references::{self, add_reference, drop_reference, validation};
+use super::references::{self, add_reference, drop_reference, validation_steps};
 use super::{
     Dialect, Postgres, checks, counters, dependents, expected, firing_order, generated, logical,
     partitions, recreated, repairs, rights, routines, server, steps, trial, triggers,
@@ -62,10 +62,10 @@ impl Method for WiderKey {
         Box::pin(async {
             server::inspect(session, plan).await?;
             generated::inspect(session, plan).await?;
-            checks::find_violated(session, plan).await?;
+            checks::warn_of_violations(session, plan).await?;
             Self.refresh(session, plan).await?;
-            plan.findings.extend(findings(plan));
-            trial::indexes(session, plan).await?;
+            plan.findings.extend(replication_findings(plan));
+            trial::try_indexes(session, plan).await?;
             routines::inspect(session, plan).await
         })
     }
@@ -86,7 +86,7 @@ impl Method for WiderKey {
             let counters = counters::names(session, plan).await?;
             found.extend(programs::narrow_readers(session, plan, &counters).await?);
             found.extend(reader::dependents(session, &counters::staying_narrow(plan)).await?);
-            found.extend(trial::checks(session, plan).await?);
+            found.extend(trial::try_checks(session, plan).await?);
             Ok(found)
         })
     }
@@ -113,11 +113,13 @@ impl Method for WiderKey {
         Ok(damaged.into_iter().map(|table| expand(plan, table)).collect())
     }
 
-    /// The app can drop either the key's copy or its function, but the last phase drops both at once.
+    /// The last phase removes the key's copy (by renaming it) and its trigger function in one
+    /// transaction. The app may have dropped one of the two, so if either remains, that transaction
+    /// has not committed.
     fn has_dropped_nothing(&self, plan: &Plan) -> Option<String> {
         Some(format!(
             "SELECT 1 WHERE to_regprocedure({function}) IS NOT NULL OR NOT EXISTS ({is_replaced})",
-            function = Postgres.literal(&format!("{}()", function(plan, 0))),
+            function = Postgres.literal(&format!("{}()", function_name(plan, 0))),
             is_replaced = is_replaced(plan)
         ))
     }
@@ -133,7 +135,7 @@ impl Method for WiderKey {
 
 /// Returns a finding for each table that takes part in logical replication. The other side would
 /// have to add and rename its columns at the same moments.
-fn findings(plan: &Plan) -> Vec<Finding> {
+fn replication_findings(plan: &Plan) -> Vec<Finding> {
     let tables = (0..plan.tables.len()).filter(|table| plan.has(Property::Replicated(*table)));
     let finding = |table: usize| {
         let what = "is published, is subscribed or has an index as its replica identity, which a \
@@ -144,7 +146,7 @@ fn findings(plan: &Plan) -> Vec<Finding> {
 }
 
 /// The twins of the indexes. The primary key of a partitioned table gets an index on each partition
-/// instead, from `prepare_key`.
+/// instead, from `create_key_pieces`.
 fn twin_indexes(plan: &Plan) -> impl Iterator<Item = Index> {
     let twins = plan.indexes.iter().map(|original| plan.twin_index(original));
     twins.filter(|twin| !(twin.primary && plan.is_partitioned(twin.table)))
@@ -175,8 +177,11 @@ fn expand(plan: &Plan, table: usize) -> Step {
     {
         let old = Postgres.quote(&carrier.column.name);
         let new = Postgres.quote(&carrier.new);
-        let function = function(plan, i);
-        let name = Postgres.quote(&trigger(plan, i, "insert"));
+        let function = function_name(plan, i);
+
+        // One trigger serves both events. It has the name of an insert trigger, so that
+        // `drop_triggers` finds it.
+        let name = Postgres.quote(&trigger_name(plan, i, "insert"));
 
         sql.push(create_function(&function, "", &format!("    NEW.{new} := NEW.{old};\n")));
         sql.push(format!(
@@ -191,11 +196,13 @@ fn expand(plan: &Plan, table: usize) -> Step {
 
 /// Returns the steps that give the copies their indexes and NOT NULL.
 fn constrain(plan: &Plan) -> Vec<Step> {
-    let mut steps: Vec<_> = twin_indexes(plan).flat_map(|twin| index(plan, &twin)).collect();
-    steps.extend(primaries(plan).map(|primary| prepare_key(plan, primary, Side::New)));
+    let mut steps: Vec<_> = twin_indexes(plan).flat_map(|twin| create_index(plan, &twin)).collect();
+    steps.extend(
+        partitioned_primaries(plan).map(|primary| create_key_pieces(plan, primary, Side::New)),
+    );
 
     for carrier in plan.carriers.iter().filter(|carrier| !carrier.column.nullable) {
-        steps.extend(not_null(plan, carrier));
+        steps.extend(set_not_null(plan, carrier));
     }
     steps.push(analyze(plan));
     steps
@@ -204,7 +211,7 @@ fn constrain(plan: &Plan) -> Vec<Step> {
 fn undo_constrain(plan: &Plan) -> Vec<Step> {
     let mut steps: Vec<_> = plan.carriers.iter().map(|carrier| allow_null(plan, carrier)).collect();
     steps.extend(twin_indexes(plan).map(|twin| drop_index(plan, &twin)));
-    steps.extend(primaries(plan).map(|primary| unprepare_key(plan, primary)));
+    steps.extend(partitioned_primaries(plan).map(|primary| drop_key_pieces(plan, primary)));
     steps
 }
 
@@ -212,17 +219,18 @@ fn undo_constrain(plan: &Plan) -> Vec<Step> {
 fn contract(plan: &Plan) -> Vec<Step> {
     // Partitions may have arrived since the phase `constrained`.
     let mut steps = Vec::new();
-    for primary in primaries(plan) {
-        steps.push(prepare_key(plan, primary, Side::New).unless(is_replaced(plan)));
+    for primary in partitioned_primaries(plan) {
+        steps.push(create_key_pieces(plan, primary, Side::New).unless(is_replaced(plan)));
     }
 
     steps.push(replace(plan));
-    // An earlier release has not analyzed the copies.
+
+    // If an earlier release ran the phase `constrained`, the copies have no statistics yet.
     steps.push(analyze(plan).unless(has_statistics(plan)));
 
     // `replace` has added the foreign keys and checks without reading the rows.
     for reference in &plan.references {
-        steps.extend(validation(plan, reference, Side::Old, None));
+        steps.extend(validation_steps(plan, reference, Side::Old, None));
     }
     for table in 0..plan.tables.len() {
         steps.extend(checks::validations(plan, table));
@@ -236,7 +244,7 @@ fn replace(plan: &Plan) -> Step {
     let mut sql = partitions::check_latecomers(plan);
 
     // Save what would be lost with the original constraints and indexes.
-    sql.extend(keep_comments(plan));
+    sql.extend(save_comments(plan));
     sql.extend(firing_order::save(plan));
     sql.extend(
         plan.indexes
@@ -248,7 +256,7 @@ fn replace(plan: &Plan) -> Step {
     sql.extend(tables().flat_map(|table| triggers::drop_triggers(plan, table)));
     sql.extend(triggers::drop_functions(plan));
     sql.extend(plan.references.iter().map(|reference| drop_reference(plan, reference, Side::Old)));
-    sql.extend(primaries(plan).map(|primary| replace_key(plan, primary, Side::New)));
+    sql.extend(partitioned_primaries(plan).map(|primary| replace_key(plan, primary, Side::New)));
     sql.extend(tables().flat_map(|table| swap_index_names(plan, table)));
 
     // Each copy takes the place of its column.
@@ -273,7 +281,7 @@ fn replace(plan: &Plan) -> Step {
 
     let title = "replace the columns with their 64-bit copies";
     let step = Step::exclusive(title, sql).on(tables()).unless(is_replaced(plan));
-    recreated::locked_around(plan, &expected::of_widening(plan), step)
+    recreated::lock_and_recreate_around(plan, &expected::of_widening(plan), step)
 }
 
 /// Returns SQL that moves a column's default or identity to its copy, and widens its sequence.

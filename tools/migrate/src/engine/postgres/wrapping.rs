@@ -5,7 +5,7 @@
 
 use serde::Deserialize;
 
-use super::names::block;
+use super::names::do_block;
 use super::{Dialect, Postgres};
 use crate::engine::Step;
 use crate::engine::numbers::Numbers;
@@ -67,7 +67,7 @@ pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<()
 
 /// Returns the step that lets the sequence wrap. It belongs to `expanded`, or to the next phase of a
 /// migration that an earlier release has begun.
-pub(super) fn begin(plan: &Plan, to: Phase) -> Option<Step> {
+pub(super) fn allow_negative_ids(plan: &Plan, to: Phase) -> Option<Step> {
     let (name, ..) = original(plan)?;
     let has_begun = plan.fence.is_some();
     let is_due = to == Phase::Expanded || (has_begun && to < Phase::Contracted);
@@ -83,9 +83,9 @@ pub(super) fn begin(plan: &Plan, to: Phase) -> Option<Step> {
 
 /// Returns the step that restores the sequence. A sequence that has wrapped stays as it is, because
 /// it has no positive number left.
-pub(super) fn end(plan: &Plan) -> Option<Step> {
+pub(super) fn restore_sequence_bounds(plan: &Plan) -> Option<Step> {
     let (name, least, most) = original(plan)?;
-    let sql = block(&format!(
+    let sql = do_block(&format!(
         "BEGIN IF (SELECT last_value FROM {name}) >= {least} THEN \
          ALTER SEQUENCE {name} MINVALUE {least} MAXVALUE {most} NO CYCLE; END IF; END"
     ));

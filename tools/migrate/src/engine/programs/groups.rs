@@ -33,7 +33,7 @@ pub(super) fn of(all: &[Word]) -> Vec<Group> {
 
 impl Program {
     /// These tables, and the program's common table expressions that have all their columns.
-    pub(super) fn with_aliases<'a>(&'a self, tables: &[&'a str]) -> Vec<&'a str> {
+    pub(super) fn with_star_ctes<'a>(&'a self, tables: &[&'a str]) -> Vec<&'a str> {
         let mut tables = tables.to_vec();
         for group in &self.groups {
             if let Some(name) = self.name_of(group)

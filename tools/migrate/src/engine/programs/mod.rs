@@ -26,7 +26,7 @@ const BEFORE_TABLE: [&str; 3] = ["FROM", "JOIN", "UPDATE"];
 const NARROW: [&str; 7] = ["int", "integer", "int4", "int2", "smallint", "mediumint", "serial"];
 
 /// The functions that reach a counter without its name.
-const COUNTING: [&str; 2] = ["lastval", "pg_get_serial_sequence"];
+const SEQUENCE_FUNCTIONS: [&str; 2] = ["lastval", "pg_get_serial_sequence"];
 
 /// A trigger, a routine or a view.
 #[derive(Default)]
@@ -75,6 +75,7 @@ pub(super) async fn readers(
 ) -> Result<Dependents, Error> {
     let Programs { readable: programs, hidden } = read(session, plan).await?;
 
+    // A program whose text we may not read could use old ids, so it is always reported.
     let mut found = hidden;
     for carrier in &plan.carriers {
         let tables = sources(plan, carrier, &programs);
@@ -95,6 +96,9 @@ pub(super) async fn narrow_readers(
 ) -> Result<Dependents, Error> {
     let programs = read(session, plan).await?.readable;
     let sql = super::dialect(plan.engine);
+
+    // If an engine widens by replacing columns, the wide ones come last. A copy of the whole table
+    // keeps the order.
     let moves_columns = plan.table_copies().is_none();
 
     let mut found = Vec::new();
@@ -153,12 +157,12 @@ pub(crate) async fn column_counts(
     let mut found = Vec::new();
     for program in read(session, plan).await?.readable {
         for table in plan.tables.iter().map(|table| table.name.as_str()) {
-            let names = program.with_aliases(&[table]);
-            let does = if program.copies_rows(&names) {
+            let names = program.with_star_ctes(&[table]);
+            let does = if program.inserts_from_star(&names) {
                 "may insert the result of `SELECT *` from"
-            } else if facts.inserts_need_names && program.inserts_unnamed(&[table]) {
+            } else if facts.inserts_need_names && program.inserts_without_column_list(&[table]) {
                 "inserts without column names into"
-            } else if program.fixes_width(&names) {
+            } else if program.relies_on_column_count(&names) {
                 "relies on the number of columns of"
             } else {
                 continue;
@@ -251,14 +255,14 @@ impl Program {
         Self { groups: groups::of(&words), words, result, ..Self::default() }
     }
 
-    /// Whether the word at `place` is one of `names`.
-    fn is_at(&self, place: usize, names: &[&str]) -> bool {
-        self.words.get(place).is_some_and(|word| word.is_any(names))
+    /// Whether the word at index `at` is one of `names`.
+    fn word_is(&self, at: usize, names: &[&str]) -> bool {
+        self.words.get(at).is_some_and(|word| word.is_any(names))
     }
 
-    /// Whether the word before `place` is one of `names`.
-    fn follows(&self, place: usize, names: &[&str]) -> bool {
-        place > 0 && self.is_at(place - 1, names)
+    /// Whether the word before `at` is one of `names`.
+    fn follows(&self, at: usize, names: &[&str]) -> bool {
+        at > 0 && self.word_is(at - 1, names)
     }
 
     fn mentions(&self, names: &[&str]) -> bool {
@@ -274,25 +278,30 @@ impl Program {
         self.words.windows(2).any(|pair| pair[1].spells("*") && !pair[0].spells("("))
     }
 
-    /// The position after `place`, skipping the word `optional` if it stands there.
-    fn next_skipping(&self, place: usize, optional: &str) -> usize {
-        if self.is_at(place + 1, &[optional]) { place + 2 } else { place + 1 }
+    /// The position after `at`, skipping the word `optional` if it stands there.
+    fn next_skipping(&self, at: usize, optional: &str) -> usize {
+        if self.word_is(at + 1, &[optional]) { at + 2 } else { at + 1 }
     }
 
     fn is_trigger_of(&self, tables: &[&str]) -> bool {
-        self.table.iter().any(|own| tables.iter().any(|table| table.eq_ignore_ascii_case(own)))
+        self.table.iter().any(|trigger_table| {
+            tables.iter().any(|table| table.eq_ignore_ascii_case(trigger_table))
+        })
     }
 
     /// Whether the program uses one of the key's sequences.
     fn uses_counter(&self, plan: &Plan, counters: &[String]) -> bool {
-        let may_use_unnamed = || self.mentions(&COUNTING) && self.mentions(&[&plan.root().name]);
+        // A call such as `lastval()` reaches a sequence without naming it. It counts only if the
+        // key has a sequence at all, which is why it is tested inside `any`.
+        let may_use_unnamed =
+            || self.mentions(&SEQUENCE_FUNCTIONS) && self.mentions(&[&plan.root().name]);
         counters.iter().any(|name| self.mentions(&[name]) || may_use_unnamed())
     }
 
     /// Whether the program might read `column` from one of `tables`.
     fn reads(&self, tables: &[&str], column: &str) -> bool {
-        let is_own_trigger = self.is_trigger_of(tables);
-        if !is_own_trigger && !self.mentions(tables) && !self.returns_row(tables) {
+        let is_trigger_of_table = self.is_trigger_of(tables);
+        if !is_trigger_of_table && !self.mentions(tables) && !self.returns_row(tables) {
             return false;
         }
 
@@ -301,30 +310,34 @@ impl Program {
             return true;
         }
 
-        let tables = &self.with_aliases(tables);
-        let mut places = (0..self.words.len()).filter(|place| self.is_at(*place, &[column]));
-        places.any(|place| {
-            let is_qualifier = self.is_at(place + 1, &["."]);
-            let is_alias_or_variable = self.follows(place, &["AS", "INTO"]);
-            if is_qualifier || is_alias_or_variable || self.is_table(place) {
+        let tables = &self.with_star_ctes(tables);
+        let mut positions = (0..self.words.len()).filter(|at| self.word_is(*at, &[column]));
+        positions.any(|at| {
+            let is_qualifier = self.word_is(at + 1, &["."]);
+            let is_alias_or_variable = self.follows(at, &["AS", "INTO"]);
+            if is_qualifier || is_alias_or_variable || self.is_table(at) {
                 return false;
             }
 
-            let is_qualified = place >= 2 && self.follows(place, &["."]);
+            let is_qualified = at >= 2 && self.follows(at, &["."]);
             if !is_qualified {
-                return !self.is_inserted_elsewhere(place, tables);
+                return !self.is_inserted_elsewhere(at, tables);
             }
 
-            let qualifier = &self.words[place - 2];
+            let qualifier = &self.words[at - 2];
             let is_trigger_row = self.table.is_some() && qualifier.is_any(&["NEW", "OLD"]);
-            if is_trigger_row { is_own_trigger } else { self.may_stand_for(&qualifier.0, tables) }
+            if is_trigger_row {
+                is_trigger_of_table
+            } else {
+                self.may_stand_for(&qualifier.0, tables)
+            }
         })
     }
 
-    /// Whether the token at `place` is used as a table name, as `orders` is in `FROM orders`.
-    fn is_table(&self, place: usize) -> bool {
+    /// Whether the token at index `at` is used as a table name, as `orders` is in `FROM orders`.
+    fn is_table(&self, at: usize) -> bool {
         // Go back over a schema and opening parentheses, as in `FROM ((shop.orders`.
-        let mut start = if self.follows(place, &["."]) { place.saturating_sub(2) } else { place };
+        let mut start = if self.follows(at, &["."]) { at.saturating_sub(2) } else { at };
         while self.follows(start, &["("]) {
             start -= 1;
         }
@@ -333,21 +346,21 @@ impl Program {
         // `ON DUPLICATE KEY UPDATE`.
         self.follows(start, &BEFORE_TABLE)
             && !self.follows(start - 1, &["DISTINCT", "KEY"])
-            && !self.is_at(place + 1, &["."])
+            && !self.word_is(at + 1, &["."])
     }
 
-    /// Whether the token at `place` is in the column list of an INSERT into another table.
-    fn is_inserted_elsewhere(&self, mut place: usize, tables: &[&str]) -> bool {
+    /// Whether the token at index `at` is in the column list of an INSERT into another table.
+    fn is_inserted_elsewhere(&self, mut at: usize, tables: &[&str]) -> bool {
         // Go back to the first column of the list.
-        while place >= 2 && self.follows(place, &[","]) {
-            place -= 2;
+        while at >= 2 && self.follows(at, &[","]) {
+            at -= 2;
         }
 
         // The words before it must be `INTO other_table (`.
-        place >= 3
-            && self.follows(place, &["("])
-            && self.is_at(place - 3, &["INTO"])
-            && !self.is_at(place - 2, tables)
+        at >= 3
+            && self.follows(at, &["("])
+            && self.word_is(at - 3, &["INTO"])
+            && !self.word_is(at - 2, tables)
     }
 
     /// Whether a qualifier, such as the `x` in `x.id`, may mean one of these tables.
@@ -355,16 +368,16 @@ impl Program {
     /// If in doubt, this returns true. It returns false only if the qualifier is clearly the name
     /// or alias of another table.
     fn may_stand_for(&self, qualifier: &str, tables: &[&str]) -> bool {
-        let is_called = |table: usize| {
+        let has_name_or_alias = |table: usize| {
             let alias = self.next_skipping(table, "AS");
-            self.is_at(table, &[qualifier]) || self.is_at(alias, &[qualifier])
+            self.word_is(table, &[qualifier]) || self.word_is(alias, &[qualifier])
         };
-        let called = || (0..self.words.len()).filter(|place| is_called(*place));
+        let candidates = || (0..self.words.len()).filter(|at| has_name_or_alias(*at));
 
         // If the program uses WITH, we cannot rule the qualifier out. For example, after
         // `WITH w AS (SELECT * FROM orders)`, `w.id` reads `orders.id`.
-        called().any(|place| self.is_at(place, tables))
-            || !called().any(|place| self.is_table(place))
+        candidates().any(|at| self.word_is(at, tables))
+            || !candidates().any(|at| self.is_table(at))
             || self.mentions(&["WITH"])
     }
 }

@@ -7,7 +7,8 @@
 use super::{Program, Word};
 
 /// The words before parentheses in which a `*` may stand for any number of columns.
-const ANY_WIDTH: [&str; 7] = ["FROM", "JOIN", "AS", "count", "row_to_json", "to_json", "to_jsonb"];
+const ACCEPT_ANY_COLUMN_COUNT: [&str; 7] =
+    ["FROM", "JOIN", "AS", "count", "row_to_json", "to_json", "to_jsonb"];
 
 /// The keywords that can stand between a table and a list in parentheses.
 const NO_ALIAS: [&str; 9] =
@@ -16,54 +17,60 @@ const NO_ALIAS: [&str; 9] =
 impl Program {
     /// Whether the program may go wrong if the columns of one of these tables change their order.
     pub(super) fn relies_on_order(&self, tables: &[&str]) -> bool {
-        let tables = &self.with_aliases(tables);
-        self.inserts_unnamed(tables)
+        let tables = &self.with_star_ctes(tables);
+        self.inserts_without_column_list(tables)
             || self.renames_columns(tables)
-            || self.copies_rows(tables)
-            || self.fixes_width(tables)
+            || self.inserts_from_star(tables)
+            || self.relies_on_column_count(tables)
             || self.assigns_by_position(tables)
     }
 
     /// Whether an alias names the columns by their position, as in `FROM orders o (a, b)`.
     fn renames_columns(&self, tables: &[&str]) -> bool {
-        let mut places =
-            (0..self.words.len()).filter(|at| self.is_at(*at, tables) && self.is_table(*at));
-        places.any(|table| {
+        let mut positions =
+            (0..self.words.len()).filter(|at| self.word_is(*at, tables) && self.is_table(*at));
+        positions.any(|table| {
             let alias = self.next_skipping(table, "AS");
-            let has_name_list = self.is_at(alias + 1, &["("]) && self.is_at(alias + 3, &[",", ")"]);
+
+            // After the alias come `(`, a name, and `,` or `)`. `JOIN orders USING (id)` looks the
+            // same, so the alias must not be a keyword.
+            let has_name_list =
+                self.word_is(alias + 1, &["("]) && self.word_is(alias + 3, &[",", ")"]);
             has_name_list
                 && self.words[alias].0.starts_with(char::is_alphabetic)
-                && !self.is_at(alias, &NO_ALIAS)
+                && !self.word_is(alias, &NO_ALIAS)
         })
     }
 
     /// Whether the program inserts into one of these tables without a list of columns.
-    pub(super) fn inserts_unnamed(&self, tables: &[&str]) -> bool {
+    pub(super) fn inserts_without_column_list(&self, tables: &[&str]) -> bool {
         let mut targets = (0..self.words.len()).filter(|at| self.follows(*at, &["INTO", "INSERT"]));
         targets.any(|target| {
             let table = self.skip_schema(target);
-            if !self.is_at(table, tables) {
+            if !self.word_is(table, tables) {
                 return false;
             }
 
-            let values_follow = self.is_at(table + 1, &["VALUES", "VALUE"]);
+            let values_follow = self.word_is(table + 1, &["VALUES", "VALUE"]);
             let query_follows =
-                self.is_at(self.next_skipping(table, "("), &["SELECT", "WITH", "TABLE"]);
+                self.word_is(self.next_skipping(table, "("), &["SELECT", "WITH", "TABLE"]);
 
             // A MERGE has its `INSERT VALUES` later in the statement.
-            let mut rest = (table..self.words.len()).take_while(|at| !self.is_at(*at, &[";"]));
+            let mut rest = (table..self.words.len()).take_while(|at| !self.word_is(*at, &[";"]));
             let merges =
-                rest.any(|at| self.is_at(at, &["VALUES"]) && self.follows(at, &["INSERT"]));
+                rest.any(|at| self.word_is(at, &["VALUES"]) && self.follows(at, &["INSERT"]));
             values_follow || query_follows || merges
         })
     }
 
     /// Whether the program has an INSERT that copies `*` from one of these tables.
-    pub(super) fn copies_rows(&self, tables: &[&str]) -> bool {
+    pub(super) fn inserts_from_star(&self, tables: &[&str]) -> bool {
         self.words.split(|word| word.spells(";")).any(|statement| {
             let Some(start) = statement.iter().position(|word| word.spells("INTO")) else {
                 return false;
             };
+
+            // A subquery in EXISTS supplies no columns, so neither its tables nor its `*` count.
             let rest = without_groups(statement[start..].iter(), &["EXISTS"]);
 
             let mentions = |names: &[&str]| rest.iter().any(|word| word.is_any(names));
@@ -78,12 +85,14 @@ impl Program {
                     pair[0].is_any(&["SELECT", "DISTINCT", ".", ","]) && pair[1].spells("*");
                 is_table_query || is_star
             };
-            without_groups(rest.iter().copied(), &ANY_WIDTH).windows(2).any(takes_all_columns)
+            without_groups(rest.iter().copied(), &ACCEPT_ANY_COLUMN_COUNT)
+                .windows(2)
+                .any(takes_all_columns)
         })
     }
 
     /// Whether the program fails as soon as one of these tables has another column.
-    pub(super) fn fixes_width(&self, tables: &[&str]) -> bool {
+    pub(super) fn relies_on_column_count(&self, tables: &[&str]) -> bool {
         let statements = self.statements();
         self.casts_to_row(tables)
             || statements.iter().any(|statement| self.is_uneven_union(statement, tables))
@@ -94,19 +103,21 @@ impl Program {
     /// Whether the program casts a list to a table's row type, as in `(1, 2)::orders`.
     fn casts_to_row(&self, tables: &[&str]) -> bool {
         (0..self.words.len()).any(|at| {
-            self.is_at(at, &[")"]) && self.is_at(at + 1, &[":"]) && self.is_type(at + 3, tables)
+            // `::` is two tokens, so the type is the third token after the parenthesis.
+            self.word_is(at, &[")"]) && self.word_is(at + 1, &[":"]) && self.is_type(at + 3, tables)
         })
     }
 
     /// Whether a UNION or the like combines `*` of these tables with other columns.
     fn is_uneven_union(&self, statement: &[Word], tables: &[&str]) -> bool {
         let parts = || statement.split(|word| word.is_any(&["UNION", "EXCEPT", "INTERSECT"]));
-        let has_own_width = |part| {
-            // A `)` may stand for a subquery, whose columns are unknown here.
+        let has_independent_columns = |part| {
+            // A `*` of another table does not grow with ours. But parentheses have been reduced to
+            // `)`, which may hide a subquery on our table, so a `*` beside one proves nothing.
             let has_plain_star = has(part, &["*"]) && !has(part, &[")"]);
             (lists_columns(part) || has_plain_star) && !self.selects_all(part, tables)
         };
-        parts().any(|part| self.selects_all(part, tables)) && parts().any(has_own_width)
+        parts().any(|part| self.selects_all(part, tables)) && parts().any(has_independent_columns)
     }
 
     /// Whether only one of a function's result type and its returned query changes with the table.
@@ -123,7 +134,7 @@ impl Program {
             .filter(|statement| has(statement, &["RETURN"]) && has(statement, &["QUERY"]));
         explicit
             .chain(implicit)
-            .any(|query| self.is_mismatch(query, self.returns_row(tables), tables))
+            .any(|query| self.only_one_side_follows_table(query, self.returns_row(tables), tables))
     }
 
     /// Whether the program's result has the row type of one of these tables.
@@ -139,12 +150,13 @@ impl Program {
         });
 
         for statement in &statements {
+            // Drop `:=` and STRICT, so that a target stands right next to its value or its INTO.
             let words: Vec<_> =
                 statement.iter().filter(|word| !word.is_any(&[":", "=", "STRICT"])).collect();
 
             // An example is `row := ROW(1, 2)`.
             let builds_row =
-                |pair: &[&Word]| pair[1].spells("ROW") && self.takes_row(pair[0], tables);
+                |pair: &[&Word]| pair[1].spells("ROW") && self.has_row_type(pair[0], tables);
             if words.windows(2).any(builds_row) {
                 return true;
             }
@@ -158,8 +170,10 @@ impl Program {
 
                 let is_field_or_list =
                     words.get(at + 1).is_some_and(|next| next.is_any(&[".", ","]));
-                let is_row = self.takes_row(words[at], tables) && !is_field_or_list;
-                if self.is_mismatch(statement, is_row, tables) || (fetches_star && !is_row) {
+                let is_row = self.has_row_type(words[at], tables) && !is_field_or_list;
+                if self.only_one_side_follows_table(statement, is_row, tables)
+                    || (fetches_star && !is_row)
+                {
                     return true;
                 }
             }
@@ -168,14 +182,19 @@ impl Program {
     }
 
     /// Whether the value that goes to `target` must have the row type of one of these tables.
-    fn takes_row(&self, target: &Word, tables: &[&str]) -> bool {
+    fn has_row_type(&self, target: &Word, tables: &[&str]) -> bool {
         let is_trigger_row = target.spells("NEW") && self.is_trigger_of(tables);
         let is_result = target.is_any(&["RETURN", "NEXT"]) && self.returns_row(tables);
         self.declares(target, tables) || is_trigger_row || is_result
     }
 
     /// Whether only one side of an assignment changes with the table. `is_row` describes the target.
-    fn is_mismatch(&self, statement: &[Word], is_row: bool, tables: &[&str]) -> bool {
+    fn only_one_side_follows_table(
+        &self,
+        statement: &[Word],
+        is_row: bool,
+        tables: &[&str],
+    ) -> bool {
         if is_row { lists_columns(statement) } else { self.selects_all(statement, tables) }
     }
 
@@ -196,15 +215,15 @@ impl Program {
             .any(|at| self.words[at].0 == variable.0 && self.is_type(at + 1, types))
     }
 
-    /// Whether one of these types stands at `place`, with or without a schema.
-    fn is_type(&self, place: usize, types: &[&str]) -> bool {
-        let name = self.skip_schema(place);
-        self.is_at(name, types) && !self.is_at(name + 1, &["."])
+    /// Whether one of these types stands at index `at`, with or without a schema.
+    fn is_type(&self, at: usize, types: &[&str]) -> bool {
+        let name = self.skip_schema(at);
+        self.word_is(name, types) && !self.word_is(name + 1, &["."])
     }
 
-    /// If `schema.name` begins at `place`, returns the position of the name, and otherwise `place`.
-    fn skip_schema(&self, place: usize) -> usize {
-        if self.is_at(place + 1, &["."]) { place + 2 } else { place }
+    /// If `schema.name` begins at index `at`, returns the position of the name, and otherwise `at`.
+    fn skip_schema(&self, at: usize) -> usize {
+        if self.word_is(at + 1, &["."]) { at + 2 } else { at }
     }
 
     /// The words of each statement that are outside all parentheses.

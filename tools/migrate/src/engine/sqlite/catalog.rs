@@ -24,7 +24,7 @@ use crate::session::Session;
 
 /// An SQL condition that selects the app's tables. Virtual tables are left out, because their
 /// modules may be available only inside the app.
-const OWN: &str = "s.type = 'table' AND s.name NOT LIKE 'sqlite\\_%' ESCAPE '\\' \
+const IS_APP_TABLE: &str = "s.type = 'table' AND s.name NOT LIKE 'sqlite\\_%' ESCAPE '\\' \
     AND s.name NOT LIKE 'idgen\\_migrate\\_%' ESCAPE '\\' AND s.sql NOT LIKE 'CREATE VIRTUAL%'";
 
 const TABLES: &str = "SELECT s.name AS name, s.sql AS sql FROM sqlite_schema s";
@@ -101,7 +101,7 @@ struct TriggerOrView {
 }
 
 /// Maps a table's name, in lower case, to its index in the catalog.
-type Known = BTreeMap<String, usize>;
+type TablePositions = BTreeMap<String, usize>;
 
 pub(super) async fn read(session: &mut Session) -> Result<Catalog, Error> {
     let mut catalog = Catalog::default();
@@ -110,13 +110,14 @@ pub(super) async fn read(session: &mut Session) -> Result<Catalog, Error> {
         catalog.tables.push(Table::new(None, name));
         texts.push(sql);
     }
-    let named = catalog.tables.iter().enumerate();
-    let known: Known = named.map(|(i, table)| (table.name.to_ascii_lowercase(), i)).collect();
+    let numbered = catalog.tables.iter().enumerate();
+    let table_positions: TablePositions =
+        numbered.map(|(i, table)| (table.name.to_ascii_lowercase(), i)).collect();
 
-    let keys = columns(session, &mut catalog, &known).await?;
-    indexes(session, &mut catalog, &known, &keys).await?;
+    let primary_keys = read_columns(session, &mut catalog, &table_positions).await?;
+    read_indexes(session, &mut catalog, &table_positions, &primary_keys).await?;
 
-    let reported = reported_foreign_keys(session, &known).await?;
+    let reported = reported_foreign_keys(session, &table_positions).await?;
     for (table, (sql, reported)) in texts.into_iter().zip(reported).enumerate() {
         let foreign_keys = match parse_if_agreeing(&sql, &catalog, table, &reported) {
             Some(parsed) => {
@@ -126,10 +127,10 @@ pub(super) async fn read(session: &mut Session) -> Result<Catalog, Error> {
             }
             None => reported,
         };
-        references(&mut catalog, table, foreign_keys, &known, &keys);
+        add_references(&mut catalog, table, foreign_keys, &table_positions, &primary_keys);
     }
 
-    triggers_and_views(session, &mut catalog, &known).await?;
+    read_triggers_and_views(session, &mut catalog, &table_positions).await?;
     Ok(catalog)
 }
 
@@ -138,8 +139,8 @@ fn parse_if_agreeing(
     sql: &str,
     catalog: &Catalog,
     table: usize,
-    reported: &[Foreign],
-) -> Option<Vec<Foreign>> {
+    reported: &[ForeignKey],
+) -> Option<Vec<ForeignKey>> {
     // If a migration involves the table, `contents::inspect` reports this error.
     let definition = parse(sql).ok()?;
     let parsed = foreign_keys_in(&definition);
@@ -154,21 +155,23 @@ async fn query_app_tables<T: DeserializeOwned + Send>(
     query: &str,
     order: &str,
 ) -> Result<Vec<T>, Error> {
-    session.rows_as(&format!("{query} WHERE {OWN} ORDER BY {order}"), &[]).await
+    session.rows_as(&format!("{query} WHERE {IS_APP_TABLE} ORDER BY {order}"), &[]).await
 }
 
 /// Adds the columns. Returns the columns of each table's primary key, in order.
-async fn columns(
+async fn read_columns(
     session: &mut Session,
     catalog: &mut Catalog,
-    known: &Known,
+    table_positions: &TablePositions,
 ) -> Result<Vec<Vec<String>>, Error> {
-    let mut keys = vec![BTreeMap::new(); known.len()];
+    let mut primary_keys = vec![BTreeMap::new(); table_positions.len()];
     for row in query_app_tables::<ColumnRow>(session, COLUMNS, "s.name, x.cid").await? {
-        let Some(&table) = known.get(&row.table_name.to_ascii_lowercase()) else { continue };
+        let Some(&table) = table_positions.get(&row.table_name.to_ascii_lowercase()) else {
+            continue;
+        };
         let is_in_key = row.key_position > 0;
         if is_in_key {
-            keys[table].insert(row.key_position, row.name.clone());
+            primary_keys[table].insert(row.key_position, row.name.clone());
         }
 
         // Treat every column of a primary key as NOT NULL. SQLite itself allows NULL in most
@@ -180,20 +183,22 @@ async fn columns(
         };
         catalog.columns.push((table, column));
     }
-    Ok(keys.into_iter().map(|key| key.into_values().collect()).collect())
+    Ok(primary_keys.into_iter().map(|key| key.into_values().collect()).collect())
 }
 
-/// Adds the primary keys, whose columns are `keys`, and then the other indexes.
-async fn indexes(
+/// Adds the primary keys, whose columns are `primary_keys`, and then the other indexes.
+async fn read_indexes(
     session: &mut Session,
     catalog: &mut Catalog,
-    known: &Known,
-    keys: &[Vec<String>],
+    table_positions: &TablePositions,
+    primary_keys: &[Vec<String>],
 ) -> Result<(), Error> {
     let mut with_key_index = BTreeSet::new();
     let mut others = Vec::new();
     for row in query_app_tables::<IndexRow>(session, INDEXES, "s.name, l.seq DESC").await? {
-        let Some(&table) = known.get(&row.table_name.to_ascii_lowercase()) else { continue };
+        let Some(&table) = table_positions.get(&row.table_name.to_ascii_lowercase()) else {
+            continue;
+        };
         if row.is_primary {
             with_key_index.insert(table);
         } else {
@@ -201,11 +206,11 @@ async fn indexes(
         }
     }
 
-    for (table, key) in keys.iter().enumerate().filter(|(_, key)| !key.is_empty()) {
-        primary_key(catalog, table, key.clone(), with_key_index.contains(&table));
+    for (table, key) in primary_keys.iter().enumerate().filter(|(_, key)| !key.is_empty()) {
+        add_primary_key(catalog, table, key.clone(), with_key_index.contains(&table));
     }
     for (table, row) in others {
-        index(catalog, table, row);
+        add_index(catalog, table, row);
     }
     Ok(())
 }
@@ -215,7 +220,7 @@ async fn indexes(
 /// A key that consists of one INTEGER column is normally the rowid. The exception is a key declared
 /// as `INTEGER PRIMARY KEY DESC`. To tell the two apart, the caller passes `indexed`: whether
 /// SQLite has an index for the key. A rowid never has one.
-fn primary_key(catalog: &mut Catalog, table: usize, columns: Vec<String>, indexed: bool) {
+fn add_primary_key(catalog: &mut Catalog, table: usize, columns: Vec<String>, indexed: bool) {
     if let [only] = columns.as_slice() {
         let of_key =
             |(number, column): &&mut (usize, Column)| *number == table && column.name == *only;
@@ -223,6 +228,7 @@ fn primary_key(catalog: &mut Catalog, table: usize, columns: Vec<String>, indexe
             && column.sql_type.eq_ignore_ascii_case("INTEGER")
             && !indexed
         {
+            // On every engine, this default marks a column whose values the database counts up.
             column.default = Some("identity".into());
         }
     }
@@ -234,7 +240,7 @@ fn primary_key(catalog: &mut Catalog, table: usize, columns: Vec<String>, indexe
 }
 
 /// Adds an index other than the primary key.
-fn index(catalog: &mut Catalog, table: usize, row: IndexRow) {
+fn add_index(catalog: &mut Catalog, table: usize, row: IndexRow) {
     // An index that is partial or contains an expression does not make its columns unique. It can
     // also use an old id anywhere in its SQL.
     let is_plain = !row.is_partial && row.expression_count == 0;
@@ -270,15 +276,17 @@ fn mentioned_columns(catalog: &Catalog, table: usize, sql: &str) -> Vec<String> 
     let name = |i: usize| {
         if super::index::is_column(&words, i) { words[i].label() } else { words[i].name() }
     };
-    let named: Vec<_> = (open..words.len()).filter_map(name).collect();
+    let mentioned: Vec<_> = (open..words.len()).filter_map(name).collect();
 
     let columns = catalog.columns_of(table).map(|column| column.name.clone());
-    columns.filter(|column| named.iter().any(|word| word.eq_ignore_ascii_case(column))).collect()
+    columns
+        .filter(|column| mentioned.iter().any(|word| word.eq_ignore_ascii_case(column)))
+        .collect()
 }
 
 /// A foreign key. Its names are spelled as in the table's SQL.
 #[derive(Default)]
-struct Foreign {
+struct ForeignKey {
     name: Option<String>,
     columns: Vec<String>,
     to: String,
@@ -291,15 +299,19 @@ struct Foreign {
 /// lacks DEFERRABLE, for example), so `name` and `clauses` are left empty.
 async fn reported_foreign_keys(
     session: &mut Session,
-    known: &Known,
-) -> Result<Vec<Vec<Foreign>>, Error> {
-    let mut all: Vec<_> = known.iter().map(|_| Vec::<Foreign>::new()).collect();
+    table_positions: &TablePositions,
+) -> Result<Vec<Vec<ForeignKey>>, Error> {
+    // SQLite numbers a table's foreign keys from the last to the first, so `f.id DESC` gives the
+    // order of the SQL. Each row is one column, and position 0 begins the next foreign key.
+    let mut all: Vec<_> = table_positions.iter().map(|_| Vec::<ForeignKey>::new()).collect();
     for row in
         query_app_tables::<ReferenceRow>(session, REFERENCES, "s.name, f.id DESC, f.seq").await?
     {
-        let Some(&table) = known.get(&row.table_name.to_ascii_lowercase()) else { continue };
+        let Some(&table) = table_positions.get(&row.table_name.to_ascii_lowercase()) else {
+            continue;
+        };
         if row.position == 0 {
-            all[table].push(Foreign { to: row.to_table, ..Foreign::default() });
+            all[table].push(ForeignKey { to: row.to_table, ..ForeignKey::default() });
         }
         if let Some(foreign) = all[table].last_mut() {
             foreign.columns.push(row.from_column);
@@ -310,9 +322,9 @@ async fn reported_foreign_keys(
 }
 
 /// The foreign keys in a table's definition.
-fn foreign_keys_in(definition: &Definition) -> Vec<Foreign> {
+fn foreign_keys_in(definition: &Definition) -> Vec<ForeignKey> {
     let foreign = |(columns, clause): (Vec<String>, &Clause)| match &clause.rule {
-        Rule::References { table, columns: to_columns, clauses } => Some(Foreign {
+        Rule::References { table, columns: to_columns, clauses } => Some(ForeignKey {
             name: clause.name.clone(),
             columns,
             to: table.clone(),
@@ -326,9 +338,9 @@ fn foreign_keys_in(definition: &Definition) -> Vec<Foreign> {
 
 /// Whether the foreign keys that we parsed match those that SQLite reports.
 /// Only their columns, target tables and target columns are compared.
-fn same_foreign_keys(parsed: &[Foreign], reported: &[Foreign]) -> bool {
+fn same_foreign_keys(parsed: &[ForeignKey], reported: &[ForeignKey]) -> bool {
     let names = |one: &[String], others: &[String]| super::same_names(one, others);
-    let are_equal = |(one, other): (&Foreign, &Foreign)| {
+    let are_equal = |(one, other): (&ForeignKey, &ForeignKey)| {
         names(&one.columns, &other.columns)
             && one.to.eq_ignore_ascii_case(&other.to)
             && names(&one.to_columns, &other.to_columns)
@@ -344,24 +356,25 @@ fn has_columns(definition: &Definition, catalog: &Catalog, table: usize) -> bool
         .eq(catalog.columns_of(table).map(|column| &column.name))
 }
 
-/// Adds a table's foreign keys. `keys` has the columns of each table's primary key.
-fn references(
+/// Adds a table's foreign keys. `primary_keys` has the columns of each table's primary key.
+fn add_references(
     catalog: &mut Catalog,
     table: usize,
-    foreign: Vec<Foreign>,
-    known: &Known,
-    keys: &[Vec<String>],
+    foreign: Vec<ForeignKey>,
+    table_positions: &TablePositions,
+    primary_keys: &[Vec<String>],
 ) {
-    for Foreign { name, columns, to, to_columns, clauses } in foreign {
-        let Some(&to) = known.get(&to.to_ascii_lowercase()) else { continue };
+    for ForeignKey { name, columns, to, to_columns, clauses } in foreign {
+        let Some(&to) = table_positions.get(&to.to_ascii_lowercase()) else { continue };
         let to_columns = match to_columns.is_empty() {
-            true => keys[to].clone(),
-            false => to_columns.iter().map(|name| spelled(catalog, to, name)).collect(),
+            true => primary_keys[to].clone(),
+            false => to_columns.iter().map(|name| declared_spelling(catalog, to, name)).collect(),
         };
-        let columns: Vec<_> = columns.iter().map(|name| spelled(catalog, table, name)).collect();
+        let columns: Vec<_> =
+            columns.iter().map(|name| declared_spelling(catalog, table, name)).collect();
 
-        let made_up = format!("{}_{}_fkey", catalog.tables[table].name, columns.join("_"));
-        let name = name.unwrap_or(made_up);
+        let default_name = format!("{}_{}_fkey", catalog.tables[table].name, columns.join("_"));
+        let name = name.unwrap_or(default_name);
         let cleared = Vec::new();
         catalog.references.push(Reference {
             table,
@@ -376,7 +389,7 @@ fn references(
 }
 
 /// Returns a column's name in the letter case of the table's definition.
-fn spelled(catalog: &Catalog, table: usize, name: &str) -> String {
+fn declared_spelling(catalog: &Catalog, table: usize, name: &str) -> String {
     let found = catalog.columns_of(table).find(|column| column.name.eq_ignore_ascii_case(name));
     found.map_or(name, |column| &column.name).to_owned()
 }
@@ -402,25 +415,31 @@ fn kind(sql_type: &str) -> Kind {
 
 /// Adds each table's triggers to the catalog. If a view, or a trigger of another table, mentions
 /// the table, that object is recorded for the table too.
-async fn triggers_and_views(
+async fn read_triggers_and_views(
     session: &mut Session,
     catalog: &mut Catalog,
-    known: &Known,
+    table_positions: &TablePositions,
 ) -> Result<(), Error> {
     for row in session.rows_as(TRIGGERS_AND_VIEWS, &[]).await? {
         let TriggerOrView { is_trigger, name, tbl_name, sql } = row;
-        let own =
-            if is_trigger { known.get(&tbl_name.to_ascii_lowercase()).copied() } else { None };
-        if let Some(table) = own {
+        let trigger_table = if is_trigger {
+            table_positions.get(&tbl_name.to_ascii_lowercase()).copied()
+        } else {
+            None
+        };
+        if let Some(table) = trigger_table {
             catalog.define(table, Made::Trigger, &name, sql.clone());
         }
 
         let words = tokens(&sql);
-        let named = words.iter().filter_map(Token::name);
-        let named = named.filter_map(|name| known.get(&name.to_ascii_lowercase()).copied());
-        let made = if is_trigger { Made::Caller } else { Made::View };
-        for table in named.filter(|table| Some(*table) != own).collect::<BTreeSet<_>>() {
-            catalog.define(table, made, &name, sql.clone());
+        let mentioned = words.iter().filter_map(Token::name);
+        let mentioned =
+            mentioned.filter_map(|name| table_positions.get(&name.to_ascii_lowercase()).copied());
+        let object_kind = if is_trigger { Made::Caller } else { Made::View };
+        for table in
+            mentioned.filter(|table| Some(*table) != trigger_table).collect::<BTreeSet<_>>()
+        {
+            catalog.define(table, object_kind, &name, sql.clone());
         }
     }
     Ok(())
@@ -434,7 +453,8 @@ pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<()
 
     // Record whether an old key that was the rowid has handed the primary key to the new column.
     let key = plan.key();
-    let is_new_key = |found: &FoundIndex| found.index.primary && found.index.columns == [&*key.new];
+    let is_new_key =
+        |FoundIndex { index, .. }: &FoundIndex| index.primary && index.columns == [&*key.new];
     let has_moved = found.column(plan.root(), &key.column.name).is_some()
         && found.indexes_of(plan.root()).any(is_new_key);
     plan.set(Property::RowidMoved, has_moved && key.column.is_identity());
@@ -448,6 +468,8 @@ pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<()
     }
     ours.extend(plan.order_index().map(|(name, _)| name));
 
+    // Keep the tables' definitions, which describe them without our columns, and replace all
+    // others.
     plan.definitions.retain(|definition| definition.what == Made::Table);
     for definition in found.definitions {
         if definition.what == Made::Table || ours.contains(&definition.name) {

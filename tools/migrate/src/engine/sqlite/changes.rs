@@ -17,9 +17,10 @@ pub(super) fn find(plan: &Plan, catalog: &Catalog) -> Vec<(String, String)> {
         return Vec::new();
     }
 
-    // An earlier release may have run the swap.
-    let mut released = plan.clone();
-    released.set(Property::KeepsOldKeys, false);
+    // If an earlier release has run the swap, it has left no keys on the old ids. That form of a
+    // table is no change by the app either.
+    let mut earlier_release_plan = plan.clone();
+    earlier_release_plan.set(Property::KeepsOldKeys, false);
 
     let mut changes = Vec::new();
     for (number, table) in plan.tables.iter().enumerate() {
@@ -33,7 +34,7 @@ pub(super) fn find(plan: &Plan, catalog: &Catalog) -> Vec<(String, String)> {
         let forms = [
             expected(plan, number, Form::Original),
             expected(plan, number, Form::Both),
-            expected(&released, number, Form::Both),
+            expected(&earlier_release_plan, number, Form::Both),
         ];
         let differences = forms.iter().flatten().map(|expected| compare(expected, &found));
         for (item, change) in differences.min_by_key(Vec::len).unwrap_or_default() {

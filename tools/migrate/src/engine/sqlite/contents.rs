@@ -24,7 +24,7 @@ pub(super) async fn inspect(session: &mut Session, plan: &mut Plan) -> Result<()
     for carrier in &mut plan.carriers {
         carrier.column.kind = kind;
     }
-    read_key_kinds(session, plan).await?;
+    record_key_kinds(session, plan).await?;
     check_times(session, plan).await?;
     check_other_references(session, plan).await?;
 
@@ -39,6 +39,7 @@ pub(super) async fn inspect(session: &mut Session, plan: &mut Plan) -> Result<()
 
 /// Records whether the database stores text in UTF-16.
 pub(super) async fn read_encoding(session: &mut Session, plan: &mut Plan) -> Result<(), Error> {
+    // The cast yields the bytes of the database's encoding, and a letter has two in UTF-16.
     let bytes =
         session.number("SELECT length(CAST('a' AS BLOB)) FROM sqlite_schema LIMIT 1", &[]).await?;
     plan.set(Property::Utf16, bytes == 2);
@@ -99,6 +100,8 @@ async fn check_definition(session: &mut Session, plan: &Plan, number: usize) -> 
 /// Checks that the table has a rowid, and no column that hides it.
 async fn check_rowid(session: &mut Session, table: &Table) -> Result<(), Error> {
     let name = Sqlite.literal(&table.name);
+
+    // `wr` is 1 for a table WITHOUT ROWID.
     let obstacles = format!(
         "SELECT (SELECT count(*) FROM pragma_table_list({name}) WHERE wr = 1) \
          + (SELECT count(*) FROM pragma_table_xinfo({name}) WHERE lower(name) IN ('rowid', '_rowid_', 'oid'))"
@@ -193,16 +196,16 @@ async fn stored_kind(
 
 /// Sets the kind of each key column from its stored values. If the values have no single usable
 /// kind, the backfill uses the rowid instead of that key.
-async fn read_key_kinds(session: &mut Session, plan: &mut Plan) -> Result<(), Error> {
+async fn record_key_kinds(session: &mut Session, plan: &mut Plan) -> Result<(), Error> {
     for table in &mut plan.tables {
-        let mut known = true;
+        let mut is_usable = true;
         for column in &mut table.key {
             match stored_kind(session, &table.name, column).await? {
                 Some(kind) => column.kind = kind,
-                None => known = false,
+                None => is_usable = false,
             }
         }
-        if !known {
+        if !is_usable {
             table.key.clear();
         }
     }
@@ -217,7 +220,7 @@ async fn read_key_kinds(session: &mut Session, plan: &mut Plan) -> Result<(), Er
 /// - The column has REAL values, which cannot be converted back from text exactly.
 /// - The column has mixed types and no type affinity. SQLite then converts nothing when it compares
 ///   a value with a bound, so the backfill would miss rows.
-async fn kind_of_times(session: &mut Session, plan: &mut Plan) -> Result<(), Error> {
+async fn record_kind_of_times(session: &mut Session, plan: &mut Plan) -> Result<(), Error> {
     #[derive(Deserialize)]
     struct Reals {
         real_count: i64,
@@ -253,6 +256,8 @@ async fn kind_of_times(session: &mut Session, plan: &mut Plan) -> Result<(), Err
                  that would convert them: correct them first, or choose another column"
             )));
         }
+
+        // The values are mixed, but the column's affinity converts a bound that is given as text.
         None => Kind::Other,
     };
     Ok(())
@@ -261,21 +266,21 @@ async fn kind_of_times(session: &mut Session, plan: &mut Plan) -> Result<(), Err
 /// Adds a finding if creation times are texts in different formats or with different offsets from
 /// UTC, which would not sort by time.
 async fn check_times(session: &mut Session, plan: &mut Plan) -> Result<(), Error> {
-    kind_of_times(session, plan).await?;
+    record_kind_of_times(session, plan).await?;
     let Order::Time { column, .. } = &plan.order else { return Ok(()) };
     let name = column.name.clone();
     let column = Sqlite.quote(&column.name);
     let root = Sqlite.table(plan, 0);
 
     // Tell formats apart by their length, and by the character between the date and the time.
-    let forms = format!(
+    let formats = format!(
         "SELECT count(*) FROM (SELECT DISTINCT typeof({column}), CASE typeof({column}) WHEN 'text' \
          THEN length({column}) || substr({column}, 11, 1) END FROM {root})"
     );
-    let forms = session.number(&forms, &[]).await?;
-    if forms > 1 {
+    let formats = session.number(&formats, &[]).await?;
+    if formats > 1 {
         plan.findings.push(Finding::care(format!(
-            "{name} has {forms} formats, so its text does not sort by time: convert all values to \
+            "{name} has {formats} formats, so its text does not sort by time: convert all values to \
              one format"
         )));
     }

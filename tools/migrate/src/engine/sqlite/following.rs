@@ -87,7 +87,7 @@ fn column_name(item: &Item) -> Option<&str> {
 
 /// Whether an item is an old column of ids, or constrains or reads one.
 fn involves_ids(plan: &Plan, table: usize, item: &Item) -> bool {
-    let holds_ids = |name: &String| table::carrier(plan, table, name).is_some();
+    let holds_ids = |name: &String| table::find_carrier(plan, table, name).is_some();
     let reads_ids = |clause: &Clause| {
         matches!(clause.rule, Rule::Check | Rule::Generated) && constrains_old(plan, table, clause)
     };

@@ -1,7 +1,7 @@
 //! Lists the indexes that a table has in each phase of a migration. Each index on old ids gets a
 //! copy, called its *twin*, which has a new name and uses the new columns.
 
-use super::table::{Form, carrier, keeps_rowid, mentions_old};
+use super::table::{Form, find_carrier, keeps_rowid, mentions_old};
 use super::tokens::tokens;
 use super::{Dialect, Sqlite};
 use crate::engine::tokens::{Token, replaced};
@@ -26,7 +26,7 @@ pub(super) fn indexes(plan: &Plan, table: usize, form: Form) -> Vec<String> {
                 all.push(twin_sql(plan, table, &definition.sql, None));
             }
             // This index uses old ids and has no copy on the new ids, so it is dropped.
-            Form::New if mentions_old(plan, table, covered_text(&definition.sql)) => {}
+            Form::New if mentions_old(plan, table, text_after_table(&definition.sql)) => {}
             _ => all.push(definition.sql.clone()),
         }
     }
@@ -51,7 +51,7 @@ pub(super) fn indexes(plan: &Plan, table: usize, form: Form) -> Vec<String> {
 }
 
 /// The part of an index's SQL that follows the table name.
-fn covered_text(sql: &str) -> &str {
+fn text_after_table(sql: &str) -> &str {
     let words = tokens(sql);
     let open = words.iter().find(|word| word.is_word("("));
     open.map_or("", |open| &sql[open.start..])
@@ -60,8 +60,10 @@ fn covered_text(sql: &str) -> &str {
 /// The name and the SQL of an index's copy on the new columns.
 pub(super) fn twin(plan: &Plan, index: &Index) -> IndexSql {
     let twin = plan.twin_index(index);
-    let mut made = plan.definitions.iter().filter(|definition| definition.what == Made::Index);
-    match made.find(|original| original.table == index.table && original.name == index.name) {
+    let mut definitions =
+        plan.definitions.iter().filter(|definition| definition.what == Made::Index);
+    match definitions.find(|original| original.table == index.table && original.name == index.name)
+    {
         Some(original) => {
             let sql = twin_sql(plan, index.table, &original.sql, Some(&twin.name));
             IndexSql { name: twin.name, sql }
@@ -96,8 +98,10 @@ fn twin_sql(plan: &Plan, table: usize, sql: &str, name: Option<&str>) -> String 
         if i <= table_at {
             return None;
         }
+
+        // SQLite reads the string in `ON t ('a')` as a column's name, and `label` accepts that too.
         let old = if is_column(&all, i) { all[i].label() } else { all[i].name() };
-        carrier(plan, table, &old?).map(|carrier| Sqlite.quote(&carrier.new))
+        find_carrier(plan, table, &old?).map(|carrier| Sqlite.quote(&carrier.new))
     })
 }
 

@@ -18,7 +18,7 @@ pub(super) fn inspect(plan: &mut Plan) -> Result<(), Error> {
     for number in 0..plan.tables.len() {
         findings_of_table(plan, number, &mut findings)?;
     }
-    find_value_indexes(plan, &mut findings);
+    exclude_value_indexes(plan, &mut findings);
     plan.findings.extend(findings);
     Ok(())
 }
@@ -57,8 +57,13 @@ fn findings_of_table(plan: &Plan, number: usize, findings: &mut Vec<Finding>) ->
             // With `keep_key`, the old column keeps its NOT NULL and ON CONFLICT, so nothing is
             // lost.
             (Rule::NotNull, Some(_)) if plan.keep_key => {}
+
+            // ABORT is SQLite's default, so the new ids get it anyway.
             (_, Some(conflict)) if is_on_old_column && conflict != "ABORT" => {
-                findings.push(Finding::stop(LOST, on_conflict(&listed, clause, conflict, name)));
+                findings.push(Finding::stop(
+                    LOST,
+                    lost_conflict_message(&listed, clause, conflict, name),
+                ));
             }
             _ => {}
         }
@@ -66,7 +71,7 @@ fn findings_of_table(plan: &Plan, number: usize, findings: &mut Vec<Finding>) ->
     Ok(())
 }
 
-fn on_conflict(columns: &str, clause: &Clause, conflict: &str, table: &str) -> String {
+fn lost_conflict_message(columns: &str, clause: &Clause, conflict: &str, table: &str) -> String {
     let rule = clause.rule.words();
     let (since, advice) = match clause.rule {
         Rule::NotNull => (
@@ -88,13 +93,13 @@ fn on_conflict(columns: &str, clause: &Clause, conflict: &str, table: &str) -> S
 /// Adds findings about indexes that use an old id in an expression or a condition, such as
 /// `WHERE id > 100`. On a new id, that would mean something else, so these indexes are not copied
 /// to the new columns.
-fn find_value_indexes(plan: &mut Plan, findings: &mut Vec<Finding>) {
-    let made = plan.definitions.iter().filter(|definition| definition.what == Made::Index);
+fn exclude_value_indexes(plan: &mut Plan, findings: &mut Vec<Finding>) {
+    let indexes = plan.definitions.iter().filter(|definition| definition.what == Made::Index);
     let uses_values = |definition: &&schema::Definition| {
         let mut carriers = plan.carriers_of(definition.table);
         carriers.any(|carrier| uses_value_of(&definition.sql, &carrier.column.name))
     };
-    let value_indexes: Vec<_> = made.filter(uses_values).cloned().collect();
+    let value_indexes: Vec<_> = indexes.filter(uses_values).cloned().collect();
 
     for definition in &value_indexes {
         let name = &definition.name;

@@ -138,6 +138,7 @@ impl Dialect for Sqlite {
     /// Any other value gives NULL. Such values are refused when the plan is made. The backfill
     /// checks for them again when it plans its chunks, in case they were written in the meantime.
     fn millis(&self, expression: &str, _column: &Column) -> String {
+        // 2440587.5 is the Julian day of the Unix epoch, and a day has 86400000 milliseconds.
         format!(
             "CASE typeof({expression}) \
              WHEN 'text' THEN CAST(round((julianday({expression}) - 2440587.5) * 86400000) AS INTEGER) \
@@ -166,7 +167,7 @@ impl Dialect for Sqlite {
     }
 
     fn sweep(&self, _: &Plan, link: &Link<'_>, rows: i64) -> String {
-        self.follow(link, &format!("c.rowid IN ({})", link.open_rows("rowid", rows)))
+        self.follow(link, &format!("c.rowid IN ({})", link.fillable_rows("rowid", rows)))
     }
 
     fn trigger_tick(&self, plan: &Plan, lanes: &Lanes) -> String {

@@ -103,11 +103,13 @@ impl Method for NewIds {
         Ok(vec![Step { lock: Lock::Writers, ..step }.on([0]).doing(Work::Read)])
     }
 
-    /// The phase is one transaction. It needs its whole gate again only if a trigger has gone.
+    /// The last phase is one transaction, so it has dropped nothing if the old key still exists.
+    /// Even then, its checks need to run again only if a trigger is missing, and so may have missed
+    /// writes.
     fn has_dropped_nothing(&self, plan: &Plan) -> Option<String> {
         let lacking = missing::lacking(plan, &triggers::expected(plan));
         let condition = format!("AND EXISTS ({lacking})");
-        Some(steps::column_is(plan, 0, &plan.key().column.name, &condition))
+        Some(steps::column_exists(plan, 0, &plan.key().column.name, &condition))
     }
 
     fn restore(
@@ -124,6 +126,7 @@ impl Method for NewIds {
         Ok(match to {
             Phase::Expanded => steps::expand(plan, lanes)?,
             Phase::Constrained => steps::constrain(plan, lanes)?,
+            // If the old key stays, the migration ends here, so the backfill's index goes now.
             Phase::ReadingNew if plan.keep_key => steps::drop_order_index(plan),
             Phase::Swapped => vec![steps::swap(plan, lanes)?],
             Phase::Contracted => vec![steps::contract(plan)?],

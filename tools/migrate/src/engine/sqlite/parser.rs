@@ -26,18 +26,18 @@ pub(super) fn parse(sql: &str) -> Result<Definition, Error> {
     let mut items = Vec::new();
     loop {
         let begin = reader.at;
-        let item = reader.item().ok_or_else(|| unreadable_at(reader.place()))?;
+        let item = reader.read_item().ok_or_else(|| unreadable_at(reader.byte_offset()))?;
         items.push(item);
-        if reader.take(")") {
+        if reader.skip_if(")") {
             break;
         }
 
         // The comma between two constraints is optional.
         let follows_constraint = matches!(items.last(), Some(Item::Constraint(_)));
-        let is_separated = reader.take(",") || follows_constraint;
+        let is_separated = reader.skip_if(",") || follows_constraint;
         let is_stuck = reader.at == begin;
         if !is_separated || is_stuck {
-            return Err(unreadable_at(reader.place()));
+            return Err(unreadable_at(reader.byte_offset()));
         }
     }
 
@@ -80,20 +80,20 @@ struct Reader<'a> {
 
 impl<'a> Reader<'a> {
     /// Whether the next token is `word`.
-    fn peek(&self, word: &str) -> bool {
+    fn next_is(&self, word: &str) -> bool {
         self.tokens.get(self.at).is_some_and(|token| token.is_word(word))
     }
 
     /// Skips the next token if it is `word`, and returns whether it was.
-    fn take(&mut self, word: &str) -> bool {
-        let there = self.peek(word);
-        self.at += usize::from(there);
-        there
+    fn skip_if(&mut self, word: &str) -> bool {
+        let is_next = self.next_is(word);
+        self.at += usize::from(is_next);
+        is_next
     }
 
     /// Skips the next token if it is one of `words`.
     fn skip_any(&mut self, words: &[&str]) {
-        if words.iter().any(|word| self.peek(word)) {
+        if words.iter().any(|word| self.next_is(word)) {
             self.at += 1;
         }
     }
@@ -104,12 +104,12 @@ impl<'a> Reader<'a> {
     }
 
     /// The byte offset of the next token.
-    fn place(&self) -> usize {
+    fn byte_offset(&self) -> usize {
         self.tokens.get(self.at).map_or(self.sql.len(), |token| token.start)
     }
 
     /// The SQL text from the token `begin` to the last token that was read.
-    fn since(&self, begin: usize) -> &'a str {
+    fn text_since(&self, begin: usize) -> &'a str {
         let end = self.at.checked_sub(1).and_then(|last| self.tokens.get(last));
         match (self.tokens.get(begin), end) {
             (Some(first), Some(last)) if begin < self.at => &self.sql[first.start..last.end()],
@@ -118,8 +118,8 @@ impl<'a> Reader<'a> {
     }
 
     /// Reads a list in brackets, and returns the tokens of each comma-separated item.
-    fn brackets(&mut self) -> Option<Vec<&'a [Token<'a>]>> {
-        if !self.take("(") {
+    fn read_brackets(&mut self) -> Option<Vec<&'a [Token<'a>]>> {
+        if !self.skip_if("(") {
             return None;
         }
 
@@ -144,22 +144,22 @@ impl<'a> Reader<'a> {
     }
 
     /// The columns in brackets.
-    fn columns(&mut self) -> Option<Vec<String>> {
-        let parts = self.brackets()?;
+    fn read_columns(&mut self) -> Option<Vec<String>> {
+        let parts = self.read_brackets()?;
         // A column's name may be in extra brackets, as in `PRIMARY KEY ((a))`.
         let name = |part: &&[Token<'_>]| part.iter().find(|token| !token.is_word("("))?.label();
         parts.iter().map(name).collect()
     }
 
     fn at_item_end(&self) -> bool {
-        self.peek(",") || self.peek(")")
+        self.next_is(",") || self.next_is(")")
     }
 
     /// Reads a column or a constraint of the table.
-    fn item(&mut self) -> Option<Item> {
-        let constrains = ["CONSTRAINT", "PRIMARY", "UNIQUE", "CHECK", "FOREIGN"];
-        if constrains.iter().any(|word| self.peek(word)) {
-            return Some(Item::Constraint(self.clause(Level::Table)?));
+    fn read_item(&mut self) -> Option<Item> {
+        let constraint_keywords = ["CONSTRAINT", "PRIMARY", "UNIQUE", "CHECK", "FOREIGN"];
+        if constraint_keywords.iter().any(|word| self.next_is(word)) {
+            return Some(Item::Constraint(self.read_clause(Level::Table)?));
         }
 
         // A column begins with its name and its type, which may have any number of words.
@@ -167,21 +167,21 @@ impl<'a> Reader<'a> {
         let name = self.next()?.label()?;
         while !self.at_item_end() && !self.at_clause() {
             // A type may have arguments in brackets, as in `DECIMAL(10, 2)`.
-            if self.brackets().is_none() {
+            if self.read_brackets().is_none() {
                 self.next()?;
             }
         }
-        let head = self.since(begin).to_owned();
+        let head = self.text_since(begin).to_owned();
 
         let mut clauses = Vec::new();
         while !self.at_item_end() {
-            match self.deferral() {
+            match self.read_deferral() {
                 Some(words) => append_deferral(&mut clauses, &words)?,
-                None => clauses.push(self.clause(Level::Column)?),
+                None => clauses.push(self.read_clause(Level::Column)?),
             }
         }
 
-        let text = self.since(begin).to_owned();
+        let text = self.text_since(begin).to_owned();
         Some(Item::Column(Column { name, text, head, clauses }))
     }
 
@@ -201,13 +201,13 @@ impl<'a> Reader<'a> {
             "AS",
             "DEFERRABLE",
         ];
-        words.iter().any(|word| self.peek(word))
+        words.iter().any(|word| self.next_is(word))
     }
 
     /// Reads a clause, with its name if it has one.
-    fn clause(&mut self, level: Level) -> Option<Clause> {
+    fn read_clause(&mut self, level: Level) -> Option<Clause> {
         let begin = self.at;
-        let name = if self.take("CONSTRAINT") { Some(self.next()?.label()?) } else { None };
+        let name = if self.skip_if("CONSTRAINT") { Some(self.next()?.label()?) } else { None };
         let mut clause = Clause {
             rule: Rule::Other,
             name,
@@ -217,70 +217,73 @@ impl<'a> Reader<'a> {
         };
 
         // SQLite allows `CONSTRAINT name` with no constraint after it.
-        let is_bare_name = clause.name.is_some() && (self.at_item_end() || self.peek("CONSTRAINT"));
+        let is_bare_name =
+            clause.name.is_some() && (self.at_item_end() || self.next_is("CONSTRAINT"));
         if !is_bare_name {
-            self.rule(&mut clause, level)?;
+            self.read_rule(&mut clause, level)?;
         }
-        clause.text = self.since(begin).into();
+        clause.text = self.text_since(begin).into();
         Some(clause)
     }
 
     /// Reads the part of a clause after its name, and fills in `clause`.
-    fn rule(&mut self, clause: &mut Clause, level: Level) -> Option<()> {
+    fn read_rule(&mut self, clause: &mut Clause, level: Level) -> Option<()> {
         let of_table = level == Level::Table;
         let word = self.next()?.text.to_ascii_uppercase();
         clause.rule = match word.as_str() {
             "PRIMARY" => {
-                self.take("KEY");
+                self.skip_if("KEY");
                 let begin = self.at;
                 if of_table {
-                    clause.columns = self.columns()?;
+                    clause.columns = self.read_columns()?;
                 }
 
                 // AUTOINCREMENT stands inside the list of columns, or at the end of the clause.
                 let inside = &self.tokens[begin..self.at];
                 let mut autoincrement = inside.iter().any(|token| token.is_word("AUTOINCREMENT"));
                 self.skip_any(&["ASC", "DESC"]);
-                clause.conflict = self.conflict();
-                autoincrement |= self.take("AUTOINCREMENT");
+                clause.conflict = self.read_on_conflict();
+                autoincrement |= self.skip_if("AUTOINCREMENT");
                 Rule::PrimaryKey { autoincrement }
             }
             "UNIQUE" => {
                 if of_table {
-                    clause.columns = self.columns()?;
+                    clause.columns = self.read_columns()?;
                 }
-                clause.conflict = self.conflict();
+                clause.conflict = self.read_on_conflict();
                 Rule::Unique
             }
             "NOT" => {
-                self.take("NULL");
-                clause.conflict = self.conflict();
+                self.skip_if("NULL");
+                clause.conflict = self.read_on_conflict();
                 Rule::NotNull
             }
             "CHECK" => {
-                self.brackets()?;
-                self.conflict();
+                self.read_brackets()?;
+                // SQLite accepts ON CONFLICT here, but ignores it.
+                self.read_on_conflict();
                 Rule::Check
             }
             "FOREIGN" if of_table => {
-                self.take("KEY");
-                clause.columns = self.columns()?;
-                if !self.take("REFERENCES") {
+                self.skip_if("KEY");
+                clause.columns = self.read_columns()?;
+                if !self.skip_if("REFERENCES") {
                     return None;
                 }
-                self.references()?
+                self.read_references()?
             }
-            "REFERENCES" => self.references()?,
+            "REFERENCES" => self.read_references()?,
             "GENERATED" | "AS" => {
-                if word == "GENERATED" && self.take("ALWAYS") {
-                    self.take("AS");
+                if word == "GENERATED" && self.skip_if("ALWAYS") {
+                    self.skip_if("AS");
                 }
-                self.brackets()?;
+                self.read_brackets()?;
                 self.skip_any(&["STORED", "VIRTUAL"]);
                 Rule::Generated
             }
             "NULL" => {
-                self.conflict();
+                // SQLite accepts ON CONFLICT here, but ignores it.
+                self.read_on_conflict();
                 Rule::Other
             }
             "COLLATE" => {
@@ -288,7 +291,7 @@ impl<'a> Reader<'a> {
                 Rule::Other
             }
             "DEFAULT" => {
-                if self.brackets().is_none() {
+                if self.read_brackets().is_none() {
                     self.skip_any(&["-", "+"]);
                     self.next()?;
                 }
@@ -300,9 +303,9 @@ impl<'a> Reader<'a> {
     }
 
     /// The action after ON CONFLICT, if there is one.
-    fn conflict(&mut self) -> Option<String> {
+    fn read_on_conflict(&mut self) -> Option<String> {
         let is_next = self.tokens.get(self.at + 1).is_some_and(|token| token.is_word("CONFLICT"));
-        if !(self.peek("ON") && is_next) {
+        if !(self.next_is("ON") && is_next) {
             return None;
         }
         self.at += 2;
@@ -310,48 +313,48 @@ impl<'a> Reader<'a> {
     }
 
     /// The rest of a foreign key after REFERENCES: the table, its columns, and other clauses.
-    fn references(&mut self) -> Option<Rule> {
+    fn read_references(&mut self) -> Option<Rule> {
         let table = self.next()?.label()?;
-        let columns = if self.peek("(") { self.columns()? } else { Vec::new() };
+        let columns = if self.next_is("(") { self.read_columns()? } else { Vec::new() };
 
         let begin = self.at;
         loop {
-            if self.take("ON") {
+            if self.skip_if("ON") {
                 // DELETE or UPDATE.
                 self.next()?;
                 // SET NULL, SET DEFAULT, NO ACTION, or a single word.
                 self.skip_any(&["SET", "NO"]);
                 self.next()?;
-            } else if self.take("MATCH") {
+            } else if self.skip_if("MATCH") {
                 self.next()?;
-            } else if self.deferral().is_none() {
+            } else if self.read_deferral().is_none() {
                 break;
             }
         }
-        Some(Rule::References { table, columns, clauses: self.words(begin) })
+        Some(Rule::References { table, columns, clauses: self.keywords_since(begin) })
     }
 
     /// Joins the tokens from `begin` to the last token that was read, in upper case and with a
     /// space before each.
-    fn words(&self, begin: usize) -> String {
+    fn keywords_since(&self, begin: usize) -> String {
         let words = self.tokens.get(begin..self.at).unwrap_or_default().iter();
         words.map(|word| format!(" {}", word.text.to_ascii_uppercase())).collect()
     }
 
     /// Reads a `[NOT] DEFERRABLE [INITIALLY …]` clause. It need not directly follow its foreign
     /// key: `REFERENCES p NOT NULL DEFERRABLE` is valid too.
-    fn deferral(&mut self) -> Option<String> {
+    fn read_deferral(&mut self) -> Option<String> {
         let begin = self.at;
-        if self.peek("NOT") && self.tokens.get(self.at + 1)?.is_word("DEFERRABLE") {
+        if self.next_is("NOT") && self.tokens.get(self.at + 1)?.is_word("DEFERRABLE") {
             self.at += 1;
         }
-        if !self.take("DEFERRABLE") {
+        if !self.skip_if("DEFERRABLE") {
             return None;
         }
-        if self.take("INITIALLY") {
+        if self.skip_if("INITIALLY") {
             self.next()?;
         }
-        Some(self.words(begin))
+        Some(self.keywords_since(begin))
     }
 }
 

@@ -19,7 +19,7 @@ SELECT 'index ' || i.name AS what, NULL AS owning_column,
     || (SELECT group_concat(coalesce(name, 'expression') || iif(desc, ' DESC', '') || iif(coll = 'BINARY', '', ' ' || coll), ', ')
         FROM pragma_index_xinfo(i.name) WHERE key) || ')' AS definition
     FROM sqlite_schema t, pragma_index_list(t.name) i WHERE t.type = 'table' AND origin = 'c'",
-    questions: "
+    callables: "
 SELECT 'view ' || name AS what, printf('SELECT * FROM \"%w\"', name) AS call_sql, 0 AS argument_count
     FROM sqlite_schema WHERE type = 'view' ORDER BY 1",
     blocking: |session, _| Box::pin(blocking(session)),

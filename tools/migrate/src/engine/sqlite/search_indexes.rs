@@ -56,7 +56,7 @@ pub(super) async fn outdated(session: &mut Session, plan: &Plan) -> Result<Depen
         let column = &carrier.column.name;
         let rebuild = format!("INSERT INTO {0} ({0}) VALUES ('rebuild')", Sqlite.quote(&name));
         let id_is_content_rowid = finds_by.is_some() && index.rowid.is_some();
-        let way = if id_is_content_rowid && plan.target.is_uuid() {
+        let advice = if id_is_content_rowid && plan.target.is_uuid() {
             "a UUID cannot be its content_rowid, so after the last phase create it again with another \
              integer column, and run"
         } else {
@@ -64,7 +64,7 @@ pub(super) async fn outdated(session: &mut Session, plan: &Plan) -> Result<Depen
         };
         let what = format!(
             "the full-text index {name} holds the old ids in {column} of {}, and does not follow the \
-             migration; {way}: {rebuild}",
+             migration; {advice}: {rebuild}",
             index.content
         );
         found.push((OUTDATED.into(), what));
@@ -73,7 +73,8 @@ pub(super) async fn outdated(session: &mut Session, plan: &Plan) -> Result<Depen
 }
 
 impl SearchIndex {
-    /// An old id that is the rowid stops being it, so the app would no longer find a match by its id.
+    /// Whether the index identifies a row by this old column: through `content_rowid`, or because
+    /// the column is the rowid.
     fn finds_rows_by(&self, Carrier { column, .. }: &Carrier) -> bool {
         match &self.rowid {
             Some(rowid) => rowid.eq_ignore_ascii_case(&column.name),

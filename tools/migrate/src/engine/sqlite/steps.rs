@@ -16,19 +16,19 @@ use super::index::IndexSql;
 use super::table::{self, Form};
 use super::{Dialect, Sqlite, index, triggers};
 use crate::engine::conditions::{Stage, and_refers};
-use crate::engine::step::none_of;
+use crate::engine::step::yields_no_row;
 use crate::engine::{Lock, Side, Step, Work, lookup, mapping, missing};
 use crate::schema::{Catalog, Index, Made, Plan};
 use crate::target::Lanes;
 use crate::{Error, Phase};
 
 /// Creates a step that blocks all writers while it reads or writes whole tables.
-fn writers_wait(title: impl Into<String>, sql: Vec<String>) -> Step {
+fn write_blocking_step(title: impl Into<String>, sql: Vec<String>) -> Step {
     Step { lock: Lock::Writers, ..Step::exclusive(title, sql) }
 }
 
 fn index_step(table: usize, name: &str, sql: String) -> Step {
-    writers_wait(format!("create index {name}"), vec![sql]).on([table]).doing(Work::Index)
+    write_blocking_step(format!("create index {name}"), vec![sql]).on([table]).doing(Work::Index)
 }
 
 fn all_tables(plan: &Plan) -> std::ops::Range<usize> {
@@ -43,8 +43,9 @@ fn exists(kind: &str, name: &str) -> String {
 /// Returns a query that yields 1 if the migration's copy of `index` exists under `name`.
 ///
 /// The name alone is not proof, because the app may have an index of that name. So the query also
-/// checks that the index uses the new id column.
-fn is_twin(plan: &Plan, index: &Index, name: &str) -> String {
+/// checks that the index uses the new id column. It first removes the index's name from the SQL,
+/// because that name may contain the column's.
+fn twin_exists(plan: &Plan, index: &Index, name: &str) -> String {
     let mut carriers = plan.carriers_of(index.table);
     let carrier = carriers.find(|carrier| index.columns.contains(&carrier.column.name));
     format!(
@@ -58,7 +59,7 @@ fn is_twin(plan: &Plan, index: &Index, name: &str) -> String {
 }
 
 /// A query that yields 1 if a table has this column and the condition holds for it.
-pub(super) fn column_is(plan: &Plan, table: usize, column: &str, condition: &str) -> String {
+pub(super) fn column_exists(plan: &Plan, table: usize, column: &str, condition: &str) -> String {
     let table = Sqlite.literal(&plan.tables[table].name);
     format!(
         "SELECT 1 FROM pragma_table_info({table}) WHERE name = {} {condition}",
@@ -69,13 +70,14 @@ pub(super) fn column_is(plan: &Plan, table: usize, column: &str, condition: &str
 // ---- expanded ----------------------------------------------------------------------
 
 pub(super) fn expand(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
-    let mut steps = vec![Step::exclusive("create the triggers' counter", triggers::counter(plan))];
+    let mut steps =
+        vec![Step::exclusive("create the triggers' counter", triggers::create_id_counter(plan))];
     for table in all_tables(plan) {
         let mut sql = table::add_columns(plan, table, &Sqlite.table(plan, table));
         sql.extend(triggers::triggers(plan, lanes, table, Stage::Filling)?);
         let title = format!("add columns and triggers to {}", plan.tables[table].name);
-        let made = exists("trigger", &triggers::trigger_name(plan, table, "update"));
-        steps.push(Step::exclusive(title, sql).on([table]).unless(made));
+        let is_done = exists("trigger", &triggers::trigger_name(plan, table, "update"));
+        steps.push(Step::exclusive(title, sql).on([table]).unless(is_done));
     }
     steps.extend(create_order_index(plan));
     Ok(steps)
@@ -88,7 +90,7 @@ pub(super) fn create_order_index(plan: &Plan) -> Vec<Step> {
 
 pub(super) fn drop_order_index(plan: &Plan) -> Vec<Step> {
     let Some(IndexSql { name, .. }) = order_index(plan) else { return Vec::new() };
-    vec![writers_wait(format!("drop index {name}"), vec![drop_index(&name)]).on([0])]
+    vec![write_blocking_step(format!("drop index {name}"), vec![drop_index(&name)]).on([0])]
 }
 
 /// The name and the SQL of the index by which the backfill reads old rows in order.
@@ -102,8 +104,9 @@ fn drop_index(name: &str) -> String {
 
 pub(super) fn undo_expand(plan: &Plan) -> Vec<Step> {
     // A column can be dropped only if no trigger names it.
-    let off = all_tables(plan).flat_map(|table| triggers::drop_triggers(plan, table)).collect();
-    let mut steps = vec![Step::exclusive("drop the triggers", off).on(all_tables(plan))];
+    let drop_triggers =
+        all_tables(plan).flat_map(|table| triggers::drop_triggers(plan, table)).collect();
+    let mut steps = vec![Step::exclusive("drop the triggers", drop_triggers).on(all_tables(plan))];
 
     for table in all_tables(plan).rev() {
         let name = Sqlite.table(plan, table);
@@ -112,10 +115,10 @@ pub(super) fn undo_expand(plan: &Plan) -> Vec<Step> {
             .iter()
             .map(|new| format!("ALTER TABLE {name} DROP COLUMN {}", Sqlite.quote(new)));
         let title = format!("drop the new columns of {}", plan.tables[table].name);
-        let step = writers_wait(title, sql.collect()).on([table]).doing(Work::Rewrite);
+        let step = write_blocking_step(title, sql.collect()).on([table]).doing(Work::Rewrite);
 
         // The step is one transaction, so the first column stands for all.
-        steps.push(step.only_if(&column_is(plan, table, columns.first().unwrap_or(&""), "")));
+        steps.push(step.only_if(&column_exists(plan, table, columns.first().unwrap_or(&""), "")));
     }
 
     let mut sql: Vec<_> = order_index(plan).iter().map(|index| drop_index(&index.name)).collect();
@@ -131,7 +134,7 @@ pub(super) fn constrain(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> 
     let mut steps = Vec::new();
     for original in &plan.indexes {
         let IndexSql { name, sql } = index::twin(plan, original);
-        let done = is_twin(plan, original, &name);
+        let done = twin_exists(plan, original, &name);
         steps.push(index_step(original.table, &name, sql).unless(done));
     }
     steps.push(switch_triggers(plan, lanes, Stage::Enforced)?);
@@ -159,8 +162,9 @@ pub(super) fn undo_constrain(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Er
 // ---- swapped, contracted -----------------------------------------------------------
 
 pub(super) fn swap(plan: &Plan, lanes: &Lanes) -> Result<Step, Error> {
-    let mut sql = triggers::old_ids(plan, table::definition(plan, 0)?.autoincrements());
-    sql.extend(rebuilt(plan, Form::Both)?);
+    let mut sql =
+        triggers::create_old_id_counter(plan, table::definition(plan, 0)?.autoincrements());
+    sql.extend(recreate_all_tables(plan, Form::Both)?);
     sql.extend(all_triggers(plan, lanes, Stage::Swapped)?);
     sql.extend(compile_checks(plan, Side::Old));
 
@@ -174,8 +178,10 @@ pub(super) fn swap(plan: &Plan, lanes: &Lanes) -> Result<Step, Error> {
 
 /// Returns a trigger that keeps a rollback from ending while the tables are still swapped.
 ///
-/// An earlier release takes a rowid key for a sign that there is nothing to undo. Its check `schema`
-/// does not stop it after an interrupted step, or if the operator accepts that check.
+/// Suppose that the swap has kept the old key as the rowid, and a release before 0.1.5 rolls it back.
+/// That release sees the old primary key, concludes that there is nothing to undo, and records the
+/// earlier phase. Its check `schema` normally stops it, but not after an interrupted step, or if the
+/// operator accepts that check. This trigger refuses the update of the phase.
 fn rollback_guard(plan: &Plan) -> String {
     format!(
         "CREATE TRIGGER {trigger} BEFORE UPDATE ON {state} \
@@ -202,7 +208,7 @@ pub(super) fn swap_back(plan: &Plan, lanes: &Lanes) -> Result<Step, Error> {
     if plan.keeps_rowid() {
         sql.extend([drop_rollback_guard(plan), triggers::save_last_old_id(plan)]);
     }
-    sql.extend(rebuilt(plan, Form::Original)?);
+    sql.extend(recreate_all_tables(plan, Form::Original)?);
     sql.extend(all_triggers(plan, lanes, Stage::Enforced)?);
     sql.extend(compile_checks(plan, Side::Old));
 
@@ -212,27 +218,29 @@ pub(super) fn swap_back(plan: &Plan, lanes: &Lanes) -> Result<Step, Error> {
 
 /// Returns the step of the last phase, which saves the pairs of ids and drops the old ones.
 pub(super) fn contract(plan: &Plan) -> Result<Step, Error> {
-    let kept = mapping::table(plan);
+    let mapping_table = mapping::table(plan);
     let mut sql = vec![
-        format!("CREATE TABLE {kept} (old_id PRIMARY KEY, new_id) WITHOUT ROWID"),
-        format!("INSERT INTO {kept} {}", mapping::select(plan)),
+        format!("CREATE TABLE {mapping_table} (old_id PRIMARY KEY, new_id) WITHOUT ROWID"),
+        format!("INSERT INTO {mapping_table} {}", mapping::select(plan)),
     ];
-    sql.extend(lookup::of_mapping(plan));
+    sql.extend(lookup::point_at_mapping(plan));
 
     if plan.keeps_rowid() {
         sql.push(drop_rollback_guard(plan));
     }
-    sql.extend(rebuilt(plan, Form::New)?);
+    sql.extend(recreate_all_tables(plan, Form::New)?);
     sql.extend(triggers::drop_counters(plan));
     sql.extend(compile_checks(plan, Side::New));
 
     let title = "recreate all tables without the old ids";
-    let old = column_is(plan, 0, &plan.key().column.name, "");
+    let has_old_key = column_exists(plan, 0, &plan.key().column.name, "");
 
-    // The step must also fail if a trigger is missing. Those rows have a second field, with advice.
-    let lacking = missing::guard(plan, &triggers::expected(plan));
-    let guard = format!("SELECT *, NULL FROM ({}) UNION ALL {lacking}", losses_query(plan)?);
-    Ok(Step { guard: Some(guard), ..rebuild_step(plan, title, sql)? }.only_if(&old))
+    // The step must also fail if a trigger is missing. That query has a second column, with advice,
+    // so the list of losses is padded with NULL for the UNION.
+    let missing_triggers = missing::guard(plan, &triggers::expected(plan));
+    let guard =
+        format!("SELECT *, NULL FROM ({}) UNION ALL {missing_triggers}", losses_query(plan)?);
+    Ok(Step { guard: Some(guard), ..rebuild_step(plan, title, sql)? }.only_if(&has_old_key))
 }
 
 /// Returns the step that brings tables back to `phase`, after the app has created them anew. `fill`
@@ -258,7 +266,11 @@ pub(super) fn restore(
     let triggers = all_triggers(plan, &plan.target.lanes()?, Stage::of(phase))?;
     let title = "restore the new columns, twins and triggers";
     if phase >= Phase::Swapped {
-        let step = rebuild_step(plan, title, [sql, rebuilt(plan, Form::Both)?, triggers].concat())?;
+        let step = rebuild_step(
+            plan,
+            title,
+            [sql, recreate_all_tables(plan, Form::Both)?, triggers].concat(),
+        )?;
         // The usual guard would refuse the missing new ids, which this step fills in.
         return Ok(Step { guard: Some(unknown_objects(plan)?.join(" UNION ALL ")), ..step });
     }
@@ -271,14 +283,14 @@ pub(super) fn restore(
             }
         }
     }
-    Ok(writers_wait(title, [sql, triggers].concat()).on(all_tables(plan)).doing(Work::Fill))
+    Ok(write_blocking_step(title, [sql, triggers].concat()).on(all_tables(plan)).doing(Work::Fill))
 }
 
 /// Only the columns are left to rename. SQLite renames them in indexes, triggers and views too.
 pub(super) fn rename(plan: &Plan) -> Vec<Step> {
     let sql = plan.carriers.iter().map(|carrier| Sqlite.rename_statement(plan, carrier));
     let step = Step::exclusive("give the new columns the old names", sql.collect());
-    vec![step.on(all_tables(plan)).unless(column_is(plan, 0, &plan.key().column.name, ""))]
+    vec![step.on(all_tables(plan)).unless(column_exists(plan, 0, &plan.key().column.name, ""))]
 }
 
 /// A query that yields 1 if the keys are on this side: `New` after the swap, and `Old` before it.
@@ -290,11 +302,11 @@ fn keys_are_on(plan: &Plan, side: Side) -> String {
             table = Sqlite.literal(&plan.root().name),
             new_key = table::NEW_KEY
         );
-        return if side == Side::New { swapped } else { none_of(&swapped) };
+        return if side == Side::New { swapped } else { yields_no_row(&swapped) };
     }
 
     if plan.primaries().any(|primary| primary.table == 0) {
-        return column_is(plan, 0, side.column(plan.key()), "AND pk > 0");
+        return column_exists(plan, 0, side.column(plan.key()), "AND pk > 0");
     }
 
     // The migrated column is not the primary key, so only the insert trigger shows the swap: from
@@ -314,19 +326,23 @@ fn rebuild_step(plan: &Plan, title: &str, sql: Vec<String>) -> Result<Step, Erro
     let names = plan.tables.iter().map(|table| Sqlite.literal(&table.name));
     let dangling =
         names.map(|name| format!("(SELECT count(*) FROM pragma_foreign_key_check({name}))"));
-    let none = format!("SELECT {}", Vec::from_iter(dangling).join(" + "));
+    let dangling_count = format!("SELECT {}", Vec::from_iter(dangling).join(" + "));
 
-    let step =
-        writers_wait(title, sql).on(all_tables(plan)).doing(Work::Rewrite).with_session_setup(
+    let step = write_blocking_step(title, sql)
+        .on(all_tables(plan))
+        .doing(Work::Rewrite)
+        .with_session_setup(
             "PRAGMA foreign_keys = OFF; PRAGMA legacy_alter_table = ON",
             "PRAGMA legacy_alter_table = OFF; PRAGMA foreign_keys = ON",
         );
-    Ok(Step { guard: Some(losses_query(plan)?), none: Some(none), ..step })
+
+    // The step fails if `guard` yields a row before it, or if `none` is not 0 after it.
+    Ok(Step { guard: Some(losses_query(plan)?), none: Some(dangling_count), ..step })
 }
 
 /// The statements that recreate every table in the given `form`, with its indexes and the app's
 /// triggers.
-fn rebuilt(plan: &Plan, form: Form) -> Result<Vec<String>, Error> {
+fn recreate_all_tables(plan: &Plan, form: Form) -> Result<Vec<String>, Error> {
     let mut sql = Vec::new();
     for table in all_tables(plan) {
         sql.extend(recreate_table(plan, table, form)?);
@@ -346,11 +362,11 @@ fn rebuilt(plan: &Plan, form: Form) -> Result<Vec<String>, Error> {
 /// The statements that copy a table's rows into a new table of this `form`, which then replaces it.
 fn recreate_table(plan: &Plan, table: usize, form: Form) -> Result<Vec<String>, Error> {
     let old = Sqlite.table(plan, table);
-    let made = format!("idgen_migrate_new_{}", plan.tables[table].name);
-    let quoted = Sqlite.quote(&made);
+    let replacement = format!("idgen_migrate_new_{}", plan.tables[table].name);
+    let quoted = Sqlite.quote(&replacement);
     let columns = table::copied_columns(plan, table, form)?.join(", ");
 
-    let mut sql = table::create(plan, table, form, &made)?;
+    let mut sql = table::create(plan, table, form, &replacement)?;
     sql.push(format!(
         "INSERT INTO {quoted} ({columns}) SELECT {columns} FROM {old} ORDER BY rowid"
     ));
@@ -360,7 +376,7 @@ fn recreate_table(plan: &Plan, table: usize, form: Form) -> Result<Vec<String>, 
     let has_original_rowid = form == Form::Original || !rowid_holds_ids;
     let keeps_counter = has_original_rowid && table::definition(plan, table)?.autoincrements();
     if keeps_counter || table::keeps_rowid(plan, table, form) {
-        sql.extend(copy_autoincrement(plan, table, &made));
+        sql.extend(copy_autoincrement(plan, table, &replacement));
     }
 
     sql.push(format!("DROP TABLE {old}"));
@@ -368,25 +384,26 @@ fn recreate_table(plan: &Plan, table: usize, form: Form) -> Result<Vec<String>, 
     Ok(sql)
 }
 
-/// Returns SQL that copies a table's AUTOINCREMENT counter to its replacement, the table `made`.
+/// Returns SQL that copies a table's AUTOINCREMENT counter to its replacement, the table `replacement`.
 /// Without this, the new table could reuse the ids of deleted rows.
-fn copy_autoincrement(plan: &Plan, table: usize, made: &str) -> Vec<String> {
+fn copy_autoincrement(plan: &Plan, table: usize, replacement: &str) -> Vec<String> {
     let name = Sqlite.literal(&plan.tables[table].name);
-    let made = Sqlite.literal(made);
+    let replacement = Sqlite.literal(replacement);
     let mut counters =
-        vec![format!("SELECT seq FROM sqlite_sequence WHERE name IN ({name}, {made})")];
+        vec![format!("SELECT seq FROM sqlite_sequence WHERE name IN ({name}, {replacement})")];
     if table == 0 {
+        // After the swap, our triggers may have generated old ids from a counter of their own.
         counters.push(triggers::last_old_id(plan));
     }
 
     // Add an entry with the greatest of these counters, and delete the new table's earlier entry.
     vec![
         format!(
-            "INSERT INTO sqlite_sequence (name, seq) SELECT {made}, max(seq) FROM ({}) HAVING max(seq) IS NOT NULL",
+            "INSERT INTO sqlite_sequence (name, seq) SELECT {replacement}, max(seq) FROM ({}) HAVING max(seq) IS NOT NULL",
             counters.join(" UNION ALL ")
         ),
         format!(
-            "DELETE FROM sqlite_sequence WHERE name = {made} AND rowid < (SELECT max(rowid) FROM sqlite_sequence WHERE name = {made})"
+            "DELETE FROM sqlite_sequence WHERE name = {replacement} AND rowid < (SELECT max(rowid) FROM sqlite_sequence WHERE name = {replacement})"
         ),
     ]
 }
@@ -431,12 +448,12 @@ fn unknown_objects_of(plan: &Plan, table: usize) -> Result<String, Error> {
 
     // Those of the app must also have the planned SQL. VALUES needs at least one row.
     let mut planned = Vec::new();
-    for made in &plan.definitions {
-        if made.table == table && matches!(made.what, Made::Index | Made::Trigger) {
+    for object in &plan.definitions {
+        if object.table == table && matches!(object.what, Made::Index | Made::Trigger) {
             planned.push(format!(
                 "({}, {})",
-                Sqlite.literal(&made.name),
-                Sqlite.literal(&made.sql)
+                Sqlite.literal(&object.name),
+                Sqlite.literal(&object.sql)
             ));
         }
     }

@@ -34,11 +34,11 @@ pub(super) enum Form {
 
 /// Returns the table's original definition, parsed from the SQL that is stored in the plan.
 pub(super) fn definition(plan: &Plan, table: usize) -> Result<Definition, Error> {
-    let mut made = plan.definitions.iter().filter(|definition| definition.table == table);
-    let made = made.find(|definition| definition.what == Made::Table).ok_or_else(|| {
+    let mut stored = plan.definitions.iter().filter(|definition| definition.table == table);
+    let stored = stored.find(|definition| definition.what == Made::Table).ok_or_else(|| {
         Error::Kept(format!("the plan has no definition of {}", plan.tables[table].name))
     })?;
-    parse(&made.sql)
+    parse(&stored.sql)
 }
 
 /// The statements that create a table in this form, under this name.
@@ -48,30 +48,36 @@ pub(super) fn create(
     form: Form,
     name: &str,
 ) -> Result<Vec<String>, Error> {
-    let found = definition(plan, table)?;
+    let original = definition(plan, table)?;
     let quoted = Sqlite.quote(name);
     if form == Form::Original {
-        let mut sql = vec![format!("CREATE TABLE {quoted} {}", found.body)];
+        let mut sql = vec![format!("CREATE TABLE {quoted} {}", original.body)];
         sql.extend(add_columns(plan, table, &quoted));
         return Ok(sql);
     }
 
     let mut columns = Vec::new();
     let mut constraints = Vec::new();
-    for item in &found.items {
+    for item in &original.items {
         match item {
-            Item::Column(column) => match carrier(plan, table, &column.name) {
-                None => columns.push(other_column(plan, table, column, form)),
+            Item::Column(column) => match find_carrier(plan, table, &column.name) {
+                None => columns.push(column_without_ids(plan, table, column, form)),
                 Some(carrier) => {
                     columns.push(carrier_column(plan, carrier, column, form));
                     // The column's keys and foreign keys become constraints of the table.
                     for clause in &column.clauses {
-                        constraints.extend(constraint(plan, table, form, Some(column), clause));
+                        constraints.extend(table_constraint(
+                            plan,
+                            table,
+                            form,
+                            Some(column),
+                            clause,
+                        ));
                     }
                 }
             },
             Item::Constraint(clause) => {
-                constraints.extend(constraint(plan, table, form, None, clause));
+                constraints.extend(table_constraint(plan, table, form, None, clause));
             }
         }
     }
@@ -81,7 +87,7 @@ pub(super) fn create(
     }
 
     columns.extend(constraints);
-    let options = if found.options.is_empty() { "" } else { &format!(" {}", found.options) };
+    let options = if original.options.is_empty() { "" } else { &format!(" {}", original.options) };
     Ok(vec![format!("CREATE TABLE {quoted} (\n    {}\n){options}", columns.join(",\n    "))])
 }
 
@@ -90,10 +96,11 @@ pub(super) fn keeps_rowid(plan: &Plan, table: usize, form: Form) -> bool {
     table == 0 && form == Form::Both && plan.keeps_rowid()
 }
 
-/// The foreign keys that stay on the old ids after the swap. Their actions are left to their twins.
-///
-/// If the parent row may come later, a trigger cannot refuse an old id that no row has. The twin does
-/// not refuse it either, because the new id is then NULL.
+/// The foreign keys that stay on the old ids after the swap, without their actions, which the twins
+/// carry out. If a foreign key is deferred, or the migrated table refers to itself, a row may be
+/// written before its parent. Our trigger must then let an unknown old id through, and the twin
+/// sees only a NULL new id. So only the old foreign key can refuse the row if the parent never
+/// comes.
 fn old_foreign_keys(plan: &Plan, table: usize) -> Vec<String> {
     if !plan.has(Property::KeepsOldKeys) {
         return Vec::new();
@@ -122,14 +129,14 @@ fn new_column(plan: &Plan, carrier: &Carrier) -> String {
 }
 
 /// Finds the carrier whose old column has this name.
-pub(super) fn carrier<'a>(plan: &'a Plan, table: usize, column: &str) -> Option<&'a Carrier> {
+pub(super) fn find_carrier<'a>(plan: &'a Plan, table: usize, column: &str) -> Option<&'a Carrier> {
     plan.carriers_of(table).find(|carrier| carrier.column.name.eq_ignore_ascii_case(column))
 }
 
 /// Whether a text contains the name of one of the table's old id columns.
 pub(super) fn mentions_old(plan: &Plan, table: usize, text: &str) -> bool {
     let words = tokens(text);
-    words.iter().filter_map(Token::name).any(|name| carrier(plan, table, &name).is_some())
+    words.iter().filter_map(Token::name).any(|name| find_carrier(plan, table, &name).is_some())
 }
 
 /// Whether a constraint uses one of the old ids. The constraint's own name does not count.
@@ -159,6 +166,8 @@ pub(super) fn moved_check(
     let old = &text[all.get(1)?.start..end];
 
     let new = twin_of_check(plan, table, old, str::eq_ignore_ascii_case)?;
+
+    // This is `CONSTRAINT name `, or empty.
     let name = &clause.text[..clause.text.len() - text.len()];
     Some(match form {
         Form::New => format!("{name}CHECK {new}"),
@@ -179,7 +188,7 @@ fn kept_clause(plan: &Plan, table: usize, clause: &Clause, form: Form) -> Option
 
 /// Returns the definition of a column that holds no ids. The definition is unchanged, except for
 /// CHECK constraints that use an old id.
-fn other_column(plan: &Plan, table: usize, column: &Column, form: Form) -> String {
+fn column_without_ids(plan: &Plan, table: usize, column: &Column, form: Form) -> String {
     let kept = |clause| kept_clause(plan, table, clause, form);
     if column.clauses.iter().all(|clause| kept(clause).as_ref() == Some(&clause.text)) {
         return column.text.clone();
@@ -229,19 +238,19 @@ fn spaced(clauses: impl Iterator<Item = String>) -> String {
 ///
 /// `owner` is the column whose definition contains the clause. It is `None` if the clause is
 /// already a table constraint.
-fn constraint(
+fn table_constraint(
     plan: &Plan,
     table: usize,
     form: Form,
     owner: Option<&Column>,
     clause: &Clause,
 ) -> Option<String> {
-    let inline = owner.is_some();
+    let is_column_clause = owner.is_some();
     let columns = match owner {
         Some(column) => std::slice::from_ref(&column.name),
         None => clause.columns.as_slice(),
     };
-    let has_ids = columns.iter().any(|column| carrier(plan, table, column).is_some());
+    let has_ids = columns.iter().any(|column| find_carrier(plan, table, column).is_some());
 
     let name = match &clause.name {
         Some(name) => format!("CONSTRAINT {} ", Sqlite.quote(name)),
@@ -251,7 +260,8 @@ fn constraint(
     let on_conflict = conflict_clause(clause);
 
     match &clause.rule {
-        // Without AUTOINCREMENT, the old id of a deleted row could come to mean another row.
+        // The old key stays the rowid. SQLite may reuse the rowid of a deleted row, and one old id
+        // would then have two new ids in turn. AUTOINCREMENT prevents that.
         Rule::PrimaryKey { .. } if keeps_rowid(plan, table, form) => Some(format!(
             "{name}PRIMARY KEY ({} AUTOINCREMENT){on_conflict},\n    CONSTRAINT {NEW_KEY} UNIQUE ({new_columns})",
             Sqlite.quote_all(columns)
@@ -262,7 +272,9 @@ fn constraint(
         Rule::Unique if has_ids && form == Form::New => {
             Some(format!("{name}UNIQUE ({new_columns}){on_conflict}"))
         }
-        Rule::Unique if inline => {
+
+        // While both ids exist, UNIQUE stays on the old column, and an index covers the new one.
+        Rule::Unique if is_column_clause => {
             Some(format!("{name}UNIQUE ({}){on_conflict}", Sqlite.quote_all(columns)))
         }
         Rule::References { .. } if has_ids => {
@@ -275,7 +287,7 @@ fn constraint(
             // migrated. It stays as long as the old column exists.
             if form != Form::Both {
                 None
-            } else if inline {
+            } else if is_column_clause {
                 let columns = Sqlite.quote_all(columns);
                 Some(format!("{name}FOREIGN KEY ({columns}) {}", without_name(clause)))
             } else {
@@ -283,7 +295,7 @@ fn constraint(
             }
         }
         // `carrier_column` handles the other clauses of a column.
-        _ if inline => None,
+        _ if is_column_clause => None,
         _ => kept_clause(plan, table, clause, form),
     }
 }
@@ -320,11 +332,11 @@ fn planned_reference<'a>(
 /// new table share, except for generated columns. The list also includes `rowid`, unless one of the
 /// columns is an alias of the rowid.
 pub(super) fn copied_columns(plan: &Plan, table: usize, form: Form) -> Result<Vec<String>, Error> {
-    let found = definition(plan, table)?;
+    let original = definition(plan, table)?;
     let mut columns = Vec::new();
-    for column in found.columns() {
+    for column in original.columns() {
         let computed = column.clauses.iter().any(|clause| clause.rule == Rule::Generated);
-        let is_dropped = form == Form::New && carrier(plan, table, &column.name).is_some();
+        let is_dropped = form == Form::New && find_carrier(plan, table, &column.name).is_some();
         if !computed && !is_dropped {
             columns.push(Sqlite.quote(&column.name));
         }
@@ -334,7 +346,7 @@ pub(super) fn copied_columns(plan: &Plan, table: usize, form: Form) -> Result<Ve
     // A key that was the rowid stays so, unless it has moved to the new ids.
     let key_is_rowid = match plan.tables[table].key.as_slice() {
         [key] if key.is_identity() => {
-            form == Form::Original || carrier(plan, table, &key.name).is_none()
+            form == Form::Original || find_carrier(plan, table, &key.name).is_none()
         }
         _ => false,
     };

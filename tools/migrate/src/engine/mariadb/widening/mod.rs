@@ -25,13 +25,13 @@ use steps::Widening;
 
 use super::catalog::OWN_PREFIX;
 use super::lookup::has_table;
-use super::new_ids::{locked_tables, prepared, replace_count};
+use super::new_ids::{lock_tables_breakage, prepared_statement_breakage, replace_count_breakage};
 use super::{MariaDb, cascades, dependents, flavor, server};
 use crate::engine::expected::Expected;
 use crate::engine::method::Method;
 use crate::engine::missing::lacking;
 use crate::engine::reader::{self, Answer, Dependents};
-use crate::engine::step::none_of;
+use crate::engine::step::yields_no_row;
 use crate::engine::table_copies::TableCopies;
 use crate::engine::{Step, programs};
 use crate::schema::{Breakage, Finding, Plan, Property};
@@ -50,8 +50,8 @@ impl Method for WiderKey {
         let what = "an app that treats ids as 32-bit numbers fails once they pass 2^31: declare \
             the ids as 64-bit numbers";
         let types = Breakage { name: "column-type", from: Phase::Contracted, what: what.into() };
-        let mut all = vec![prepared(plan), replace_count()];
-        all.extend(locked_tables(plan));
+        let mut all = vec![prepared_statement_breakage(plan), replace_count_breakage()];
+        all.extend(lock_tables_breakage(plan));
         all.push(types);
         all
     }
@@ -157,7 +157,7 @@ fn object_prefix(plan: &Plan, kind: &str) -> String {
 
 /// A query that yields 1 once the copies have replaced the tables.
 fn is_exchanged(plan: &Plan) -> String {
-    none_of(&has_table(&copy(plan, 0)))
+    yields_no_row(&has_table(&copy(plan, 0)))
 }
 
 /// Whether the operator has accepted that the server copies a table while it is locked.

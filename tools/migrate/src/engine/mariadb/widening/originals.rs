@@ -1,17 +1,17 @@
 //! Reads the definitions from which a widening builds its copies, and finds what a copy cannot take
 //! over.
 //!
-//! On these servers, it builds a copy of each table, and then exchanges the two. A *twin* is the
-//! foreign key that a copy gets in place of the table's. A *widening* is a migration that keeps the
-//! ids, and only makes their columns 64 bits wide. A *finding* is a message in the plan:
+//! A *widening* is a migration that keeps the ids, and only makes their columns 64 bits wide. On
+//! MariaDB and MySQL, it builds a copy of each table, and then exchanges the two. A *twin* is the
+//! foreign key that a copy gets in place of the table's. A *finding* is a message in the plan:
 //! `Finding::care` warns, and `Finding::stop` blocks the migration.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use super::super::copies::{of_hash_indexes, other_engine};
-use super::super::lookup::is_about;
+use super::super::copies::{hash_index_findings, non_innodb_finding};
+use super::super::lookup::describes_table;
 use super::super::{Dialect, FACTS, MariaDb, catalog, flavor, triggers};
 use super::remains::Remains;
 use super::{TRIGGER_KIND, copy, may_block_writes, object_prefix};
@@ -95,7 +95,7 @@ impl Originals {
     /// Lists the tables that the steps alter for the sake of `plan.tables[table]`: that table or
     /// its copy, and the tables outside the plan that refer to it. With a `phase`, lists only those
     /// whose steps into it would fail without a lock.
-    fn altered(&self, plan: &Plan, table: usize, phase: Option<Phase>) -> BTreeSet<String> {
+    fn altered_tables(&self, plan: &Plan, table: usize, phase: Option<Phase>) -> BTreeSet<String> {
         let name = &plan.tables[table].name;
         let is_outside =
             |key: &ForeignKey| plan.tables.iter().all(|planned| planned.name != key.table);
@@ -108,7 +108,8 @@ impl Originals {
         });
         let mut names = BTreeSet::from_iter(keys.map(|key| key.table.clone()));
 
-        // The last phase sets the counter of the copy.
+        // The last phase also sets the copy's AUTO_INCREMENT. That statement does not forbid a
+        // lock, so it cannot fail for want of one, and matters only for the plan as a whole.
         if phase.is_none() && self.tables[table].definition.contains(" AUTO_INCREMENT") {
             names.insert(name.clone());
         }
@@ -118,7 +119,7 @@ impl Originals {
     async fn read(session: &mut Session, plan: &Plan) -> Result<Self, Error> {
         let mut tables = Vec::new();
         for table in 0..plan.tables.len() {
-            tables.push(original(session, plan, table).await?);
+            tables.push(read_original(session, plan, table).await?);
         }
         Ok(Self { tables, keys: foreign_keys(session, plan).await? })
     }
@@ -160,10 +161,10 @@ async fn inspect_table(
     originals: &Originals,
     table: usize,
 ) -> Result<(), Error> {
-    let other = other_engine(session, plan, table).await?;
+    let other = non_innodb_finding(session, plan, table).await?;
     plan.findings.extend(other);
 
-    let locks = find_locks(session, &originals.altered(plan, table, None)).await?;
+    let locks = lock_findings(session, &originals.altered_tables(plan, table, None)).await?;
     plan.set(Property::Locked(table), !locks.is_empty());
     plan.findings.extend(locks);
 
@@ -197,16 +198,16 @@ pub(super) async fn new_locks(
     if phase < Phase::Constrained || may_block_writes(plan) {
         return Ok(Vec::new());
     }
-    find_locks(session, &Originals::of(plan)?.altered(plan, table, Some(phase))).await
+    lock_findings(session, &Originals::of(plan)?.altered_tables(plan, table, Some(phase))).await
 }
 
-async fn find_locks(
+async fn lock_findings(
     session: &mut Session,
     tables: &BTreeSet<String>,
 ) -> Result<Vec<Finding>, Error> {
     let mut findings = Vec::new();
     for table in tables {
-        findings.extend(of_hash_indexes(session, table).await?);
+        findings.extend(hash_index_findings(session, table).await?);
     }
     Ok(findings)
 }
@@ -294,7 +295,11 @@ struct ShownTable {
     definition: String,
 }
 
-async fn original(session: &mut Session, plan: &Plan, table: usize) -> Result<Original, Error> {
+async fn read_original(
+    session: &mut Session,
+    plan: &Plan,
+    table: usize,
+) -> Result<Original, Error> {
     // The mode decides how the server quotes names, and which options it shows.
     let show = format!(
         "{relax}; SHOW CREATE TABLE {table}; {restore}",
@@ -303,10 +308,10 @@ async fn original(session: &mut Session, plan: &Plan, table: usize) -> Result<Or
         restore = super::locks::RESTORE_SESSION
     );
     let rows: Vec<ShownTable> = session.batch_as(&show, super::locks::RESTORE_SESSION).await?;
-    let shown = rows.first().map_or("", |row| &row.definition);
+    let create_sql = rows.first().map_or("", |row| &row.definition);
 
     let widen = |name: &String| {
-        shown.lines().find_map(|line| widened(line, name)).ok_or_else(|| {
+        create_sql.lines().find_map(|line| as_bigint(line, name)).ok_or_else(|| {
             Error::Schema(format!("{} has no column {name}", plan.tables[table].name))
         })
     };
@@ -318,14 +323,14 @@ async fn original(session: &mut Session, plan: &Plan, table: usize) -> Result<Or
     let query = format!(
         "SELECT column_name FROM information_schema.columns WHERE {} \
          AND coalesce(generation_expression, '') = '' ORDER BY ordinal_position",
-        is_about(&plan.tables[table].name)
+        describes_table(&plan.tables[table].name)
     );
     let columns = session.texts(&query).await?;
-    Ok(Original { definition: without_counter(shown), widened, columns })
+    Ok(Original { definition: without_counter(create_sql), widened, columns })
 }
 
 /// If a line of SHOW CREATE TABLE defines the column `name`, returns the definition as BIGINT.
-fn widened(line: &str, name: &str) -> Option<String> {
+fn as_bigint(line: &str, name: &str) -> Option<String> {
     // The tokens begin with the name and the type, and perhaps a display width: `id` int ( 11 ).
     let tokens = tokens_of(FACTS.syntax, line);
     let quoted = MariaDb.quote(name);
@@ -336,20 +341,22 @@ fn widened(line: &str, name: &str) -> Option<String> {
     let has_width = tokens.get(2).is_some_and(|token| token.is_word("("));
     // With ZEROFILL, the display width decides how values are shown, so it stays.
     let keeps_width = tokens.iter().any(|token| token.is_word("zerofill"));
+
+    // Token 1 is the type, and token 4 is the parenthesis that closes its width.
     let last_replaced = tokens.get(if has_width && !keeps_width { 4 } else { 1 })?;
     Some(format!("{quoted} BIGINT{}", line[last_replaced.end()..].trim_end_matches(',')))
 }
 
 /// Removes the next AUTO_INCREMENT value from the options of a table.
-fn without_counter(shown: &str) -> String {
-    let words = shown.split(' ').filter(|word| !word.starts_with("AUTO_INCREMENT="));
+fn without_counter(create_sql: &str) -> String {
+    let words = create_sql.split(' ').filter(|word| !word.starts_with("AUTO_INCREMENT="));
     words.collect::<Vec<_>>().join(" ")
 }
 
 /// Reads the foreign keys from and to the plan's tables.
 async fn foreign_keys(session: &mut Session, plan: &Plan) -> Result<Vec<ForeignKey>, Error> {
     let names = table_names(plan);
-    let usual = flavor(plan).usual_action;
+    let default_action = flavor(plan).default_action;
     let query = catalog::references_query(&format!(
         "r.constraint_schema = DATABASE() AND (k.table_name IN ({names}) OR k.referenced_table_name IN ({names}))"
     ));
@@ -360,7 +367,7 @@ async fn foreign_keys(session: &mut Session, plan: &Plan) -> Result<Vec<ForeignK
         })
     };
 
-    let unless_usual = |rule: String| if rule == usual { String::new() } else { rule };
+    let unless_default = |rule: String| if rule == default_action { String::new() } else { rule };
 
     let mut keys = Vec::new();
     for row in session.rows_as::<catalog::ReferenceRow>(&query, &[]).await? {
@@ -374,8 +381,8 @@ async fn foreign_keys(session: &mut Session, plan: &Plan) -> Result<Vec<ForeignK
             columns: row.from_columns,
             to: row.to_table,
             to_columns: row.to_columns,
-            on_delete: unless_usual(row.on_delete),
-            on_update: unless_usual(row.on_update),
+            on_delete: unless_default(row.on_delete),
+            on_update: unless_default(row.on_update),
             index,
             is_kept,
         });
@@ -398,7 +405,9 @@ async fn index_on(
 /// keys in the order of their names, and the name of a twin ends in its position in this list.
 fn in_firing_order(mut keys: Vec<ForeignKey>) -> Vec<ForeignKey> {
     keys.sort_by(|a, b| a.name.cmp(&b.name));
-    // Names sort as text, so the twins act in the order 0, 1, 10, 11, 2 and so on.
+
+    // Names sort as text, so the twins act in the order 0, 1, 10, 11, 2 and so on. Deal out the
+    // positions in that order: with twelve keys, the third one to act gets position 10.
     let mut positions = Vec::from_iter(0..keys.len());
     positions.sort_by_key(usize::to_string);
     BTreeMap::from_iter(positions.into_iter().zip(keys)).into_values().collect()
@@ -412,10 +421,10 @@ mod tests {
     fn only_the_type_of_a_column_changes() {
         let line = "  `a``b` int(10) unsigned NOT NULL COMMENT 'int(3),',";
         assert_eq!(
-            widened(line, "a`b").unwrap(),
+            as_bigint(line, "a`b").unwrap(),
             "`a``b` BIGINT unsigned NOT NULL COMMENT 'int(3),'"
         );
-        assert_eq!(widened("  `id` int DEFAULT NULL", "id").unwrap(), "`id` BIGINT DEFAULT NULL");
-        assert_eq!(widened("  KEY `id` (`id`),", "id"), None);
+        assert_eq!(as_bigint("  `id` int DEFAULT NULL", "id").unwrap(), "`id` BIGINT DEFAULT NULL");
+        assert_eq!(as_bigint("  KEY `id` (`id`),", "id"), None);
     }
 }

@@ -28,7 +28,7 @@ pub(super) enum Mode {
 }
 
 /// The quoted names of a table, its copy, and their columns.
-struct Pair {
+struct TableAndCopy {
     original: String,
     copy: String,
     key: Vec<String>,
@@ -37,7 +37,7 @@ struct Pair {
     ids: Vec<String>,
 }
 
-impl Pair {
+impl TableAndCopy {
     fn new(plan: &Plan, originals: &Originals, table: usize) -> Self {
         // A trigger that named a dropped column would fail every write.
         let lost = Remains::of(plan).lost_columns;
@@ -74,6 +74,9 @@ impl Pair {
     /// compared as bytes, because a collation may ignore case.
     fn stale_copies(&self) -> String {
         let Self { original, copy, .. } = self;
+
+        // The columns of ids have different types in the two tables, so they are compared as
+        // numbers.
         let equal = joined(&self.columns, " AND ", |name| match self.ids.contains(name) {
             true => format!("w.{name} <=> c.{name}"),
             false => format!("CAST(w.{name} AS BINARY) <=> CAST(c.{name} AS BINARY)"),
@@ -87,7 +90,7 @@ impl Pair {
     /// Copies the rows whose keys are in the table `keys`. The caller appends a locking clause, so
     /// that no client changes a row before its copy is committed. If a row of the copy has the same
     /// value in a unique index, that row is stale, and is replaced.
-    fn replace(&self, keys: &str) -> String {
+    fn copy_rows(&self, keys: &str) -> String {
         format!(
             "REPLACE INTO {copy} ({columns}) SELECT {values} FROM {keys} k STRAIGHT_JOIN {original} c ON {same_key}",
             copy = self.copy,
@@ -112,27 +115,27 @@ impl TableCopies for MariaDb {
     /// The statement skips the rows that clients have locked, so that it does not deadlock with
     /// them. The sweep after the last chunk copies those rows.
     fn fill(&self, plan: &Plan, table: usize, condition: &str) -> Result<String, Error> {
-        let pair = Pair::new(plan, &Originals::of(plan)?, table);
+        let pair = TableAndCopy::new(plan, &Originals::of(plan)?, table);
         let keys = format!(
             "(SELECT {key} {rows_without_copy} AND {condition})",
             key = qualified("c", &pair.key),
             rows_without_copy = pair.rows_without_copy()
         );
-        let replace = pair.replace(&keys);
+        let replace = pair.copy_rows(&keys);
 
         // In another mode, a row whose id is 0 would get a new id in the copy.
         let mode = "sql_mode = 'NO_AUTO_VALUE_ON_ZERO'";
         // MariaDB sets the mode before the word REPLACE, and MySQL in a hint after it.
-        Ok((flavor(plan).replace_unlocked)(mode, &replace["REPLACE".len()..]))
+        Ok((flavor(plan).replace_skipping_locked)(mode, &replace["REPLACE".len()..]))
     }
 
     fn missing(&self, plan: &Plan, table: usize) -> Result<String, Error> {
-        let pair = Pair::new(plan, &Originals::of(plan)?, table);
+        let pair = TableAndCopy::new(plan, &Originals::of(plan)?, table);
         Ok(format!("SELECT count(*) {}", pair.rows_without_copy()))
     }
 
     fn differing(&self, plan: &Plan, table: usize) -> Result<String, Error> {
-        let pair = Pair::new(plan, &Originals::of(plan)?, table);
+        let pair = TableAndCopy::new(plan, &Originals::of(plan)?, table);
         Ok(format!(
             "SELECT (SELECT count(*) {missing}) + (SELECT count(*) {stale})",
             missing = pair.rows_without_copy(),
@@ -179,10 +182,10 @@ impl TableCopies for MariaDb {
 /// Returns the step that makes a copy equal to its original. It finds the differences without
 /// locks, and then locks only those rows.
 pub(super) fn repair(plan: &Plan, originals: &Originals, table: usize) -> Step {
-    let pair = Pair::new(plan, originals, table);
+    let pair = TableAndCopy::new(plan, originals, table);
     // A temporary table for the keys of the rows that differ.
     let keys = "idgen_migrate_keys";
-    let Pair { original, copy, key, .. } = &pair;
+    let TableAndCopy { original, copy, key, .. } = &pair;
     let drop = format!("DROP TEMPORARY TABLE IF EXISTS {keys}");
     let list = key.join(", ");
 
@@ -202,7 +205,7 @@ pub(super) fn repair(plan: &Plan, originals: &Originals, table: usize) -> Step {
         ),
         // Replace the copies of those rows.
         format!("DELETE w FROM {keys} k STRAIGHT_JOIN {copy} w ON {}", pair.same_key("w", "k")),
-        pair.replace(keys) + " LOCK IN SHARE MODE",
+        pair.copy_rows(keys) + " LOCK IN SHARE MODE",
     ];
 
     let create = format!(
@@ -250,8 +253,8 @@ pub(super) fn triggers(
     table: usize,
     mode: Mode,
 ) -> Vec<String> {
-    let pair = Pair::new(plan, originals, table);
-    let Pair { original, copy, columns, .. } = &pair;
+    let pair = TableAndCopy::new(plan, originals, table);
+    let TableAndCopy { original, copy, columns, .. } = &pair;
     let old_row = pair.same_key(copy, "OLD");
     let assigned = joined(columns, ", ", |name| format!("{name} = NEW.{name}"));
 
@@ -263,7 +266,8 @@ pub(super) fn triggers(
         format!("INTO {copy} ({}) VALUES ({})", columns.join(", "), qualified("NEW", columns)),
     ];
 
-    // Replacing a trigger makes MariaDB read it again, which the backfill may need.
+    // If a connection is killed while MariaDB loads a trigger, a broken one can stay in its cache.
+    // The backfill then runs these statements again, and OR REPLACE forces a reload.
     let how =
         if flavor(plan).replaces_triggers { "OR REPLACE TRIGGER" } else { "TRIGGER IF NOT EXISTS" };
     let mut sql = Vec::new();
@@ -276,12 +280,13 @@ pub(super) fn triggers(
         if mode == Mode::Strict {
             sql.push(format!("CREATE {how} {strict} {when} PRECEDES {lenient} {event} {body}"));
         }
-        let of_other_mode = if mode == Mode::Strict { lenient } else { strict };
-        sql.push(format!("DROP TRIGGER IF EXISTS {of_other_mode}"));
+        let superseded = if mode == Mode::Strict { lenient } else { strict };
+        sql.push(format!("DROP TRIGGER IF EXISTS {superseded}"));
     }
     sql
 }
 
+/// The statements that drop the triggers of both modes, in the reverse order of their creation.
 pub(super) fn drop_triggers(plan: &Plan, table: usize) -> Vec<String> {
     let each = |event| [Mode::Lenient, Mode::Strict].map(|mode| trigger(plan, table, event, mode));
     EVENTS

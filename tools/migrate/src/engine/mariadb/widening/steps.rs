@@ -8,14 +8,14 @@
 //! **Invariant:** each statement is safe to run again, and leaves every foreign key enforced.
 
 use super::super::alter::{ONLINE, SERVER_CHOICE};
-use super::super::lookup::{has_index, has_reference, has_table, next_number};
+use super::super::lookup::{has_index, has_reference, has_table, next_auto_increment};
 use super::super::{Dialect, MariaDb, flavor};
 use super::originals::{ForeignKey, Originals};
 use super::remains::Remains;
 use super::rows::{self, Mode};
 use super::{copy, is_exchanged, locks, may_block_writes, object_name, original, retired};
 use crate::Error;
-use crate::engine::step::none_of;
+use crate::engine::step::yields_no_row;
 use crate::engine::{Lock, Step, Work};
 use crate::schema::Plan;
 
@@ -146,6 +146,8 @@ impl<'a> Widening<'a> {
     /// interrupted.
     pub(super) fn undo_constrain(&self) -> Step {
         let mut keys: Vec<_> = self.foreign_keys_of_copies().collect();
+
+        // `false` sorts first.
         keys.sort_by_key(|(key, _)| key.cascades());
 
         let mut sql = self.triggers(Mode::Lenient);
@@ -167,7 +169,7 @@ impl<'a> Widening<'a> {
         // The next step locks the retired tables, so it would fail if an earlier attempt has begun
         // to drop them. `drop_tables` begins with the last one.
         let last_retired = retired(self.plan, self.tables().end - 1);
-        let has_drop_begun = none_of(&has_table(&last_retired));
+        let has_drop_begun = yields_no_row(&has_table(&last_retired));
         let sql = self.restore_foreign_key_names();
         let naming = self.alter_under_lock("give the foreign keys their names", retired, sql);
         steps.push(naming.unless(has_drop_begun));
@@ -194,9 +196,10 @@ impl<'a> Widening<'a> {
         vec![preparation, exchange.on(self.tables())]
     }
 
-    /// Lets the copies alone enforce the foreign keys, through the triggers. Otherwise the frozen
-    /// rows of a retired table would block deletions, and other tables would still refer to it. The
-    /// cascades into the originals stay, because clients still read those tables.
+    /// Returns the statements that must precede the exchange. After it, the retired tables get no
+    /// more writes, so their foreign keys would block deletions for the sake of outdated rows.
+    /// These keys are dropped now, and the twins enforce them through the strict triggers. Only
+    /// cascading keys stay, because clients read the originals until the exchange.
     fn prepare_exchange(&self) -> Vec<String> {
         let mut sql = Vec::new();
         for (key, twin) in self.foreign_keys() {
@@ -214,7 +217,7 @@ impl<'a> Widening<'a> {
         for table in self.tables() {
             let copy = MariaDb.quote(&copy(self.plan, table));
             let alter = MariaDb.literal(&format!("ALTER TABLE {copy} AUTO_INCREMENT = "));
-            let next = next_number(&self.plan.tables[table].name);
+            let next = next_auto_increment(&self.plan.tables[table].name);
             // For a table without a counter, `next` yields NULL, and DO 0 does nothing.
             sql.push(execute(&format!("coalesce(CONCAT({alter}, ({next})), 'DO 0')")));
         }
@@ -249,7 +252,10 @@ impl<'a> Widening<'a> {
             }
 
             let changes = [drop_clause(&twin), key.clause(&key.name, &key.to)];
-            sql.push(only_if(&has_reference(&key.table, &twin), &self.alter(&key.table, &changes)));
+            sql.push(execute_if(
+                &has_reference(&key.table, &twin),
+                &self.alter(&key.table, &changes),
+            ));
             sql.extend(self.restore_index_name(key));
         }
         sql
@@ -260,7 +266,7 @@ impl<'a> Widening<'a> {
     fn add_twin(&self, key: &ForeignKey, twin: &str, mut changes: Vec<String>) -> String {
         let table = self.copy_of(&key.table);
         changes.push(key.clause(twin, &self.copy_of(&key.to)));
-        only_if(&none_of(&has_reference(&table, twin)), &self.alter(&table, &changes))
+        execute_if(&yields_no_row(&has_reference(&table, twin)), &self.alter(&table, &changes))
     }
 
     /// If a table or its copy is gone, or lacks a column of its key, the triggers are dropped
@@ -281,12 +287,15 @@ impl<'a> Widening<'a> {
         Step::online(title, each.map(|table| format!("DROP TABLE IF EXISTS {table}")).collect())
     }
 
-    /// Returns a step that locks the tables, their counterparts that `other` names, and the tables
+    /// Returns a step that locks the tables, their counterparts that `counterpart` names, and the tables
     /// that share a foreign key with them. Its statements then wait for nothing.
-    fn under_lock(&self, title: &str, other: Counterpart, sql: Vec<String>) -> Step {
+    fn under_lock(&self, title: &str, counterpart: Counterpart, sql: Vec<String>) -> Step {
         let mut names: Vec<_> = self.plan.tables.iter().map(|table| table.name.clone()).collect();
-        names.extend(self.tables().map(|table| other(self.plan, table)));
+        names.extend(self.tables().map(|table| counterpart(self.plan, table)));
         names.extend(self.foreign_keys().flat_map(|(key, _)| [key.table.clone(), key.to.clone()]));
+
+        // If the app has dropped or renamed a table, LOCK TABLES would fail on its old name. A
+        // renamed table still has our triggers, so lock every table that has them (`watched`).
         names.retain(|name| !self.remains.gone.contains(name));
         names.extend_from_slice(&self.remains.watched);
 
@@ -295,8 +304,8 @@ impl<'a> Widening<'a> {
     }
 
     /// Like `under_lock`, for statements that alter tables.
-    fn alter_under_lock(&self, title: &str, other: Counterpart, sql: Vec<String>) -> Step {
-        let step = self.under_lock(title, other, sql);
+    fn alter_under_lock(&self, title: &str, counterpart: Counterpart, sql: Vec<String>) -> Step {
+        let step = self.under_lock(title, counterpart, sql);
         if may_block_writes(self.plan) {
             Step { lock: Lock::Writers, ..step.doing(Work::Rewrite) }
         } else {
@@ -311,20 +320,21 @@ impl<'a> Widening<'a> {
         let has = |name: &str| has_index(&key.table, name);
         let change =
             format!("RENAME INDEX {} TO {}", MariaDb.quote(&key.name), MariaDb.quote(index));
-        Some(only_if(
+        Some(execute_if(
             &format!("{} AND NOT EXISTS ({})", has(&key.name), has(index)),
             &self.alter(&key.table, &[change]),
         ))
     }
 
-    /// The steps lock all tables at once, so the lock that one table needs is accepted for all.
+    /// Returns an ALTER TABLE. If the operator has accepted a lock for one table, the server may
+    /// take one for any table, because the steps lock all tables together anyway.
     fn alter(&self, table: &str, changes: &[String]) -> String {
-        let way = if may_block_writes(self.plan) { SERVER_CHOICE } else { ONLINE };
-        format!("ALTER TABLE {} {}, {way}", MariaDb.quote(table), changes.join(", "))
+        let algorithm = if may_block_writes(self.plan) { SERVER_CHOICE } else { ONLINE };
+        format!("ALTER TABLE {} {}, {algorithm}", MariaDb.quote(table), changes.join(", "))
     }
 
     fn drop_foreign_key(&self, table: &str, name: &str) -> String {
-        only_if(&has_reference(table, name), &self.alter(table, &[drop_clause(name)]))
+        execute_if(&has_reference(table, name), &self.alter(table, &[drop_clause(name)]))
     }
 }
 
@@ -333,7 +343,7 @@ fn drop_clause(name: &str) -> String {
 }
 
 /// Returns SQL that runs `statement` if `query` yields a row.
-fn only_if(query: &str, statement: &str) -> String {
+fn execute_if(query: &str, statement: &str) -> String {
     execute(&format!("IF(EXISTS ({query}), {}, 'DO 0')", MariaDb.literal(statement)))
 }
 

@@ -7,7 +7,7 @@
 use std::collections::BTreeSet;
 
 use super::relations::{self, Relation, Snapshot};
-use super::statements::{self, opened};
+use super::statements::{self, with_create_privilege};
 use super::view::View;
 use super::warnings;
 use crate::Error;
@@ -26,7 +26,7 @@ pub(super) async fn compare(session: &mut Session, scope: &Scope) -> Result<Comp
     let key_functions: Vec<_> = plans.iter().map(|plan| view_function(plan)).collect();
     let snapshot = relations::read(session, scope, &key_functions).await?;
 
-    let mut comparison = of_snapshot(scope, &snapshot)?;
+    let mut comparison = compare_snapshot(scope, &snapshot)?;
     for plan in plans {
         let warnings = policies::for_both_versions(session, plan, &scope.schema).await?;
         comparison.warnings.extend(warnings);
@@ -50,11 +50,11 @@ impl Differences {
     }
 }
 
-fn of_snapshot(scope: &Scope, snapshot: &Snapshot) -> Result<Comparison, Error> {
+fn compare_snapshot(scope: &Scope, snapshot: &Snapshot) -> Result<Comparison, Error> {
     let schema = &scope.schema;
-    let mut found = of_schema(schema, snapshot);
+    let mut differences = compare_schema_rights(schema, snapshot);
     let mut warnings = warnings::of_references(scope, snapshot);
-    let mut contents = without_tables(scope);
+    let mut contents = record_without_tables(scope);
 
     // Each view that differs from what its table needs gets a step.
     let mut steps = Vec::new();
@@ -64,16 +64,16 @@ fn of_snapshot(scope: &Scope, snapshot: &Snapshot) -> Result<Comparison, Error> 
         let wanted = View::wanted(scope, snapshot, table, present.as_ref());
         let name = format!("{schema}.{}", table.name);
 
-        let before = found.count();
+        let count_before = differences.count();
         match relation.zip(present.as_ref()) {
-            None => found.changes.push(format!("the view {name} is missing")),
+            None => differences.changes.push(format!("the view {name} is missing")),
             Some((relation, present)) => {
-                compare_columns(&mut found, &name, &wanted, present);
-                compare_rights(&mut found, &name, &wanted, relation, table);
+                compare_columns(&mut differences, &name, &wanted, present);
+                compare_rights(&mut differences, &name, &wanted, relation, table);
             }
         }
-        if found.count() > before {
-            let sql = statements::of_view(schema, &wanted, present.as_ref());
+        if differences.count() > count_before {
+            let sql = statements::create_or_update_view(schema, &wanted, present.as_ref());
             steps.push(Step::exclusive(format!("show {} in {name}", table.name), sql));
         }
 
@@ -86,35 +86,42 @@ fn of_snapshot(scope: &Scope, snapshot: &Snapshot) -> Result<Comparison, Error> 
     let mut dropping = Vec::new();
     for view in snapshot.inside.iter().filter(|relation| relation.is_view) {
         if scope.contents.views.contains(&view.name) && !contents.views.contains(&view.name) {
-            found.changes.push(format!("the table of {schema}.{} was renamed or moved", view.name));
+            differences
+                .changes
+                .push(format!("the table of {schema}.{} was renamed or moved", view.name));
             dropping.push(statements::drop_view(&Postgres.full_name(Some(schema), &view.name)));
         }
     }
 
-    let Differences { changes: mut stale, mut gaps } = found;
+    // Only `stale` blocks a phase. Gaps are excused if the first release with views, which recorded
+    // no tables, has made these views.
+    let Differences { changes: mut stale, mut gaps } = differences;
     let is_from_first_release = scope.contents.tables.is_empty();
     if !is_from_first_release {
         stale.append(&mut gaps);
     }
-    dropping.extend(with_schema(schema, snapshot, &contents, steps)?);
+
+    let mut all_steps = dropping;
+    all_steps.extend(with_schema_steps(schema, snapshot, &contents, steps)?);
     Ok(Comparison {
         stale,
         gaps,
-        strays: strays(schema, snapshot),
+        strays: stray_tables(schema, snapshot),
         obstacles: obstacles(scope, snapshot),
         warnings,
-        steps: dropping,
+        steps: all_steps,
     })
 }
 
 /// Returns the schema's next record, still without tables.
-fn without_tables(scope: &Scope) -> Contents {
+fn record_without_tables(scope: &Scope) -> Contents {
     let mut fences = scope.contents.fences.clone();
     let shown = scope.migrations.iter().filter(|running| running.is_shown);
     fences.extend(shown.map(|running| (running.plan.name.clone(), running.plan.fence)));
 
-    // A forgotten migration may have no recorded fence (its first tick for new rows). Give it one
-    // that no later migration with the same name can have.
+    // The record tells migrations of the same name apart by their fence (the first tick for new
+    // rows). If a migration was forgotten before its fence was recorded, store 0, which no later
+    // migration can have.
     for name in &scope.contents.migrations {
         fences.entry(name.clone()).or_insert(Some(0));
     }
@@ -122,48 +129,49 @@ fn without_tables(scope: &Scope) -> Contents {
 }
 
 /// Completes the steps of the views with what the schema itself needs.
-fn with_schema(
+fn with_schema_steps(
     schema: &str,
     snapshot: &Snapshot,
     contents: &Contents,
     views: Vec<Step>,
 ) -> Result<Vec<Step>, Error> {
-    let mut sql = statements::of_schema(schema, contents)?;
+    let mut sql = statements::set_up_schema(schema, contents)?;
     if snapshot.namespace.exists {
         let first = Step::unlocked(format!("refresh the schema {schema}"), sql);
-        let open = |step: Step| Step { sql: opened(schema, OPERATOR, step.sql), ..step };
+        let open =
+            |step: Step| Step { sql: with_create_privilege(schema, OPERATOR, step.sql), ..step };
         return Ok([first].into_iter().chain(views).map(open).collect());
     }
 
     // All views appear at once, so that no client sees old ids in one table and new ids in another.
     sql.extend(views.into_iter().flat_map(|step| step.sql));
     let create = format!("CREATE SCHEMA {}", Postgres.quote(schema));
-    let sql = [vec![create], opened(schema, OPERATOR, sql)].concat();
+    let sql = [vec![create], with_create_privilege(schema, OPERATOR, sql)].concat();
     Ok(vec![Step::unlocked(format!("create the schema {schema} with its views"), sql)])
 }
 
 /// Compares the privileges on the schema itself.
-fn of_schema(schema: &str, Snapshot { namespace, .. }: &Snapshot) -> Differences {
-    let mut found = Differences::default();
+fn compare_schema_rights(schema: &str, Snapshot { namespace, .. }: &Snapshot) -> Differences {
+    let mut differences = Differences::default();
     if !namespace.is_usable {
-        found.changes.push(format!("some roles may not use the schema {schema}"));
+        differences.changes.push(format!("some roles may not use the schema {schema}"));
     }
     if namespace.has_creators {
-        found.gaps.push(format!("a role may create tables in {schema}"));
+        differences.gaps.push(format!("a role may create tables in {schema}"));
     }
-    found
+    differences
 }
 
-fn compare_columns(found: &mut Differences, view: &str, wanted: &View, present: &View) {
-    let before = found.changes.len();
+fn compare_columns(differences: &mut Differences, view: &str, wanted: &View, present: &View) {
+    let count_before = differences.changes.len();
     for column in &wanted.columns {
         let name = &column.name;
         let Some(existing) = present.column(name) else {
-            found.changes.push(format!("{view} lacks the column {name}"));
+            differences.changes.push(format!("{view} lacks the column {name}"));
             continue;
         };
         if existing.source != column.source {
-            found.changes.push(format!("{view}.{name} shows the column {}", existing.source));
+            differences.changes.push(format!("{view}.{name} shows the column {}", existing.source));
             continue;
         }
 
@@ -171,22 +179,22 @@ fn compare_columns(found: &mut Differences, view: &str, wanted: &View, present: 
         if default != column.default.as_deref().map(normalized) {
             let what =
                 if default.is_none() { "lacks its default" } else { "has an outdated default" };
-            found.gaps.push(format!("{view}.{name} {what}"));
+            differences.gaps.push(format!("{view}.{name} {what}"));
         }
     }
 
     for column in present.columns.iter().filter(|column| wanted.column(&column.name).is_none()) {
-        found.changes.push(format!("{view} still has the column {}", column.name));
+        differences.changes.push(format!("{view} still has the column {}", column.name));
     }
 
-    let has_same_columns = found.changes.len() == before;
+    let has_same_columns = differences.changes.len() == count_before;
     if has_same_columns && !wanted.extends(present) {
-        found.changes.push(format!("{view} reads another table"));
+        differences.changes.push(format!("{view} reads another table"));
     }
 }
 
 fn compare_rights(
-    found: &mut Differences,
+    differences: &mut Differences,
     view: &str,
     wanted: &View,
     present: &Relation,
@@ -195,24 +203,24 @@ fn compare_rights(
     let granted: BTreeSet<_> = present.rights.iter().cloned().collect();
     let differing = granted.symmetric_difference(&wanted.rights).map(|right| &right.role);
     for role in differing.filter(|role| **role != present.owner).collect::<BTreeSet<_>>() {
-        found.changes.push(format!("{role} has other rights on {view} than on its table"));
+        differences.changes.push(format!("{role} has other rights on {view} than on its table"));
     }
 
     // A view with `security_invoker` applies the table's row security. Any other view has its
     // owner's rights, and needs a guard that fails once the table gets row security.
     if table.has_row_security && !present.is_invoker {
-        found.changes.push(format!("{view} lacks the row security of its table"));
+        differences.changes.push(format!("{view} lacks the row security of its table"));
     } else if present.is_invoker && !wanted.is_invoker {
-        found.changes.push(format!("{view} refuses roles that may read only some columns"));
+        differences.changes.push(format!("{view} refuses roles that may read only some columns"));
     } else if !present.is_invoker && !present.is_guarded {
-        found.gaps.push(format!("{view} would bypass row security"));
+        differences.gaps.push(format!("{view} would bypass row security"));
     } else if !present.is_invoker && wanted.is_invoker {
-        found.gaps.push(format!("{view} needlessly has its owner's rights"));
+        differences.gaps.push(format!("{view} needlessly has its owner's rights"));
     }
 }
 
 /// Describes the tables that somebody has created in the schema of views.
-fn strays(schema: &str, snapshot: &Snapshot) -> Vec<String> {
+fn stray_tables(schema: &str, snapshot: &Snapshot) -> Vec<String> {
     let describe = |Relation { name, .. }: &Relation| {
         format!(
             "the table {schema}.{name} hides every other table of that name from an app on the \
@@ -224,17 +232,17 @@ fn strays(schema: &str, snapshot: &Snapshot) -> Vec<String> {
 
 /// Lists the reasons why the views cannot be created.
 fn obstacles(scope: &Scope, snapshot: &Snapshot) -> Vec<String> {
-    let mut found = Vec::new();
+    let mut reasons = Vec::new();
     for (i, table) in snapshot.tables.iter().enumerate() {
         let Relation { schema, name, .. } = table;
         if let Some(other) = snapshot.tables[..i].iter().find(|other| other.name == *name) {
-            found.push(format!(
+            reasons.push(format!(
                 "{}.{name} and {schema}.{name} have the same name, so one schema cannot show both",
                 other.schema
             ));
         }
         if table.has_row_security && !snapshot.namespace.offers_invoker {
-            found.push(format!(
+            reasons.push(format!(
                 "{schema}.{name} has row security, which a view keeps only from PostgreSQL 15 on"
             ));
         }
@@ -243,8 +251,9 @@ fn obstacles(scope: &Scope, snapshot: &Snapshot) -> Vec<String> {
     for table in scope.unfinished().flat_map(|running| &running.plan.tables) {
         if !snapshot.tables.iter().any(|relation| relation.is_same_as(table)) {
             let name = &table.name;
-            found.push(format!("the table {name} was removed or renamed, so it can have no view"));
+            reasons
+                .push(format!("the table {name} was removed or renamed, so it can have no view"));
         }
     }
-    found
+    reasons
 }

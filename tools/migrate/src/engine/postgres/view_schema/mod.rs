@@ -16,7 +16,7 @@ mod warnings;
 mod writes;
 
 pub(super) use record::{is_closed, refresh};
-pub(super) use statements::opened;
+pub(super) use statements::with_create_privilege;
 
 use super::Postgres;
 use crate::engine::Step;

@@ -169,24 +169,25 @@ pub(super) async fn read(
     let begin =
         "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; SET LOCAL search_path = pg_catalog";
     session.run(begin).await?;
-    let snapshot = read_inside(session, scope, key_functions).await;
+    let snapshot = read_in_transaction(session, scope, key_functions).await;
     session.end(snapshot).await
 }
 
-async fn read_inside(
+async fn read_in_transaction(
     session: &mut Session,
     scope: &Scope,
     key_functions: &[String],
 ) -> Result<Snapshot, Error> {
     let schema = Value::from(scope.schema.as_str());
-    let namespace = objects(session, NAMESPACE, std::slice::from_ref(&schema)).await?.pop();
+    let namespace = query_json(session, NAMESPACE, std::slice::from_ref(&schema)).await?.pop();
     let namespace = namespace.ok_or_else(|| Error::Kept("the catalog gave no row".into()))?;
 
-    // Read the views first, because they may have to tell which tables they show.
-    let inside: Vec<Relation> = objects(session, RELATIONS, &[schema, "[]".into()]).await?;
+    // `RELATIONS` takes a schema and a list of tables, and each call leaves one of them empty. Read
+    // the schema of views first, because `names_of_tables` may need the views.
+    let inside: Vec<Relation> = query_json(session, RELATIONS, &[schema, "[]".into()]).await?;
     let names = names_of_tables(scope, &inside);
-    let tables = objects(session, RELATIONS, &["".into(), names.into()]).await?;
-    let links = objects(session, LINKS, &[]).await?;
+    let tables = query_json(session, RELATIONS, &["".into(), names.into()]).await?;
+    let links = query_json(session, LINKS, &[]).await?;
 
     let mut key_calls = Vec::new();
     for function in key_functions {
@@ -217,7 +218,7 @@ fn names_of_tables(scope: &Scope, inside: &[Relation]) -> String {
 }
 
 /// Runs a query whose rows are JSON objects.
-async fn objects<T: DeserializeOwned>(
+async fn query_json<T: DeserializeOwned>(
     session: &mut Session,
     query: &str,
     parameters: &[Value],

@@ -12,7 +12,7 @@ use crate::schema::suffixed;
 use crate::session::Session;
 
 /// The settings that hold a list of names. SET takes each name as a value of its own.
-const LISTS: [&str; 3] =
+const LIST_SETTINGS: [&str; 3] =
     ["temp_tablespaces", "session_preload_libraries", "local_preload_libraries"];
 
 const ROLE: &str = "
@@ -80,7 +80,7 @@ pub(super) async fn statements(
     let mut sql = create_role(&found);
 
     // Copy the role's own settings, and find the search path that applies to it.
-    let here = format!(" IN DATABASE {database}");
+    let in_this_database = format!(" IN DATABASE {database}");
     let mut path = session.texts(SERVER_PATH).await?.concat();
     for setting in session.rows_as(SETTINGS, &[role.as_str().into()]).await? {
         let RoleSetting { name, value, is_for_role, is_for_database } = setting;
@@ -88,10 +88,10 @@ pub(super) async fn statements(
             path = value;
         } else if is_for_role {
             let values =
-                if LISTS.contains(&name.as_str()) { names_in(&value) } else { vec![value] };
-            let place = if is_for_database { here.as_str() } else { "" };
+                if LIST_SETTINGS.contains(&name.as_str()) { names_in(&value) } else { vec![value] };
+            let in_database = if is_for_database { in_this_database.as_str() } else { "" };
             let name = Postgres.quote(&name);
-            sql.push(format!("ALTER ROLE {next}{place} SET {name} = {}", literals(&values)));
+            sql.push(format!("ALTER ROLE {next}{in_database} SET {name} = {}", literals(&values)));
         }
     }
 
@@ -99,13 +99,17 @@ pub(super) async fn statements(
     let mut schemas = vec![scope.schema.clone()];
     for schema in names_in(&path) {
         match schema.as_str() {
+            // `$user` could now mean the next role, so name the old role's schema explicitly.
             "$user" if found.has_own_schema => schemas.push(role.clone()),
             "$user" => {}
             _ if schema.is_empty() || schemas.contains(&schema) => {}
             _ => schemas.push(schema),
         }
     }
-    sql.push(format!("ALTER ROLE {next}{here} SET search_path = {}", literals(&schemas)));
+    sql.push(format!(
+        "ALTER ROLE {next}{in_this_database} SET search_path = {}",
+        literals(&schemas)
+    ));
     Ok(sql)
 }
 
@@ -122,7 +126,9 @@ fn create_role(role: &Role) -> Vec<String> {
         sql.push(format!("ALTER ROLE {next} BYPASSRLS"));
     }
 
-    // Policies and defaults may use `current_user`. But a superuser could create tables among the views.
+    // Policies and defaults may use `current_user`, so the next role's sessions act as the old
+    // role. A superuser is the exception: it ignores privileges, so the app could then create
+    // tables in the schema of views, which would hide the real ones.
     if !role.is_superuser {
         sql.push(format!("ALTER ROLE {next} SET role = {old}"));
     }

@@ -5,7 +5,7 @@ use super::relations::Right;
 use super::view::View;
 use crate::Error;
 use crate::engine::postgres::Postgres;
-use crate::engine::postgres::names::{dollar_quoted, for_each};
+use crate::engine::postgres::names::{dollar_quoted, execute_for_each};
 use crate::engine::postgres::template::fill;
 use crate::engine::viewing::Contents;
 use crate::engine::{Dialect, Step};
@@ -19,7 +19,7 @@ const GRANTEE: &str = "CASE it.grantee WHEN 0 THEN 'PUBLIC' ELSE it.grantee::reg
 ///
 /// The next version's role inherits the rights of the schema's owner. If the owner kept the right,
 /// an ORM's `CREATE TABLE IF NOT EXISTS` would create an empty table that hides the real one.
-pub(in crate::engine::postgres) fn opened(
+pub(in crate::engine::postgres) fn with_create_privilege(
     schema: &str,
     roles: &str,
     sql: Vec<String>,
@@ -31,18 +31,18 @@ pub(in crate::engine::postgres) fn opened(
     );
     let open = format!("GRANT CREATE ON SCHEMA {} TO {roles}", Postgres.quote(schema));
     let close = format!("format('REVOKE CREATE ON SCHEMA %I FROM %s CASCADE', {name}, {GRANTEE})");
-    [vec![open], sql, vec![for_each(&creators, &close)]].concat()
+    [vec![open], sql, vec![execute_for_each(&creators, &close)]].concat()
 }
 
 /// The function that every query of a view calls if the view has its owner's rights.
-fn guard(schema: &str) -> String {
+fn row_security_guard(schema: &str) -> String {
     Postgres.full_name(Some(schema), "idgen_refuse_row_security")
 }
 
 /// Returns the statements that give the schema its record, its rights and its function.
-pub(super) fn of_schema(schema: &str, contents: &Contents) -> Result<Vec<String>, Error> {
+pub(super) fn set_up_schema(schema: &str, contents: &Contents) -> Result<Vec<String>, Error> {
     let name = Postgres.quote(schema);
-    let guard = guard(schema);
+    let guard = row_security_guard(schema);
     let body = dollar_quoted(&fill(include_str!("../sql/refuse_row_security.sql"), &[]));
 
     Ok(vec![
@@ -59,14 +59,18 @@ pub(super) fn of_schema(schema: &str, contents: &Contents) -> Result<Vec<String>
 }
 
 /// Returns the statements that create the view `wanted`, or turn `present` into it.
-pub(super) fn of_view(schema: &str, wanted: &View, present: Option<&View>) -> Vec<String> {
+pub(super) fn create_or_update_view(
+    schema: &str,
+    wanted: &View,
+    present: Option<&View>,
+) -> Vec<String> {
     let view = Postgres.full_name(Some(schema), &wanted.table.name);
     let table = Postgres.full_name(Some(&wanted.table.schema), &wanted.table.name);
 
     // CREATE OR REPLACE VIEW can only append columns. Any other change needs a new view.
-    let kept = present.filter(|present| wanted.extends(present));
+    let replaceable = present.filter(|present| wanted.extends(present));
     let mut sql = Vec::new();
-    if present.is_some() && kept.is_none() {
+    if present.is_some() && replaceable.is_none() {
         sql.push(format!("DROP VIEW {view}"));
     }
 
@@ -80,13 +84,13 @@ pub(super) fn of_view(schema: &str, wanted: &View, present: Option<&View>) -> Ve
         // makes an INSERT call the guard too.
         false => format!(
             "CREATE OR REPLACE VIEW {view} AS {query} WHERE {guard}({table}) WITH LOCAL CHECK OPTION",
-            guard = guard(schema),
+            guard = row_security_guard(schema),
             table = Postgres.literal(&table)
         ),
     });
 
     for column in &wanted.columns {
-        let existing = kept.and_then(|view| view.column(&column.name));
+        let existing = replaceable.and_then(|view| view.column(&column.name));
         let had_default = existing.is_some_and(|existing| existing.default.is_some());
         let alter = format!("ALTER VIEW {view} ALTER COLUMN {}", Postgres.quote(&column.name));
         match &column.default {
@@ -115,7 +119,10 @@ fn revoke_all(view: &str) -> String {
          aclexplode(nullif(coalesce(c.relacl, '{{}}') || coalesce(a.attacl, '{{}}'), '{{}}')) x \
          WHERE c.oid = {view}::regclass AND x.grantee <> c.relowner"
     );
-    for_each(&grantees, &format!("format('REVOKE ALL ON %s FROM %s CASCADE', {view}, {GRANTEE})"))
+    execute_for_each(
+        &grantees,
+        &format!("format('REVOKE ALL ON %s FROM %s CASCADE', {view}, {GRANTEE})"),
+    )
 }
 
 /// Returns the step that drops one view. A step for several would wait for a lock while it holds
@@ -132,18 +139,18 @@ pub(super) async fn remove(
 ) -> Result<Vec<Step>, Error> {
     let views: Vec<_> =
         contents.views.iter().map(|view| Postgres.full_name(Some(schema), view)).collect();
-    let ours: Vec<_> =
+    let our_views: Vec<_> =
         views.iter().map(|view| format!("to_regclass({})", Postgres.literal(view))).collect();
-    let function = format!("{}(regclass)", guard(schema));
+    let function = format!("{}(regclass)", row_security_guard(schema));
 
     // Refuse before anything is dropped, if the schema holds more than our views and function.
     let others = format!(
         "SELECT pg_describe_object(classid, objid, 0) FROM pg_depend JOIN pg_namespace n ON n.oid = refobjid \
          WHERE refclassid = 'pg_namespace'::regclass AND deptype = 'n' AND nspname = {schema} \
-         AND (classid = 'pg_class'::regclass AND objid IN ({ours})) IS NOT TRUE \
+         AND (classid = 'pg_class'::regclass AND objid IN ({our_views})) IS NOT TRUE \
          AND (classid = 'pg_proc'::regclass AND objid = to_regprocedure({function})) IS NOT TRUE ORDER BY 1",
         schema = Postgres.literal(schema),
-        ours = ours.join(", "),
+        our_views = our_views.join(", "),
         function = Postgres.literal(&function)
     );
     let others = session.texts(&others).await?;

@@ -14,7 +14,7 @@ use crate::engine::viewing::{Running, Scope, ShownTable};
 use crate::schema::{Carrier, Plan};
 
 /// The rights that mean the same on a view as on its table.
-const COPIED: [&str; 4] = ["SELECT", "INSERT", "UPDATE", "DELETE"];
+const COPIED_PRIVILEGES: [&str; 4] = ["SELECT", "INSERT", "UPDATE", "DELETE"];
 
 pub(super) struct View {
     pub(super) table: ShownTable,
@@ -62,6 +62,8 @@ impl View {
         present: Option<&Self>,
     ) -> Self {
         let aliases = aliases(scope, table, present);
+
+        // Where a new column appears under the old name, the old column itself must be left out.
         let mut hidden: Vec<_> = aliases.values().collect();
         hidden.extend(withheld_columns(scope, snapshot, table, present));
 
@@ -69,7 +71,7 @@ impl View {
         let columns = shown.map(|column| ViewColumn {
             name: aliases.get(&column.name).unwrap_or(&column.name).clone(),
             source: column.name.clone(),
-            default: default(scope, snapshot, table, column),
+            default: view_default(scope, snapshot, table, column),
         });
         let mut columns: Vec<_> = columns.collect();
 
@@ -88,8 +90,10 @@ impl View {
             rights,
         };
 
-        // With `security_invoker`, a client needs the right to read all of the view's columns. But
-        // only that option applies the table's policies.
+        // Prefer `security_invoker`. But with it, a client must be allowed to read all of the
+        // view's columns, which locks out a role that may read only some. If such a role exists,
+        // use the option only for a table with row security, whose policies would otherwise be
+        // bypassed.
         view.is_invoker = snapshot.namespace.offers_invoker
             && (table.has_row_security || view.partial_readers().is_empty());
         view
@@ -101,8 +105,8 @@ impl View {
 
     /// Whether this view has the columns of `other`, and perhaps more after them.
     pub(super) fn extends(&self, other: &Self) -> bool {
-        let is_same = |(own, other): (&ViewColumn, &ViewColumn)| {
-            own.name == other.name && own.source == other.source
+        let is_same = |(ours, other): (&ViewColumn, &ViewColumn)| {
+            ours.name == other.name && ours.source == other.source
         };
 
         // Only its columns tell which table a view reads.
@@ -129,8 +133,8 @@ impl View {
 
     /// Where this view has the column. A column that it lacks sorts last.
     fn position_of(&self, column: &ViewColumn) -> usize {
-        let by_source = self.columns.iter().position(|own| own.source == column.source);
-        let by_name = || self.columns.iter().position(|own| own.name == column.name);
+        let by_source = self.columns.iter().position(|ours| ours.source == column.source);
+        let by_name = || self.columns.iter().position(|ours| ours.name == column.name);
         by_source.or_else(by_name).unwrap_or(usize::MAX)
     }
 }
@@ -154,7 +158,7 @@ fn withheld_columns<'a>(
 
     // A reference that is not in the plan has only old ids, and an error is better than an old id
     // among new ones. But an app may rely on a column that the view has already.
-    for (_, name) in unplanned(scope, snapshot) {
+    for (_, name) in unplanned_references(scope, snapshot) {
         let is_in_table = name.schema == table.schema && name.table == table.name;
         let is_in_view = present.is_some_and(|view| view.column(&name.column).is_some());
         if is_in_table && !is_in_view {
@@ -181,7 +185,7 @@ pub(super) fn carriers<'a>(
 
 /// Lists the columns that refer to old ids of a shown migration, but are not in its plan. Each
 /// comes with that plan.
-pub(super) fn unplanned<'a>(
+pub(super) fn unplanned_references<'a>(
     scope: &'a Scope,
     snapshot: &'a Snapshot,
 ) -> impl Iterator<Item = (&'a Plan, &'a ColumnName)> {
@@ -212,7 +216,9 @@ fn aliases(scope: &Scope, table: &Relation, present: Option<&View>) -> BTreeMap<
         .find(|shown| shown.schema == table.schema && shown.name == table.name);
     let mut aliases = recorded.map(|shown| shown.aliases.clone()).unwrap_or_default();
 
-    // The first release with views recorded no aliases. But a new column's name begins with the old one.
+    // The first release with views recorded no aliases. If one of its migrations has been
+    // forgotten, recover them from the existing view: a column `id` that reads `id_new` is an
+    // alias, because the name of a new column begins with that of the old one.
     let has_forgotten =
         migrations.iter().filter(|running| running.is_shown).count() < contents.migrations.len();
     let is_from_first_release = contents.tables.is_empty();
@@ -238,13 +244,13 @@ fn aliases(scope: &Scope, table: &Relation, present: Option<&View>) -> BTreeMap<
 ///
 /// An INSERT finds the table's default by itself, but `SET column = DEFAULT` does not, and neither
 /// does an ORM that reads the catalog.
-fn default(
+fn view_default(
     scope: &Scope,
     snapshot: &Snapshot,
     table: &Relation,
     column: &Attribute,
 ) -> Option<String> {
-    let has_own = column.default.is_some() || column.is_identity;
+    let has_table_default = column.default.is_some() || column.is_identity;
 
     // A column of new ids gets the default that the last phase will give it.
     for (Running { plan, .. }, key_call) in scope.unfinished().zip(&snapshot.key_calls) {
@@ -256,12 +262,15 @@ fn default(
         if carrier == plan.key() {
             // A default that the operator has given the new key also serves the view.
             let app_supplies_ids = carrier.column.default.is_none();
-            if has_own || app_supplies_ids {
+            if has_table_default || app_supplies_ids {
                 return None;
             }
+
+            // If the function that makes keys exists, use the server's spelling of the call, so
+            // that it compares equal to the view's present default.
             return Some(key_call.clone().unwrap_or_else(|| format!("{}()", view_function(plan))));
         }
-        if plan.keeps_zero_default(carrier) && !has_own {
+        if plan.keeps_zero_default(carrier) && !has_table_default {
             return Some("0".into());
         }
     }
@@ -275,7 +284,8 @@ fn default(
 
 /// Returns the table's rights, with the view's names of the columns.
 fn rights(table: &Relation, columns: &[ViewColumn]) -> BTreeSet<Right> {
-    let copied = table.rights.iter().filter(|right| COPIED.contains(&right.privilege.as_str()));
+    let copied =
+        table.rights.iter().filter(|right| COPIED_PRIVILEGES.contains(&right.privilege.as_str()));
     let renamed = |right: &Right| {
         let Some(source) = &right.column else { return Some(right.clone()) };
         let column = columns.iter().find(|column| column.source == *source)?;

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use idgen_lease::shell::quoted;
 
 use super::relations::{ColumnName, Relation, Snapshot};
-use super::view::{View, carriers, unplanned};
+use super::view::{View, carriers, unplanned_references};
 use crate::engine::viewing::Scope;
 use crate::schema::Plan;
 
@@ -19,7 +19,7 @@ pub(super) fn of_references(scope: &Scope, snapshot: &Snapshot) -> Vec<String> {
             quoted(&plan.name)
         )
     };
-    unplanned(scope, snapshot).map(describe).collect()
+    unplanned_references(scope, snapshot).map(describe).collect()
 }
 
 /// Lists what an app would get wrong on the view of this table.

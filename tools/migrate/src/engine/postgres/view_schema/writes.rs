@@ -35,7 +35,7 @@ pub(super) fn prepare(
         "SELECT 1 WHERE to_regclass({}) IS NOT NULL",
         Postgres.literal(&lookup::view(&plan))
     );
-    steps.push(Step::unlocked(title, lookup::of_table(&plan)).unless(exists));
+    steps.push(Step::unlocked(title, lookup::point_at_table(&plan)).unless(exists));
 
     if plan.key().column.default.is_some() {
         steps.push(Step::unlocked("create the default of the view's key", key_function(&plan)?));
@@ -45,8 +45,9 @@ pub(super) fn prepare(
 
 /// Returns the statements that create the function from which the view's key gets its ids.
 ///
-/// An id from the triggers marks a client that knows only old ids. So the function has its own
-/// counter, and uses the backfill's node id. The backfill's own ids all lie before the fence.
+/// The migration takes each id from the triggers' counter as a sign that some client still writes
+/// only old ids. An app on the views must not look like one, so this function has its own counter,
+/// and the backfill's node id. It cannot repeat a backfilled id, because those lie before the fence.
 fn key_function(plan: &Plan) -> Result<Vec<String>, Error> {
     let function = view_function(plan);
     let sequence = view_positions(plan);

@@ -6,7 +6,7 @@ use crate::target::Lanes;
 
 /// The name of the counter table for new ids. Its only row holds the tick and sequence of the
 /// triggers' last id, as one integer.
-pub(super) fn position(plan: &Plan) -> String {
+pub(super) fn id_counter(plan: &Plan) -> String {
     Sqlite.own_name(&format!("{}_position", plan.name))
 }
 
@@ -17,7 +17,7 @@ pub(super) fn old_counter(plan: &Plan) -> String {
 }
 
 /// The statements that create a counter table, which starts at the SQL expression `last`.
-fn one_row(table: &str, last: &str) -> Vec<String> {
+fn create_counter_table(table: &str, last: &str) -> Vec<String> {
     vec![
         format!(
             "CREATE TABLE IF NOT EXISTS {table} (one INTEGER PRIMARY KEY CHECK (one = 1), last INTEGER NOT NULL)"
@@ -27,13 +27,13 @@ fn one_row(table: &str, last: &str) -> Vec<String> {
 }
 
 /// The statements that create the counter from which triggers make new ids.
-pub(in crate::engine::sqlite) fn counter(plan: &Plan) -> Vec<String> {
-    one_row(&position(plan), "0")
+pub(in crate::engine::sqlite) fn create_id_counter(plan: &Plan) -> Vec<String> {
+    create_counter_table(&id_counter(plan), "0")
 }
 
 /// The statements that drop the counters.
 pub(in crate::engine::sqlite) fn drop_counters(plan: &Plan) -> Vec<String> {
-    [position(plan), old_counter(plan)].map(|name| format!("DROP TABLE IF EXISTS {name}")).into()
+    [id_counter(plan), old_counter(plan)].map(|name| format!("DROP TABLE IF EXISTS {name}")).into()
 }
 
 /// How the triggers count when they generate an old id for a row that was inserted without one.
@@ -57,7 +57,10 @@ pub(super) fn direction(plan: &Plan) -> Option<Direction> {
 }
 
 /// The statements that create the counter of old ids. They run while the old id is still the key.
-pub(in crate::engine::sqlite) fn old_ids(plan: &Plan, autoincrements: bool) -> Vec<String> {
+pub(in crate::engine::sqlite) fn create_old_id_counter(
+    plan: &Plan,
+    autoincrements: bool,
+) -> Vec<String> {
     let root = Sqlite.table(plan, 0);
     let id = Sqlite.quote(&plan.key().column.name);
     let Some(direction) = direction(plan) else { return Vec::new() };
@@ -71,7 +74,7 @@ pub(in crate::engine::sqlite) fn old_ids(plan: &Plan, autoincrements: bool) -> V
         Direction::Up => format!("coalesce((SELECT max({id}) FROM {root}), 0)"),
         Direction::Down => format!("min(coalesce((SELECT min({id}) FROM {root}), 0), 0)"),
     };
-    one_row(&old_counter(plan), &counted)
+    create_counter_table(&old_counter(plan), &counted)
 }
 
 /// Returns SQL that selects the last old id that the triggers generated. A rollback needs this id,
@@ -95,7 +98,7 @@ pub(in crate::engine::sqlite) fn save_last_old_id(plan: &Plan) -> String {
 /// Triggers advance the counter to generate a new id. They also advance it when a client writes an
 /// old id without the new one. The counter contains a timestamp, so the migration can later tell
 /// how recently a client did so.
-pub(super) fn take_position(plan: &Plan, lanes: &Lanes, condition: &str) -> String {
+pub(super) fn advance_id_counter(plan: &Plan, lanes: &Lanes, condition: &str) -> String {
     let base = lanes.timebase();
     let epoch = base.epoch().as_nanos() / 1_000_000;
     let tick = base.tick_nanos();
@@ -108,11 +111,11 @@ pub(super) fn take_position(plan: &Plan, lanes: &Lanes, condition: &str) -> Stri
     format!(
         "UPDATE {} SET last = max(last + 1, max({fence}, ({millis} - ({epoch})) * 1000000 / {tick}) * {per_tick}) \
          WHERE {condition}",
-        position(plan)
+        id_counter(plan)
     )
 }
 
 /// Returns SQL that selects the latest tick that the triggers' counter has reached.
 pub(in crate::engine::sqlite) fn last_tick(plan: &Plan, lanes: &Lanes) -> String {
-    format!("SELECT last / {} FROM {}", lanes.per_tick(), position(plan))
+    format!("SELECT last / {} FROM {}", lanes.per_tick(), id_counter(plan))
 }

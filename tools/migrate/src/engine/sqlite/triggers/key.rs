@@ -6,7 +6,7 @@
 //! ids, and the node ids of the backfill and the triggers.
 
 use super::super::{Dialect, Sqlite, changed};
-use super::counters::{Direction, direction, old_counter, position, take_position};
+use super::counters::{Direction, advance_id_counter, direction, id_counter, old_counter};
 use super::{Bodies, refuse_null};
 use crate::Error;
 use crate::engine::conditions::{self, Stage};
@@ -39,7 +39,7 @@ pub(super) fn client_changes_new_id(plan: &Plan) -> String {
 
 /// Returns statements that restore a row's new id if an update has changed it. They must be the
 /// first statements in the trigger.
-fn put_back(plan: &Plan) -> [String; 3] {
+fn restore_new_id(plan: &Plan) -> [String; 3] {
     let root = Sqlite.table(plan, 0);
     let new = Sqlite.quote(&plan.key().new);
     let name = Sqlite.literal(&plan.name);
@@ -55,14 +55,14 @@ fn put_back(plan: &Plan) -> [String; 3] {
 }
 
 /// Adds the statements that complete a row's own ids.
-pub(super) fn complete(
+pub(super) fn add_statements(
     plan: &Plan,
     lanes: &Lanes,
     stage: Stage,
     Bodies { insert, update }: &mut Bodies,
 ) -> Result<(), Error> {
     if stage != Stage::Swapped {
-        update.extend(put_back(plan));
+        update.extend(restore_new_id(plan));
     }
 
     let key = plan.key();
@@ -89,8 +89,10 @@ pub(super) fn complete(
         let changed = format!(
             "OLD.{old} IS NOT NULL AND NEW.{old} IS NOT OLD.{old} AND NEW.{new} IS OLD.{new}"
         );
-        update.push(take_position(plan, lanes, &changed));
+        update.push(advance_id_counter(plan, lanes, &changed));
 
+        // The swap has removed NOT NULL from the old key, so the trigger enforces it. A rowid can
+        // never be NULL.
         if !key.column.nullable && !plan.keeps_rowid() {
             let is_cleared = format!("OLD.{old} IS NOT NULL AND NEW.{old} IS NULL");
             update.push(format!("{} WHERE {is_cleared}", refuse_null(plan, key)));
@@ -107,6 +109,8 @@ pub(super) fn give_missing_ids(
 ) -> Result<Vec<String>, Error> {
     let [old, new] = [&plan.key().column.name, &plan.key().new].map(|name| Sqlite.quote(name));
     let mut sql = Vec::from(give_id(plan, lanes, &format!("NEW.{new} IS NULL"))?);
+
+    // If the old key is still the rowid, SQLite generates it.
     if stage == Stage::Swapped && !plan.keeps_rowid() {
         sql.extend(generate_old_id(plan, &old));
     }
@@ -132,13 +136,13 @@ fn generate_old_id(plan: &Plan, old: &str) -> Vec<String> {
     match (direction(plan), plan.key().column.kind) {
         (Some(direction), _) => {
             let counter = old_counter(plan);
-            let step = match direction {
+            let next_id = match direction {
                 Direction::Up => format!(
                     "max(last + 1, NEW.rowid, coalesce((SELECT max({old}) FROM {root}), 0) + 1)"
                 ),
                 Direction::Down => "last - 1".into(),
             };
-            let count = format!("UPDATE {counter} SET last = {step} WHERE {missing}");
+            let count = format!("UPDATE {counter} SET last = {next_id} WHERE {missing}");
             vec![count, set(&format!("(SELECT last FROM {counter})"))]
         }
         (None, Kind::Bytes) => vec![set("randomblob(16)")],
@@ -157,9 +161,9 @@ fn give_id(plan: &Plan, lanes: &Lanes, condition: &str) -> Result<[String; 2], E
     let root = Sqlite.table(plan, 0);
     let new = Sqlite.quote(&plan.key().new);
     let id = ids::of_position(&Sqlite, lanes, &Hex { is_utf16: plan.has(Property::Utf16) })?;
-    let position = position(plan);
+    let position = id_counter(plan);
     Ok([
-        take_position(plan, lanes, condition),
+        advance_id_counter(plan, lanes, condition),
         format!(
             "UPDATE {root} SET {new} = (SELECT {id} FROM (SELECT last AS p FROM {position})) \
              WHERE {condition} AND rowid = NEW.rowid AND {new} IS NULL"
@@ -193,8 +197,9 @@ impl Pieces for Hex {
             return format!("unhex({digits})");
         }
 
-        // `d` lacks the digit 0, so `instr` returns each digit's value.
-        let digit = |place: usize| format!("instr(d, substr(h, {place}, 1))");
+        // `d` lists the digits from 1 to f, so the position that `instr` returns is the value of
+        // the digit. For 0, it finds nothing, and returns 0.
+        let digit = |offset: usize| format!("instr(d, substr(h, {offset}, 1))");
         let byte = |i: usize| {
             format!("substr(b, {} * 16 + {} + 1, 1)", digit(2 * i + 1), digit(2 * i + 2))
         };

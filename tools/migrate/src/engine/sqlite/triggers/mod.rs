@@ -18,7 +18,8 @@ mod key;
 mod references;
 
 pub(super) use counters::{
-    counter, drop_counters, last_old_id, last_tick, old_ids, save_last_old_id,
+    create_id_counter, create_old_id_counter, drop_counters, last_old_id, last_tick,
+    save_last_old_id,
 };
 
 use super::definition::Rule;
@@ -48,12 +49,12 @@ pub(super) fn drop_triggers(plan: &Plan, table: usize) -> Vec<String> {
 /// The triggers of all tables. They have the same names in every stage.
 pub(super) fn expected(plan: &Plan) -> Vec<Expected> {
     let each = (0..plan.tables.len()).map(|table| {
-        let working = format!(
+        let existing_triggers = format!(
             "SELECT name FROM sqlite_schema WHERE type = 'trigger' AND tbl_name = {} COLLATE NOCASE",
             Sqlite.literal(&plan.tables[table].name)
         );
         let names = ["insert", "update"].map(|event| vec![trigger_name(plan, table, event)]);
-        Expected::of_table(plan, table, working, names.into())
+        Expected::of_table(plan, table, existing_triggers, names.into())
     });
     each.collect()
 }
@@ -100,7 +101,7 @@ pub(super) fn triggers(
 ) -> Result<Vec<String>, Error> {
     let mut bodies = Bodies::default();
     if table == 0 {
-        key::complete(plan, lanes, stage, &mut bodies)?;
+        key::add_statements(plan, lanes, stage, &mut bodies)?;
     }
 
     // If a referring column is also the table's rowid, fill it in last. The trigger's statements
@@ -109,17 +110,17 @@ pub(super) fn triggers(
     let (rowid, others): (Vec<_>, Vec<_>) = references_of(plan, table)
         .partition(|carrier| carrier.column.is_identity() && stage != Stage::Swapped);
     for carrier in &others {
-        references::complete(plan, lanes, carrier, stage, &mut bodies);
+        references::add_lookups(plan, lanes, carrier, stage, &mut bodies);
     }
     if table == 0 && stage == Stage::Swapped {
         bodies.update.extend(rekey::statements(plan));
     }
     for carrier in others {
-        references::refuse(plan, carrier, stage, &mut bodies);
+        references::add_refusals(plan, carrier, stage, &mut bodies);
     }
     for carrier in rowid {
-        references::complete(plan, lanes, carrier, stage, &mut bodies);
-        references::refuse(plan, carrier, stage, &mut bodies);
+        references::add_lookups(plan, lanes, carrier, stage, &mut bodies);
+        references::add_refusals(plan, carrier, stage, &mut bodies);
     }
 
     let mut sql = drop_triggers(plan, table);
@@ -187,7 +188,9 @@ fn watched_columns(plan: &Plan, table: usize) -> Vec<String> {
             columns.push(column.name.clone());
         }
         columns.push(plan.key().column.name.clone());
-        // UPDATE OF compares names, and a rowid has three more.
+
+        // A client can also change a rowid key as `rowid`, `_rowid_` or `oid`. UPDATE OF matches
+        // only the name that the statement uses, so list them all.
         if plan.keeps_rowid() {
             columns.extend(["rowid", "_rowid_", "oid"].map(String::from));
         }

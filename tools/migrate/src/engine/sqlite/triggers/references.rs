@@ -6,7 +6,7 @@
 //! it. The *swap* is the step that moves the keys to the new ids.
 
 use super::super::{Dialect, Sqlite, changed};
-use super::counters::take_position;
+use super::counters::advance_id_counter;
 use super::{Bodies, refuse_null};
 use crate::engine::Side;
 use crate::engine::conditions::{self, Lookup, Stage};
@@ -14,7 +14,7 @@ use crate::schema::{Carrier, Plan};
 use crate::target::Lanes;
 
 /// Adds the statements that look up a reference's new id from its old id, and vice versa.
-pub(super) fn complete(
+pub(super) fn add_lookups(
     plan: &Plan,
     lanes: &Lanes,
     carrier: &Carrier,
@@ -22,27 +22,27 @@ pub(super) fn complete(
     bodies: &mut Bodies,
 ) {
     match stage {
-        Stage::Filling | Stage::Enforced => complete_before_swap(plan, carrier, stage, bodies),
-        Stage::Swapped => complete_after_swap(plan, lanes, carrier, bodies),
+        Stage::Filling | Stage::Enforced => add_lookups_before_swap(plan, carrier, stage, bodies),
+        Stage::Swapped => add_lookups_after_swap(plan, lanes, carrier, bodies),
     }
 }
 
 /// Before the swap, the old id wins, unless the client has written only the new one.
-fn complete_before_swap(
+fn add_lookups_before_swap(
     plan: &Plan,
     carrier: &Carrier,
     stage: Stage,
     Bodies { insert, update }: &mut Bodies,
 ) {
-    let new_from_old = |condition: &str| fill_other_id(plan, carrier, Side::Old, condition);
-    let old_from_new = |condition: &str| fill_other_id(plan, carrier, Side::New, condition);
+    let new_from_old = |condition: &str| derive_id_from(plan, carrier, Side::Old, condition);
+    let old_from_new = |condition: &str| derive_id_from(plan, carrier, Side::New, condition);
 
     let old_is_given = if carrier.column.is_identity() {
         // The old column is the rowid. If the client writes only the new id, SQLite invents an old
         // id, and the trigger cannot tell that it is invented. So trust the old id only if the new
         // id is missing or points to the same row.
         let new = Sqlite.quote(&carrier.new);
-        format!("(NEW.{new} IS NULL OR NEW.{new} IS {})", other_id(plan, carrier, Side::Old))
+        format!("(NEW.{new} IS NULL OR NEW.{new} IS {})", id_derived_from(plan, carrier, Side::Old))
     } else {
         conditions::old_is_given(&Sqlite, carrier)
     };
@@ -63,7 +63,7 @@ fn complete_before_swap(
 ///
 /// The migration needs to know whether any client still does that. It finds out by watching the id
 /// counter, so each such write advances the counter.
-fn complete_after_swap(
+fn add_lookups_after_swap(
     plan: &Plan,
     lanes: &Lanes,
     carrier: &Carrier,
@@ -71,22 +71,22 @@ fn complete_after_swap(
 ) {
     let old = Sqlite.quote(&carrier.column.name);
     let new = Sqlite.quote(&carrier.new);
-    let new_from_old = |condition: &str| fill_other_id(plan, carrier, Side::Old, condition);
-    let old_from_new = |condition: &str| fill_other_id(plan, carrier, Side::New, condition);
+    let new_from_old = |condition: &str| derive_id_from(plan, carrier, Side::Old, condition);
+    let old_from_new = |condition: &str| derive_id_from(plan, carrier, Side::New, condition);
 
     let has_only_old = format!("NEW.{new} IS NULL AND NEW.{old} IS NOT NULL");
     let not_default = conditions::and_not_default(&Sqlite, carrier);
-    insert.push(take_position(plan, lanes, &format!("{has_only_old}{not_default}")));
+    insert.push(advance_id_counter(plan, lanes, &format!("{has_only_old}{not_default}")));
     insert.push(old_from_new(&format!("NEW.{new} IS NOT NULL OR NEW.{old} IS NULL")));
     insert.push(new_from_old(&has_only_old));
 
     // Our own insert trigger also updates only the old id, when it fills that id in. To avoid
     // counting it as a client, ignore updates in which the new id is already correct.
     let old_changed = conditions::old_changed(plan, carrier, changed);
-    let correct_id = other_id(plan, carrier, Side::Old);
-    let by_old =
+    let correct_id = id_derived_from(plan, carrier, Side::Old);
+    let client_wrote_only_old =
         format!("{old_changed} AND NEW.{new} IS OLD.{new} AND NEW.{new} IS NOT {correct_id}");
-    update.push(take_position(plan, lanes, &by_old));
+    update.push(advance_id_counter(plan, lanes, &client_wrote_only_old));
 
     let new_changed = changed(&carrier.new);
     let only_old_changed = format!("NOT ({new_changed}) AND {old_changed}");
@@ -105,7 +105,7 @@ fn is_cleared_by_trigger(plan: &Plan, carrier: &Carrier, side: Side) -> String {
     format!(
         "NEW.{column} IS NULL AND {correct_id} IS NULL AND EXISTS (SELECT 1 FROM {root} r WHERE r.{key} = OLD.{column})",
         column = Sqlite.quote(side.column(carrier)),
-        correct_id = other_id(plan, carrier, side.other()),
+        correct_id = id_derived_from(plan, carrier, side.other()),
         root = Sqlite.table(plan, 0),
         key = Sqlite.quote(side.column(plan.key()))
     )
@@ -113,29 +113,32 @@ fn is_cleared_by_trigger(plan: &Plan, carrier: &Carrier, side: Side) -> String {
 
 /// Returns an UPDATE that derives a reference's other id from the one on the side `given`, if
 /// `condition` holds. It writes nothing if that id is already correct.
-fn fill_other_id(plan: &Plan, carrier: &Carrier, given: Side, condition: &str) -> String {
+fn derive_id_from(plan: &Plan, carrier: &Carrier, given: Side, condition: &str) -> String {
     let table = Sqlite.table(plan, carrier.table);
     let other = Sqlite.quote(given.other().column(carrier));
-    let found = other_id(plan, carrier, given);
+    let found = id_derived_from(plan, carrier, given);
     format!(
         "UPDATE {table} SET {other} = {found} WHERE rowid = NEW.rowid AND ({condition}) AND {other} IS NOT {found}"
     )
 }
 
 /// Returns SQL that looks up one id of a reference from the other.
-fn other_id(plan: &Plan, carrier: &Carrier, given: Side) -> String {
-    let Lookup { known, root, key, other_key, passes, .. } =
+fn id_derived_from(plan: &Plan, carrier: &Carrier, given: Side) -> String {
+    let Lookup { given_column, root, given_key, derived_key, keeps_value, .. } =
         Lookup::new(&Sqlite, plan, carrier, given);
-    let found = format!("(SELECT r.{other_key} FROM {root} r WHERE r.{key} = NEW.{known})");
-    match passes {
+    let found =
+        format!("(SELECT r.{derived_key} FROM {root} r WHERE r.{given_key} = NEW.{given_column})");
+    match keeps_value {
         // A value that is not an id of the migrated table is copied as it is.
-        Some(passes) => format!("CASE WHEN {passes} THEN NEW.{known} ELSE {found} END"),
+        Some(keeps_value) => {
+            format!("CASE WHEN {keeps_value} THEN NEW.{given_column} ELSE {found} END")
+        }
         None => found,
     }
 }
 
 /// Adds the statements that refuse a reference for which there is no row, or a forbidden NULL.
-pub(super) fn refuse(
+pub(super) fn add_refusals(
     plan: &Plan,
     carrier: &Carrier,
     stage: Stage,

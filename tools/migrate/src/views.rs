@@ -51,6 +51,7 @@ impl Views {
     /// # Errors
     /// - The database is not PostgreSQL.
     /// - A migration is not verified yet, is a widening, or is between two phases.
+    /// - The stored plan of a migration is damaged.
     /// - The schema exists for other migrations, or idgen has not made it.
     /// - Another operator is at work.
     pub async fn create(
@@ -77,6 +78,7 @@ impl Views {
                 None if is_refresh => {}
                 None => return Err(Error::Unknown { name }),
                 Some(running) if running.is_shown => {
+                    running.plan.check_json()?;
                     check_phase(&store::load(&mut session, &name).await?)?;
                     running.plan.method().refresh(&mut session, &mut running.plan).await?;
                 }

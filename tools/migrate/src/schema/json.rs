@@ -8,16 +8,16 @@ use crate::Error;
 
 impl Plan {
     /// Parses a property. Damaged text counts as no property, so that the operator can still read
-    /// the status and roll back.
-    ///
-    /// Before a migration goes forward, [`check_json`](Self::check_json) reports damage to the
-    /// properties that no engine reads from the database again.
+    /// the status. [`check_json`](Self::check_json) reports the damage, but only for four properties.
     pub(crate) fn json_of<T: DeserializeOwned>(&self, property: Property<'_>) -> Option<T> {
         self.parse_json(property).unwrap_or(None)
     }
 
-    /// Fails if a property is damaged that only the plan knows. Without its declaration, for
-    /// example, a polymorphic column would get new ids for rows of other tables.
+    /// Fails if `Adopting`, `Repairs`, `Declared` or `Settings` is damaged. Only these four
+    /// properties are checked: any other damaged property still counts as absent.
+    ///
+    /// Without its declaration, for example, a polymorphic column would get new ids for rows of other
+    /// tables. A rollback builds triggers from the declaration too, so the error does not advise one.
     pub(crate) fn check_json(&self) -> Result<(), Error> {
         self.parse_json::<Extent>(Property::Adopting)?;
         self.parse_json::<Repairs>(Property::Repairs)?;
@@ -32,8 +32,7 @@ impl Plan {
         let Some(text) = self.text_of(property) else { return Ok(None) };
         serde_json::from_str(text).map(Some).map_err(|error| {
             Error::Kept(format!(
-                "the plan's property '{}' is damaged ({error}); restore the plan from a backup, or \
-                 roll back",
+                "the plan's property '{}' is damaged ({error}); restore its value from a backup",
                 property.name()
             ))
         })
@@ -81,6 +80,7 @@ mod tests {
             plan.set_text(property, Some("7".into()));
             let error = plan.check_json().unwrap_err().to_string();
             assert!(error.contains(&property.name()), "{error}");
+            assert!(error.ends_with("restore its value from a backup"), "{error}");
         }
     }
 }

@@ -58,16 +58,17 @@ impl Headroom {
         for (table, column) in
             catalog.all_columns().filter(|(_, column)| column.kind == Kind::Integer)
         {
+            // `None` for a table that cannot be migrated, which `catalog.tables` leaves out.
             let number = catalog.tables.iter().position(|known| known == table);
             let Some(KeyRange { last, greatest }) =
-                key(session, &catalog, number, table, column).await?
+                read_key_range(session, &catalog, number, table, column).await?
             else {
                 continue;
             };
             all.push(entry(table, column, None, last, greatest));
 
             let name = format!("{}.{}", table.name, column.name);
-            let referring = number.map(|number| referring(&catalog, number, &column.name));
+            let referring = number.map(|number| referring_columns(&catalog, number, &column.name));
             for (table, column) in referring.into_iter().flatten() {
                 all.push(entry(table, column, Some(name.clone()), last, sql.greatest(column)));
             }
@@ -88,7 +89,7 @@ impl Headroom {
 
     /// Sets the rate from a reading that was taken `ago` before this one.
     pub fn compare(&mut self, earlier: &[Self], ago: Duration) {
-        let place = |entry: &Self| {
+        let identity = |entry: &Self| {
             (
                 entry.schema.clone(),
                 entry.table.clone(),
@@ -96,8 +97,9 @@ impl Headroom {
                 entry.refers_to.clone(),
             )
         };
-        let own = place(self);
-        let before = earlier.iter().find(|entry| place(entry) == own).and_then(|entry| entry.last);
+        let own = identity(self);
+        let before =
+            earlier.iter().find(|entry| identity(entry) == own).and_then(|entry| entry.last);
 
         self.per_second = match (self.last, before) {
             (Some(now), Some(before)) if !ago.is_zero() => {
@@ -132,7 +134,7 @@ struct KeyRange {
 
 /// Returns the last and the greatest number of a column, or `None` if the column is no key. A
 /// primary key that has a foreign key and no counter is listed as a reference instead.
-async fn key(
+async fn read_key_range(
     session: &mut Session,
     catalog: &Catalog,
     number: Option<usize>,
@@ -141,11 +143,11 @@ async fn key(
 ) -> Result<Option<KeyRange>, Error> {
     let sql = session.sql();
     let is_primary = catalog.is_primary_key(table, column);
-    let counted = match is_primary || column.default.is_some() {
+    let counter_range = match is_primary || column.default.is_some() {
         true => {
             session.begin_reading().await?;
-            let counted = sql.counted(session, table, column).await;
-            session.end_reading(counted).await?
+            let counter_range = sql.counted(session, table, column).await;
+            session.end_reading(counter_range).await?
         }
         false => None,
     };
@@ -153,8 +155,9 @@ async fn key(
     let is_on_column = |reference: &Reference| {
         Some(reference.table) == number && reference.columns == [column.name.as_str()]
     };
+    // Such a column is a key only if it has a counter of its own.
     if !is_primary || catalog.references.iter().any(is_on_column) {
-        return Ok(counted.map(|(last, greatest)| KeyRange { last: Some(last), greatest }));
+        return Ok(counter_range.map(|(last, greatest)| KeyRange { last: Some(last), greatest }));
     }
 
     let name = sql.name_of(table);
@@ -172,13 +175,18 @@ async fn key(
         Err(_) => None,
     };
 
-    let greatest = counted.map_or(sql.greatest(column), |(_, greatest)| greatest);
-    let last = stored.max(counted.map(|(last, _)| last));
+    let greatest = counter_range.map_or(sql.greatest(column), |(_, greatest)| greatest);
+    // `None` is less than any number, so this takes whichever is known, or the greater of both.
+    let last = stored.max(counter_range.map(|(last, _)| last));
     Ok(Some(KeyRange { last, greatest }))
 }
 
 /// The integer columns that refer to a key, directly or through other foreign keys.
-fn referring<'a>(catalog: &'a Catalog, table: usize, key: &str) -> Vec<(&'a Table, &'a Column)> {
+fn referring_columns<'a>(
+    catalog: &'a Catalog,
+    table: usize,
+    key: &str,
+) -> Vec<(&'a Table, &'a Column)> {
     let found = catalog.with_referring(vec![(table, key.to_owned())], &[]);
     // The first entry of `found` is the key itself.
     let columns = catalog.columns.iter().filter(|(table, column)| {

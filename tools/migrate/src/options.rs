@@ -163,12 +163,12 @@ impl Default for Options {
 
 impl Options {
     /// Marks a place where a test may stop the migration. Returns an error if the test does so.
-    pub(crate) fn pass(&self, place: impl Into<String>) -> Result<(), Error> {
+    pub(crate) fn crash_point(&self, place: impl Into<String>) -> Result<(), Error> {
         self.failpoints.pass(place.into())
     }
 
     /// Marks a place where a test may pause the migration, but not stop it.
-    pub(crate) fn visit(&self, place: &str) {
+    pub(crate) fn pause_point(&self, place: &str) {
         self.failpoints.visit(place);
     }
 }

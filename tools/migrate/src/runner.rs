@@ -1,7 +1,5 @@
 //! Runs the steps that change the schema. The runner skips steps that are already done, cleans up
 //! after a failed attempt, and limits how long each attempt waits for its locks.
-//!
-//! `options.pass` marks a place where a test can simulate a crash.
 
 use std::time::Duration;
 
@@ -54,23 +52,25 @@ pub(crate) async fn carry_out(
 ) -> Result<Vec<Done>, Error> {
     let mut done = Vec::new();
     for step in steps {
-        options.pass(format!("before: {}", step.title))?;
+        options.crash_point(format!("before: {}", step.title))?;
         done.push(run(session, step, options).await?);
-        options.pass(format!("after: {}", step.title))?;
+        options.crash_point(format!("after: {}", step.title))?;
     }
     Ok(done)
 }
 
 async fn run(session: &mut Session, step: &Step, options: &Options) -> Result<Done, Error> {
     options.watch.step(&step.title);
-    let done = until_done(session, step, options).await;
+    let done = retry_until_done(session, step, options).await;
 
-    // Restore the usual lock timeout for later statements.
+    // Restore the usual lock timeout even if the step has failed. The step's error takes
+    // precedence.
     let usual = session.sql().wait_for_locks(whole_millis(USUAL_WAIT));
     let reset = session.run(&usual).await;
     let done = done?;
     reset?;
 
+    // A step in a transaction has run this check before its commit.
     if !step.transaction {
         check_no_conflicts(session, step).await?;
     }
@@ -119,7 +119,11 @@ async fn check_nothing_lost(session: &mut Session, step: &Step) -> Result<(), Er
 }
 
 /// Tries a step until it succeeds, with a longer lock timeout each time.
-async fn until_done(session: &mut Session, step: &Step, options: &Options) -> Result<Done, Error> {
+async fn retry_until_done(
+    session: &mut Session,
+    step: &Step,
+    options: &Options,
+) -> Result<Done, Error> {
     let mut done = Done {
         title: step.title.clone(),
         lock: step.lock,
@@ -135,7 +139,7 @@ async fn until_done(session: &mut Session, step: &Step, options: &Options) -> Re
     let sql = session.sql();
     let mut in_all = Duration::ZERO;
     for attempt in 0..options.ladder.attempts.max(1) {
-        let wait = wait(sql, step, options, attempt);
+        let wait = lock_timeout_millis(sql, step, options, attempt);
         session.run(&sql.wait_for_locks(wait)).await?;
 
         // A failed attempt may have left something behind, such as an invalid index.
@@ -176,12 +180,12 @@ async fn until_done(session: &mut Session, step: &Step, options: &Options) -> Re
         attempts: done.attempts,
         longest: options.ladder.longest.max(Duration::from_millis(done.millis)),
         in_all,
-        holders: holders(session, step).await,
+        holders: describe_lock_holders(session, step).await,
     })
 }
 
 /// How many milliseconds an attempt waits for its lock.
-fn wait(sql: &dyn Dialect, step: &Step, options: &Options, attempt: u32) -> u64 {
+fn lock_timeout_millis(sql: &dyn Dialect, step: &Step, options: &Options, attempt: u32) -> u64 {
     // A step with `Lock::Beside` usually blocks no other client while it waits, so it gets the long
     // timeout. But on some engines, later statements queue up behind any waiting step. On those
     // engines it gets the short timeouts.
@@ -193,6 +197,7 @@ fn wait(sql: &dyn Dialect, step: &Step, options: &Options, attempt: u32) -> u64 
 /// `None` if the step does not block them.
 fn max_blocking_millis(sql: &dyn Dialect, step: &Step, wait: u64) -> Option<u64> {
     match step.lock {
+        // These locks block others for the whole attempt, however long it takes.
         Lock::Moment | Lock::Writers => Some(u64::MAX),
         // Other clients are blocked only while the step waits for its lock. The engine may round
         // the timeout up, as MariaDB does to whole seconds.
@@ -225,13 +230,13 @@ async fn attempt_inside(
 ) -> Result<(), Error> {
     if !step.transaction {
         check_nothing_lost(session, step).await?;
-        return statements(session, step, options).await;
+        return run_statements(session, step, options).await;
     }
 
     session.run(session.sql().facts().begin).await?;
     let done = async {
         check_nothing_lost(session, step).await?;
-        statements(session, step, options).await?;
+        run_statements(session, step, options).await?;
         check_no_conflicts(session, step).await
     };
     let done = done.await;
@@ -240,18 +245,23 @@ async fn attempt_inside(
 
 /// Runs the statements of a step. If the step is interrupted and is not a transaction, the
 /// statements that already ran stay in effect.
-async fn statements(session: &mut Session, step: &Step, options: &Options) -> Result<(), Error> {
+async fn run_statements(
+    session: &mut Session,
+    step: &Step,
+    options: &Options,
+) -> Result<(), Error> {
     if let Some(query) = step.generator() {
-        return generated_statements(session, step, query, options).await;
+        return run_generated_statements(session, step, query, options).await;
     }
 
     for (number, statement) in step.sql.iter().enumerate() {
         let place = format!("within: {}, {number}", step.title);
         match number {
+            // `carry_out` has the crash point before the first statement.
             0 => {}
             // A crash here would undo the whole transaction, so it needs no place of its own.
-            _ if step.transaction => options.visit(&place),
-            _ => options.pass(place)?,
+            _ if step.transaction => options.pause_point(&place),
+            _ => options.crash_point(place)?,
         }
         session.sql().run(session, statement).await?;
     }
@@ -259,7 +269,7 @@ async fn statements(session: &mut Session, step: &Step, options: &Options) -> Re
 }
 
 /// Runs the statement that `query` returns, again and again until it returns none.
-async fn generated_statements(
+async fn run_generated_statements(
     session: &mut Session,
     step: &Step,
     query: &str,
@@ -273,7 +283,7 @@ async fn generated_statements(
         }
 
         session.run(&statement).await?;
-        options.pass(format!("within: {}", step.title))?;
+        options.crash_point(format!("within: {}", step.title))?;
         last = Some(statement);
     }
     Ok(())
@@ -288,7 +298,7 @@ async fn yields_one(session: &mut Session, query: Option<&str>) -> Result<bool, 
 
 /// Describes who may hold the step's locks. This only adds detail to the error about the lock, so
 /// its own failure must not replace that error.
-async fn holders(session: &mut Session, step: &Step) -> String {
+async fn describe_lock_holders(session: &mut Session, step: &Step) -> String {
     let Some(query) = session.sql().lock_holders(&step.sql.join(";")) else {
         return "this database cannot show what holds the lock".into();
     };

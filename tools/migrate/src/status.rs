@@ -52,7 +52,7 @@ pub struct Unasked {
 }
 
 /// The last result of a check, from the audit trail.
-fn last_found(trail: &[Entry], name: &str) -> Option<(String, i64)> {
+fn last_check_result(trail: &[Entry], name: &str) -> Option<(String, i64)> {
     trail.iter().rev().find_map(|entry| {
         // Only some entries have JSON as their detail. The others hold no checks.
         let seen: serde_json::Value = serde_json::from_str(&entry.detail).ok()?;
@@ -128,7 +128,7 @@ fn rate(chunks: &[Chunk], now_millis: i64) -> Option<f64> {
 }
 
 /// Estimates the remaining work. `all` has the chunks of each column.
-async fn filling(
+async fn estimate_remaining_work(
     session: &mut Session,
     state: &State,
     all: &[Vec<Chunk>],
@@ -137,6 +137,7 @@ async fn filling(
     let mut rows_left = 0;
     for (carrier, chunks) in plan.carriers.iter().zip(all) {
         rows_left += match chunks.is_empty() {
+            // This column has not been split into chunks yet, so all its rows are left.
             true => plan.tables[carrier.table].rows,
             false => chunks.iter().filter(|chunk| !chunk.done).map(|chunk| chunk.rows).sum(),
         };
@@ -150,37 +151,39 @@ async fn filling(
 
 /// Reads everything that the database stores about a migration, and runs the checks that must pass
 /// before the next phase.
-pub(crate) async fn look(
+pub(crate) async fn read(
     session: &mut Session,
     state: &State,
     options: &Options,
 ) -> Result<Status, Error> {
     let name = &state.plan.name;
     // There is no next phase during an unfinished rollback, which must be finished first.
-    let next = if state.goes_back().is_some() { None } else { state.next() };
+    let next = if state.unfinished_rollback().is_some() { None } else { state.next() };
     let gate = match next {
-        Some(to) => gate::before(session, state, to, options).await?,
+        Some(to) => gate::checks_for_advance(session, state, to, options).await?,
         // An app may stay on the views after the last phase.
         None => gate::views::checks(session, state).await?,
     };
 
     let trail = store::trail(session, name).await?;
     let skipped = match next {
-        Some(to) => gate::row_checks(state, state.phase, to),
+        Some(to) => gate::row_check_names(state, state.phase, to),
         None => &[],
     };
-    let unasked =
-        skipped.iter().map(|&name| Unasked { name, last: last_found(&trail, name) }).collect();
+    let unasked = skipped
+        .iter()
+        .map(|&name| Unasked { name, last: last_check_result(&trail, name) })
+        .collect();
 
     let mut passes = Vec::new();
     let mut all = Vec::new();
-    for number in backfill::passes(&state.plan) {
-        let chunks = store::chunks(session, name, backfill::pass_of(number)).await?;
+    for number in backfill::columns_to_fill(&state.plan) {
+        let chunks = store::chunks(session, name, backfill::stored_pass_number(number)).await?;
         passes.push(Progress::of(backfill::title(&state.plan, number), &chunks));
         all.push(chunks);
     }
     let filling = match state.phase {
-        Phase::Backfilling => Some(filling(session, state, &all).await?),
+        Phase::Backfilling => Some(estimate_remaining_work(session, state, &all).await?),
         _ => None,
     };
 

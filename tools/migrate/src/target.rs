@@ -157,13 +157,17 @@ impl Target {
     pub fn outside(self, leased: &RangeInclusive<u64>) -> Result<Self, TargetError> {
         let bits = self.lanes()?.scheme.layout.node_bits();
         let last = u64::MAX.checked_shr(u64::BITS - bits).unwrap_or(0);
+        // List the node ids outside `leased` from the greatest down: first those above it, then
+        // those below it. The range may lie beyond the layout's last node id.
         let above = (0..=last).rev().take_while(|node| node > leased.end());
         let below = (0..*leased.start().min(&last.saturating_add(1))).rev();
         let mut free = above.chain(below);
 
-        // The backfill never gets the node id 0, so no old row gets the id 0.
+        // The backfill gets the greater of two free node ids. With node id 0, it could give an old
+        // row the id 0.
         let (backfill_lane, trigger_lane) = match (free.next(), free.next()) {
             (Some(greatest), Some(next)) => (greatest, next),
+            // The triggers get the only free node id, and the backfill the greatest other one.
             (Some(only), None) if only == last => (last.saturating_sub(1), only),
             (Some(only), None) => (last, only),
             (None, _) => return Ok(self),
@@ -190,6 +194,7 @@ impl Target {
         };
         let epoch = UnixTime::from_millis(self.epoch_millis);
         let base = Timebase::try_new(epoch, Duration::from_nanos(self.tick_nanos))?;
+        // With 63 sequence bits, the shift gives a negative number. Such a layout is refused below.
         let per_tick = 1_i64.checked_shl(layout.sequence_bits()).filter(|count| *count > 0);
         let name: Name = Name::try_new(&self.scheme)
             .map_err(|_| TargetError::Text { layout: self.scheme.clone() })?;
@@ -206,8 +211,8 @@ impl Target {
 
         // Make one id for each reserved node id, so that an invalid target fails now and not in the
         // middle of a backfill.
-        lanes.word(lanes.backfill, 0)?;
-        lanes.word(lanes.trigger, 0)?;
+        lanes.pack_id(lanes.backfill, 0)?;
+        lanes.pack_id(lanes.trigger, 0)?;
         Ok(lanes)
     }
 }
@@ -275,7 +280,7 @@ impl Lanes {
     /// # Errors
     /// If the position is past the layout's end.
     pub fn backfilled(&self, slot: i64) -> Result<u128, TargetError> {
-        self.word(self.backfill, slot)
+        self.pack_id(self.backfill, slot)
     }
 
     /// Returns the id that a trigger makes from a position (tick and sequence as one integer).
@@ -283,7 +288,7 @@ impl Lanes {
     /// # Errors
     /// If the position is past the layout's end.
     pub fn triggered(&self, position: i64) -> Result<u128, TargetError> {
-        self.word(self.trigger, position)
+        self.pack_id(self.trigger, position)
     }
 
     /// Returns the smallest id of a tick.
@@ -329,12 +334,13 @@ impl Lanes {
             return Ok(None);
         }
 
+        // Two ids that differ only by 1 in their node id differ by the weight of that field.
         let weight_of = |node| self.scheme.pack(Parts { node, ..Parts::default() });
         let count = 1_u128 << layout.node_bits();
         Ok(Some((weight_of(1)? - weight_of(0)?, count, self.trigger)))
     }
 
-    fn word(&self, node: u64, position: i64) -> Result<u128, TargetError> {
+    fn pack_id(&self, node: u64, position: i64) -> Result<u128, TargetError> {
         let at = u64::try_from(position).map_err(|_| TargetError::Position { position })?;
         let per_tick = self.per_tick.unsigned_abs();
         let payload = match self.scheme.layout.payload_bits() {

@@ -130,7 +130,7 @@ impl Report {
 
 /// Runs the whole verification.
 pub(crate) async fn verify(session: &mut Session, plan: &Plan) -> Result<Report, Error> {
-    let counts = session.row_as(&counting(plan), &[]).await?;
+    let counts = session.row_as(&key_counts_query(plan), &[]).await?;
     let KeyCounts { row_count, filled, distinct_ids } = counts.ok_or_else(no_counts)?;
 
     let lanes = plan.target.lanes()?;
@@ -139,7 +139,7 @@ pub(crate) async fn verify(session: &mut Session, plan: &Plan) -> Result<Report,
         without_id: row_count - filled,
         duplicates: filled - distinct_ids,
         out_of_order: 0,
-        edited: store::edited(session, &plan.name).await?,
+        edited: store::count_edited_rows(session, &plan.name).await?,
         makers: Makers::default(),
         references: Vec::new(),
         chunks: Vec::new(),
@@ -148,13 +148,16 @@ pub(crate) async fn verify(session: &mut Session, plan: &Plan) -> Result<Report,
     };
 
     let fence = lanes.scheme().format(lanes.least_of(plan.fence.unwrap_or(0))?).to_string();
+    // If the app has edited a row's key or time after the backfill, its new id is rightly out of
+    // order.
     let edited = if report.edited > 0 { EditedRows::Skip } else { EditedRows::Include };
-    report.out_of_order = session.number(&ordering(plan, edited), &[fence.into()]).await?;
+    report.out_of_order =
+        session.number(&out_of_order_query(plan, edited), &[fence.into()]).await?;
 
     for number in 1..plan.carriers.len() {
-        report.references.push(referring(session, plan, number).await?);
+        report.references.push(compare_reference(session, plan, number).await?);
     }
-    digests(session, plan, &lanes, &mut report).await?;
+    add_digests_and_makers(session, plan, &lanes, &mut report).await?;
     Ok(report)
 }
 
@@ -163,16 +166,18 @@ pub(crate) fn to_verify(plan: &Plan) -> Vec<Step> {
     let shown = |title: String, sql| Step::shown(title, Lock::None, vec![sql]).doing(Work::Read);
     let root = &plan.root().name;
     let mut steps = vec![
-        shown(format!("count the rows and ids of {root}"), counting(plan)).on([0]),
-        shown(format!("compare the order of {root}"), ordering(plan, EditedRows::Skip)).on([0]),
+        shown(format!("count the rows and ids of {root}"), key_counts_query(plan)).on([0]),
+        shown(format!("compare the order of {root}"), out_of_order_query(plan, EditedRows::Skip))
+            .on([0]),
     ];
     for (number, carrier) in plan.carriers.iter().enumerate().skip(1) {
         let table = &plan.tables[carrier.table].name;
         let title = format!("compare {table}.{} in both directions", carrier.new);
-        steps.push(shown(title, comparing(plan, number)).on([carrier.table]));
+        steps.push(shown(title, reference_counts_query(plan, number)).on([carrier.table]));
     }
     steps.push(
-        shown(format!("compute the digests of all id pairs in {root}"), pairing(plan)).on([0]),
+        shown(format!("compute the digests of all id pairs in {root}"), id_pairs_query(plan))
+            .on([0]),
     );
     steps
 }
@@ -181,7 +186,7 @@ fn no_counts() -> Error {
     Error::Kept("the database sent no row of counts".into())
 }
 
-/// The row of the query [`counting`].
+/// The row of the query [`key_counts_query`].
 #[derive(Deserialize)]
 struct KeyCounts {
     row_count: i64,
@@ -190,7 +195,7 @@ struct KeyCounts {
 }
 
 /// Returns SQL that counts the rows, the new ids, and the distinct new ids.
-fn counting(plan: &Plan) -> String {
+fn key_counts_query(plan: &Plan) -> String {
     let sql = dialect(plan.engine);
     let table = sql.table(plan, 0);
     let new = sql.quote(&plan.key().new);
@@ -210,14 +215,14 @@ enum EditedRows {
 /// Returns SQL that counts the backfilled rows whose new id is not greater than the previous row's.
 ///
 /// The query has one parameter: an id that is greater than all backfilled ids.
-fn ordering(plan: &Plan, edited: EditedRows) -> String {
+fn out_of_order_query(plan: &Plan, edited: EditedRows) -> String {
     let sql = dialect(plan.engine);
     let new = sql.new_column(&plan.target, &plan.key().new);
     let quoted = sql.quote(&new.name);
     let columns: Vec<_> =
         plan.order_columns().iter().map(|column| sql.quote(&column.name)).collect();
 
-    let without = format!(
+    let and_unedited = format!(
         " AND {quoted} NOT IN (SELECT {id} FROM {edited_table} e WHERE e.name = {migration})",
         id = sql.write("e.id", &new),
         edited_table = sql.own_name("edited"),
@@ -230,18 +235,18 @@ fn ordering(plan: &Plan, edited: EditedRows) -> String {
         order = columns.join(", "),
         table = sql.table(plan, 0),
         limit = sql.write("?", &new),
-        and_unedited = if edited == EditedRows::Skip { without } else { String::new() }
+        and_unedited = if edited == EditedRows::Skip { and_unedited } else { String::new() }
     )
 }
 
 /// Compares the old and the new ids in a referring column.
-pub(crate) async fn referring(
+pub(crate) async fn compare_reference(
     session: &mut Session,
     plan: &Plan,
     number: usize,
 ) -> Result<Referring, Error> {
     let carrier = &plan.carriers[number];
-    let query = comparing(plan, number);
+    let query = reference_counts_query(plan, number);
     let counts: ReferenceCounts = session.row_as(&query, &[]).await?.ok_or_else(no_counts)?;
     Ok(Referring {
         column: format!("{}.{}", plan.tables[carrier.table].name, carrier.column.name),
@@ -252,7 +257,7 @@ pub(crate) async fn referring(
     })
 }
 
-/// The row of the query [`comparing`]. [`Referring`] explains the counts.
+/// The row of the query [`reference_counts_query`]. [`Referring`] explains the counts.
 #[derive(Deserialize)]
 struct ReferenceCounts {
     old_ids: i64,
@@ -263,7 +268,7 @@ struct ReferenceCounts {
 
 /// Returns SQL that counts a column's references: those with an old id, those with a new id, and
 /// those whose two ids disagree.
-fn comparing(plan: &Plan, number: usize) -> String {
+fn reference_counts_query(plan: &Plan, number: usize) -> String {
     let sql = dialect(plan.engine);
     let carrier = &plan.carriers[number];
     let child = sql.table(plan, carrier.table);
@@ -280,10 +285,11 @@ fn comparing(plan: &Plan, number: usize) -> String {
     let mut expected = format!("o.{root_new}");
     let mut is_reference = String::new();
 
-    // A value that is no id of the migrated table passes to the new column unchanged.
-    if let Some(passes) = passes(plan, carrier, &cell, &carrier.column.name) {
-        expected = format!("CASE WHEN {passes} THEN c.{reference} ELSE {expected} END");
-        is_reference = format!(" AND NOT {passes}");
+    // A declared reference may hold ids of other tables, or 0 for "none". In such rows, the new
+    // column must equal the old one.
+    if let Some(is_no_id) = passes(plan, carrier, &cell, &carrier.column.name) {
+        expected = format!("CASE WHEN {is_no_id} THEN c.{reference} ELSE {expected} END");
+        is_reference = format!(" AND NOT {is_no_id}");
     }
     // No foreign key protects a declared reference, so its row may have been deleted. Then neither
     // id finds a row, and nothing is lost with the old one.
@@ -313,7 +319,7 @@ struct ChunkSum {
 /// - a checksum of each chunk, and of all rows,
 /// - how many ids the backfill, the triggers and the app have made,
 /// - how many ids lie on the wrong side of the tick that separates old rows from new rows.
-async fn digests(
+async fn add_digests_and_makers(
     session: &mut Session,
     plan: &Plan,
     lanes: &Lanes,
@@ -347,7 +353,10 @@ async fn digests(
         match maker {
             Maker::Backfill => {
                 makers.backfill += 1;
-                if let Some(chunk) = sums.get_mut(ends.partition_point(|end| *end < word)) {
+                // `ends` has each chunk's last id in ascending order. An id belongs to the first
+                // chunk that does not end before it.
+                let chunk_number = ends.partition_point(|end| *end < word);
+                if let Some(chunk) = sums.get_mut(chunk_number) {
                     chunk.rows += 1;
                     chunk.sum = chunk.sum.wrapping_add(sum);
                 }
@@ -377,12 +386,14 @@ pub(crate) async fn pairs(
     each: &mut (dyn FnMut(String, String) -> Result<(), Error> + Send),
 ) -> Result<(), Error> {
     session
-        .stream_as(&pairing(plan), &[], &mut |PairRow { old_id, new_id }| each(old_id, new_id))
+        .stream_as(&id_pairs_query(plan), &[], &mut |PairRow { old_id, new_id }| {
+            each(old_id, new_id)
+        })
         .await
 }
 
 /// The number of rows that lack one of their ids.
-pub(crate) async fn unpaired(session: &mut Session, plan: &Plan) -> Result<i64, Error> {
+pub(crate) async fn count_unpaired(session: &mut Session, plan: &Plan) -> Result<i64, Error> {
     let sql = dialect(plan.engine);
     let [old, new] = [&plan.key().column.name, &plan.key().new].map(|name| sql.quote(name));
     let query =
@@ -390,7 +401,7 @@ pub(crate) async fn unpaired(session: &mut Session, plan: &Plan) -> Result<i64, 
     session.number(&query, &[]).await
 }
 
-/// A row of the query [`pairing`].
+/// A row of the query [`id_pairs_query`].
 #[derive(Deserialize)]
 struct PairRow {
     old_id: String,
@@ -398,7 +409,7 @@ struct PairRow {
 }
 
 /// Returns SQL that selects both ids of every row that has both.
-fn pairing(plan: &Plan) -> String {
+fn id_pairs_query(plan: &Plan) -> String {
     let sql = dialect(plan.engine);
     let key = plan.key();
     let new = sql.new_column(&plan.target, &key.new);

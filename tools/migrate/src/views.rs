@@ -64,10 +64,10 @@ impl Views {
         let viewing = viewing(&session, schema)?;
         let present = viewing.contents(&mut session, schema).await?;
         let is_refresh = present.is_some();
-        let contents = chosen(schema, migrations, present)?;
+        let contents = existing_or_new_contents(schema, migrations, present)?;
 
         for name in &contents.migrations {
-            hold(&mut session, name).await?;
+            lock_migration(&mut session, name).await?;
         }
 
         let mut scope = gate::views::scope(&mut session, schema, contents).await?;
@@ -103,7 +103,8 @@ impl Views {
             steps: Vec::new(),
             warnings: Vec::new(),
         };
-        views.add(Vec::new()).await?;
+        // There are no extra tables yet, but this also computes the steps and the warnings.
+        views.extend_and_plan(Vec::new()).await?;
         Ok(views)
     }
 
@@ -115,10 +116,10 @@ impl Views {
     /// dropped.
     pub async fn add_tables(&mut self, names: &[String]) -> Result<(), Error> {
         let catalog = self.session.sql().catalog(&mut self.session).await?;
-        let schema = &self.scope.as_ref().ok_or_else(dropped)?.schema;
-        let tables = names.iter().map(|name| named(&catalog, schema, name));
+        let schema = &self.scope.as_ref().ok_or_else(being_dropped_error)?.schema;
+        let tables = names.iter().map(|name| find_table(&catalog, schema, name));
         let tables = tables.collect::<Result<_, _>>()?;
-        self.add(tables).await
+        self.extend_and_plan(tables).await
     }
 
     /// Like [`add_tables`](Self::add_tables), for all tables of each schema that holds a migrated table.
@@ -127,29 +128,31 @@ impl Views {
     /// If two tables have the same name, or the views are to be dropped.
     pub async fn add_all_tables(&mut self) -> Result<(), Error> {
         let catalog = self.session.sql().catalog(&mut self.session).await?;
-        let scope = self.scope.as_ref().ok_or_else(dropped)?;
+        let scope = self.scope.as_ref().ok_or_else(being_dropped_error)?;
 
         let shown = scope.migrations.iter().filter(|running| running.is_shown);
         let mut schemas: Vec<_> = shown.map(|running| running.plan.root().schema.clone()).collect();
         if schemas.is_empty() {
+            // All migrations were forgotten, so use the schemas of the tables that have views.
             schemas.extend(scope.contents.tables.iter().map(|table| Some(table.schema.clone())));
         }
 
-        let tables = whole_tables(&catalog).filter(|table| schemas.contains(&table.schema));
+        let tables = top_level_tables(&catalog).filter(|table| schemas.contains(&table.schema));
         let tables = tables.cloned().collect();
-        self.add(tables).await
+        self.extend_and_plan(tables).await
     }
 
     /// Adds tables to the scope, and derives the steps and the warnings from it.
-    async fn add(&mut self, tables: Vec<Table>) -> Result<(), Error> {
-        let scope = self.scope.as_mut().ok_or_else(dropped)?;
+    async fn extend_and_plan(&mut self, tables: Vec<Table>) -> Result<(), Error> {
+        let scope = self.scope.as_mut().ok_or_else(being_dropped_error)?;
         let viewing = viewing(&self.session, &scope.schema)?;
 
-        let known = scope.further.len();
+        let earlier_count = scope.further.len();
         scope.further.extend(tables);
         let comparison = viewing.compare(&mut self.session, scope).await?;
         if !comparison.obstacles.is_empty() {
-            scope.further.truncate(known);
+            // Remove the tables again, so that the caller can still apply the change without them.
+            scope.further.truncate(earlier_count);
             return Err(Error::Schema(comparison.obstacles.join("; ")));
         }
 
@@ -166,7 +169,7 @@ impl Views {
     /// # Errors
     /// If there is no such role, or the views are to be dropped.
     pub async fn role_statements(&mut self, role: Option<&str>) -> Result<Vec<String>, Error> {
-        let scope = self.scope.as_ref().ok_or_else(dropped)?;
+        let scope = self.scope.as_ref().ok_or_else(being_dropped_error)?;
         viewing(&self.session, &scope.schema)?.role(&mut self.session, scope, role).await
     }
 
@@ -188,7 +191,7 @@ impl Views {
             if !contents.shows(&plan) {
                 continue;
             }
-            hold(&mut session, &plan.name).await?;
+            lock_migration(&mut session, &plan.name).await?;
 
             let catalog = session.sql().catalog(&mut session).await?;
             let has_new_name = catalog.columns.iter().any(|(table, column)| {
@@ -228,7 +231,9 @@ impl Views {
     pub async fn apply(mut self) -> Result<Vec<Done>, Error> {
         let done = runner::carry_out(&mut self.session, &self.steps, &self.options).await?;
         for migration in self.scope.iter().flat_map(|scope| &scope.migrations) {
-            gate::owners::let_owner_dump(&mut self.session, &migration.plan).await;
+            // The app's role needs to read our objects for its backups. A failure only yields a
+            // warning, and the views work regardless.
+            gate::owners::grant_dump_privileges(&mut self.session, &migration.plan).await;
         }
 
         let entry = Note::new(&self.options, self.event, store::json(&done)?);
@@ -252,18 +257,18 @@ fn viewing(session: &Session, schema: &str) -> Result<&'static dyn Viewing, Erro
     session.sql().viewing().ok_or_else(|| Error::Schema(refused.into()))
 }
 
-fn dropped() -> Error {
+fn being_dropped_error() -> Error {
     Error::Schema("the views are about to be dropped; use `Views::create` instead".into())
 }
 
 /// Lists the tables that are not partitions of another.
-fn whole_tables(catalog: &Catalog) -> impl Iterator<Item = &Table> {
+fn top_level_tables(catalog: &Catalog) -> impl Iterator<Item = &Table> {
     let numbered = catalog.tables.iter().enumerate();
     numbered.filter(|(number, _)| catalog.whole(*number) == *number).map(|(_, table)| table)
 }
 
 /// Finds the table with this name outside the schema of views.
-fn named(catalog: &Catalog, views: &str, name: &str) -> Result<Table, Error> {
+fn find_table(catalog: &Catalog, views: &str, name: &str) -> Result<Table, Error> {
     let fits = |table: &&Table| {
         let schema = table.schema.as_deref().unwrap_or_default();
         schema != views && (table.name == name || format!("{schema}.{}", table.name) == name)
@@ -279,7 +284,11 @@ fn named(catalog: &Catalog, views: &str, name: &str) -> Result<Table, Error> {
 
 /// Returns the record of a present schema, or begins that of a new one. An app may be using the schema, so
 /// the migrations that it shows already must stay the same.
-fn chosen(schema: &str, asked: &[String], present: Option<Contents>) -> Result<Contents, Error> {
+fn existing_or_new_contents(
+    schema: &str,
+    asked: &[String],
+    present: Option<Contents>,
+) -> Result<Contents, Error> {
     let mut asked = asked.to_vec();
     asked.sort();
     asked.dedup();
@@ -297,8 +306,8 @@ fn chosen(schema: &str, asked: &[String], present: Option<Contents>) -> Result<C
     }
 }
 
-async fn hold(session: &mut Session, name: &str) -> Result<(), Error> {
-    match session.hold(name).await? {
+async fn lock_migration(session: &mut Session, name: &str) -> Result<(), Error> {
+    match session.lock_or_get_holder(name).await? {
         Some(holder) => Err(Error::Busy { name: name.into(), holder }),
         None => Ok(()),
     }
@@ -313,7 +322,7 @@ fn check_phase(State { plan, phase, under_way, .. }: &State) -> Result<(), Error
 
     match under_way {
         Some(to) => Err(Error::UnderWay { name, to: *to, way: "advance or roll back" }),
-        None if plan.adopting().is_some() => Err(Error::Schema(format!(
+        None if plan.unfinished_adoption().is_some() => Err(Error::Schema(format!(
             "an adoption was interrupted, so rows of {name} may lack new ids; run `idgen migrate \
              adopt` again first"
         ))),

@@ -47,7 +47,7 @@ pub struct Live {
     instance: String,
     clock: Arc<dyn Clock>,
     connection: tokio::sync::Mutex<Connection>,
-    known: Mutex<Seen>,
+    last_seen: Mutex<Seen>,
     /// The number of shadow reads that were compared, and the number that differed. These counters
     /// guard no other data, so relaxed ordering is enough.
     compared: AtomicI64,
@@ -110,7 +110,7 @@ impl Live {
             instance: instance.into(),
             clock,
             connection: tokio::sync::Mutex::default(),
-            known: Mutex::new(seen),
+            last_seen: Mutex::new(seen),
             compared: AtomicI64::new(0),
             mismatches: AtomicI64::new(0),
         };
@@ -131,15 +131,17 @@ impl Live {
             None => Session::connect(&self.address).await?.answering_within(ANSWER_WITHIN),
         };
 
-        let awaited = connection.reported && self.age() <= STALE_AFTER;
-        let mut seen = self.read_and_report(&mut connection, &mut session, awaited).await?;
-        if !awaited {
+        let has_reported_recently = connection.reported && self.age() <= STALE_AFTER;
+        let mut seen =
+            self.read_and_report(&mut connection, &mut session, has_reported_recently).await?;
+        if !has_reported_recently {
             // Read the phase again, because it may have changed before our report arrived. Now that
             // the report is stored, the migration waits for this instance.
-            seen = self.read_and_report(&mut connection, &mut session, awaited).await?;
+            seen =
+                self.read_and_report(&mut connection, &mut session, has_reported_recently).await?;
         }
 
-        *self.known.lock().unwrap_or_else(PoisonError::into_inner) = seen;
+        *self.last_seen.lock().unwrap_or_else(PoisonError::into_inner) = seen;
         connection.session = Some(session);
         Ok(seen.phase)
     }
@@ -147,13 +149,12 @@ impl Live {
     /// Reads the phase, adopts it, and reports the adopted phase to the database. Returns what was
     /// read, and when.
     ///
-    /// `awaited` is true if this instance has reported recently. In that case, the migration waits
-    /// for this instance before it changes the phase.
+    /// If this instance has reported recently, the migration waits for it before changing the phase.
     async fn read_and_report(
         &self,
         connection: &mut Connection,
         session: &mut Session,
-        awaited: bool,
+        has_reported_recently: bool,
     ) -> Result<Seen, Error> {
         let at = self.clock.monotonic();
         let before = self.seen();
@@ -181,7 +182,7 @@ impl Live {
         // Switch to the new phase at once, but leave `at`, the time of the last successful refresh,
         // unchanged. The report below can still fail, and a failed refresh must not postpone the
         // `Stale` error.
-        *self.known.lock().unwrap_or_else(PoisonError::into_inner) = seen;
+        *self.last_seen.lock().unwrap_or_else(PoisonError::into_inner) = seen;
 
         let (compared, mismatches) = self.compared();
         let totals = ShadowReads { compared, mismatches };
@@ -202,7 +203,10 @@ impl Live {
                 connection.sent = totals;
             }
             // The migration's own locks may block the report, which does not count as silence.
-            Err(error) if awaited && state.under_way.is_some() && error.is_lock_timeout() => {}
+            Err(error)
+                if has_reported_recently
+                    && state.under_way.is_some()
+                    && error.is_lock_timeout() => {}
             Err(error) => return Err(error),
         }
         Ok(Seen { at, ..seen })
@@ -273,7 +277,7 @@ impl Live {
     }
 
     fn seen(&self) -> Seen {
-        *self.known.lock().unwrap_or_else(PoisonError::into_inner)
+        *self.last_seen.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Builds this instance's report. It counts only the shadow reads that are not reported yet:
@@ -296,8 +300,8 @@ impl Live {
 /// - If it was `old-writes-stopped` or later, the migration was completed. The instance keeps using
 ///   new ids.
 /// - For the phases in between, the instance cannot tell what happened, and the result is `None`.
-fn phase_without_record(known: Phase) -> Option<Phase> {
-    match known {
+fn phase_without_record(last_seen: Phase) -> Option<Phase> {
+    match last_seen {
         Phase::Planned | Phase::Expanded => Some(Phase::Planned),
         Phase::OldWritesStopped | Phase::Contracted => Some(Phase::Contracted),
         _ => None,

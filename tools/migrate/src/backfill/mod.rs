@@ -4,7 +4,7 @@
 //! A `number` is a position in `plan.carriers`, the list of the columns that hold migrated ids. The
 //! key has number 0. A *widening* is a migration that keeps the ids, and only makes their columns
 //! 64 bits wide. On MariaDB, a widening fills a wide *copy* of each table, and *exchanges* the two
-//! in the last phase. `options.pass` marks a place where a test can simulate a crash.
+//! in the last phase. A *pass* fills one column, or one such copy.
 //!
 //! **Invariant:** the number of rows without a new id never grows. This matters because planning
 //! sets ids aside for each chunk. If a chunk gained unfilled rows later, it could run out of ids.
@@ -108,10 +108,11 @@ impl Pass {
     /// Whether this pass fills the whole table as one chunk, because the table has no columns by
     /// which to split it.
     fn is_single_chunk(&self) -> bool {
-        copies(&self.plan, self.number) && rows::columns(&self.plan, self.number).is_empty()
+        copies_existing_ids(&self.plan, self.number)
+            && rows::chunking_columns(&self.plan, self.number).is_empty()
     }
 
-    fn take(&self) -> Option<Chunk> {
+    fn next_chunk(&self) -> Option<Chunk> {
         self.queue.lock().unwrap_or_else(PoisonError::into_inner).pop_front()
     }
 
@@ -132,14 +133,17 @@ pub(crate) async fn fill(
     options: &Options,
 ) -> Result<Vec<Check>, Error> {
     let plan = &state.plan;
-    for number in passes(plan) {
-        if copies(plan, number) {
+    for number in columns_to_fill(plan) {
+        if copies_existing_ids(plan, number) {
+            // The chunks for generated ids were planned on entering `backfilling`. All others are
+            // planned here.
             planning::plan_reference(session, plan, number, options).await?;
         }
-        options.pass("pass planned")?;
-        run(session, address, state, number, options).await?;
+        options.crash_point("pass planned")?;
+        run_pass(session, address, state, number, options).await?;
 
-        if !copies(plan, number) {
+        if generates_ids(plan, number) {
+            // Rows that were inserted while the key's trigger was missing are in no chunk.
             if plan.has(Property::UnplannedRows) {
                 let steps = plan.method().complete_keys(plan, state.phase)?;
                 runner::carry_out(session, &steps, options).await?;
@@ -151,8 +155,10 @@ pub(crate) async fn fill(
         }
     }
 
+    // Sweep each column for rows that the chunks have missed. Open transactions may hide or lock
+    // such rows, so wait for them before each retry.
     let mut checks = Vec::new();
-    for number in passes(plan) {
+    for number in columns_to_fill(plan) {
         let mut missing = sweep(session, address, state, number, options).await?;
         for _ in 0..SWEEP_RETRIES {
             if missing == 0 {
@@ -161,7 +167,7 @@ pub(crate) async fn fill(
             snapshots::wait_for_open(session, options).await?;
             missing = sweep(session, address, state, number, options).await?;
         }
-        options.pass("swept")?;
+        options.crash_point("swept")?;
         checks.push(missing_ids_check(plan, number, missing, advice_on_unfilled(plan, number)));
     }
 
@@ -180,7 +186,7 @@ fn advice_on_unfilled(plan: &Plan, number: usize) -> &'static str {
     } else if may_be_polymorphic {
         "advance again; any rows that remain refer to a missing row: clear these \
          references, unless the column is polymorphic (docs/guides/migration/references.md)"
-    } else if plan.adopting().is_some() {
+    } else if plan.unfinished_adoption().is_some() {
         "adopt again; any rows that remain refer to a missing row: clear these \
          references, or delete the rows"
     } else {
@@ -194,12 +200,12 @@ fn advice_on_unfilled(plan: &Plan, number: usize) -> &'static str {
 /// `advice` tells the operator how to repair such rows. It is used only for referring columns. For
 /// the key column (`number` 0), this function supplies the advice itself.
 pub(crate) fn missing_ids_check(plan: &Plan, number: usize, missing: i64, advice: &str) -> Check {
-    let found = lacking_rows(plan, number, missing);
+    let found = describe_unfilled(plan, number, missing);
     if missing == 0 {
         return Check::new(MISSING, true, found);
     }
 
-    let advice = if copies(plan, number) {
+    let advice = if copies_existing_ids(plan, number) {
         advice
     } else {
         // If a row of the migrated table has no new id, it was written without firing the triggers.
@@ -210,7 +216,7 @@ pub(crate) fn missing_ids_check(plan: &Plan, number: usize, missing: i64, advice
 }
 
 /// Says that `missing` rows lack their value in the column `plan.carriers[number]`.
-pub(crate) fn lacking_rows(plan: &Plan, number: usize, missing: i64) -> String {
+pub(crate) fn describe_unfilled(plan: &Plan, number: usize, missing: i64) -> String {
     let carrier = &plan.carriers[number];
     format!(
         "{rows} of {table} {lack} {value}",
@@ -222,14 +228,14 @@ pub(crate) fn lacking_rows(plan: &Plan, number: usize, missing: i64) -> String {
 }
 
 /// Fills the unfinished chunks of the column `plan.carriers[number]`.
-async fn run(
+async fn run_pass(
     session: &mut Session,
     address: &str,
     state: &State,
     number: usize,
     options: &Options,
 ) -> Result<(), Error> {
-    let chunks = store::chunks(session, &state.plan.name, pass_of(number)).await?;
+    let chunks = store::chunks(session, &state.plan.name, stored_pass_number(number)).await?;
     let pass = Pass::new(address, state, number, options, chunks)?;
 
     let mut workers = JoinSet::new();
@@ -273,17 +279,19 @@ async fn sweep(
     number: usize,
     options: &Options,
 ) -> Result<i64, Error> {
-    if copies(&state.plan, number) && missing(session, &state.plan, number).await? > 0 {
+    if copies_existing_ids(&state.plan, number)
+        && count_unfilled(session, &state.plan, number).await? > 0
+    {
         let mut workers = JoinSet::new();
         workers.spawn(worker::sweep(Pass::new(address, state, number, options, Vec::new())?));
         join_workers(session, workers).await?;
     }
-    missing(session, &state.plan, number).await
+    count_unfilled(session, &state.plan, number).await
 }
 
 /// Counts the rows that lack a new id in the column `plan.carriers[number]`. In a referring column,
 /// rows that refer to nothing need no new id, and are not counted.
-pub(crate) async fn missing(
+pub(crate) async fn count_unfilled(
     session: &mut Session,
     plan: &Plan,
     number: usize,
@@ -306,14 +314,19 @@ pub(crate) async fn missing(
     session.number(&query, &[]).await
 }
 
-/// Whether the backfill copies existing ids into the column `plan.carriers[number]`. Otherwise it
-/// makes the ids.
-pub(crate) fn copies(plan: &Plan, number: usize) -> bool {
-    number > 0 || plan.widens()
+/// Whether the backfill generates the ids of the column `plan.carriers[number]`. It does so only for
+/// the key, and not in a widening.
+pub(crate) fn generates_ids(plan: &Plan, number: usize) -> bool {
+    number == 0 && !plan.widens()
+}
+
+/// Whether the backfill fills this column with ids that exist already.
+pub(crate) fn copies_existing_ids(plan: &Plan, number: usize) -> bool {
+    !generates_ids(plan, number)
 }
 
 /// The indexes into `plan.carriers` that have a pass. The copy of a whole table needs only one.
-pub(crate) fn passes(plan: &Plan) -> Vec<usize> {
+pub(crate) fn columns_to_fill(plan: &Plan) -> Vec<usize> {
     let numbers = 0..plan.carriers.len();
     if plan.table_copies().is_none() {
         return numbers.collect();
@@ -336,7 +349,7 @@ pub(crate) fn title(plan: &Plan, number: usize) -> String {
 }
 
 /// Converts an index into `plan.carriers` to the pass number that is stored with each chunk.
-pub(crate) fn pass_of(number: usize) -> i64 {
+pub(crate) fn stored_pass_number(number: usize) -> i64 {
     i64::try_from(number).unwrap_or(i64::MAX)
 }
 

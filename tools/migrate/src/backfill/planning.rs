@@ -5,8 +5,8 @@
 //! tick for new rows. All backfilled ids lie before it. A `number` is a position in
 //! `plan.carriers`, the list of the columns that hold migrated ids. The key has number 0.
 
-use super::rows::{begin, places, source};
-use super::{pass_of, statements};
+use super::rows::{earliest_position, old_id_scheme, row_locations};
+use super::{statements, stored_pass_number};
 use crate::Error;
 use crate::engine::{between, dialect};
 use crate::options::Options;
@@ -14,6 +14,9 @@ use crate::schema::{Column, Plan};
 use crate::session::{Row, Session, Value};
 use crate::slot::{Slots, Start};
 use crate::store::{self, Chunk};
+
+/// The number under which the chunks of the key are stored.
+const KEY_PASS: i64 = 0;
 
 /// Splits the migrated table into chunks and stores them, unless that was done already. Stored
 /// chunks must not be replaced: some may have been filled, and a second plan would not know which
@@ -23,18 +26,18 @@ pub(crate) async fn plan_key(
     plan: &Plan,
     options: &Options,
 ) -> Result<(), Error> {
-    if !store::chunks(session, &plan.name, 0).await?.is_empty() {
+    if !store::chunks(session, &plan.name, KEY_PASS).await?.is_empty() {
         return Ok(());
     }
-    crate::survey::have_keys(session, plan).await?;
+    crate::survey::check_old_ids(session, plan).await?;
 
     let lanes = plan.target.lanes()?;
-    let source = source(plan)?;
-    let query = statements::planning(plan);
+    let source = old_id_scheme(plan)?;
+    let query = statements::planning_query(plan);
     let mut planner = Planner::new(options.chunk_rows);
     let mut each = |row: Row| {
-        let begin = begin(plan, &lanes, source.as_ref(), &row)?;
-        planner.row(begin, row)
+        let begin = earliest_position(plan, &lanes, source.as_ref(), &row)?;
+        planner.add_row(begin, row)
     };
     session.stream(&query, &[], &mut each).await?;
     let chunks = planner.finish()?;
@@ -55,7 +58,11 @@ pub(crate) async fn plan_key(
         lanes.backfilled(last.last_slot)?;
     }
 
-    store::keep_chunks(session, &plan.name, &chunks).await
+    store::insert_chunks(session, &plan.name, &chunks).await
+}
+
+fn next_chunk_number(chunks: &[Chunk]) -> i64 {
+    i64::try_from(chunks.len()).unwrap_or(i64::MAX)
 }
 
 /// Splits the rows into chunks as they are read.
@@ -82,15 +89,16 @@ impl Planner {
 
     /// Adds a row to the open chunk. `begin` is the first position of the tick in which the row was
     /// created.
-    fn row(&mut self, begin: i64, row: Row) -> Result<(), Error> {
-        // No chunk's range would cover a row with a NULL in its order. Reading it gives the error.
+    fn add_row(&mut self, begin: i64, row: Row) -> Result<(), Error> {
+        // A row with NULL in a column that orders the rows would lie in no chunk's range. `text`
+        // fails on NULL, and is called only for that error.
         if let Some(index) = row.0.iter().position(|field| matches!(field, Value::Null)) {
             row.text(index)?;
         }
 
         let open = self.open.get_or_insert_with(|| {
             let low = self.chunks.last().and_then(|chunk| chunk.high.clone());
-            Chunk::new(0, pass_of(self.chunks.len()), low, self.slots.start())
+            Chunk::new(KEY_PASS, next_chunk_number(&self.chunks), low, self.slots.start())
         });
         open.rows += 1;
         open.last_slot = self.slots.next(begin);
@@ -121,7 +129,7 @@ pub(crate) async fn plan_reference(
     number: usize,
     options: &Options,
 ) -> Result<(), Error> {
-    let pass = pass_of(number);
+    let pass = stored_pass_number(number);
     if !store::chunks(session, &plan.name, pass).await?.is_empty() {
         return Ok(());
     }
@@ -130,7 +138,7 @@ pub(crate) async fn plan_reference(
     let table = plan.carriers[number].table;
     let chunk_rows = options.chunk_rows.max(1);
     let has_key = !plan.tables[table].key.is_empty();
-    let ends = match places(plan, table, chunk_rows) {
+    let ends = match row_locations(plan, table, chunk_rows) {
         // A table without a key is split by the physical locations of its rows.
         Some((_, query)) if !has_key => {
             session.texts(&query).await?.into_iter().map(|end| vec![end]).collect()
@@ -150,10 +158,10 @@ pub(crate) async fn plan_reference(
         chunks.push(Chunk {
             high,
             rows,
-            ..Chunk::new(pass, pass_of(chunks.len()), low, Start::FIRST)
+            ..Chunk::new(pass, next_chunk_number(&chunks), low, Start::FIRST)
         });
     }
-    store::keep_chunks(session, &plan.name, &chunks).await
+    store::insert_chunks(session, &plan.name, &chunks).await
 }
 
 /// Returns the key at which each chunk ends. To find a chunk's end, a query skips `chunk_rows` rows
@@ -230,7 +238,7 @@ mod tests {
             let mut slots = Slots::from(Start::FIRST);
             let mut whole = Vec::new();
             for (i, begin) in begins.iter().enumerate() {
-                planner.row(*begin, Row(vec![0.into(), format!("{i:05}").into()])).unwrap();
+                planner.add_row(*begin, Row(vec![0.into(), format!("{i:05}").into()])).unwrap();
                 whole.push(slots.next(*begin));
             }
             let chunks = planner.finish().unwrap();

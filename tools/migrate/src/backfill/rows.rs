@@ -21,7 +21,7 @@ pub(super) const OLD_ID: usize = 1;
 
 /// Returns the SELECT list and the ORDER BY list for reading old rows in order of creation. The
 /// SELECT list has the time of creation first, followed by the columns that order the rows.
-pub(super) fn reading(plan: &Plan) -> (Vec<String>, String) {
+pub(super) fn select_and_order_lists(plan: &Plan) -> (Vec<String>, String) {
     let sql = dialect(plan.engine);
     let quoted = |column: &Column| format!("c.{}", sql.quote(&column.name));
     let time = match &plan.order {
@@ -40,7 +40,7 @@ pub(super) fn reading(plan: &Plan) -> (Vec<String>, String) {
 
 /// Returns the lower bound for a row's new id: the first position of the tick in which the row was
 /// created. A position is an id's tick and sequence number, combined into one integer.
-pub(super) fn begin(
+pub(super) fn earliest_position(
     plan: &Plan,
     lanes: &Lanes,
     source: Option<&Lanes>,
@@ -67,7 +67,7 @@ pub(super) fn begin(
 }
 
 /// Returns the scheme of the old ids, if the plan takes each row's order and time from its old id.
-pub(super) fn source(plan: &Plan) -> Result<Option<Lanes>, Error> {
+pub(super) fn old_id_scheme(plan: &Plan) -> Result<Option<Lanes>, Error> {
     match &plan.order {
         Order::Id { source, .. } => Ok(Some(source.lanes()?)),
         _ => Ok(None),
@@ -77,11 +77,12 @@ pub(super) fn source(plan: &Plan) -> Result<Option<Lanes>, Error> {
 /// Returns the columns by which a referring table is split into chunks. These are the table's key
 /// columns or, if it has no key, the physical location of each row. The list is empty if neither is
 /// available.
-pub(super) fn columns(plan: &Plan, number: usize) -> Vec<Column> {
+pub(super) fn chunking_columns(plan: &Plan, number: usize) -> Vec<Column> {
     let table = plan.carriers[number].table;
     let key = plan.tables[table].key.clone();
     if key.is_empty() {
-        places(plan, table, 1).map(|(place, _)| place).into_iter().collect()
+        // Only the column is needed, so the chunk size is a dummy.
+        row_locations(plan, table, 1).map(|(place, _)| place).into_iter().collect()
     } else {
         key
     }
@@ -90,7 +91,11 @@ pub(super) fn columns(plan: &Plan, number: usize) -> Vec<Column> {
 /// Returns the pseudo-column that holds a row's physical location, such as PostgreSQL's `ctid`, and
 /// a query for the location at which each chunk ends. Returns `None` if the engine does not expose
 /// locations.
-pub(super) fn places(plan: &Plan, table: usize, chunk_rows: i64) -> Option<(Column, String)> {
+pub(super) fn row_locations(
+    plan: &Plan,
+    table: usize,
+    chunk_rows: i64,
+) -> Option<(Column, String)> {
     let sql = dialect(plan.engine);
     sql.row_places(&sql.table(plan, table), chunk_rows)
 }

@@ -21,14 +21,14 @@ pub(super) struct Reading {
 }
 
 /// Returns SQL that selects all rows without a new id, in the order that their new ids will have.
-pub(super) fn planning(plan: &Plan) -> String {
-    let (fields, order) = rows::reading(plan);
+pub(super) fn planning_query(plan: &Plan) -> String {
+    let (fields, order) = rows::select_and_order_lists(plan);
     in_order(plan, &fields, "", &order)
 }
 
-/// Like `planning`, but selects only the rows that match `condition`.
-pub(super) fn reading(plan: &Plan, condition: &str) -> Reading {
-    let (mut fields, order) = rows::reading(plan);
+/// Like `planning_query`, but selects only the rows that match `condition`.
+pub(super) fn chunk_query(plan: &Plan, condition: &str) -> Reading {
+    let (mut fields, order) = rows::select_and_order_lists(plan);
     let facts = dialect(plan.engine).facts();
 
     // Of the columns that order the rows, only the last is needed here: the old id.
@@ -37,21 +37,24 @@ pub(super) fn reading(plan: &Plan, condition: &str) -> Reading {
     let locator = facts.row_locator.is_some().then_some(OLD_ID + 1);
 
     let and = format!(" AND {condition}");
-    let Some([gather, list]) = facts.json_lists else {
+    let Some([json_aggregate, json_array]) = facts.json_lists else {
         return Reading { sql: in_order(plan, &fields, &and, &order), is_gathered: false, locator };
     };
-    let rows = format!("CAST({gather}({list}({}) ORDER BY {order}) AS TEXT)", fields.join(", "));
-    let sql = unfilled(plan, &rows, &and);
+    let rows = format!(
+        "CAST({json_aggregate}({json_array}({}) ORDER BY {order}) AS TEXT)",
+        fields.join(", ")
+    );
+    let sql = select_unfilled(plan, &rows, &and);
     Reading { sql, is_gathered: true, locator }
 }
 
 /// Returns SQL that selects rows without a new id, in this order.
 fn in_order(plan: &Plan, fields: &[String], and: &str, order: &str) -> String {
-    format!("{} ORDER BY {order}", unfilled(plan, &fields.join(", "), and))
+    format!("{} ORDER BY {order}", select_unfilled(plan, &fields.join(", "), and))
 }
 
 /// Returns SQL that selects from the rows without a new id.
-fn unfilled(plan: &Plan, fields: &str, and: &str) -> String {
+fn select_unfilled(plan: &Plan, fields: &str, and: &str) -> String {
     let sql = dialect(plan.engine);
     let table = sql.table(plan, 0);
     let new = sql.quote(&plan.key().new);
@@ -59,7 +62,7 @@ fn unfilled(plan: &Plan, fields: &str, and: &str) -> String {
 }
 
 /// The statement that gives rows their new ids.
-pub(super) fn assigning(plan: &Plan) -> String {
+pub(super) fn assign_statement(plan: &Plan) -> String {
     let sql = dialect(plan.engine);
     sql.assign(plan, &sql.new_column(&plan.target, &plan.key().new))
 }
@@ -75,8 +78,9 @@ pub(crate) fn fill_reference(plan: &Plan, number: usize, condition: &str) -> Res
 
 /// Returns SQL that fills the referring column `plan.carriers[number]` in at most `rows` rows,
 /// anywhere in the table.
-pub(super) fn sweeping(plan: &Plan, number: usize, rows: i64) -> Result<String, Error> {
+pub(super) fn sweep_statement(plan: &Plan, number: usize, rows: i64) -> Result<String, Error> {
     if plan.table_copies().is_some() {
+        // The condition ends a subquery, so the limit can be appended to it.
         return fill_reference(plan, number, &format!("1 = 1 LIMIT {rows}"));
     }
     Ok(with_link(plan, number, |link| dialect(plan.engine).sweep(plan, link, rows)))
@@ -95,6 +99,7 @@ fn with_link(plan: &Plan, number: usize, statement: impl Fn(&Link<'_>) -> String
         root: &sql.table(plan, 0),
         root_old: &quote(&plan.key().column.name),
         root_new: &quote(&plan.key().new),
+        // The condition for values that are copied unchanged, such as the ids of other tables.
         passes: &|alias| {
             let cell = |column: &str| format!("{alias}.{}", quote(column));
             passes(plan, carrier, &cell, &carrier.column.name)
@@ -108,7 +113,7 @@ fn with_link(plan: &Plan, number: usize, statement: impl Fn(&Link<'_>) -> String
 pub(crate) fn to_plan(plan: &Plan) -> Vec<Step> {
     let title =
         format!("read {} once in order, to decide the new id of each row", plan.root().name);
-    let sql = vec![planning(plan), store::insert_chunk_sql(dialect(plan.engine))];
+    let sql = vec![planning_query(plan), store::insert_chunk_sql(dialect(plan.engine))];
     vec![Step::shown(title, Lock::None, sql).on([0]).doing(Work::Read)]
 }
 
@@ -117,14 +122,14 @@ pub(crate) fn to_plan(plan: &Plan) -> Vec<Step> {
 pub(crate) fn to_fill(plan: &Plan) -> Result<Vec<Step>, Error> {
     let sql = dialect(plan.engine);
     let mut steps = Vec::new();
-    for number in super::passes(plan) {
+    for number in super::columns_to_fill(plan) {
         let carrier = &plan.carriers[number];
-        let makes_ids = !super::copies(plan, number);
+        let makes_ids = super::generates_ids(plan, number);
         let statements = if makes_ids {
             let condition = chunk_condition(plan, &plan.order_columns());
-            vec![reading(plan, &condition).sql, assigning(plan)]
+            vec![chunk_query(plan, &condition).sql, assign_statement(plan)]
         } else {
-            let columns = rows::columns(plan, number);
+            let columns = rows::chunking_columns(plan, number);
             let condition = chunk_condition(plan, &columns.iter().collect::<Vec<_>>());
             vec![fill_reference(plan, number, &condition)?]
         };

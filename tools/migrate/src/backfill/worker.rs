@@ -1,7 +1,6 @@
 //! Runs one backfill worker, which fills each chunk and marks it as done in one transaction.
 //!
 //! A *pass* fills one column of new ids. A *slot* is an id's tick and sequence as one integer.
-//! `options.pass` marks a place where a test can simulate a crash.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -35,7 +34,7 @@ enum Part<'a> {
 pub(super) async fn work(pass: Arc<Pass>) -> Result<(), Error> {
     let mut session = None;
     let mut pace = Pace::new(duty(&pass));
-    while let Some(mut chunk) = pass.take() {
+    while let Some(mut chunk) = pass.next_chunk() {
         let took = fill_with_retries(&pass, &mut session, Part::Chunk(&mut chunk)).await?;
         pass.report_filled(chunk.rows);
         rest(&mut pace, took).await;
@@ -85,7 +84,7 @@ async fn fill_with_retries(
                     *session = None;
                 }
                 if error.is_of_broken_triggers() {
-                    read_triggers(pass, session).await?;
+                    reload_triggers(pass, session).await?;
                 }
 
                 // Back off exponentially, from 40 ms to 1,280 ms.
@@ -114,9 +113,9 @@ async fn attempt(
         Part::Chunk(chunk) => fill(pass, session, chunk).await?,
         Part::Leftovers(filled) => {
             let rows = pass.options.chunk_rows.max(1);
-            let statement = statements::sweeping(&pass.plan, pass.number, rows)?;
+            let statement = statements::sweep_statement(&pass.plan, pass.number, rows)?;
             **filled = session.execute(&statement, &[]).await?;
-            pass.options.pass("some swept")?;
+            pass.options.crash_point("some swept")?;
         }
     }
     Ok(pass.options.clock.monotonic().saturating_sub(began))
@@ -131,7 +130,7 @@ async fn connect(pass: &Pass, part: &Part<'_>) -> Result<Session, Error> {
     } else {
         Session::connect(&pass.address).await?.answering_within(pass.options.answer_within)
     };
-    session.write_behind().await?;
+    session.enable_async_commit().await?;
     Ok(session)
 }
 
@@ -149,7 +148,7 @@ fn may_retry(error: &Error) -> bool {
 /// Makes the server reload the migration's triggers. This is needed on MariaDB, where a lost
 /// connection can leave a broken trigger in the server's cache. If several workers do this at once,
 /// they wait for each other.
-async fn read_triggers(pass: &Pass, session: &mut Option<Session>) -> Result<(), Error> {
+async fn reload_triggers(pass: &Pass, session: &mut Option<Session>) -> Result<(), Error> {
     let Some(session) = session else { return Ok(()) };
     let steps = pass.plan.method().read_triggers(&pass.plan, &pass.lanes)?;
     runner::carry_out(session, &steps, &pass.options).await.map(drop)
@@ -175,28 +174,28 @@ async fn wait_until_allowed(pass: &Pass, session: &mut Session) -> Result<(), Er
 
 /// Fills a chunk and marks it as done, both in one transaction.
 async fn fill(pass: &Pass, session: &mut Session, chunk: &mut Chunk) -> Result<(), Error> {
-    pass.options.pass("chunk begins")?;
+    pass.options.crash_point("chunk begins")?;
     let began = pass.options.clock.monotonic();
     session.run(dialect(pass.plan.engine).facts().begin).await?;
-    match in_transaction(pass, session, chunk, began).await {
+    match fill_and_mark_done(pass, session, chunk, began).await {
         // A failpoint simulates a crash, so skip the cleanup.
         Err(error) if error.is_failpoint() => return Err(error),
         done => session.end(done).await?,
     }
-    pass.options.pass("chunk committed")
+    pass.options.crash_point("chunk committed")
 }
 
 /// The work of `fill`. The key gets new ids, and any other column gets copies of existing ones.
-async fn in_transaction(
+async fn fill_and_mark_done(
     pass: &Pass,
     session: &mut Session,
     chunk: &mut Chunk,
     began: Duration,
 ) -> Result<(), Error> {
-    if !super::copies(&pass.plan, pass.number) {
-        assign(&pass.plan, &pass.lanes, session, chunk).await?;
+    if super::generates_ids(&pass.plan, pass.number) {
+        assign_new_ids(&pass.plan, &pass.lanes, session, chunk).await?;
     } else {
-        let columns = rows::columns(&pass.plan, pass.number);
+        let columns = rows::chunking_columns(&pass.plan, pass.number);
         let columns: Vec<&Column> = columns.iter().collect();
         let sql = dialect(pass.plan.engine);
         let (condition, parameters) =
@@ -204,12 +203,12 @@ async fn in_transaction(
         let statement = statements::fill_reference(&pass.plan, pass.number, &condition)?;
         chunk.filled = row_count(session.execute(&statement, &parameters).await?);
     }
-    pass.options.pass("chunk filled")?;
+    pass.options.crash_point("chunk filled")?;
 
     let took = pass.options.clock.monotonic().saturating_sub(began);
     chunk.micros = i64::try_from(took.as_micros()).unwrap_or(i64::MAX);
     store::finish_chunk(session, &pass.plan.name, pass.version, chunk).await?;
-    pass.options.pass("chunk marked")
+    pass.options.crash_point("chunk marked")
 }
 
 fn row_count(count: u64) -> i64 {
@@ -217,7 +216,7 @@ fn row_count(count: u64) -> i64 {
 }
 
 /// Gives the rows of a chunk their new ids.
-async fn assign(
+async fn assign_new_ids(
     plan: &Plan,
     lanes: &Lanes,
     session: &mut Session,
@@ -226,8 +225,8 @@ async fn assign(
     let sql = dialect(plan.engine);
     let (condition, parameters) =
         between(sql, "c", &plan.order_columns(), chunk.low.as_deref(), chunk.high.as_deref());
-    let reading = statements::reading(plan, &condition);
-    let source = rows::source(plan)?;
+    let reading = statements::chunk_query(plan, &condition);
+    let source = rows::old_id_scheme(plan)?;
 
     // Compute the id of each row, in the order in which the chunk was planned.
     let mut slots = Slots::from(chunk.start);
@@ -235,12 +234,14 @@ async fn assign(
     let mut sum = 0_i64;
     let mut last = None;
     let mut each = |row: Row| {
-        let slot = slots.next(rows::begin(plan, lanes, source.as_ref(), &row)?);
+        let slot = slots.next(rows::earliest_position(plan, lanes, source.as_ref(), &row)?);
         let old = row.text(rows::OLD_ID)?;
         let new = lanes.scheme().format(lanes.backfilled(slot)?).to_string();
         sum = sum.wrapping_add(digest(&old, &new));
         last = Some(slot);
 
+        // The UPDATE finds the row by a locator from the query if there is one, or else by its old
+        // id.
         let locator = match reading.locator {
             Some(column) => row.text(column)?,
             None => old,
@@ -249,10 +250,13 @@ async fn assign(
         Ok(())
     };
 
+    // Some engines send the whole chunk aggregated into one row, which must be unpacked.
     let mut read =
         |row: Row| if reading.is_gathered { row.each_gathered(&mut each) } else { each(row) };
     session.stream(&reading.sql, &parameters, &mut read).await?;
 
+    // The chunk has gained rows since it was planned. Their ids could repeat those of the next
+    // chunk.
     if let Some(slot) = last.filter(|slot| *slot > chunk.last_slot) {
         return Err(Error::Kept(format!(
             "chunk {number} would need position {slot}, but its planned positions end at {last_slot}: some rows \
@@ -266,8 +270,9 @@ async fn assign(
     chunk.filled = 0;
     chunk.digest = sum;
     if !pairs.is_empty() {
-        let statement = statements::assigning(plan);
-        // Unlike a generic serialiser, this call runs serde_json's optimised code in every profile.
+        let statement = statements::assign_statement(plan);
+        // A generic serialiser would be compiled as part of this crate, and be slow in debug
+        // builds. `Json::to_string` is compiled in serde_json, which every profile optimises.
         let pairs = Json::Array(pairs).to_string();
         chunk.filled = row_count(session.execute(&statement, &[pairs.into()]).await?);
     }

@@ -79,6 +79,7 @@ impl Plan {
             let mut steps = self.steps_into(phase)?.concat();
             steps.extend(work(self, phase)?);
             let on = planned(steps);
+            // `previous` is `None` for a phase that cannot be rolled back.
             let back = match phase.previous() {
                 Some(_) => Some(self.steps_out_of(phase)?),
                 None => None,
@@ -111,7 +112,7 @@ impl Planned {
         let name = |table: &usize| plan.tables.get(*table).map(|table: &Table| table.name.clone());
         let tables: Vec<_> = step.tables.iter().filter_map(name).collect();
         Self {
-            holds: holds(step.lock, &tables, dialect(plan.engine).facts().writes_alone),
+            holds: describe_lock(step.lock, &tables, dialect(plan.engine).facts().writes_alone),
             held_seconds: estimate.held_seconds(plan, &step),
             seconds: estimate.seconds(plan, &step),
             bytes: estimate.bytes(plan, &step),
@@ -122,7 +123,7 @@ impl Planned {
 }
 
 /// Describes in words what a lock blocks. `one_writer` is true on single-writer engines.
-fn holds(lock: Lock, tables: &[String], one_writer: bool) -> String {
+fn describe_lock(lock: Lock, tables: &[String], one_writer: bool) -> String {
     let tables = tables.join(", ");
     match lock {
         Lock::None if tables.is_empty() => "no lock".into(),
@@ -172,20 +173,20 @@ impl fmt::Display for Leg {
         }
         writeln!(f)?;
 
-        self.on.iter().try_for_each(|planned| listed(f, planned))?;
+        self.on.iter().try_for_each(|planned| write_step(f, planned))?;
         writeln!(f, "  risk  {}", self.risk)?;
         match &self.back {
             None => writeln!(f, "  back  none"),
             Some(back) if back.is_empty() => writeln!(f, "  back  changes only the state"),
             Some(back) => {
                 writeln!(f, "  back")?;
-                back.iter().try_for_each(|planned| listed(f, planned))
+                back.iter().try_for_each(|planned| write_step(f, planned))
             }
         }
     }
 }
 
-fn listed(f: &mut fmt::Formatter<'_>, planned: &Planned) -> fmt::Result {
+fn write_step(f: &mut fmt::Formatter<'_>, planned: &Planned) -> fmt::Result {
     writeln!(f, "  - {}: {planned}", escaped(&planned.step.title))
 }
 

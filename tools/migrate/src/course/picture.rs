@@ -1,6 +1,6 @@
 //! Draws a timeline as SVG: a bar for each phase, and a line of text for each of its steps.
 
-use super::timeline::{Bar, NO_LOCKS, Timeline, length};
+use super::timeline::{Bar, NO_LOCKS, Timeline, format_duration};
 
 /// The height of a phase's row (`ROW`) and of a step's line (`LINE`), in pixels.
 const ROW: usize = 28;
@@ -63,7 +63,7 @@ impl Timeline {
 
         // A row for each phase, with its steps below.
         let mut y = 4 * ROW;
-        for (phase, start, width) in self.places(COLUMNS) {
+        for (phase, start, width) in self.layout(COLUMNS) {
             text(&mut svg, (LEFT, y), "", phase.phase.name());
             bar(&mut svg, (BARS + start, y - 13), width.max(3), colour(phase));
             text(&mut svg, (notes_x, y), "", &note(phase));
@@ -90,8 +90,8 @@ fn colour(bar: &Bar) -> &'static str {
 /// Returns the text beside a phase's bar: its duration and its locks.
 fn note(bar: &Bar) -> String {
     match bar.locks {
-        NO_LOCKS => format!("{}; no lock", length(bar.seconds)),
-        locks => format!("{}; blocks {locks}", length(bar.seconds)),
+        NO_LOCKS => format!("{}; no lock", format_duration(bar.seconds)),
+        locks => format!("{}; blocks {locks}", format_duration(bar.seconds)),
     }
 }
 

@@ -50,11 +50,13 @@ impl Timeline {
             phase,
             seconds: worked(phase).map(|leg| leg.seconds),
             bytes: leg(phase).map_or(0, |leg| leg.bytes),
-            what: what(phase, plan),
+            what: describe_phase(phase, plan),
             locks: match phase {
                 // A widening moves its keys in the last phase.
-                Phase::Contracted if plan.widens() => locks(Phase::Swapped, facts.writes_alone),
-                _ => locks(phase, facts.writes_alone),
+                Phase::Contracted if plan.widens() => {
+                    describe_locks(Phase::Swapped, facts.writes_alone)
+                }
+                _ => describe_locks(phase, facts.writes_alone),
             },
             steps: worked(phase).map_or_else(Vec::new, steps),
         });
@@ -66,7 +68,7 @@ impl Timeline {
     ///
     /// A bar's width grows with the logarithm of its duration, because durations differ by orders
     /// of magnitude.
-    pub(super) fn places(&self, columns: usize) -> impl Iterator<Item = (&Bar, usize, usize)> {
+    pub(super) fn layout(&self, columns: usize) -> impl Iterator<Item = (&Bar, usize, usize)> {
         let weight = |bar: &Bar| 1.0 + bar.seconds.unwrap_or(0.0).max(0.0).ln_1p();
         let sum: f64 = self.bars.iter().map(weight).sum();
 
@@ -81,7 +83,7 @@ impl Timeline {
 
 impl fmt::Display for Timeline {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        for (bar, start, width) in self.places(12) {
+        for (bar, start, width) in self.layout(12) {
             let mark = match (bar.phase.is_destructive(), bar.seconds) {
                 (true, _) => "!",
                 (_, Some(_)) => "█",
@@ -98,7 +100,7 @@ impl fmt::Display for Timeline {
                 f,
                 "  {phase:<18}{drawn} {duration:>7} {space:>7}  {what}",
                 phase = bar.phase.name(),
-                duration = length(bar.seconds),
+                duration = format_duration(bar.seconds),
                 what = bar.what
             )?;
         }
@@ -118,9 +120,9 @@ fn rounded(number: f64) -> usize {
 }
 
 /// Describes what happens in a phase.
-fn what(phase: Phase, plan: &Plan) -> &'static str {
+fn describe_phase(phase: Phase, plan: &Plan) -> &'static str {
     if plan.widens()
-        && let Some(what) = what_widens(phase, plan.table_copies().is_some())
+        && let Some(what) = describe_widening_phase(phase, plan.table_copies().is_some())
     {
         return what;
     }
@@ -142,7 +144,7 @@ fn what(phase: Phase, plan: &Plan) -> &'static str {
 }
 
 /// Describes the phases that do something else in a widening.
-fn what_widens(phase: Phase, copies_tables: bool) -> Option<&'static str> {
+fn describe_widening_phase(phase: Phase, copies_tables: bool) -> Option<&'static str> {
     Some(match phase {
         Phase::Expanded if copies_tables => "64-bit tables; triggers repeat each write",
         Phase::Constrained if copies_tables => "foreign keys on the copies",
@@ -157,7 +159,7 @@ fn what_widens(phase: Phase, copies_tables: bool) -> Option<&'static str> {
 }
 
 /// Describes a phase's locks. `one_writer` is true on single-writer engines.
-fn locks(phase: Phase, one_writer: bool) -> &'static str {
+fn describe_locks(phase: Phase, one_writer: bool) -> &'static str {
     match phase {
         Phase::Expanded if one_writer => "writers for a moment",
         Phase::Backfilled if one_writer => "writers for each chunk",
@@ -175,7 +177,7 @@ fn steps(leg: &Leg) -> Vec<(String, String)> {
 }
 
 /// Formats how long the database works in a phase.
-pub(super) fn length(seconds: Option<f64>) -> String {
+pub(super) fn format_duration(seconds: Option<f64>) -> String {
     seconds.map_or_else(|| "no work".into(), span)
 }
 
@@ -196,7 +198,7 @@ mod tests {
         }
         assert!(format!("{timeline:#}").lines().all(|line| line.len() <= 80), "{timeline:#}");
         let mut end = 0;
-        for (_, start, width) in timeline.places(1_000) {
+        for (_, start, width) in timeline.layout(1_000) {
             assert_eq!(start, end);
             end = start + width;
         }

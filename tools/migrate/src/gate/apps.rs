@@ -11,18 +11,19 @@ use crate::store::{self, Instance, State};
 use crate::{Error, millis, plural};
 
 /// Whether every instance follows the current phase.
-pub(super) async fn instances(
+pub(super) async fn instances_follow_phase(
     session: &mut Session,
     state: &State,
     options: &Options,
 ) -> Result<Check, Error> {
-    let here = present(session, state, options).await?;
+    let here = reporting_instances(session, state, options).await?;
     if here.is_empty() && store::instances(session, &state.plan.name).await?.is_empty() {
         let name = &state.plan.name;
         let found = format!(
             "no instance of the app ever joined {name}: if the app is running, check that it joins \
              the migration under this name"
         );
+        // An app need not use our library, so the check passes, and its text is only a hint.
         return Ok(Check::new(INSTANCES, true, found));
     }
 
@@ -44,7 +45,7 @@ pub(super) async fn instances(
 ///
 /// Ticks before the *fence* are reserved for the backfilled ids of old rows. So the operator's
 /// clock and the clock of every app instance must have reached the fence.
-pub(super) async fn fence(
+pub(super) async fn clocks_reached_fence(
     session: &mut Session,
     state: &State,
     options: &Options,
@@ -57,7 +58,7 @@ pub(super) async fn fence(
 
     let mut slowest = now;
     let database_now = store::now(session).await?;
-    for instance in present(session, state, options).await? {
+    for instance in reporting_instances(session, state, options).await? {
         let instance_now = UnixTime::from_millis(instance.wall_at(database_now));
         if instance_now < fence {
             slowest = slowest.min(instance_now);
@@ -81,12 +82,12 @@ pub(super) fn opens_in(millis: i64) -> String {
 
 /// Checks that the migration's record can be deleted. App instances read the current phase from
 /// this record, so the check fails while any instance still uses the migration.
-pub(crate) async fn forget(
+pub(crate) async fn no_instance_remains(
     session: &mut Session,
     state: &State,
     options: &Options,
 ) -> Result<Check, Error> {
-    let here = present(session, state, options).await?;
+    let here = reporting_instances(session, state, options).await?;
     let names: Vec<_> = here.into_iter().map(|instance| instance.instance).collect();
     let advice = "deploy a version of the app that does not use it";
     let fault = |names| format!("the migration is still used by {names}: {advice}");
@@ -105,7 +106,7 @@ fn silent_millis(state: &State, instance: &Instance, now: i64) -> i64 {
 }
 
 /// The instances that still report.
-async fn present(
+async fn reporting_instances(
     session: &mut Session,
     state: &State,
     options: &Options,

@@ -17,7 +17,7 @@ const AHEAD: i64 = 1_000_000;
 
 /// Returns a failed check if rows that were inserted through the views have numbers of the old key's
 /// sequence as their new ids. Their client calls the sequence itself, and the last phase drops it.
-pub(super) async fn own_numbers(
+pub(super) async fn sequence_numbers_as_new_ids(
     session: &mut Session,
     plan: &Plan,
 ) -> Result<Option<Check>, Error> {
@@ -36,7 +36,8 @@ pub(super) async fn own_numbers(
     // Real new ids lie after the fence, or have the backfill's node id.
     let fence = plan.target.lanes()?.least_of(plan.fence.unwrap_or(0))?;
     let end = greatest.saturating_add(AHEAD).min(i64::try_from(fence).unwrap_or(i64::MAX));
-    // With this target, the condition `made_by_trigger` recognises the backfill's ids.
+    // `made_by_trigger` tests for the triggers' node id. Put the backfill's node id in its place,
+    // to get a condition for backfilled ids.
     let backfill = Target { trigger_lane: plan.target.backfill_lane, ..plan.target.clone() };
     let query = format!(
         "SELECT count(*) FROM {table} WHERE {column} < {end} AND NOT ({is_backfilled})",
@@ -61,11 +62,11 @@ pub(super) async fn own_numbers(
 
 /// Returns a failed check for each migration that shares an index and has not filled its rows yet.
 /// Its backfill may find the rows by our old ids.
-pub(super) async fn unfilled_sharers(
+pub(super) async fn migrations_needing_old_ids(
     session: &mut Session,
     plan: &Plan,
 ) -> Result<Vec<Check>, Error> {
-    let mut sharers = sharing::refresh(session, &mut plan.clone()).await?;
+    let mut sharers = sharing::refresh_shared_indexes(session, &mut plan.clone()).await?;
     sharers.retain(|(_, phase)| (Phase::Expanded..Phase::Backfilled).contains(phase));
 
     let each = sharers.into_iter().map(|(name, phase)| {
@@ -80,8 +81,11 @@ pub(super) async fn unfilled_sharers(
 
 /// Returns a failed check if another migration has begun to change tables that only one of the two may
 /// use. Earlier releases have let both migrations start.
-pub(super) async fn rival(session: &mut Session, plan: &Plan) -> Result<Option<Check>, Error> {
-    let mut others = sharing::others(session, &plan.name).await?;
+pub(super) async fn conflicting_migration(
+    session: &mut Session,
+    plan: &Plan,
+) -> Result<Option<Check>, Error> {
+    let mut others = sharing::other_migrations(session, &plan.name).await?;
     others.retain(State::has_begun);
     let conflict = conflict::over_copies(plan, &others);
     Ok(conflict.map(|(_, error)| Check::new(DEPENDENTS, false, error.to_string())))

@@ -1,7 +1,6 @@
 //! Finds the keys and indexes that the app has put on new columns, and on which a rollback would fail.
 //!
-//! A *twin* is the copy of an index or a constraint on the new columns. The *mirrored* plan has the
-//! names of old and new columns exchanged, so its methods lead from new columns to old ones.
+//! A *twin* is the migration's own copy of an index or a constraint on the new columns.
 
 use crate::Phase;
 use crate::engine::dialect;
@@ -11,9 +10,8 @@ use crate::store::State;
 /// Names these objects, and says how to move them to the old columns.
 pub(super) fn advice(State { plan, phase, .. }: &State, catalog: &Catalog) -> Option<String> {
     let facts = dialect(plan.engine).facts();
-    let mirrored = plan.mirrored();
     let has_new_ids =
-        |table: usize, columns: &[String]| mirrored.holds_old_ids(&catalog.tables[table], columns);
+        |table: usize, columns: &[String]| plan.holds_new_ids(&catalog.tables[table], columns);
     let mut found = Vec::new();
 
     // These rollbacks drop the index that a foreign key to new ids needs.
@@ -24,7 +22,7 @@ pub(super) fn advice(State { plan, phase, .. }: &State, catalog: &Catalog) -> Op
                 plan.references.iter().any(|planned| plan.twin_name(&planned.name) == key.name);
             if !is_our_twin {
                 let subject = reference_fact(&key.name, &catalog.tables[key.table]);
-                found.push((subject, move_foreign_key(&mirrored, catalog, key)));
+                found.push((subject, move_foreign_key(plan, catalog, key)));
             }
         }
     }
@@ -32,13 +30,16 @@ pub(super) fn advice(State { plan, phase, .. }: &State, catalog: &Catalog) -> Op
     let indexes = catalog.indexes.iter().map(|found| &found.index);
     for index in indexes.filter(|index| has_new_ids(index.table, &index.columns)) {
         let is_obstacle = match phase {
+            // This rollback lets the new columns be NULL again, which a primary key forbids.
             Phase::Constrained => index.primary,
+            // This rollback drops the new columns, and not every engine drops their indexes with
+            // them.
             Phase::Expanded => !facts.drops_indexes_with_columns,
             _ => false,
         };
         if is_obstacle {
             let subject = index_fact(&index.name, &catalog.tables[index.table]);
-            found.push((subject, move_primary_key(&mirrored, catalog, index)));
+            found.push((subject, move_primary_key(plan, catalog, index)));
         }
     }
 
@@ -54,40 +55,43 @@ pub(super) fn advice(State { plan, phase, .. }: &State, catalog: &Catalog) -> Op
 }
 
 /// Returns the SQL that moves a foreign key to the old ids, or `None` if it cannot simply be moved.
-fn move_foreign_key(mirrored: &Plan, catalog: &Catalog, key: &Reference) -> Option<String> {
-    let sql = dialect(mirrored.engine);
-    let [table, to] = [key.table, key.to].map(|table| mirrored.place(&catalog.tables[table]));
-    let moved = mirrored.twin_reference(&Reference { table: table?, to: to?, ..key.clone() });
+fn move_foreign_key(plan: &Plan, catalog: &Catalog, key: &Reference) -> Option<String> {
+    let sql = dialect(plan.engine);
+    let table = plan.place(&catalog.tables[key.table])?;
+    let to = plan.place(&catalog.tables[key.to])?;
+    let moved = plan.reference_on_old_columns(&Reference { table, to, ..key.clone() });
 
     let has_old_columns = moved.columns != key.columns;
     // SQLite, whose plans hold the definitions of tables, cannot alter a constraint.
-    let can_alter = mirrored.definitions.is_empty();
-    if !has_old_columns || !key.cleared.is_empty() || !can_alter {
+    let can_alter = plan.definitions.is_empty();
+    // The statement below cannot express the column list of `ON DELETE SET NULL (a, b)`.
+    let has_set_null_list = !key.cleared.is_empty();
+    if !has_old_columns || has_set_null_list || !can_alter {
         return None;
     }
 
-    let alter = format!("ALTER TABLE {}", sql.table(mirrored, moved.table));
+    let alter = format!("ALTER TABLE {}", sql.table(plan, moved.table));
     Some(format!(
         "{alter} DROP CONSTRAINT {name}; {alter} ADD CONSTRAINT {name} {definition}{clauses}",
         name = sql.quote(&key.name),
-        definition = sql.foreign_key(mirrored, &moved),
+        definition = sql.foreign_key(plan, &moved),
         clauses = key.clauses
     ))
 }
 
 /// Returns the SQL that moves a primary key to the old ids, or `None` for any other index.
-fn move_primary_key(mirrored: &Plan, catalog: &Catalog, key: &Index) -> Option<String> {
+fn move_primary_key(plan: &Plan, catalog: &Catalog, key: &Index) -> Option<String> {
     if !key.primary {
         return None;
     }
 
-    let adopting = mirrored.method().adopting()?;
-    let table = mirrored.place(&catalog.tables[key.table])?;
-    let moved = Index { columns: mirrored.twin_columns(table, &key.columns), ..key.clone() };
+    let adopting = plan.method().adopting()?;
+    let table = plan.place(&catalog.tables[key.table])?;
+    let moved = Index { columns: plan.old_columns(table, &key.columns), ..key.clone() };
 
     Some(format!(
         "ALTER TABLE {table} {drop_key}, {add_key}",
-        table = dialect(mirrored.engine).table(mirrored, table),
+        table = dialect(plan.engine).table(plan, table),
         drop_key = adopting.drop_primary_key(&key.name),
         add_key = adopting.add_primary_key(&moved)
     ))

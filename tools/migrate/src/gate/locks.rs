@@ -26,7 +26,7 @@ pub(crate) fn altered_tables(State { plan, under_way, .. }: &State, phase: Phase
 
 /// Returns a failed check for each new reason to lock one of these tables. Updates the plan, so that
 /// its steps take the locks that the operator has accepted.
-pub(crate) async fn checks(
+pub(crate) async fn check_and_record(
     session: &mut Session,
     plan: &mut Plan,
     tables: &[usize],
@@ -41,8 +41,8 @@ pub(crate) async fn checks(
     Ok(checks)
 }
 
-/// Like `checks`, before the new columns get the old names.
-pub(crate) async fn to_rename(
+/// Like `check_and_record`, before the new columns get the old names.
+pub(crate) async fn check_and_record_for_rename(
     session: &mut Session,
     plan: &mut Plan,
     options: &Options,
@@ -71,7 +71,7 @@ fn record_locks(
     let checks = Vec::from_iter(findings.into_iter().map(check));
 
     if let Some(check) = checks.first() {
-        plan.set(Property::Locked(table), !super::verdict::is_closed(check, options));
+        plan.set(Property::Locked(table), !super::verdict::blocks_gate(check, options));
     }
     checks
 }

@@ -1,6 +1,6 @@
 //! Gates: the checks that must succeed before a migration changes its phase.
 //!
-//! A check is *closed* if it has failed and the operator has not accepted it. A `number` is a
+//! A check *blocks* its gate if it has failed and the operator has not accepted it. A `number` is a
 //! position in `plan.carriers`, the list of the columns that hold migrated ids, which begins with
 //! the key.
 //!
@@ -21,13 +21,16 @@ pub(crate) mod triggers;
 mod verdict;
 pub(crate) mod views;
 
-pub(crate) use apps::forget;
-pub(crate) use objects::new_names;
-pub(crate) use verdict::{accepted, check_accepted_names, is_closed, pass, require, waits_for};
+pub(crate) use apps::no_instance_remains;
+pub(crate) use objects::no_program_uses_new_names;
+pub(crate) use verdict::{
+    blocks_gate, check_accepted_names, enforce, enforce_findings, enforce_without_accept_hint,
+    reason_to_wait,
+};
 
 use idgen_core::UnixTime;
 
-use crate::backfill::{self, copies, missing, missing_ids_check};
+use crate::backfill::{self, copies_existing_ids, count_unfilled, missing_ids_check};
 use crate::check::{
     Check, DEPENDENTS, DUPLICATES, KEY_DEFAULT, MISSING, OLD_WRITERS, ON_UPDATE, REFERENCES, ROWID,
     SCHEMA, SHADOW, UNLINKED,
@@ -40,27 +43,34 @@ use crate::store::{self, State};
 use crate::{Error, Phase, millis, plural, survey, verify};
 
 /// Runs the checks that must pass before the migration enters the phase `to`. The slow checks that
-/// read every table are left to `rows`.
-pub(crate) async fn before(
+/// read every table are left to `run_row_checks`.
+pub(crate) async fn checks_for_advance(
     session: &mut Session,
     state: &State,
     to: Phase,
     options: &Options,
 ) -> Result<Vec<Check>, Error> {
-    if let Some(check) = adopting(session, &state.plan).await? {
+    if let Some(check) = check_adoption_finished(session, &state.plan).await? {
         return Ok(vec![check]);
     }
 
     let schema = match state.phase {
         Phase::Planned => schema::as_planned(session, &state.plan).await?,
-        _ => schema::before(session, state, to).await?.0,
+        _ => {
+            let (check, _differences) = schema::check_for_advance(session, state, to).await?;
+            check
+        }
     };
-    append_checks(vec![schema], others_before(session, state, to, options).await, options)
+    append_checks(
+        vec![schema],
+        other_checks_for_advance(session, state, to, options).await,
+        options,
+    )
 }
 
 /// Appends the `later` checks to the `earlier` ones, or passes on their error.
 ///
-/// There is one exception. If the app has dropped a table or a column, the check `schema` is closed
+/// There is one exception. If the app has dropped a table or a column, the check `schema` fails
 /// and says how to bring it back, while the later queries fail on that same object. Their error would
 /// hide the advice, so only the earlier checks are returned. The gate stays closed, and any unrelated
 /// error appears once `schema` has passed or is accepted.
@@ -69,9 +79,9 @@ pub(crate) fn append_checks(
     later: Result<Vec<Check>, Error>,
     options: &Options,
 ) -> Result<Vec<Check>, Error> {
-    let is_schema_closed =
-        earlier.iter().any(|check| check.name == SCHEMA && is_closed(check, options));
-    if is_schema_closed && later.is_err() {
+    let schema_blocks_gate =
+        earlier.iter().any(|check| check.name == SCHEMA && blocks_gate(check, options));
+    if schema_blocks_gate && later.is_err() {
         return Ok(earlier);
     }
 
@@ -79,8 +89,8 @@ pub(crate) fn append_checks(
     Ok(earlier)
 }
 
-/// The checks of `before`, apart from `schema`.
-async fn others_before(
+/// The checks of `checks_for_advance`, apart from `schema`.
+async fn other_checks_for_advance(
     session: &mut Session,
     state: &State,
     to: Phase,
@@ -90,30 +100,31 @@ async fn others_before(
     // An app instance must never be more than one phase behind the database. So every instance must
     // have reached the current phase before the next one begins.
     if to > Phase::Expanded && state.plan.has_phase(Phase::DualWrite) {
-        checks.push(apps::instances(session, state, options).await?);
+        checks.push(apps::instances_follow_phase(session, state, options).await?);
     }
     if to <= Phase::Backfilled {
         checks.push(backfill_fires_no_trigger(session, &state.plan).await?);
     }
-    // From these phases on, views and the app's library write new ids alone.
+    // From these phases on, clients may write a row with only its new id: first through views, then
+    // through the app's library. The app's own triggers must cope with that.
     if matches!(to, Phase::Verified | Phase::OldWritesStopped) {
-        checks.extend(objects::triggers(&state.plan));
+        checks.extend(objects::unready_app_triggers(&state.plan));
     }
     if to >= Phase::ReadingNew && !state.is_contracting() {
-        checks.extend(keys::own_numbers(session, &state.plan).await?);
+        checks.extend(keys::sequence_numbers_as_new_ids(session, &state.plan).await?);
     }
 
     match to {
         Phase::Expanded => {
-            checks.push(objects::column_counts(session, &state.plan).await?);
-            checks.extend(keys::rival(session, &state.plan).await?);
+            checks.push(objects::programs_survive_new_columns(session, &state.plan).await?);
+            checks.extend(keys::conflicting_migration(session, &state.plan).await?);
         }
-        Phase::DualWrite => checks.push(apps::fence(session, state, options).await?),
+        Phase::DualWrite => checks.push(apps::clocks_reached_fence(session, state, options).await?),
         Phase::Swapped => {
             checks.push(shadow_reads(session, state).await?);
             checks.push(objects::key_dependents(session, &state.plan, Side::Old).await?);
             if dialect(state.plan.engine).facts().swap_drops_index {
-                checks.extend(objects::outside(session, &state.plan).await?);
+                checks.extend(objects::unmovable_foreign_keys(session, &state.plan).await?);
             }
         }
         Phase::OldWritesStopped => checks.push(old_writers(session, state, options).await?),
@@ -122,7 +133,10 @@ async fn others_before(
     }
 
     let altered = locks::altered_tables(state, to);
-    checks.extend(locks::checks(session, &mut state.plan.clone(), &altered, to, options).await?);
+    // This check records its results in the plan. A gate changes nothing, so it passes a copy.
+    checks.extend(
+        locks::check_and_record(session, &mut state.plan.clone(), &altered, to, options).await?,
+    );
     checks.extend(views::checks(session, state).await?);
     checks.extend(state.plan.rowid_warning().map(|warning| Check::new(ROWID, true, warning)));
     Ok(checks)
@@ -145,9 +159,9 @@ async fn before_last_phase(
         checks.extend(key_default(session, plan).await?);
     }
 
-    checks.extend(triggers::before_the_end(session, state, options).await?);
+    checks.extend(triggers::none_missing_before_last_phase(session, state, options).await?);
     checks.extend(triggers::after_exchange(session, plan).await?);
-    checks.extend(keys::unfilled_sharers(session, plan).await?);
+    checks.extend(keys::migrations_needing_old_ids(session, plan).await?);
     if !has_replaced_columns(session, state).await? {
         checks.extend(objects::dependents(session, plan).await?);
     }
@@ -159,7 +173,8 @@ async fn before_last_phase(
 async fn has_replaced_columns(session: &mut Session, state: &State) -> Result<bool, Error> {
     match state.plan.method().has_dropped_nothing(&state.plan) {
         Some(query) if state.plan.widens() && state.is_contracting() => {
-            Ok(session.number(&query, &[]).await? == 0)
+            let has_dropped_nothing = session.number(&query, &[]).await? != 0;
+            Ok(!has_dropped_nothing)
         }
         _ => Ok(false),
     }
@@ -167,7 +182,7 @@ async fn has_replaced_columns(session: &mut Session, state: &State) -> Result<bo
 
 /// Returns the names of the checks that must read every table for this phase change. These checks
 /// are slow, so `status` does not run them.
-pub(crate) fn row_checks(state: &State, from: Phase, to: Phase) -> &'static [&'static str] {
+pub(crate) fn row_check_names(state: &State, from: Phase, to: Phase) -> &'static [&'static str] {
     // The phase `constrained` repairs the copies of tables, so only the last gate compares them.
     if state.plan.table_copies().is_some() {
         let begins_last_phase = to == Phase::Contracted && !state.is_contracting();
@@ -182,9 +197,12 @@ pub(crate) fn row_checks(state: &State, from: Phase, to: Phase) -> &'static [&'s
 
     match to {
         Phase::Constrained => &[MISSING],
+        // If the old id stays the primary key, this is the last phase.
         Phase::ReadingNew if state.plan.keep_key => &[MISSING, REFERENCES],
         Phase::Swapped => &[MISSING, REFERENCES],
         Phase::Contracted if !state.is_contracting() => &[MISSING, REFERENCES, UNLINKED],
+        // An interrupted last phase is being resumed. References can still be compared as long as
+        // the migrated table (table 0) has its old ids.
         Phase::Contracted if !state.plan.widens() && state.plan.has_old_ids(0) => &[REFERENCES],
         _ => &[],
     }
@@ -195,16 +213,17 @@ pub(crate) fn row_checks(state: &State, from: Phase, to: Phase) -> &'static [&'s
 /// - `MISSING`: every row has its new id.
 /// - `REFERENCES`: in every referring row, the old id and the new id point to the same row.
 /// - `UNLINKED`: no column without a foreign key holds old ids.
-pub(crate) async fn rows(
+pub(crate) async fn run_row_checks(
     session: &mut Session,
     state: &State,
     asked: &[&str],
 ) -> Result<Vec<Check>, Error> {
     let mut checks = Vec::new();
     let asks = |name| asked.contains(&name);
+    // Table copies have no new columns to examine one by one, so whole tables are compared.
     if state.plan.table_copies().is_some() && asks(MISSING) {
-        checks.extend(objects::copies(session, &state.plan).await?);
-        checks.push(objects::unlinked(session, &state.plan).await?);
+        checks.extend(objects::tables_match_copies(session, &state.plan).await?);
+        checks.push(objects::no_unlinked_references(session, &state.plan).await?);
         return Ok(checks);
     }
 
@@ -212,7 +231,8 @@ pub(crate) async fn rows(
         if asks(MISSING) {
             checks.push(rows_have_new_ids(session, state, number).await?);
         }
-        let is_comparable = copies(&state.plan, number) && state.plan.has_old_ids(carrier.table);
+        let is_comparable =
+            copies_existing_ids(&state.plan, number) && state.plan.has_old_ids(carrier.table);
         if asks(REFERENCES) && is_comparable {
             checks.push(ids_agree(session, state, number).await?);
         }
@@ -223,7 +243,7 @@ pub(crate) async fn rows(
         checks.extend(repeated.map(|what| Check::new(DUPLICATES, false, what)));
     }
     if asks(UNLINKED) {
-        checks.push(objects::unlinked(session, &state.plan).await?);
+        checks.push(objects::no_unlinked_references(session, &state.plan).await?);
     }
     // The next phase adds foreign keys on the new ids. A reference to a row that does not exist
     // would violate them, so look for such references first.
@@ -236,7 +256,7 @@ pub(crate) async fn rows(
 /// Checks that the old and the new id in each row of a referring column mean the same row.
 async fn ids_agree(session: &mut Session, state: &State, number: usize) -> Result<Check, Error> {
     let plan = &state.plan;
-    let counts = verify::referring(session, plan, number).await?;
+    let counts = verify::compare_reference(session, plan, number).await?;
     let mismatched = counts.mismatched();
 
     let [one, many, fault] = plan.goal().mismatch;
@@ -283,7 +303,9 @@ pub(crate) async fn backfill_fires_no_trigger(
     plan: &Plan,
 ) -> Result<Check, Error> {
     let mut fired = plan.fired(session).await?;
-    fired.retain(|firing| !plan.stops_at(ON_UPDATE, &firing.trigger));
+    // If the plan has a blocking finding about a trigger, the operator has accepted it at the
+    // start.
+    fired.retain(|firing| !plan.has_blocking_finding(ON_UPDATE, &firing.trigger));
     let added: Vec<_> = fired.into_iter().map(|firing| firing.what).collect();
 
     let fine = "the backfill fires no trigger that was not accepted";
@@ -291,29 +313,29 @@ pub(crate) async fn backfill_fires_no_trigger(
 }
 
 /// Runs the checks that must pass before a rollback. The slow checks that read every table are left
-/// to `rows`.
-pub(crate) async fn back(
+/// to `run_row_checks`.
+pub(crate) async fn checks_for_rollback(
     session: &mut Session,
     state: &State,
     options: &Options,
 ) -> Result<Vec<Check>, Error> {
-    if let Some(check) = adopting(session, &state.plan).await? {
+    if let Some(check) = check_adoption_finished(session, &state.plan).await? {
         return Ok(vec![check]);
     }
 
-    let schema = schema::back(session, state).await?;
-    append_checks(vec![schema], others_back(session, state, options).await, options)
+    let schema = schema::check_for_rollback(session, state).await?;
+    append_checks(vec![schema], other_checks_for_rollback(session, state, options).await, options)
 }
 
-/// The checks of `back`, apart from `schema`.
-async fn others_back(
+/// The checks of `checks_for_rollback`, apart from `schema`.
+async fn other_checks_for_rollback(
     session: &mut Session,
     state: &State,
     options: &Options,
 ) -> Result<Vec<Check>, Error> {
     let mut checks = Vec::new();
     if state.plan.has_phase(Phase::DualWrite) {
-        checks.push(apps::instances(session, state, options).await?);
+        checks.push(apps::instances_follow_phase(session, state, options).await?);
     }
     if state.phase == Phase::Swapped || state.under_way == Some(Phase::Swapped) {
         checks.push(objects::key_dependents(session, &state.plan, Side::New).await?);
@@ -336,8 +358,11 @@ async fn others_back(
 }
 
 /// Returns a failed check if an adoption is unfinished. The steps of a phase would miss its columns.
-async fn adopting(session: &mut Session, plan: &Plan) -> Result<Option<Check>, Error> {
-    if plan.adopting().is_none() {
+async fn check_adoption_finished(
+    session: &mut Session,
+    plan: &Plan,
+) -> Result<Option<Check>, Error> {
+    if plan.unfinished_adoption().is_none() {
         return Ok(None);
     }
     let how = owners::advice_on_role(session, plan).await?.unwrap_or("again".into());
@@ -351,31 +376,36 @@ async fn rows_have_new_ids(
     state: &State,
     number: usize,
 ) -> Result<Check, Error> {
-    let missing = missing(session, &state.plan, number).await?;
+    let missing = count_unfilled(session, &state.plan, number).await?;
 
-    // From `constrained` on, a client may have cleared the new id of a reference, which the backfill
-    // would undo. In a partitioned table, the usual cause is an attached partition instead.
+    // There are three remedies. The first is an adoption. From `constrained` on, a client may have
+    // set the new id of a reference to NULL on purpose, and another backfill would bring the
+    // reference back. In a partitioned table, the usual cause is a newly attached partition
+    // instead.
     let is_partitioned = state.plan.is_partitioned(state.plan.carriers[number].table);
     let may_be_cleared = number > 0 && state.phase >= Phase::Constrained && !is_partitioned;
-    // The usual advice is a rollback to the backfill, which cannot get that far without triggers.
+    // A missing trigger needs an adoption too, because it prevents a rollback to `backfilling`.
     let needs_adoption = missing > 0
-        && (may_be_cleared || !survey::triggers::lacking_now(session, state).await?.is_empty());
+        && (may_be_cleared
+            || !survey::triggers::missing_in_current_phase(session, state).await?.is_empty());
     if needs_adoption {
-        let found = backfill::lacking_rows(&state.plan, number, missing);
+        let found = backfill::describe_unfilled(&state.plan, number, missing);
         return Ok(Check::new(MISSING, false, found + &advice_on_mismatch(&state.plan)));
     }
 
-    let lacks_keys = missing > 0 && !copies(&state.plan, number);
-    if lacks_keys && survey::has_filled_key(session, &state.plan).await? {
+    // If only some rows of the migrated table lack their id, the operator has a choice.
+    let lacks_keys = missing > 0 && backfill::generates_ids(&state.plan, number);
+    if lacks_keys && survey::has_backfilled_ids(session, &state.plan).await? {
         let found = format!(
             "{lacking}: such rows bypassed the triggers; give them ids of the present time with {adopt}, or {fill_again}",
-            lacking = backfill::lacking_rows(&state.plan, number, missing),
+            lacking = backfill::describe_unfilled(&state.plan, number, missing),
             adopt = schema::adopt_command(&state.plan),
             fill_again = backfill::FILL_AGAIN
         );
         return Ok(Check::new(MISSING, false, found));
     }
 
+    // In all other cases, the backfill must run again.
     let advice = "roll back to backfilling, and advance: the backfill then fills these rows too";
     Ok(missing_ids_check(&state.plan, number, missing, advice))
 }
@@ -425,14 +455,14 @@ async fn old_writers(
     let were = plural::form(count, "was", "were");
     let mut found =
         format!("{rows} without a new id {were} written in the last {:?}", options.quiet);
-    let mut open = count == 0;
+    let mut has_passed = count == 0;
 
     // The second trace: the tick of the id counter. A value below 1 records no write.
     let mut left_millis = 0;
     let last = session.number(&sql.trigger_tick(plan, &lanes), &[]).await?;
     let last = u64::try_from(last).unwrap_or(0);
     if last > 0 && last >= tick {
-        open = false;
+        has_passed = false;
         let at = lanes.timebase().time_of(last);
         left_millis = millis::of_instant(at) - millis::of_instant(since);
         found += &format!(", and a client last wrote with only old ids at {at}");
@@ -441,15 +471,15 @@ async fn old_writers(
     // A lack of traces proves nothing until the triggers have watched for the whole period.
     let watched = watched_millis(session, plan).await?;
     if watched < quiet {
-        open = false;
+        has_passed = false;
         found += &format!(", but references were watched for only {watched} ms");
     }
 
-    if !open {
+    if !has_passed {
         let opens = apps::opens_in(left_millis.max(quiet - watched));
         found += &format!("; if no more writes have only old ids, {opens}");
     }
-    Ok(Check::new(OLD_WRITERS, open, found))
+    Ok(Check::new(OLD_WRITERS, has_passed, found))
 }
 
 /// Checks that no client relies on a default that the key loses in the last phase. Returns `None` if

@@ -15,26 +15,28 @@ const RECREATE_ADVICE: &str = "create it again as it was, or give it its name ba
     longer needed, an empty one is enough until the migration ends";
 
 /// Lists what is missing on the way to the phase `to`, and returns the advice for it.
-pub(super) fn gone(
+pub(super) fn dropped_objects(
     state: &State,
     catalog: &Catalog,
     to: Option<Phase>,
 ) -> Option<(Vec<String>, String)> {
     let plan = &state.plan;
-    // The last phase exchanges the tables with their copies.
+    // The last phase is itself replacing the tables with their copies, so they cannot be compared.
     if plan.table_copies().is_some() && state.is_contracting() {
         return None;
     }
 
-    let mut gone = schema::gone(plan, catalog, &columns(state, to));
+    let mut gone = schema::gone(plan, catalog, &needed_columns(state, to));
     if gone.is_empty() && state.has_new_ids() && !plan.widens() {
+        // An adoption can restore the new column of a reference, but not the new ids of the key.
         let key = schema::gone(plan, catalog, &[(0, plan.key().new.clone())]);
         if !key.is_empty() {
             return Some((key, state.advice_on_lost_key()));
         }
     }
 
-    // Only an adoption can take a foreign key out of the plan. The rollback of a widening needs none.
+    // If the app has dropped a planned foreign key, an adoption removes it from the plan. Where no
+    // adoption is possible, the operator must recreate it, except to roll back a widening.
     let cannot_adopt = plan.method().adopting().is_none() || state.is_contracting();
     let undoes_widening = plan.widens() && to.is_some_and(|to| to <= state.phase);
     if gone.is_empty() && cannot_adopt && !undoes_widening {
@@ -61,14 +63,15 @@ pub(super) fn advice_on_renames(plan: &Plan) -> String {
 }
 
 /// The columns that the steps name, each with its table.
-fn columns(state: &State, to: Option<Phase>) -> Vec<(usize, String)> {
+fn needed_columns(state: &State, to: Option<Phase>) -> Vec<(usize, String)> {
     let plan = &state.plan;
     let mut columns = Vec::new();
     if state.is_contracting() {
         return columns;
     }
 
-    // An adoption restores new columns, but not between two phases.
+    // A missing new column is normally left to an adoption. But none can run during an unfinished
+    // phase change, so the operator must bring the column back then.
     let needs_new =
         state.has_new_ids() && plan.table_copies().is_none() && state.under_way.is_some();
     for carrier in &plan.carriers {
@@ -86,11 +89,13 @@ fn columns(state: &State, to: Option<Phase>) -> Vec<(usize, String)> {
         _ => true,
     };
     let needs_time = match to {
-        // Triggers that have followed a rename can stay to the end, once no phase names the time.
+        // The steps name the time column up to the phase `last_use`. Later, only the triggers need
+        // it. If the engine ties triggers to their columns, they follow a rename by themselves.
         Some(to) if to > state.phase => {
             let last_use = if plan.keep_key { Phase::Verified } else { Phase::Swapped };
             to <= last_use || !facts.triggers_need_columns
         }
+        // A rollback or an adoption needs both kinds of column whenever it replaces the triggers.
         _ => needs_type,
     };
 

@@ -1,7 +1,7 @@
 //! The checks for objects and columns of the app that a phase would break.
 //!
-//! `plan.stops_at` tells whether the plan has already reported an object, which the operator has
-//! then accepted. The *swap* is the step that moves the keys to the new ids. A *widening* is a
+//! If the plan has a blocking finding about an object, the operator has accepted it at the
+//! start. The *swap* is the step that moves the keys to the new ids. A *widening* is a
 //! migration that keeps the ids, and only makes their columns 64 bits wide.
 
 use crate::check::{COLUMNS, Check, DEPENDENTS, LOST, MISSING, READERS, UNLINKED};
@@ -19,25 +19,27 @@ pub(super) async fn dependents(session: &mut Session, plan: &Plan) -> Result<Vec
     let mut checks = Vec::new();
     let found = plan.method().dependents(session, plan).await?;
 
-    for (name, none, advice) in [
+    for (name, all_clear, advice) in [
         (DEPENDENTS, "no object has to be dropped", "change or drop it"),
         (LOST, &accepted_losses(plan), "recreate it on the new ids by hand, or accept the loss"),
         (READERS, plan.goal().no_readers, plan.goal().reader_advice),
     ] {
-        let objects =
-            found.iter().filter(|(kind, what)| kind == name && !plan.stops_at(name, what));
+        let objects = found
+            .iter()
+            .filter(|(kind, what)| kind == name && !plan.has_blocking_finding(name, what));
         let names: Vec<_> = objects.map(|(_, what)| what.clone()).collect();
         let fault = |names| format!("old ids are used by {names}: {advice}");
-        checks.push(Check::of_list(name, &names, none, fault));
+        checks.push(Check::of_list(name, &names, all_clear, fault));
     }
 
     // These objects come with their own advice, so each gets a check of its own.
     let safeguards = found.iter().filter(|(kind, _)| kind == SAFEGUARD);
     checks.extend(safeguards.map(|(_, what)| Check::new(DEPENDENTS, false, what)));
-    let outdated =
-        found.iter().filter(|(kind, what)| kind == OUTDATED && !plan.stops_at(LOST, what));
+    let outdated = found
+        .iter()
+        .filter(|(kind, what)| kind == OUTDATED && !plan.has_blocking_finding(LOST, what));
     checks.extend(outdated.map(|(_, what)| Check::new(LOST, false, what)));
-    checks.extend(outside(session, plan).await?);
+    checks.extend(unmovable_foreign_keys(session, plan).await?);
     Ok(checks)
 }
 
@@ -54,7 +56,7 @@ fn accepted_losses(plan: &Plan) -> String {
     }
 }
 
-/// Checks that none of the app's objects depends on a primary key that is about to be replaced. For
+/// Checks that all_clear of the app's objects depends on a primary key that is about to be replaced. For
 /// example, `SELECT id, name … GROUP BY id` in a view is valid only while `id` is the primary key.
 ///
 /// The swap replaces the keys on the old `side`, and its rollback those on the new one.
@@ -70,7 +72,7 @@ pub(super) async fn key_dependents(
 }
 
 /// Returns a failed check if a trigger of the app is not ready for writes that have only new ids.
-pub(super) fn triggers(plan: &Plan) -> Option<Check> {
+pub(super) fn unready_app_triggers(plan: &Plan) -> Option<Check> {
     let found = dialect(plan.engine).unready_triggers(plan);
     if found.is_empty() || plan.keep_key {
         return None;
@@ -98,14 +100,20 @@ pub(super) async fn new_dependents(
 
 /// Returns a failed check for each foreign key that the migration cannot move. The server would
 /// refuse to drop the index or the column that such a foreign key needs.
-pub(super) async fn outside(session: &mut Session, plan: &Plan) -> Result<Vec<Check>, Error> {
+pub(super) async fn unmovable_foreign_keys(
+    session: &mut Session,
+    plan: &Plan,
+) -> Result<Vec<Check>, Error> {
     let catalog = dialect(plan.engine).catalog(session).await?;
     let found = schema::outside(plan, &catalog).into_iter();
     Ok(found.map(|what| Check::new(DEPENDENTS, false, what)).collect())
 }
 
 /// Checks that no stored program fails once the new columns exist.
-pub(super) async fn column_counts(session: &mut Session, plan: &Plan) -> Result<Check, Error> {
+pub(super) async fn programs_survive_new_columns(
+    session: &mut Session,
+    plan: &Plan,
+) -> Result<Check, Error> {
     let found = engine::column_counts(session, plan).await?;
     let fine = "no trigger or routine relies on the number of columns";
     Ok(Check::of_list(COLUMNS, &found, fine, |_| found.join("; ")))
@@ -113,13 +121,16 @@ pub(super) async fn column_counts(session: &mut Session, plan: &Plan) -> Result<
 
 /// Checks that no column without a foreign key holds old ids, except for those that the operator
 /// accepted with the plan.
-pub(super) async fn unlinked(session: &mut Session, plan: &Plan) -> Result<Check, Error> {
+pub(super) async fn no_unlinked_references(
+    session: &mut Session,
+    plan: &Plan,
+) -> Result<Check, Error> {
     let catalog = dialect(plan.engine).catalog(session).await?;
     let mut closing = Vec::new();
     let mut others = Vec::new();
     for suspect in survey::suspects(session, &catalog, plan).await? {
         let description = format!("{} {}", suspect.name, suspect.why);
-        let closes_gate = suspect.is_likely && !plan.stops_at(UNLINKED, &suspect.name);
+        let closes_gate = suspect.is_likely && !plan.has_blocking_finding(UNLINKED, &suspect.name);
         if closes_gate {
             closing.push(description);
         } else {
@@ -141,7 +152,10 @@ pub(super) async fn unlinked(session: &mut Session, plan: &Plan) -> Result<Check
 }
 
 /// Checks that each table has the same rows as its copy, if a widening copies whole tables.
-pub(super) async fn copies(session: &mut Session, plan: &Plan) -> Result<Vec<Check>, Error> {
+pub(super) async fn tables_match_copies(
+    session: &mut Session,
+    plan: &Plan,
+) -> Result<Vec<Check>, Error> {
     let Some(copies) = plan.table_copies() else { return Ok(Vec::new()) };
     let mut checks = Vec::new();
     for (number, table) in plan.tables.iter().enumerate() {
@@ -156,11 +170,16 @@ pub(super) async fn copies(session: &mut Session, plan: &Plan) -> Result<Vec<Che
 }
 
 /// Checks that no stored program names a new column, which is about to be renamed.
-pub(crate) async fn new_names(session: &mut Session, plan: &Plan) -> Result<Check, Error> {
+pub(crate) async fn no_program_uses_new_names(
+    session: &mut Session,
+    plan: &Plan,
+) -> Result<Check, Error> {
     let sql = dialect(plan.engine);
-    // Look for the new columns as the last gate looks for the old ones.
+    // `dependents` finds what uses a plan's old columns. The mirrored plan has old and new names
+    // exchanged, so the same search finds what uses the new columns.
     let renamed = plan.mirrored();
     let found = match sql.facts().renames_in_programs {
+        // This engine updates stored programs itself when a column is renamed.
         true => Vec::new(),
         false => plan.method().dependents(session, &renamed).await?,
     };

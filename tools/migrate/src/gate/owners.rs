@@ -11,7 +11,7 @@ use crate::session::Session;
 ///
 /// This never fails, because the migration itself needs none of these privileges, and its callers
 /// have already changed the database. If the privileges cannot be read, there is no warning either.
-pub(crate) async fn let_owner_dump(session: &mut Session, plan: &Plan) -> Option<Check> {
+pub(crate) async fn grant_dump_privileges(session: &mut Session, plan: &Plan) -> Option<Check> {
     let query = session.sql().grants_for_dump(plan)?;
     let lacking = session.rows_as::<DumpGrant>(&query, &[]).await.ok()?;
     if lacking.is_empty() {

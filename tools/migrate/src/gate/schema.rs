@@ -19,8 +19,8 @@ const MATCHES: &str = "the schema matches the plan";
 /// Checks, before the first step, that the schema is exactly the one for which the plan was made.
 pub(crate) async fn as_planned(session: &mut Session, plan: &Plan) -> Result<Check, Error> {
     let catalog = session.sql().catalog(session).await?;
-    let others = sharing::others(session, &plan.name).await?;
-    let catalog = sharing::as_defined(&catalog, plan, &others);
+    let others = sharing::other_migrations(session, &plan.name).await?;
+    let catalog = sharing::catalog_as_app_defined_it(&catalog, plan, &others);
     let others = others.iter().map(|other| &other.plan);
     let changes = schema::changes(plan, &catalog, others, |sql| session.sql().normalized(sql));
 
@@ -31,13 +31,13 @@ pub(crate) async fn as_planned(session: &mut Session, plan: &Plan) -> Result<Che
 
 /// Checks the schema before a migration that has its new columns enters the phase `to`. Returns the
 /// differences too, unless something is missing that later steps need.
-pub(crate) async fn before(
+pub(crate) async fn check_for_advance(
     session: &mut Session,
     state: &State,
     to: Phase,
 ) -> Result<(Check, Vec<Difference>), Error> {
     let catalog = session.sql().catalog(session).await?;
-    if let Some(check) = missing(state, &catalog, Some(to)) {
+    if let Some(check) = check_dropped_objects(state, &catalog, Some(to)) {
         return Ok((check, Vec::new()));
     }
 
@@ -47,14 +47,19 @@ pub(crate) async fn before(
 
 /// Checks the schema before a rollback. A difference only warns, unless the rollback would fail halfway
 /// or bring back what the app has replaced. In an unfinished phase, every difference only warns.
-pub(super) async fn back(session: &mut Session, state: &State) -> Result<Check, Error> {
+pub(super) async fn check_for_rollback(
+    session: &mut Session,
+    state: &State,
+) -> Result<Check, Error> {
     let catalog = session.sql().catalog(session).await?;
     let to = state.way_back().map_or(state.phase, |(_, to)| to);
-    if let Some(check) = missing(state, &catalog, Some(to)) {
+    if let Some(check) = check_dropped_objects(state, &catalog, Some(to)) {
         return Ok(check);
     }
 
-    // The rollback of a table's copy drops no original, and an unfinished phase may lack columns.
+    // There is nothing to compare in two cases. If the migration fills copies of whole tables, a
+    // rollback leaves the app's tables alone. If adding or removing the new columns was
+    // interrupted, missing columns are not the app's doing.
     if state.plan.table_copies().is_some() || !state.has_new_ids() {
         return Ok(Check::new(SCHEMA, true, "no change of the schema hinders the rollback"));
     }
@@ -64,14 +69,14 @@ pub(super) async fn back(session: &mut Session, state: &State) -> Result<Check, 
     if state.under_way.is_none() {
         let blocking = differences
             .iter()
-            .filter(|difference| difference.blocks_leaving.contains(&state.phase));
+            .filter(|difference| difference.blocks_rollback_from.contains(&state.phase));
         let found = with_advice(state, blocking).or_else(|| leftovers::advice(state, &catalog));
         if let Some(found) = found {
             return Ok(Check::new(SCHEMA, false, found));
         }
     }
 
-    let changes = Vec::from_iter(differences.iter().map(text));
+    let changes = Vec::from_iter(differences.iter().map(describe));
     let advice = "check that the old columns have this change after the rollback";
     let found =
         if changes.is_empty() { MATCHES.into() } else { advised(&changes.join(", "), advice) };
@@ -93,8 +98,12 @@ pub(crate) fn advice_before(
     to: Phase,
     differences: &[Difference],
 ) -> Option<String> {
-    let is_open = !differences.iter().any(|difference| blocks(difference, to));
-    with_advice(state, differences.iter().filter(|difference| is_open || blocks(difference, to)))
+    let blocking = Vec::from_iter(differences.iter().filter(|difference| blocks(difference, to)));
+    if blocking.is_empty() {
+        with_advice(state, differences.iter())
+    } else {
+        with_advice(state, blocking.into_iter())
+    }
 }
 
 fn blocks(difference: &Difference, to: Phase) -> bool {
@@ -118,11 +127,12 @@ fn with_advice<'a>(
         if let Some(advice) = advice(state, difference) {
             let group = by_advice.entry(advice).or_default();
             group.needs_adoption |= matches!(difference.remedy, Remedy::Adopt | Remedy::Restore);
-            group.changes.push(text(difference));
+            group.changes.push(describe(difference));
         }
     }
 
-    // An adoption waits for the other advice to be followed, so it comes last.
+    // An adoption refuses to run until the other changes are dealt with, so its advice comes last
+    // (`false` sorts before `true`).
     let mut all = Vec::from_iter(by_advice);
     all.sort_by_key(|(_, group)| group.needs_adoption);
     let each = all.iter().map(|(advice, group)| advised(&group.changes.join(", "), advice));
@@ -153,7 +163,7 @@ fn advice(state: &State, difference: &Difference) -> Option<String> {
     let adopt = adopt_command(plan);
     let first = if state.under_way.is_some() { "roll back the unfinished phase and " } else { "" };
 
-    let blocks_rollback = difference.blocks_leaving.iter().any(|phase| *phase <= state.phase);
+    let blocks_rollback = difference.blocks_rollback_from.iter().any(|phase| *phase <= state.phase);
     let only_changes_index = matches!(difference.edit, Some(Edit::Index { .. }))
         && difference.drops.is_none()
         && difference.addition.is_none();
@@ -180,6 +190,8 @@ fn advice(state: &State, difference: &Difference) -> Option<String> {
             the new column after the last phase"
                 .into()
         }
+        // From here on, no adoption can help. Offer a rollback only if the change does not block
+        // it.
         _ if blocks_rollback => "undo it until the migration has ended".into(),
         Remedy::Adopt if only_changes_index => Difference::REBUILD_TWINS.into(),
         _ => {
@@ -190,12 +202,16 @@ fn advice(state: &State, difference: &Difference) -> Option<String> {
 
 /// Returns a failed check if something has been dropped that the way to the phase `to` needs. An
 /// adoption has no such phase.
-pub(crate) fn missing(state: &State, catalog: &Catalog, to: Option<Phase>) -> Option<Check> {
-    let (gone, advice) = needed::gone(state, catalog, to)?;
+pub(crate) fn check_dropped_objects(
+    state: &State,
+    catalog: &Catalog,
+    to: Option<Phase>,
+) -> Option<Check> {
+    let (gone, advice) = needed::dropped_objects(state, catalog, to)?;
     Some(Check::new(SCHEMA, false, advised(&gone.join(", "), &advice)))
 }
 
-fn text(difference: &Difference) -> String {
+fn describe(difference: &Difference) -> String {
     format!("{} {}", difference.subject, difference.change)
 }
 

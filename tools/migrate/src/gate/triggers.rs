@@ -15,7 +15,7 @@ use crate::store::State;
 use crate::{Error, survey};
 
 /// Returns a check that cannot be accepted, if accepting `schema` would hide a missing trigger.
-pub(super) async fn before_the_end(
+pub(super) async fn none_missing_before_last_phase(
     session: &mut Session,
     state: &State,
     options: &Options,
@@ -24,7 +24,7 @@ pub(super) async fn before_the_end(
         return Ok(None);
     }
 
-    let lacking = survey::triggers::lacking_now(session, state).await?;
+    let lacking = survey::triggers::missing_in_current_phase(session, state).await?;
     if lacking.is_empty() {
         return Ok(None);
     }

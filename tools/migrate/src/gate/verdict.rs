@@ -17,8 +17,8 @@ struct Failure<'a> {
 
 /// If the gate is closed only by checks that can pass without the operator's help, returns a
 /// description of what they are waiting for. Otherwise returns `None`.
-pub(crate) fn waits_for(checks: &[Check], options: &Options) -> Option<String> {
-    let closed: Vec<_> = checks.iter().filter(|check| is_closed(check, options)).collect();
+pub(crate) fn reason_to_wait(checks: &[Check], options: &Options) -> Option<String> {
+    let closed: Vec<_> = checks.iter().filter(|check| blocks_gate(check, options)).collect();
     let by_itself =
         closed.iter().all(|check| [INSTANCES, FENCE, OLD_WRITERS].contains(&check.name));
     if closed.is_empty() || !by_itself {
@@ -47,7 +47,7 @@ pub(crate) fn check_accepted_names(options: &Options) -> Result<(), Error> {
 
 /// Returns an error if there is a blocking finding (`Risk::Stop`) that the operator has not
 /// accepted, or that cannot be accepted.
-pub(crate) fn accepted(
+pub(crate) fn enforce_findings(
     into: &'static str,
     findings: &[Finding],
     options: &Options,
@@ -58,38 +58,42 @@ pub(crate) fn accepted(
         .filter(|finding| finding.is_firm() || !options.accepted.contains(&finding.name));
     let failures: Vec<_> =
         blocking.map(|finding| Failure { name: &finding.name, found: &finding.what }).collect();
-    refuse(into, &failures, &how_to_accept(&failures))
+    refuse_if_any(into, &failures, &how_to_accept(&failures))
 }
 
 /// Whether a check has failed and was not accepted.
-pub(crate) fn is_closed(check: &Check, options: &Options) -> bool {
+pub(crate) fn blocks_gate(check: &Check, options: &Options) -> bool {
     let accepted = options.accepted.iter().any(|name| name == check.name);
     !check.open && (FIRM.contains(&check.name) || !accepted)
 }
 
 /// Returns an error if a check has failed and was not accepted. The error says how to accept it.
-pub(crate) fn pass(into: &'static str, checks: &[Check], options: &Options) -> Result<(), Error> {
-    let closed = closed(checks, options);
-    refuse(into, &closed, &how_to_accept(&closed))
-}
-
-/// Like `pass`, but the error does not suggest `--accept`. This is for callers whose command has no
-/// flag to accept the checks.
-pub(crate) fn require(
+pub(crate) fn enforce(
     into: &'static str,
     checks: &[Check],
     options: &Options,
 ) -> Result<(), Error> {
-    refuse(into, &closed(checks, options), "")
+    let closed = blocking_failures(checks, options);
+    refuse_if_any(into, &closed, &how_to_accept(&closed))
+}
+
+/// Like `enforce`, but the error does not suggest `--accept`. This is for callers whose command has no
+/// flag to accept the checks.
+pub(crate) fn enforce_without_accept_hint(
+    into: &'static str,
+    checks: &[Check],
+    options: &Options,
+) -> Result<(), Error> {
+    refuse_if_any(into, &blocking_failures(checks, options), "")
 }
 
 /// Returns the result text and the name of each check that failed and was not accepted.
-fn closed<'a>(checks: &'a [Check], options: &Options) -> Vec<Failure<'a>> {
-    let closed = checks.iter().filter(|check| is_closed(check, options));
+fn blocking_failures<'a>(checks: &'a [Check], options: &Options) -> Vec<Failure<'a>> {
+    let closed = checks.iter().filter(|check| blocks_gate(check, options));
     closed.map(|check| Failure { name: check.name, found: &check.found }).collect()
 }
 
-fn refuse(into: &'static str, closed: &[Failure<'_>], advice: &str) -> Result<(), Error> {
+fn refuse_if_any(into: &'static str, closed: &[Failure<'_>], advice: &str) -> Result<(), Error> {
     let reasons: Vec<_> =
         closed.iter().map(|Failure { name, found }| format!("{found} ({name})")).collect();
     match reasons.is_empty() {

@@ -10,8 +10,8 @@
 //! late ones run once the new twins exist. An `Extent` holds the lengths of the plan's lists before
 //! the adoption, and the *backlog* is what has to catch up with the rest.
 
-use super::Migration;
-use super::restoration::note_unwatched_key;
+use super::restoration::flag_unplanned_rows;
+use super::{Differences, Migration};
 use crate::engine::Step;
 use crate::engine::adopting::Adopting;
 use crate::schema::{Catalog, Extent, Finding, Index, Plan, Property, Repair, Repairs};
@@ -54,7 +54,7 @@ impl Migration {
     /// - The app has made a change that no adoption can follow.
     /// - Another operator is at work, or the database refuses.
     pub async fn adopt(&mut self, links: &Links) -> Result<(Vec<String>, Vec<Finding>), Error> {
-        self.hold().await?;
+        self.lock_and_reload().await?;
         self.state.plan.check_json()?;
         let adopted = self.adopt_all(links).await;
 
@@ -71,7 +71,7 @@ impl Migration {
     }
 
     async fn adopt_all(&mut self, links: &Links) -> Result<(Vec<String>, Vec<Finding>), Error> {
-        let Some(adopting) = self.adopting()? else {
+        let Some(adopting) = self.adoption_steps()? else {
             return Ok((self.restore(links).await?, Vec::new()));
         };
 
@@ -81,8 +81,9 @@ impl Migration {
             let links = if round == 0 { Some(links) } else { None };
             let Some((mut plan, changes)) = self.revised_plan(links).await? else { break };
 
+            // A revision appends its findings to those that the operator has seen already.
             let found = &plan.findings[self.state.plan.findings.len()..];
-            gate::accepted("adopted", found, &self.options)?;
+            gate::enforce_findings("adopted", found, &self.options)?;
             findings.extend_from_slice(found);
             self.check_locks(&mut plan).await?;
 
@@ -99,11 +100,17 @@ impl Migration {
     /// Fails if the revised `plan` needs a table lock that the operator has not accepted.
     async fn check_locks(&mut self, plan: &mut Plan) -> Result<(), Error> {
         for (phase, tables) in altered_tables(plan) {
+            // The adoption only repeats the steps of phases that the migration has already entered.
             if phase <= self.state.phase {
-                let locks =
-                    gate::locks::checks(&mut self.session, plan, &tables, phase, &self.options)
-                        .await?;
-                gate::pass("adopted", &locks, &self.options)?;
+                let locks = gate::locks::check_and_record(
+                    &mut self.session,
+                    plan,
+                    &tables,
+                    phase,
+                    &self.options,
+                )
+                .await?;
+                gate::enforce("adopted", &locks, &self.options)?;
             }
         }
         Ok(())
@@ -119,46 +126,56 @@ impl Migration {
         for difference in &mut left {
             difference.remedy = Remedy::Undo;
         }
+        // Judge by the last phase, so that a difference counts whichever phase it blocks.
         let check = gate::schema::verdict(&self.state, Phase::Contracted, &left);
-        gate::require("adopted", &[check], &self.options)
+        gate::enforce_without_accept_hint("adopted", &[check], &self.options)
     }
 
-    /// Returns the differences that have one of these remedies, and the others.
-    pub(super) async fn differences_with(
+    /// Compares the schema with the plan. A difference is fixable if it has one of these remedies.
+    /// Fails if the app has dropped something that the migration cannot do without.
+    pub(super) async fn classify_differences(
         &mut self,
         catalog: &Catalog,
         remedies: &[Remedy],
-    ) -> Result<(Vec<Difference>, Vec<Difference>), Error> {
-        let missing = Vec::from_iter(gate::schema::missing(&self.state, catalog, None));
-        gate::require("adopted", &missing, &self.options)?;
+    ) -> Result<Differences, Error> {
+        let missing =
+            Vec::from_iter(gate::schema::check_dropped_objects(&self.state, catalog, None));
+        gate::enforce_without_accept_hint("adopted", &missing, &self.options)?;
         let all = survey::differences(&mut self.session, &self.state, catalog).await?;
-        Ok(all.into_iter().partition(|difference| remedies.contains(&difference.remedy)))
+        let (fixable, unfixable) =
+            all.into_iter().partition(|difference| remedies.contains(&difference.remedy));
+        Ok(Differences { fixable, unfixable })
     }
 
-    /// Returns the plan with an adoption of all differences, and the names of the changes that add
-    /// nothing to it. Returns `None` if there is nothing to do. Only the first round has `links`.
+    /// Returns the plan as revised for the app's changes, and the names of the changed and restored
+    /// objects. `adopt_plan` names the added ones. Returns `None` if there is nothing to do. Only
+    /// the first round has `links`.
     async fn revised_plan(
         &mut self,
         links: Option<&Links>,
     ) -> Result<Option<(Plan, Vec<String>)>, Error> {
         let catalog = self.session.sql().catalog(&mut self.session).await?;
         let mut followed = Vec::new();
-        // An interrupted adoption has left one side outdated, which is no change of the app.
-        if self.state.plan.adopting().is_none() {
+        // An interrupted adoption has stored its plan, but has not finished changing the database. A
+        // comparison would mistake the unfinished work for changes by the app, so skip it.
+        let is_resuming = self.state.plan.unfinished_adoption().is_some();
+        if !is_resuming {
             let remedies = [Remedy::Automatic, Remedy::Adopt, Remedy::Restore];
-            let others;
-            (followed, others) = self.differences_with(&catalog, &remedies).await?;
-            if followed.is_empty() && links.is_none() {
+            let Differences { fixable, unfixable } =
+                self.classify_differences(&catalog, &remedies).await?;
+            if fixable.is_empty() && links.is_none() {
                 return Ok(None);
             }
-            let check = gate::schema::verdict(&self.state, self.state.phase, &others);
-            gate::require("adopted", &[check], &self.options)?;
+            let check = gate::schema::verdict(&self.state, self.state.phase, &unfixable);
+            gate::enforce_without_accept_hint("adopted", &[check], &self.options)?;
+            followed = fixable;
         }
 
         let links = &links.cloned().unwrap_or_default();
         let plan =
-            survey::revised(&mut self.session, &self.state, &catalog, &followed, links).await?;
-        if plan.adopting().is_none() {
+            survey::revise_plan(&mut self.session, &self.state, &catalog, &followed, links).await?;
+        let has_work = plan.unfinished_adoption().is_some();
+        if !has_work {
             return Ok(None);
         }
 
@@ -174,27 +191,28 @@ impl Migration {
         plan: Plan,
         mut names: Vec<String>,
     ) -> Result<Vec<String>, Error> {
-        let before = plan.adopting().unwrap_or(plan.extent());
+        let before = plan.unfinished_adoption().unwrap_or(plan.extent());
         names.extend(names_since(&plan, before));
         self.store_under_way(None, &plan, "adopting").await?;
 
         self.free_names().await?;
-        sharing::refresh(&mut self.session, &mut self.state.plan).await?;
+        sharing::refresh_shared_indexes(&mut self.session, &mut self.state.plan).await?;
         self.catch_up(adopting, before).await?;
 
         let mut plan = self.state.plan.clone();
-        note_unwatched_key(&mut plan, self.state.phase, &self.state.plan.repairs());
+        flag_unplanned_rows(&mut plan, self.state.phase, &self.state.plan.repairs());
         plan.set(Property::Adopting, false);
         plan.set(Property::Repairs, false);
-        self.options.pass("before the state")?;
+        self.options.crash_point("before the state")?;
         // The audit trail has room for 200 characters of an event.
         let event: String = format!("adopted {}", names.join(", ")).chars().take(200).collect();
         self.store_under_way(None, &plan, &event).await?;
         Ok(names)
     }
 
-    /// Makes the early repairs, and records that. Run again later, they would hit the successors of
-    /// the objects that they remove.
+    /// Makes the early repairs, which drop or rename outdated objects, and removes them from the
+    /// stored plan. New objects then take the freed names. If a resumed adoption repeated these
+    /// repairs, it would drop the new objects.
     async fn free_names(&mut self) -> Result<(), Error> {
         let mut plan = self.state.plan.clone();
         let repairs = plan.repairs();
@@ -210,7 +228,7 @@ impl Migration {
 
     /// Returns the engine's steps for an adoption, or `None` if it can only restore. Fails if the
     /// phase allows no adoption.
-    fn adopting(&self) -> Result<Option<&'static dyn Adopting>, Error> {
+    fn adoption_steps(&self) -> Result<Option<&'static dyn Adopting>, Error> {
         let State { plan, phase, under_way, .. } = &self.state;
         let name = plan.name.clone();
         let why = match (*under_way, *phase) {
@@ -235,7 +253,12 @@ impl Migration {
 
         // Add the columns and triggers. The chunks of a restored reference must be filled again.
         for number in repairs.restored.iter().filter(|number| **number > 0) {
-            store::forget_pass(&mut self.session, &plan.name, backfill::pass_of(*number)).await?;
+            store::delete_chunks_of_pass(
+                &mut self.session,
+                &plan.name,
+                backfill::stored_pass_number(*number),
+            )
+            .await?;
         }
         if has_columns || has_references || repairs.replaces_triggers {
             let steps = adopting.expand(plan, &lanes, &backlog, phase)?;
@@ -243,12 +266,12 @@ impl Migration {
         }
 
         // Give the rows their new ids.
-        let steps = self.steps_for_keys(&repairs).await?;
+        let steps = self.steps_to_fill_missing_keys(&repairs).await?;
         runner::carry_out(&mut self.session, &steps, &self.options).await?;
         if has_columns && phase >= Phase::Backfilled {
             let session = &mut self.session;
             let checks = backfill::fill(session, &self.address, &self.state, &self.options).await?;
-            gate::require("adopted", &checks, &self.options)?;
+            gate::enforce_without_accept_hint("adopted", &checks, &self.options)?;
         }
         if !repairs.unwatched.is_empty() {
             self.repair_rows().await?;
@@ -270,7 +293,7 @@ impl Migration {
         repairs: &Repairs,
         lanes: &Lanes,
     ) -> Result<(), Error> {
-        let _lock = self.hold_shared_indexes().await?;
+        let _lock = self.lock_shared_indexes().await?;
         let catalog = self.session.sql().catalog(&mut self.session).await?;
         let plan = &self.state.plan;
 
@@ -284,7 +307,8 @@ impl Migration {
         let needs_constraints = !backlog.carriers.is_empty()
             || !backlog.references.is_empty()
             || backlog.indexes.iter().any(|index| index.primary);
-        // The primary key of a restored column may have stayed on the new ids.
+        // After the swap, the primary key of a restored column may still be on the new ids, and
+        // must not be moved again. So keep only the indexes that are on old ids now.
         backlog.indexes.retain(|Index { table, name, .. }| {
             let table = &plan.tables[*table];
             catalog
@@ -300,19 +324,23 @@ impl Migration {
 
     /// If other migrations share an index, keeps them from changing it until the result is dropped.
     /// The plan then describes the index as it is.
-    pub(super) async fn hold_shared_indexes(&mut self) -> Result<Option<Session>, Error> {
+    pub(super) async fn lock_shared_indexes(&mut self) -> Result<Option<Session>, Error> {
         let plan = &mut self.state.plan;
-        if sharing::others(&mut self.session, &plan.name).await?.is_empty()
-            || sharing::refresh(&mut self.session, plan).await?.is_empty()
-        {
+        if sharing::other_migrations(&mut self.session, &plan.name).await?.is_empty() {
+            return Ok(None);
+        }
+        let sharing_migrations = sharing::refresh_shared_indexes(&mut self.session, plan).await?;
+        if sharing_migrations.is_empty() {
             return Ok(None);
         }
 
         let mut lock = Session::connect_for_long(&self.address).await?;
-        if let Some(holder) = lock.hold(SHARING).await? {
+        if let Some(holder) = lock.lock_or_get_holder(SHARING).await? {
             return Err(Error::Busy { name: self.state.plan.name.clone(), holder });
         }
-        sharing::refresh(&mut self.session, &mut self.state.plan).await?;
+
+        // The other migration may have changed the index while we waited for the lock.
+        sharing::refresh_shared_indexes(&mut self.session, &mut self.state.plan).await?;
         Ok(Some(lock))
     }
 
@@ -321,7 +349,9 @@ impl Migration {
     pub(super) async fn steps_for_missing_twins(&mut self) -> Result<Vec<Step>, Error> {
         let State { plan, phase, .. } = &self.state;
         let has_twins = *phase >= Phase::Constrained && !self.state.is_contracting();
-        let is_needed = plan.keeps_index_names() || *phase == Phase::ReadingNew;
+        let may_share_indexes = plan.keeps_index_names();
+        let moves_primary_key_next = *phase == Phase::ReadingNew;
+        let is_needed = may_share_indexes || moves_primary_key_next;
         if !has_twins || !is_needed {
             return Ok(Vec::new());
         }
@@ -331,7 +361,7 @@ impl Migration {
 
         let catalog = self.session.sql().catalog(&mut self.session).await?;
         let mut missing = plan.missing_indexes(&catalog);
-        missing.retain(|index| index.primary || plan.keeps_index_names());
+        missing.retain(|index| index.primary || may_share_indexes);
         Ok(missing.iter().flat_map(|index| adopting.add_index(plan, index)).collect())
     }
 }
@@ -340,7 +370,8 @@ impl Migration {
 /// Each list comes with the phase that has such steps.
 fn altered_tables(plan: &Plan) -> [(Phase, Vec<usize>); 2] {
     let repairs = plan.repairs();
-    let backlog = plan.backlog(plan.adopting().unwrap_or(plan.extent()), &repairs.restored);
+    let backlog =
+        plan.backlog(plan.unfinished_adoption().unwrap_or(plan.extent()), &repairs.restored);
     let mut tables = backlog.tables();
     tables.extend(backlog.indexes.iter().filter(|index| index.primary).map(|index| index.table));
     for repair in repairs.early.iter().chain(&repairs.late) {

@@ -25,7 +25,7 @@ impl Migration {
     /// # Errors
     /// If there is no such column, or another operator is at work.
     pub async fn dismiss(&mut self, column: &str) -> Result<(), Error> {
-        self.hold().await?;
+        self.lock_and_reload().await?;
         let mut plan = self.state.plan.clone();
         let catalog = dialect(plan.engine).catalog(&mut self.session).await?;
         survey::dismiss(&catalog, &mut plan, column)?;
@@ -78,24 +78,24 @@ impl Migration {
         &mut self,
         each: &mut (dyn FnMut(String, String) -> Result<(), Error> + Send),
     ) -> Result<i64, Error> {
-        let is_kept = self.mapping().await?.is_some();
+        let has_mapping_table = self.mapping().await?.is_some();
         let plan = &self.state.plan;
 
-        let what = match self.state.phase {
+        let refusal = match self.state.phase {
             _ if plan.widens() => "a widening changes no id, so it has no mapping",
             Phase::Planned => "it has no new ids yet; export once it is backfilled",
-            _ if is_kept => {
+            _ if has_mapping_table => {
                 mapping::pairs(&mut self.session, plan, each).await?;
                 return Ok(0);
             }
             Phase::Contracted => "its old ids are gone, and so is the mapping from old to new ids",
             _ => {
                 verify::pairs(&mut self.session, plan, each).await?;
-                return verify::unpaired(&mut self.session, plan).await;
+                return verify::count_unpaired(&mut self.session, plan).await;
             }
         };
         Err(Error::Schema(format!(
-            "{name} is {phase}: {what}",
+            "{name} is {phase}: {refusal}",
             name = plan.name,
             phase = self.state.phase
         )))
@@ -137,18 +137,22 @@ impl Migration {
     /// If the migration has not reached the phase `contracted`, an instance of the app still follows
     /// it, a stored program uses the new names, or the database refuses.
     pub async fn rename(&mut self) -> Result<Vec<Done>, Error> {
-        self.hold().await?;
+        self.lock_and_reload().await?;
         // Fail before the checks if there is nothing to rename.
         self.steps_to_rename()?;
 
         let mut checks = vec![
-            gate::forget(&mut self.session, &self.state, &self.options).await?,
-            gate::new_names(&mut self.session, &self.state.plan).await?,
+            gate::no_instance_remains(&mut self.session, &self.state, &self.options).await?,
+            gate::no_program_uses_new_names(&mut self.session, &self.state.plan).await?,
         ];
         let plan = &mut self.state.plan;
-        checks.extend(gate::locks::to_rename(&mut self.session, plan, &self.options).await?);
-        gate::pass("renamed", &checks, &self.options)?;
+        checks.extend(
+            gate::locks::check_and_record_for_rename(&mut self.session, plan, &self.options)
+                .await?,
+        );
+        gate::enforce("renamed", &checks, &self.options)?;
 
+        // The check of the locks has updated the plan, so build the steps only now.
         let steps = self.steps_to_rename()?;
         let done = runner::carry_out(&mut self.session, &steps, &self.options).await?;
         self.note("renamed", &store::json(&(checks, &done))?).await?;
@@ -174,7 +178,7 @@ impl Migration {
     }
 
     async fn remove(mut self, fate: MappingFate) -> Result<(), Error> {
-        self.hold().await?;
+        self.lock_and_reload().await?;
         let phase = self.state.phase;
         if let Some(to) = self.state.under_way {
             let name = self.state.plan.name.clone();
@@ -186,8 +190,9 @@ impl Migration {
         }
 
         if phase == Phase::Contracted {
-            let check = gate::forget(&mut self.session, &self.state, &self.options).await?;
-            gate::require("forgotten", &[check], &self.options)?;
+            let check =
+                gate::no_instance_remains(&mut self.session, &self.state, &self.options).await?;
+            gate::enforce_without_accept_hint("forgotten", &[check], &self.options)?;
             if fate == MappingFate::Drop {
                 if lookup::is_offered(&self.state.plan) {
                     self.session.run(&lookup::drop(&self.state.plan)).await?;
@@ -197,7 +202,9 @@ impl Migration {
             }
         }
 
-        gate::owners::let_owner_dump(&mut self.session, &self.state.plan).await;
+        // Some of our tables stay, and the app's role needs to read them for its backups. A failure
+        // only yields a warning, and does not keep the migration from being forgotten.
+        gate::owners::grant_dump_privileges(&mut self.session, &self.state.plan).await;
         self.note("forgotten", "").await?;
         store::remove(&mut self.session, &self.state.plan.name).await
     }

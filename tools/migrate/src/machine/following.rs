@@ -20,14 +20,17 @@ impl Migration {
     ///
     /// # Errors
     /// If another change closes the gate of the phase that `evidence` leads to.
-    pub(super) async fn follow_schema(&mut self, evidence: &mut Evidence) -> Result<(), Error> {
+    pub(super) async fn sync_plan_with_schema(
+        &mut self,
+        evidence: &mut Evidence,
+    ) -> Result<(), Error> {
         if self.state.phase == Phase::Planned {
             return Ok(());
         }
 
         let (check, differences) =
-            gate::schema::before(&mut self.session, &self.state, evidence.to).await?;
-        gate::pass(evidence.to.name(), std::slice::from_ref(&check), &self.options)?;
+            gate::schema::check_for_advance(&mut self.session, &self.state, evidence.to).await?;
+        gate::enforce(evidence.to.name(), std::slice::from_ref(&check), &self.options)?;
         evidence.add(check);
 
         let plan = &mut self.state.plan;
@@ -47,19 +50,27 @@ impl Migration {
     ///
     /// # Errors
     /// If a table has come to need a lock that the operator has not accepted.
-    pub(super) async fn follow_locks(&mut self, evidence: &mut Evidence) -> Result<(), Error> {
+    pub(super) async fn sync_plan_with_locks(
+        &mut self,
+        evidence: &mut Evidence,
+    ) -> Result<(), Error> {
+        // A rollback alters the same tables as the advance that it undoes, so ask for the later
+        // phase.
         let phase = evidence.from.max(evidence.to);
         let tables = gate::locks::altered_tables(&self.state, phase);
-        // Only the way into `constrained` sets NOT NULL, which can need a lock of its own.
+        // Entering `constrained` sets NOT NULL, which can need a lock of its own. Leaving it does
+        // not, so that rollback is checked as for the phase that it leads to.
         let phase = if phase == Phase::Constrained { evidence.to } else { phase };
         let plan = &mut self.state.plan;
         let checks =
-            gate::locks::checks(&mut self.session, plan, &tables, phase, &self.options).await?;
+            gate::locks::check_and_record(&mut self.session, plan, &tables, phase, &self.options)
+                .await?;
 
-        // The rollback of an unfinished advance skips the step that has failed.
+        // An advance may have failed because a step needed a lock. Its rollback skips that step, so
+        // the same lock must not keep the operator from going back.
         let undoes_advance = evidence.to == self.state.phase;
         if !undoes_advance {
-            gate::pass(evidence.to.name(), &checks, &self.options)?;
+            gate::enforce(evidence.to.name(), &checks, &self.options)?;
             for check in checks {
                 evidence.add(check);
             }
@@ -83,6 +94,7 @@ impl Migration {
         if let Some(query) = plan.method().has_dropped_nothing(&plan)
             && self.session.number(&query, &[]).await? == 1
         {
+            // Clear the record of the unfinished phase, so that it starts over with its full gate.
             return self.store_under_way(None, &plan, "nothing was dropped").await;
         }
 
@@ -105,8 +117,8 @@ impl Migration {
         };
 
         refresh(&mut self.session, &mut self.state).await?;
-        self.follow_schema(evidence).await?;
-        self.follow_locks(evidence).await?;
+        self.sync_plan_with_schema(evidence).await?;
+        self.sync_plan_with_locks(evidence).await?;
 
         let mut plan = self.state.plan.clone();
         plan.set_text(Property::Digest, digest);
@@ -115,7 +127,7 @@ impl Migration {
 
     /// Runs steps of the last phase on an engine that drops the originals table by table. Compares the
     /// schema whenever the steps turn to another table, or have copied one, and records each warning.
-    pub(super) async fn drop_in_turn(
+    pub(super) async fn drop_table_by_table(
         &mut self,
         steps: &[Step],
         evidence: &mut Evidence,
@@ -134,10 +146,10 @@ impl Migration {
         Ok(())
     }
 
-    /// Runs steps of the last phase of a widening that copies whole tables.
-    ///
-    /// The exchange of the tables takes its own lock, so a trigger can go just before it. The plan
-    /// therefore records that a check is due, until it has passed. Later steps drop the triggers.
+    /// Runs steps of the last phase of a widening that copies whole tables. If the app drops one of
+    /// our triggers just before the exchange, the copy misses writes. So the triggers are checked
+    /// right after the exchange, before later steps drop them. `Property::Exchanging` records that
+    /// this check is due, in case of a crash.
     pub(super) async fn exchange_tables(
         &mut self,
         steps: &[Step],
@@ -146,13 +158,15 @@ impl Migration {
         for step in steps.chunks(1) {
             let mut plan = self.state.plan.clone();
             if let Some(check) = gate::triggers::after_exchange(&mut self.session, &plan).await? {
-                gate::pass(evidence.to.name(), std::slice::from_ref(&check), &self.options)?;
+                // An earlier step has exchanged the tables, and the check is due.
+                gate::enforce(evidence.to.name(), std::slice::from_ref(&check), &self.options)?;
                 evidence.add(check);
                 plan.set(Property::Exchanging, false);
                 self.store_under_way(Some(evidence.to), &plan, "exchanged the tables").await?;
             } else if let Some(copies) = plan.table_copies()
                 && self.session.number(&copies.is_exchanged(&plan), &[]).await? == 0
             {
+                // The tables are not exchanged yet, so this step may be the one that does it.
                 plan.set(Property::Exchanging, true);
                 self.store_under_way(Some(evidence.to), &plan, "exchanging the tables").await?;
             }
@@ -177,7 +191,7 @@ impl Migration {
     /// A rollback drops twins by their planned definitions, and may create foreign keys from the plan.
     /// So the plan first learns what the app has changed in them. Returns whether the key lacks a
     /// trigger, which the rollback then creates again.
-    pub(super) async fn follow_schema_back(&mut self) -> Result<bool, Error> {
+    pub(super) async fn sync_plan_for_rollback(&mut self) -> Result<bool, Error> {
         let has_twins = matches!(self.state.phase, Phase::Constrained | Phase::Swapped);
         if !has_twins || self.state.plan.table_copies().is_some() {
             return Ok(false);
@@ -185,16 +199,20 @@ impl Migration {
 
         let mut key_is_unwatched = false;
         let sql = self.session.sql();
-        let creates_keys = self.state.phase == Phase::Swapped && sql.facts().swap_drops_index;
+        // On PostgreSQL, the swap has dropped the original foreign keys, and its rollback recreates
+        // them.
+        let recreates_foreign_keys =
+            self.state.phase == Phase::Swapped && sql.facts().swap_drops_index;
         let catalog = sql.catalog(&mut self.session).await?;
         for difference in survey::differences(&mut self.session, &self.state, &catalog).await? {
             // The key is the first of the plan's columns.
             key_is_unwatched |= difference.repairs.unwatched.contains(&0);
 
             let is_followed = |edit: &Edit| match edit {
-                // The steps find a foreign key by its planned name.
+                // The steps find a foreign key by its planned name, so the plan may follow a
+                // removal or a new definition, but not a new name.
                 Edit::ForeignKey { name, now, .. } => {
-                    creates_keys && now.as_ref().is_none_or(|now| now.name == *name)
+                    recreates_foreign_keys && now.as_ref().is_none_or(|now| now.name == *name)
                 }
                 Edit::Index { .. } => difference.remedy == Remedy::Automatic,
                 Edit::Nullable { .. } | Edit::Setting { .. } => false,

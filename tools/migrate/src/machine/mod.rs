@@ -2,8 +2,7 @@
 //! *gate*. It then runs its steps, and records the results in the audit trail.
 //!
 //! `Evidence` holds those results. An *original* is an index or a constraint on the old columns,
-//! and its *twin* is its copy on the new columns. `options.pass` marks a place where a test can
-//! simulate a crash.
+//! and its *twin* is its copy on the new columns.
 
 mod adoption;
 mod ending;
@@ -39,6 +38,12 @@ const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// needlessly, but nothing would break.
 const BEGINNING: &str = "a migration begins";
 
+/// The app's changes of the schema, split by whether an adoption can deal with them.
+struct Differences {
+    fixable: Vec<survey::Difference>,
+    unfixable: Vec<survey::Difference>,
+}
+
 /// The operator's handle on a migration.
 #[derive(Debug)]
 pub struct Migration {
@@ -59,20 +64,23 @@ impl Migration {
     /// - Another operator is beginning a migration, and takes too long.
     pub async fn begin(address: &str, plan: &Plan, options: Options) -> Result<Self, Error> {
         check_name(&plan.name)?;
+        // This call only validates the target.
         plan.target.lanes()?;
         gate::check_accepted_names(&options)?;
-        gate::accepted(Phase::Planned.name(), &plan.findings, &options)?;
+        gate::enforce_findings(Phase::Planned.name(), &plan.findings, &options)?;
 
         let mut session = Session::connect_for_long(address).await?;
         let check = gate::schema::as_planned(&mut session, plan).await?;
-        gate::require(Phase::Planned.name(), &[check], &options)?;
+        gate::enforce_without_accept_hint(Phase::Planned.name(), &[check], &options)?;
 
         store::prepare(&mut session).await?;
         create(&mut session, address, plan).await?;
-        gate::owners::let_owner_dump(&mut session, plan).await;
+        // The app's role needs to read our tables for its backups. A failure only yields a warning,
+        // which the next advance reports.
+        gate::owners::grant_dump_privileges(&mut session, plan).await;
 
         let mut state = store::load(&mut session, &plan.name).await?;
-        sharing::refresh(&mut session, &mut state.plan).await?;
+        sharing::refresh_shared_indexes(&mut session, &mut state.plan).await?;
         let mut migration = Self { address: address.into(), session, state, options };
         migration.note("planned", &without_password(address)).await?;
         Ok(migration)
@@ -127,7 +135,7 @@ impl Migration {
     /// If a check fails, another operator is working on the migration, or the database returns an
     /// error. Completed work is not undone, and the next call continues after it.
     pub async fn advance(&mut self) -> Result<Evidence, Error> {
-        self.hold().await?;
+        self.lock_and_reload().await?;
         self.state.plan.check_json()?;
         let to = self.next()?;
         let from = self.state.phase;
@@ -135,29 +143,33 @@ impl Migration {
             self.resume_last_phase().await?;
         }
 
-        // A trigger may be disabled for a while, after the gate has compared the rows.
+        // Someone may disable a trigger after the gate has compared the rows, write, and enable it
+        // again. So take a digest of the triggers first, which the steps compare under their locks.
         let trigger_digest = self.trigger_digest(to).await?;
-        let checks = self.gate(from, to).await?;
-        gate::pass(to.name(), &checks, &self.options)?;
+        let checks = self.run_gate(from, to).await?;
+        gate::enforce(to.name(), &checks, &self.options)?;
         if to.is_destructive() {
             backfill::wait_for_exchange(&mut self.session, &self.state, &self.options).await?;
         }
 
         // Bring the plan up to date with the schema.
-        let _lock = if to >= Phase::Constrained { self.hold_shared_indexes().await? } else { None };
+        let _lock = if to >= Phase::Constrained { self.lock_shared_indexes().await? } else { None };
         let mut evidence = Evidence::new(from, to, checks, Vec::new());
-        self.follow_schema(&mut evidence).await?;
-        self.follow_locks(&mut evidence).await?;
+        self.sync_plan_with_schema(&mut evidence).await?;
+        self.sync_plan_with_locks(&mut evidence).await?;
         let missing_twins = self.steps_for_missing_twins().await?;
 
         // Choose the fence (the first tick that apps may use) now. The steps depend on it, so it
         // must be stored before they run.
         self.state.plan = self.plan_with_fence(to)?;
+        // The `preparing` steps run before the change is recorded as under way, and the `entering`
+        // steps after that.
         let [preparing, mut entering] = self.state.plan.steps_into(to)?;
         let preparing = [missing_twins, preparing].concat();
         evidence.record(runner::carry_out(&mut self.session, &preparing, &self.options).await?);
 
-        // These phases drop originals, so their steps are built from a fresh comparison.
+        // These phases drop originals, and the app may have changed one while the preparing steps
+        // ran. So compare the schema again, and rebuild the entering steps from the result.
         if matches!(to, Phase::Swapped | Phase::Contracted) {
             let mut plan = self.plan_to_drop_originals(&mut evidence).await?;
             plan.set_text(Property::TriggerDigest, trigger_digest);
@@ -169,8 +181,9 @@ impl Migration {
             self.verify_ids(&mut evidence).await?;
         }
 
-        self.carry_out(&entering, &mut evidence).await?;
-        let dump_warning = gate::owners::let_owner_dump(&mut self.session, &self.state.plan).await;
+        self.mark_under_way_and_run(&entering, &mut evidence).await?;
+        let dump_warning =
+            gate::owners::grant_dump_privileges(&mut self.session, &self.state.plan).await;
         evidence.checks.extend(dump_warning);
         self.backfill(to, &mut evidence).await?;
         self.store_phase(&evidence).await?;
@@ -185,26 +198,28 @@ impl Migration {
     /// # Errors
     /// As for [`advance`](Self::advance).
     pub async fn roll_back(&mut self) -> Result<Evidence, Error> {
-        self.hold().await?;
+        self.lock_and_reload().await?;
         let (from, to) = self.way_back()?;
-        let checks = self.gate(from, to).await?;
-        gate::pass(to.name(), &checks, &self.options)?;
+        let checks = self.run_gate(from, to).await?;
+        gate::enforce(to.name(), &checks, &self.options)?;
 
-        let _lock = self.hold_shared_indexes().await?;
+        let _lock = self.lock_shared_indexes().await?;
         let mut evidence = Evidence::new(from, to, checks, Vec::new());
-        self.follow_locks(&mut evidence).await?;
-        let key_lacked_trigger = self.follow_schema_back().await?;
+        self.sync_plan_with_locks(&mut evidence).await?;
+        let key_lacked_trigger = self.sync_plan_for_rollback().await?;
 
         let (_, mut steps) = self.steps_back()?;
         self.skip_dropped_tables(&mut steps).await?;
         if key_lacked_trigger {
-            // Rows may have come without a new id. The rollback creates the triggers again, so no later
-            // command would notice.
+            // Rows that were inserted while the trigger was missing have no new id. The rollback
+            // creates the trigger again, which hides the problem from later commands. So fill them
+            // now.
             steps.extend(self.state.plan.method().complete_keys(&self.state.plan, to)?);
         }
-        self.carry_out(&steps, &mut evidence).await?;
+        self.mark_under_way_and_run(&steps, &mut evidence).await?;
 
         if from == Phase::Expanded {
+            // The new columns are gone, so a later backfill must start from scratch.
             store::forget_chunks(&mut self.session, &self.state.plan.name).await?;
             self.state.plan.fence = None;
             self.state.plan.set(Property::UnplannedRows, false);
@@ -220,17 +235,17 @@ impl Migration {
     ///
     /// The checks that read every table are slow. They run last, and only if all other checks have
     /// passed or were accepted.
-    async fn gate(&mut self, from: Phase, to: Phase) -> Result<Vec<Check>, Error> {
+    async fn run_gate(&mut self, from: Phase, to: Phase) -> Result<Vec<Check>, Error> {
         let Self { session, state, options, .. } = self;
         let began = options.clock.monotonic();
         let mut checks = loop {
             let waited = options.clock.monotonic().saturating_sub(began);
             let checks = match to > from {
-                true => gate::before(session, state, to, options).await?,
-                false => gate::back(session, state, options).await?,
+                true => gate::checks_for_advance(session, state, to, options).await?,
+                false => gate::checks_for_rollback(session, state, options).await?,
             };
 
-            let Some(reason) = gate::waits_for(&checks, options) else { break checks };
+            let Some(reason) = gate::reason_to_wait(&checks, options) else { break checks };
             if waited >= options.gate_patience {
                 break checks;
             }
@@ -238,9 +253,9 @@ impl Migration {
             tokio::time::sleep((waited / 10).clamp(POLL_INTERVAL, POLL_INTERVAL * 10)).await;
         };
 
-        if checks.iter().all(|check| !gate::is_closed(check, options)) {
-            let asked = gate::row_checks(state, from, to);
-            checks.extend(gate::rows(session, state, asked).await?);
+        if checks.iter().all(|check| !gate::blocks_gate(check, options)) {
+            let asked = gate::row_check_names(state, from, to);
+            checks.extend(gate::run_row_checks(session, state, asked).await?);
         }
         Ok(checks)
     }
@@ -252,13 +267,17 @@ impl Migration {
     /// # Errors
     /// If there is no next phase, another operator is at work, or the database refuses.
     pub async fn check(&mut self) -> Result<Vec<Check>, Error> {
-        self.hold().await?;
+        self.lock_and_reload().await?;
         let from = self.state.phase;
         let to = self.next()?;
         let Self { session, state, options, .. } = self;
-        let checks = gate::before(session, state, to, options).await?;
-        let asked = gate::row_checks(state, from, to);
-        let checks = gate::append_checks(checks, gate::rows(session, state, asked).await, options)?;
+        let checks = gate::checks_for_advance(session, state, to, options).await?;
+        let asked = gate::row_check_names(state, from, to);
+        let checks = gate::append_checks(
+            checks,
+            gate::run_row_checks(session, state, asked).await,
+            options,
+        )?;
 
         let seen = store::json(&Evidence::new(from, to, checks.clone(), Vec::new()))?;
         self.note(&format!("the gate of {to} was checked"), &seen).await?;
@@ -293,14 +312,14 @@ impl Migration {
     pub async fn status(&mut self) -> Result<Status, Error> {
         self.state = store::load(&mut self.session, &self.state.plan.name).await?;
         refresh(&mut self.session, &mut self.state).await?;
-        status::look(&mut self.session, &self.state, &self.options).await
+        status::read(&mut self.session, &self.state, &self.options).await
     }
 
     /// Takes the lock that keeps other operators from working on this migration, and reloads the
     /// migration's state.
-    async fn hold(&mut self) -> Result<(), Error> {
+    async fn lock_and_reload(&mut self) -> Result<(), Error> {
         let name = self.state.plan.name.clone();
-        if let Some(holder) = self.session.hold(&name).await? {
+        if let Some(holder) = self.session.lock_or_get_holder(&name).await? {
             return Err(Error::Busy { name, holder });
         }
 
@@ -316,16 +335,16 @@ impl Migration {
     async fn backfill(&mut self, to: Phase, evidence: &mut Evidence) -> Result<(), Error> {
         let plan = self.state.plan.clone();
         match to {
-            Phase::Backfilling if !backfill::copies(&plan, 0) => {
+            Phase::Backfilling if backfill::generates_ids(&plan, 0) => {
                 backfill::plan_key(&mut self.session, &plan, &self.options).await?;
-                self.options.pass("key planned")?;
+                self.options.crash_point("key planned")?;
             }
             Phase::Backfilled => {
                 let checks =
                     backfill::fill(&mut self.session, &self.address, &self.state, &self.options)
                         .await?;
                 evidence.checks.extend(checks);
-                gate::pass(to.name(), &evidence.checks, &self.options)?;
+                gate::enforce(to.name(), &evidence.checks, &self.options)?;
                 self.state.plan.set(Property::UnplannedRows, false);
             }
             _ => {}
@@ -342,7 +361,7 @@ impl Migration {
         };
         let checks: Vec<_> = report.faults().into_iter().map(fault).collect();
 
-        gate::pass(Phase::Verified.name(), &checks, &self.options)?;
+        gate::enforce(Phase::Verified.name(), &checks, &self.options)?;
         evidence.checks.extend(checks);
         evidence.report = Some(report);
         Ok(())
@@ -358,7 +377,7 @@ impl Migration {
     /// - With only the new phase, the next advance could rely on stale counts.
     async fn store_phase(&mut self, evidence: &Evidence) -> Result<(), Error> {
         let to = evidence.to;
-        self.options.pass("before the state")?;
+        self.options.crash_point("before the state")?;
         let entry = Note::phase_change(&self.options, evidence.from, to, store::json(evidence)?);
 
         let plan = self.state.plan.clone();
@@ -368,8 +387,9 @@ impl Migration {
             plan: &plan,
             resets_shadow_reads: to < evidence.from,
         };
-        self.state = store::shift(&mut self.session, &self.state, &transition, &entry).await?;
-        self.options.pass("after the state")
+        self.state =
+            store::apply_transition(&mut self.session, &self.state, &transition, &entry).await?;
+        self.options.crash_point("after the state")
     }
 
     async fn note(&mut self, event: &str, detail: &str) -> Result<(), Error> {
@@ -382,12 +402,14 @@ impl Migration {
 /// and updates the plan with them.
 async fn refresh(session: &mut Session, state: &mut State) -> Result<(), Error> {
     if state.is_contracting() {
-        state.plan.find_dropped(&session.sql().catalog(session).await?);
+        // The last phase was interrupted: record which tables have lost their old ids already.
+        state.plan.record_dropped_old_ids(&session.sql().catalog(session).await?);
     }
     if state.phase == Phase::Contracted && !state.plan.widens() {
+        // `rename` may recreate foreign keys from the plan, so it needs their current definitions.
         survey::follow_twins(&mut state.plan, &session.sql().catalog(session).await?);
     }
-    sharing::refresh(session, &mut state.plan).await?;
+    sharing::refresh_shared_indexes(session, &mut state.plan).await?;
     state.plan.method().refresh(session, &mut state.plan).await
 }
 
@@ -401,7 +423,7 @@ async fn create(session: &mut Session, address: &str, plan: &Plan) -> Result<(),
     let mut lock_session = None;
     if !sql.facts().writes_alone {
         let lock = lock_session.insert(Session::connect(address).await?);
-        if let Some(holder) = lock.hold(BEGINNING).await? {
+        if let Some(holder) = lock.lock_or_get_holder(BEGINNING).await? {
             return Err(Error::Busy { name: plan.name.clone(), holder });
         }
     }
@@ -412,10 +434,12 @@ async fn create(session: &mut Session, address: &str, plan: &Plan) -> Result<(),
 }
 
 async fn create_unless_shared(session: &mut Session, plan: &Plan) -> Result<(), Error> {
-    let others = sharing::others(session, &plan.name).await?;
+    let others = sharing::other_migrations(session, &plan.name).await?;
     conflict::check(plan, &others)?;
-    // Another migration may have begun since the plan was made.
+
+    // Another migration may have begun since the plan was made. If it shares an index with this one,
+    // their twins need different names. Check that for all indexes, from position 0 on.
     let mut plan = plan.clone();
-    sharing::choose_marks(&mut plan, &others, 0);
+    sharing::choose_twin_suffixes(&mut plan, &others, 0);
     store::create(session, &plan).await
 }

@@ -11,12 +11,12 @@
 //!
 //! **Invariant:** the triggers come back before the rows are repaired, so no write falls in between.
 
-use super::Migration;
+use super::{Differences, Migration};
 use crate::check::{Check, REFERENCES};
 use crate::engine::{Mismatch, Step, Work};
 use crate::schema::{Carrier, Catalog, Edit, Plan, Property, Repairs};
 use crate::store;
-use crate::survey::{Links, Remedy, has_filled_key};
+use crate::survey::{Links, Remedy, has_backfilled_ids};
 use crate::{Error, Phase, backfill, gate, plural, runner};
 
 /// The position of the migrated key in `plan.carriers`.
@@ -32,23 +32,28 @@ const BYPASSED_ROWS: &str = "the ids of rows that have bypassed the triggers";
 const UNIQUE_VIOLATION: &str = "23505";
 
 impl Migration {
-    /// The adoption of a migration that can take nothing in: a widening, or any on SQLite. Returns the
-    /// names of what was restored.
+    /// Runs `adopt` for a widening, or for any migration on SQLite. These migrations cannot add the
+    /// app's new columns, indexes or foreign keys to their plan. They can only restore what the app
+    /// has dropped, and repair rows. Returns the names of what was restored.
     pub(super) async fn restore(&mut self, links: &Links) -> Result<Vec<String>, Error> {
-        if self.state.plan.adopting().is_some() {
+        if self.state.plan.unfinished_adoption().is_some() {
             self.restore_widening().await?;
             return Ok(vec!["the rest of an interrupted adoption".into()]);
         }
 
         let catalog = self.session.sql().catalog(&mut self.session).await?;
-        let (followed, others) =
-            self.differences_with(&catalog, &[Remedy::Automatic, Remedy::Restore]).await?;
-        let check = gate::schema::verdict(&self.state, self.state.phase, &others);
-        let advice = gate::schema::advice_before(&self.state, self.state.phase, &others);
+        let Differences { fixable, unfixable } =
+            self.classify_differences(&catalog, &[Remedy::Automatic, Remedy::Restore]).await?;
+        // The check fails if an unfixable change blocks the current phase. There is advice for any
+        // unfixable change, even if it blocks nothing yet.
+        let check = gate::schema::verdict(&self.state, self.state.phase, &unfixable);
+        let advice = gate::schema::advice_before(&self.state, self.state.phase, &unfixable);
 
+        // Collect the repairs. The plan also takes over the app's changes of indexes, because
+        // restored twins are built from the plan.
         let mut plan = self.state.plan.clone();
         let mut repairs = Repairs::default();
-        for difference in &followed {
+        for difference in &fixable {
             match (&difference.edit, difference.remedy) {
                 (Some(edit @ Edit::Index { .. }), _) => plan.apply(edit),
                 (_, Remedy::Restore) => repairs.extend(&difference.repairs),
@@ -56,22 +61,28 @@ impl Migration {
             }
         }
 
-        // Such a migration cannot take in further columns.
+        // The operator has passed `--reference` or `--dismiss`, which this migration cannot apply.
         if *links != Links::default() {
-            return Err(nothing_to_take_in(&plan, advice));
+            return Err(cannot_extend_plan(&plan, advice));
         }
 
-        // If no column or trigger is missing, rows may still have been written while triggers were
-        // off.
-        if repairs.restored.is_empty() && repairs.unwatched.is_empty() {
-            let repaired = if check.open { self.repair_bypassed_rows().await? } else { None };
-            if repaired.is_none() && advice.is_some() {
-                return Err(nothing_to_take_in(&plan, advice));
+        let has_all_columns_and_triggers =
+            repairs.restored.is_empty() && repairs.unwatched.is_empty();
+        if has_all_columns_and_triggers {
+            // A client may have disabled the triggers, written rows, and enabled them again.
+            let has_schema_passed = check.open;
+            if has_schema_passed && let Some(repaired) = self.repair_bypassed_rows().await? {
+                return Ok(vec![repaired]);
             }
-            return Ok(Vec::from_iter(repaired));
+
+            // Nothing was repaired. If an unfixable change remains, success would mislead the operator.
+            if advice.is_some() {
+                return Err(cannot_extend_plan(&plan, advice));
+            }
+            return Ok(Vec::new());
         }
 
-        gate::require("adopted", &[check], &self.options)?;
+        gate::enforce_without_accept_hint("adopted", &[check], &self.options)?;
         if plan.widens() {
             self.begin_restoring(plan, &repairs).await?;
             self.restore_widening().await?;
@@ -79,14 +90,16 @@ impl Migration {
             self.restore_at_once(plan, &catalog, &repairs).await?;
         }
 
-        let restored = followed.iter().filter(|difference| difference.remedy == Remedy::Restore);
+        let restored = fixable.iter().filter(|difference| difference.remedy == Remedy::Restore);
         Ok(restored.map(|difference| format!("{} again", difference.subject)).collect())
     }
 
-    /// Repairs the rows that have bypassed triggers that work again. Describes them, if there were any.
+    /// Repairs the rows that clients wrote while the triggers were temporarily disabled. Describes
+    /// these rows, if there were any.
     pub(super) async fn repair_bypassed_rows(&mut self) -> Result<Option<String>, Error> {
         let plan = self.state.plan.clone();
-        // The phase `constrained` repairs the copies of whole tables.
+        // On MariaDB, a widening fills a copy of each table instead of new columns. The phase
+        // `constrained` repairs those copies.
         if plan.table_copies().is_some() {
             return Ok(None);
         }
@@ -94,7 +107,7 @@ impl Migration {
         // References can only be repaired once the rows that they point to have their ids.
         let has_completed_keys = self.complete_bypassed_keys().await?;
         match self.repair_rows().await {
-            // A unique twin is in the way of the repair, which `repair_copies` can handle.
+            // A unique twin is in the way of the repair, which `repair_wide_columns` can handle.
             Err(error) if plan.widens() && error.has_code(&[UNIQUE_VIOLATION]) => {
                 self.begin_restoring(plan, &Repairs::default()).await?;
                 self.restore_widening().await?;
@@ -113,12 +126,13 @@ impl Migration {
             return Ok(false);
         }
 
-        // If the column has lost all its ids, ids of the present time would lose the planned order.
-        let has_gaps = backfill::missing(&mut self.session, plan, KEY).await? > 0
-            && has_filled_key(&mut self.session, plan).await?;
+        // Fill only gaps. If no backfilled id is left, the app has recreated the column. Giving
+        // every row an id of the present time would then lose the order of creation.
+        let has_gaps = backfill::count_unfilled(&mut self.session, plan, KEY).await? > 0
+            && has_backfilled_ids(&mut self.session, plan).await?;
         if has_gaps {
             let repairs = Repairs { unwatched: vec![KEY], ..Repairs::default() };
-            let steps = self.steps_for_keys(&repairs).await?;
+            let steps = self.steps_to_fill_missing_keys(&repairs).await?;
             runner::carry_out(&mut self.session, &steps, &self.options).await?;
         }
         Ok(has_gaps)
@@ -139,15 +153,17 @@ impl Migration {
         repairs: &Repairs,
     ) -> Result<(), Error> {
         let phase = self.state.phase;
-        let keys = self.steps_for_keys(repairs).await?.into_iter().flat_map(|step| step.sql);
+        let keys =
+            self.steps_to_fill_missing_keys(repairs).await?.into_iter().flat_map(|step| step.sql);
         let references = repairs.restored.iter().filter(|number| **number != KEY);
+        // The condition `1 = 1` fills all rows with one statement.
         let fill = references.map(|number| backfill::fill_reference(&plan, *number, "1 = 1"));
         let fill = fill.collect::<Result<Vec<_>, _>>()?;
 
         let step = plan.method().restore(&plan, catalog, keys.chain(fill).collect(), phase)?;
         runner::carry_out(&mut self.session, step.as_slice(), &self.options).await?;
 
-        note_unwatched_key(&mut plan, phase, repairs);
+        flag_unplanned_rows(&mut plan, phase, repairs);
         self.store_under_way(None, &plan, "restored new columns").await?;
         if !repairs.unwatched.is_empty() {
             self.repair_rows().await?;
@@ -163,33 +179,36 @@ impl Migration {
         runner::carry_out(&mut self.session, &steps, &self.options).await?;
 
         if plan.table_copies().is_none() {
-            // The backfill locks fewer rows at a time than the repair does.
             if phase >= Phase::Backfilled {
-                for pass in plan.repairs().restored.into_iter().map(backfill::pass_of) {
-                    store::forget_pass(&mut self.session, &plan.name, pass).await?;
+                // A restored column is empty. Delete its finished chunks, so that the backfill
+                // fills it again chunk by chunk. `repair_rows` would lock all its rows in one
+                // statement.
+                for pass in plan.repairs().restored.into_iter().map(backfill::stored_pass_number) {
+                    store::delete_chunks_of_pass(&mut self.session, &plan.name, pass).await?;
                 }
             }
-            self.repair_copies().await?;
+            self.repair_wide_columns().await?;
         }
 
         plan.set(Property::Adopting, false);
         plan.set(Property::Repairs, false);
-        self.options.pass("before the state")?;
+        self.options.crash_point("before the state")?;
         self.store_under_way(None, &plan, backfill::RENEWED).await
     }
 
     /// Makes each wide column equal to its narrow one, and builds the twins that went with a column.
-    async fn repair_copies(&mut self) -> Result<(), Error> {
+    async fn repair_wide_columns(&mut self) -> Result<(), Error> {
         let phase = self.state.phase;
         if phase >= Phase::Backfilled {
             let checks =
                 [gate::backfill_fires_no_trigger(&mut self.session, &self.state.plan).await?];
-            gate::pass("adopted", &checks, &self.options)?;
+            gate::enforce("adopted", &checks, &self.options)?;
         }
 
         let mut repaired = self.fill_and_repair().await;
-        // A stale copy has the value that another row needs, for example after two rows have exchanged
-        // their ids. Only the twin of a unique index minds that.
+        // If two rows have exchanged their ids, the wide column of each still has the value that
+        // the other needs, and a unique twin refuses the repair. So drop the twins, by undoing the
+        // steps of `constrained`, and retry. They are built again below.
         if repaired.as_ref().is_err_and(|error| error.has_code(&[UNIQUE_VIOLATION])) {
             let steps = self.state.plan.steps_out_of(Phase::Constrained)?;
             runner::carry_out(&mut self.session, &steps, &self.options).await?;
@@ -213,15 +232,18 @@ impl Migration {
 
     /// Returns the steps that give ids to the rows that were inserted while the key had no trigger.
     /// Before `backfilled`, that is left to the backfill.
-    pub(super) async fn steps_for_keys(&mut self, repairs: &Repairs) -> Result<Vec<Step>, Error> {
+    pub(super) async fn steps_to_fill_missing_keys(
+        &mut self,
+        repairs: &Repairs,
+    ) -> Result<Vec<Step>, Error> {
         let plan = &self.state.plan;
         if !repairs.unwatched.contains(&KEY) || self.state.phase < Phase::Backfilled {
             return Ok(Vec::new());
         }
 
-        if backfill::missing(&mut self.session, plan, KEY).await? > 0 {
+        if backfill::count_unfilled(&mut self.session, plan, KEY).await? > 0 {
             let check = gate::backfill_fires_no_trigger(&mut self.session, plan).await?;
-            gate::pass("adopted", &[check], &self.options)?;
+            gate::enforce("adopted", &[check], &self.options)?;
         }
         plan.method().complete_keys(plan, self.state.phase)
     }
@@ -235,11 +257,13 @@ impl Migration {
         let phase = self.state.phase;
         let mut repaired = 0;
         let mut doubts = Vec::new();
-        // In a widening, the key's new column is a copy too.
+        // Only columns whose new ids are copied can disagree with their source. These are the
+        // references, and in a widening also the key.
         let copying = if plan.widens() { &plan.carriers[..] } else { &plan.carriers[KEY + 1..] };
 
         for carrier in copying {
             let mismatch = Mismatch::of(&plan, carrier);
+            // `condition` selects mismatched rows, and `kept` says which of their two ids is right.
             for (kept, condition) in mismatch.certain(phase) {
                 let count =
                     self.session.number(&mismatch.select("count(*)", &condition), &[]).await?;
@@ -248,14 +272,14 @@ impl Migration {
                 }
 
                 let check = gate::backfill_fires_no_trigger(&mut self.session, &plan).await?;
-                gate::pass("adopted", &[check], &self.options)?;
+                gate::enforce("adopted", &[check], &self.options)?;
                 let title = format!("repair the ids in {}", plan.tables[carrier.table].name);
                 let step = Step::online(title, vec![mismatch.repair(kept, &condition)]);
                 let step = step.on([carrier.table]).doing(Work::Read);
                 runner::carry_out(&mut self.session, &[step], &self.options).await?;
                 repaired += count;
             }
-            doubts.extend(self.doubt(&plan, carrier).await?);
+            doubts.extend(self.check_doubtful_rows(&plan, carrier).await?);
         }
 
         let mut description = None;
@@ -264,13 +288,17 @@ impl Migration {
             self.note(&format!("repaired {ids}"), "").await?;
             description = Some(ids);
         }
-        gate::require("adopted", &doubts, &self.options)?;
+        gate::enforce_without_accept_hint("adopted", &doubts, &self.options)?;
         Ok(description)
     }
 
     /// Returns a failed check that lists the doubtful rows of a reference, with the SQL for
     /// keeping either id.
-    async fn doubt(&mut self, plan: &Plan, carrier: &Carrier) -> Result<Option<Check>, Error> {
+    async fn check_doubtful_rows(
+        &mut self,
+        plan: &Plan,
+        carrier: &Carrier,
+    ) -> Result<Option<Check>, Error> {
         let mismatch = Mismatch::of(plan, carrier);
         let Some(condition) = mismatch.doubtful(self.state.phase) else { return Ok(None) };
         let count = self.session.number(&mismatch.select("count(*)", &condition), &[]).await?;
@@ -289,7 +317,7 @@ impl Migration {
             table = plan.tables[carrier.table].name,
             more = if lists_all { "" } else { " and more" },
             choices = mismatch.choices(&condition),
-            next = if plan.adopting().is_some() { "adopt again" } else { "go on" }
+            next = if plan.unfinished_adoption().is_some() { "adopt again" } else { "go on" }
         );
         Ok(Some(Check::new(REFERENCES, false, found)))
     }
@@ -330,13 +358,13 @@ impl Migration {
 }
 
 /// Tells a running backfill that some rows came without a trigger. It has planned no ids for them.
-pub(super) fn note_unwatched_key(plan: &mut Plan, phase: Phase, repairs: &Repairs) {
+pub(super) fn flag_unplanned_rows(plan: &mut Plan, phase: Phase, repairs: &Repairs) {
     if phase == Phase::Backfilling && repairs.unwatched.contains(&KEY) {
         plan.set(Property::UnplannedRows, true);
     }
 }
 
-fn nothing_to_take_in(plan: &Plan, advice_of_gate: Option<String>) -> Error {
+fn cannot_extend_plan(plan: &Plan, advice_of_gate: Option<String>) -> Error {
     // Prefer the gate's advice, which may name a rollback that keeps the new ids.
     let advice = advice_of_gate
         .unwrap_or_else(|| format!("undo the change, or {}", plan.goal().starting_again));

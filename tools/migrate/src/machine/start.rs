@@ -62,7 +62,8 @@ impl Migration {
     /// that it entered. Call this method again to continue from there.
     pub async fn advance_to(&mut self, phase: Phase) -> Result<Vec<Evidence>, Error> {
         let mut entered = Vec::new();
-        // A plan may lack `phase`. Do not go beyond it then.
+        // A plan may skip `phase`: stop before it then. If the plan ends earlier, `advance` reports
+        // that.
         while self.phase() < phase && self.state.next().is_none_or(|next| next <= phase) {
             entered.push(self.advance().await?);
         }

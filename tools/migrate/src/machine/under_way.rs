@@ -12,7 +12,7 @@ impl Migration {
     ///
     /// After a crash, `under_way` tells the next operator which steps may be half done. If it is the
     /// last phase, which drops the old ids, `under_way` also prevents a rollback.
-    pub(super) async fn carry_out(
+    pub(super) async fn mark_under_way_and_run(
         &mut self,
         steps: &[Step],
         evidence: &mut Evidence,
@@ -23,13 +23,14 @@ impl Migration {
 
         let to = evidence.to;
         let begins = self.state.under_way != Some(to);
-        self.options.pass("before it is under way")?;
+        self.options.crash_point("before it is under way")?;
         if begins {
             let plan = self.state.plan.clone();
             self.store_under_way(Some(to), &plan, &format!("under way to {to}")).await?;
         }
 
-        // Steps that generate their statements only prepare the first real step.
+        // Run the steps up to the first real change separately, because a failure there is handled
+        // below. Steps that generate their statements only prepare that change.
         let real = steps.iter().position(|step| step.generator().is_none()).unwrap_or(0);
         let (first, others) = steps.split_at(real + 1);
         match runner::carry_out(&mut self.session, first, &self.options).await {
@@ -54,7 +55,7 @@ impl Migration {
             return self.exchange_tables(others, evidence).await;
         }
         if to.is_destructive() && !self.session.sql().facts().ddl_in_transactions {
-            return self.drop_in_turn(others, evidence).await;
+            return self.drop_table_by_table(others, evidence).await;
         }
         evidence.record(runner::carry_out(&mut self.session, others, &self.options).await?);
         Ok(())
@@ -69,7 +70,8 @@ impl Migration {
         let entry = Note::new(&self.options, event, "");
         let transition =
             Transition { phase: self.state.phase, under_way, plan, resets_shadow_reads: false };
-        self.state = store::shift(&mut self.session, &self.state, &transition, &entry).await?;
+        self.state =
+            store::apply_transition(&mut self.session, &self.state, &transition, &entry).await?;
         Ok(())
     }
 }

@@ -46,7 +46,7 @@ impl Migration {
     }
 
     pub(super) fn next(&self) -> Result<Phase, Error> {
-        if let Some(to) = self.state.goes_back() {
+        if let Some(to) = self.state.unfinished_rollback() {
             let name = self.state.plan.name.clone();
             return Err(Error::UnderWay { name, to, way: "roll back" });
         }

@@ -99,6 +99,7 @@ pub(super) async fn ask(
                 ..=MOST_ROWS => {
                     answer.rows.push((0..row.0.len()).map(|at| row.optional(at)).collect())
                 }
+                // The answer is too long to keep, so only its number of rows will be compared.
                 _ => answer.rows.clear(),
             }
             Ok(())

@@ -29,7 +29,8 @@ pub(super) struct Digest {
 #[derive(Default)]
 struct Values {
     sum: u64,
-    /// The value that has the least hash, with that hash.
+    /// The value that has the least hash, with that hash. This picks the same example in any row
+    /// order.
     example: Option<(u64, String)>,
 }
 
@@ -73,7 +74,8 @@ pub(super) async fn read(session: &mut Session, plan: &Plan) -> Result<Contents,
 
     let mut contents = Contents::new();
     for (name, (table, mut digest)) in tables {
-        // The constant stands in for the columns of a table that has only ids.
+        // A table with only id columns would have an empty SELECT list, so always append a
+        // constant.
         let fields: Vec<_> =
             digest.columns.keys().map(|column| sql.quote(column)).chain(["1".into()]).collect();
         let query = format!(
@@ -103,7 +105,7 @@ pub(super) fn compare(report: &mut Rehearsal, before: &Contents, after: &Content
         match (before, after.get(table)) {
             (Err(error), _) => report.unchecked.push(format!("{object} cannot be read: {error}")),
             (Ok(_), Some(Err(error))) => {
-                report.differs(&object, "can be read".into(), format!("fails: {error}"));
+                report.add_difference(&object, "can be read".into(), format!("fails: {error}"));
             }
             (Ok(before), Some(Ok(after))) => compare_table(report, &object, before, after),
             (Ok(_), None) => {}
@@ -115,7 +117,7 @@ fn compare_table(report: &mut Rehearsal, object: &str, before: &Digest, after: &
     let [rows, later_rows] =
         [before, after].map(|digest| plural::counted_as(digest.count, "row", "rows"));
     if before.count != after.count {
-        return report.differs(object, rows, later_rows);
+        return report.add_difference(object, rows, later_rows);
     }
 
     let mut has_same_values = before.columns.keys().eq(after.columns.keys());
@@ -133,7 +135,7 @@ fn compare_table(report: &mut Rehearsal, object: &str, before: &Digest, after: &
             }
             _ => (String::new(), String::new()),
         };
-        report.differs(
+        report.add_difference(
             &format!("{object}.{column}"),
             format!("the values of {rows}{own}"),
             format!("other values{other}"),
@@ -141,6 +143,6 @@ fn compare_table(report: &mut Rehearsal, object: &str, before: &Digest, after: &
     }
 
     if has_same_values && before.rows != after.rows {
-        report.differs(object, rows, "the same values, but in other rows".into());
+        report.add_difference(object, rows, "the same values, but in other rows".into());
     }
 }

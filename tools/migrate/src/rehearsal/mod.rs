@@ -23,7 +23,7 @@ use crate::{Error, Migration, Options, Phase};
 use answers::{Answer, MOST_ROWS, Question, ask};
 
 /// The checks that need a running app, which a copy does not have.
-const OF_APPS: [&str; 3] = [INSTANCES, SHADOW, OLD_WRITERS];
+const CHECKS_NEEDING_APP: [&str; 3] = [INSTANCES, SHADOW, OLD_WRITERS];
 
 /// The pause between the two first answers. It lets a clock of whole seconds move.
 const PAUSE: Duration = Duration::from_secs(1);
@@ -97,8 +97,10 @@ impl Rehearsal {
         let before = ask(&mut app, &questions).await?;
         let contents = contents::read(&mut session, &plan).await?;
 
-        // Migrate the copy, and keep the first failure of each probe on the way.
-        let accepted = [Finding::ACCEPTABLE, &OF_APPS, &[READERS, COLUMNS, KEY_DEFAULT]].concat();
+        // Migrate the copy. Accept findings and failed checks, so that one run reports all
+        // obstacles.
+        let accepted =
+            [Finding::ACCEPTABLE, &CHECKS_NEEDING_APP, &[READERS, COLUMNS, KEY_DEFAULT]].concat();
         options.accepted.extend(accepted.into_iter().map(String::from));
         options.gate_patience = options.gate_patience.max(options.patience);
         let mut migration = Migration::begin(copy, &plan, options).await?;
@@ -106,15 +108,11 @@ impl Rehearsal {
         let mut failures = vec![None; questions.len()];
         for phase in plan.phases().skip(1) {
             report.enter(&mut migration, &mut session, phase, &mut set_aside).await?;
+            // Skip the probes while they would fail through our own doing: when views or triggers
+            // are dropped, and between the last phase and the rename.
             if set_aside.is_empty() && !phase.is_destructive() {
                 let answers = ask(&mut app, &questions[first_probe..]).await?;
-                for (failure, answer) in failures[first_probe..].iter_mut().zip(answers) {
-                    if failure.is_none()
-                        && let Some(error) = answer.error
-                    {
-                        *failure = Some(format!("fails in the phase {phase}: {error}"));
-                    }
-                }
+                keep_first_failures(&mut failures[first_probe..], answers, phase);
             }
         }
 
@@ -128,10 +126,16 @@ impl Rehearsal {
         contents::compare(&mut report, &contents, &contents::read(&mut session, &plan).await?);
         let mut after = ask(&mut app, &questions).await?;
         if has_new_ids {
+            // Translate the new ids in the answers back to old ids, so that equal rows compare as
+            // equal.
             answers::restore_ids(&mut migration, &mut after).await?;
         }
         for (at, failure) in failures.into_iter().enumerate() {
-            report.judge(&questions[at].object, [&first[at], &before[at], &after[at]], failure);
+            report.compare_answers(
+                &questions[at].object,
+                [&first[at], &before[at], &after[at]],
+                failure,
+            );
         }
         let later_objects = objects::read(&mut session, &plan).await?;
         report.differences.extend(objects::differences(objects, &later_objects));
@@ -182,6 +186,8 @@ impl Rehearsal {
                     return Err(error);
                 }
 
+                // The list is in the order of creation. A view may depend on an earlier one, so
+                // drop the last first.
                 for object in set_aside.iter().rev() {
                     session.run(&object.drop).await?;
                 }
@@ -193,8 +199,10 @@ impl Rehearsal {
             entered => entered?,
         };
 
-        let closed =
-            evidence.checks.iter().filter(|check| !check.open && !OF_APPS.contains(&check.name));
+        let closed = evidence
+            .checks
+            .iter()
+            .filter(|check| !check.open && !CHECKS_NEEDING_APP.contains(&check.name));
         self.obstacles.extend(closed.map(|check| format!("{} ({})", check.found, check.name)));
         Ok(())
     }
@@ -204,13 +212,13 @@ impl Rehearsal {
         for object in set_aside {
             if let Err(error) = session.run(&object.create).await {
                 let after = format!("cannot be created again: {error}");
-                self.differs(&object.what, "exists".into(), after);
+                self.add_difference(&object.what, "exists".into(), after);
             }
         }
     }
 
     /// Compares an answer after the migration with two from before. `failure` happened in between.
-    fn judge(
+    fn compare_answers(
         &mut self,
         object: &str,
         [first, before, after]: [&Answer; 3],
@@ -233,16 +241,27 @@ impl Rehearsal {
         }
 
         match before.compare(after, &varying) {
-            Some([before, after]) => self.differs(object, before, after),
+            Some([before, after]) => self.add_difference(object, before, after),
             None => self.same += usize::from(failure.is_none()),
         }
         if let Some(failure) = failure {
-            self.differs(object, "works".into(), failure);
+            self.add_difference(object, "works".into(), failure);
         }
     }
 
-    fn differs(&mut self, object: &str, before: String, after: String) {
+    fn add_difference(&mut self, object: &str, before: String, after: String) {
         self.differences.push(Difference { object: object.into(), before, after, planned: false });
+    }
+}
+
+/// Records the error of each probe that has failed in `phase`, unless it has failed earlier.
+fn keep_first_failures(failures: &mut [Option<String>], answers: Vec<Answer>, phase: Phase) {
+    for (failure, answer) in failures.iter_mut().zip(answers) {
+        if failure.is_none()
+            && let Some(error) = answer.error
+        {
+            *failure = Some(format!("fails in the phase {phase}: {error}"));
+        }
     }
 }
 

@@ -75,6 +75,8 @@ pub(super) async fn read(session: &mut Session, plan: &Plan) -> Result<Objects, 
     }
 
     for object in sql.facts().rehearsing.read_objects(session).await? {
+        // Skip an object that belongs to a replaced column, since it is meant to go with that
+        // column.
         if !object.owning_column.is_some_and(|column| gets_new_ids(plan, &column)) {
             objects.insert(object.what, Object::lasting(object.definition.unwrap_or_default()));
         }

@@ -46,8 +46,11 @@ pub(super) async fn check_apart(real: &str, copy: &str) -> Result<(), Error> {
 /// The operator's lock belongs to one database, so two sessions get it only in different ones. The
 /// nodes of a cluster share no locks, but an empty table that is created on one appears on all.
 async fn is_same_on_servers(real: &mut Session, copy: &mut Session) -> Result<bool, Error> {
+    // A random name, so that no other client has this lock or this table.
     let name = format!("idgen_migrate_rehearsal_{:x}", RandomState::new().hash_one(0));
-    if real.try_hold(&name).await?.is_some() || copy.try_hold(&name).await?.is_some() {
+    if real.try_lock_or_get_holder(&name).await?.is_some()
+        || copy.try_lock_or_get_holder(&name).await?.is_some()
+    {
         return Ok(true);
     }
 

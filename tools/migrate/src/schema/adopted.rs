@@ -48,7 +48,7 @@ impl Plan {
     }
 
     /// If an adoption is unfinished, returns the extent of the plan before it.
-    pub(crate) fn adopting(&self) -> Option<Extent> {
+    pub(crate) fn unfinished_adoption(&self) -> Option<Extent> {
         self.json_of(Property::Adopting)
     }
 
@@ -84,6 +84,7 @@ impl Plan {
         let indexes = &self.indexes[before.indexes..];
         let references = &self.references[before.references..];
 
+        // An added index or foreign key may also be on a restored column. List it only once.
         backlog.carriers.extend_from_slice(self.carriers_since(before));
         backlog.indexes.retain(|index| !indexes.contains(index));
         backlog.indexes.extend_from_slice(indexes);

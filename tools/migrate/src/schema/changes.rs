@@ -12,7 +12,7 @@ use crate::check::OUTSIDE;
 
 impl Plan {
     /// Records which tables have lost their old ids in an interrupted last phase.
-    pub(crate) fn find_dropped(&mut self, catalog: &Catalog) {
+    pub(crate) fn record_dropped_old_ids(&mut self, catalog: &Catalog) {
         for table in 0..self.tables.len() {
             let has_old_ids = catalog.columns.iter().any(|(number, column)| {
                 catalog.tables[*number].is_same(&self.tables[table])
@@ -61,6 +61,7 @@ pub(crate) fn changes<'a>(
         now.remove(&fact);
     }
 
+    // `until` lists the differences between two fingerprints.
     planned.rewritten(&normalized).until(&now.rewritten(&normalized))
 }
 

@@ -41,7 +41,9 @@ impl Fingerprint {
             facts.insert(fact, format!("{unique}({columns}){odd}"));
         }
 
-        // The plans of the first release have no foreign keys from or to partitioned tables.
+        // Include a foreign key if either end is a planned table, unless the other end is a
+        // partitioned table outside the plan. The first release did not record those, so they would
+        // look newly added.
         let counts =
             |own, other| planned(own) && (planned(other) || !catalog.is_partitioned(other));
         let is_included = |key: &&Reference| counts(key.table, key.to) || counts(key.to, key.table);

@@ -109,6 +109,7 @@ impl Plan {
         self.phases().any(|own| own == phase)
     }
 
+    /// The phases and the wording of messages for this kind of migration.
     pub(crate) fn goal(&self) -> &'static Goal {
         if self.widens() { &WIDER_KEY } else { &NEW_IDS }
     }
@@ -165,6 +166,17 @@ impl Plan {
         self.carriers_of(table).any(|carrier| columns.contains(&carrier.column.name))
     }
 
+    /// Whether one of these columns of a table holds new ids.
+    pub(crate) fn holds_new_ids(&self, table: &Table, columns: &[String]) -> bool {
+        let Some(table) = self.place(table) else { return false };
+        self.carriers_of(table).any(|carrier| columns.contains(&carrier.new))
+    }
+
+    /// Whether this column of `self.tables[table]` holds old ids, and so has a new column.
+    pub(crate) fn migrates_column(&self, table: usize, column: &str) -> bool {
+        self.twin(table, column) != column
+    }
+
     /// Returns the plan with the names of the old and the new columns exchanged. Code that leads from
     /// old columns to new ones then leads back.
     pub(crate) fn mirrored(&self) -> Self {
@@ -193,6 +205,7 @@ impl Plan {
     /// new columns.
     #[must_use]
     pub fn twin_name(&self, name: &str) -> String {
+        // If another migration changes the same index, the plan has a name that avoids a clash.
         let shared = self.text_of(Property::TwinName(name));
         shared.map_or_else(|| suffixed(name, &self.suffix), String::from)
     }
@@ -219,12 +232,18 @@ impl Plan {
     pub fn order_index(&self) -> Option<(String, Vec<&str>)> {
         let Order::Time { column, .. } = &self.order else { return None };
         let columns = vec![column.name.as_str(), &self.key().column.name];
+        // The index must be on the migrated table, and be a plain list of exactly these columns.
+        // One with a `Shape` has more, such as a condition or a sort order.
         let serves = |index: &Index| {
             index.table == 0
                 && index.columns.iter().eq(columns.iter().copied())
                 && !self.has(Property::Shape(0, &index.name))
         };
-        (!self.indexes.iter().any(serves)).then(|| (self.order_index_name(), columns))
+        if self.indexes.iter().any(serves) {
+            None
+        } else {
+            Some((self.order_index_name(), columns))
+        }
     }
 
     pub(crate) fn order_index_name(&self) -> String {
@@ -261,6 +280,7 @@ impl Plan {
         self.fingerprint.property(&property.name())
     }
 
+    /// Adds a property without a value, which is stored as an empty string, or removes a property.
     pub(crate) fn set(&mut self, property: Property<'_>, holds: bool) {
         self.set_text(property, holds.then(String::new));
     }

@@ -182,6 +182,7 @@ impl Plan {
             self.indexes.iter().position(|index| index.table == table && index.name == name);
         let Some(position) = found else { return };
 
+        // Remove what the plan has stored under the index's former name.
         self.set(Property::Shape(table, name), false);
         let is_dropped_or_renamed = now.as_ref().is_none_or(|now| now.index.name != name);
         if is_dropped_or_renamed {
@@ -210,6 +211,8 @@ impl Plan {
             self.references.insert(position, now);
         }
 
+        // These columns are still migrated, even if no foreign key is left on them. The property
+        // makes the plan treat them like references that the operator has declared.
         for column in &before.columns {
             self.set(Property::HadForeignKey(table, column), true);
         }

@@ -12,7 +12,7 @@ impl Plan {
     }
 
     /// Whether the plan has a finding of this name about `subject`.
-    pub(crate) fn stops_at(&self, name: &str, subject: &str) -> bool {
+    pub(crate) fn has_blocking_finding(&self, name: &str, subject: &str) -> bool {
         if self.has(Property::HasSubjects) {
             return self.has(Property::Subject(name, subject));
         }
@@ -34,8 +34,8 @@ mod tests {
         released.findings.push(Finding::stop(ON_UPDATE, "trigger t of orders fires for every row"));
         plan.stop_at(ON_UPDATE, "trigger t of orders", "any text".into());
         for plan in [released, plan] {
-            assert!(plan.stops_at(ON_UPDATE, "trigger t of orders"));
-            assert!(!plan.stops_at(ON_UPDATE, "trigger t of order"));
+            assert!(plan.has_blocking_finding(ON_UPDATE, "trigger t of orders"));
+            assert!(!plan.has_blocking_finding(ON_UPDATE, "trigger t of order"));
         }
     }
 }

@@ -89,6 +89,17 @@ impl Plan {
         }
     }
 
+    /// Returns a foreign key with each new column replaced by its old one. Its name stays.
+    pub(crate) fn reference_on_old_columns(&self, key: &Reference) -> Reference {
+        Reference { name: key.name.clone(), ..self.mirrored().twin_reference(key) }
+    }
+
+    /// Returns `columns`, with each new column replaced by its old one.
+    pub(crate) fn old_columns(&self, table: usize, columns: &[String]) -> Vec<String> {
+        // The mirrored plan has old and new names exchanged, so its twins are the old columns.
+        self.mirrored().twin_columns(table, columns)
+    }
+
     /// Like [`Plan::twins`], with owned names.
     pub(crate) fn twin_columns(&self, table: usize, columns: &[String]) -> Vec<String> {
         columns.iter().map(|column| self.twin(table, column).into()).collect()

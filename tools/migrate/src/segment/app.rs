@@ -93,7 +93,7 @@ impl Segments {
             }
 
             // If a snapshot was restored meanwhile, another copy of this process may have the same
-            // segment.
+            // segment. It is then discarded, and the loop reserves another.
             let mut reserved = self.buffer();
             if reserved.era == era {
                 for range in ranges {

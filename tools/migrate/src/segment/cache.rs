@@ -51,6 +51,7 @@ pub(super) async fn restore(
     let last = trail.iter().rfind(|entry| [SUSPENDED, RESTORED].contains(&entry.event.as_str()));
     let Some(entry) = last.filter(|entry| entry.event == SUSPENDED) else { return Ok(()) };
 
+    // Any other size means that the cache was never switched off, or has been set again since.
     if session.number(&cache.size, &[]).await? == 1 {
         let size: i64 = store::parsed(&entry.detail)?;
         let step = Step::exclusive(

@@ -79,18 +79,18 @@ impl Change {
         let mut session = Session::connect(address).await?;
         store::prepare(&mut session).await?;
         let sql = session.sql();
-        let kept = sql.own_name("segment");
+        let table = sql.own_name("segment");
         let text = sql.facts().long_text;
         session
             .run(&format!(
-                "CREATE TABLE IF NOT EXISTS {kept} (name VARCHAR(120) NOT NULL PRIMARY KEY, stage VARCHAR(40) NOT NULL, \
+                "CREATE TABLE IF NOT EXISTS {table} (name VARCHAR(120) NOT NULL PRIMARY KEY, stage VARCHAR(40) NOT NULL, \
                  version BIGINT NOT NULL, size BIGINT NOT NULL, granted BIGINT NOT NULL, claims BIGINT NOT NULL, \
                  source {text} NOT NULL){}",
                 sql.facts().table_options
             ))
             .await?;
 
-        let there = format!("SELECT count(*) FROM {kept} WHERE name = ?");
+        let there = format!("SELECT count(*) FROM {table} WHERE name = ?");
         if session.number(&there, &[name.into()]).await? > 0 {
             return Err(Error::Schema(format!(
                 "'{name}' is already being switched to segments; continue that switch"
@@ -98,7 +98,7 @@ impl Change {
         }
 
         let insert = format!(
-            "INSERT INTO {kept} (name, stage, version, size, granted, claims, source) VALUES (?, 'planned', 1, ?, 0, 0, ?)"
+            "INSERT INTO {table} (name, stage, version, size, granted, claims, source) VALUES (?, 'planned', 1, ?, 0, 0, ?)"
         );
         session.execute(&insert, &[name.into(), size.into(), store::json(source)?.into()]).await?;
 
@@ -170,16 +170,18 @@ impl Change {
     /// If a check for that stage fails, another operator is working on this switch, or the database
     /// returns an error. Completed steps are not undone, and the next call continues after them.
     pub async fn advance(&mut self) -> Result<Found, Error> {
-        self.hold().await?;
+        self.lock_and_recover().await?;
         let (to, steps) = self.steps_on()?;
 
-        let mut checks = vec![self.above().await?];
+        let mut checks = vec![self.check_counter_is_ahead().await?];
         if to == Stage::Guarded {
+            // A client could take single numbers from a cache without moving the counter. So the
+            // counter's cache is turned off while we watch.
             cache::suspend(&mut self.session, &self.name, &self.kept.source, &self.options).await?;
-            checks.push(self.single_numbers().await?);
+            checks.push(self.check_no_single_numbers().await?);
             cache::restore(&mut self.session, &self.name, &self.kept.source, &self.options).await?;
         }
-        self.shift(to, steps, checks).await
+        self.enter_stage(to, steps, checks).await
     }
 
     /// Goes back to the previous stage.
@@ -190,10 +192,10 @@ impl Change {
     /// # Errors
     /// As for [`advance`](Self::advance).
     pub async fn roll_back(&mut self) -> Result<Found, Error> {
-        self.hold().await?;
+        self.lock_and_recover().await?;
         let (to, steps) = self.steps_back()?;
-        let checks = vec![self.above().await?];
-        self.shift(to, steps, checks).await
+        let checks = vec![self.check_counter_is_ahead().await?];
+        self.enter_stage(to, steps, checks).await
     }
 
     /// Reads the stage and the number of segments that were taken.
@@ -202,7 +204,7 @@ impl Change {
     /// If the database refuses.
     pub async fn status(&mut self) -> Result<Found, Error> {
         self.kept = load(&mut self.session, &self.name).await?;
-        Ok(self.found(Vec::new(), Vec::new()))
+        Ok(self.report(Vec::new(), Vec::new()))
     }
 
     /// Abandons a switch to segments that is in the stage `planned`, and deletes its record.
@@ -210,7 +212,7 @@ impl Change {
     /// # Errors
     /// If the switch is in a later stage.
     pub async fn forget(mut self) -> Result<(), Error> {
-        self.hold().await?;
+        self.lock_and_recover().await?;
         if self.kept.stage != Stage::Planned {
             let stage = self.kept.stage;
             return Err(Error::Schema(format!(
@@ -230,8 +232,8 @@ impl Change {
     }
 
     /// Takes the lock that keeps other operators out, and checks that none has changed the stage.
-    async fn hold(&mut self) -> Result<(), Error> {
-        if let Some(holder) = self.session.hold(&self.name).await? {
+    async fn lock_and_recover(&mut self) -> Result<(), Error> {
+        if let Some(holder) = self.session.lock_or_get_holder(&self.name).await? {
             return Err(Error::Busy { name: self.name.clone(), holder });
         }
 
@@ -239,12 +241,14 @@ impl Change {
         if now.version != self.kept.version {
             return Err(Error::Moved { name: self.name.clone(), version: self.kept.version });
         }
+
+        // An interrupted advance may have left the counter's cache turned off.
         cache::restore(&mut self.session, &self.name, &self.kept.source, &self.options).await
     }
 
     /// Checks that the database's counter is past all numbers in the table. If it is not, some
     /// client writes numbers that did not come from the counter.
-    async fn above(&mut self) -> Result<Check, Error> {
+    async fn check_counter_is_ahead(&mut self) -> Result<Check, Error> {
         let greatest = self.kept.source.greatest(&mut self.session).await?;
         let position = self.kept.source.position(&mut self.session).await?.last;
         let found =
@@ -258,7 +262,7 @@ impl Change {
     /// The counter may move for two harmless reasons: apps take new segments, and our own query may
     /// use up a number each time it reads the counter. Any further movement means that a client has
     /// taken a single number. The check then fails at once.
-    async fn single_numbers(&mut self) -> Result<Check, Error> {
+    async fn check_no_single_numbers(&mut self) -> Result<Check, Error> {
         let quiet = self.options.quiet;
         let begun = tokio::time::Instant::now();
         let first = self.read_counter().await?;
@@ -293,8 +297,9 @@ impl Change {
     }
 
     async fn read_counter_in_transaction(&mut self) -> Result<CounterReading, Error> {
-        let kept = self.session.sql().own_name("segment");
-        let lock = format!("UPDATE {kept} SET granted = granted WHERE name = ?");
+        let table = self.session.sql().own_name("segment");
+        // This update changes nothing. It only locks the row, in a way that every engine supports.
+        let lock = format!("UPDATE {table} SET granted = granted WHERE name = ?");
         self.session.execute(&lock, &[self.name.as_str().into()]).await?;
         let granted = load(&mut self.session, &self.name).await?.granted;
         let counter = self.kept.source.position(&mut self.session).await?;
@@ -302,17 +307,17 @@ impl Change {
     }
 
     /// If the checks allow it, runs the steps and stores the stage `to`.
-    async fn shift(
+    async fn enter_stage(
         &mut self,
         to: Stage,
         steps: Vec<Step>,
         checks: Vec<Check>,
     ) -> Result<Found, Error> {
-        gate::pass(to.name(), &checks, &self.options)?;
+        gate::enforce(to.name(), &checks, &self.options)?;
         let done = runner::carry_out(&mut self.session, &steps, &self.options).await?;
-        self.options.pass("before the state")?;
+        self.options.crash_point("before the state")?;
 
-        let found = self.found(checks, done);
+        let found = self.report(checks, done);
         let event = format!("segments: {} -> {to}", self.kept.stage);
         let entry = Note::new(&self.options, event, store::json(&found)?);
 
@@ -326,11 +331,11 @@ impl Change {
         session.end(done).await?;
 
         self.kept = load(&mut self.session, &self.name).await?;
-        self.options.pass("after the state")?;
+        self.options.crash_point("after the state")?;
         Ok(Found { stage: to, ..found })
     }
 
-    fn found(&self, checks: Vec<Check>, steps: Vec<Done>) -> Found {
+    fn report(&self, checks: Vec<Check>, steps: Vec<Done>) -> Found {
         let Kept { stage, size, claims, granted, .. } = self.kept;
         Found { stage, size, claims, granted, checks, steps }
     }
@@ -356,9 +361,9 @@ struct SwitchRow {
 }
 
 pub(super) async fn load(session: &mut Session, name: &str) -> Result<Kept, Error> {
-    let kept = session.sql().own_name("segment");
+    let table = session.sql().own_name("segment");
     let query =
-        format!("SELECT stage, version, size, granted, claims, source FROM {kept} WHERE name = ?");
+        format!("SELECT stage, version, size, granted, claims, source FROM {table} WHERE name = ?");
     let unknown =
         || Error::Schema(format!("there is no switch to segments named '{name}'; start one first"));
     let row = match session.row_as::<SwitchRow>(&query, &[name.into()]).await {

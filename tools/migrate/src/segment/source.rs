@@ -98,6 +98,8 @@ impl Source {
                 }
             }
         }
+
+        // Other counters need no retry. If all retries above gave NULL, another NULL reads as 0.
         Ok(CounterPosition { last: session.number(&query, &[]).await?, used_by_reading })
     }
 

@@ -102,7 +102,7 @@ impl Session {
     pub(crate) async fn connect_to_read(address: &str) -> Result<Self, Error> {
         #[cfg(feature = "postgres")]
         if engine_of(address) == Some(Engine::Postgres) {
-            let address = parsed(address)?;
+            let address = parse_address(address)?;
             let open = postgres::connect_to_read(&address);
             let (connection, begin) = in_time(Patience::Within(CONNECT_TIMEOUT), open).await?;
             return Ok(Self { begin_reading: Some(begin), ..Self::new(connection) });
@@ -131,11 +131,11 @@ impl Session {
         let refused = || Error::Address { address: address::scheme_only(address) };
         match engine_of(address).ok_or_else(refused)? {
             #[cfg(feature = "postgres")]
-            Engine::Postgres => postgres::connect(&parsed(address)?).await.map(Self::new),
+            Engine::Postgres => postgres::connect(&parse_address(address)?).await.map(Self::new),
             #[cfg(feature = "mysql")]
-            Engine::MariaDb => mysql::connect(&parsed(address)?).await,
+            Engine::MariaDb => mysql::connect(&parse_address(address)?).await,
             #[cfg(feature = "sqlite")]
-            Engine::Sqlite => sqlite::connect(parsed(address)?.url()).await.map(Self::new),
+            Engine::Sqlite => sqlite::connect(parse_address(address)?.url()).await.map(Self::new),
             #[cfg(not(feature = "postgres"))]
             Engine::Postgres => Err(refused()),
             #[cfg(not(feature = "mysql"))]
@@ -204,10 +204,12 @@ impl Session {
     ///
     /// If the machine crashes, this session's last transactions may be lost, but each is lost as a
     /// whole. The setting does not put the transactions of other sessions at risk.
-    pub(crate) async fn write_behind(&mut self) -> Result<(), Error> {
+    pub(crate) async fn enable_async_commit(&mut self) -> Result<(), Error> {
         let Some(behind) = &self.connection.facts().write_behind else { return Ok(()) };
         let WriteBehind { sql, query, value } = behind;
 
+        // `query` reads a setting of the database. The change is safe only if that setting has
+        // `value`.
         let mode = self.text(query, &[]).await?;
         if mode.as_deref() == Some(*value) { self.run(sql).await } else { Ok(()) }
     }
@@ -217,10 +219,10 @@ impl Session {
     ///
     /// Returns `None` on success. If another session still has the lock after
     /// `OPERATOR_LOCK_TIMEOUT`, returns a description of that session.
-    pub(crate) async fn hold(&mut self, name: &str) -> Result<Option<String>, Error> {
+    pub(crate) async fn lock_or_get_holder(&mut self, name: &str) -> Result<Option<String>, Error> {
         let begun = tokio::time::Instant::now();
         loop {
-            let holder = self.try_hold(name).await?;
+            let holder = self.try_lock_or_get_holder(name).await?;
             if holder.is_none() || begun.elapsed() >= OPERATOR_LOCK_TIMEOUT {
                 return Ok(holder);
             }
@@ -228,8 +230,11 @@ impl Session {
         }
     }
 
-    /// Like `hold`, without waiting.
-    pub(crate) async fn try_hold(&mut self, name: &str) -> Result<Option<String>, Error> {
+    /// Like `lock_or_get_holder`, without waiting.
+    pub(crate) async fn try_lock_or_get_holder(
+        &mut self,
+        name: &str,
+    ) -> Result<Option<String>, Error> {
         in_time(self.patience.clone(), self.connection.try_lock(name)).await
     }
 
@@ -408,18 +413,18 @@ fn read_by_name<T: DeserializeOwned>(sql: &str, names: &[String], row: Row) -> R
         .map_err(|mismatch| Error::Kept(format!("{}: {mismatch}", shortened(sql))))
 }
 
-fn parsed(address: &str) -> Result<idgen_connect::Address, Error> {
-    idgen_connect::Address::of_app(address).map_err(|why| unusable(why.into()))
+fn parse_address(address: &str) -> Result<idgen_connect::Address, Error> {
+    idgen_connect::Address::of_app(address).map_err(|why| invalid_address_error(why.into()))
 }
 
 /// The error for a connection that could not be opened.
 #[cfg(any(feature = "postgres", feature = "mysql"))]
-fn unconnected(address: &idgen_connect::Address) -> impl Fn(sqlx::Error) -> Error {
+fn connection_error(address: &idgen_connect::Address) -> impl Fn(sqlx::Error) -> Error {
     move |error| Error::database(CONNECTING)(idgen_connect::explained(address, error))
 }
 
 /// The error for an address that names an engine, but is invalid.
-fn unusable(why: idgen_connect::Fault) -> Error {
+fn invalid_address_error(why: idgen_connect::Fault) -> Error {
     Error::database(CONNECTING)(sqlx::Error::Configuration(why))
 }
 

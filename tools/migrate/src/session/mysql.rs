@@ -9,7 +9,7 @@ use sqlx::mysql::{MySqlConnection, MySqlDatabaseError, MySqlRow};
 use sqlx::{Executor as _, MySql, Row as _};
 
 use super::driver::{Codes, Connection, Facts, driver, take_lock};
-use super::{Engine, Row, Session, Value, unconnected, unusable};
+use super::{Engine, Row, Session, Value, connection_error, invalid_address_error};
 use crate::Error;
 
 driver!(MySql);
@@ -33,6 +33,7 @@ pub(super) static FACTS: Facts = Facts {
         conflict: &[("1213", ""), ("1020", ""), ("1615", ""), ("1146", "idgen_migrate_")],
         invalid_text: &[],
         no_table: &[("1146", "")],
+        // The connection was killed, the server is shutting down, or the client was idle too long.
         disconnected: &[("1927", ""), ("1053", ""), ("4031", "")],
         broken_triggers: &[("1064", " has an error in its body")],
     },
@@ -51,8 +52,8 @@ struct Connected {
 
 /// Connects to the server. A MySQL that is too old is refused before anything is changed.
 pub(super) async fn connect(address: &Address) -> Result<Session, Error> {
-    let failed = || unconnected(address);
-    let options = idgen_connect::mysql::options(address).map_err(unusable)?;
+    let failed = || connection_error(address);
+    let options = idgen_connect::mysql::options(address).map_err(invalid_address_error)?;
     let mut connection = idgen_connect::mysql::connect(&options).await.map_err(failed())?;
 
     let version = sqlx::query_scalar("SELECT CAST(VERSION() AS CHAR)");
@@ -103,6 +104,7 @@ async fn try_lock(connected: &mut Connected, name: &str) -> Result<Option<String
 
     let take = format!("GET_LOCK({lock}, 0) = 1");
     let holder = format!("CONCAT('connection ', IS_USED_LOCK({lock}))");
+    // Both expressions contain the lock's name, so the parameter is bound twice.
     take_lock(connected, &take, &holder, &[name.into(), name.into()]).await
 }
 

@@ -72,8 +72,9 @@ async fn is_shared(
         }
     }
 
-    // A full pool lets the other client wait. In transaction mode, our queries have waited behind
-    // it, so it has its answer now. Only a session of our own lets them pass.
+    // If the pool was full, the other client is still queued. In transaction mode, our queries
+    // queued behind it, so its answer has arrived by now. If it still waits, our queries have
+    // bypassed the queue, which shows that the session is ours alone.
     let others_were_waiting = found.is_err();
     Ok(others_were_waiting && timeout(LAST_LOOK, others).await == Ok(true))
 }

@@ -11,7 +11,7 @@ use sqlx::{Executor as _, Postgres, Row as _};
 
 use super::driver::{Codes, Connection, Driver, Facts, driver, take_lock};
 use super::pooler::connect_alone;
-use super::{Engine, Row, Value, unconnected, unusable};
+use super::{Engine, Row, Value, connection_error, invalid_address_error};
 use crate::{Error, fnv};
 
 driver!(Postgres);
@@ -33,9 +33,12 @@ pub(super) static FACTS: Facts = Facts {
     codes: Codes {
         code,
         lock_timeout: &[("55P03", "")],
+        // A deadlock, or a serialisation failure.
         conflict: &[("40P01", ""), ("40001", "")],
         invalid_text: &[("22P02", "")],
+        // The table or its schema does not exist.
         no_table: &[("42P01", ""), ("3F000", "")],
+        // The server was shut down, has crashed, or accepts no connections yet.
         disconnected: &[("57P01", ""), ("57P02", ""), ("57P03", "")],
         broken_triggers: &[],
     },
@@ -52,14 +55,14 @@ struct Connected {
 
 pub(super) async fn connect(address: &Address) -> Result<Box<dyn Driver>, Error> {
     let connection =
-        open_connection(&connector(address)?, address).await.map_err(unconnected(address))?;
+        open_connection(&connector(address)?, address).await.map_err(connection_error(address))?;
     Ok(Box::new(Connected { connection }))
 }
 
 /// Connects without changing the server's session, which a pooler may share with other clients.
 /// Also returns the SQL that begins a read-only transaction with our settings.
 pub(super) async fn connect_to_read(address: &Address) -> Result<(Box<dyn Driver>, String), Error> {
-    let connection = connector(address)?.connect().await.map_err(unconnected(address))?;
+    let connection = connector(address)?.connect().await.map_err(connection_error(address))?;
     let path = set_search_path(address, true);
     let begin = format!("BEGIN READ ONLY; {}; {path}", settings("SET LOCAL"));
     Ok((Box::new(Connected { connection }), begin))
@@ -67,7 +70,7 @@ pub(super) async fn connect_to_read(address: &Address) -> Result<(Box<dyn Driver
 
 /// The session sets its search path later, because PgBouncer refuses it as a startup option.
 fn connector(address: &Address) -> Result<Connector, Error> {
-    Connector::new(&address.without_schema()).map_err(unusable)
+    Connector::new(&address.without_schema()).map_err(invalid_address_error)
 }
 
 /// Returns statements that begin with `set`, and that:

@@ -75,7 +75,8 @@ async fn open(address: &str) -> sqlx::Result<Connected> {
         .create_if_missing(false)
         .foreign_keys(true)
         .busy_timeout(Duration::from_secs(5))
-        // This is only an upper limit: the cache grows as pages are read.
+        // A negative size means KiB, not pages. It is only a limit: the cache grows as pages are
+        // read.
         .pragma("cache_size", format!("-{CACHE_KIB}"))
         // sqlx reads the rows on a separate thread, and buffers this many.
         .row_buffer_size(ROWS_AHEAD);

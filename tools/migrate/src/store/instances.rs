@@ -110,7 +110,7 @@ pub(crate) async fn report(
 
 /// Resets the counts of shadow reads to 0. Every rollback does this. Otherwise old mismatches would
 /// block the migration even after their cause was fixed.
-pub(super) async fn forget_compared(session: &mut Session, name: &str) -> Result<(), Error> {
+pub(super) async fn reset_shadow_reads(session: &mut Session, name: &str) -> Result<(), Error> {
     let table = session.sql().own_name("instance");
     let forget = format!("UPDATE {table} SET compared = 0, mismatches = 0 WHERE name = ?");
     session.execute(&forget, &[name.into()]).await.map(drop)

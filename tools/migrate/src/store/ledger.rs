@@ -64,7 +64,7 @@ impl Chunk {
 }
 
 /// Stores the planned chunks of one column in one transaction.
-pub(crate) async fn keep_chunks(
+pub(crate) async fn insert_chunks(
     session: &mut Session,
     name: &str,
     chunks: &[Chunk],
@@ -86,6 +86,7 @@ pub(crate) async fn keep_chunks(
             chunk.last_slot.into(),
         ];
         if let Err(error) = session.execute(&insert, &values).await {
+            // `end` rolls the transaction back if it gets an error, and commits it otherwise.
             return session.end(Err(error)).await;
         }
     }
@@ -93,7 +94,11 @@ pub(crate) async fn keep_chunks(
 }
 
 /// Deletes the chunks of a referring column, so that the backfill fills that column again.
-pub(crate) async fn forget_pass(session: &mut Session, name: &str, pass: i64) -> Result<(), Error> {
+pub(crate) async fn delete_chunks_of_pass(
+    session: &mut Session,
+    name: &str,
+    pass: i64,
+) -> Result<(), Error> {
     let sql =
         format!("DELETE FROM {} WHERE name = ? AND pass = ?", session.sql().own_name("ledger"));
     session.execute(&sql, &[name.into(), pass.into()]).await.map(drop)
@@ -213,7 +218,7 @@ pub(crate) async fn finish_chunk(
 
 /// Counts the rows whose key or time of creation changed after they got their new id. The triggers
 /// record such rows.
-pub(crate) async fn edited(session: &mut Session, name: &str) -> Result<i64, Error> {
+pub(crate) async fn count_edited_rows(session: &mut Session, name: &str) -> Result<i64, Error> {
     let edited = session.sql().own_name("edited");
     let query = format!("SELECT count(*) FROM {edited} WHERE name = ?");
     session.number(&query, &[name.into()]).await

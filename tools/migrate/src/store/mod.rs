@@ -13,7 +13,8 @@ pub use instances::Instance;
 pub(crate) use instances::{Report, instances, report};
 pub use ledger::Chunk;
 pub(crate) use ledger::{
-    chunks, edited, finish_chunk, finish_chunk_sql, forget_pass, insert_chunk_sql, keep_chunks,
+    chunks, count_edited_rows, delete_chunks_of_pass, finish_chunk, finish_chunk_sql,
+    insert_chunk_sql, insert_chunks,
 };
 pub use trail::Entry;
 pub(crate) use trail::{Note, note, trail};
@@ -61,6 +62,8 @@ impl State {
     pub(crate) fn way_back(&self) -> Option<(Phase, Phase)> {
         match self.under_way {
             Some(to) if to.is_destructive() => None,
+            // An advance is unfinished, or is being undone. Both lead from the next phase back to
+            // this one.
             Some(to) if to >= self.phase => Some((self.next()?, self.phase)),
             _ if self.phase.is_destructive() => None,
             _ => {
@@ -72,14 +75,14 @@ impl State {
 
     /// The target phase of an unfinished rollback. The rollback must be finished before the
     /// migration does anything else.
-    pub(crate) fn goes_back(&self) -> Option<Phase> {
+    pub(crate) fn unfinished_rollback(&self) -> Option<Phase> {
         self.under_way.filter(|to| *to <= self.phase)
     }
 
     /// Whether every table has its new columns, under the names with which they were created. This
     /// is false while the columns are being added or removed, and while the last phase runs.
     pub(crate) fn has_new_ids(&self) -> bool {
-        let is_removing = self.phase == Phase::Expanded && self.goes_back().is_some();
+        let is_removing = self.phase == Phase::Expanded && self.unfinished_rollback().is_some();
         self.phase > Phase::Planned && !is_removing && !self.is_contracting()
     }
 
@@ -125,7 +128,7 @@ pub(crate) struct Transition<'a> {
 const MERGE_GAP_MILLIS: i64 = 60_000;
 
 /// The statements that create the migrations' own tables.
-fn tables(sql: &dyn Dialect) -> Vec<String> {
+fn create_table_statements(sql: &dyn Dialect) -> Vec<String> {
     let [state, ledger, audit, instance, edited] =
         ["state", "ledger", "audit", "instance", "edited"].map(|name| sql.own_name(name));
     let text = sql.facts().long_text;
@@ -162,7 +165,8 @@ fn tables(sql: &dyn Dialect) -> Vec<String> {
 /// Creates the migrations' own tables, if they do not exist.
 pub(crate) async fn prepare(session: &mut Session) -> Result<(), Error> {
     let sql = session.sql();
-    let tables = tables(sql).into_iter().map(|table| table + sql.facts().table_options);
+    let tables =
+        create_table_statements(sql).into_iter().map(|table| table + sql.facts().table_options);
     for statement in sql.facts().prepare.map(String::from).into_iter().chain(tables) {
         session.run(&statement).await?;
     }
@@ -310,7 +314,7 @@ pub(crate) async fn load(session: &mut Session, name: &str) -> Result<State, Err
 
 /// Changes the state of a migration, provided that the stored version still equals `seen.version`.
 /// Writes the reason into the audit trail.
-pub(crate) async fn shift(
+pub(crate) async fn apply_transition(
     session: &mut Session,
     seen: &State,
     to: &Transition<'_>,
@@ -336,7 +340,7 @@ pub(crate) async fn shift(
 
     session.run(session.sql().facts().begin).await?;
     let done = match compare_and_set(session, &set, &values, &plan.name, seen.version, why).await {
-        Ok(()) if resets_shadow_reads => instances::forget_compared(session, &plan.name).await,
+        Ok(()) if resets_shadow_reads => instances::reset_shadow_reads(session, &plan.name).await,
         done => done,
     };
     session.end(done).await?;

@@ -12,7 +12,7 @@ use super::addition::Addition;
 use super::comparison::Difference;
 use super::graph::{extend, renew_key};
 use super::links::{self, Links};
-use super::losses::{check_names_unused, find_defaults};
+use super::losses::{add_default_findings, check_names_unused};
 use super::{conflict, sharing};
 use crate::check::ON_UPDATE;
 use crate::engine::dialect;
@@ -26,19 +26,19 @@ use crate::{Error, Phase, plural};
 ///
 /// # Errors
 /// If an added reference cannot be migrated. Nothing has been changed then.
-pub(crate) async fn revised(
+pub(crate) async fn revise_plan(
     session: &mut Session,
-    State { plan: known, phase, .. }: &State,
+    State { plan: earlier_plan, phase, .. }: &State,
     catalog: &Catalog,
     differences: &[Difference],
     links: &Links,
 ) -> Result<Plan, Error> {
-    let others = sharing::others(session, &known.name).await?;
+    let others = sharing::other_migrations(session, &earlier_plan.name).await?;
 
     // Follow the changes.
-    let mut plan = known.clone();
+    let mut plan = earlier_plan.clone();
     plan.forget_variants();
-    let mut repairs = known.repairs();
+    let mut repairs = earlier_plan.repairs();
     for difference in differences {
         if let Some(edit) = &difference.edit {
             plan.apply(edit);
@@ -48,7 +48,8 @@ pub(crate) async fn revised(
 
     let additions =
         Vec::from_iter(differences.iter().filter_map(|difference| difference.addition.clone()));
-    // A changed foreign key needs a new twin, just like an added one.
+    // A changed foreign key needs a new twin. So remove it here, and it is appended again below
+    // like one that the app has added.
     let tables = plan.tables.clone();
     plan.references
         .retain(|key| !additions.contains(&Addition::foreign_key(&tables[key.table], &key.name)));
@@ -56,33 +57,37 @@ pub(crate) async fn revised(
     // Append what the app has added, and what the operator has declared.
     let before = plan.extent();
     let declared = links.columns(catalog)?;
-    check_undeclared(known, catalog, &declared)?;
+    check_undeclared(earlier_plan, catalog, &declared)?;
     let catalog = extend(catalog, &others, &additions, declared, &mut plan)?;
 
     // Examine the appended part as a new plan is examined.
     if *phase >= Phase::Constrained {
         check_twins_stay(&plan, before)?;
     }
-    sharing::choose_marks(&mut plan, &others, before.indexes);
+    sharing::choose_twin_suffixes(&mut plan, &others, before.indexes);
     conflict::check(&plan, &others)?;
-    check_names_unused(&appended(&plan, before), &repaired(&catalog, &plan, &repairs))?;
-    inspect(session, known, before, &mut plan).await?;
+    check_names_unused(
+        &appended_part(&plan, before),
+        &catalog_after_repairs(&catalog, &plan, &repairs),
+    )?;
+    inspect(session, earlier_plan, before, &mut plan).await?;
     links::record(session, &catalog, links, &mut plan).await?;
     check_rows(session, &plan, before).await?;
     check_no_nulls(session, &plan, &repairs).await?;
 
     let backlog = plan.backlog(before, &repairs.restored);
-    find_fired(session, &mut plan, &backlog).await?;
-    // Once the backfill has ended, no open chunk depends on the key that a table had then.
-    if *phase >= Phase::Backfilled && known.adopting().is_none() {
+    add_trigger_findings(session, &mut plan, &backlog).await?;
+    // The app may have dropped a column by which the backfill splits a table into chunks. Choose
+    // other columns, but only if no unfinished chunk has bounds in the former ones.
+    if *phase >= Phase::Backfilled && earlier_plan.unfinished_adoption().is_none() {
         for table in backlog.tables() {
             renew_key(&catalog, &mut plan.tables[table]);
         }
     }
 
     // Keep only the findings that are new, and record the adoption if it has anything to do.
-    let mut found = plan.findings.split_off(known.findings.len());
-    found.retain(|finding| !known.findings.contains(finding));
+    let mut found = plan.findings.split_off(earlier_plan.findings.len());
+    found.retain(|finding| !earlier_plan.findings.contains(finding));
     let has_work = !found.is_empty()
         || plan.extent() != before
         || !repairs.restored.is_empty()
@@ -90,7 +95,8 @@ pub(crate) async fn revised(
         || differences.iter().any(|difference| difference.edit.is_some());
     plan.findings.extend(found);
     if has_work {
-        let before = known.adopting().unwrap_or(before);
+        // If an earlier adoption was interrupted, its additions still have to catch up too.
+        let before = earlier_plan.unfinished_adoption().unwrap_or(before);
         plan.set_text(Property::Adopting, Some(store::json(&before)?));
         plan.set_text(Property::Repairs, Some(store::json(&repairs)?));
     }
@@ -98,7 +104,7 @@ pub(crate) async fn revised(
 }
 
 /// The catalog without the indexes and foreign keys whose names the repairs free.
-fn repaired(catalog: &Catalog, plan: &Plan, repairs: &Repairs) -> Catalog {
+fn catalog_after_repairs(catalog: &Catalog, plan: &Plan, repairs: &Repairs) -> Catalog {
     let place = |table: usize| plan.place(&catalog.tables[table]);
     let mut repaired = catalog.clone();
     repaired.indexes.retain(|found| {
@@ -112,11 +118,12 @@ fn repaired(catalog: &Catalog, plan: &Plan, repairs: &Repairs) -> Catalog {
 }
 
 /// The plan with only the indexes and foreign keys that it has gained.
-fn appended(plan: &Plan, before: Extent) -> Plan {
+fn appended_part(plan: &Plan, before: Extent) -> Plan {
     let mut part = plan.clone();
     part.indexes.drain(..before.indexes);
     part.references.drain(..before.references);
-    // The index by which the backfill reads rows exists already.
+    // The backfill's index exists already, and must not be reported as a name in use. A plan in key
+    // order has no such index.
     part.order = Order::Key { millis: 0 };
     part
 }
@@ -127,7 +134,7 @@ fn check_undeclared(
     catalog: &Catalog,
     declared: &[(usize, String)],
 ) -> Result<(), Error> {
-    let settled = &plan.carriers[..plan.adopting().unwrap_or(plan.extent()).carriers];
+    let settled = &plan.carriers[..plan.unfinished_adoption().unwrap_or(plan.extent()).carriers];
     for (table, column) in declared {
         let table = &catalog.tables[*table];
         let is_this_column = |carrier: &Carrier| {
@@ -173,25 +180,25 @@ fn check_twins_stay(plan: &Plan, before: Extent) -> Result<(), Error> {
 /// with and without that part, and only the difference counts.
 async fn inspect(
     session: &mut Session,
-    known: &Plan,
+    earlier_plan: &Plan,
     before: Extent,
     plan: &mut Plan,
 ) -> Result<(), Error> {
-    let without = inspected(session, known).await?;
-    let with = inspected(session, plan).await?;
+    let earlier = inspected(session, earlier_plan).await?;
+    let revised = inspected(session, plan).await?;
     plan.findings.extend(
-        with.findings.iter().filter(|finding| !without.findings.contains(finding)).cloned(),
+        revised.findings.iter().filter(|finding| !earlier.findings.contains(finding)).cloned(),
     );
 
     for table in before.tables..plan.tables.len() {
-        plan.tables[table].rewritten = with.tables[table].rewritten;
+        plan.tables[table].rewritten = revised.tables[table].rewritten;
         for property in [Property::Locked(table), Property::IdentityIndex(table)] {
-            plan.set(property, with.has(property));
+            plan.set(property, revised.has(property));
         }
     }
-    for reference in &with.references[before.references..] {
+    for reference in &revised.references[before.references..] {
         let property = Property::NotValid(reference.table, &reference.name);
-        plan.set(property, with.has(property));
+        plan.set(property, revised.has(property));
     }
     plan.method().refresh(session, plan).await
 }
@@ -199,7 +206,7 @@ async fn inspect(
 async fn inspected(session: &mut Session, plan: &Plan) -> Result<Plan, Error> {
     let mut copy = Plan { findings: Vec::new(), fence: None, ..plan.clone() };
     copy.method().complete(session, &mut copy).await?;
-    find_defaults(&mut copy);
+    add_default_findings(&mut copy);
     Ok(copy)
 }
 
@@ -239,6 +246,7 @@ async fn check_no_nulls(
     let sql = dialect(plan.engine);
     for repair in &repairs.late {
         let Repair::SetNullable { carrier, column } = repair else { continue };
+        // This column may be missing or empty now. The adoption fills it before the repair.
         if repairs.restored.contains(carrier) {
             continue;
         }
@@ -262,7 +270,7 @@ async fn check_no_nulls(
 }
 
 /// Adds a finding for each of the app's triggers that the backfill of the added columns would fire.
-async fn find_fired(
+async fn add_trigger_findings(
     session: &mut Session,
     plan: &mut Plan,
     backlog: &Backlog,
@@ -277,7 +285,7 @@ async fn find_fired(
             ..plan.clone()
         };
         for fired in alone.fired(session).await? {
-            if !plan.stops_at(ON_UPDATE, &fired.trigger) {
+            if !plan.has_blocking_finding(ON_UPDATE, &fired.trigger) {
                 plan.stop_at(ON_UPDATE, &fired.trigger, fired.what);
             }
         }

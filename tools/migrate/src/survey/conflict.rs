@@ -11,7 +11,7 @@ use crate::{Error, Phase};
 /// Checks that `plan` conflicts with none of the other migrations.
 pub(crate) fn check(plan: &Plan, others: &[State]) -> Result<(), Error> {
     for other in others {
-        if let Some(what) = shared(plan, other) {
+        if let Some(what) = contested_object(plan, other) {
             return Err(Error::Shared { what, name: other.plan.name.clone(), phase: other.phase });
         }
     }
@@ -38,6 +38,7 @@ pub(crate) fn over_copies<'a>(plan: &Plan, others: &'a [State]) -> Option<(&'a S
         let what = match plan.tables.iter().find(|table| other.plan.place(table).is_some()) {
             Some(table) => format!("the table {} is", table.name),
             None => {
+                // They share no table. A foreign key between them matters only if both copy tables.
                 let copies = plan.table_copies().and(theirs)?;
                 let table = plan
                     .tables
@@ -55,15 +56,15 @@ pub(crate) fn over_copies<'a>(plan: &Plan, others: &'a [State]) -> Option<(&'a S
 ///
 /// Two migrations conflict if both change the same column or foreign key, or an index that they
 /// cannot share. They also conflict if one of them rebuilds a table that the other uses.
-fn shared(plan: &Plan, other: &State) -> Option<String> {
-    let live = &other.plan;
-    if other.phase == Phase::Contracted || live.name == plan.name {
+fn contested_object(plan: &Plan, other: &State) -> Option<String> {
+    let other_plan = &other.plan;
+    if other.phase == Phase::Contracted || other_plan.name == plan.name {
         return None;
     }
 
     for (number, table) in plan.tables.iter().enumerate() {
-        let Some(theirs) = live.place(table) else { continue };
-        if plan.is_rebuilt() || live.is_rebuilt() {
+        let Some(theirs) = other_plan.place(table) else { continue };
+        if plan.is_rebuilt() || other_plan.is_rebuilt() {
             return Some(format!("the table {} is", table.name));
         }
 
@@ -71,23 +72,25 @@ fn shared(plan: &Plan, other: &State) -> Option<String> {
             let same = |carrier: &Carrier| {
                 carrier.column.name == mine.column.name || carrier.new == mine.new
             };
-            if live.carriers_of(theirs).any(same) {
+            if other_plan.carriers_of(theirs).any(same) {
                 return Some(format!("{} of {} is", mine.column.name, table.name));
             }
         }
 
         let has_columns_of_both = |columns: &[String]| {
             plan.carriers_of(number).any(|carrier| columns.contains(&carrier.column.name))
-                && live.carriers_of(theirs).any(|carrier| columns.contains(&carrier.column.name))
+                && other_plan
+                    .carriers_of(theirs)
+                    .any(|carrier| columns.contains(&carrier.column.name))
         };
 
-        let shares = may_share(plan, number) && may_share(live, theirs);
+        let shares = may_share(plan, number) && may_share(other_plan, theirs);
         let indexes = plan.indexes.iter().filter(|index| index.table == number && !shares);
         let references = plan.references.iter().filter(|reference| reference.table == number);
-        let mut held = indexes
+        let mut unshareable = indexes
             .map(|index| (&index.name, &index.columns))
             .chain(references.map(|reference| (&reference.name, &reference.columns)));
-        if let Some((name, _)) = held.find(|(_, columns)| has_columns_of_both(columns)) {
+        if let Some((name, _)) = unshareable.find(|(_, columns)| has_columns_of_both(columns)) {
             return Some(format!("a column of {name} of {} is", table.name));
         }
     }

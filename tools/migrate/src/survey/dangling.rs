@@ -51,8 +51,8 @@ fn is_looked_up(plan: &Plan, Reference { to, to_columns, .. }: &Reference) -> bo
     !plan.widens() && *to == 0 && *to_columns == [plan.key().column.name.as_str()]
 }
 
-/// Whether rows may go on violating a foreign key. A NOT VALID one allows that, but a reference
-/// gets its new id only from an existing row.
+/// Whether rows may keep violating a foreign key, as NOT VALID allows. They may not if the backfill
+/// must look up the referenced row, because a missing row has no new id to copy.
 fn may_dangle(plan: &Plan, reference: &Reference) -> bool {
     plan.is_not_valid(reference) && !is_looked_up(plan, reference)
 }

@@ -11,7 +11,7 @@ use std::collections::BTreeSet;
 
 use super::Wish;
 use super::addition::Addition;
-use super::losses::{compares_differently, untwinned, without_twin};
+use super::losses::{compares_differently, uncopyable_index_finding, without_twin};
 use super::sharing::without_variants;
 use crate::Error;
 use crate::check::{LOST, OUTSIDE};
@@ -32,13 +32,18 @@ pub(super) fn graph(
     engine: Engine,
     wish: &Wish,
 ) -> Result<Plan, Error> {
+    // Find the columns first, because they decide which indexes are variants. Then continue with a
+    // catalog that lacks those variants.
     let graph = Graph::from(catalog, vec![(root, key.name.clone())], declared);
     let catalog =
         &without_variants(catalog, others, |table, columns| graph.holds_ids(table, columns));
     let graph = Graph { catalog, ..graph };
 
     let mut findings = Vec::new();
-    let tables: Vec<_> = graph.order.iter().map(|table| with_key(catalog, *table)).collect();
+    let tables: Vec<_> =
+        graph.tables.iter().map(|table| table_with_backfill_key(catalog, *table)).collect();
+    // Some engines can split a table without a key by the physical locations of its rows. The
+    // arguments are dummies, since only the existence of such a query matters.
     let can_locate_rows = dialect(engine).row_places("", 1).is_some();
     if !can_locate_rows {
         findings.extend(tables.iter().filter(|table| table.key.is_empty()).map(keyless));
@@ -51,6 +56,7 @@ pub(super) fn graph(
         engine,
         target: wish.target.clone(),
         suffix: wish.suffix.clone(),
+        // A placeholder: the caller chooses the order once it has read the rows.
         order: Order::Key { millis: 0 },
         fingerprint: Fingerprint::new(catalog, &tables),
         tables,
@@ -70,9 +76,9 @@ pub(super) fn graph(
 
     let outside = outside_partitioned(&plan, catalog);
     plan.findings.extend(outside.into_iter().map(|what| Finding::stop(OUTSIDE, what)));
-    let room = super::losses::room(&plan);
+    let room = super::losses::short_key_finding(&plan);
     plan.findings.extend(room);
-    let rewritten: Vec<_> = rewritten(&plan).collect();
+    let rewritten: Vec<_> = table_copy_findings(&plan).collect();
     plan.findings.extend(rewritten);
     Ok(plan)
 }
@@ -86,7 +92,7 @@ pub(super) fn extend(
     declared: Vec<(usize, String)>,
     plan: &mut Plan,
 ) -> Result<Catalog, Error> {
-    let known = &plan.clone();
+    let earlier_plan = &plan.clone();
     let before = plan.extent();
 
     // Search again, starting from the columns that the plan has already.
@@ -100,14 +106,19 @@ pub(super) fn extend(
     }
 
     let graph = Graph::from(catalog, found, declared);
-    let plain = without_variants(catalog, others, |table, columns| graph.holds_ids(table, columns));
-    let graph = Graph { catalog: &plain, ..graph };
+    let app_catalog =
+        without_variants(catalog, others, |table, columns| graph.holds_ids(table, columns));
+    let graph = Graph { catalog: &app_catalog, ..graph };
 
-    plan.tables.extend(graph.order[before.tables..].iter().map(|table| with_key(&plain, *table)));
-    plan.carriers.extend(graph.carriers(&known.suffix, before.carriers)?);
-    plan.read_settings(&plain, before.carriers);
+    plan.tables.extend(
+        graph.tables[before.tables..]
+            .iter()
+            .map(|table| table_with_backfill_key(&app_catalog, *table)),
+    );
+    plan.carriers.extend(graph.carriers(&earlier_plan.suffix, before.carriers)?);
+    plan.read_settings(&app_catalog, before.carriers);
     let has_added_column = |table: usize, columns: &[String]| {
-        graph.found[before.carriers..]
+        graph.id_columns[before.carriers..]
             .iter()
             .any(|(number, name)| *number == table && columns.contains(name))
     };
@@ -115,27 +126,28 @@ pub(super) fn extend(
     for reference in graph.references() {
         let addition = Addition::foreign_key(&plan.tables[reference.table], &reference.name);
         let is_added = additions.contains(&addition)
-            || has_added_column(graph.order[reference.table], &reference.columns);
-        if is_added && known.foreign_key_named(reference.table, &reference.name).is_none() {
+            || has_added_column(graph.tables[reference.table], &reference.columns);
+        if is_added && earlier_plan.foreign_key_named(reference.table, &reference.name).is_none() {
             plan.references.push(reference);
         }
     }
-    graph.add_new_losses(known, plan);
+    graph.add_new_losses(earlier_plan, plan);
 
     let is_added = |index: &Index| {
-        let addition = Addition::index(&plain.tables[index.table], &index.name);
+        let addition = Addition::index(&app_catalog.tables[index.table], &index.name);
         let is_same = |other: Index| {
-            Some(other.table) == graph.place(index.table) && other.name == index.name
+            Some(other.table) == graph.number_in_plan(index.table) && other.name == index.name
         };
-        let is_known = known.indexes.iter().cloned().chain(known.added_indexes()).any(is_same);
+        let is_known =
+            earlier_plan.indexes.iter().cloned().chain(earlier_plan.added_indexes()).any(is_same);
         !is_known
             && (has_added_column(index.table, &index.columns) || additions.contains(&addition))
     };
     graph.add_indexes(plan, is_added);
-    for found in plain.indexes.iter().filter(|found| is_added(&found.index)) {
-        plan.note_index(&plain, &found.index);
+    for found in app_catalog.indexes.iter().filter(|found| is_added(&found.index)) {
+        plan.note_index(&app_catalog, &found.index);
     }
-    Ok(plain)
+    Ok(app_catalog)
 }
 
 /// Returns what the plan records of an index of `plan.tables[table]`, if the index can be copied to
@@ -151,8 +163,10 @@ pub(super) fn copy_of_index(
         (Some(Twin { shape, is_exact: true }), _) => {
             (Some(PlannedIndex { index, shape: Some(shape) }), None)
         }
+        // `odd` says what is unusual about an index. If whole tables are copied, they keep such
+        // indexes.
         (_, Some(_)) if plan.table_copies().is_some() => (None, None),
-        (twin, Some(odd)) => (None, Some(untwinned(plan, &index, odd, twin))),
+        (twin, Some(odd)) => (None, Some(uncopyable_index_finding(plan, &index, odd, twin))),
         // An ordinary index that could not be copied exactly. For example, its old column may have an
         // operator class or a collation, which would not suit the type of the new ids. Create the new
         // index from a plain list of columns.
@@ -169,9 +183,9 @@ struct Graph<'a> {
     catalog: &'a Catalog,
     /// Each column of ids, as a table number and a column name. The key is first, and each column
     /// comes before the columns that refer to it.
-    found: Vec<(usize, String)>,
+    id_columns: Vec<(usize, String)>,
     /// The tables that hold ids, in the plan's order. Each is given by its number in the catalog.
-    order: Vec<usize>,
+    tables: Vec<usize>,
 }
 
 impl<'a> Graph<'a> {
@@ -196,18 +210,18 @@ impl<'a> Graph<'a> {
                 order.push(*table);
             }
         }
-        Self { catalog, found, order }
+        Self { catalog, id_columns: found, tables: order }
     }
 
     /// Converts a table's number in the catalog to its number in the plan.
-    fn place(&self, table: usize) -> Option<usize> {
-        self.order.iter().position(|known| *known == table)
+    fn number_in_plan(&self, table: usize) -> Option<usize> {
+        self.tables.iter().position(|number| *number == table)
     }
 
     /// Whether one of these columns holds ids.
     fn holds_ids(&self, table: usize, columns: &[String]) -> bool {
         columns.iter().any(|column| {
-            self.found.iter().any(|(number, name)| *number == table && name == column)
+            self.id_columns.iter().any(|(number, name)| *number == table && name == column)
         })
     }
 
@@ -222,7 +236,7 @@ impl<'a> Graph<'a> {
         }
 
         let mut carriers = Vec::new();
-        for (table, name) in &self.found[first..] {
+        for (table, name) in &self.id_columns[first..] {
             let named =
                 |name: &str| self.catalog.columns_of(*table).find(|column| column.name == name);
             let column = named(name).ok_or_else(|| Error::Schema(format!("no column {name}")))?;
@@ -234,23 +248,29 @@ impl<'a> Graph<'a> {
                 )));
             }
             let column = column.clone();
-            carriers.extend(self.place(*table).map(|table| Carrier { table, column, new }));
+            carriers.extend(self.number_in_plan(*table).map(|table| Carrier {
+                table,
+                column,
+                new,
+            }));
         }
         Ok(carriers)
     }
 
-    /// Adds a finding for each object that can get no twin, unless the earlier plan `known` had that
+    /// Adds a finding for each object that can get no twin, unless `earlier_plan` had that
     /// problem too.
-    fn add_new_losses(&self, known: &Plan, plan: &mut Plan) {
+    fn add_new_losses(&self, earlier_plan: &Plan, plan: &mut Plan) {
         let catalog = self.catalog;
-        let had_ids =
-            |table: usize, columns: &[String]| known.holds_old_ids(&catalog.tables[table], columns);
-        let mut earlier = without_twin(catalog, &had_ids, known);
+        let had_ids = |table: usize, columns: &[String]| {
+            earlier_plan.holds_old_ids(&catalog.tables[table], columns)
+        };
+        let mut earlier = without_twin(catalog, &had_ids, earlier_plan);
 
-        // The app may also have added such an object to the known columns. So report all losses, and
-        // let the caller remove those that the plan has already. That does not work for the plans of
-        // earlier releases, whose findings have other words.
-        if known.has(Property::WholeDefinitions) {
+        // `earlier` comes from today's catalog, so it would also hide a loss that the app has just
+        // added to a planned column. So take the losses out of it: the caller removes those that
+        // the plan already has, by their text. Plans of earlier releases, which lack this property,
+        // use other words, and would get each loss twice.
+        if earlier_plan.has(Property::WholeDefinitions) {
             earlier.retain(|finding| finding.name != LOST);
         }
 
@@ -263,7 +283,7 @@ impl<'a> Graph<'a> {
     fn add_indexes(&self, plan: &mut Plan, is_wanted: impl Fn(&Index) -> bool) {
         for found in &self.catalog.indexes {
             let index = &found.index;
-            let Some(table) = self.place(index.table) else { continue };
+            let Some(table) = self.number_in_plan(index.table) else { continue };
             if !self.holds_ids(index.table, &index.columns) || !is_wanted(index) {
                 continue;
             }
@@ -284,8 +304,8 @@ impl<'a> Graph<'a> {
         };
         let placed = |key: &Reference| {
             Some(Reference {
-                table: self.place(key.table)?,
-                to: self.place(key.to)?,
+                table: self.number_in_plan(key.table)?,
+                to: self.number_in_plan(key.to)?,
                 ..key.clone()
             })
         };
@@ -295,14 +315,14 @@ impl<'a> Graph<'a> {
     /// The definitions that belong to the plan's tables.
     fn definitions(&self) -> Vec<Definition> {
         let placed = |found: &Definition| {
-            Some(Definition { table: self.place(found.table)?, ..found.clone() })
+            Some(Definition { table: self.number_in_plan(found.table)?, ..found.clone() })
         };
         self.catalog.definitions.iter().filter_map(placed).collect()
     }
 }
 
 /// Findings for tables that the server copies when columns are added or dropped.
-fn rewritten(plan: &Plan) -> impl Iterator<Item = Finding> {
+fn table_copy_findings(plan: &Plan) -> impl Iterator<Item = Finding> {
     plan.tables.iter().filter(|table| table.rewritten).map(|table| {
         let what = "is copied online when columns are added or dropped: its row format or a server \
             setting rules out an instant change";
@@ -312,7 +332,7 @@ fn rewritten(plan: &Plan) -> impl Iterator<Item = Finding> {
 
 /// Returns a copy of the table with `key` filled in. The backfill identifies rows by these columns,
 /// which are taken from the table's most suitable unique index.
-fn with_key(catalog: &Catalog, table: usize) -> Table {
+fn table_with_backfill_key(catalog: &Catalog, table: usize) -> Table {
     let mut found = catalog.tables[table].clone();
 
     let of_table = catalog.indexes.iter().filter(|found| found.index.table == table);
@@ -345,7 +365,7 @@ pub(super) fn renew_key(catalog: &Catalog, table: &mut Table) {
     if table.key.iter().any(|column| catalog.column(table, &column.name).is_none())
         && let Some(number) = catalog.tables.iter().position(|found| found.is_same(table))
     {
-        table.key = with_key(catalog, number).key;
+        table.key = table_with_backfill_key(catalog, number).key;
     }
 }
 

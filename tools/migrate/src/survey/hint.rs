@@ -17,49 +17,49 @@ const REFERRING: [&str; 8] = ["id", "ids", "by", "ref", "fk", "key", "uuid", "gu
 /// What a column's name and definition say about its values.
 pub(super) enum Hint {
     /// It is named after the migrated table, as `post_id` is.
-    Root,
-    /// The column `types` names the referenced table. The SQL condition `among` selects the rows
-    /// that are not declared.
+    NamedAfterRoot,
+    /// The column `type_column` names the referenced table. The SQL condition `undeclared_rows`
+    /// selects the rows that are not declared.
     Polymorphic {
-        types: Column,
-        among: String,
+        type_column: Column,
+        undeclared_rows: String,
     },
     /// It refers to some table, as `created_by` does.
-    Referring,
+    NamedLikeReference,
     /// It is named after another table, or counts its own rows.
-    Other,
+    IdOfOtherTable,
     /// It is its own table's key, so it probably counts rows, but it may share the migrated key.
-    Key,
-    Nothing,
+    OwnPrimaryKey,
+    NoClue,
 }
 
 /// Returns the first hint that fits, in the order of their strength.
 pub(super) fn hint(catalog: &Catalog, plan: &Plan, table: &Table, column: &Column) -> Hint {
     if names_the_root(catalog, plan, table, column) {
-        return Hint::Root;
+        return Hint::NamedAfterRoot;
     }
     if numbers_own_rows(catalog, plan, table, column) {
-        return Hint::Other;
+        return Hint::IdOfOtherTable;
     }
     if let Some(types) = type_column(catalog, table, column) {
-        return Hint::Polymorphic { types: types.clone(), among: "1 = 1".into() };
+        return Hint::Polymorphic { type_column: types.clone(), undeclared_rows: "1 = 1".into() };
     }
 
     let words = words_of(&column.name);
     let names_own_parent = words.concat() == "parentid";
     let names_table = |other| names_a_row_of(catalog, plan, other, table, column);
     if names_own_parent || column.is_counted() || catalog.tables.iter().any(names_table) {
-        return Hint::Other;
+        return Hint::IdOfOtherTable;
     }
 
     let ends_like_reference =
         matches!(&words[..], [_, .., last] if REFERRING.contains(&last.as_str()));
     if ends_like_reference {
-        Hint::Referring
+        Hint::NamedLikeReference
     } else if catalog.is_primary_key(table, column) {
-        Hint::Key
+        Hint::OwnPrimaryKey
     } else {
-        Hint::Nothing
+        Hint::NoClue
     }
 }
 
@@ -93,7 +93,8 @@ pub(super) fn is_carrier(plan: &Plan, table: &Table, Column { name, .. }: &Colum
 
 /// Whether a column numbers the rows of its own table, as `event_id` does in `events`.
 fn numbers_own_rows(catalog: &Catalog, plan: &Plan, table: &Table, column: &Column) -> bool {
-    // SQLite counts in every INTEGER PRIMARY KEY, even if the app always writes a reference there.
+    // SQLite auto-increments every INTEGER PRIMARY KEY, even if the app always writes a reference
+    // there. So a counter proves nothing on SQLite.
     let has_own_counter = column.is_counted() && !dialect(plan.engine).facts().integer_keys_count;
     let is_own_key =
         catalog.is_primary_key(table, column) && is_named_after(&column.name, &table.name, "id");
@@ -112,6 +113,8 @@ fn names_a_row_of(
         return false;
     }
 
+    // `owner_id` resembles `crate_owners`, but if that table only links crates to users, the column
+    // means a user. Only the full name, `crate_owner_id`, then means a row of that table.
     let has_full_name = !other.is_same(table) && names_whole_table(&column.name, other);
     let only_links_rows =
         is_join_table(catalog, other) || gives_a_role(catalog, plan, other, column);

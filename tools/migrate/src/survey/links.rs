@@ -6,7 +6,7 @@
 //! (`plan.carriers[0]`), or a reference to it. A *finding* is a message in the plan:
 //! `Finding::care` warns, and `Finding::stop` blocks the migration.
 
-use super::polymorphic::{Meaning, guess_type_column, type_column, types};
+use super::polymorphic::{Meaning, guess_type_column, read_types, type_column};
 use crate::check::TYPES;
 use crate::engine::{dialect, passes, type_constant};
 use crate::schema::{
@@ -80,7 +80,7 @@ impl Links {
     /// Returns each declared column as its table's number in the catalog, and its name.
     pub(super) fn columns(&self, catalog: &Catalog) -> Result<Vec<(usize, String)>, Error> {
         let each = self.declared.iter().map(|declaration| {
-            let (table, column) = declarable(catalog, &declaration.column)?;
+            let (table, column) = find_declarable_column(catalog, &declaration.column)?;
             Ok((table, column.name.clone()))
         });
         each.collect()
@@ -98,14 +98,15 @@ pub(super) async fn record(
         dismiss(catalog, plan, name)?;
     }
 
+    // Skip the key. Any other column without a foreign key is in the plan because it was declared.
     for carrier in plan.carriers.clone().iter().skip(1) {
-        let is_linked = plan.references_through(carrier).next().is_some();
+        let has_foreign_key = plan.references_through(carrier).next().is_some();
         // A widening copies every value, so it needs to know nothing more about the column.
-        if is_linked || plan.widens() || plan.declared(carrier).is_some() {
+        if has_foreign_key || plan.widens() || plan.declared(carrier).is_some() {
             continue;
         }
 
-        let when = condition(catalog, links, plan, carrier)?;
+        let when = declared_type_condition(catalog, links, plan, carrier)?;
         check_types(plan, carrier, when.is_some())?;
         let mut found = match &when {
             None => Vec::from_iter(mixed_types(session, catalog, plan, carrier).await?),
@@ -121,7 +122,7 @@ pub(super) async fn record(
         // If the declaration is wrong, rows of other types look like dangling references. Leave out
         // the finding about those then, because it advises deleting the rows.
         if found.iter().all(|finding| finding.risk != Risk::Stop) {
-            found.extend(findings(session, plan, carrier).await?);
+            found.extend(declaration_findings(session, plan, carrier).await?);
         }
         plan.findings.extend(found);
     }
@@ -134,8 +135,10 @@ pub(crate) fn dismiss(catalog: &Catalog, plan: &mut Plan, name: &str) -> Result<
     let colon = name.split_once('=').and_then(|(left, _)| left.rfind(':'));
     let (name, of_type) = name.split_at(colon.unwrap_or(name.len()));
 
-    let (table, column) =
-        only(catalog.all_columns().filter(|(table, column)| is_named(table, column, name)), name)?;
+    let (table, column) = exactly_one(
+        catalog.all_columns().filter(|(table, column)| has_name(table, column, name)),
+        name,
+    )?;
     plan.set(Property::Dismissed(&(full_name(table, column) + of_type)), true);
     Ok(())
 }
@@ -146,13 +149,16 @@ pub(super) fn full_name(table: &Table, column: &Column) -> String {
 }
 
 /// Compares whole texts, so the names may contain dots.
-pub(super) fn is_named(table: &Table, column: &Column, name: &str) -> bool {
+pub(super) fn has_name(table: &Table, column: &Column, name: &str) -> bool {
     name == full_name(table, column) || name == format!("{}.{}", table.name, column.name)
 }
 
 /// Finds a column that the operator may declare, with its table's number in the catalog.
-fn declarable<'a>(catalog: &'a Catalog, name: &str) -> Result<(usize, &'a Column), Error> {
-    if catalog.unmigratable.iter().any(|(table, column)| is_named(table, column, name)) {
+fn find_declarable_column<'a>(
+    catalog: &'a Catalog,
+    name: &str,
+) -> Result<(usize, &'a Column), Error> {
+    if catalog.unmigratable.iter().any(|(table, column)| has_name(table, column, name)) {
         return Err(Error::Schema(format!(
             "{name} is in a partitioned or system-versioned table, which cannot be migrated; add \
              --accept unlinked, and replace its ids with the pairs from `idgen migrate export`"
@@ -160,11 +166,11 @@ fn declarable<'a>(catalog: &'a Catalog, name: &str) -> Result<(usize, &'a Column
     }
 
     let all = catalog.columns.iter().map(|(table, column)| (*table, column));
-    only(all.filter(|(table, column)| is_named(&catalog.tables[*table], column, name)), name)
+    exactly_one(all.filter(|(table, column)| has_name(&catalog.tables[*table], column, name)), name)
 }
 
 /// Returns the one column that was found for `name`.
-fn only<T>(mut found: impl Iterator<Item = T>, name: &str) -> Result<T, Error> {
+fn exactly_one<T>(mut found: impl Iterator<Item = T>, name: &str) -> Result<T, Error> {
     match (found.next(), found.next()) {
         (Some(column), None) => Ok(column),
         (None, _) => Err(Error::Schema(format!("there is no column {name}; write table.column"))),
@@ -173,32 +179,34 @@ fn only<T>(mut found: impl Iterator<Item = T>, name: &str) -> Result<T, Error> {
 }
 
 /// Collects the type column of a polymorphic reference, and its values.
-fn condition(
+fn declared_type_condition(
     catalog: &Catalog,
     links: &Links,
     plan: &Plan,
     carrier: &Carrier,
 ) -> Result<Option<(Column, Vec<String>)>, Error> {
     let table = &plan.tables[carrier.table];
-    let is_own = |declaration: &&Declaration| is_named(table, &carrier.column, &declaration.column);
-    let own: Vec<_> = links.declared.iter().filter(is_own).collect();
-    let Some(first) = own.first() else { return Ok(None) };
+    let is_for_this_column =
+        |declaration: &&Declaration| has_name(table, &carrier.column, &declaration.column);
+    let declarations: Vec<_> = links.declared.iter().filter(is_for_this_column).collect();
+    let Some(first) = declarations.first() else { return Ok(None) };
 
     let name = &first.column;
-    if own.iter().any(|other| other.type_column() != first.type_column()) {
+    if declarations.iter().any(|other| other.type_column() != first.type_column()) {
         let what = "is declared with different type columns; use the same one each time";
         return Err(Error::Schema(format!("{name} {what}")));
     }
     let Some(type_name) = first.type_column() else { return Ok(None) };
 
-    let (number, _) = declarable(catalog, name)?;
-    let holds_ids = plan.twin(carrier.table, type_name) != type_name;
+    let (number, _) = find_declarable_column(catalog, name)?;
+    // The type column must exist, and must not be a column whose values the migration replaces.
+    let holds_ids = plan.migrates_column(carrier.table, type_name);
     let column = catalog.columns_of(number).find(|column| column.name == type_name && !holds_ids);
     let column = column.ok_or_else(|| {
         Error::Schema(format!("{} has no column {type_name} that can name a table", table.name))
     })?;
 
-    let types = own.iter().filter_map(|declaration| declaration.of_type.as_ref());
+    let types = declarations.iter().filter_map(|declaration| declaration.of_type.as_ref());
     let values: Vec<_> = types.map(|of_type| of_type.value.clone()).collect();
     let is_wrong = |value: &&String| column.kind == Kind::Integer && value.parse::<i64>().is_err();
     if let Some(value) = values.iter().find(is_wrong) {
@@ -230,6 +238,7 @@ pub(super) struct Misfit {
 pub(super) fn misfit(plan: &Plan, column: &Column, is_polymorphic: bool) -> Option<Misfit> {
     let sql = dialect(plan.engine);
     let key = &plan.key().column;
+    // Only the type of the new column matters here, so it needs no name.
     let new = sql.new_column(&plan.target, "");
 
     if !sql.facts().enforces_types {
@@ -281,8 +290,8 @@ async fn mixed_types(
     };
     let Some(type_column) = type_column else { return Ok(None) };
 
-    let among = format!("c.{} IS NOT NULL", dialect(plan.engine).quote(&column.name));
-    let count = types(session, catalog, plan, table, type_column, &among).await?.len();
+    let row_condition = format!("c.{} IS NOT NULL", dialect(plan.engine).quote(&column.name));
+    let count = read_types(session, catalog, plan, table, type_column, &row_condition).await?.len();
     if count <= 1 {
         return Ok(None);
     }
@@ -298,8 +307,7 @@ async fn mixed_types(
     Ok(Some(Finding::stop(TYPES, what)))
 }
 
-/// Stops the plan if a declared type names another table. A type that no row has may be mistyped. The
-/// search for undeclared types then finds the right one, unless the column is dismissed.
+/// Returns findings about declared types that name another table, or that no row has.
 async fn wrong_types(
     session: &mut Session,
     catalog: &Catalog,
@@ -315,8 +323,10 @@ async fn wrong_types(
     let mut findings = Vec::new();
     for value in values {
         let name = format!("{}.{}:{}={value}", table.name, carrier.column.name, type_column.name);
-        let among = format!("{cell} = {}", type_constant(plan, type_column, value));
-        let found = match types(session, catalog, plan, table, type_column, &among).await {
+        let row_condition = format!("{cell} = {}", type_constant(plan, type_column, value));
+        let found = match read_types(session, catalog, plan, table, type_column, &row_condition)
+            .await
+        {
             Err(error) if error.is_invalid_text() => {
                 let types = &type_column.name;
                 let sql_type = &type_column.sql_type;
@@ -330,6 +340,8 @@ async fn wrong_types(
             None => {
                 let what =
                     format!("{name} is declared, but no row has this type: check its spelling");
+                // The type may be misspelt. The search for undeclared types normally finds the
+                // right spelling, so a warning is enough. But that search skips a dismissed column.
                 let is_dismissed =
                     plan.has(Property::Dismissed(&full_name(table, &carrier.column)));
                 findings.push(if is_dismissed {
@@ -366,6 +378,8 @@ async fn zero_is_none(
 ) -> Result<bool, Error> {
     let sql = dialect(plan.engine);
     let key = &plan.key().column;
+    // The 0 is copied unchanged, so both columns must hold integers. If a foreign key points to
+    // this column, its 0 is a value that other rows can refer to.
     if key.kind != Kind::Integer || plan.target.is_uuid() || is_referenced(plan, carrier) {
         return Ok(false);
     }
@@ -383,12 +397,13 @@ pub(super) async fn count_dangling(
 ) -> Result<i64, Error> {
     let sql = dialect(plan.engine);
     let cell = |column: &str| format!("c.{}", sql.quote(column));
-    let passes = passes(plan, carrier, &cell, &carrier.column.name);
+    // Ids of other tables, and a 0 that means "none", are not expected to lead to a row.
+    let is_no_id = passes(plan, carrier, &cell, &carrier.column.name);
     let query = format!(
         "SELECT count(*) FROM {table} c WHERE {old} IS NOT NULL{and_is_id} \
          AND NOT EXISTS (SELECT 1 FROM {root} p WHERE p.{key} = {old})",
         table = sql.table(plan, carrier.table),
-        and_is_id = passes.map(|passes| format!(" AND NOT {passes}")).unwrap_or_default(),
+        and_is_id = is_no_id.map(|is_no_id| format!(" AND NOT {is_no_id}")).unwrap_or_default(),
         root = sql.table(plan, 0),
         key = sql.quote(&plan.key().column.name),
         old = cell(&carrier.column.name)
@@ -397,7 +412,7 @@ pub(super) async fn count_dangling(
 }
 
 /// Tells the operator what a declaration means for the app, and how many rows refer to nothing.
-async fn findings(
+async fn declaration_findings(
     session: &mut Session,
     plan: &Plan,
     carrier: &Carrier,

@@ -14,19 +14,20 @@ use crate::session::Session;
 
 /// Returns findings about constraints and defaults that depend on old ids and cannot be copied to
 /// the new columns.
-/// `holds` says whether any of these columns of a table in the catalog holds old ids.
+/// `holds_old_ids` says whether any of these columns of a table in the catalog holds old ids.
 pub(super) fn without_twin(
     catalog: &Catalog,
-    holds: &dyn Fn(usize, &[String]) -> bool,
+    holds_old_ids: &dyn Fn(usize, &[String]) -> bool,
     plan: &Plan,
 ) -> Vec<Finding> {
     let Plan { carriers, tables, .. } = plan;
-    let odd = catalog.odd.iter().filter(|odd| holds(odd.table, &odd.columns));
-    // The copy of a table has every index, however unusual.
+    // `catalog.odd` lists the features of the schema that a migration cannot handle.
+    let odd = catalog.odd.iter().filter(|odd| holds_old_ids(odd.table, &odd.columns));
+    // A widening on MariaDB copies whole tables with all their indexes, and so loses none.
     let odd = odd.filter(|odd| odd.name != LOST || plan.table_copies().is_none());
     let mut findings: Vec<_> = odd.map(|odd| Finding::stop(odd.name, odd.what.as_str())).collect();
 
-    for (carrier, default) in defaults(plan) {
+    for (carrier, default) in unmoved_defaults(plan) {
         // To tell whether the app wrote an id, triggers compare the column's value with its
         // default. That works only if the default is a constant. `identity` is exempt: it is not a
         // real default, but marks an auto-incremented column.
@@ -43,12 +44,14 @@ pub(super) fn without_twin(
     }
 
     if plan.keep_key {
+        // The old columns are never dropped, so nothing is lost with them.
         findings.retain(|finding| finding.name != LOST);
         return findings;
     }
 
-    let points_outside =
-        |key: &&Reference| holds(key.table, &key.columns) && !holds(key.to, &key.to_columns);
+    let points_outside = |key: &&Reference| {
+        holds_old_ids(key.table, &key.columns) && !holds_old_ids(key.to, &key.to_columns)
+    };
     findings.extend(catalog.references.iter().filter(points_outside).map(|reference| {
         let from = &catalog.tables[reference.table].name;
         let to = &catalog.tables[reference.to].name;
@@ -76,7 +79,7 @@ pub(super) fn without_twin(
 }
 
 /// The references whose defaults do not move to the new columns. A widening moves them all.
-fn defaults(plan: &Plan) -> impl Iterator<Item = (&Carrier, &str)> {
+fn unmoved_defaults(plan: &Plan) -> impl Iterator<Item = (&Carrier, &str)> {
     let references = plan
         .carriers
         .iter()
@@ -88,15 +91,16 @@ fn defaults(plan: &Plan) -> impl Iterator<Item = (&Carrier, &str)> {
 }
 
 /// Adds a finding for each default that is lost with the old ids.
-pub(super) fn find_defaults(plan: &mut Plan) {
+pub(super) fn add_default_findings(plan: &mut Plan) {
     if plan.keep_key {
         return;
     }
 
-    // SQLite counts in every INTEGER PRIMARY KEY, even if the app never relies on that.
+    // SQLite auto-increments every INTEGER PRIMARY KEY, even if the app always writes a reference
+    // there. Losing that default is not worth a finding.
     let counts_implicitly = dialect(plan.engine).facts().integer_keys_count;
     let is_implicit = |default: &str| counts_implicitly && default == "identity";
-    let lost = defaults(plan).filter(|(_, default)| !is_implicit(default));
+    let lost = unmoved_defaults(plan).filter(|(_, default)| !is_implicit(default));
     let found = Vec::from_iter(lost.map(|(carrier, default)| {
         let table = &plan.tables[carrier.table].name;
         let column = &carrier.column.name;
@@ -113,7 +117,7 @@ const MIN_DIGITS: usize = 12;
 
 /// Returns a finding if the key is a text column that is too short for the old ids that triggers
 /// generate.
-pub(super) fn room(plan: &Plan) -> Option<Finding> {
+pub(super) fn short_key_finding(plan: &Plan) -> Option<Finding> {
     let key = &plan.key().column;
     let table = &plan.root().name;
     let enforced = dialect(plan.engine).facts().enforces_types;
@@ -143,7 +147,12 @@ fn advice_on_default(column: &Column) -> &'static str {
 /// Returns the finding for an index that cannot be copied to the new columns. The finding stops the
 /// migration if the index enforces uniqueness or a constraint, and would be dropped together with
 /// the old ids. Otherwise it is a warning.
-pub(super) fn untwinned(plan: &Plan, index: &Index, odd: &str, twin: Option<Twin>) -> Finding {
+pub(super) fn uncopyable_index_finding(
+    plan: &Plan,
+    index: &Index,
+    odd: &str,
+    twin: Option<Twin>,
+) -> Finding {
     let name = &index.name;
     let table = &plan.tables[index.table].name;
     let odd = in_plain_words(odd);
@@ -193,7 +202,10 @@ pub(super) fn compares_differently(plan: &Plan, index: &Index) -> Finding {
 }
 
 /// Adds findings about what depends on the old columns.
-pub(super) async fn find_dependents(session: &mut Session, plan: &mut Plan) -> Result<(), Error> {
+pub(super) async fn add_dependent_findings(
+    session: &mut Session,
+    plan: &mut Plan,
+) -> Result<(), Error> {
     let found = match plan.keep_key {
         true => Vec::new(),
         false => plan.method().dependents(session, plan).await?,
@@ -205,6 +217,8 @@ pub(super) async fn find_dependents(session: &mut Session, plan: &mut Plan) -> R
                 plan.stop_at(LOST, &what, format!("{what} {fate}"));
                 continue;
             }
+            // For this kind and the next two, `what` is a whole message. `stop_at` adds a blocking
+            // finding, and takes its subject and its text.
             OUTDATED => {
                 plan.stop_at(LOST, &what, what.clone());
                 continue;
@@ -213,6 +227,7 @@ pub(super) async fn find_dependents(session: &mut Session, plan: &mut Plan) -> R
             DEPENDENTS => {
                 Finding::care(format!("{what} depends on old ids: drop it before the last phase"))
             }
+            // What remains only reads the old columns, and does not prevent dropping them.
             _ => Finding::care(format!(
                 "{what} {fault}: {advice} before the last phase",
                 fault = plan.goal().reader_fault,

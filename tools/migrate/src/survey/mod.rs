@@ -24,21 +24,21 @@ pub(crate) mod triggers;
 mod unlinked;
 mod widening;
 
-pub(crate) use adoption::revised;
+pub(crate) use adoption::revise_plan;
 pub(crate) use comparison::{Difference, Remedy, differences, follow_twins};
 pub(crate) use dangling::dangling_indirectly;
 pub use links::Links;
 pub(crate) use links::dismiss;
-pub(crate) use rows::{has_filled_key, have_keys, repeated_keys};
+pub(crate) use rows::{check_old_ids, has_backfilled_ids, repeated_keys};
 pub(crate) use unlinked::suspects;
 
 use idgen_core::clock::Clock;
 use idgen_core::{IdScheme, Scheme};
 
 use graph::graph;
-use losses::{check_names_unused, find_dependents};
+use losses::{add_dependent_findings, check_names_unused};
 use order::find_order;
-use rows::look_at_rows;
+use rows::count_and_check_rows;
 
 use crate::Error;
 use crate::check::{DEPENDENTS, ON_UPDATE};
@@ -141,32 +141,39 @@ pub async fn survey_with(
 
     // Find the columns, indexes and foreign keys that have to change.
     let running = running::of_table(session, &catalog.tables[root]).await;
-    // A role that may not read the state of migrations can still make a plan.
     let name = wish.name.as_ref().unwrap_or(&catalog.tables[root].name);
-    let others = sharing::others(session, name).await.unwrap_or_default();
+    // Ignore an error, so that a role that may not read the state of migrations can still make a
+    // plan.
+    let others = sharing::other_migrations(session, name).await.unwrap_or_default();
     let declared = links.columns(&catalog)?;
     let planned = graph(&catalog, &others, (root, &key), declared, session.engine(), wish);
+    // If this table is being migrated already, report that instead of the error that it has caused.
     let mut plan = running::check_conflict(running.clone(), &key, planned)?;
     check_name(&plan.name)?;
 
     // Choose the order of the new ids. Findings about unused time columns are listed further down.
-    let mut passed_over = Vec::new();
+    let mut time_column_findings = Vec::new();
     if plan.widens() {
         widening::check(session, &plan, wish).await?;
     } else {
         let columns: Vec<_> = catalog.columns_of(root).collect();
         let (order, findings) = find_order(session, &columns, wish, &plan, clock).await?;
         plan.order = order;
-        passed_over.extend(findings);
+        time_column_findings.extend(findings);
     }
 
     // Name the new indexes, some of which other migrations may share.
-    sharing::choose_marks(&mut plan, &others, 0);
-    sharing::share(&mut plan, &catalog, &others);
-    let unused = check_names_unused(&plan, &sharing::as_defined(&catalog, &plan, &others));
-    // A name may be in use because it is that of another migration's twin.
-    let unused = unused.or_else(|error| conflict::check(&plan, &others).and(Err(error)));
-    running::check_conflict(running, &key, unused)?;
+    sharing::choose_twin_suffixes(&mut plan, &others, 0);
+    sharing::update_shared_indexes(&mut plan, &catalog, &others);
+    let name_check =
+        check_names_unused(&plan, &sharing::catalog_as_app_defined_it(&catalog, &plan, &others));
+    let name_check = match name_check {
+        Ok(()) => Ok(()),
+        // The name may belong to an index of another migration. An error that names that migration
+        // helps more, so it takes precedence.
+        Err(name_in_use) => conflict::check(&plan, &others).and(Err(name_in_use)),
+    };
+    running::check_conflict(running, &key, name_check)?;
 
     // Collect the findings about the schema.
     plan.method().complete(session, &mut plan).await?;
@@ -174,29 +181,29 @@ pub async fn survey_with(
     plan.findings.extend(conflict.map(|(_, error)| Finding::stop(DEPENDENTS, error.to_string())));
     plan.findings.extend(lookup::of_earlier(session, &plan).await);
     links::record(session, &catalog, links, &mut plan).await?;
-    losses::find_defaults(&mut plan);
+    losses::add_default_findings(&mut plan);
     let failing = column_counts(session, &plan).await?;
     plan.findings.extend(failing.into_iter().map(Finding::care));
-    find_dependents(session, &mut plan).await?;
+    add_dependent_findings(session, &mut plan).await?;
     for fired in plan.fired(session).await? {
         plan.stop_at(ON_UPDATE, &fired.trigger, fired.what);
     }
 
     // Collect the findings about the rows.
     dangling::find_dangling(session, &mut plan).await?;
-    look_at_rows(session, &mut plan).await?;
-    plan.findings.extend(passed_over);
+    count_and_check_rows(session, &mut plan).await?;
+    plan.findings.extend(time_column_findings);
     let left = rows::numbers_left(session, &plan).await?;
-    let cheaper = rows::cheaper_way(session, &plan).await?;
+    let cheaper = rows::advice_on_random_uuids(session, &plan).await?;
     plan.findings.extend(left.into_iter().chain(cheaper));
-    plan.findings.extend(rails(&catalog, &plan));
+    plan.findings.extend(rails_warning(&catalog, &plan));
     unlinked::find(session, &catalog, &mut plan).await?;
     Ok(plan)
 }
 
 /// Returns a finding if the database belongs to a Rails app. Rails reads its keys and columns from the
 /// catalog, so the old version has to change before the migration does.
-fn rails(catalog: &Catalog, plan: &Plan) -> Option<Finding> {
+fn rails_warning(catalog: &Catalog, plan: &Plan) -> Option<Finding> {
     let is_rails = catalog.tables.iter().any(|table| table.name == "ar_internal_metadata");
     if !is_rails || plan.widens() {
         return None;
@@ -234,7 +241,7 @@ fn find_table(catalog: &Catalog, name: &str) -> Result<usize, Error> {
     };
 
     // A table's name may contain a dot, so try the whole text as a name first.
-    let found = readings(name).iter().map(matching).find(|found| !found.is_empty());
+    let found = interpretations(name).iter().map(matching).find(|found| !found.is_empty());
     match found.as_deref() {
         Some([i]) => Ok(*i),
         Some(_) => Err(Error::Schema(format!(
@@ -252,7 +259,7 @@ fn find_table(catalog: &Catalog, name: &str) -> Result<usize, Error> {
 /// 1. The whole text is the table's name.
 /// 2. The text consists of quoted names, as in `"a.b"."c"`.
 /// 3. One of the dots separates the schema from the table. Each dot is tried.
-fn readings(name: &str) -> Vec<(Option<String>, String)> {
+fn interpretations(name: &str) -> Vec<(Option<String>, String)> {
     let mut readings = vec![(None, name.to_owned())];
     readings.extend(unquoted(name));
     let dots = name.match_indices('.');
@@ -297,6 +304,8 @@ fn find_key(catalog: &Catalog, root: usize, name: Option<&str>) -> Result<Column
         let keys = match others[..] {
             // The index consists of the partition key alone.
             [] if name.is_some() || index.columns.len() == 1 => index.columns.iter().collect(),
+            // Exactly one column remains, so it can be the key. With more, none is unique by
+            // itself.
             [_] => others,
             _ => Vec::new(),
         };
@@ -332,9 +341,9 @@ mod tests {
     fn a_name_is_tried_whole_before_its_parts() {
         let reading =
             |schema: Option<&str>, bare: &str| (schema.map(str::to_owned), bare.to_owned());
-        assert_eq!(readings("c"), [reading(None, "c")]);
+        assert_eq!(interpretations("c"), [reading(None, "c")]);
         assert_eq!(
-            readings("a.b.c"),
+            interpretations("a.b.c"),
             [reading(None, "a.b.c"), reading(Some("a"), "b.c"), reading(Some("a.b"), "c")]
         );
         for (name, read) in [

@@ -60,9 +60,10 @@ pub(super) async fn find_order(
 
     let believed = (plan.target.epoch_millis, now);
     let (column, findings) = match wish.created.as_deref() {
+        // An empty name is how the operator asks for the order of the keys.
         Some("") => (None, Vec::new()),
-        Some(name) => (Some(named(columns, name, plan)?), Vec::new()),
-        None => guess(session, columns, plan, believed).await?,
+        Some(name) => (Some(find_column(columns, name, plan)?), Vec::new()),
+        None => guess_time_column(session, columns, plan, believed).await?,
     };
     let order = match column {
         Some(column) => Order::Time { column: column.clone(), believed },
@@ -71,7 +72,7 @@ pub(super) async fn find_order(
     Ok((order, findings))
 }
 
-fn named<'a>(columns: &[&'a Column], name: &str, plan: &Plan) -> Result<&'a Column, Error> {
+fn find_column<'a>(columns: &[&'a Column], name: &str, plan: &Plan) -> Result<&'a Column, Error> {
     columns.iter().copied().find(|column| column.name == name).ok_or_else(|| {
         let table = &plan.root().name;
         Error::Schema(format!(
@@ -81,7 +82,7 @@ fn named<'a>(columns: &[&'a Column], name: &str, plan: &Plan) -> Result<&'a Colu
 }
 
 /// Guesses the column with the time of creation: the usable column with the most suitable name.
-async fn guess<'a>(
+async fn guess_time_column<'a>(
     session: &mut Session,
     columns: &[&'a Column],
     plan: &Plan,
@@ -100,7 +101,7 @@ async fn guess<'a>(
     let mut chosen = None;
     for column in candidates {
         others.retain(|other| other.name != column.name);
-        let Some(fault) = fault(session, plan, column, believed).await? else {
+        let Some(fault) = reason_to_skip(session, plan, column, believed).await? else {
             chosen = Some(column);
             break;
         };
@@ -111,7 +112,7 @@ async fn guess<'a>(
         )));
     }
 
-    findings.extend(passed_over(table, &others, chosen.is_some()));
+    findings.extend(unused_columns_finding(table, &others, chosen.is_some()));
     Ok((chosen, findings))
 }
 
@@ -119,7 +120,7 @@ async fn guess<'a>(
 ///
 /// If no column was chosen although one could be the time of creation, the finding asks the
 /// operator to decide. Otherwise the finding is just a note.
-fn passed_over(table: &str, others: &[&Column], has_chosen: bool) -> Option<Finding> {
+fn unused_columns_finding(table: &str, others: &[&Column], has_chosen: bool) -> Option<Finding> {
     let names: Vec<_> = others.iter().map(|column| column.name.as_str()).collect();
     let is_later = |name: &&str| words_of(name).iter().any(|word| LATER.contains(&word.as_str()));
     let what = format!("these time columns of {table} were not used: {}", names.join(", "));
@@ -177,7 +178,7 @@ fn rank(table: &str, name: &str) -> Option<usize> {
     LIKELY.iter().position(spells).map(|place| CERTAIN.len() + place)
 }
 
-/// The row of the query in [`fault`].
+/// The row of the query in [`reason_to_skip`].
 #[derive(Deserialize)]
 struct TimeCounts {
     row_count: i64,
@@ -186,7 +187,7 @@ struct TimeCounts {
 }
 
 /// Returns the reason why a column cannot be chosen automatically, if there is one.
-async fn fault(
+async fn reason_to_skip(
     session: &mut Session,
     plan: &Plan,
     column: &Column,
@@ -195,6 +196,8 @@ async fn fault(
     if !can_hold_time(plan.engine, column) {
         return Ok(Some(format!("is of type {}, which cannot hold a time", column.sql_type)));
     }
+    // Bad values in such a column must stop the plan, which a later check does. Skipping the column
+    // here would silently choose another order.
     if is_certain(column) {
         return Ok(None);
     }

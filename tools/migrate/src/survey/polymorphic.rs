@@ -52,8 +52,10 @@ pub(super) fn type_column<'a>(
     let stem = ["uuid", "id", "pk"].iter().find_map(|ending| name.strip_suffix(ending));
     let stem = stem.filter(|stem| !stem.is_empty())?;
 
+    // Django pairs `object_id` with `content_type_id`, and `target_object_id` with
+    // `target_content_type_id`.
     let django = format!("{}contenttypeid", stem.trim_end_matches("object"));
-    siblings(catalog, table).find(|other| {
+    columns_of(catalog, table).find(|other| {
         let other = words_of(&other.name).concat();
         other.strip_suffix("type") == Some(stem) || other == django
     })
@@ -75,7 +77,7 @@ pub(super) async fn guess_type_column<'a>(
         return Ok(None);
     }
 
-    let columns: Vec<_> = siblings(catalog, table).collect();
+    let columns: Vec<_> = columns_of(catalog, table).collect();
     // A type column that belongs to some column by its name is no candidate.
     let taken: Vec<_> =
         columns.iter().filter_map(|other| type_column(catalog, table, other)).collect();
@@ -83,7 +85,7 @@ pub(super) async fn guess_type_column<'a>(
         columns.into_iter().filter(|other| other.name != column.name && !taken.contains(other))
     {
         if words_of(&other.name).iter().any(|word| TYPE_WORDS.contains(&word.as_str())) {
-            let all = types(session, catalog, plan, table, other, "1 = 1").await?;
+            let all = read_types(session, catalog, plan, table, other, "1 = 1").await?;
             if let Some(found) = all.into_iter().find(|found| found.meaning == Meaning::Migrated) {
                 return Ok(Some((other, found)));
             }
@@ -92,7 +94,7 @@ pub(super) async fn guess_type_column<'a>(
     Ok(None)
 }
 
-/// A row of the query in [`types`].
+/// A row of the query in [`read_types`].
 #[derive(Deserialize)]
 struct TypeRow {
     type_value: Option<String>,
@@ -103,7 +105,7 @@ struct TypeRow {
 
 /// Lists the values of a type column in the rows that meet the SQL condition `among`. This reads
 /// the whole column, because a sample would miss a rare or a recent type.
-pub(super) async fn types(
+pub(super) async fn read_types(
     session: &mut Session,
     catalog: &Catalog,
     plan: &Plan,
@@ -153,7 +155,7 @@ fn content_type(catalog: &Catalog, plan: &Plan, table: &Table, column: &Column) 
 
     let to = &catalog.tables[reference.to];
     let names = ["app_label", "model"];
-    let has_column = |name: &&str| siblings(catalog, to).any(|other| other.name == *name);
+    let has_column = |name: &&str| columns_of(catalog, to).any(|other| other.name == *name);
     if column.kind != Kind::Integer || !names.iter().all(has_column) {
         return None;
     }
@@ -185,6 +187,6 @@ fn meaning(catalog: &Catalog, plan: &Plan, class: &str) -> Meaning {
 }
 
 /// All columns of a table.
-fn siblings<'a>(catalog: &'a Catalog, table: &Table) -> impl Iterator<Item = &'a Column> {
+fn columns_of<'a>(catalog: &'a Catalog, table: &Table) -> impl Iterator<Item = &'a Column> {
     catalog.all_columns().filter(|(other, _)| other.is_same(table)).map(|(_, column)| column)
 }

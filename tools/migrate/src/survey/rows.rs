@@ -20,7 +20,10 @@ use crate::target::Lanes;
 ///
 /// A row without a key or without a time of creation is an error. Rows with an implausible time are
 /// reported in findings.
-pub(super) async fn look_at_rows(session: &mut Session, plan: &mut Plan) -> Result<(), Error> {
+pub(super) async fn count_and_check_rows(
+    session: &mut Session,
+    plan: &mut Plan,
+) -> Result<(), Error> {
     let sql = dialect(plan.engine);
     let table = sql.table(plan, 0);
     let rows = session.number(&format!("SELECT count(*) FROM {table}"), &[]).await?;
@@ -35,17 +38,19 @@ pub(super) async fn look_at_rows(session: &mut Session, plan: &mut Plan) -> Resu
         }
     }
 
-    have_keys(session, plan).await?;
+    check_old_ids(session, plan).await?;
     match plan.order.clone() {
-        Order::Time { column, believed } => look_at_times(session, plan, &column, believed).await,
+        Order::Time { column, believed } => {
+            check_creation_times(session, plan, &column, believed).await
+        }
         Order::Id { source, believed } => {
-            look_at_ids(session, plan, &source.lanes()?, believed).await
+            check_times_in_old_ids(session, plan, &source.lanes()?, believed).await
         }
         Order::Key { .. } => Ok(()),
     }
 }
 
-/// The row of the query in [`look_at_times`].
+/// The row of the query in [`check_creation_times`].
 #[derive(Deserialize)]
 struct TimeSummary {
     without_time: i64,
@@ -57,7 +62,7 @@ struct TimeSummary {
 }
 
 /// Checks that every row has a time in `column`, and counts the times outside `from..=to`.
-async fn look_at_times(
+async fn check_creation_times(
     session: &mut Session,
     plan: &mut Plan,
     column: &Column,
@@ -107,7 +112,7 @@ async fn look_at_times(
             outside.push(Outliers { count, farthest, bound });
         }
     }
-    plan.findings.extend(outlying(plan.root().rows, &column.name, &outside));
+    plan.findings.extend(outlier_findings(plan.root().rows, &column.name, &outside));
     Ok(())
 }
 
@@ -146,7 +151,7 @@ pub(super) async fn numbers_left(
 }
 
 /// Returns a note if random UUIDs are to become UUIDs of version 7, which rarely needs a migration.
-pub(super) async fn cheaper_way(
+pub(super) async fn advice_on_random_uuids(
     session: &mut Session,
     plan: &Plan,
 ) -> Result<Option<Finding>, Error> {
@@ -178,7 +183,7 @@ pub(super) fn can_hold_time(engine: Engine, column: &Column) -> bool {
 }
 
 /// Checks that every row has an old id. A UNIQUE column, unlike a primary key, can contain NULL.
-pub(crate) async fn have_keys(session: &mut Session, plan: &Plan) -> Result<(), Error> {
+pub(crate) async fn check_old_ids(session: &mut Session, plan: &Plan) -> Result<(), Error> {
     if let Some(what) = repeated_keys(session, plan).await? {
         return Err(Error::Schema(what));
     }
@@ -203,7 +208,7 @@ pub(crate) async fn have_keys(session: &mut Session, plan: &Plan) -> Result<(), 
 
 /// Whether the key's new column still has an id from the backfill. It has none if the app has
 /// dropped the column and created it again.
-pub(crate) async fn has_filled_key(session: &mut Session, plan: &Plan) -> Result<bool, Error> {
+pub(crate) async fn has_backfilled_ids(session: &mut Session, plan: &Plan) -> Result<bool, Error> {
     let sql = session.sql();
     let key = plan.key();
     // All ids from the backfill lie below the first id of the tick `plan.fence`.
@@ -261,7 +266,7 @@ struct Edge {
 }
 
 /// Counts old ids with an implausible time.
-async fn look_at_ids(
+async fn check_times_in_old_ids(
     session: &mut Session,
     plan: &mut Plan,
     source: &Lanes,
@@ -284,7 +289,8 @@ async fn look_at_ids(
     for Edge { tick, is_outside, order, bound } in edges {
         let Ok(edge) = source.least_of(tick) else { continue };
         let is_narrow = key.kind == Kind::Integer && edge > sql.greatest(&key).unsigned_abs();
-        // Other engines can compare such numbers, and then report the rows.
+        // The key's type cannot hold this id, and PostgreSQL would fail to cast it in the query
+        // below. Other engines can compare such numbers, and then report the rows.
         if is_narrow && plan.engine == Engine::Postgres {
             return Err(Error::Schema(format!(
                 "{key} is too narrow for ids of {scheme}; use --created or --key-order instead of --from",
@@ -310,7 +316,7 @@ async fn look_at_ids(
     }
 
     let rows = plan.root().rows;
-    plan.findings.extend(outlying(rows, &key.name, &all_outside));
+    plan.findings.extend(outlier_findings(rows, &key.name, &all_outside));
     Ok(())
 }
 
@@ -326,7 +332,7 @@ struct Outliers {
 /// Returns findings about rows whose time of creation is implausibly early or late. If that is true
 /// of more than half of all rows, `column` is probably the wrong column, or is read in the wrong
 /// unit. The finding then stops the migration.
-fn outlying(rows: i64, column: &str, outside: &[Outliers]) -> Vec<Finding> {
+fn outlier_findings(rows: i64, column: &str, outside: &[Outliers]) -> Vec<Finding> {
     let all: i64 = outside.iter().map(|outliers| outliers.count).sum();
     let is_most = all.saturating_mul(2) > rows;
 
@@ -366,7 +372,10 @@ mod tests {
                 .collect()
         };
         let risks = |rows, counts| -> Vec<_> {
-            outlying(rows, "made", &outside(counts)).iter().map(|found| found.risk).collect()
+            outlier_findings(rows, "made", &outside(counts))
+                .iter()
+                .map(|found| found.risk)
+                .collect()
         };
         assert_eq!(risks(0, &[]), []);
         assert_eq!(risks(10, &[5]), [Risk::Care]);

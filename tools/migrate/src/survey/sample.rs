@@ -72,13 +72,14 @@ pub(super) async fn sample(
     if is_list(column) {
         read = items_of(&read);
     }
+    // Many schemas write 0 for "no row", so it speaks neither for nor against a reference.
     read.retain(|value| value != "0");
 
-    let known = old_ids(session, plan, read.iter().map(String::as_str)).await?;
+    let matching_ids = old_ids(session, plan, read.iter().map(String::as_str)).await?;
     let values = read.len();
     Ok(Sample {
         values,
-        ids: read.into_iter().filter(|value| known.contains(&plain(value))).collect(),
+        ids: read.into_iter().filter(|value| matching_ids.contains(&normalized(value))).collect(),
     })
 }
 
@@ -92,7 +93,7 @@ fn items_of(lists: &[String]) -> Vec<String> {
     items.into_iter().take(VALUES).map(String::from).collect()
 }
 
-/// Returns those of `values` that are old ids, in the form of `plain`.
+/// Returns those of `values` that are old ids, in the form of `normalized`.
 async fn old_ids(
     session: &mut Session,
     plan: &Plan,
@@ -123,7 +124,7 @@ async fn old_ids(
         root = sql.table(plan, 0),
         list = Vec::from_iter(constants).join(", ")
     );
-    Ok(session.texts(&query).await?.iter().map(|id| plain(id)).collect())
+    Ok(session.texts(&query).await?.iter().map(|id| normalized(id)).collect())
 }
 
 /// Whether a text is a UUID, with all its hyphens or with none.
@@ -134,12 +135,12 @@ pub(super) fn is_uuid(text: &str) -> bool {
 }
 
 /// Removes the differences in spelling that a database may ignore in a comparison.
-fn plain(value: &str) -> String {
+fn normalized(value: &str) -> String {
     let value = value.trim_end().to_lowercase();
     if is_uuid(&value) { value.replace('-', "") } else { value }
 }
 
-/// The row of the query in [`follows_key`]. The fields are strings, because a value may exceed 63
+/// The row of the query in [`maximum_is_near_last_id`]. The fields are strings, because a value may exceed 63
 /// bits, or be no number.
 #[derive(Deserialize)]
 struct Extremes {
@@ -150,7 +151,7 @@ struct Extremes {
 
 /// Whether a column's greatest value lies in the upper half of the key's range, or a little above
 /// it. References do; a quantity that merely matches the first ids does not.
-pub(super) async fn follows_key(
+pub(super) async fn maximum_is_near_last_id(
     session: &mut Session,
     plan: &Plan,
     table: &Table,

@@ -27,7 +27,10 @@ use crate::store::{self, State};
 use crate::{Error, Phase};
 
 /// Returns the unfinished migrations, apart from the one with this name.
-pub(crate) async fn others(session: &mut Session, name: &str) -> Result<Vec<State>, Error> {
+pub(crate) async fn other_migrations(
+    session: &mut Session,
+    name: &str,
+) -> Result<Vec<State>, Error> {
     let mut all = Vec::new();
     for (other, phase) in store::all(session).await? {
         if other != name && phase < Phase::Contracted {
@@ -37,8 +40,8 @@ pub(crate) async fn others(session: &mut Session, name: &str) -> Result<Vec<Stat
     Ok(all)
 }
 
-/// Runs [`share`] with the present catalog and migrations.
-pub(crate) async fn refresh(
+/// Runs [`update_shared_indexes`] with the present catalog and migrations.
+pub(crate) async fn refresh_shared_indexes(
     session: &mut Session,
     plan: &mut Plan,
 ) -> Result<Vec<(String, Phase)>, Error> {
@@ -48,8 +51,8 @@ pub(crate) async fn refresh(
     }
 
     let catalog = session.sql().catalog(session).await?;
-    let others = others(session, &plan.name).await?;
-    Ok(share(plan, &catalog, &others))
+    let others = other_migrations(session, &plan.name).await?;
+    Ok(update_shared_indexes(plan, &catalog, &others))
 }
 
 /// Whether a migration lets another one change other columns of its indexes on this table.
@@ -112,6 +115,8 @@ fn variant_name(index: &Index, subset: &[Sharer<'_>], own: Option<&str>) -> Stri
     let mut marks: Vec<_> =
         subset.iter().map(|sharer| sharer.mark(&index.name)).chain(own).collect();
     marks.sort_unstable();
+    // The primary key takes its name along when it moves to new ids. So the variant with only old
+    // columns is the index that keeps those unique.
     if marks.is_empty() && index.primary {
         return suffixed(&index.name, KEPT);
     }
@@ -119,7 +124,7 @@ fn variant_name(index: &Index, subset: &[Sharer<'_>], own: Option<&str>) -> Stri
 }
 
 /// Replaces the new columns among `columns` with their old ones.
-fn as_old<'a>(columns: &mut [String], carriers: impl Iterator<Item = &'a Carrier>) {
+fn rename_to_old_columns<'a>(columns: &mut [String], carriers: impl Iterator<Item = &'a Carrier>) {
     for carrier in carriers {
         for column in columns.iter_mut().filter(|column| **column == carrier.new) {
             column.clone_from(&carrier.column.name);
@@ -128,16 +133,16 @@ fn as_old<'a>(columns: &mut [String], carriers: impl Iterator<Item = &'a Carrier
 }
 
 /// Returns the catalog with each shared index as the app has defined it, and without the variants of
-/// other migrations. `holds` says whether columns of a table include one that we migrate.
+/// other migrations. `holds_old_ids` says whether columns of a table include one that we migrate.
 pub(super) fn without_variants(
     catalog: &Catalog,
     others: &[State],
-    holds: impl Fn(usize, &[String]) -> bool,
+    holds_old_ids: impl Fn(usize, &[String]) -> bool,
 ) -> Catalog {
     let mut plain = catalog.clone();
     let mut variants = Vec::new();
     for FoundIndex { index, .. } in &mut plain.indexes {
-        if !holds(index.table, &index.columns) {
+        if !holds_old_ids(index.table, &index.columns) {
             continue;
         }
         let mut sharers = sharers(others, &catalog.tables[index.table], &index.name);
@@ -146,7 +151,7 @@ pub(super) fn without_variants(
             continue;
         }
 
-        as_old(&mut index.columns, sharers.iter().flat_map(Sharer::carriers));
+        rename_to_old_columns(&mut index.columns, sharers.iter().flat_map(Sharer::carriers));
         let names = subsets(&sharers).into_iter().map(|subset| variant_name(index, &subset, None));
         variants.extend(names.filter(|name| *name != index.name).map(|name| (index.table, name)));
     }
@@ -158,7 +163,11 @@ pub(super) fn without_variants(
 }
 
 /// Like `without_variants`, for the columns of a plan.
-pub(crate) fn as_defined(catalog: &Catalog, plan: &Plan, others: &[State]) -> Catalog {
+pub(crate) fn catalog_as_app_defined_it(
+    catalog: &Catalog,
+    plan: &Plan,
+    others: &[State],
+) -> Catalog {
     without_variants(catalog, others, |table, columns| {
         let Some(place) = plan.place(&catalog.tables[table]) else { return false };
         may_share(plan, place)
@@ -168,11 +177,13 @@ pub(crate) fn as_defined(catalog: &Catalog, plan: &Plan, others: &[State]) -> Ca
 
 /// Gives the plan a mark that no other migration has, for each index from `first` on. The twin of
 /// such an index must not exist yet.
-pub(crate) fn choose_marks(plan: &mut Plan, others: &[State], first: usize) {
+pub(crate) fn choose_twin_suffixes(plan: &mut Plan, others: &[State], first: usize) {
     for Index { table, name, .. } in plan.indexes.clone().into_iter().skip(first) {
         let sharers = sharers(others, &plan.tables[table], &name);
         let is_taken = |mark: &str| sharers.iter().any(|sharer| sharer.mark(&name) == mark);
         if may_share(plan, table) && is_taken(plan.mark(table, &name)) {
+            // Try `_new2`, `_new3` and so on. One sharer has our present mark, so the others cannot
+            // have taken all of these.
             let mut marks = (2..sharers.len() + 2).map(|number| format!("_new{number}"));
             plan.set_text(Property::Mark(table, &name), marks.find(|mark| !is_taken(mark)));
         }
@@ -181,7 +192,11 @@ pub(crate) fn choose_marks(plan: &mut Plan, others: &[State], first: usize) {
 
 /// Brings the plan's indexes and their variants up to date. Returns the other migrations that share
 /// an index, with their phases.
-pub(super) fn share(plan: &mut Plan, catalog: &Catalog, others: &[State]) -> Vec<(String, Phase)> {
+pub(super) fn update_shared_indexes(
+    plan: &mut Plan,
+    catalog: &Catalog,
+    others: &[State],
+) -> Vec<(String, Phase)> {
     plan.forget_variants();
     let mut sharing = Vec::new();
     for number in 0..plan.indexes.len() {
@@ -197,6 +212,8 @@ pub(super) fn share(plan: &mut Plan, catalog: &Catalog, others: &[State]) -> Vec
         );
         sharers.retain(|sharer| sharer.is_expanded(catalog, found.index.table));
 
+        // Take over changed columns only if another migration may have changed them. A change by
+        // the app must remain visible to the comparison with the plan.
         if !sharers.is_empty() || twin_agrees(plan, table, found, catalog) {
             follow_columns(plan, number, found, &sharers);
         }
@@ -227,9 +244,13 @@ fn twin_agrees(plan: &Plan, table: usize, found: &FoundIndex, catalog: &Catalog)
 fn follow_columns(plan: &mut Plan, number: usize, found: &FoundIndex, sharers: &[Sharer<'_>]) {
     let Index { table, name, columns: planned, .. } = plan.indexes[number].clone();
     let mut columns = found.index.columns.clone();
-    as_old(&mut columns, sharers.iter().flat_map(Sharer::carriers).chain(plan.carriers_of(table)));
-    let holds = plan.carriers_of(table).any(|carrier| columns.contains(&carrier.column.name));
-    if columns == planned || !holds {
+    rename_to_old_columns(
+        &mut columns,
+        sharers.iter().flat_map(Sharer::carriers).chain(plan.carriers_of(table)),
+    );
+    let holds_old_ids =
+        plan.carriers_of(table).any(|carrier| columns.contains(&carrier.column.name));
+    if columns == planned || !holds_old_ids {
         return;
     }
 
@@ -269,7 +290,9 @@ fn add_variants(
                 .map(|shape| Twin::rewrite(dialect(other.engine), other, *table, &shape).shape);
         }
 
-        // The index itself is the variant for the migrations to whose new ids its key has moved.
+        // One variant goes by the index's own name. At first, that is the variant with only old
+        // columns. Once other migrations have moved a primary key to their new ids, it is the
+        // variant for exactly those migrations.
         let is_index_itself = subset.len() == moved && subset.iter().all(has_moved);
         let exists = |name: &str| catalog.index(&plan.tables[table], name).is_some();
         if is_index_itself {

@@ -8,7 +8,7 @@ use crate::session::Session;
 use crate::store::State;
 
 /// Lists what lacks a trigger in the present phase. The steps of the last phase check for themselves.
-pub(crate) async fn lacking_now(
+pub(crate) async fn missing_in_current_phase(
     session: &mut Session,
     state: &State,
 ) -> Result<Vec<Expected>, Error> {

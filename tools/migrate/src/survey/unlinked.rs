@@ -15,8 +15,8 @@ use idgen_core::shell::quoted;
 use super::hint::{Hint, hint, is_carrier};
 use super::links::{full_name, misfit};
 use super::naming::{is_named_after_user, may_name_a_row, names_a_category, names_a_person};
-use super::polymorphic::{Meaning, Type, guess_type_column, types};
-use super::sample::{Sample, follows_key, is_list, sample};
+use super::polymorphic::{Meaning, Type, guess_type_column, read_types};
+use super::sample::{Sample, is_list, maximum_is_near_last_id, sample};
 use crate::Error;
 use crate::check::UNLINKED;
 use crate::engine::{dialect, passes};
@@ -103,7 +103,8 @@ pub(crate) async fn suspects(
         let full_name = full_name(table, column);
         let is_dismissed =
             |of_type: &str| plan.has(Property::Dismissed(&format!("{full_name}{of_type}")));
-        if is_dismissed("") {
+        let is_whole_column_dismissed = is_dismissed("");
+        if is_whole_column_dismissed {
             continue;
         }
 
@@ -116,13 +117,13 @@ pub(crate) async fn suspects(
         };
 
         let candidate = Candidate { catalog, plan, table, column };
-        let mut found = match candidate.weigh(session, &hint).await {
+        let mut found = match candidate.gather_evidence(session, &hint).await {
             Ok(found) => found,
             Err(error) if error.is_connection_lost() => return Err(error),
             // The operator may lack the privilege to read this table. That must not prevent a plan,
             // so the column is reported as unread, and judged by its name alone.
             Err(_) => {
-                let is_likely = matches!(hint, Hint::Root | Hint::Polymorphic { .. });
+                let is_likely = matches!(hint, Hint::NamedAfterRoot | Hint::Polymorphic { .. });
                 vec![Evidence::new(is_likely, "could not be read".into())]
             }
         };
@@ -130,7 +131,8 @@ pub(crate) async fn suspects(
         found.retain(|evidence| !is_dismissed(&evidence.of_type));
         // A widening changes the whole column, so one type is enough.
         if plan.widens() {
-            let strongest = found.into_iter().min_by_key(|evidence| !evidence.is_likely);
+            let first_likely = found.iter().position(|evidence| evidence.is_likely);
+            let strongest = found.into_iter().nth(first_likely.unwrap_or(0));
             found = Vec::from_iter(strongest.map(Evidence::for_whole_column));
         }
         suspects.extend(found.into_iter().map(|evidence| candidate.suspect(evidence)));
@@ -144,9 +146,15 @@ fn undeclared_types(plan: &Plan, table: &Table, column: &Column) -> Option<Hint>
     let carrier = carriers.find(|carrier| {
         carrier.column.name == column.name && plan.tables[carrier.table].is_same(table)
     })?;
-    let (types, _) = plan.declared(carrier)?.when?;
+
+    // Only the declaration of a polymorphic column has a condition (`when`).
+    let declaration = plan.declared(carrier)?;
+    let (type_column, _declared_types) = declaration.when?;
+
+    // The migration leaves the values of all other types unchanged, so those rows need a look.
     let cell = |column: &str| format!("c.{}", dialect(plan.engine).quote(column));
-    Some(Hint::Polymorphic { types, among: passes(plan, carrier, &cell, &column.name)? })
+    let undeclared_rows = passes(plan, carrier, &cell, &column.name)?;
+    Some(Hint::Polymorphic { type_column, undeclared_rows })
 }
 
 /// Whether a column can hold old ids, but is neither in the plan nor in any foreign key.
@@ -165,7 +173,8 @@ fn has_fitting_type(plan: &Plan, column: &Column) -> bool {
     let sql = dialect(plan.engine);
     let key = &plan.key().column;
 
-    // A 32-bit integer has up to 10 digits.
+    // A NUMERIC column can hold integer ids. A widening cares only if it has at most 10 digits,
+    // like a 32-bit integer.
     let is_numeric_id = column.kind == Kind::Other
         && key.kind == Kind::Integer
         && whole_digits(column).is_some_and(|digits| digits <= 10 || !plan.widens());
@@ -221,39 +230,46 @@ struct Candidate<'a> {
 
 impl Candidate<'_> {
     /// Returns everything that speaks for a reference.
-    async fn weigh(self, session: &mut Session, hint: &Hint) -> Result<Vec<Evidence>, Error> {
+    async fn gather_evidence(
+        self,
+        session: &mut Session,
+        hint: &Hint,
+    ) -> Result<Vec<Evidence>, Error> {
         let Self { catalog, plan, table, column } = self;
-        if let Hint::Polymorphic { types: type_column, among } = hint {
+        if let Hint::Polymorphic { type_column, undeclared_rows } = hint {
             let mut found = Vec::new();
-            for row_type in types(session, catalog, plan, table, type_column, among).await? {
-                found.extend(self.weigh_type(session, type_column, &row_type).await?);
+            for row_type in
+                read_types(session, catalog, plan, table, type_column, undeclared_rows).await?
+            {
+                found.extend(self.evidence_from_type(session, type_column, &row_type).await?);
             }
             return Ok(found);
         }
 
-        let mut found = self.weigh_column(session, hint).await?;
-        // The ids of other types may have hidden the references. The type column is only a guess,
-        // so the evidence names the whole column.
-        if matches!(hint, Hint::Referring)
+        let mut found = self.evidence_from_all_rows(session, hint).await?;
+        // The column may be polymorphic, so that ids of other tables have diluted the sample. Guess
+        // its type column, and sample only the rows of our type. Since that is a guess, the
+        // evidence still names the whole column.
+        if matches!(hint, Hint::NamedLikeReference)
             && !found.as_ref().is_some_and(|evidence| evidence.is_likely)
             && let Some((types, row_type)) =
                 guess_type_column(session, catalog, plan, table, column).await?
         {
-            let typed = self.weigh_type(session, types, &row_type).await?;
+            let typed = self.evidence_from_type(session, types, &row_type).await?;
             found = typed.map(Evidence::for_whole_column).or(found);
         }
         Ok(Vec::from_iter(found))
     }
 
     /// Weighs a sample of all rows of the column.
-    async fn weigh_column(
+    async fn evidence_from_all_rows(
         self,
         session: &mut Session,
         hint: &Hint,
     ) -> Result<Option<Evidence>, Error> {
         let Self { plan, table, column, .. } = self;
         let sample = sample(session, plan, table, column, "1 = 1").await?;
-        if matches!(hint, Hint::Root) && sample.values == 0 {
+        if matches!(hint, Hint::NamedAfterRoot) && sample.values == 0 {
             let why = format!("is named like a reference to {}, but is empty", plan.root().name);
             return Ok(Some(Evidence::new(false, why)));
         }
@@ -263,31 +279,32 @@ impl Candidate<'_> {
             return Ok(None);
         }
         let is_likely = likelihood == Likelihood::Likely;
-        Ok(Some(Evidence::new(is_likely, self.why(is_likely, &sample))))
+        Ok(Some(Evidence::new(is_likely, self.describe_matches(is_likely, &sample))))
     }
 
-    /// Applies the rules in order. The first one that fits decides.
+    /// Judges a column by its name, and by the share of its sampled values that are old ids.
     async fn likelihood(
         self,
         session: &mut Session,
         hint: &Hint,
         sample: &Sample,
     ) -> Result<Likelihood, Error> {
-        let Self { plan, table, column, .. } = self;
+        let Self { plan, column, .. } = self;
         let root = &plan.root().name;
         let ids = sample.ids.len();
 
         if ids == 0 {
             return Ok(Likelihood::Unlikely);
         }
-        if is_distinctive(sample) || matches!(hint, Hint::Root) {
+        if is_distinctive(sample) || matches!(hint, Hint::NamedAfterRoot) {
             return Ok(Likelihood::Likely);
         }
-        if matches!(hint, Hint::Other) {
+        if matches!(hint, Hint::IdOfOtherTable) {
             return Ok(Likelihood::Unlikely);
         }
 
-        // No foreign key has removed the references to deleted users, so half is enough for them.
+        // Without a foreign key, references to deleted users stay behind and match no id. So if the
+        // column is named after a user, it is enough that half of its values match.
         let half_match = ids * 2 >= sample.values;
         if half_match && is_named_after_user(&column.name, root) {
             return Ok(Likelihood::Likely);
@@ -297,13 +314,27 @@ impl Candidate<'_> {
         if !nearly_all_match {
             return Ok(Likelihood::Unlikely);
         }
-        if self.is_indexed() && may_name_a_row(&column.name, root) {
+        self.likelihood_if_nearly_all_match(session, hint, sample).await
+    }
+
+    /// Nearly all sampled values are old ids. That is also true of a quantity or a status whose small
+    /// numbers equal the first ids, so this looks for further signs of a reference.
+    async fn likelihood_if_nearly_all_match(
+        self,
+        session: &mut Session,
+        hint: &Hint,
+        sample: &Sample,
+    ) -> Result<Likelihood, Error> {
+        let Self { plan, table, column, .. } = self;
+        let ids = sample.ids.len();
+
+        if self.is_indexed() && may_name_a_row(&column.name, &plan.root().name) {
             return Ok(Likelihood::Likely);
         }
 
         let are_too_few = match hint {
-            Hint::Nothing => ids < SEVERAL && !self.may_refer_to_few(ids),
-            Hint::Key => ids < MANY,
+            Hint::NoClue => ids < SEVERAL && !self.may_refer_to_few(ids),
+            Hint::OwnPrimaryKey => ids < MANY,
             _ => false,
         };
         if are_too_few {
@@ -316,19 +347,19 @@ impl Candidate<'_> {
             return Ok(Likelihood::Likely);
         }
 
-        let may_be_quantity = matches!(hint, Hint::Nothing)
+        let may_be_quantity = matches!(hint, Hint::NoClue)
             && ids < MANY
             && !is_list(column)
             && !self.is_indexed()
             && plan.key().column.kind == Kind::Integer;
-        if may_be_quantity && !follows_key(session, plan, table, column).await? {
+        if may_be_quantity && !maximum_is_near_last_id(session, plan, table, column).await? {
             return Ok(Likelihood::Unlikely);
         }
         Ok(Likelihood::Possible)
     }
 
     /// Weighs a sample of the rows that have this value in the type column `types`.
-    async fn weigh_type(
+    async fn evidence_from_type(
         self,
         session: &mut Session,
         types: &Column,
@@ -352,9 +383,10 @@ impl Candidate<'_> {
                 Some(value) => format!(":{}={value}", types.name),
                 None => String::new(),
             },
-            // No foreign key has removed the references to deleted rows, so half is enough.
+            // References to deleted rows stay behind and match no id, so half of the values are
+            // enough.
             is_likely: is_certain || sample.ids.len() * 2 >= sample.values,
-            why: self.why(is_certain, &sample) + &doubt,
+            why: self.describe_matches(is_certain, &sample) + &doubt,
         }))
     }
 
@@ -368,7 +400,7 @@ impl Candidate<'_> {
                 && self.catalog.tables[index.table].is_same(self.table)
         });
 
-        // The first rows of any numbered table match the first ids.
+        // A unique column probably numbers its own rows, and 1, 2, 3 match the first ids by chance.
         let is_shared = ids > 1 && !is_unique && !names_a_category(name);
         self.is_indexed() && (names_a_person(name) || is_shared)
     }
@@ -381,7 +413,7 @@ impl Candidate<'_> {
         })
     }
 
-    fn why(self, is_certain: bool, Sample { values, ids }: &Sample) -> String {
+    fn describe_matches(self, is_certain: bool, Sample { values, ids }: &Sample) -> String {
         let holds = if is_certain { "holds" } else { "may hold" };
         format!(
             "{holds} ids of {root} ({matches} of {values} sampled)",

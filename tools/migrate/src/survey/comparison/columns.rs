@@ -23,6 +23,7 @@ enum Altered {
 
 impl Comparison<'_> {
     pub(super) fn columns(&self) -> Vec<Difference> {
+        // On SQLite, the comparison of each table's SQL covers its columns.
         if self.has_table_sql() {
             return Vec::new();
         }
@@ -33,15 +34,21 @@ impl Comparison<'_> {
             let Some(old) = find(&carrier.column.name) else { continue };
             match find(&carrier.new) {
                 Some(new) if !self.damaged.carriers.contains(carrier) => {
-                    differences.extend(self.nullability(number, old, new));
-                    differences.extend(self.default(carrier, old, new));
-                    differences.extend(self.settings(number));
+                    differences.extend(self.nullability_difference(number, old, new));
+                    differences.extend(self.default_difference(carrier, old, new));
+                    differences.extend(self.setting_differences(number));
                 }
                 // The new column was dropped, and perhaps created again without its NOT NULL.
                 // Following it would drop the NOT NULL of the old column, so only a change of the
                 // old one counts.
                 new if old.nullable != carrier.column.nullable => {
-                    differences.extend(self.nullability(number, old, new.unwrap_or(old)));
+                    // A missing new column needs no repair. Passing `old` in its place makes both
+                    // agree.
+                    differences.extend(self.nullability_difference(
+                        number,
+                        old,
+                        new.unwrap_or(old),
+                    ));
                 }
                 _ => {}
             }
@@ -55,18 +62,26 @@ impl Comparison<'_> {
         // The last phase may allow NULL in an old column before it drops the column.
         let may_be_our_change = !planned.nullable && self.state.is_contracting();
 
-        match self.twins() {
+        match self.expected_twins() {
+            // Before `constrained`, the new column always allows NULL, so it says nothing about the
+            // app.
             Presence::None if has_old_changed => Some(Altered::OldWithoutRepair),
             _ if has_old_changed && !may_be_our_change => {
                 Some(if has_new_changed { Altered::OldWithoutRepair } else { Altered::Old })
             }
+            // The migration has finished copying NOT NULL, so only the app can have changed it.
             Presence::All if has_new_changed => Some(Altered::New),
             _ => None,
         }
     }
 
     /// Returns a difference if the app has added or dropped NOT NULL on either column of a pair.
-    fn nullability(&self, carrier: usize, old: &Column, new: &Column) -> Option<Difference> {
+    fn nullability_difference(
+        &self,
+        carrier: usize,
+        old: &Column,
+        new: &Column,
+    ) -> Option<Difference> {
         let Carrier { table, column: planned, .. } = &self.plan.carriers[carrier];
         let altered = self.altered_nullability(planned, old, new)?;
         let (changed, outdated) = match altered {
@@ -75,7 +90,8 @@ impl Comparison<'_> {
             Altered::New => (new, Some(old)),
         };
 
-        // Whether the changed column allows NULL now.
+        // The changed column differs from the plan, so it now has the opposite of the planned
+        // value.
         let nullable = !planned.nullable;
         let subject = column_fact(&changed.name, &self.plan.tables[*table]);
         let change = if nullable { "lost its NOT NULL" } else { "became NOT NULL" };
@@ -93,7 +109,7 @@ impl Comparison<'_> {
             difference.drops = Some(format!("the NOT NULL of {}", old.name));
         } else if altered == Altered::New {
             // Only the new column has the app's NOT NULL, so a rollback would lose it.
-            difference.blocks_leaving = &[Phase::Constrained];
+            difference.blocks_rollback_from = &[Phase::Constrained];
         }
 
         let repair =
@@ -110,7 +126,12 @@ impl Comparison<'_> {
 
     /// Finds a change of the old column's default that the last phase would lose. That phase gives
     /// the new column its default by what the plan says of the old one.
-    fn default(&self, carrier: &Carrier, old: &Column, new: &Column) -> Option<Difference> {
+    fn default_difference(
+        &self,
+        carrier: &Carrier,
+        old: &Column,
+        new: &Column,
+    ) -> Option<Difference> {
         let default_of_app = |column: &Column| {
             let is_ours = self.plan.method().has_placeholder(self.plan, carrier, column);
             if is_ours { None } else { column.default.clone() }
@@ -125,8 +146,8 @@ impl Comparison<'_> {
             false => *planned != now && (now.is_some() || self.plan.keeps_zero_default(carrier)),
         };
 
-        // A widening moves the default that it finds in the last phase. A kept key has its old
-        // column.
+        // The change is not lost in a widening, which moves whatever default it finds in the last
+        // phase. Nor is it lost with `keep_key`, which never drops the old column.
         let survives = self.plan.widens() || self.plan.keep_key;
         let has_new_default = default_of_app(new).is_some();
         if !has_changed || survives || has_new_default || self.state.is_contracting() {
@@ -135,13 +156,13 @@ impl Comparison<'_> {
 
         let subject = column_fact(&old.name, &self.plan.tables[carrier.table]);
         let change = now.map_or("lost its default".into(), |now| format!("got the default {now}"));
-        let blocks = if self.has_details() { Some(Phase::Contracted) } else { None };
+        let blocks = if self.plan_has_all_details() { Some(Phase::Contracted) } else { None };
         Some(Difference { blocks, ..Difference::new(subject, change, Remedy::Repeat) })
     }
 
     /// Compares the settings of a pair of columns, such as their comments. The new column outlives
     /// the old one, so a change of only the new column needs nothing.
-    fn settings(&self, carrier: usize) -> Vec<Difference> {
+    fn setting_differences(&self, carrier: usize) -> Vec<Difference> {
         let Carrier { table, column, new: new_name } = &self.plan.carriers[carrier];
         let table = &self.plan.tables[*table];
         let of_plan = self.plan.settings(carrier);
@@ -158,7 +179,7 @@ impl Comparison<'_> {
             let subject = format!("{setting} on {}", column_fact(&column.name, table));
             let differs = format!("differs from that on {new_name}");
 
-            if !self.has_details() {
+            if !self.plan_has_all_details() {
                 // The plan has no settings, so we cannot tell which side the app has changed.
                 if do_columns_differ {
                     differences

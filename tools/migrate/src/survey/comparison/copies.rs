@@ -21,7 +21,7 @@ pub(super) async fn differences(
     // triggers look like changes by the app, and the advice to undo them would break that
     // migration.
     if !changes.is_empty() {
-        let mut others = sharing::others(session, &plan.name).await?;
+        let mut others = sharing::other_migrations(session, &plan.name).await?;
         others.retain(State::has_begun);
         if let Some((State { plan: other, .. }, _)) = conflict::over_copies(plan, &others) {
             let subject = format!("the migration {}", other.name);
@@ -34,7 +34,7 @@ pub(super) async fn differences(
     for (subject, change) in changes {
         differences.push(Difference::new(subject, change, Remedy::Undo));
     }
-    for lacking in triggers::lacking_now(session, state).await? {
+    for lacking in triggers::missing_in_current_phase(session, state).await? {
         let subject = format!("table {}", plan.tables[lacking.table].name);
         differences.push(Difference::unwatched(subject, &lacking.carriers));
     }

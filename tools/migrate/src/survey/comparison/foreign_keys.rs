@@ -5,7 +5,9 @@
 //! columns. The *swap* is the step that moves the keys to the new ids. An *adoption* (`idgen
 //! migrate adopt`) updates a running migration after the app has changed its schema.
 
-use super::outcome::{Changed, Fate, Found, Outcome, fates, final_name, outcome, renames};
+use super::outcome::{
+    Changed, Fate, Found, Outcome, choose_side, final_name, renames, take_matches,
+};
 use super::{Addition, Comparison, Difference, Presence, Remedy};
 use crate::Phase;
 use crate::engine::dialect;
@@ -18,6 +20,7 @@ impl Comparison<'_> {
         let mut differences = Vec::new();
         // The names of the originals that belong to a planned foreign key, with their tables.
         let mut matched = Vec::new();
+        // On SQLite, the comparison of each table's SQL covers its planned foreign keys.
         if !self.has_table_sql() {
             for table in 0..self.plan.tables.len() {
                 let planned =
@@ -46,24 +49,27 @@ impl Comparison<'_> {
     ) -> Vec<Difference> {
         let expected =
             planned.iter().map(|key| (self.plan.twin_name(&key.name), definition(self.plan, key)));
-        let mut unmatched = twins(self.plan, self.catalog, table);
-        let of_twins = fates(&Vec::from_iter(expected), &mut unmatched, self.twin_foreign_keys());
+        let mut unmatched = find_twins(self.plan, self.catalog, table);
+        let of_twins =
+            take_matches(&Vec::from_iter(expected), &mut unmatched, self.expected_twin_keys());
 
         let mut differences = Vec::new();
         for ((planned, original), twin) in planned.iter().zip(of_originals).zip(of_twins) {
-            let (original, twin) = self.as_intended(planned, original, twin);
+            let (original, twin) = self.ignore_unintended_removal(planned, original, twin);
             let mut unplanned = unmatched.iter().filter_map(|found| found.planned.as_ref());
             let has_successor = unplanned.any(|key| key.columns == planned.columns);
-            let blocks_leaving = match twin {
+            let blocks_rollback_from = match twin {
                 // The app has replaced the twin with another foreign key on the same columns. A
                 // rollback would leave the original, which enforces the old rule.
                 Fate::Removed if has_successor => &[Phase::Constrained],
-                _ => self.blocks_leaving(planned, &original, &twin),
+                _ => self.blocks_rollback_from(planned, &original, &twin),
             };
 
-            let difference = self.foreign_key(planned, original, twin);
-            differences
-                .extend(difference.map(|difference| difference.stopping_rollback(blocks_leaving)));
+            let difference = self.foreign_key_difference(planned, original, twin);
+            differences.extend(
+                difference
+                    .map(|difference| difference.blocking_rollback_from(blocks_rollback_from)),
+            );
         }
         differences
     }
@@ -75,15 +81,17 @@ impl Comparison<'_> {
         table: usize,
         planned: &[&Reference],
     ) -> (Vec<Fate<Reference>>, Vec<String>) {
-        let presence = self.original_foreign_keys();
-        let mut unmatched = originals(self.plan, self.catalog, table);
+        let presence = self.expected_original_keys();
+        let mut unmatched = find_originals(self.plan, self.catalog, table);
         let mut names = Vec::from_iter(unmatched.iter().map(|found| found.name.clone()));
         let expected = planned.iter().map(|key| (key.name.clone(), definition(self.plan, key)));
-        let mut fates = fates(&Vec::from_iter(expected), &mut unmatched, presence);
+        let mut fates = take_matches(&Vec::from_iter(expected), &mut unmatched, presence);
 
         for (planned, fate) in planned.iter().zip(&mut fates) {
+            // The migration may have dropped this original itself. If the app has since added a
+            // foreign key on the same columns, that counts as a change of the original.
             if presence == Presence::Uncertain && !names.contains(&planned.name) {
-                *fate = replacement(self.plan, planned, &mut unmatched);
+                *fate = take_replacement(self.plan, planned, &mut unmatched);
             }
         }
 
@@ -93,7 +101,7 @@ impl Comparison<'_> {
 
     /// Says whether the originals should exist. On PostgreSQL, the transaction that moves the
     /// primary keys also drops them.
-    fn original_foreign_keys(&self) -> Presence {
+    fn expected_original_keys(&self) -> Presence {
         let is_on_old_ids = |primary: &Index| {
             let found = self.catalog.index(&self.plan.tables[primary.table], &primary.name);
             found.is_some_and(|found| self.has_old_ids(found.index.table, &found.index.columns))
@@ -105,16 +113,16 @@ impl Comparison<'_> {
         let has_swapped = self.state.phase >= Phase::Swapped || has_moved_keys;
         match has_swapped && dialect(self.plan.engine).facts().swap_drops_index {
             true => Presence::Uncertain,
-            false => self.originals(),
+            false => self.expected_originals(),
         }
     }
 
     /// Says whether the twins should exist. A widening has none before its last phase.
-    fn twin_foreign_keys(&self) -> Presence {
+    fn expected_twin_keys(&self) -> Presence {
         if self.plan.widens() {
             return Presence::None;
         }
-        match self.twins() {
+        match self.expected_twins() {
             // The swap adds the foreign keys of partitioned tables in several steps.
             Presence::All if self.state.under_way.is_some() => Presence::Uncertain,
             presence => presence,
@@ -126,7 +134,8 @@ impl Comparison<'_> {
         let whole = self.catalog.whole(found.table);
         let table = self.plan.place(&self.catalog.tables[whole]);
         let is_planned = |key: &Reference| Some(key.table) == table && key.columns == found.columns;
-        // The names of these foreign keys tell nothing: they are made up, or belong to a partition.
+        // SQLite's foreign keys have made-up names, and those of a partition have names of their
+        // own. So these are matched by their columns, and all others by name.
         let is_known = match self.has_table_sql() || whole != found.table {
             true => self.plan.references.iter().any(is_planned),
             false => {
@@ -144,13 +153,13 @@ impl Comparison<'_> {
     /// Corrects the fates if the twin is gone although the app did not mean to drop the foreign
     /// key. Otherwise an adoption would drop the original too, and nothing would enforce the
     /// reference.
-    fn as_intended(
+    fn ignore_unintended_removal(
         &self,
         planned: &Reference,
         original: Fate<Reference>,
         twin: Fate<Reference>,
     ) -> (Fate<Reference>, Fate<Reference>) {
-        let is_added_again = self.original_foreign_keys() == Presence::Uncertain
+        let is_added_again = self.expected_original_keys() == Presence::Uncertain
             && self.catalog.foreign_key(&self.plan.tables[planned.table], &planned.name).is_some();
         match (original, twin) {
             // The twin went with a dropped new column.
@@ -162,36 +171,41 @@ impl Comparison<'_> {
             // The migration had dropped the original. The app has then dropped the twin, and has
             // added the planned foreign key to the old columns again. That one needs a new twin.
             (Fate::Kept, Fate::Removed) if is_added_again => {
-                let now = found(self.plan, planned.clone());
+                let now = describe(self.plan, planned.clone());
                 (Fate::Changed { before: "its twin".into(), now }, Fate::Kept)
             }
             fates => fates,
         }
     }
 
-    /// The phases that a rollback must not leave. If the swap has dropped the originals, its
-    /// rollback creates them again. It then follows every change but that of a name.
-    fn blocks_leaving(
+    /// Returns the phases whose rollback these changes block. If the swap has dropped the
+    /// originals, its rollback creates them again from the plan. It can use a changed definition,
+    /// but would not find a foreign key whose name has changed.
+    fn blocks_rollback_from(
         &self,
         planned: &Reference,
         original: &Fate<Reference>,
         twin: &Fate<Reference>,
     ) -> &'static [Phase] {
-        let is_recreated = self.original_foreign_keys() == Presence::Uncertain;
+        let is_recreated = self.expected_original_keys() == Presence::Uncertain;
         match (original, twin) {
             (_, Fate::Renamed(_)) if is_recreated => &[Phase::Swapped],
             (Fate::Changed { now, .. }, _) if is_recreated && now.name != planned.name => {
                 &[Phase::Swapped]
             }
             (Fate::Changed { now, .. }, Fate::Changed { now: twin, .. }) => {
-                if now.shared == twin.shared { &[] } else { &[Phase::Constrained, Phase::Swapped] }
+                if now.common_definition == twin.common_definition {
+                    &[]
+                } else {
+                    &[Phase::Constrained, Phase::Swapped]
+                }
             }
-            _ => twin.blocks_leaving(),
+            _ => twin.blocks_rollback_from(),
         }
     }
 
     /// Returns the difference for one planned foreign key, given what has become of both its sides.
-    fn foreign_key(
+    fn foreign_key_difference(
         &self,
         planned: &Reference,
         original: Fate<Reference>,
@@ -201,8 +215,8 @@ impl Comparison<'_> {
         let twin_name = self.plan.twin_name(name);
         let subjects =
             [name, &twin_name].map(|name| reference_fact(name, &self.plan.tables[table]));
-        let (changed, fate) = match outcome(self.plan, &subjects, original, twin) {
-            Outcome::Unchanged => return self.validation(planned),
+        let (changed, fate) = match choose_side(self.plan, &subjects, original, twin) {
+            Outcome::Unchanged => return self.validation_difference(planned),
             Outcome::Conflict(conflict) => return Some(*conflict),
             Outcome::Follow(changed, fate) => (changed, fate),
         };
@@ -224,7 +238,8 @@ impl Comparison<'_> {
         let twin_name = self.plan.twin_name(name);
         let mut difference = Difference::new(subject, fate.describe(), Remedy::Adopt);
 
-        // The app may have given the name of the dropped twin to the successor.
+        // The app may have dropped the twin, and reused its name for the changed original. Dropping
+        // the twin by name would then drop the app's new foreign key.
         let has_twin_name = matches!(&fate, Fate::Changed { now, .. } if now.name == twin_name);
         // The foreign key on the side that the app has not changed.
         let outdated = match changed {
@@ -236,6 +251,8 @@ impl Comparison<'_> {
         let drop_outdated = outdated.map(|name| Repair::DropForeignKey { table, name });
 
         let now = match fate {
+            // `Kept` does not occur here, because the caller has returned for an unchanged foreign
+            // key.
             Fate::Kept | Fate::Removed => {
                 if changed == Changed::Twin {
                     difference.drops = Some(format!("the foreign key {name}"));
@@ -259,7 +276,7 @@ impl Comparison<'_> {
                 } else {
                     now.name.clone_from(name);
                 }
-                if changed == Changed::Twin && self.original_foreign_keys() == Presence::All {
+                if changed == Changed::Twin && self.expected_original_keys() == Presence::All {
                     let create = Repair::CreateForeignKey { table, name: name.clone() };
                     difference.repairs.late.push(create);
                 }
@@ -269,7 +286,7 @@ impl Comparison<'_> {
                 // phase.
                 let differs_only_in_details =
                     *planned == Reference { cleared: Vec::new(), ..now.clone() };
-                if !self.has_details() && differs_only_in_details {
+                if !self.plan_has_all_details() && differs_only_in_details {
                     difference = difference.into_warning();
                 }
                 Some(now)
@@ -282,7 +299,7 @@ impl Comparison<'_> {
     }
 
     /// Returns a difference if the app has validated a foreign key whose twin is NOT VALID.
-    fn validation(&self, planned: &Reference) -> Option<Difference> {
+    fn validation_difference(&self, planned: &Reference) -> Option<Difference> {
         let table = &self.plan.tables[planned.table];
         let twin = self.plan.twin_name(&planned.name);
         let is_valid = |name: &str| {
@@ -290,7 +307,7 @@ impl Comparison<'_> {
             Some(!self.catalog.unvalidated.contains(&(found.table, name.to_owned())))
         };
         let is_only_original_valid = is_valid(&planned.name)? && !is_valid(&twin)?;
-        if self.twin_foreign_keys() != Presence::All || !is_only_original_valid {
+        if self.expected_twin_keys() != Presence::All || !is_only_original_valid {
             return None;
         }
 
@@ -309,8 +326,8 @@ pub(crate) fn follow_twins(plan: &mut Plan, catalog: &Catalog) {
         let Some(twin) = catalog.foreign_key(&plan.tables[table], &plan.twin_name(&name)) else {
             continue;
         };
-        if let Some(twin) = in_plan(plan, catalog, twin) {
-            let now = Reference { name: name.clone(), ..plan.mirrored().twin_reference(&twin) };
+        if let Some(twin) = with_plan_table_numbers(plan, catalog, twin) {
+            let now = Reference { name: name.clone(), ..plan.reference_on_old_columns(&twin) };
             plan.apply(&Edit::ForeignKey { table, name, now: Some(now) });
         }
     }
@@ -318,7 +335,7 @@ pub(crate) fn follow_twins(plan: &mut Plan, catalog: &Catalog) {
 
 /// Once the migration has dropped an original, the app can only add its successor, perhaps under
 /// another name. So a foreign key between the same columns replaces the planned one.
-fn replacement(
+fn take_replacement(
     plan: &Plan,
     planned: &Reference,
     unmatched: &mut Vec<Found<Reference>>,
@@ -340,15 +357,15 @@ fn definition(plan: &Plan, reference: &Reference) -> String {
 }
 
 /// Returns a foreign key of the catalog with the plan's numbers for its tables.
-fn in_plan(plan: &Plan, catalog: &Catalog, found: &Reference) -> Option<Reference> {
+fn with_plan_table_numbers(plan: &Plan, catalog: &Catalog, found: &Reference) -> Option<Reference> {
     let table = plan.place(&catalog.tables[found.table])?;
     Some(Reference { table, to: plan.place(&catalog.tables[found.to])?, ..found.clone() })
 }
 
 /// The foreign keys of `plan.tables[table]` that lead from old ids to old ids, and that need no
 /// further column to be migrated.
-fn originals(plan: &Plan, catalog: &Catalog, table: usize) -> Vec<Found<Reference>> {
-    let holds_ids = |table, column: &String| plan.twin(table, column) != column;
+fn find_originals(plan: &Plan, catalog: &Catalog, table: usize) -> Vec<Found<Reference>> {
+    let holds_ids = |table, column: &String| plan.migrates_column(table, column);
     let links_ids = |key: &Reference| {
         let points_to_ids = key.to_columns.iter().any(|to| holds_ids(key.to, to));
         let mut pairs = key.columns.iter().zip(&key.to_columns);
@@ -357,25 +374,25 @@ fn originals(plan: &Plan, catalog: &Catalog, table: usize) -> Vec<Found<Referenc
         points_to_ids && !needs_further_column
     };
 
-    let all = catalog.references.iter().filter_map(|key| in_plan(plan, catalog, key));
-    all.filter(|key| key.table == table && links_ids(key)).map(|key| found(plan, key)).collect()
+    let all =
+        catalog.references.iter().filter_map(|key| with_plan_table_numbers(plan, catalog, key));
+    all.filter(|key| key.table == table && links_ids(key)).map(|key| describe(plan, key)).collect()
 }
 
-/// Like `originals`, for the new ids. The definitions name the old columns.
-fn twins(plan: &Plan, catalog: &Catalog, table: usize) -> Vec<Found<Reference>> {
-    // In the mirrored plan, the "old" ids are the new ones.
+/// Like `find_originals`, for the new ids. The definitions name the old columns.
+fn find_twins(plan: &Plan, catalog: &Catalog, table: usize) -> Vec<Found<Reference>> {
+    // The mirrored plan has old and new names exchanged, so its originals are our twins.
     let mirrored = plan.mirrored();
-    let twins = originals(&mirrored, catalog, table).into_iter().filter_map(|found| found.planned);
-    let in_old_names =
-        |twin: Reference| Reference { name: twin.name.clone(), ..mirrored.twin_reference(&twin) };
-    twins.map(|twin| found(plan, in_old_names(twin))).collect()
+    let twins =
+        find_originals(&mirrored, catalog, table).into_iter().filter_map(|found| found.planned);
+    twins.map(|twin| describe(plan, plan.reference_on_old_columns(&twin))).collect()
 }
 
-fn found(plan: &Plan, reference: Reference) -> Found<Reference> {
+fn describe(plan: &Plan, reference: Reference) -> Found<Reference> {
     let definition = definition(plan, &reference);
     Found {
         name: reference.name.clone(),
-        shared: definition.clone(),
+        common_definition: definition.clone(),
         definition,
         planned: Some(reference),
     }

@@ -8,12 +8,14 @@
 
 use std::collections::BTreeSet;
 
-use super::outcome::{Changed, Fate, Found, Outcome, fates, final_name, outcome, renames};
+use super::outcome::{
+    Changed, Fate, Found, Outcome, choose_side, final_name, renames, take_matches,
+};
 use super::{Addition, Comparison, Difference, Presence, Remedy};
 use crate::Phase;
 use crate::engine::{dialect, in_old_names};
 use crate::schema::{
-    Edit, Fingerprint, FoundIndex, Index, Plan, PlannedIndex, Property, Reference, Repair, Repairs,
+    Edit, Fingerprint, FoundIndex, Index, PlannedIndex, Property, Reference, Repair, Repairs,
     index_fact, suffixed,
 };
 use crate::survey::graph::copy_of_index;
@@ -33,7 +35,7 @@ struct TableIndexes {
 impl Comparison<'_> {
     /// `foreign_keys` are the differences in the foreign keys, which may need an index.
     pub(super) fn indexes(&self, foreign_keys: &[Difference]) -> Vec<Difference> {
-        let as_defined = sharing::as_defined(self.catalog, self.plan, self.others);
+        let as_defined = sharing::catalog_as_app_defined_it(self.catalog, self.plan, self.others);
         let fingerprint = Fingerprint::new(&as_defined, &self.plan.tables);
 
         let mut differences = Vec::new();
@@ -46,9 +48,11 @@ impl Comparison<'_> {
             // The remaining originals are not in the plan.
             for Found { name, .. } in originals {
                 let subject = index_fact(&name, table);
-                // The plan has a finding for an index that existed then, and that gets no twin.
-                let is_known = self.plan.fingerprint.get(&subject) == fingerprint.get(&subject);
-                if !is_known && as_defined.index(table, &name).is_some() {
+                // If the index is unchanged since planning, the app has not added it. It was left
+                // out of the plan because it can get no twin, and the operator was told so then.
+                let existed_at_planning =
+                    self.plan.fingerprint.get(&subject) == fingerprint.get(&subject);
+                if !existed_at_planning && as_defined.index(table, &name).is_some() {
                     differences.push(Difference::added(Addition::index(table, &name)));
                 }
             }
@@ -70,15 +74,17 @@ impl Comparison<'_> {
         for entry in &planned {
             let name = &entry.index.name;
             expected_originals.push((name.clone(), self.definition(entry)));
-            expected_twins.push((self.plan.twin_name(name), self.shared(entry)));
+            expected_twins.push((self.plan.twin_name(name), self.common_definition(entry)));
         }
 
-        let of_originals = fates(&expected_originals, &mut found.originals, self.originals());
-        let of_twins = fates(&expected_twins, &mut found.twins, self.twins());
+        let of_originals =
+            take_matches(&expected_originals, &mut found.originals, self.expected_originals());
+        let of_twins = take_matches(&expected_twins, &mut found.twins, self.expected_twins());
 
         let mut differences = Vec::new();
         for ((planned, original), twin) in planned.iter().zip(of_originals).zip(of_twins) {
-            let Some(mut difference) = self.index(planned, original, twin, foreign_keys) else {
+            let Some(mut difference) = self.index_difference(planned, original, twin, foreign_keys)
+            else {
                 continue;
             };
 
@@ -86,7 +92,7 @@ impl Comparison<'_> {
             // be its replacement. A rollback would leave the original, which enforces the old rule.
             let has_lost_unique_twin = difference.drops.is_some() && planned.index.unique;
             if has_lost_unique_twin && !found.twins.is_empty() {
-                difference.blocks_leaving = &[Phase::Constrained];
+                difference.blocks_rollback_from = &[Phase::Constrained];
             }
             differences.push(difference);
         }
@@ -108,8 +114,6 @@ impl Comparison<'_> {
     /// planned primary key, and the indexes that migrations have added for their own use.
     fn found_indexes(&self, table: usize) -> TableIndexes {
         let plan = self.plan;
-        // In the mirrored plan, the "old" ids are the new ones.
-        let mirrored = plan.mirrored();
         let mut ours = vec![plan.order_index_name()];
         for index in plan.indexes.iter().filter(|index| index.table == table) {
             if index.primary || plan.is_variant(index) {
@@ -128,47 +132,51 @@ impl Comparison<'_> {
                 continue;
             }
             if plan.holds_old_ids(&plan.tables[table], columns) {
-                originals.push(self.original(table, found));
-            } else if mirrored.holds_old_ids(&plan.tables[table], columns) {
-                twins.push(self.twin(&mirrored, table, found));
+                originals.push(self.describe_original(table, found));
+            } else if plan.holds_new_ids(&plan.tables[table], columns) {
+                twins.push(self.describe_twin(table, found));
             }
         }
         TableIndexes { originals, twins }
     }
 
     /// Describes an index on old columns, so that it compares with the plan.
-    fn original(&self, table: usize, found: &FoundIndex) -> Found<PlannedIndex> {
+    fn describe_original(&self, table: usize, found: &FoundIndex) -> Found<PlannedIndex> {
         let name = found.index.name.clone();
         match copy_of_index(self.plan, table, found) {
             (Some(copy), finding) => Found {
                 name,
                 definition: self.definition(&copy),
-                shared: self.shared(&copy),
-                // A primary key has more than a twin, so an adoption plans it from scratch.
+                common_definition: self.common_definition(&copy),
+                // Moving a primary key takes more than a twin. `None` makes an adoption plan it
+                // from scratch.
                 planned: if finding.is_none() && !copy.index.primary { Some(copy) } else { None },
             },
             (None, _) => {
                 let definition = "an index that can have no twin".to_owned();
-                Found { name, shared: definition.clone(), definition, planned: None }
+                Found { name, common_definition: definition.clone(), definition, planned: None }
             }
         }
     }
 
     /// Describes an index on new columns in terms of the old ones, so that it compares with the
     /// plan.
-    fn twin(&self, mirrored: &Plan, table: usize, found: &FoundIndex) -> Found<PlannedIndex> {
-        let columns = mirrored.twin_columns(table, &found.index.columns);
+    fn describe_twin(&self, table: usize, found: &FoundIndex) -> Found<PlannedIndex> {
+        let columns = self.plan.old_columns(table, &found.index.columns);
         let index = Index { table, columns, constraint: false, ..found.index.clone() };
         let twin = PlannedIndex { index, shape: found.shape.clone() };
-        let (copy, _) = copy_of_index(mirrored, table, found);
+
+        // Try to copy the index to the old columns, with a plan that has old and new names exchanged.
+        // A copy that has lost its shape would be a different index.
+        let (copy, _finding) = copy_of_index(&self.plan.mirrored(), table, found);
         let can_be_copied_back =
             copy.is_some_and(|copy| copy.shape.is_some() == twin.shape.is_some());
 
-        let shared = self.shared(&twin);
+        let common_definition = self.common_definition(&twin);
         Found {
             name: found.index.name.clone(),
-            definition: shared.clone(),
-            shared,
+            definition: common_definition.clone(),
+            common_definition,
             planned: if can_be_copied_back && !found.index.primary { Some(twin) } else { None },
         }
     }
@@ -195,7 +203,7 @@ impl Comparison<'_> {
     /// The part of a definition that the catalog shows in the same way for a twin. A twin is not a
     /// constraint before the last phase. The expressions of a widening's twin have further casts,
     /// and SQLite lists the columns of a partial index in the order of the table.
-    fn shared(&self, planned: &PlannedIndex) -> String {
+    fn common_definition(&self, planned: &PlannedIndex) -> String {
         let mut twin = planned.clone();
         twin.index.constraint = false;
         if self.plan.widens() || self.has_table_sql() {
@@ -206,7 +214,7 @@ impl Comparison<'_> {
     }
 
     /// Returns the difference for one planned index, given what has become of both its sides.
-    fn index(
+    fn index_difference(
         &self,
         planned: &PlannedIndex,
         original: Fate<PlannedIndex>,
@@ -229,10 +237,10 @@ impl Comparison<'_> {
             twin = Fate::Kept;
         }
 
-        let blocks_leaving = twin.blocks_leaving();
+        let blocks_rollback_from = twin.blocks_rollback_from();
         let subjects = [name, &self.plan.twin_name(name)]
             .map(|name| index_fact(name, &self.plan.tables[table]));
-        let (changed, fate) = match outcome(self.plan, &subjects, original, twin) {
+        let (changed, fate) = match choose_side(self.plan, &subjects, original, twin) {
             Outcome::Unchanged => return None,
             Outcome::Conflict(conflict) => return Some(*conflict),
             Outcome::Follow(changed, fate) => (changed, fate),
@@ -247,7 +255,8 @@ impl Comparison<'_> {
         if let Some(obstacle) = obstacle {
             let change = format!("{} ({obstacle})", fate.describe());
             return Some(
-                Difference::new(subject, change, Remedy::Undo).stopping_rollback(blocks_leaving),
+                Difference::new(subject, change, Remedy::Undo)
+                    .blocking_rollback_from(blocks_rollback_from),
             );
         }
 
@@ -257,7 +266,10 @@ impl Comparison<'_> {
             self.catalog.index(&self.plan.tables[table], &self.plan.twin_name(name)).is_some();
         let has_nothing_to_repair = is_damaged && !has_twin && changed == Changed::Original;
         let sides = if has_nothing_to_repair { Changed::Both } else { changed };
-        Some(self.follow_index(subject, planned, sides, fate).stopping_rollback(blocks_leaving))
+        Some(
+            self.follow_index(subject, planned, sides, fate)
+                .blocking_rollback_from(blocks_rollback_from),
+        )
     }
 
     /// Says why the migration cannot follow this change of an index, if it cannot.
@@ -292,9 +304,9 @@ impl Comparison<'_> {
         let columns = BTreeSet::from_iter(&index.columns);
         let mut referring = self.plan.references.iter().filter(|key| key.to == index.table);
         index.unique
-            && self.twins() != Presence::None
+            && self.expected_twins() != Presence::None
             && referring.any(|key| {
-                BTreeSet::from_iter(&key.to_columns) == columns && stays(key, foreign_keys)
+                BTreeSet::from_iter(&key.to_columns) == columns && twin_stays(key, foreign_keys)
             })
     }
 
@@ -310,7 +322,7 @@ impl Comparison<'_> {
             serving.map(|found| &found.index.name).eq([&index.name])
         };
         let mut of_table = self.plan.references.iter().filter(|key| key.table == index.table);
-        of_table.any(|key| stays(key, foreign_keys) && has_no_other_index(key))
+        of_table.any(|key| twin_stays(key, foreign_keys) && has_no_other_index(key))
     }
 
     /// Works out how the plan and the other side must follow the `fate` of the `changed` side.
@@ -324,7 +336,7 @@ impl Comparison<'_> {
     ) -> Difference {
         let Index { table, ref name, .. } = planned.index;
         // The outdated index is the one on the side that the app has not changed.
-        let has_outdated = changed != Changed::Both && self.twins() != Presence::None;
+        let has_outdated = changed != Changed::Both && self.expected_twins() != Presence::None;
         let is_planned_anew = matches!(&fate, Fate::Changed { now, .. } if now.planned.is_none());
         let remedy =
             if has_outdated || is_planned_anew { Remedy::Adopt } else { Remedy::Automatic };
@@ -335,6 +347,7 @@ impl Comparison<'_> {
         let Repairs { early, late, .. } = &mut difference.repairs;
 
         let now = match fate {
+            // `Kept` does not occur here, because the caller has returned for an unchanged index.
             Fate::Kept | Fate::Removed => {
                 if changed == Changed::Twin {
                     difference.drops = Some(format!("the index {name}"));
@@ -361,8 +374,9 @@ impl Comparison<'_> {
                 if changed == Changed::Twin {
                     late.push(Repair::CreateIndex { table, name: name.clone() });
                 }
-                // The outdated index serves queries and foreign keys until its successor is built.
-                // On partitions, both would need the same names.
+                // Normally the outdated index is renamed, and serves queries until its successor is
+                // built. In a partitioned table, the indexes of the partitions would keep the names
+                // that the successor needs, so it is dropped first.
                 if has_outdated && self.plan.is_partitioned(table) {
                     early.push(Repair::DropIndex { table, name: outdated });
                 } else if has_outdated {
@@ -384,7 +398,7 @@ impl Comparison<'_> {
         // index differs from its plan although the app has changed nothing, so it must not block a
         // phase.
         let differs_only_in_details = now.as_ref().is_some_and(|now| now.index == planned.index);
-        if differs_only_in_details && changed == Changed::Original && !self.has_details() {
+        if differs_only_in_details && changed == Changed::Original && !self.plan_has_all_details() {
             difference = difference.into_warning();
         }
         Difference { edit: Some(Edit::Index { table, name: name.clone(), now }), ..difference }
@@ -392,7 +406,7 @@ impl Comparison<'_> {
 }
 
 /// Whether these differences leave the twin of a foreign key in place.
-fn stays(reference: &Reference, foreign_keys: &[Difference]) -> bool {
+fn twin_stays(reference: &Reference, foreign_keys: &[Difference]) -> bool {
     let removes_twin = |difference: &Difference| {
         let Some(Edit::ForeignKey { table, name, now }) = &difference.edit else { return false };
         let is_this_key = *table == reference.table && *name == reference.name;

@@ -47,7 +47,7 @@ pub(crate) struct Difference {
     /// difference only causes a warning.
     pub(crate) blocks: Option<Phase>,
     /// The phases whose rollback would fail, or would bring back what the app has replaced.
-    pub(crate) blocks_leaving: &'static [Phase],
+    pub(crate) blocks_rollback_from: &'static [Phase],
     /// What the operator should do, if the remedy alone does not say enough.
     pub(crate) advice: Option<String>,
     /// The original that an adoption drops, because the app has dropped its twin.
@@ -89,8 +89,9 @@ impl Difference {
             subject,
             change: change.into(),
             remedy,
+            // `expanded` is the first phase that can be entered, so this blocks every advance.
             blocks: if remedy == Remedy::Automatic { None } else { Some(Phase::Expanded) },
-            blocks_leaving: &[],
+            blocks_rollback_from: &[],
             advice: None,
             drops: None,
             edit: None,
@@ -119,13 +120,13 @@ impl Difference {
         Self { advice: Some(advice), ..Self::new(subject, change, Remedy::Undo) }
     }
 
-    fn stopping_rollback(self, blocks_leaving: &'static [Phase]) -> Self {
-        Self { blocks_leaving, ..self }
+    fn blocking_rollback_from(self, blocks_rollback_from: &'static [Phase]) -> Self {
+        Self { blocks_rollback_from, ..self }
     }
 
     /// Lets this difference block neither an advance nor a rollback.
     fn into_warning(self) -> Self {
-        Self { blocks: None, blocks_leaving: &[], ..self }
+        Self { blocks: None, blocks_rollback_from: &[], ..self }
     }
 }
 
@@ -149,7 +150,7 @@ pub(crate) async fn differences(
         return copies::differences(session, state).await;
     }
 
-    let others = sharing::others(session, &plan.name).await?;
+    let others = sharing::other_migrations(session, &plan.name).await?;
     let mut comparison =
         Comparison { state, plan, catalog, others: &others, damaged: plan.backlog_of(&[]) };
 
@@ -166,6 +167,8 @@ pub(crate) async fn differences(
     }
     comparison.damaged = plan.backlog_of(&damaged);
 
+    // Some comparisons depend on the differences found so far. For example, an index may only be
+    // dropped if no remaining foreign key needs it.
     found.extend(comparison.foreign_keys());
     found.extend(comparison.indexes(&found));
     found.extend(comparison.primary_keys());
@@ -209,12 +212,12 @@ struct Comparison<'a> {
 
 impl Comparison<'_> {
     /// The presence of the twins of indexes and of NOT NULL.
-    fn twins(&self) -> Presence {
+    fn expected_twins(&self) -> Presence {
         let state = self.state;
         let were_created = state.phase >= Phase::Constrained;
         let may_be_half_created = state.phase == Phase::Backfilled && state.under_way.is_some();
         let may_be_half_dropped =
-            were_created && (state.is_contracting() || state.goes_back().is_some());
+            were_created && (state.is_contracting() || state.unfinished_rollback().is_some());
 
         if may_be_half_created || may_be_half_dropped {
             Presence::Uncertain
@@ -225,13 +228,13 @@ impl Comparison<'_> {
         }
     }
 
-    fn originals(&self) -> Presence {
+    fn expected_originals(&self) -> Presence {
         if self.state.is_contracting() { Presence::Uncertain } else { Presence::All }
     }
 
     /// Whether the plan has recorded all details, such as the settings of columns. Earlier releases
     /// left some out. In their plans, a detail may differ although the app has changed nothing.
-    fn has_details(&self) -> bool {
+    fn plan_has_all_details(&self) -> bool {
         self.plan.has(Property::WholeDefinitions)
     }
 
@@ -255,7 +258,9 @@ impl Comparison<'_> {
             self.plan,
         );
         let is_new_loss = |finding: &Finding| {
-            self.has_details() && finding.name == LOST && !self.plan.findings.contains(finding)
+            self.plan_has_all_details()
+                && finding.name == LOST
+                && !self.plan.findings.contains(finding)
         };
         let each = findings.into_iter().filter(is_new_loss);
         each.map(|finding| {
@@ -275,15 +280,16 @@ impl Comparison<'_> {
         };
         // If an earlier release has recreated the tables, it may have spelled their SQL
         // differently. That is no change by the app, so it must not block the migration.
-        let may_be_our_spelling = !self.has_details() && self.state.phase >= Phase::Swapped;
+        let may_be_our_spelling =
+            !self.plan_has_all_details() && self.state.phase >= Phase::Swapped;
 
         let mut differences = Vec::new();
         for (subject, change) in plan.method().changed_definitions(plan, self.catalog) {
             // A rollback keeps an index as the app has made it.
-            let blocks_rollback = self.has_details() && !is_index(&subject);
+            let blocks_rollback = self.plan_has_all_details() && !is_index(&subject);
             differences.push(Difference {
                 blocks: if may_be_our_spelling { None } else { Some(Phase::Swapped) },
-                blocks_leaving: if blocks_rollback { &[Phase::Swapped] } else { &[] },
+                blocks_rollback_from: if blocks_rollback { &[Phase::Swapped] } else { &[] },
                 ..Difference::new(subject, change, Remedy::Undo)
             });
         }

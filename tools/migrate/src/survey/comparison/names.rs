@@ -20,8 +20,8 @@ impl Comparison<'_> {
         let each = [self.taken_by_indexes(&plan), self.taken_by_foreign_keys(&plan)].concat();
         let difference = |subject| Difference {
             blocks: Some(Phase::Constrained),
-            // A rollback drops some twins by their names alone.
-            blocks_leaving: &[Phase::Constrained],
+            // A rollback drops some twins by name, and would drop the app's object instead.
+            blocks_rollback_from: &[Phase::Constrained],
             ..Difference::advised(
                 subject,
                 "got a name that the migration needs",
@@ -33,7 +33,6 @@ impl Comparison<'_> {
 
     fn taken_by_indexes(&self, plan: &Plan) -> Vec<String> {
         let are_names_per_table = dialect(plan.engine).facts().indexes_are_named_by_table;
-        let mirrored = plan.mirrored();
         let is_unshared = |index: &&Index| {
             !plan.is_variant(index)
                 && !sharing::is_shared(self.others, &plan.tables[index.table], &index.name)
@@ -51,11 +50,9 @@ impl Comparison<'_> {
             for index in self.catalog.indexes.iter().map(|found| &found.index) {
                 let owner = &self.catalog.tables[index.table];
                 let may_be_ours = if index.name == twin {
-                    // In the mirrored plan, the "old" ids are the new ones.
-                    mirrored.holds_old_ids(owner, &index.columns)
-                        || self.is_remnant(original, index)
+                    plan.holds_new_ids(owner, &index.columns) || self.is_remnant(original, index)
                 } else if Some(&index.name) == kept.as_ref() {
-                    index.unique && self.twins() != Presence::None
+                    index.unique && self.expected_twins() != Presence::None
                 } else {
                     continue;
                 };
@@ -76,7 +73,7 @@ impl Comparison<'_> {
 
     /// Whether `found` is what a dropped or renamed column has left of the twin of `original`.
     fn is_remnant(&self, original: &Index, found: &Index) -> bool {
-        self.twins() != Presence::None
+        self.expected_twins() != Presence::None
             && self.damaged.tables().contains(&original.table)
             && !self.has_old_ids(found.table, &found.columns)
     }
@@ -95,7 +92,8 @@ impl Comparison<'_> {
             };
 
             // It cannot be our twin if we have created none yet, or if it is on the old columns.
-            if self.twins() == Presence::None || plan.holds_old_ids(table, &found.columns) {
+            if self.expected_twins() == Presence::None || plan.holds_old_ids(table, &found.columns)
+            {
                 subjects.push(reference_fact(&found.name, table));
             }
         }

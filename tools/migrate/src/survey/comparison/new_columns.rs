@@ -5,7 +5,7 @@
 //! or a constraint on the old columns, and its *twin* is its copy on the new columns. An *adoption*
 //! (`idgen migrate adopt`) updates a running migration after the app has changed its schema.
 //!
-//! When a column is dropped, the server drops its indexes and constraints too. If that passed for
+//! When a column is dropped, the server drops its indexes and constraints too. If that were taken for
 //! the app's wish to drop these twins, an adoption would drop their originals as well.
 //!
 //! In this file, `number` is the position of a pair of old and new column in `plan.carriers`.
@@ -14,7 +14,7 @@ use super::{Comparison, Difference, Presence, Remedy};
 use crate::engine::{Step, and_refers, dialect, passes};
 use crate::schema::{Backlog, Carrier, Column, Edit, Index, Reference, Repair, column_fact};
 use crate::session::Session;
-use crate::survey::{has_filled_key, triggers};
+use crate::survey::{has_backfilled_ids, triggers};
 use crate::{Error, Phase, store};
 
 /// The position of the migrated key in `plan.carriers`. The other columns refer to it.
@@ -30,11 +30,13 @@ impl Comparison<'_> {
             return Ok(Vec::new());
         }
 
-        let lacking = triggers::lacking_now(session, self.state).await?;
+        let lacking = triggers::missing_in_current_phase(session, self.state).await?;
         let mut found = Vec::new();
         for number in 0..self.plan.carriers.len() {
             let lacks_trigger = lacking.iter().any(|entry| entry.carriers.contains(&number));
-            if let Some(difference) = self.new_column(session, number, lacks_trigger).await? {
+            if let Some(difference) =
+                self.new_column_difference(session, number, lacks_trigger).await?
+            {
                 found.push((number, difference));
             }
         }
@@ -45,7 +47,7 @@ impl Comparison<'_> {
         dialect(self.plan.engine).facts().triggers_need_columns
     }
 
-    async fn new_column(
+    async fn new_column_difference(
         &self,
         session: &mut Session,
         number: usize,
@@ -88,7 +90,7 @@ impl Comparison<'_> {
         } else {
             self.restoration("was removed", number)
         };
-        difference.stopping_rollback(&Phase::ALL)
+        difference.blocking_rollback_from(&Phase::ALL)
     }
 
     /// The new column exists. If it lacks a twin or a trigger, the app has either dropped just
@@ -109,41 +111,45 @@ impl Comparison<'_> {
         let needs_not_null = !carrier.column.nullable && !self.has_table_sql();
         let lacks_not_null = needs_not_null && new.nullable;
         let lacks_twin =
-            self.twins() == Presence::All && (twins.contains(&false) || lacks_not_null);
+            self.expected_twins() == Presence::All && (twins.contains(&false) || lacks_not_null);
         if !lacks_twin && !lacks_trigger {
             return Ok(None);
         }
 
-        // If the column has stayed while its trigger was missing, clients have written rows without
-        // a new id. Those rows must not pass for a sign that the column has lost its ids.
+        // Rows without a new id usually show that the column was dropped and recreated. But a
+        // missing trigger causes such rows too. So do not look for them if a surviving twin or
+        // surviving ids show that the column was never dropped.
         let has_stayed_without_trigger = lacks_trigger
             && (has_any_twin || (!lacks_twin && self.has_earlier_ids(session, number).await?));
         if !has_stayed_without_trigger
             && let Some(difference) = self.lost_ids(session, number, has_any_twin).await?
         {
-            return Ok(Some(difference.stopping_rollback(&[Phase::Swapped])));
+            return Ok(Some(difference.blocking_rollback_from(&[Phase::Swapped])));
         }
 
         if lacks_trigger {
             // Only a complete set of twins proves that the column was never dropped.
-            let may_have_been_dropped = lacks_twin || self.twins() != Presence::All;
-            // A rollback of the swap would create the triggers. The missing twin would then look as
-            // if the app had dropped it on purpose.
-            let blocks_leaving: &[_] = if lacks_twin { &[Phase::Swapped] } else { &[] };
+            let may_have_been_dropped = lacks_twin || self.expected_twins() != Presence::All;
+            // A rollback of the swap would restore the triggers, and with that erase the sign of a
+            // dropped column. A missing twin would then look as if the app had dropped it on
+            // purpose, so block that rollback.
+            let blocks_rollback_from: &[_] = if lacks_twin { &[Phase::Swapped] } else { &[] };
             let difference = if may_have_been_dropped {
                 self.without_triggers_or_ids(number)
             } else {
                 Difference::unwatched(self.subject(number), &[number])
             };
-            return Ok(Some(difference.stopping_rollback(blocks_leaving)));
+            return Ok(Some(difference.blocking_rollback_from(blocks_rollback_from)));
         }
 
         // Only twins are missing. If the column has stayed, the app has dropped them on purpose,
         // and the comparisons of indexes, foreign keys and NOT NULL report them.
         let had_one_twin = twins.len() + usize::from(needs_not_null) == 1;
+        // Any of three signs shows that it has stayed: this engine could not have dropped it
+        // without its triggers, another twin survives, or it had just one twin and still has ids.
         let has_stayed = self.triggers_need_columns()
             || has_any_twin
-            || (had_one_twin && self.has_row(session, carrier, "IS NOT NULL").await?);
+            || (had_one_twin && self.has_row_whose_new_id(session, carrier, "IS NOT NULL").await?);
         if has_stayed { Ok(None) } else { self.lost_all_twins(number, planned) }
     }
 
@@ -152,7 +158,7 @@ impl Comparison<'_> {
     fn without_triggers_or_ids(&self, number: usize) -> Difference {
         let mut difference = Difference::unwatched(self.subject(number), &[number]);
         difference.repairs.restored.push(number);
-        difference.repairs.early = self.drop_remnants(number);
+        difference.repairs.early = self.repairs_for_index_remnants(number);
         difference
     }
 
@@ -162,7 +168,7 @@ impl Comparison<'_> {
         let Self { plan, .. } = self;
         let carrier = &plan.carriers[number];
         if number != KEY {
-            return self.has_row(session, carrier, "IS NOT NULL").await;
+            return self.has_row_whose_new_id(session, carrier, "IS NOT NULL").await;
         }
 
         // Apps give new rows their ids, so only the ids from the backfill prove something. If the
@@ -173,8 +179,8 @@ impl Comparison<'_> {
             return Ok(true);
         }
 
-        Ok(has_filled_key(session, plan).await?
-            && session.row(&self.wrong_ids(carrier), &[]).await?.is_none())
+        Ok(has_backfilled_ids(session, plan).await?
+            && session.row(&self.wrong_ids_query(carrier), &[]).await?.is_none())
     }
 
     /// Returns a difference if a new column lacks ids that the backfill has written, or has wrong
@@ -193,8 +199,8 @@ impl Comparison<'_> {
         // A column without twins may have been created again with a default. It then has no NULL,
         // but the same value in every row.
         let has_wrong_ids =
-            !has_any_twin && session.row(&self.wrong_ids(carrier), &[]).await?.is_some();
-        if !has_wrong_ids && !self.has_row(session, carrier, "IS NULL").await? {
+            !has_any_twin && session.row(&self.wrong_ids_query(carrier), &[]).await?.is_some();
+        if !has_wrong_ids && !self.has_row_whose_new_id(session, carrier, "IS NULL").await? {
             return Ok(None);
         }
 
@@ -212,7 +218,7 @@ impl Comparison<'_> {
 
     /// A query that yields a row if the key repeats a new id, or if a reference has that of another
     /// row.
-    fn wrong_ids(&self, carrier: &Carrier) -> String {
+    fn wrong_ids_query(&self, carrier: &Carrier) -> String {
         let sql = dialect(self.plan.engine);
         let key = self.plan.key();
         let root = sql.table(self.plan, 0);
@@ -276,7 +282,7 @@ impl Comparison<'_> {
 
     /// The index that has the name of this original's twin, unless it must be one of the app's own.
     fn twin_of(&self, original: &Index) -> Option<&Index> {
-        if self.twins() == Presence::None {
+        if self.expected_twins() == Presence::None {
             return None;
         }
         let table = &self.plan.tables[original.table];
@@ -285,7 +291,7 @@ impl Comparison<'_> {
     }
 
     /// Whether a row has an old id, and a new id that passes `test`.
-    async fn has_row(
+    async fn has_row_whose_new_id(
         &self,
         session: &mut Session,
         carrier: &Carrier,
@@ -307,13 +313,13 @@ impl Comparison<'_> {
     fn restoration(&self, change: &str, number: usize) -> Difference {
         let mut difference = Difference::new(self.subject(number), change, Remedy::Restore);
         difference.repairs.restored.push(number);
-        difference.repairs.early = self.drop_remnants(number);
+        difference.repairs.early = self.repairs_for_index_remnants(number);
         difference
     }
 
     /// MariaDB removes a dropped column from an index, and keeps the rest of the index. That rest
     /// has the name that the restored twin needs, so it must be dropped first.
-    fn drop_remnants(&self, number: usize) -> Vec<Repair> {
+    fn repairs_for_index_remnants(&self, number: usize) -> Vec<Repair> {
         let Carrier { table, new, .. } = &self.plan.carriers[number];
         let planned = self.plan.backlog_of(&[number]);
         let twins = planned.indexes.iter().filter_map(|original| self.twin_of(original));
@@ -352,7 +358,7 @@ impl Comparison<'_> {
         let lanes = plan.target.lanes()?;
         create_twins.extend(adopting.constrain(plan, &lanes, &originals, Phase::Constrained)?);
 
-        let remnants = plan.steps_of(&self.drop_remnants(number));
+        let remnants = plan.steps_of(&self.repairs_for_index_remnants(number));
         let [keep, drop] = [create_twins, drop_originals]
             .map(|steps| Step::script(&[remnants.clone(), steps].concat()));
         let advice = format!(

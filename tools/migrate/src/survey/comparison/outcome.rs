@@ -14,7 +14,7 @@ pub(super) struct Found<T> {
     /// The whole definition without the name, in terms of the old columns.
     pub(super) definition: String,
     /// The part of the definition that an original and its twin have in common.
-    pub(super) shared: String,
+    pub(super) common_definition: String,
     /// What the plan would record for it. `None` if it cannot be copied to the other side.
     pub(super) planned: Option<T>,
 }
@@ -35,7 +35,7 @@ pub(super) enum Fate<T> {
 impl<T> Fate<T> {
     /// The phases that a rollback must not leave if this is the fate of a twin. It would drop the
     /// app's version, or miss it.
-    pub(super) fn blocks_leaving(&self) -> &'static [Phase] {
+    pub(super) fn blocks_rollback_from(&self) -> &'static [Phase] {
         match self {
             Self::Kept | Self::Removed => &[],
             Self::Renamed(_) | Self::Changed { .. } => &[Phase::Constrained],
@@ -54,7 +54,7 @@ impl<T> Fate<T> {
 
 /// Returns the fate of each expected object, given by its name and definition. Removes from `found`
 /// the objects that it has matched.
-pub(super) fn fates<T>(
+pub(super) fn take_matches<T>(
     expected: &[(String, String)],
     found: &mut Vec<Found<T>>,
     presence: Presence,
@@ -69,7 +69,8 @@ pub(super) fn fates<T>(
         Some(found.remove(position))
     };
 
-    // Match all names first, so that an equal neighbour does not pass for a renamed object.
+    // Match all names first. If two indexes have the same definition and the app drops one, the
+    // other would otherwise be taken for its renamed version.
     let by_name: Vec<_> =
         expected.iter().map(|(name, _)| take(&|object| object.name == *name)).collect();
     let each = expected.iter().zip(by_name).map(|((_, definition), by_name)| match by_name {
@@ -104,7 +105,7 @@ pub(super) enum Outcome<T> {
 }
 
 /// Chooses the side to follow. `subjects` name the original and the twin in messages.
-pub(super) fn outcome<T>(
+pub(super) fn choose_side<T>(
     plan: &Plan,
     [subject, twin_subject]: &[String; 2],
     original: Fate<T>,
@@ -116,7 +117,9 @@ pub(super) fn outcome<T>(
         (Fate::Kept, _) => return Outcome::Follow(Changed::Twin, twin),
         (Fate::Removed, Fate::Removed) => true,
         (Fate::Renamed(name), Fate::Renamed(twin)) => plan.twin_name(name) == *twin,
-        (Fate::Changed { now, .. }, Fate::Changed { now: twin, .. }) => now.shared == twin.shared,
+        (Fate::Changed { now, .. }, Fate::Changed { now: twin, .. }) => {
+            now.common_definition == twin.common_definition
+        }
         _ => false,
     };
     if agree {
@@ -125,7 +128,7 @@ pub(super) fn outcome<T>(
 
     let change = format!("{}, but {twin_subject} {}", original.describe(), twin.describe());
     let conflict = Difference::new(subject.clone(), change, Remedy::Reconcile);
-    Outcome::Conflict(Box::new(conflict.stopping_rollback(twin.blocks_leaving())))
+    Outcome::Conflict(Box::new(conflict.blocking_rollback_from(twin.blocks_rollback_from())))
 }
 
 /// Returns the name that an object has after the migration, if the app has renamed its `changed`

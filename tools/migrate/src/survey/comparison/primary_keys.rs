@@ -35,7 +35,7 @@ impl Comparison<'_> {
         originals: &mut Vec<Found<PlannedIndex>>,
         twins: &mut Vec<Found<PlannedIndex>>,
     ) -> Vec<Difference> {
-        if self.twins() != Presence::All || self.has_table_sql() {
+        if self.expected_twins() != Presence::All || self.has_table_sql() {
             return Vec::new();
         }
         let Some(key) = self.plan.replaced().find(|key| key.table == table) else {
@@ -61,7 +61,7 @@ impl Comparison<'_> {
                 let change = format!("was renamed to {}", found.name);
                 differences.push(
                     Difference::new(subject, change, Remedy::Undo)
-                        .stopping_rollback(&[Phase::Constrained, Phase::Swapped]),
+                        .blocking_rollback_from(&[Phase::Constrained, Phase::Swapped]),
                 );
             }
         }
@@ -87,7 +87,7 @@ impl Comparison<'_> {
             is_damaged || self.state.under_way.is_some() || self.has_table_sql();
         let is_in_place = |found: &Index| {
             if may_be_on_either_side {
-                let in_old_names = self.plan.mirrored().twin_columns(planned.table, &found.columns);
+                let in_old_names = self.plan.old_columns(planned.table, &found.columns);
                 in_old_names == planned.columns
             } else {
                 found.columns == columns
@@ -109,11 +109,12 @@ impl Comparison<'_> {
         let mut difference =
             Difference::new(index_fact(&planned.name, table), change, Remedy::Undo);
         difference.advice = self.advice_to_restore(&Index { columns, ..planned.clone() }, found);
-        Some(difference.stopping_rollback(&[Phase::Swapped]))
+        Some(difference.blocking_rollback_from(&[Phase::Swapped]))
     }
 
-    /// Names the statement that replaces the primary key `found` with `wanted`. The app's own
-    /// statement would not do, because it does not know on which side the key is.
+    /// Returns advice with the statement that replaces the primary key `found` with `wanted`.
+    /// Undoing the app's own schema change would put the key on the old columns, which is wrong
+    /// after the swap.
     fn advice_to_restore(&self, wanted: &Index, found: Option<&Index>) -> Option<String> {
         let adopting = self.plan.method().adopting()?;
         let table = &self.plan.tables[wanted.table];
@@ -144,7 +145,7 @@ impl Comparison<'_> {
 
         let remedy = if sharing::is_shared(self.others, &self.plan.tables[*table], name) {
             Remedy::Undo
-        } else if self.twins() == Presence::None {
+        } else if self.expected_twins() == Presence::None {
             // No helping index exists yet, so only the plan must change.
             Remedy::Automatic
         } else {
@@ -152,7 +153,7 @@ impl Comparison<'_> {
         };
         let mut difference =
             Difference::new(subject, format!("was renamed to {}", found.name), remedy);
-        difference.blocks_leaving = &[Phase::Swapped];
+        difference.blocks_rollback_from = &[Phase::Swapped];
 
         if remedy == Remedy::Adopt {
             // The names of both helping indexes derive from the name of the key.

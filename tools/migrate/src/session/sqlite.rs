@@ -107,6 +107,10 @@ async fn try_lock(connected: &mut Connected, _name: &str) -> Result<Option<Strin
 
     match file.try_lock() {
         Ok(()) => {}
+        // Windows lets nobody else read a locked file.
+        Err(TryLockError::WouldBlock) if cfg!(windows) => {
+            return Ok(Some("another process".into()));
+        }
         Err(TryLockError::WouldBlock) => {
             let mut holder = String::new();
             file.read_to_string(&mut holder).map_err(failed)?;

@@ -240,7 +240,7 @@ async fn attempt_inside(
         check_no_conflicts(session, step).await
     };
     let done = done.await;
-    session.end(done).await
+    session.commit_or_roll_back(done).await
 }
 
 /// Runs the statements of a step. If the step is interrupted and is not a transaction, the

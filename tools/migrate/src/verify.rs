@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::backfill::digest;
 use crate::check::{DUPLICATES, FENCE, MISSING, ORDER, REFERENCES};
-use crate::engine::{Lock, Step, Work, and_refers, dialect, passes};
+use crate::engine::{Lock, Step, Work, and_refers, dialect, keeps_value_condition};
 use crate::schema::{Plan, Property};
 use crate::session::Session;
 use crate::target::{Lanes, Maker};
@@ -287,7 +287,7 @@ fn reference_counts_query(plan: &Plan, number: usize) -> String {
 
     // A declared reference may hold ids of other tables, or 0 for "none". In such rows, the new
     // column must equal the old one.
-    if let Some(is_no_id) = passes(plan, carrier, &cell, &carrier.column.name) {
+    if let Some(is_no_id) = keeps_value_condition(plan, carrier, &cell, &carrier.column.name) {
         expected = format!("CASE WHEN {is_no_id} THEN c.{reference} ELSE {expected} END");
         is_reference = format!(" AND NOT {is_no_id}");
     }

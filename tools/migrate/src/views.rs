@@ -264,7 +264,9 @@ fn being_dropped_error() -> Error {
 /// Lists the tables that are not partitions of another.
 fn top_level_tables(catalog: &Catalog) -> impl Iterator<Item = &Table> {
     let numbered = catalog.tables.iter().enumerate();
-    numbered.filter(|(number, _)| catalog.whole(*number) == *number).map(|(_, table)| table)
+    numbered
+        .filter(|(number, _)| catalog.top_level_table(*number) == *number)
+        .map(|(_, table)| table)
 }
 
 /// Finds the table with this name outside the schema of views.

@@ -5,7 +5,7 @@
 
 use super::rows::{self, OLD_ID};
 use crate::Error;
-use crate::engine::{Link, Lock, NUMBERED, Step, Work, between, dialect, passes};
+use crate::engine::{Link, Lock, NUMBERED, Step, Work, between, dialect, keeps_value_condition};
 use crate::schema::{Column, Plan};
 use crate::store;
 
@@ -100,9 +100,9 @@ fn with_link(plan: &Plan, number: usize, statement: impl Fn(&Link<'_>) -> String
         root_old: &quote(&plan.key().column.name),
         root_new: &quote(&plan.key().new),
         // The condition for values that are copied unchanged, such as the ids of other tables.
-        passes: &|alias| {
+        keeps_value_condition: &|alias| {
             let cell = |column: &str| format!("{alias}.{}", quote(column));
-            passes(plan, carrier, &cell, &carrier.column.name)
+            keeps_value_condition(plan, carrier, &cell, &carrier.column.name)
         },
     };
     statement(&link)

@@ -180,7 +180,7 @@ async fn fill(pass: &Pass, session: &mut Session, chunk: &mut Chunk) -> Result<(
     match fill_and_mark_done(pass, session, chunk, began).await {
         // A failpoint simulates a crash, so skip the cleanup.
         Err(error) if error.is_failpoint() => return Err(error),
-        done => session.end(done).await?,
+        done => session.commit_or_roll_back(done).await?,
     }
     pass.options.crash_point("chunk committed")
 }

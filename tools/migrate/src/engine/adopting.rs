@@ -48,6 +48,6 @@ impl Plan {
     /// Whether the migration can know its indexes by their names: see
     /// [`Adopting::keeps_index_names`].
     pub(crate) fn keeps_index_names(&self) -> bool {
-        self.method().adopting().is_some_and(Adopting::keeps_index_names)
+        self.method().adoption_steps().is_some_and(Adopting::keeps_index_names)
     }
 }

@@ -13,8 +13,10 @@ pub(super) fn findings(
     catalog: &Catalog,
     refuses_at_once: fn(&Reference) -> bool,
 ) -> Vec<Finding> {
-    let planned =
-        catalog.references.iter().filter(|key| plan.place(&catalog.tables[key.table]).is_some());
+    let planned = catalog
+        .references
+        .iter()
+        .filter(|key| plan.table_number(&catalog.tables[key.table]).is_some());
 
     let mut findings = Vec::new();
     for first in planned.clone().filter(|key| deletes_rows(key)) {

@@ -70,7 +70,7 @@ pub(crate) fn and_refers(plan: &Plan, carrier: &Carrier, cell: &dyn Fn(&str) -> 
 /// unchanged, so that the old and the new column must be equal. That holds for the values of a
 /// declared reference that are not ids of the migrated table, and for all values in a widening. The
 /// condition is never NULL. Returns `None` if no value passes through.
-pub(crate) fn passes(
+pub(crate) fn keeps_value_condition(
     plan: &Plan,
     carrier: &Carrier,
     cell: &dyn Fn(&str) -> String,
@@ -121,7 +121,7 @@ pub(crate) struct Lookup {
     pub(crate) given_key: String,
     /// Its key that matches `derived_column`.
     pub(crate) derived_key: String,
-    /// The condition under which the value is copied without a lookup: see [`passes`].
+    /// The condition under which the value is copied without a lookup: see [`keeps_value_condition`].
     pub(crate) keeps_value: Option<String>,
 }
 
@@ -136,7 +136,7 @@ impl Lookup {
             root: sql.table(plan, 0),
             given_key: sql.quote(given.column(plan.key())),
             derived_key: sql.quote(given.other().column(plan.key())),
-            keeps_value: passes(plan, carrier, &cell, given_column),
+            keeps_value: keeps_value_condition(plan, carrier, &cell, given_column),
         }
     }
 }

@@ -380,7 +380,7 @@ pub(crate) struct Link<'a> {
     pub(crate) root_new: &'a str,
     /// Given the referring table's alias, returns the condition under which a row keeps its value.
     /// Only a declared reference has one.
-    pub(crate) passes: &'a dyn Fn(&str) -> Option<String>,
+    pub(crate) keeps_value_condition: &'a dyn Fn(&str) -> Option<String>,
 }
 
 impl Link<'_> {
@@ -388,7 +388,7 @@ impl Link<'_> {
     /// `alias`: the value of its new column, and a condition that the row is ready to be filled.
     pub(super) fn fill_for_mixed_values(&self, alias: &str) -> Option<(String, String)> {
         let Link { reference, new, root, root_old, root_new, .. } = self;
-        let keeps_value = (self.passes)(alias)?;
+        let keeps_value = (self.keeps_value_condition)(alias)?;
         let value = format!(
             "CASE WHEN {keeps_value} THEN {alias}.{reference} \
              ELSE (SELECT r.{root_new} FROM {root} r WHERE r.{root_old} = {alias}.{reference}) END",

@@ -103,7 +103,7 @@ pub(crate) trait Method: Sync {
     }
 
     /// Returns the steps that make a repair, which repeats a change of the app's schema on the
-    /// other set of columns. An engine without [`adopting`](Self::adopting) only has to handle the
+    /// other set of columns. An engine without [`Self::adoption_steps`] only has to handle the
     /// repairs that an advance makes automatically.
     fn repair(&self, _plan: &Plan, _repair: &Repair) -> Vec<Step> {
         Vec::new()
@@ -146,7 +146,7 @@ pub(crate) trait Method: Sync {
     }
 
     /// Returns one transaction that creates the missing new columns, runs `fill`, and creates the
-    /// twins and triggers of `phase`. Only an engine without [`adopting`](Self::adopting) needs
+    /// twins and triggers of `phase`. Only an engine without [`Self::adoption_steps`] needs
     /// this.
     fn restore(
         &self,
@@ -165,7 +165,7 @@ pub(crate) trait Method: Sync {
     }
 
     /// Returns the steps that take in what the app has added, if the engine has them.
-    fn adopting(&self) -> Option<&'static dyn Adopting> {
+    fn adoption_steps(&self) -> Option<&'static dyn Adopting> {
         None
     }
 

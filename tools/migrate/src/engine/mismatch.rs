@@ -4,7 +4,7 @@
 //! A *carrier* is a column that holds migrated ids: the key (`plan.carriers[0]`), or a reference to
 //! it. A *widening* is a migration that keeps the ids, and only makes their columns 64 bits wide.
 
-use super::conditions::{and_refers, passes};
+use super::conditions::{and_refers, keeps_value_condition};
 use super::{Dialect, Side, dialect};
 use crate::Phase;
 use crate::schema::{Carrier, Plan, Property};
@@ -132,7 +132,7 @@ impl<'a> Mismatch<'a> {
 
         let found = format!("(SELECT r.{other_key} FROM {root} r WHERE r.{key} = {given_id})");
         let cell = |column: &str| self.cell(column);
-        match passes(self.plan, self.carrier, &cell, given.column(self.carrier)) {
+        match keeps_value_condition(self.plan, self.carrier, &cell, given.column(self.carrier)) {
             // A value that is not an id of the migrated table is the same in both columns.
             Some(keeps_value) => {
                 format!("CASE WHEN {keeps_value} THEN {given_id} ELSE {found} END")

@@ -40,7 +40,7 @@ mod tokens;
 pub(crate) mod viewing;
 
 pub(crate) use bounds::{NUMBERED, between};
-pub(crate) use conditions::{and_refers, passes, type_constant};
+pub(crate) use conditions::{and_refers, keeps_value_condition, type_constant};
 pub(crate) use dialect::{Dialect, DumpGrant, Facts, Link};
 pub(crate) use ids::made_by_trigger;
 use method::Method;
@@ -106,7 +106,10 @@ impl Plan {
 
     /// Lists the app's triggers that the backfill would fire. Copying a table updates none of its
     /// rows.
-    pub(crate) async fn fired(&self, session: &mut Session) -> Result<Vec<Firing>, Error> {
+    pub(crate) async fn triggers_fired_by_backfill(
+        &self,
+        session: &mut Session,
+    ) -> Result<Vec<Firing>, Error> {
         match self.table_copies() {
             Some(_) => Ok(Vec::new()),
             None => dialect(self.engine).fired(session, self).await,

@@ -57,8 +57,8 @@ pub(super) fn advice(State { plan, phase, .. }: &State, catalog: &Catalog) -> Op
 /// Returns the SQL that moves a foreign key to the old ids, or `None` if it cannot simply be moved.
 fn move_foreign_key(plan: &Plan, catalog: &Catalog, key: &Reference) -> Option<String> {
     let sql = dialect(plan.engine);
-    let table = plan.place(&catalog.tables[key.table])?;
-    let to = plan.place(&catalog.tables[key.to])?;
+    let table = plan.table_number(&catalog.tables[key.table])?;
+    let to = plan.table_number(&catalog.tables[key.to])?;
     let moved = plan.reference_on_old_columns(&Reference { table, to, ..key.clone() });
 
     let has_old_columns = moved.columns != key.columns;
@@ -85,8 +85,8 @@ fn move_primary_key(plan: &Plan, catalog: &Catalog, key: &Index) -> Option<Strin
         return None;
     }
 
-    let adopting = plan.method().adopting()?;
-    let table = plan.place(&catalog.tables[key.table])?;
+    let adopting = plan.method().adoption_steps()?;
+    let table = plan.table_number(&catalog.tables[key.table])?;
     let moved = Index { columns: plan.old_columns(table, &key.columns), ..key.clone() };
 
     Some(format!(

@@ -302,7 +302,7 @@ pub(crate) async fn backfill_fires_no_trigger(
     session: &mut Session,
     plan: &Plan,
 ) -> Result<Check, Error> {
-    let mut fired = plan.fired(session).await?;
+    let mut fired = plan.triggers_fired_by_backfill(session).await?;
     // If the plan has a blocking finding about a trigger, the operator has accepted it at the
     // start.
     fired.retain(|firing| !plan.has_blocking_finding(ON_UPDATE, &firing.trigger));

@@ -37,7 +37,7 @@ pub(super) fn dropped_objects(
 
     // If the app has dropped a planned foreign key, an adoption removes it from the plan. Where no
     // adoption is possible, the operator must recreate it, except to roll back a widening.
-    let cannot_adopt = plan.method().adopting().is_none() || state.is_contracting();
+    let cannot_adopt = plan.method().adoption_steps().is_none() || state.is_contracting();
     let undoes_widening = plan.widens() && to.is_some_and(|to| to <= state.phase);
     if gone.is_empty() && cannot_adopt && !undoes_widening {
         gone = schema::gone_foreign_keys(plan, catalog);
@@ -134,7 +134,7 @@ fn unfinished_rebuild(plan: &Plan, catalog: &Catalog, number: usize) -> Option<S
     }
 
     let copy = catalog.tables.iter().find(|candidate| {
-        let is_unplanned = plan.place(candidate).is_none();
+        let is_unplanned = plan.table_number(candidate).is_none();
         let has_id_columns = || {
             plan.carriers_of(number)
                 .all(|carrier| catalog.column(candidate, &carrier.column.name).is_some())

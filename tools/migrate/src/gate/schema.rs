@@ -159,7 +159,7 @@ fn advice(state: &State, difference: &Difference) -> Option<String> {
     }
 
     let plan = &state.plan;
-    let can_adopt = plan.method().adopting().is_some();
+    let can_adopt = plan.method().adoption_steps().is_some();
     let adopt = adopt_command(plan);
     let first = if state.under_way.is_some() { "roll back the unfinished phase and " } else { "" };
 

@@ -235,7 +235,7 @@ impl Migration {
             (Some(to), _) => return Err(Error::UnderWay { name, to, way: "advance or roll back" }),
             (_, Phase::Planned) => "has changed nothing yet: forget it, and start again",
             (_, Phase::Contracted) => "has ended, so all references hold new ids",
-            _ => return Ok(plan.method().adopting()),
+            _ => return Ok(plan.method().adoption_steps()),
         };
         Err(Error::Schema(format!("{name} {why}")))
     }
@@ -355,7 +355,7 @@ impl Migration {
         if !has_twins || !is_needed {
             return Ok(Vec::new());
         }
-        let Some(adopting) = plan.method().adopting() else {
+        let Some(adopting) = plan.method().adoption_steps() else {
             return Ok(Vec::new());
         };
 

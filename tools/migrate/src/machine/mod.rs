@@ -430,7 +430,7 @@ async fn create(session: &mut Session, address: &str, plan: &Plan) -> Result<(),
 
     session.run(sql.facts().begin).await?;
     let created = create_unless_shared(session, plan).await;
-    session.end(created).await
+    session.commit_or_roll_back(created).await
 }
 
 async fn create_unless_shared(session: &mut Session, plan: &Plan) -> Result<(), Error> {

@@ -34,7 +34,7 @@ pub(super) async fn read(session: &mut Session, plan: &Plan) -> Result<Objects, 
     let name = |table: usize| full_name(&catalog.tables[table]);
 
     for (table, column) in &catalog.columns {
-        let whole = &catalog.tables[catalog.whole(*table)];
+        let whole = &catalog.tables[catalog.top_level_table(*table)];
         let carrier = plan.carriers.iter().position(|carrier| {
             carrier.column.name == column.name && plan.tables[carrier.table].is_same(whole)
         });

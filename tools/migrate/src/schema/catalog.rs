@@ -18,7 +18,7 @@ pub(crate) struct Catalog {
     /// The settings of the columns that have any, by table and name.
     pub(crate) settings: BTreeMap<(usize, String), Settings>,
     pub(crate) definitions: Vec<Definition>,
-    pub(crate) odd: Vec<Odd>,
+    pub(crate) unsupported: Vec<Odd>,
     /// Each partition, with the partitioned table at the top of its tree.
     pub(crate) partitions: Vec<(usize, usize)>,
     /// The columns by which such a table is partitioned, at any level.
@@ -87,7 +87,7 @@ impl Catalog {
     }
 
     /// Returns the partitioned table at the top if `table` is a partition, and otherwise `table`.
-    pub(crate) fn whole(&self, table: usize) -> usize {
+    pub(crate) fn top_level_table(&self, table: usize) -> usize {
         self.partitions.iter().find(|(part, _)| *part == table).map_or(table, |(_, whole)| *whole)
     }
 
@@ -107,7 +107,7 @@ impl Catalog {
 
     /// Every column that holds values, with its table. A partitioned table stands for its partitions.
     pub(crate) fn all_columns(&self) -> impl Iterator<Item = (&Table, &Column)> {
-        let known = self.columns.iter().filter(|(table, _)| self.whole(*table) == *table);
+        let known = self.columns.iter().filter(|(table, _)| self.top_level_table(*table) == *table);
         let known = known.map(|(table, column)| (&self.tables[*table], column));
         known.chain(self.unmigratable.iter().map(|(table, column)| (table, column)))
     }

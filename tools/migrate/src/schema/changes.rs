@@ -84,7 +84,7 @@ fn unplanned_foreign_keys<'a>(
     catalog: &'a Catalog,
 ) -> impl Iterator<Item = &'a Reference> {
     catalog.references.iter().filter(|reference| {
-        let from = plan.place(&catalog.tables[catalog.whole(reference.table)]);
+        let from = plan.table_number(&catalog.tables[catalog.top_level_table(reference.table)]);
         let mut planned = plan.references.iter().filter(|planned| Some(planned.table) == from);
         plan.holds_old_ids(&catalog.tables[reference.to], &reference.to_columns)
             && !planned.any(|planned| planned.columns == reference.columns)
@@ -113,7 +113,7 @@ pub(crate) fn outside_partitioned(plan: &Plan, catalog: &Catalog) -> Vec<String>
 
 /// Describes the foreign keys that point to old ids from tables that the migration cannot change.
 pub(crate) fn outside(plan: &Plan, catalog: &Catalog) -> Vec<String> {
-    let found = catalog.odd.iter().filter(|odd| {
+    let found = catalog.unsupported.iter().filter(|odd| {
         odd.name == OUTSIDE && plan.holds_old_ids(&catalog.tables[odd.table], &odd.columns)
     });
     found.map(|odd| odd.what.clone()).chain(outside_partitioned(plan, catalog)).collect()
@@ -139,7 +139,8 @@ pub(crate) fn gone_foreign_keys(plan: &Plan, catalog: &Catalog) -> Vec<String> {
     let exists = |planned: &Reference| {
         let twins = plan.twins(planned.table, &planned.columns);
         catalog.references.iter().any(|found| {
-            catalog.tables[catalog.whole(found.table)].is_same(&plan.tables[planned.table])
+            catalog.tables[catalog.top_level_table(found.table)]
+                .is_same(&plan.tables[planned.table])
                 && catalog.tables[found.to].is_same(&plan.tables[planned.to])
                 && (found.columns == planned.columns || found.columns == twins)
         })

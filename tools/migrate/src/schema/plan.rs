@@ -156,19 +156,19 @@ impl Plan {
     }
 
     /// The number of a table in this plan.
-    pub(crate) fn place(&self, table: &Table) -> Option<usize> {
+    pub(crate) fn table_number(&self, table: &Table) -> Option<usize> {
         self.tables.iter().position(|own| own.is_same(table))
     }
 
     /// Whether one of these columns of a table holds old ids.
     pub(crate) fn holds_old_ids(&self, table: &Table, columns: &[String]) -> bool {
-        let Some(table) = self.place(table) else { return false };
+        let Some(table) = self.table_number(table) else { return false };
         self.carriers_of(table).any(|carrier| columns.contains(&carrier.column.name))
     }
 
     /// Whether one of these columns of a table holds new ids.
     pub(crate) fn holds_new_ids(&self, table: &Table, columns: &[String]) -> bool {
-        let Some(table) = self.place(table) else { return false };
+        let Some(table) = self.table_number(table) else { return false };
         self.carriers_of(table).any(|carrier| columns.contains(&carrier.new))
     }
 

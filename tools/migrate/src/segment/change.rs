@@ -293,7 +293,7 @@ impl Change {
         let sql = self.session.sql();
         self.session.run(sql.facts().begin).await?;
         let measured = self.read_counter_in_transaction().await;
-        self.session.end(measured).await
+        self.session.commit_or_roll_back(measured).await
     }
 
     async fn read_counter_in_transaction(&mut self) -> Result<CounterReading, Error> {
@@ -328,7 +328,7 @@ impl Change {
         let values = [to.name().into()];
         let done =
             store::compare_and_set(session, &set, &values, &self.name, version, &entry).await;
-        session.end(done).await?;
+        session.commit_or_roll_back(done).await?;
 
         self.kept = load(&mut self.session, &self.name).await?;
         self.options.crash_point("after the state")?;

@@ -186,7 +186,10 @@ impl Session {
     }
 
     /// Ends a transaction: commits if `done` is `Ok`, and rolls back otherwise.
-    pub(crate) async fn end<T>(&mut self, done: Result<T, Error>) -> Result<T, Error> {
+    pub(crate) async fn commit_or_roll_back<T>(
+        &mut self,
+        done: Result<T, Error>,
+    ) -> Result<T, Error> {
         let ended = match done {
             Ok(found) => self.run("COMMIT").await.map(|()| found),
             Err(error) => Err(error),

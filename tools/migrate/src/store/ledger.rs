@@ -86,11 +86,10 @@ pub(crate) async fn insert_chunks(
             chunk.last_slot.into(),
         ];
         if let Err(error) = session.execute(&insert, &values).await {
-            // `end` rolls the transaction back if it gets an error, and commits it otherwise.
-            return session.end(Err(error)).await;
+            return session.commit_or_roll_back(Err(error)).await;
         }
     }
-    session.end(Ok(())).await
+    session.commit_or_roll_back(Ok(())).await
 }
 
 /// Deletes the chunks of a referring column, so that the backfill fills that column again.

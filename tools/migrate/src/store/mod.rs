@@ -343,7 +343,7 @@ pub(crate) async fn apply_transition(
         Ok(()) if resets_shadow_reads => instances::reset_shadow_reads(session, &plan.name).await,
         done => done,
     };
-    session.end(done).await?;
+    session.commit_or_roll_back(done).await?;
 
     Ok(State { phase, under_way, version: seen.version + 1, plan: plan.clone(), ..seen.clone() })
 }
@@ -382,7 +382,7 @@ pub(crate) async fn set_paused(
         Ok(_) => note(session, name, why).await,
         Err(error) => Err(error),
     };
-    session.end(done).await
+    session.commit_or_roll_back(done).await
 }
 
 pub(crate) async fn is_paused(session: &mut Session, name: &str) -> Result<bool, Error> {

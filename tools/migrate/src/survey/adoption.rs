@@ -105,7 +105,7 @@ pub(crate) async fn revise_plan(
 
 /// The catalog without the indexes and foreign keys whose names the repairs free.
 fn catalog_after_repairs(catalog: &Catalog, plan: &Plan, repairs: &Repairs) -> Catalog {
-    let place = |table: usize| plan.place(&catalog.tables[table]);
+    let place = |table: usize| plan.table_number(&catalog.tables[table]);
     let mut repaired = catalog.clone();
     repaired.indexes.retain(|found| {
         !place(found.index.table)
@@ -284,7 +284,7 @@ async fn add_trigger_findings(
             references: Vec::new(),
             ..plan.clone()
         };
-        for fired in alone.fired(session).await? {
+        for fired in alone.triggers_fired_by_backfill(session).await? {
             if !plan.has_blocking_finding(ON_UPDATE, &fired.trigger) {
                 plan.stop_at(ON_UPDATE, &fired.trigger, fired.what);
             }

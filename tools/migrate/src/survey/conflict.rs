@@ -35,7 +35,7 @@ pub(crate) fn over_copies<'a>(plan: &Plan, others: &'a [State]) -> Option<(&'a S
             return None;
         }
 
-        let what = match plan.tables.iter().find(|table| other.plan.place(table).is_some()) {
+        let what = match plan.tables.iter().find(|table| other.plan.table_number(table).is_some()) {
             Some(table) => format!("the table {} is", table.name),
             None => {
                 // They share no table. A foreign key between them matters only if both copy tables.
@@ -63,7 +63,7 @@ fn contested_object(plan: &Plan, other: &State) -> Option<String> {
     }
 
     for (number, table) in plan.tables.iter().enumerate() {
-        let Some(theirs) = other_plan.place(table) else { continue };
+        let Some(theirs) = other_plan.table_number(table) else { continue };
         if plan.is_rebuilt() || other_plan.is_rebuilt() {
             return Some(format!("the table {} is", table.name));
         }

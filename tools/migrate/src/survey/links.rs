@@ -8,7 +8,7 @@
 
 use super::polymorphic::{Meaning, guess_type_column, read_types, type_column};
 use crate::check::TYPES;
-use crate::engine::{dialect, passes, type_constant};
+use crate::engine::{dialect, keeps_value_condition, type_constant};
 use crate::schema::{
     Carrier, Catalog, Column, Declared, Finding, Kind, Plan, Property, Risk, Table,
 };
@@ -398,7 +398,7 @@ pub(super) async fn count_dangling(
     let sql = dialect(plan.engine);
     let cell = |column: &str| format!("c.{}", sql.quote(column));
     // Ids of other tables, and a 0 that means "none", are not expected to lead to a row.
-    let is_no_id = passes(plan, carrier, &cell, &carrier.column.name);
+    let is_no_id = keeps_value_condition(plan, carrier, &cell, &carrier.column.name);
     let query = format!(
         "SELECT count(*) FROM {table} c WHERE {old} IS NOT NULL{and_is_id} \
          AND NOT EXISTS (SELECT 1 FROM {root} p WHERE p.{key} = {old})",

@@ -21,8 +21,7 @@ pub(super) fn without_twin(
     plan: &Plan,
 ) -> Vec<Finding> {
     let Plan { carriers, tables, .. } = plan;
-    // `catalog.odd` lists the features of the schema that a migration cannot handle.
-    let odd = catalog.odd.iter().filter(|odd| holds_old_ids(odd.table, &odd.columns));
+    let odd = catalog.unsupported.iter().filter(|odd| holds_old_ids(odd.table, &odd.columns));
     // A widening on MariaDB copies whole tables with all their indexes, and so loses none.
     let odd = odd.filter(|odd| odd.name != LOST || plan.table_copies().is_none());
     let mut findings: Vec<_> = odd.map(|odd| Finding::stop(odd.name, odd.what.as_str())).collect();

@@ -185,7 +185,7 @@ pub async fn survey_with(
     let failing = column_counts(session, &plan).await?;
     plan.findings.extend(failing.into_iter().map(Finding::care));
     add_dependent_findings(session, &mut plan).await?;
-    for fired in plan.fired(session).await? {
+    for fired in plan.triggers_fired_by_backfill(session).await? {
         plan.stop_at(ON_UPDATE, &fired.trigger, fired.what);
     }
 

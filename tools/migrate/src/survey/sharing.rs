@@ -87,7 +87,8 @@ impl Sharer<'_> {
 /// The migrations among `others` that have this index in their plans, and may share it.
 fn sharers<'a>(others: &'a [State], table: &Table, index: &str) -> Vec<Sharer<'a>> {
     let sharer = |state: &'a State| {
-        let table = state.plan.place(table).filter(|table| may_share(&state.plan, *table))?;
+        let table =
+            state.plan.table_number(table).filter(|table| may_share(&state.plan, *table))?;
         let has_index =
             state.plan.indexes.iter().any(|own| own.table == table && own.name == index);
         has_index.then_some(Sharer { state, table })
@@ -169,7 +170,7 @@ pub(crate) fn catalog_as_app_defined_it(
     others: &[State],
 ) -> Catalog {
     without_variants(catalog, others, |table, columns| {
-        let Some(place) = plan.place(&catalog.tables[table]) else { return false };
+        let Some(place) = plan.table_number(&catalog.tables[table]) else { return false };
         may_share(plan, place)
             && plan.carriers_of(place).any(|carrier| columns.contains(&carrier.column.name))
     })

@@ -19,7 +19,7 @@ use super::polymorphic::{Meaning, Type, guess_type_column, read_types};
 use super::sample::{Sample, is_list, maximum_is_near_last_id, sample};
 use crate::Error;
 use crate::check::UNLINKED;
-use crate::engine::{dialect, passes};
+use crate::engine::{dialect, keeps_value_condition};
 use crate::schema::{Catalog, Column, Finding, Kind, Plan, Property, Table};
 use crate::session::Session;
 
@@ -153,7 +153,7 @@ fn undeclared_types(plan: &Plan, table: &Table, column: &Column) -> Option<Hint>
 
     // The migration leaves the values of all other types unchanged, so those rows need a look.
     let cell = |column: &str| format!("c.{}", dialect(plan.engine).quote(column));
-    let undeclared_rows = passes(plan, carrier, &cell, &column.name)?;
+    let undeclared_rows = keeps_value_condition(plan, carrier, &cell, &column.name)?;
     Some(Hint::Polymorphic { type_column, undeclared_rows })
 }
 
@@ -162,7 +162,7 @@ fn is_candidate(catalog: &Catalog, plan: &Plan, table: &Table, column: &Column) 
     let has_foreign_key = || {
         catalog.references.iter().any(|key| {
             key.columns.contains(&column.name)
-                && catalog.tables[catalog.whole(key.table)].is_same(table)
+                && catalog.tables[catalog.top_level_table(key.table)].is_same(table)
         })
     };
     has_fitting_type(plan, column) && !is_carrier(plan, table, column) && !has_foreign_key()

@@ -274,7 +274,7 @@ async fn read_indexes(
                  ascending",
                 catalog.tables[table].name
             );
-            catalog.odd.push(Odd { table, columns: columns.clone(), name: LOST, what });
+            catalog.unsupported.push(Odd { table, columns: columns.clone(), name: LOST, what });
         }
 
         // The backfill splits a table into ranges of a unique key. If a column's type has no usable
@@ -351,7 +351,7 @@ async fn read_references(
                 "{name} of {from} refers to old ids, but {from} is system-versioned, so the server \
                  cannot change its columns: drop this foreign key before the last phase"
             );
-            catalog.odd.push(Odd { table: to, columns: to_columns, name: OUTSIDE, what });
+            catalog.unsupported.push(Odd { table: to, columns: to_columns, name: OUTSIDE, what });
             continue;
         };
 
@@ -382,7 +382,7 @@ async fn read_outside_references(
              this foreign key before the last phase",
             row.constraint_name, row.from_table
         );
-        catalog.odd.push(Odd { table, columns: row.to_columns, name: OUTSIDE, what });
+        catalog.unsupported.push(Odd { table, columns: row.to_columns, name: OUTSIDE, what });
     }
     Ok(())
 }

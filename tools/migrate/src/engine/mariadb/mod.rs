@@ -179,7 +179,7 @@ impl Dialect for MariaDb {
         // A reference that may also hold values other than ids normally gets a subquery (see
         // below). If the table refers to itself, MySQL refuses that subquery, so use an outer join.
         if child == root
-            && let Some(keeps_value) = (link.passes)("c")
+            && let Some(keeps_value) = (link.keeps_value_condition)("c")
         {
             let value = format!("CASE WHEN {keeps_value} THEN c.{reference} ELSE r.{root_new} END");
             return format!(

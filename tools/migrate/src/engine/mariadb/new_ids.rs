@@ -145,7 +145,7 @@ impl Method for NewIds {
         Ok(vec![triggers::complete_keys(plan)?])
     }
 
-    fn adopting(&self) -> Option<&'static dyn Adopting> {
+    fn adoption_steps(&self) -> Option<&'static dyn Adopting> {
         Some(&Self)
     }
 

@@ -248,7 +248,7 @@ async fn read_periods(
              migration has ended",
             catalog.tables[table].name
         );
-        catalog.odd.push(Odd { table, columns, name: DEPENDENTS, what });
+        catalog.unsupported.push(Odd { table, columns, name: DEPENDENTS, what });
     }
     Ok(())
 }
@@ -274,7 +274,7 @@ async fn read_inheritance(
                  detach it first"
             )
         };
-        catalog.odd.push(Odd { table, columns: row.columns, name: DEPENDENTS, what });
+        catalog.unsupported.push(Odd { table, columns: row.columns, name: DEPENDENTS, what });
     }
     Ok(())
 }
@@ -324,7 +324,7 @@ async fn read_columns(
                  first"
             );
             let columns = vec![name.clone()];
-            catalog.odd.push(Odd { table, columns, name: OPERATORS, what });
+            catalog.unsupported.push(Odd { table, columns, name: OPERATORS, what });
         }
         catalog.columns.push((table, column));
     }
@@ -370,7 +370,7 @@ async fn read_indexes(
                 catalog.tables[table].name
             );
             let columns = index.columns.clone();
-            catalog.odd.push(Odd { table, columns, name: LOST, what });
+            catalog.unsupported.push(Odd { table, columns, name: LOST, what });
         }
 
         catalog.indexes.push(FoundIndex { index, odd, unique_by: row.unique_by, shape });
@@ -445,7 +445,7 @@ async fn read_partitions(
                  copy the rows to a table that is partitioned by another column first"
             );
             let columns = vec![column.clone()];
-            catalog.odd.push(Odd { table: root, columns, name: DEPENDENTS, what });
+            catalog.unsupported.push(Odd { table: root, columns, name: DEPENDENTS, what });
             catalog.partition_keys.push((root, column));
         }
     }
@@ -457,13 +457,13 @@ async fn read_partitions(
 /// Records that no column of a table can be migrated.
 fn refuse_table(catalog: &mut Catalog, table: usize, what: String) {
     let columns = catalog.columns_of(table).map(|column| column.name.clone()).collect();
-    catalog.odd.push(Odd { table, columns, name: DEPENDENTS, what });
+    catalog.unsupported.push(Odd { table, columns, name: DEPENDENTS, what });
 }
 
 fn refuse_references_to_partitions(catalog: &mut Catalog) {
     for reference in &catalog.references {
         // For a partition, this is the partitioned table at the top. Any other table yields itself.
-        let table = catalog.whole(reference.to);
+        let table = catalog.top_level_table(reference.to);
         let from = &catalog.tables[reference.table].name;
         if table != reference.to {
             let what = format!(
@@ -474,7 +474,7 @@ fn refuse_references_to_partitions(catalog: &mut Catalog) {
                 root_name = catalog.tables[table].name
             );
             let columns = reference.to_columns.clone();
-            catalog.odd.push(Odd { table, columns, name: OUTSIDE, what });
+            catalog.unsupported.push(Odd { table, columns, name: OUTSIDE, what });
         }
     }
 }

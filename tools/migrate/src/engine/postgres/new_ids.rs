@@ -152,7 +152,7 @@ impl Method for NewIds {
         logical::subscriber_steps(plan, phase)
     }
 
-    fn adopting(&self) -> Option<&'static dyn Adopting> {
+    fn adoption_steps(&self) -> Option<&'static dyn Adopting> {
         Some(&Self)
     }
 

@@ -183,7 +183,9 @@ fn create_settling_function(plan: &Plan, i: usize, carrier: &Carrier, stage: Sta
 
     // A value needs no parent row if its foreign key is partly NULL, or if it is not an id.
     let mut refers = conditions::and_refers(plan, carrier, &cell);
-    if let Some(is_no_id) = conditions::passes(plan, carrier, &cell, &carrier.column.name) {
+    if let Some(is_no_id) =
+        conditions::keeps_value_condition(plan, carrier, &cell, &carrier.column.name)
+    {
         refers += &format!(" AND NOT {is_no_id}");
     }
 

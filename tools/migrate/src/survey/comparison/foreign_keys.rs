@@ -131,8 +131,8 @@ impl Comparison<'_> {
 
     /// Whether a foreign key of the catalog refers to old ids, and the plan lacks it.
     fn is_added(&self, found: &Reference, matched: &[(usize, String)]) -> bool {
-        let whole = self.catalog.whole(found.table);
-        let table = self.plan.place(&self.catalog.tables[whole]);
+        let whole = self.catalog.top_level_table(found.table);
+        let table = self.plan.table_number(&self.catalog.tables[whole]);
         let is_planned = |key: &Reference| Some(key.table) == table && key.columns == found.columns;
         // SQLite's foreign keys have made-up names, and those of a partition have names of their
         // own. So these are matched by their columns, and all others by name.
@@ -358,8 +358,8 @@ fn definition(plan: &Plan, reference: &Reference) -> String {
 
 /// Returns a foreign key of the catalog with the plan's numbers for its tables.
 fn with_plan_table_numbers(plan: &Plan, catalog: &Catalog, found: &Reference) -> Option<Reference> {
-    let table = plan.place(&catalog.tables[found.table])?;
-    Some(Reference { table, to: plan.place(&catalog.tables[found.to])?, ..found.clone() })
+    let table = plan.table_number(&catalog.tables[found.table])?;
+    Some(Reference { table, to: plan.table_number(&catalog.tables[found.to])?, ..found.clone() })
 }
 
 /// The foreign keys of `plan.tables[table]` that lead from old ids to old ids, and that need no

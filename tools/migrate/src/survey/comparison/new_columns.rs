@@ -11,7 +11,7 @@
 //! In this file, `number` is the position of a pair of old and new column in `plan.carriers`.
 
 use super::{Comparison, Difference, Presence, Remedy};
-use crate::engine::{Step, and_refers, dialect, passes};
+use crate::engine::{Step, and_refers, dialect, keeps_value_condition};
 use crate::schema::{Backlog, Carrier, Column, Edit, Index, Reference, Repair, column_fact};
 use crate::session::Session;
 use crate::survey::{has_backfilled_ids, triggers};
@@ -228,7 +228,7 @@ impl Comparison<'_> {
         }
 
         // A declared reference may hold values that are no ids, and those are not wrong.
-        let is_no_id = passes(
+        let is_no_id = keeps_value_condition(
             self.plan,
             carrier,
             &|column| format!("c.{}", sql.quote(column)),
@@ -332,7 +332,7 @@ impl Comparison<'_> {
     /// if no original is at stake.
     fn lost_all_twins(&self, number: usize, planned: Backlog) -> Result<Option<Difference>, Error> {
         let Self { plan, catalog, .. } = self;
-        let Some(adopting) = plan.method().adopting() else { return Ok(None) };
+        let Some(adopting) = plan.method().adoption_steps() else { return Ok(None) };
         let Carrier { table, new, .. } = &plan.carriers[number];
         // The column has another index. So the app has renamed or replaced a twin, on purpose.
         if catalog.indexes_of(&plan.tables[*table]).any(|found| found.index.columns.contains(new)) {

@@ -116,7 +116,7 @@ impl Comparison<'_> {
     /// Undoing the app's own schema change would put the key on the old columns, which is wrong
     /// after the swap.
     fn advice_to_restore(&self, wanted: &Index, found: Option<&Index>) -> Option<String> {
-        let adopting = self.plan.method().adopting()?;
+        let adopting = self.plan.method().adoption_steps()?;
         let table = &self.plan.tables[wanted.table];
         let is_name_taken =
             self.catalog.index(table, &wanted.name).is_some_and(|found| !found.index.primary);

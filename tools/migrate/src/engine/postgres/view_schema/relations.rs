@@ -170,7 +170,7 @@ pub(super) async fn read(
         "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; SET LOCAL search_path = pg_catalog";
     session.run(begin).await?;
     let snapshot = read_in_transaction(session, scope, key_functions).await;
-    session.end(snapshot).await
+    session.commit_or_roll_back(snapshot).await
 }
 
 async fn read_in_transaction(

@@ -34,7 +34,10 @@ pub struct FileSequences {
 impl FileSequences {
     /// The store in this state folder. The first write creates the folder.
     pub fn new(state_folder: impl AsRef<Path>) -> Self {
-        Self { path: state_folder.as_ref().join(SUBFOLDER) }
+        // The process may change its working directory, and sequences would begin again in another
+        // folder. If there is no working directory, the path stays as it is.
+        let path = state_folder.as_ref().join(SUBFOLDER);
+        Self { path: std::path::absolute(&path).unwrap_or(path) }
     }
 
     /// Like [`new`](Self::new), and creates the folder now, so that a wrong path fails early.
@@ -166,4 +169,15 @@ fn has_note(folder: &dyn Folder, path: &Path, key: &str) -> io::Result<bool> {
 fn read_record(folder: &dyn Folder, key: &str) -> io::Result<Option<String>> {
     let bytes = folder.read(&format!("{key}{RECORD}"))?;
     Ok(bytes.map(|bytes| String::from_utf8_lossy(&bytes).trim_end().to_owned()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_relative_path_is_resolved_at_once() {
+        let expected = std::env::current_dir().unwrap().join("state").join(SUBFOLDER);
+        assert_eq!(FileSequences::new("state").folder(), expected);
+    }
 }

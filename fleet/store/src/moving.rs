@@ -243,11 +243,15 @@ impl Following {
         if !self.has_moved() {
             let found = read(&*self.from);
 
-            // After a failed or empty read, check for a move before the caller gets that result.
+            // A failed or empty read may be due to a move, and records of a sealed store are outdated.
+            // In these cases, look for a move before the caller gets the result. That can block.
             let has_records = found.as_ref().is_ok_and(|found| !is_missing(found));
-            let is_valid = has_records && self.is_first_store_current();
-            let has_moved = !is_valid && self.follow().map_err(Error::unavailable)?;
-            if !has_moved {
+            let must_use_next = if has_records && self.is_first_store_current() {
+                false
+            } else {
+                self.follow().map_err(Error::unavailable)?
+            };
+            if !must_use_next {
                 self.has_checked_for_move.store(true, Ordering::Relaxed);
                 return found.map(ReadFrom::First);
             }

@@ -1,4 +1,7 @@
 //! `Leased`: wraps a generator so that it issues ids only in ticks that a store has granted.
+//!
+//! The wrapped generator counts on a *line*, which never changes its node id. After a fork or a lost
+//! node id, the lease therefore builds another generator, and a *switch* says which line is current.
 
 mod asynchronous;
 mod forked;
@@ -43,14 +46,14 @@ use crate::{Block, Health, ReserveHealth};
 ///
 /// If the fleet [changes its configuration](crate::change), the lease votes, and follows if it can.
 ///
-/// All clones share one generator. Give each thread its own clone: an `Arc` around the generator
+/// All clones share one lease. Give each thread its own clone: an `Arc` around the generator
 /// would add one more pointer to follow for each id. The lease ends when the last clone is dropped,
 /// or when any clone is [closed](Self::close) or [abandoned](Self::abandon).
 ///
-/// Dropping the last clone gives back the unused ticks. A separate thread records this on the disk,
-/// and the drop waits at most one second for that thread. If the disk hangs, the thread keeps the
-/// node id until the disk answers or the process ends. A lease
-/// [without a keeper](crate::Lease::without_keeper) starts no thread: the drop waits for the disk
+/// Dropping the last clone gives back the unused ticks. A separate thread records this in the store,
+/// and the drop waits at most one second for that thread. If the store hangs, the thread keeps the
+/// node id until the store answers or the process ends. A lease
+/// [without a keeper](crate::Lease::without_keeper) starts no thread: the drop waits for the store
 /// as long as it takes.
 pub struct Leased<G: ErasedGenerator + 'static> {
     /// The generator that this clone has used last. A stall moves the cursor on.
@@ -228,7 +231,7 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
     /// Ends the lease as a crash would. The node id is free at once, but the unused ticks of its
     /// window are not given back, so the next holder cannot use them.
     ///
-    /// Clones of the generator get no more ids. If a renewal is waiting for the disk, this call
+    /// Clones of the generator get no more ids. If a renewal is waiting for the store, this call
     /// waits up to one second for it to finish. For a lease without a keeper thread, the wait has no
     /// limit.
     pub fn abandon(self) {

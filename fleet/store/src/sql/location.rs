@@ -25,7 +25,8 @@ use crate::request;
 /// One set of tables.
 pub(super) struct Tables {
     pub(super) prefix: String,
-    /// Statements that see no identity. Those that see one come from `identity`.
+    /// The statements in a form that selects NULL in place of the server's identity. The form that
+    /// reads the identity comes from `identity`.
     pub(super) statements: Statements,
     pub(super) identity: Identity,
 }

@@ -50,7 +50,8 @@ pub struct Moved {
 /// keep, such as sequences, and must be safe to repeat.
 ///
 /// The target takes over the source's identity and range, unless it has its own. It also takes over
-/// the source's reserve, and must then have the source's range.
+/// the source's reserve, and must then have the source's range. If the fleet moves back to a store
+/// that it has left, the source's range replaces the outdated one there.
 ///
 /// # Errors
 /// If a store cannot be reached, takes part in another move, or belongs to another fleet than its
@@ -127,11 +128,11 @@ fn check_seal_was_not_replicated(
     replica: &dyn Records,
     replicated: &Fleet,
 ) -> Result<(), StoreError> {
-    let Door::Sealed { seal, to, arrival } = &sealed.door else { return Ok(()) };
+    let Door::Sealed { seal, to: target_address, arrival } = &sealed.door else { return Ok(()) };
     let has_same_seal =
         matches!(&replicated.door, Door::Sealed { seal: replica_seal, .. } if replica_seal == seal);
     let is_target = |store: &dyn Records| {
-        store.labels().iter().any(|label| *to == shortened_address(sealed, label))
+        store.labels().iter().any(|label| *target_address == shortened_address(sealed, label))
     };
     if !has_same_seal || !is_target(replica) || is_target(original) {
         return Ok(());
@@ -192,9 +193,9 @@ fn seal_to_use(
         (Door::Sealed { seal, arrival: Some(committed_arrival), to: target_address }, door) => {
             // The source has committed to a target. Only that one may open, or two stores would
             // grant the same node ids.
-            let is_committed_target =
+            let has_committed_arrival =
                 matches!(door, Door::Arriving { arrival, .. } if arrival == committed_arrival);
-            if is_committed_target || committed_door(source, to, door).is_some() {
+            if has_committed_arrival || committed_door(source, to, door).is_some() {
                 return Ok(Some(*seal));
             }
 
@@ -305,7 +306,8 @@ fn source_terms(from: &dyn Records, source: &Fleet) -> Fleet {
     Fleet { id: source.id.or(address.id), ..source.or_from_address(address.nodes, address.reserve) }
 }
 
-/// The target's record with its range after the move: its own if it has one, or else the source's.
+/// The target's record with its range after the move: the one that the operator has chosen for the
+/// target, or else the source's. A fleet that moves back always brings its range and its reserve.
 fn target_with_final_range(
     to: &Client,
     target: &Fleet,

@@ -11,9 +11,9 @@ use crate::rules::stored_scheme::StoredScheme;
 /// Version of the format.
 const FORMAT: u32 = 1;
 
-/// The format of a namespace's record if the folder has a range of node ids, or if its fleet has moved
-/// away. The fields are the same. Programs that know only format 1 would ignore both facts, so they
-/// must not read this record.
+/// The format of a namespace's record if the folder has a range of node ids or a vote, or if its fleet
+/// has moved away. The fields are the same. Programs that know only format 1 would ignore these facts,
+/// so they must not read this record.
 const FENCED: u32 = 2;
 
 /// The contents of a file.

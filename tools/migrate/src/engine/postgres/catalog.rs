@@ -65,7 +65,8 @@ struct ColumnRow {
 }
 
 /// Lists all valid indexes. For each index, the list of columns starts with the indexed columns. It
-/// continues with the columns that the index uses in expressions or in its WHERE clause.
+/// continues with the columns that the index uses in expressions or in its WHERE clause. Those come
+/// from `pg_depend`, and get a position above 1000 so that they sort last.
 const INDEXES: &str = "
 SELECT i.indrelid::bigint AS table_oid, c.relname::text AS name,
     i.indisprimary::int AS is_primary, i.indisunique::int AS is_unique,
@@ -147,7 +148,8 @@ struct ReferenceRow {
 }
 
 /// Lists the partitioned tables and partitions of all levels. Each comes with the table at the top,
-/// and with the columns that its own partition key uses.
+/// and with the columns that its own partition key uses. PostgreSQL records each such column in
+/// `pg_depend` as depending on its own table, even if the key uses it only in an expression.
 const PARTITIONS: &str = "
 SELECT c.oid::bigint AS table_oid, pg_partition_root(c.oid)::oid::bigint AS root_oid, c.oid::regclass::text AS name,
     (SELECT json_agg(a.attname) FROM pg_depend d JOIN pg_attribute a ON a.attrelid = d.objid AND a.attnum = d.objsubid

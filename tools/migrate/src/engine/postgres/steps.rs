@@ -268,8 +268,7 @@ pub(super) fn swap_back(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> 
     let step = Step::exclusive("make the old id the primary key again", sql);
     steps.extend(with_partition_preparation(plan, Side::Old, step));
 
-    // Without the locks, validate the foreign keys, and restore the indexes that a swap starts
-    // from.
+    // Without the locks, validate the foreign keys.
     for reference in &plan.references {
         steps.extend(validation_steps(plan, reference, Side::Old, None));
         steps.extend(validation_steps(
@@ -279,6 +278,8 @@ pub(super) fn swap_back(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> 
             Some(fire_twin_last(plan, reference)),
         ));
     }
+
+    // The primary key has taken over the kept index, and the next swap needs one again.
     steps
         .extend(plan.primaries().flat_map(|primary| create_index(plan, &plan.kept_index(primary))));
     let prepared = partition_indexes::partitioned_primaries(plan);
@@ -355,7 +356,7 @@ pub(super) fn is_contracted(plan: &Plan) -> String {
     lacks_column(plan, 0, &plan.key().column.name)
 }
 
-/// Only the columns are left to rename: the last phase has renamed the indexes and constraints.
+/// Renames the columns and their NOT NULL constraints. The last phase has renamed everything else.
 pub(super) fn rename(plan: &Plan) -> Vec<Step> {
     let mut sql = lock_all(plan);
     sql.extend(plan.carriers.iter().map(|carrier| Postgres.rename_statement(plan, carrier)));

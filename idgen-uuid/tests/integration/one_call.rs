@@ -81,6 +81,7 @@ const WITHOUT_THREADS: &str = "IDGEN_TEST_WITHOUT_THREADS";
 /// started. To test this, the test runs itself again with a stack size so large that no thread can
 /// start.
 #[test]
+#[cfg_attr(windows, ignore = "the test harness panics there if no thread can start")]
 fn without_a_ticker_thread_ids_have_the_present_time() {
     if std::env::var_os(WITHOUT_THREADS).is_some() {
         assert!(std::thread::Builder::new().spawn(|| ()).is_err(), "threads still start");

@@ -28,6 +28,9 @@ const INCARNATION: &str = "folder";
 /// A store in a state folder, which any number of processes can share.
 #[derive(Clone, Debug)]
 pub struct FileSequences {
+    /// The folder as the caller has named it.
+    given: PathBuf,
+    /// The path by which the store reaches that folder.
     path: PathBuf,
 }
 
@@ -35,9 +38,16 @@ impl FileSequences {
     /// The store in this state folder. The first write creates the folder.
     pub fn new(state_folder: impl AsRef<Path>) -> Self {
         // The process may change its working directory, and sequences would begin again in another
-        // folder. If there is no working directory, the path stays as it is.
-        let path = state_folder.as_ref().join(SUBFOLDER);
-        Self { path: std::path::absolute(&path).unwrap_or(path) }
+        // folder. But only a relative path works if the user may not enter that directory's parents.
+        let given = state_folder.as_ref().join(SUBFOLDER);
+        let can_resolve =
+            given.is_relative() && std::env::current_dir().is_ok_and(|current| current.exists());
+
+        let path = match std::path::absolute(&given) {
+            Ok(absolute) if can_resolve => absolute,
+            _ => given.clone(),
+        };
+        Self { given, path }
     }
 
     /// Like [`new`](Self::new), and creates the folder now, so that a wrong path fails early.
@@ -50,10 +60,10 @@ impl FileSequences {
         Ok(store)
     }
 
-    /// The folder with the records, inside the state folder.
+    /// The folder with the records, inside the state folder as it was given.
     #[must_use]
     pub fn folder(&self) -> &Path {
-        &self.path
+        &self.given
     }
 
     fn existing_folder(&self) -> Result<Option<Box<dyn Folder>>, Error> {
@@ -178,6 +188,11 @@ mod tests {
     #[test]
     fn a_relative_path_is_resolved_at_once() {
         let expected = std::env::current_dir().unwrap().join("state").join(SUBFOLDER);
-        assert_eq!(FileSequences::new("state").folder(), expected);
+        assert_eq!(FileSequences::new("state").path, expected);
+    }
+
+    #[test]
+    fn the_folder_is_named_as_it_was_given() {
+        assert_eq!(FileSequences::new("state").folder(), Path::new("state").join(SUBFOLDER));
     }
 }

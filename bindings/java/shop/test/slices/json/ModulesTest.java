@@ -80,6 +80,18 @@ class ModulesTest {
         }
     }
 
+    /** Adds its second property only where JSON allows one. */
+    static class WithStringInObjects extends WithString {
+        @Override
+        public void serialize(Object value, JsonGenerator out, SerializationContext context) {
+            if (out.streamWriteContext().inArray()) {
+                assertThatNoException().isThrownBy(() -> out.writeString("n" + value));
+            } else {
+                super.serialize(value, out, context);
+            }
+        }
+    }
+
     /** Writes a second property after its own. */
     static class Marking extends BeanPropertyWriter {
         Marking(BeanPropertyWriter base) {
@@ -143,6 +155,16 @@ class ModulesTest {
         }));
         assertJson(mapper, new KeysTest.Invoice(), "{'id':ID,'id_str':'ID'}");
         assertJson(mapper, new KeysTest.Line(), "{'orders':['ID']}");
+    }
+
+    @ParameterizedTest
+    @EnumSource
+    void aSerializerThatAllowsForListsWritesThem(Position position) throws Exception {
+        ObjectMapper mapper = mapper(position, changingLongs(writer -> {
+            writer.assignSerializer(new WithStringInObjects());
+            return writer;
+        }));
+        assertJson(mapper, new KeysTest.Line(), "{'orders':['nID']}");
     }
 
     @ParameterizedTest

@@ -128,18 +128,17 @@ final class Jackson2Keys extends BeanSerializerModifier {
         public void serialize(Object id, JsonGenerator out, SerializerProvider context) throws IOException {
             JsonSerializer<Object> own = key.getSerializer();
             boolean isString = own == null || own == ToStringSerializer.instance;
-            if (isString || !out.getOutputContext().inObject() && addsProperties(id, context)) {
+            if (isString || !out.getOutputContext().inObject() && addsProperties(id, out, context)) {
                 ToStringSerializer.instance.serialize(id, out, context);
             } else {
                 own.serialize(id, out, context);
             }
         }
 
-        /** Whether the key's serializer also writes a property such as {@code id_str}, which a list cannot hold. */
-        private boolean addsProperties(Object id, SerializerProvider context) {
+        /** Whether the key's serializer writes a property such as {@code id_str} even in a list, which holds none. */
+        private boolean addsProperties(Object id, JsonGenerator out, SerializerProvider context) {
             try (var trial = context.bufferForValueConversion()) {
-                trial.writeStartObject();
-                trial.writeFieldName(key.getName());
+                trial.writeStartArray(out.currentValue());
                 key.getSerializer().serialize(id, trial, context);
                 return trial.getOutputContext().getEntryCount() > 1;
             } catch (IOException | RuntimeException needsRealOutput) {

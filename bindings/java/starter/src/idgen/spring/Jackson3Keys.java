@@ -130,18 +130,17 @@ final class Jackson3Keys extends ValueSerializerModifier {
         public void serialize(Object id, JsonGenerator out, SerializationContext context) {
             ValueSerializer<Object> own = key.getSerializer();
             boolean isString = own == null || own == ToStringSerializer.instance;
-            if (isString || !out.streamWriteContext().inObject() && addsProperties(id, context)) {
+            if (isString || !out.streamWriteContext().inObject() && addsProperties(id, out, context)) {
                 ToStringSerializer.instance.serialize(id, out, context);
             } else {
                 own.serialize(id, out, context);
             }
         }
 
-        /** Whether the key's serializer also writes a property such as {@code id_str}, which a list cannot hold. */
-        private boolean addsProperties(Object id, SerializationContext context) {
+        /** Whether the key's serializer writes a property such as {@code id_str} even in a list, which holds none. */
+        private boolean addsProperties(Object id, JsonGenerator out, SerializationContext context) {
             try (var trial = context.bufferForValueConversion()) {
-                trial.writeStartObject();
-                trial.writeName(key.getName());
+                trial.writeStartArray(out.currentValue());
                 key.getSerializer().serialize(id, trial, context);
                 return trial.streamWriteContext().getEntryCount() > 1;
             } catch (RuntimeException needsRealOutput) {

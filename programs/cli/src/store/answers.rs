@@ -43,7 +43,7 @@ pub(super) fn issued_of(name: &str, text: &str) -> Result<Issued, Failure> {
 /// Parses a text as a shell and clap would parse a command line.
 pub(super) fn flags<T: Args>(text: &str) -> Result<T, Failure> {
     let refuse = |why: &str| Failure::Usage(format!("in '{text}': {why}"));
-    let line = if cfg!(windows) { with_forward_slashes(text) } else { text.into() };
+    let line = if cfg!(windows) { with_escaped_separators(text) } else { text.into() };
     let words = shlex::split(&line).ok_or_else(|| refuse("a quote is not closed"))?;
     let command = T::augment_args(Command::new("").no_binary_name(true).disable_help_flag(true));
     command.try_get_matches_from(words).and_then(|it| T::from_arg_matches(&it)).map_err(|error| {
@@ -52,14 +52,43 @@ pub(super) fn flags<T: Args>(text: &str) -> Result<T, Failure> {
     })
 }
 
-/// Protects Windows paths, whose backslashes would be read as escapes and dropped.
-fn with_forward_slashes(text: &str) -> String {
-    let mut parts = text.split('\\');
-    let mut line = parts.next().unwrap_or_default().to_owned();
-    for part in parts {
-        let is_escape = part.starts_with([' ', '"', '\'']);
-        line.push(if is_escape { '\\' } else { '/' });
-        line.push_str(part);
+/// Doubles the backslashes of unquoted Windows paths, which would be read as escapes and dropped.
+/// Quoted text and real escapes keep their meaning.
+fn with_escaped_separators(text: &str) -> String {
+    let mut line = String::new();
+    let mut quote = None;
+    let mut is_escaped = false;
+
+    for character in text.chars() {
+        if is_escaped {
+            let begins_name = character.is_alphanumeric() || matches!(character, '.' | '_');
+            if begins_name && quote.is_none() {
+                line.push('\\');
+            }
+            is_escaped = false;
+        } else if quote == Some(character) {
+            quote = None;
+        } else if quote.is_none() && matches!(character, '"' | '\'') {
+            quote = Some(character);
+        } else {
+            is_escaped = character == '\\' && quote != Some('\'');
+        }
+        line.push(character);
     }
     line
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_backslashes_of_an_unquoted_path_are_doubled() {
+        let path = r"C:\Users\.config\ids.toml";
+        assert_eq!(shlex::split(&with_escaped_separators(path)).unwrap(), [path]);
+
+        for text in [r"'INV\A\{n}'", r#""C:\a b\c""#, r"\\\\host\\share", r"kind\(data\)\ x"] {
+            assert_eq!(with_escaped_separators(text), text);
+        }
+    }
 }

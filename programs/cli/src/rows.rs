@@ -212,6 +212,8 @@ struct Printer<'a> {
     held_back: usize,
     /// The header of the output table. It may come from an earlier file.
     first_header: Option<Vec<u8>>,
+    /// Whether this file has had a header.
+    has_header: bool,
     out: stdout::Lines,
 }
 
@@ -227,6 +229,7 @@ impl<'a> Printer<'a> {
             errors: RowErrors::default(),
             held_back: 0,
             first_header: None,
+            has_header: false,
             out: stdout::Lines::new(),
         }
     }
@@ -268,6 +271,12 @@ impl<'a> Printer<'a> {
 
     /// Whether to print this header. Several files make one table, which needs its header only once.
     fn accept_header(&mut self, header: &Row) -> bool {
+        // A header that a file repeats stays, so that its lines match those of the output.
+        if self.has_header {
+            return true;
+        }
+        self.has_header = true;
+
         if self.first_header.is_none() {
             self.first_header.clone_from(&header.start);
             return true;

@@ -57,8 +57,7 @@ impl Guesser {
     /// has an unknown format.
     #[must_use]
     pub fn rank(&self, text: Text<'_>) -> Vec<Reading<'static>> {
-        let readings = ranked(Member::new(text, &self.formats, self.now).into_readings(), self.now);
-        allow_for_product_codes(&[text], vec![readings]).pop().unwrap_or_default()
+        ranked(Member::new(text, &self.formats, self.now).into_readings(), self.now)
     }
 
     /// Like [`rank`](Self::rank) for each id, but uses the other ids as evidence too. The order of
@@ -179,7 +178,7 @@ fn ranked(mut readings: Vec<Reading<'static>>, now: UnixTime) -> Vec<Reading<'st
 }
 
 /// Makes Instagram's shortcodes uncertain if all texts have only capitals and digits, as product codes
-/// such as B056FBS9Q7 do. About one real shortcode in 300 looks like that, so the reading stays.
+/// such as B056FBS9Q7 do. About one real shortcode in 300 looks like that, so a single one proves nothing.
 fn allow_for_product_codes<'f>(
     texts: &[Text<'_>],
     mut rankings: Vec<Vec<Reading<'f>>>,
@@ -189,8 +188,18 @@ fn allow_for_product_codes<'f>(
         return rankings;
     }
 
+    let is_shortcode = |readings: &[Reading<'_>]| {
+        readings.first().is_some_and(|best| best.spelling == Spelling::Base64)
+    };
+    let mut codes = texts.iter().zip(&rankings).filter(|(_, readings)| is_shortcode(readings));
+    let first = codes.next().map(|(text, _)| text.id);
+    let has_several = codes.any(|(text, _)| Some(text.id) != first);
+    if !has_several {
+        return rankings;
+    }
+
     for readings in &mut rankings {
-        if readings.first().is_some_and(|best| best.spelling == Spelling::Base64) {
+        if is_shortcode(readings) {
             readings.iter_mut().for_each(|reading| reading.probability /= 2.0);
         }
     }

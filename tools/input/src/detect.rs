@@ -125,7 +125,7 @@ fn detected(text: &mut Text<'_>, options: &Options) -> Result<Structure, Error> 
     }
     // `psql -x` and MySQL's `\G` print a line for each column.
     let is_expanded = first.starts_with("-[ RECORD ") || first.contains("* 1. row *");
-    if is_expanded && selection.is_some() && content == Content::Names {
+    if content == Content::Names && selection.is_some() && is_record_title(&first) {
         return Err(Error::NamesInListing);
     }
     let expanded = is_expanded.then(|| selection.unwrap_or(content.usual_name()));
@@ -195,6 +195,15 @@ fn assignment_length(line: &[u8]) -> usize {
     let is_script = starts.iter().any(|start| unmarked(line).starts_with(start.as_bytes()));
     let length = memchr::memchr(b'=', line).filter(|_| is_script).map(|at| at + 1);
     length.filter(|&at| matches!(line[at..].trim_ascii_start(), [b'[' | b'{', ..])).unwrap_or(0)
+}
+
+/// Whether the line is only the title of a listing's record, and not a row that contains such a text.
+fn is_record_title(line: &str) -> bool {
+    let title = line.trim();
+    match title.strip_prefix("-[ RECORD ").and_then(|rest| rest.split_once(" ]")) {
+        Some((_, rule)) => rule.trim_matches(['-', '+']).is_empty(),
+        None => title.trim_matches('*') == " 1. row ",
+    }
 }
 
 fn begins_markup(line: &str) -> bool {

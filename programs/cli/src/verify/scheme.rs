@@ -87,10 +87,14 @@ impl Guess {
         // Some codes fit a format by chance: A0001 is a Sqid, and 8 hex digits can all be decimal.
         let is_chance = match guess.notation {
             Some(Written::Hashed(_)) => most(ids, |id| !guess.reads(id) || damage(&id.0).is_some()),
-            // If more than a tenth fit, the others are more likely damaged ids.
+            // If more than a tenth fit, or the others differ in length, those are more likely damaged ids.
             None if form.is_none() => {
-                let fitting = ids.iter().filter(|id| guess.reads(id)).count();
-                10 * fitting <= ids.len() && most(ids, |(text, _)| is_code(text))
+                let fitting: Vec<_> = ids.iter().filter(|id| guess.reads(id)).collect();
+                let longest = fitting.iter().map(|(text, _)| text.len()).max();
+                let is_alike = |text: &str| longest.is_none_or(|length| text.len() == length);
+
+                let are_few = 10 * fitting.len() <= ids.len();
+                are_few && most(ids, |(text, _)| is_code(text) && is_alike(text))
             }
             _ => false,
         };

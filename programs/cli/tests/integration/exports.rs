@@ -264,6 +264,30 @@ fn several_files_make_one_table_with_one_header() {
 }
 
 #[test]
-fn a_product_code_is_not_certainly_a_shortcode() {
-    assert!(!expect("inspect B056FBS9Q7", "", 0, "").contains("almost certain"));
+fn a_header_that_one_file_repeats_stays() {
+    let table = format!("n,id\n1,{A}\nn,id\n2,{B}\n");
+    let output = expect("inspect twitter --column id --add-column made", table, 0, "");
+    assert_eq!(output.matches("n,id,made").count(), 2, "{output}");
+}
+
+#[test]
+fn only_several_codes_in_capitals_count_as_product_codes() {
+    let products = lines(["B08N5WRWNW", "B07XJ8C8F5", "B056FBS9Q7", "B09B8V1LZ3", "B01MZEEFNX"]);
+    expect("inspect --add-column made", products, 1, "is uncertain");
+    expect("inspect --add-column made", "C8HT5RWJ3KD\n", 0, "2024-06-12");
+}
+
+#[test]
+fn a_few_intact_ids_show_that_the_others_are_damaged() {
+    let id = |n: u64| format!("{}{}", A + n * 4_194_304_999, if n < 10 { "" } else { "x" });
+    expect("verify", lines((0..210).map(id)), 1, "invalid");
+}
+
+#[test]
+fn names_are_refused_only_in_a_real_listing() {
+    let name = "name v5 --namespace dns --column 2";
+    for title in ["-[ RECORD 1 ]", "-[ RECORD 1 ]--+--", "*** 1. row ***"] {
+        expect(name, format!("{title}\nhost | a.com\n"), 1, "a line for each column");
+        expect(name, format!("{title},a.com\nother,b.com\n"), 0, "af81ca37-5d88");
+    }
 }

@@ -102,3 +102,37 @@ async fn sqlite_recursive_triggers_clear_no_reference_to_a_missing_row() {
         assert_eq!(trial.count("a WHERE p IS NULL AND p_new IS NULL").await, 1, "{column}");
     }
 }
+
+/// Creates the tables in an empty database, and then resets their counters, as a dump does.
+async fn assert_dump_restores(trial: &mut Trial) {
+    let query = "SELECT sql FROM sqlite_schema WHERE type = 'table' AND name NOT LIKE 'sqlite%'";
+    let tables = dump::rows(&mut trial.session, query).await.join("; ");
+
+    let mut restored = Trial::new(Engine::Sqlite, &tables).await;
+    restored.run("DELETE FROM sqlite_sequence").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn sqlite_a_dump_restores_after_the_key_has_lost_autoincrement() {
+    let mut trial = Trial::new(Engine::Sqlite, SCHEMA).await;
+    let mut migration = trial.begin(&[]).await;
+    advance_to(&mut migration, Phase::Swapped).await;
+    migration.roll_back().await.unwrap();
+    assert_dump_restores(&mut trial).await;
+
+    advance_to(&mut migration, Phase::Contracted).await;
+    migration.forget_with_mapping().await.unwrap();
+    assert_dump_restores(&mut trial).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn sqlite_the_new_key_has_the_conflict_clause_of_the_old_one() {
+    let schema = SCHEMA.replace("PRIMARY KEY", "PRIMARY KEY ON CONFLICT IGNORE");
+    let mut trial = Trial::new(Engine::Sqlite, &schema).await;
+    let mut migration = trial.begin(&["lost"]).await;
+    for phase in [Phase::Swapped, Phase::Contracted] {
+        advance_to(&mut migration, phase).await;
+        trial.run("INSERT INTO p (id_new, n) VALUES (10, 10), (10, 11)").await;
+        assert_eq!(trial.count("p").await, 3, "{phase}");
+    }
+}

@@ -263,7 +263,7 @@ fn table_constraint(
         // The old key stays the rowid. SQLite may reuse the rowid of a deleted row, and one old id
         // would then have two new ids in turn. AUTOINCREMENT prevents that.
         Rule::PrimaryKey { .. } if keeps_rowid(plan, table, form) => Some(format!(
-            "{name}PRIMARY KEY ({} AUTOINCREMENT){on_conflict},\n    CONSTRAINT {NEW_KEY} UNIQUE ({new_columns})",
+            "{name}PRIMARY KEY ({} AUTOINCREMENT){on_conflict},\n    CONSTRAINT {NEW_KEY} UNIQUE ({new_columns}){on_conflict}",
             Sqlite.quote_all(columns)
         )),
         Rule::PrimaryKey { .. } if has_ids => {

@@ -1,7 +1,7 @@
 //! An operator who follows a message or the manual gets further.
 
 use idgen_migrate::plan::Links;
-use idgen_migrate::session::Engine;
+use idgen_migrate::session::{Engine, Session};
 use idgen_migrate::target::Target;
 use idgen_migrate::{Failpoints, Migration, Options, Phase};
 
@@ -126,4 +126,18 @@ async fn postgres_an_adoption_names_the_role_that_can_finish_it() {
 
     open(&administrator).await.adopt(&Links::default()).await.unwrap();
     advance_to(&mut open(&owner).await, Phase::OldWritesStopped).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
+async fn postgres_no_grant_exposes_a_later_migration_of_a_hidden_table() {
+    let (mut trial, owner) = with_owner().await;
+    trial.run("CREATE TABLE other (id INT PRIMARY KEY)").await;
+    let checks = trial.begin(&[]).await.advance().await.unwrap().checks;
+    assert!(checks.iter().any(|check| check.name == "rights"));
+
+    trial.wish.table = "other".into();
+    trial.begin(&[]).await;
+    let mut session = Session::connect(&owner).await.unwrap();
+    assert!(session.run("SELECT plan FROM idgen_migrate.state").await.is_err());
 }

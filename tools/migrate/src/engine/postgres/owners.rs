@@ -14,10 +14,14 @@ pub(super) fn grants_for_dump(plan: &Plan) -> String {
     let own = [default, mapping::table(plan), positions(plan), view_positions(plan), old_ids(plan)];
     let own = own.map(|name| format!("to_regclass({})", Postgres.literal(&name))).join(", ");
 
-    // `who` is the table's owner, and `is_alone` says that the database has had no other migration.
+    // `who` is the table's owner, and `is_alone` says that the database has had no other migration,
+    // and has no table that is hidden from `who`. A later migration of it would share the state.
     format!(
-        "WITH o AS (SELECT relowner AS who, NOT EXISTS (SELECT FROM {audit} WHERE name <> {migration}) AS is_alone \
-            FROM pg_class WHERE oid = to_regclass({table})) \
+        "WITH o AS (SELECT relowner AS who, NOT EXISTS (SELECT FROM {audit} WHERE name <> {migration}) \
+            AND NOT EXISTS (SELECT FROM pg_class t WHERE t.relkind IN ('r', 'p') AND t.relpersistence <> 't' \
+                AND t.relnamespace::regnamespace::text NOT IN ('pg_catalog', 'information_schema', '{SCHEMA}') \
+                AND NOT has_table_privilege(root.relowner, t.oid, 'SELECT')) AS is_alone \
+            FROM pg_class root WHERE oid = to_regclass({table})) \
          SELECT format('GRANT USAGE ON SCHEMA {SCHEMA} TO %s', who::regrole) AS statement, is_alone AS is_safe FROM o \
             WHERE NOT has_schema_privilege(who, '{SCHEMA}', 'USAGE') \
          UNION ALL SELECT format('GRANT SELECT ON %s.%I TO %s', relnamespace::regnamespace, relname, who::regrole), \

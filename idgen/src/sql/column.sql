@@ -7,6 +7,7 @@ DECLARE
     sample   record;
     kept     {{id_type}};
     problem  text;
+    replaced oid;
     former   text;
     differs  boolean;
     present  text := pg_catalog.replace('{{scheme}}', '-', '_');
@@ -60,24 +61,30 @@ BEGIN
         END LOOP;
     END LOOP;
 
-    -- Other flags give another function, so the check of a replacement has not seen the old default.
-    -- Compare the sources of both functions. In every release, the first pattern finds the epoch and the
-    -- tick, and the second finds the layout without the node id.
-    SELECT pg_catalog.substring(pg_catalog.pg_get_expr(d.adbin, d.adrelid), 'idgen_([a-z0-9_]+)_[0-9]+[(][)]$'),
-        (SELECT pg_catalog.bool_or(pg_catalog.substring(was.prosrc, pattern) <> pg_catalog.substring(becomes.prosrc, pattern))
-            AND pg_catalog.bool_or(pg_catalog.substring(was.prosrc, pattern) <> coalesce(pg_catalog.substring(planned, pattern), ''))
-        FROM pg_catalog.pg_depend uses
-        JOIN pg_catalog.pg_proc was ON (was.tableoid, was.oid) = (uses.refclassid, uses.refobjid)
-        JOIN pg_catalog.pg_proc becomes ON becomes.oid = pg_catalog.to_regprocedure({{signature_literal}}),
-            (VALUES ('- [(]-?[0-9]+[)][)] / [0-9]+;'), ('[+] [(]claimed / [^;]+;')) patterns (pattern)
-        WHERE (uses.classid, uses.objid) = (d.tableoid, d.oid))
-    INTO former, differs
+    SELECT d.oid, pg_catalog.substring(pg_catalog.pg_get_expr(d.adbin, d.adrelid), 'idgen_([a-z0-9_]+)_[0-9]+[(][)]$')
+    INTO replaced, former
     FROM pg_catalog.pg_attrdef d
     JOIN pg_catalog.pg_attribute a ON (a.attrelid, a.attnum) = (d.adrelid, d.adnum)
     WHERE d.adrelid = target AND a.attname = {{column_literal}};
 
-    -- If the old source is not ours, the names decide. If flags set the layout, the epoch or the tick,
-    -- the scheme's name ends in their hash.
+    -- Other flags give another function, so the check of a replacement has not seen the old default.
+    -- Compare the sources of both functions. In every release, the first pattern finds the epoch and the
+    -- tick, and the second finds the layout without the node id.
+    BEGIN
+        SELECT pg_catalog.bool_or(pg_catalog.substring(was.prosrc, pattern) <> pg_catalog.substring(becomes.prosrc, pattern))
+            AND pg_catalog.bool_or(pg_catalog.substring(was.prosrc, pattern) <> coalesce(pg_catalog.substring(planned, pattern), ''))
+        INTO differs
+        FROM pg_catalog.pg_depend uses
+        JOIN pg_catalog.pg_proc was ON (was.tableoid, was.oid) = (uses.refclassid, uses.refobjid)
+        JOIN pg_catalog.pg_proc becomes ON becomes.oid = pg_catalog.to_regprocedure({{signature_literal}}),
+            (VALUES ('- [(]-?[0-9]+[)][)] / [0-9]+;'), ('[+] [(]claimed / [^;]+;')) patterns (pattern)
+        WHERE uses.classid = 'pg_catalog.pg_attrdef'::pg_catalog.regclass AND uses.objid = replaced;
+    EXCEPTION WHEN insufficient_privilege THEN
+        differs := NULL;
+    END;
+
+    -- If the old source is hidden or not ours, the names decide. If flags set the layout, the epoch or
+    -- the tick, the scheme's name ends in their hash.
     IF differs IS NULL THEN
         differs := former <> present AND (present ~ '_[0-9a-f]{8}$' OR former ~ ('^' || present || '_[0-9a-f]{8}$'));
     END IF;

@@ -204,3 +204,20 @@ fn the_function_for_uuids_needs_a_column_that_holds_them() {
         assert_distinct_ids(&mut sandbox);
     }
 }
+
+#[test]
+#[ignore = "needs a server: scripts/test postgres"]
+fn a_role_that_cannot_read_the_sources_of_functions_sets_a_default() {
+    let mut sandbox = Sandbox::new("hidden sources");
+    let schema = sandbox.schema.clone();
+    let script = postgres_uuid_v7(&schema, Some(("t", "id"))).unwrap();
+
+    // The transaction keeps the REVOKE from affecting other tests.
+    sandbox.run(&format!(
+        r#"BEGIN; REVOKE SELECT ON pg_proc, pg_depend FROM PUBLIC;
+           GRANT ALL ON SCHEMA "{schema}" TO pg_monitor; SET ROLE pg_monitor;
+           SET search_path = "{schema}"; CREATE TABLE t (id uuid); {script}"#
+    ));
+    assert_distinct_ids(&mut sandbox);
+    sandbox.run("ROLLBACK");
+}

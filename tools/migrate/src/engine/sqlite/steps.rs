@@ -171,19 +171,17 @@ pub(super) fn swap(plan: &Plan, lanes: &Lanes) -> Result<Step, Error> {
     let mut title = "recreate all tables with the new id as primary key";
     if plan.keeps_rowid() {
         title = "recreate all tables with foreign keys on the new ids";
-        sql.extend([drop_rollback_guard(plan), rollback_guard(plan), autoincrement_table()]);
+        sql.extend([drop_rollback_guard(plan), rollback_guard(plan), AUTOINCREMENT_TABLE.into()]);
     }
     Ok(rebuild_step(plan, title, sql)?.unless(keys_are_on(plan, Side::New)))
 }
 
-/// Returns SQL for an empty table that keeps the database's dumps restorable. It outlives the migration.
+/// Creates an empty table that keeps the database's dumps restorable. It outlives the migration.
 ///
 /// The key's temporary AUTOINCREMENT creates `sqlite_sequence`, which cannot be dropped. A dump then
 /// writes to that table, but a restore creates it only if some table still has AUTOINCREMENT.
-fn autoincrement_table() -> String {
-    let table = Sqlite.own_name("autoincrement");
-    format!("CREATE TABLE IF NOT EXISTS {table} (id INTEGER PRIMARY KEY AUTOINCREMENT)")
-}
+const AUTOINCREMENT_TABLE: &str =
+    "CREATE TABLE IF NOT EXISTS idgen_migrate_autoincrement (id INTEGER PRIMARY KEY AUTOINCREMENT)";
 
 /// Returns a trigger that keeps a rollback from ending while the tables are still swapped.
 ///

@@ -106,7 +106,7 @@ shop_on_boot3() {
     sed -i -e 's/boot.data.jpa.test.autoconfigure/boot.test.autoconfigure.orm.jpa/' \
         -e 's/tools.jackson/com.fasterxml.jackson/; s/Jackson3/Jackson2/; s/ser.std.Simple/ser.impl.Simple/' \
         -e 's/ValueSerializerModifier/BeanSerializerModifier/; s/SerializationContext/SerializerProvider/' \
-        -e 's/ValueSerializer/JsonSerializer/g; s/\([Hh]ibernate\)7/\16/g' \
+        -e 's/ValueSerializer/JsonSerializer/g; s/\([Hh]ibernate\)7/\16/g; s/streamWriteContext/getOutputContext/' \
         -e 's/BeanDescription.Supplier/BeanDescription/; s/\(serializeAs\|writeString\)Property/\1Field/' \
         -e 's/boot.data.jdbc.test.autoconfigure/boot.test.autoconfigure.data.jdbc/' "$shop"/test/slices/*/*.java
 }

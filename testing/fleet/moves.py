@@ -198,7 +198,7 @@ def folder() -> None:
     assert datetime.fromisoformat(usable).timestamp() > time.time() + 3000, usable
 
     moved = User(printed_address(opened))
-    moved.finding("warning", f"usable before {usable}")
+    moved.finding("ok", f"usable before {usable}")
     server = Replica(moved.place)
 
     def names_the_cause() -> bool:

@@ -200,7 +200,8 @@ fn reserve(fleet: &Fleet) -> Finding {
     }
 }
 
-/// Warns if the open reserve of a namespace in use grants nothing yet.
+/// Reports that the open reserve of a namespace in use grants nothing yet. This is not a warning,
+/// because a strict check would then block deployments for a wait that nobody can shorten.
 fn waiting_reserve(store: &dyn Records, fleet: &Fleet) -> Result<Option<Finding>, StoreError> {
     let Some((reserve, _)) = fleet.open_reserve() else { return Ok(None) };
 
@@ -218,9 +219,9 @@ fn waiting_reserve(store: &dyn Records, fleet: &Fleet) -> Result<Option<Finding>
     Ok(last_end.map(|end| {
         let fact = format!(
             "{reserve} is not fully usable before {end}, because it waits after a loss, a move or \
-             the first use of a namespace"
+             the first use of a namespace; until then, an outage of the store can stop ids"
         );
-        Finding::warning("reserve", fact, "wait; until then, an outage of the store can stop ids")
+        Finding::ok("reserve", fact)
     }))
 }
 

@@ -34,6 +34,17 @@ fn every_scheme_begins_at_once(address: &str) {
 }
 
 #[test]
+fn a_strict_check_passes_while_the_reserve_waits() {
+    let machine = Machine::new();
+    let store = machine.setup(&format!("sqlite:{}", machine.path("ids").display()));
+    machine.ok(&format!("generate --store {store}"));
+    machine.ok(&format!("store recover --none-missing --yes --store {store}"));
+
+    let report = machine.ok(&format!("store check --strict --json --store {store}"));
+    assert!(report.contains("not fully usable before"), "{report}");
+}
+
+#[test]
 fn a_setup_prepares_a_new_file_of_sqlite() {
     let machine = Machine::new();
     let [new, other] = ["new", "other"].map(|it| format!("sqlite:{}", machine.path(it).display()));

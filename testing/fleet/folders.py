@@ -2,11 +2,12 @@
 
 usage: folders.py SCRATCH_FOLDER SCENARIO
 
-PATH must have idgen and strace. All scenarios but `locks` need root.
+PATH must have idgen and strace. All scenarios but `locks` and `linked_lock` need root.
 """
 
 import os
 import shutil
+import struct
 import subprocess
 import sys
 from pathlib import Path
@@ -79,6 +80,45 @@ def strict_umask() -> None:
     service.works("root's files would have been unreadable")
 
 
+def readable() -> None:
+    """A strict umask is no reason to refuse, if everyone who uses the folder can read the new files."""
+    service, root = service_and_root()
+    service.ok(*RANGE)
+    os.umask(0o027)
+    refusal(root, ["store", "range", "0-600", "--yes"])
+
+    in_group = User(root.place, ["setpriv", f"--regid={SERVICE}", "--clear-groups", "idgen"])
+    in_group.ok("store", "range", "0-600", "--yes")
+    service.works("a range by root, in the service's group")
+
+    leftover = Path(root.place, "snowflake", "leftover")
+    leftover.touch()
+    os.chown(leftover, 60002, 60002)
+    service.ok("store", "range", "0-700", "--yes")
+    leftover.unlink()
+
+    # Linux's encoding of u::rwx,u:SERVICE:rwx,g::-,m::rwx,o::-
+    entries = [(1, 7, -1), (2, 7, int(SERVICE)), (4, 0, -1), (16, 7, -1), (32, 0, -1)]
+    acl = struct.pack("<I", 2) + b"".join(struct.pack("<HHi", *entry) for entry in entries)
+    for folder, _, _ in os.walk(root.place):
+        os.setxattr(folder, "system.posix_acl_default", acl)
+    root.ok("store", "range", "0-800", "--yes")
+    service.works("a range by root, with a default ACL")
+
+
+def linked_lock() -> None:
+    for link in (os.symlink, os.link):
+        folder = Path(link.__name__).absolute()
+        output_of("install", "-d", "-m", "2770", str(folder), str(folder / "fleet.d"))
+        private = folder.with_suffix(".private")
+        private.touch(0o600)
+        link(private, folder / "fleet.d/notes.lock")
+
+        User(str(folder)).ok(*RANGE)
+        assert private.stat().st_mode & 0o777 == 0o600
+    report("a linked file keeps its mode")
+
+
 def move() -> None:
     service, root = service_and_root()
     target = User(f"sqlite:{Path('ids.db').absolute()}?mode=rwc")
@@ -116,7 +156,7 @@ def locks() -> None:
     report("locks that exclude nobody")
 
 
-SCENARIOS = [as_owner, with_group, strict_umask, move, backup, locks]
+SCENARIOS = [as_owner, with_group, strict_umask, readable, linked_lock, move, backup, locks]
 
 with running_in(sys.argv[1]):
     {scenario.__name__: scenario for scenario in SCENARIOS}[sys.argv[2]]()

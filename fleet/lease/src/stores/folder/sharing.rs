@@ -21,6 +21,7 @@ const SHARED: u32 = SETGID | FOR_GROUP;
 const GROUP_READS: u32 = 0o040;
 const GROUP_WRITES: u32 = 0o020;
 const OTHERS_READ: u32 = 0o004;
+const GROUP_AND_OTHERS: u32 = 0o077;
 
 const ROOT: u32 = 0;
 
@@ -45,8 +46,16 @@ pub(super) fn create(folder: &Path, may_share: bool) -> io::Result<()> {
 
 /// Lets the group of a shared folder take this lock too, whatever the umask of its creator was.
 pub(super) fn share_lock(file: &File, path: &Path) -> io::Result<()> {
-    let mode = file.metadata()?.mode();
-    if mode & GROUP_WRITES == 0 && is_in_shared_folder(path) {
+    let opened = file.metadata()?;
+    let mode = opened.mode();
+    if mode & GROUP_WRITES != 0 || !is_in_shared_folder(path) {
+        return Ok(());
+    }
+
+    // A link may lead to a private file outside the folder, which the group must not get.
+    let entry = fs::symlink_metadata(path)?;
+    let is_same_file = entry.dev() == opened.dev() && entry.ino() == opened.ino();
+    if is_same_file && entry.nlink() == 1 {
         file.set_permissions(Permissions::from_mode(mode | GROUP_READS | GROUP_WRITES))?;
     }
     Ok(())
@@ -63,9 +72,36 @@ pub(super) fn new_folder_would_be_private(subfolder: &Path) -> bool {
 
 /// Whether other users use this subfolder, and could not read the files that this process creates.
 pub(super) fn new_files_would_be_unreadable(subfolder: &Path) -> bool {
-    let has_group = is_shared(subfolder) || is_in_shared_folder(subfolder);
+    let Some(Sample { file: new, .. }) = Sample::take_if_others_use(subfolder) else {
+        return false;
+    };
+
+    // If nobody else can enter the subfolder, the other users' files are leftovers.
+    let is_ours_alone = fs::metadata(subfolder)
+        .is_ok_and(|folder| folder.uid() == new.uid() && folder.mode() & GROUP_AND_OTHERS == 0);
+    if is_ours_alone || has_default_acl(subfolder) {
+        return false;
+    }
+
+    let others_have_same_group = files_in(subfolder)
+        .filter(|file| file.uid() != ROOT && file.uid() != new.uid())
+        .all(|file| file.gid() == new.gid());
+    let has_group =
+        others_have_same_group || is_shared(subfolder) || is_in_shared_folder(subfolder);
     let readers = if has_group { GROUP_READS } else { OTHERS_READ };
-    Sample::take_if_others_use(subfolder).is_some_and(|new| new.file.mode() & readers == 0)
+    new.mode() & readers == 0
+}
+
+/// Whether new files in this folder inherit an ACL. Their mode then does not show who can read them.
+#[cfg(target_os = "linux")]
+fn has_default_acl(folder: &Path) -> bool {
+    // An empty buffer asks only for the size.
+    rustix::fs::getxattr(folder, "system.posix_acl_default", &mut [0_u8; 0]).is_ok()
+}
+
+#[cfg(not(target_os = "linux"))]
+fn has_default_acl(_: &Path) -> bool {
+    false
 }
 
 /// A subfolder and a file that this process has created and removed again.
@@ -80,7 +116,7 @@ struct Sample {
 impl Sample {
     /// Takes a sample beside a subfolder, unless this process's user and root own all files in it.
     fn take_if_others_use(subfolder: &Path) -> Option<Self> {
-        let mut others = owners_in(subfolder);
+        let mut others: BTreeSet<_> = files_in(subfolder).map(|file| file.uid()).collect();
         others.remove(&ROOT);
         others.remove(&rustix::process::geteuid().as_raw());
         if others.is_empty() {
@@ -115,10 +151,10 @@ impl Sample {
     }
 }
 
-/// The users who own a file in this folder. Files that cannot be inspected are no evidence of a user.
-fn owners_in(folder: &Path) -> BTreeSet<u32> {
+/// The files in this folder. Those that cannot be inspected are no evidence of a user.
+fn files_in(folder: &Path) -> impl Iterator<Item = Metadata> {
     let files = fs::read_dir(folder).into_iter().flatten().flatten();
-    files.filter_map(|file| file.metadata().ok()).map(|metadata| metadata.uid()).collect()
+    files.filter_map(|file| file.metadata().ok())
 }
 
 /// Adds the bits that the umask has removed, or that the system has not passed on.

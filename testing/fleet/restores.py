@@ -174,6 +174,14 @@ def mariadb() -> None:
     database.ask("CREATE UNIQUE INDEX other ON idgen_nodes (bits, namespace, first_node)")
     user.works("any unique index on the key counts")
 
+    database.ask("ALTER TABLE idgen_sequences RENAME COLUMN name TO NAME")
+    assert not any("key is missing" in finding.fact for finding in user.check())
+    database.ask(
+        "ALTER TABLE idgen_sequences ADD since TIMESTAMP(6) AS ROW START, ADD till TIMESTAMP(6) AS ROW END, "
+        "ADD PERIOD FOR SYSTEM_TIME (since, till), ADD SYSTEM VERSIONING"
+    )
+    assert not any("key is missing" in finding.fact for finding in user.check())
+
 
 def sqlite() -> None:
     dump = "sqlite3 -cmd '.timeout 60000' shop.db '.backup shop.bak'"

@@ -84,16 +84,22 @@ impl Engine for MySql {
 
     fn unique_keys(table: &str) -> Option<String> {
         let is_ours = format!("table_schema = DATABASE() AND table_name = '{table}'");
+        // MariaDB adds a column to each key of a system-versioned table, which has another type.
+        let is_ordinary = format!(
+            "EXISTS (SELECT 1 FROM information_schema.tables \
+             WHERE {is_ours} AND table_type = 'BASE TABLE')"
+        );
+
         // The first `SELECT` lists the unique indexes. A user with privileges on single columns may
         // not see those. So the second derives the primary key from the columns, and returns a row
-        // for any existing table.
+        // for any ordinary table.
         Some(format!(
-            "SELECT GROUP_CONCAT(column_name ORDER BY column_name) \
+            "SELECT GROUP_CONCAT(LOWER(column_name) ORDER BY column_name) \
              FROM information_schema.statistics WHERE {is_ours} AND non_unique = 0 \
-             GROUP BY index_name UNION ALL \
-             SELECT GROUP_CONCAT(IF(column_key = 'PRI', column_name, NULL) ORDER BY column_name) \
-             FROM information_schema.columns WHERE {is_ours} AND EXISTS (SELECT 1 \
-             FROM information_schema.tables WHERE {is_ours} AND table_type = 'BASE TABLE') \
+             AND {is_ordinary} GROUP BY index_name UNION ALL \
+             SELECT GROUP_CONCAT(IF(column_key = 'PRI', LOWER(column_name), NULL) \
+             ORDER BY column_name) \
+             FROM information_schema.columns WHERE {is_ours} AND {is_ordinary} \
              GROUP BY table_name"
         ))
     }

@@ -86,6 +86,13 @@ def subscriber() -> None:
     warnings = see_moved(source, new.address).stderr
     assert "replica" not in warnings and "recover" not in warnings, warnings
 
+    old = PostgresDatabase(old.server, "unpublished")
+    new = PostgresDatabase(new.server, "unpublished")
+    source = deploy(old)
+    subscribe(new, old)
+    old.ask(f"DROP PUBLICATION upgrade; CREATE PUBLICATION upgrade FOR TABLE {TABLES[0]}")
+    see_moved(source, new.address)
+
 
 def both_sealed() -> None:
     servers = [publisher(), Postgres("new")]
@@ -128,7 +135,7 @@ def lead_out(source: User, new: PostgresDatabase, is_complete: bool) -> User:
 
 
 def replica() -> None:
-    old = MariaDb("old", "--sync-binlog=1")
+    old = MariaDb("old", "--sync-binlog=1", "--binlog-ignore-db=unlogged")
     new = MariaDb("new", "--sync-binlog=1")
     primary = f"MASTER_HOST = '127.0.0.1', MASTER_PORT = {old.port}, MASTER_USER = 'root'"
     new.ask(f"CHANGE MASTER TO {primary}, MASTER_USE_GTID = slave_pos; START SLAVE")
@@ -140,6 +147,8 @@ def replica() -> None:
         assert new.ask(f"SELECT MASTER_GTID_WAIT('{old.ask('SELECT @@gtid_binlog_pos')}', 100)") == "0"
 
     catch_up()
+    see_refused(source, target, "it replicates")
+
     new.ask("STOP SLAVE; CHANGE MASTER TO MASTER_DELAY = 3600; START SLAVE")
     wait_until("the replica runs", lambda: new.ask("SHOW STATUS LIKE 'Slaves_running'").endswith("1"))
     see_refused(source, target, "it replicates")
@@ -151,6 +160,12 @@ def replica() -> None:
         see_refused(source, target, "or replicates it")
     catch_up()
     assert f"-{new.port}-" not in new.ask("SELECT @@gtid_binlog_state"), "the move has written to the replica"
+
+    # The replica shows no filter, but the primary keeps this database out of its log.
+    new.ask("STOP SLAVE; SET GLOBAL replicate_ignore_db = ''; START SLAVE")
+    unlogged = deploy(MariaDatabase(old, "unlogged"))
+    catch_up()
+    see_moved(unlogged, MariaDatabase(new, "unlogged").address)
 
     new.ask(from_guide("STOP SLAVE; RESET SLAVE ALL", "fleet-changes.md"))
     done = see_moved(source, target)

@@ -5,6 +5,7 @@
 //! writes.
 
 use core::any::Any;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
@@ -168,11 +169,20 @@ pub(crate) struct Replication {
     pub(crate) receives: Vec<String>,
     /// The streams that begin here.
     pub(crate) sends: Vec<String>,
+    /// The number of the last transaction from each origin in its log. Only MariaDB shows this.
+    pub(crate) logged: BTreeMap<String, u64>,
+    /// The same for the transactions that it has applied as a replica.
+    pub(crate) applied: BTreeMap<String, u64>,
 }
 
 impl Replication {
-    pub(crate) const NONE: Self =
-        Self { is_replica: Some(false), receives: Vec::new(), sends: Vec::new() };
+    pub(crate) const NONE: Self = Self {
+        is_replica: Some(false),
+        receives: Vec::new(),
+        sends: Vec::new(),
+        logged: BTreeMap::new(),
+        applied: BTreeMap::new(),
+    };
 }
 
 /// Whether a client may begin tables in a schema of its own, although another schema has them.

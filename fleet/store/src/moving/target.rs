@@ -73,20 +73,21 @@ fn check_replication(
     target: &RemoteStore,
     warn: &mut dyn FnMut(&str),
 ) -> Result<(), StoreError> {
-    let Replication { is_replica, receives, .. } = replication(target)?;
+    let Replication { is_replica, receives, applied, .. } = replication(target)?;
     let mut may_be_copy = false;
 
     if let Source::Server(source) = from {
         let place = from.place();
         let is_fed_by_source = !receives.is_empty()
             && replication(source)?.sends.iter().any(|stream| receives.contains(stream));
-        if is_fed_by_source {
+        let is_filtered = is_fed_by_source && !applied.is_empty() && skips_probe(source, target)?;
+        if is_fed_by_source && !is_filtered {
             let why = format!("it replicates {place}, and would receive its seal; first {DETACH}");
             return Err(refusal(target, &why));
         }
 
         may_be_copy = may_hold_copy(source, target)?;
-        if may_be_copy && write_probe_and_watch(source, target)? {
+        if may_be_copy && !is_filtered && write_probe_and_watch(source, target)? {
             let why = format!(
                 "it is the same store as {place}, or replicates it; name another target, or \
                  {DETACH}"
@@ -134,12 +135,37 @@ fn may_hold_copy(source: &RemoteStore, target: &RemoteStore) -> Result<bool, Sto
 
 /// Writes a note to the source, and returns whether it shows in the target.
 fn write_probe_and_watch(source: &RemoteStore, target: &RemoteStore) -> Result<bool, StoreError> {
+    let key = write_probe(source)?;
+    happens_soon(|| Ok(target.client.note(&key)?.is_some()))
+}
+
+/// Writes a note to the source, and returns whether the target catches up without receiving it. That
+/// proves a filter which this user may not see, such as the source's `binlog_ignore_db`.
+fn skips_probe(source: &RemoteStore, target: &RemoteStore) -> Result<bool, StoreError> {
+    let key = write_probe(source)?;
+    let logged = replication(source)?.logged;
+    if logged.is_empty() {
+        return Ok(false);
+    }
+
+    let has_caught_up = happens_soon(|| {
+        let applied = replication(target)?.applied;
+        Ok(logged.iter().all(|(origin, number)| applied.get(origin) >= Some(number)))
+    })?;
+    Ok(has_caught_up && target.client.note(&key)?.is_none())
+}
+
+/// Returns the key of the new note.
+fn write_probe(source: &RemoteStore) -> Result<String, StoreError> {
     // The key is random, because the target may have been the source of an earlier move.
     let key = format!("probe-{:016x}", crate::random()?);
     idgen_lease::fleet::put_note(&source.client, &key, "1")?;
+    Ok(key)
+}
 
+fn happens_soon(condition: impl Fn() -> Result<bool, StoreError>) -> Result<bool, StoreError> {
     let end = SystemClock.monotonic() + PROBE_FOR;
-    while target.client.note(&key)?.is_none() {
+    while !condition()? {
         if SystemClock.monotonic() + LOOK_EVERY > end {
             return Ok(false);
         }

@@ -3,6 +3,8 @@
 //! Each replication *stream* gets a name that is the same at both of its ends. So the caller can see
 //! whether one server receives what another sends.
 
+use std::collections::BTreeMap;
+
 use super::{Engine, Row, SqlClient};
 use crate::client::{Fault, Replication};
 
@@ -24,20 +26,30 @@ impl<DB: Engine> SqlClient<DB> {
 
     /// A stream is named by its replication slot. Only a superuser may read a subscription's host.
     async fn subscriptions(&self, prefix: &str) -> Result<Replication, Fault> {
+        let tables = format!(
+            "to_regclass('{prefix}_namespaces'), to_regclass('{prefix}_nodes'), \
+             to_regclass('{prefix}_sequences')"
+        );
         let subscriptions = format!(
             "SELECT CASE WHEN subenabled THEN CAST(subslotname AS text) END \
              FROM pg_subscription JOIN pg_subscription_rel ON srsubid = pg_subscription.oid \
-             WHERE srrelid IN (to_regclass('{prefix}_namespaces'), to_regclass('{prefix}_nodes'), \
-             to_regclass('{prefix}_sequences'))"
+             WHERE srrelid IN ({tables})"
         );
-        let slots = "SELECT CAST(slot_name AS text) FROM pg_replication_slots \
-            WHERE database = current_database()";
+        // Until it is refreshed, a subscription still lists tables that are no longer published.
+        let slots = format!(
+            "SELECT CAST(slot_name AS text) FROM pg_replication_slots \
+             WHERE database = current_database() AND EXISTS (SELECT 1 FROM pg_publication_tables \
+             JOIN pg_namespace ON nspname = schemaname \
+             JOIN pg_class ON relnamespace = pg_namespace.oid AND relname = tablename \
+             WHERE pg_class.oid IN ({tables}))"
+        );
 
         let subscriptions = self.rows_if_allowed(&subscriptions).await?;
         Ok(Replication {
             is_replica: subscriptions.as_ref().map(|rows| !rows.is_empty()),
             receives: first_column(subscriptions),
-            sends: first_column(self.rows_if_allowed(slots).await?),
+            sends: first_column(self.rows_if_allowed(&slots).await?),
+            ..Replication::NONE
         })
     }
 
@@ -59,15 +71,30 @@ impl<DB: Engine> SqlClient<DB> {
 
         if self.is_status_positive("Slaves_connected").await? {
             replication.sends = vec![stream(own_id)];
+            replication.logged = self.gtid_position("SELECT @@gtid_binlog_pos").await?;
         }
         if self.is_status_positive("Slaves_running").await? {
-            // The position is a list of DOMAIN-SERVER-NUMBER.
-            let position = first_column(self.rows_if_allowed(UNFILTERED_POSITION).await?).concat();
-            let origins = position.split(',').filter_map(|gtid| gtid.split('-').nth(1));
+            replication.applied = self.gtid_position(UNFILTERED_POSITION).await?;
+            let origins = replication.applied.keys().filter_map(|origin| origin.split('-').nth(1));
             replication.receives = origins.map(stream).collect();
             replication.is_replica = Some(true);
         }
         Ok(replication)
+    }
+
+    /// Reads a list of `DOMAIN-SERVER-NUMBER`, and returns the number for each `DOMAIN-SERVER`.
+    async fn gtid_position(&self, sql: &str) -> Result<BTreeMap<String, u64>, Fault> {
+        let list = first_column(self.rows_if_allowed(sql).await?).concat();
+
+        let mut position = BTreeMap::new();
+        for gtid in list.split(',') {
+            if let Some((origin, number)) = gtid.rsplit_once('-')
+                && let Ok(number) = number.parse::<u64>()
+            {
+                position.insert(origin.to_owned(), number);
+            }
+        }
+        Ok(position)
     }
 
     async fn is_status_positive(&self, name: &str) -> Result<bool, Fault> {

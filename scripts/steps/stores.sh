@@ -58,9 +58,10 @@ step_checks() {
     run unshare --map-root-user --mount python3 -B testing/fleet/checks.py "$scratch" full_disk
     need_debian strace strace
     lending_test folders.py locks
+    lending_test folders.py linked_lock
     if ((EUID == 0)); then
         lending_test checks.py users
-        for scenario in as_owner with_group strict_umask move backup; do
+        for scenario in as_owner with_group strict_umask readable move backup; do
             lending_test folders.py "$scenario"
         done
     else

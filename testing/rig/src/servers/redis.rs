@@ -63,7 +63,12 @@ impl Redis {
         let mut command = as_server(&program);
         command.arg0(name).current_dir(&folder).arg(file);
         command.args(["--bind", "127.0.0.1", "--port", &port.to_string()]).args(flags);
-        Self { daemon: Daemon::start(command, port), folder, port }
+
+        // Redis opens this port before its others, such as those for TLS and its Unix socket. Any
+        // answer shows that all are open, even an error.
+        let server = Self { daemon: Daemon::start(command, port), folder, port };
+        wait_until("the server answers", || !server.send("PING").is_empty());
+        server
     }
 
     /// The URL.

@@ -293,3 +293,30 @@ fn times_are_fresh_where_no_ticker_runs() {
     while shared.try_fill(&mut batch).unwrap() < batch.len() {}
     assert_eq!(shared.generate().unwrap().tick(), 9);
 }
+
+#[test]
+fn a_monotonic_generator_follows_the_order_of_the_tick_fields() {
+    use idgen_core::layout::{Field, Kind, Layout};
+    use idgen_core::{IdScheme, Timebase, text::Form};
+
+    enum LowBitsFirst {}
+
+    impl IdScheme for LowBitsFirst {
+        type Word = u128;
+        const NAME: &'static str = "low-bits-first";
+        const LAYOUT: Layout = Layout::new(
+            128,
+            &[
+                Field::new(Kind::Tick, 32).named("low").holding_from(0),
+                Field::new(Kind::Tick, 32).named("high").holding_from(32),
+                Field::new(Kind::Random, 64),
+            ],
+        );
+        const TIMEBASE: Option<Timebase> = Ulid::TIMEBASE;
+        const TEXT: Form = Form::Hex;
+    }
+
+    let clock = ScriptedClock::new(millis(NOON));
+    let mut ids = Monotonic::<LowBitsFirst, _, _>::on(&clock, SystemRandom).unwrap();
+    assert_eq!(ids.try_generate().unwrap().time(), Some(millis(NOON)));
+}

@@ -318,9 +318,17 @@ impl<'a, S: IdScheme, T: Ticks, R: RandomSource> Stepper<'a, S, T, R> {
             return Err(Stall::LayoutEnded { now, last: end });
         }
         let payload = word_after(self.ticks, self.random) & Self::MAX_PARTS.payload;
-        // `Layout::pack` would walk over the fields, which is slow with cold caches.
-        let word = u128::from(tick).unbounded_shl(const { S::LAYOUT.payload_bits() }) | payload;
-        Ok(Last { tick, word })
+
+        // `Layout::pack` walks over the fields, which is slow with cold caches. A shift is enough,
+        // unless the layout reorders the bits of the tick.
+        if const { S::LAYOUT.is_time_ordered() } {
+            let word = u128::from(tick).unbounded_shl(const { S::LAYOUT.payload_bits() }) | payload;
+            return Ok(Last { tick, word });
+        }
+        match S::LAYOUT.pack(Parts { tick, payload, ..Parts::default() }) {
+            Ok(word) => Ok(Last { tick, word }),
+            Err(error) => unreachable!("both numbers are within the layout: {error}"),
+        }
     }
 }
 

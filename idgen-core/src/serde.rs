@@ -12,9 +12,10 @@
 //! | [`text`] | string | string | `ulid::Ulid` |
 //! | [`bytes`] | string | byte string | `uuid::Uuid` |
 //! | [`number`] | number | number | `u64`, `u128` |
+//! | [`signed`] | number | signed number | `i64` |
 //! | [`text_or_number`] | string; reads numbers too | number | |
 //!
-//! **Data that `uuid::Uuid` or `ulid::Ulid` wrote in a binary format needs the adapter.** Formats
+//! **Data that `uuid::Uuid`, `ulid::Ulid` or `i64` wrote in a binary format needs the adapter.** Formats
 //! such as bincode and postcard do not mark types. Without the adapter, they can read such data as
 //! other ids, and report no error.
 //!
@@ -32,7 +33,7 @@
 
 mod adapter;
 
-pub use adapter::{Adaptable, bytes, text, text_or_number};
+pub use adapter::{Adaptable, bytes, signed, text, text_or_number};
 
 use core::fmt;
 use core::marker::PhantomData;

@@ -1,4 +1,4 @@
-//! The adapters `text`, `bytes` and `text_or_number`, and the types of fields that they accept.
+//! The adapters `text`, `bytes`, `signed` and `text_or_number`, and the types of fields that they accept.
 
 #[cfg(feature = "alloc")]
 use alloc::vec::Vec;
@@ -7,7 +7,7 @@ use core::marker::PhantomData;
 use core::str::FromStr;
 
 use ::serde::de::{Error, Visitor};
-use ::serde::{Deserialize, Deserializer, Serialize, Serializer};
+use ::serde::{Deserialize, Deserializer, Serialize, Serializer, ser};
 
 use super::number::{self, NumberVisitor};
 use super::{TextVisitor, TypedVisitor, read_buffered_number, read_bytes};
@@ -15,8 +15,8 @@ use crate::typed::{Entity, TypedId};
 use crate::{Id, IdScheme, Word};
 use sealed::Sealed;
 
-/// A field that [`text`], [`bytes`] and [`text_or_number`] accept: an [`Id`], a [`TypedId`], or an
-/// `Option` or a `Vec` of these.
+/// A field that [`text`], [`bytes`], [`signed`] and [`text_or_number`] accept: an [`Id`], a
+/// [`TypedId`], or an `Option` or a `Vec` of these.
 ///
 /// Serde requires a field that has an adapter. If an `Option` may be missing, add
 /// `#[serde(default)]`.
@@ -82,6 +82,36 @@ pub mod bytes {
     }
 }
 
+/// Serialises ids as `i64` in every format.
+///
+/// Use it, as `#[serde(with = "idgen::serde::signed")]`, for a field that was stored as an `i64`.
+/// postcard and bincode's varint encoding write signed and unsigned integers differently. Without this
+/// adapter, they silently read such an id as twice its value.
+pub mod signed {
+    use super::{Adaptable, Deserializer, SIGNED, Serializer};
+
+    /// Writes each id of the field as an `i64`.
+    ///
+    /// # Errors
+    /// If an id is 2^63 or greater, or the serializer returns an error.
+    pub fn serialize<T: Adaptable, Z: Serializer>(
+        field: &T,
+        serializer: Z,
+    ) -> Result<Z::Ok, Z::Error> {
+        field.write::<SIGNED, Z>(serializer)
+    }
+
+    /// Reads each id of the field from an `i64`.
+    ///
+    /// # Errors
+    /// If a value is negative, or is not an id of the scheme.
+    pub fn deserialize<'de, T: Adaptable, D: Deserializer<'de>>(
+        deserializer: D,
+    ) -> Result<T, D::Error> {
+        T::read::<SIGNED, D>(deserializer)
+    }
+}
+
 /// Reads ids from strings and from integers, and writes them as a field without an adapter does.
 ///
 /// Use it, as `#[serde(with = "idgen::serde::text_or_number")]`, if some clients send an id as a JSON
@@ -124,6 +154,7 @@ pub mod text_or_number {
 const TEXT: u8 = 0;
 const BYTES: u8 = 1;
 const TEXT_OR_NUMBER: u8 = 2;
+const SIGNED: u8 = 3;
 
 mod sealed {
     use super::{Deserializer, Serializer};
@@ -140,6 +171,12 @@ impl<S: IdScheme> Sealed for Id<S> {
         match ADAPTER {
             TEXT_OR_NUMBER => self.serialize(to),
             BYTES if !to.is_human_readable() => to.serialize_bytes(self.to_bytes().as_ref()),
+            SIGNED => match i64::try_from(u128::from(*self)) {
+                Ok(number) => to.serialize_i64(number),
+                Err(_) => {
+                    Err(ser::Error::custom(format_args!("the id {self} does not fit an i64")))
+                }
+            },
             _ => to.serialize_str(&self.text(S::TEXT)),
         }
     }
@@ -148,6 +185,7 @@ impl<S: IdScheme> Sealed for Id<S> {
         match ADAPTER {
             TEXT_OR_NUMBER => TextOrNumberVisitor::<Self, S>::read(from),
             BYTES => BytesVisitor::<Self, S>::read(from),
+            SIGNED => from.deserialize_i64(NumberVisitor(PhantomData)),
             _ => from.deserialize_str(TextVisitor(PhantomData)),
         }
     }
@@ -158,6 +196,7 @@ impl<E: Entity, S: IdScheme> Sealed for TypedId<E, S> {
         match ADAPTER {
             TEXT_OR_NUMBER => self.serialize(to),
             BYTES if !to.is_human_readable() => to.serialize_bytes(self.to_bytes().as_ref()),
+            SIGNED => self.id().write::<SIGNED, Z>(to),
             _ => to.serialize_str(&self.text()),
         }
     }
@@ -166,6 +205,7 @@ impl<E: Entity, S: IdScheme> Sealed for TypedId<E, S> {
         match ADAPTER {
             TEXT_OR_NUMBER => TextOrNumberVisitor::<Self, S>::read(from),
             BYTES => BytesVisitor::<Self, S>::read(from),
+            SIGNED => Id::read::<SIGNED, D>(from).map(Self::new),
             _ => from.deserialize_str(TypedVisitor(PhantomData)),
         }
     }

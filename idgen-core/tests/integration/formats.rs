@@ -167,3 +167,20 @@ fn one_adapter_reads_strings_and_integers() {
     let bytes = postcard::to_allocvec(&mixed).unwrap();
     assert_eq!(postcard::from_bytes::<Request>(&bytes).unwrap(), mixed);
 }
+
+#[test]
+fn the_signed_adapter_has_the_data_of_an_i64() {
+    #[derive(Debug, serde::Serialize, serde::Deserialize)]
+    struct Signed(
+        #[serde(with = "idgen_core::serde::signed")] Id<Narrow>,
+        #[serde(with = "idgen_core::serde::signed")] Option<TypedId<Order, Narrow>>,
+    );
+
+    let old = (1_541_815_603_606_036_480_i64, Some(7_i64));
+    let stored = postcard::to_allocvec(&old).unwrap();
+    let read: Signed = postcard::from_bytes(&stored).unwrap();
+    assert_eq!(i64::try_from(read.0), Ok(old.0));
+    assert_eq!(postcard::to_allocvec(&read).unwrap(), stored);
+    assert_eq!(serde_json::to_string(&read).unwrap(), serde_json::to_string(&old).unwrap());
+    assert!(serde_json::from_str::<Signed>("[-1,null]").is_err());
+}

@@ -136,3 +136,22 @@ fn the_rules_settle_the_meaning() {
     }
     assert_eq!(shown(&times("Asia/Tokyo", Rules::default()), "today"), "2024-01-01T15:00:00Z");
 }
+
+#[test]
+fn an_offset_from_utc_has_the_everyday_sign() {
+    for (zone, utc) in [
+        ("UTC+8", "01:00"),
+        ("gmt+08", "01:00"),
+        ("Utc-3:30", "12:30"),
+        ("Etc/GMT+8", "17:00"),
+        ("XYZ+8", "17:00"),
+    ] {
+        let expected = format!("2026-06-01T{utc}:00Z");
+        assert_eq!(shown(&times(zone, Rules::default()), "2026-06-01 09:00"), expected, "{zone}");
+        assert_eq!(
+            shown(&times("", Rules::default()), &format!("2026-06-01T09:00[{zone}]")),
+            expected,
+            "[{zone}]"
+        );
+    }
+}

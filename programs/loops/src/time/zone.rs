@@ -57,7 +57,22 @@ struct Stretch {
 
 /// The zone with this name or offset.
 pub(super) fn find(name: &str) -> Option<TimeZone> {
-    DateTimeParser::new().parse_time_zone(name).ok()
+    // In a POSIX zone, which jiff would assume, `UTC+8` is eight hours *behind* UTC.
+    let offset = everyday_offset(name);
+    DateTimeParser::new().parse_time_zone(offset.as_deref().unwrap_or(name)).ok()
+}
+
+/// Rewrites a name such as `UTC+8` or `gmt-3:30` as an ISO 8601 offset.
+fn everyday_offset(name: &str) -> Option<String> {
+    let (prefix, offset) = name.split_at_checked(3)?;
+    let (sign, amount) = offset.split_at_checked(1)?;
+    let (hours, minutes) = amount.split_once(':').unwrap_or((amount, "00"));
+
+    let is_utc = ["UTC", "GMT"].iter().any(|known| prefix.eq_ignore_ascii_case(known));
+    let is_number =
+        |text: &str| matches!(text.as_bytes(), [b'0'..=b'9'] | [b'0'..=b'9', b'0'..=b'9']);
+    let is_offset = matches!(sign, "+" | "-") && is_number(hours) && is_number(minutes);
+    (is_utc && is_offset).then(|| format!("{sign}{hours:0>2}:{minutes}"))
 }
 
 impl Zones {

@@ -96,7 +96,8 @@ fn detected(text: &mut Text<'_>, options: &Options) -> Result<Structure, Error> 
     let is_chatter = options.key.is_none()
         && sql::is_chatter(&first)
         && (selection.is_some() || !contains_id(&first));
-    if (is_chatter || sql::may_begin(&first)) && head.is_dump()? {
+    let is_preamble = options.key.is_none() && sql::is_preamble(&first);
+    if (is_chatter || is_preamble || sql::may_begin(&first)) && head.is_dump()? {
         head.erase_chatter();
         let column = selection.or((content == Content::Times).then(|| content.usual_name()));
         return Ok(Structure::Dump(Box::new(Dump::new(column, content))));
@@ -332,12 +333,17 @@ struct Head<'t, 'a> {
 impl Head<'_, '_> {
     /// Whether an SQL statement begins in the first lines, before any line that is just an id.
     fn is_dump(&mut self) -> Result<bool, Error> {
-        for count in 1..=TABLE_LINES {
-            match self.first(count)?.get(count - 1) {
+        let mut index = 0;
+        let mut other_lines = 0;
+        while other_lines < TABLE_LINES {
+            match self.first(index + 1)?.get(index) {
                 Some(line) if sql::is_statement(&line.text) => return Ok(true),
-                Some(line) if !looks_like_id(bare(&line.text).text) => {}
+                // A script may empty hundreds of tables first.
+                Some(line) if sql::is_preamble(&line.text) => {}
+                Some(line) if !looks_like_id(bare(&line.text).text) => other_lines += 1,
                 _ => break,
             }
+            index += 1;
         }
         Ok(false)
     }

@@ -264,3 +264,29 @@ fn a_misplaced_argument_gets_a_tip() {
         expect("sequence create orders --step 10", "", 2, "--stride OFFSET/STEP");
     }
 }
+
+#[test]
+fn a_script_that_first_empties_its_tables_is_a_dump() {
+    let insert = format!("INSERT INTO users (id, name) VALUES ({ID}, 'a'),\n({ID}, 'b');\n");
+    let many = "TRUNCATE TABLE other;\n".repeat(100);
+    for start in ["TRUNCATE users;\n", "delete\nfrom users;\n", "DELETE FROM users; ", &many] {
+        expect(VERIFY, format!("{start}{insert}"), 1, &format!("{ID}, 2 times"));
+    }
+    expect("inspect twitter", format!("DELETE FROM users WHERE id = {ID};\n"), 0, "2024-03-01");
+}
+
+#[test]
+fn a_verdict_against_the_generator_also_names_a_join_and_an_update() {
+    let row = |order: u64, item: u64| {
+        format!("{},item {item},x\n", 1_399_697_232_492_896_256 + (order << 32))
+    };
+    for (items, cause) in
+        [(3, "a new generator for each call"), (2, "two generators with one node id")]
+    {
+        let rows: String = (0..40 * items).map(|item| row(item / items, item)).collect();
+        let shown =
+            expect(&format!("{VERIFY} --column id"), format!("id,item,note\n{rows}"), 1, cause);
+        let shown = Vec::from_iter(shown.split_whitespace()).join(" ");
+        assert!(shown.contains("A join, or a row that was updated"), "{shown}");
+    }
+}

@@ -19,6 +19,18 @@ pub(crate) fn may_begin(line: &str) -> bool {
         || is_statement(line)
 }
 
+/// Whether the line may begin a statement that precedes the rows of a script, such as `TRUNCATE users;`.
+/// Without a later [`is_statement`], the input may just be text that contains ids.
+pub(crate) fn is_preamble(line: &str) -> bool {
+    const VERBS: [&str; 16] = [
+        "alter", "begin", "call", "comment", "create", "declare", "delete", "do", "drop", "grant",
+        "lock", "select", "set", "truncate", "update", "use",
+    ];
+    let first = line.split_whitespace().next().unwrap_or_default();
+    VERBS.iter().any(|verb| first.eq_ignore_ascii_case(verb))
+        || ["\\c", "\\set", "\\echo"].contains(&first)
+}
+
 /// The ends of the prompts of shells and of SQL clients.
 const PROMPTS: [&str; 4] = ["> ", "# ", "$ ", "% "];
 
@@ -62,4 +74,6 @@ pub(crate) fn is_statement(line: &str) -> bool {
         || (line.starts_with("copy ") && line.contains(" from stdin"))
         || (["set ", "use "].iter().any(|start| line.starts_with(start)) && line.ends_with(';'))
         || line.starts_with("use [")
+        || (is_preamble(line)
+            && line.split(';').any(|part| part.trim_start().starts_with("insert into ")))
 }

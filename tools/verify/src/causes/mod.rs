@@ -25,6 +25,10 @@ const MANY_RANDOM_BITS: u32 = 40;
 /// many separate places.
 const FEWEST_COLLISIONS: u64 = 3;
 
+/// The harmless explanations that every verdict against a generator mentions.
+const SAME_ROW_TWICE: &str = "A join, or a row that was updated between two exports, looks the same, so \
+    compare the rows first";
+
 /// Why ids occur more than once.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "snake_case")]
@@ -287,13 +291,13 @@ impl<W: Record> Case<'_, W> {
                 });
                 format!(
                     "the time of node {} goes back by {length} at record {record}, and the \
-                     duplicates lie in the time that it repeats",
+                     duplicates lie in the time that it repeats. {SAME_ROW_TWICE}",
                     parts.node
                 )
             }
             Sign::StillSequence => format!(
                 "up to {} ids of {nodes} share a tick, but the sequence is never above {}. A cast \
-                 to a floating-point number can also clear the sequence",
+                 to a floating-point number can also clear the sequence. {SAME_ROW_TWICE}",
                 self.most_times, node.sequences[1]
             ),
             Sign::SameTick => {
@@ -305,7 +309,7 @@ impl<W: Record> Case<'_, W> {
                     0 => ". If the input is sorted, it would hide a clock that was set back",
                     _ => "",
                 };
-                format!("the copies share tick, {nodes}{counts}{}{unsure}", self.period(group))
+                format!("the copies share tick, {nodes}{counts}{}{unsure}. {SAME_ROW_TWICE}", self.period(group))
             }
         }
     }

@@ -121,6 +121,17 @@ impl Period {
         let period =
             Self { from: read("--from", from)?, to: read("--to", to)?, at: read("--at", at)? };
         note_doubt(&times);
+
+        // Without --sql, a date is a usual way to ask for the first id of a day.
+        if let Some(at) = at
+            && arguments.sql.is_some()
+            && (times.read(at).is_ok_and(|time| time.step_seconds == 86_400)
+                || ["today", "yesterday"].iter().any(|day| at.eq_ignore_ascii_case(day)))
+        {
+            note(
+                "--at selects only the first tick of that day; for the whole day, pass --from and --to",
+            );
+        }
         Ok(period)
     }
 }

@@ -320,3 +320,12 @@ proptest! {
         prop_assert_eq!(parts.into_iter().map(|part| part.text).collect::<Vec<_>>(), names);
     }
 }
+
+#[test]
+fn a_clause_for_a_date_warns_that_it_selects_one_tick() {
+    assert!(
+        run("range twitter --at 2026-06-01 --sql id").exits(0).stderr.contains("--from and --to")
+    );
+    assert_eq!(run("range twitter --at 2026-06-01T00:00:00Z --sql id").stderr, "");
+    assert_eq!(run("range twitter --at 2026-06-01").stderr, "");
+}

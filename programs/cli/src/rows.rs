@@ -77,6 +77,9 @@ pub(crate) struct Rows<'a> {
     pub(crate) empty: Option<&'a dyn Fn() -> Answer>,
     /// Whether empty lines after the last value are no rows.
     pub(crate) trims_end: bool,
+    /// Whether to wait for full batches, so that they do not depend on how the input arrives. This is
+    /// for answers that depend on the other values of a batch, and cannot be combined with `quick`.
+    pub(crate) has_fixed_batches: bool,
     /// The likely way out if many values are refused without advice of their own.
     pub(crate) advice: &'static str,
 }
@@ -169,13 +172,32 @@ impl Rows<'_> {
         batch.number_key = (self.output == Output::Json).then_some(reader.unit());
         let mut has_more = true;
         while has_more {
-            has_more = batch.read(&mut reader).map_err(failed)?;
+            let mut read = batch.read(&mut reader);
             // If the input ends without a newline, the reader does not know yet that the last line is
             // complete. Read once more, so that this line joins the current batch instead of forming a
             // batch of its own.
-            if reader.is_inside_line() && batch.rows.last().and_then(value).is_some() {
-                has_more = batch.read(&mut reader).map_err(failed)?;
+            if read.is_ok()
+                && reader.is_inside_line()
+                && batch.rows.last().and_then(value).is_some()
+            {
+                read = batch.read(&mut reader);
             }
+            has_more = matches!(read, Ok(true));
+
+            if self.has_fixed_batches && !is_typed {
+                // Keep at least one full batch, so that the input's last rows are not judged alone.
+                let ready = (batch.rows.len() / BATCH).saturating_sub(1) * BATCH;
+                for part in batch.rows[..ready].chunks(BATCH) {
+                    printer.answer(part, handle)?;
+                }
+                batch.rows.drain(..ready);
+                if has_more {
+                    continue;
+                }
+            } else if let Err(error) = read {
+                return Err(failed(error));
+            }
+
             let mut written = 0;
             for rows in batch.rows.chunk_by(|one, next| one.offset == next.offset) {
                 printer.print(&batch.text[written..rows[0].offset])?;
@@ -189,6 +211,7 @@ impl Rows<'_> {
             printer.print(&batch.text[written..])?;
             batch.text.clear();
             batch.rows.clear();
+            read.map_err(failed)?;
         }
         *first_header = printer.first_header.take();
         let done = printer.result();

@@ -123,7 +123,14 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let remembered = if io::stdin().is_terminal() { 0 } else { REMEMBERED };
     let mut set = Vec::new();
     let advice = "check --scheme and --form, and --column or --key";
-    let rows = Rows { output, quick: quick.as_ref().map(|it| it as _), advice, ..Rows::default() };
+    let has_fixed_batches = matches!(output, Output::Column(_)) && inspector.guesser.is_some();
+    let rows = Rows {
+        output,
+        quick: quick.as_ref().map(|quick| quick as _),
+        has_fixed_batches,
+        advice,
+        ..Rows::default()
+    };
     let mut rounding = Watch::default();
     let done = rows.each_id(&arguments.ids, &arguments.source, |ids| {
         rounding.see(ids);

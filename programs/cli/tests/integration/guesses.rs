@@ -3,6 +3,7 @@
 use idgen::clock::{Clock, SystemClock};
 
 use crate::input::expect;
+use crate::program::{self, Run};
 
 const U: &str = "018f94d4-3fb2-7123-8123-4567890abcde";
 const ULID: &str = "01H455VB4PEX5VSKNK084SN02Q";
@@ -246,4 +247,20 @@ fn a_layout_may_begin_with_its_sign_bit() {
     expect(&inspect("1:41:5:5:12"), "", 0, "2019-08-04");
     expect(&inspect("2:40:10:12"), "", 0, "unused=2:tick=40");
     expect(&inspect("2:40:5:5:12"), "", 2, "unused=1");
+}
+
+#[test]
+fn an_added_column_does_not_depend_on_how_the_input_arrives() {
+    // The later ids fit Baidu's layout too, so their guess depends on their neighbours. With wide rows,
+    // each read of the input returns fewer of them.
+    let cells = |width: usize| {
+        let ids = (0..2_000).map(|n| OURS - (n << 40) - ((n * 7 % 29) << 12));
+        let table =
+            format!("id,note\n{}", lines(ids.map(|id| format!("{id},{}", "x".repeat(width)))));
+        let arguments = "inspect --column id --add-column at --now 2026-12-30".split(' ');
+        program::command().args(arguments).write_stdin(table).run().stdout.replace('x', "")
+    };
+    let narrow = cells(1);
+    assert_eq!(narrow.lines().count(), 2_001);
+    assert!(narrow == cells(500));
 }

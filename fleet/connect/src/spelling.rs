@@ -37,11 +37,12 @@ pub(crate) fn url(address: &str) -> Result<String, String> {
     let Some(rest) = rest.strip_prefix("//").filter(|_| kind != Some(Kind::Sqlite)) else {
         return Ok(format!("{scheme}:{rest}"));
     };
+    let has_split_password = idgen_lease::password::has_host_after_options(rest);
     let rest = with_escaped_options(rest);
     let (login, _) = rest.rsplit_once('@').unwrap_or_default();
     // A client library would end the login at such a character, and mistake a part of the password
     // for the host, the path or an option. That part could then leak into an error message.
-    if login.contains(['/', '?', '#']) {
+    if has_split_password || login.contains(['/', '?', '#']) {
         return Err("the address has / ? or # before an @; in a password write them as %2F, %3F \
             and %23, and elsewhere write @ as %40"
             .into());

@@ -155,11 +155,38 @@ fn start_of_options(text: &str) -> usize {
     if host.split_once(':').is_some_and(|(_, port)| !is_port(port.trim_end_matches(')'))) {
         return text.len();
     }
+    if has_host_after_options(text) {
+        return text.len();
+    }
 
     // A `?` that is followed by `@` before any `=` is part of a password.
     let is_option = |at: usize| text[at..].chars().find(|&c| "=@".contains(c)) == Some('=');
     let mut marks = text.match_indices('?').map(|(at, _)| at);
     marks.find(|&at| at > path && is_option(at)).unwrap_or(text.len())
+}
+
+/// Returns whether a URL's apparent port, path and first option are really an unescaped password, as in
+/// `me:123/a?b=c@db/shop`. `text` begins after the `://`.
+#[must_use]
+pub fn has_host_after_options(text: &str) -> bool {
+    /// Options whose names contain one of these words can have any value, such as `web@host:80`.
+    const FREE_FORM: [&str; 10] =
+        ["name", "user", "file", "ssl", "tls", "cert", "host", "socket", "options", "prefix"];
+
+    let Some((login, host)) = text.split_once('@') else { return false };
+    let Some((path, options)) = login.split_once('?') else { return false };
+    let Some((name, value)) = options.split_once('=') else { return false };
+    let name = name.to_ascii_lowercase();
+
+    let has_port = path.split('/').next().is_some_and(|authority| authority.contains(':'));
+    let is_real_option = is_secret_name(&name)
+        || FREE_FORM.iter().any(|word| name.contains(word))
+        || value.contains('&')
+        || value.starts_with(['/', '.']);
+    // An email address has no port or path.
+    let is_host = path.starts_with(':')
+        || host.split('&').next().is_some_and(|host| host.contains([':', '/']));
+    has_port && is_host && !is_real_option
 }
 
 /// Returns the option whose `=` is at the byte `equals`, if its name says that it is secret.
@@ -258,6 +285,8 @@ mod tests {
             ("postgres://me:a?b@host/db", "postgres://me@host/db"),
             ("postgres://me:1/b@c/d@host/db", "postgres://me@host/db"),
             ("postgres://me:a/b?c=d@host/db", "postgres://me@host/db"),
+            ("postgres://me:123/a?b=c@host/db", "postgres://me@host/db"),
+            ("redis://:123/a?b=c@host", "redis://host"),
             ("postgres:/me:secret@host/db", "postgres@host/db"),
             ("redis://:secret@host", "redis://host"),
             ("rediss://secret@host", "rediss://host"),
@@ -283,6 +312,8 @@ mod tests {
     fn an_address_without_a_password_is_unchanged() {
         for address in [
             "postgres://me@[::1]:5432/db?sslkey=/k.pem&application_name=a@b",
+            "postgres://db:5432/shop?application_name=web@host:80",
+            "postgres://db:5432/shop?contact=me@example.org",
             "etcd://a:1,b:2",
             "sqlite:///a:b/me@home.db?mode=ro",
             "host=::1 user=me@db",

@@ -5,6 +5,7 @@
 
 mod command;
 mod session;
+mod transaction;
 mod wire;
 
 use std::future::poll_fn;

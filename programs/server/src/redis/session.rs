@@ -9,6 +9,7 @@ use tokio::time::Instant;
 use tracing::info;
 
 use super::command::{Command, OK};
+use super::transaction::{Effect, Reads};
 use super::wire;
 use crate::access::{Caller, Source};
 use crate::log::ACCESS;
@@ -40,6 +41,8 @@ pub(super) struct Session<'a> {
     version: u64,
     /// The commands since `MULTI`.
     queue: Option<Queue>,
+    /// What the latest command has done with its key. Only `EXEC` reads this.
+    effect: Option<Effect>,
     is_over: bool,
 }
 
@@ -79,6 +82,7 @@ impl<'a> Session<'a> {
             caller,
             version: 2,
             queue: None,
+            effect: None,
             is_over: false,
         }
     }
@@ -166,20 +170,42 @@ impl<'a> Session<'a> {
             return wire::error(out, "EXECABORT", "a command of the transaction was refused");
         };
         wire::number(out, b'*', queue.len);
+
+        let mut reads = Reads::default();
         let mut rest = queue.bytes.as_slice();
         while let Ok((words, after)) = wire::read(rest) {
-            self.answer(words.as_slice(), out).await;
             rest = after;
+            let start = out.len();
+            self.effect = None;
+            self.answer(words.as_slice(), out).await;
+
+            match self.effect.zip(key_of(words.as_slice())) {
+                Some((Effect::Read { exists }, key)) => reads.read(key, start..out.len(), exists),
+                Some((Effect::Increment(run), key)) => {
+                    reads.increment(key, run, self.is_cycle(key))
+                }
+                None => {}
+            }
         }
+        reads.correct(out);
+    }
+
+    fn is_cycle(&self, key: &str) -> bool {
+        let sequence = self.service.sequences().cached(key);
+        sequence.is_some_and(|sequence| matches!(sequence.kind(), Kind::Cycle { .. }))
     }
 
     async fn carry_out(&mut self, command: Command<'_>, out: &mut Vec<u8>) -> Result<(), Refusal> {
         match command {
             Command::Increase { key, by } => wire::number(out, b':', self.increase(key, by).await?),
-            Command::Get { key } => match self.last(key).await? {
-                Some(last) => wire::string(out, last.to_string().as_bytes()),
-                None => self.null(out),
-            },
+            Command::Get { key } => {
+                let last = self.last(key).await?;
+                self.effect = Some(Effect::Read { exists: last.is_some() });
+                match last {
+                    Some(last) => wire::string(out, last.to_string().as_bytes()),
+                    None => self.null(out),
+                }
+            }
             Command::IncreaseExisting { key, by } => match self.exists(key).await? {
                 true => wire::number(out, b':', self.increase(key, by).await?),
                 false => self.null(out),
@@ -245,6 +271,7 @@ impl<'a> Session<'a> {
         let form = if by > 1 { Form::Neighbours } else { Form::Numbers };
         let run: Run = self.service.take(self.caller()?, key, form, by).await?;
         self.served += 1;
+        self.effect = Some(Effect::Increment(run));
         Ok(run.last())
     }
 
@@ -322,6 +349,11 @@ impl<'a> Session<'a> {
     fn null(&self, out: &mut Vec<u8>) {
         out.extend_from_slice(if self.version == 3 { b"_\r\n" } else { b"$-1\r\n" });
     }
+}
+
+fn key_of<'a>(words: &[&'a [u8]]) -> Option<&'a str> {
+    let (name, arguments) = words.split_first()?;
+    Command::parse(name, arguments).ok()?.key()
 }
 
 impl Queue {

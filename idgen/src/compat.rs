@@ -13,6 +13,10 @@ pub use superseded::leased_in;
 #[cfg(feature = "store")]
 pub use superseded::{connect, connect_async};
 
+#[cfg(feature = "lease")]
+#[doc(hidden)]
+pub use crate::place::check_state_folder;
+
 /// The names that released programs import from the prelude.
 pub(crate) mod in_prelude {
     #[cfg(feature = "lease")]

@@ -32,21 +32,22 @@ impl fmt::Display for OpenError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Setting(message) => f.write_str(message),
-            Self::Lease(error) if cannot_create_state_folder(error) => {
-                write!(
-                    f,
-                    "{error}; set {STATE_VARIABLE} to a writable folder that survives restarts"
-                )
+            Self::Lease(error @ LeaseError::Store(cause)) if cannot_create_state_folder(cause) => {
+                write!(f, "{error}; ")?;
+                if !cause.is_about_unused_folder() {
+                    // A second folder would grant the same node ids.
+                    f.write_str("if another process uses that folder, make it writable for this user; otherwise ")?;
+                }
+                write!(f, "set {STATE_VARIABLE} to a writable folder that survives restarts")
             }
             Self::Lease(error) => fmt::Display::fmt(error, f),
         }
     }
 }
 
-/// A folder that could not be created has no records, so it is safe to advise another one.
-fn cannot_create_state_folder(error: &LeaseError) -> bool {
-    let LeaseError::Store(error) = error else { return false };
-    let StoreError::Io { doing: StoreError::MAKING_FOLDER, path, .. } = &**error else {
+/// Whether the default folder, or a subfolder of it, could not be created.
+fn cannot_create_state_folder(error: &StoreError) -> bool {
+    let StoreError::Io { doing: StoreError::MAKING_FOLDER, path, .. } = error else {
         return false;
     };
 

@@ -16,7 +16,7 @@ use idgen_store::{Following, RemoteStore};
 
 use crate::OpenError;
 
-pub use address::STORE_VARIABLE;
+pub use address::{STORE_VARIABLE, check_state_folder};
 
 /// Where node ids and sequences are recorded: in a folder, or on a server.
 ///

@@ -1,10 +1,12 @@
 //! Finds the default folder for the records of node ids.
 
 use std::ffi::OsString;
+use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use idgen_core::environment::variable;
+use idgen_lease::folder_name::is_address;
 
 use crate::warning::warn;
 
@@ -29,6 +31,7 @@ pub fn state_folder() -> Option<PathBuf> {
 
     let folder = choose_folder(cfg!(windows), variable)?;
     if folder.is_relative()
+        && !is_address(&folder)
         && variable(STATE_VARIABLE).is_some_and(|path| !path.is_empty())
         && !HAS_WARNED.swap(true, Ordering::Relaxed)
     {
@@ -52,7 +55,8 @@ fn choose_folder(windows: bool, variable: impl Fn(&str) -> Option<OsString>) -> 
     // Earlier releases used `HOME` on Windows too, if a shell such as Git Bash set it. Processes
     // from every shell must keep using those records, or two of them could take the same node id.
     let on_windows = || {
-        let used = ["HOME", "USERPROFILE"].into_iter().filter_map(in_home).find(|old| old.is_dir());
+        let used =
+            ["HOME", "USERPROFILE"].into_iter().filter_map(in_home).find(|old| may_be_in_use(old));
         used.or_else(|| folder("LOCALAPPDATA").map(|local| local.join("idgen")))
     };
 
@@ -69,6 +73,18 @@ fn choose_folder(windows: bool, variable: impl Fn(&str) -> Option<OsString>) -> 
         return Some(local);
     }
     in_home("HOME")
+}
+
+/// Whether a folder exists, or a disk error hides it. A user who may not enter it cannot have used it.
+fn may_be_in_use(folder: &Path) -> bool {
+    use ErrorKind::{InvalidFilename, NotADirectory, NotFound, PermissionDenied};
+
+    match folder.metadata() {
+        Ok(found) => found.is_dir(),
+        Err(error) => {
+            !matches!(error.kind(), NotFound | NotADirectory | InvalidFilename | PermissionDenied)
+        }
+    }
 }
 
 #[cfg(test)]

@@ -61,7 +61,7 @@ step_checks() {
     lending_test folders.py linked_lock
     if ((EUID == 0)); then
         lending_test checks.py users
-        for scenario in as_owner with_group strict_umask readable move backup; do
+        for scenario in as_owner with_group strict_umask readable move lockout earlier_folder backup; do
             lending_test folders.py "$scenario"
         done
     else

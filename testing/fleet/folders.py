@@ -139,6 +139,52 @@ def move() -> None:
     report("the move of a stopped service")
 
 
+def lockout() -> None:
+    """Root is warned if its files lock the service out, and the printed command repairs that."""
+    service, root = service_and_root()
+    folder = Path(root.place)
+    shutil.rmtree(folder / "sequences.d")
+
+    def locks_out(umask: int, action: str, name: str, *number: str) -> bool:
+        os.umask(umask)
+        done = root.run("sequence", action, name, *number)
+        assert done.returncode == 0, done
+        attempt = service.run("sequence", "next", name)
+        assert ("cannot use" in done.stderr) == bool(attempt.returncode), (done, attempt)
+
+        if attempt.returncode:
+            assert "belongs to root" in attempt.stderr, attempt
+            subprocess.run(part_of(done.stderr, "`(ch.*)`"), shell=True, check=True)
+            service.ok("sequence", "next", name)
+        return bool(attempt.returncode)
+
+    assert locks_out(0o022, "create", "first")
+    assert locks_out(0o022, "create", "second")
+    assert not locks_out(0o022, "set", "first", "100")
+    assert locks_out(0o027, "set", "first", "200")
+
+    shutil.rmtree(folder)
+    output_of("install", "-d", "-m", "2770", "-g", SERVICE, str(folder))
+    assert not locks_out(0o022, "create", "first")
+    assert not locks_out(0o027, "create", "second")
+    assert locks_out(0o077, "create", "third")
+    report("root's sequences in a private and in a shared folder")
+
+
+def earlier_folder() -> None:
+    """A store's user is warned of a state folder that it can see but not read."""
+    service, _ = service_and_root()
+    home = Path("home").absolute()
+    User(str(home / "state")).ok("sequence", "create", "orders")
+    on_store = User(f"sqlite:{service.place}/ids.db?mode=rwc", ["env", f"IDGEN_STATE={home}/state", *service.program])
+
+    for mode, warns in [(0o700, False), (0o755, True)]:
+        home.chmod(mode)
+        done = on_store.run("sequence", "create", f"orders-{mode}")
+        assert done.returncode == 0 and ("may repeat the numbers" in done.stderr) == warns, done
+    report("an unreadable earlier folder")
+
+
 def backup() -> None:
     service, root = service_and_root()
     Path(root.place, "backup").mkdir()
@@ -156,7 +202,7 @@ def locks() -> None:
     report("locks that exclude nobody")
 
 
-SCENARIOS = [as_owner, with_group, strict_umask, readable, linked_lock, move, backup, locks]
+SCENARIOS = [as_owner, with_group, strict_umask, readable, linked_lock, move, lockout, earlier_folder, backup, locks]
 
 with running_in(sys.argv[1]):
     {scenario.__name__: scenario for scenario in SCENARIOS}[sys.argv[2]]()

@@ -136,7 +136,8 @@ impl Error {
         if let Some(remedy) = remedy {
             let others =
                 "set IDGEN_STATE to a folder that survives restarts, or IDGEN_STORE to a server";
-            self.message = format!("{self}; {remedy}, or {others}").into();
+            self.message =
+                format!("{self}; {remedy}, or if no other process uses it, {others}").into();
         }
         self
     }

@@ -96,7 +96,9 @@ pub use rules::verdict;
 pub use rules::{choice, grant};
 #[cfg(feature = "conformance")]
 pub use stores::conformance;
+#[doc(hidden)]
+pub use stores::folder::LockoutCheck;
 pub use stores::folder::{Disk, FileStore, Folder, Lock, SystemDisk};
 pub use stores::remote;
 #[doc(hidden)]
-pub use text::{password, saved, shell};
+pub use text::{folder_name, password, saved, shell, warning::warn};

@@ -7,10 +7,12 @@
 use std::collections::BTreeSet;
 use std::io;
 use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use idgen_core::UnixTime;
 use idgen_core::clock::{Clock, SystemClock};
-use idgen_lease::{Disk, Folder, StoreError, SystemDisk};
+use idgen_lease::folder_name::shown;
+use idgen_lease::{Disk, Folder, StoreError, SystemDisk, warn};
 
 use crate::error::Error;
 use crate::store::{Entry, SequenceStore};
@@ -20,6 +22,7 @@ use crate::store::{Entry, SequenceStore};
 const SUBFOLDER: &str = "sequences.d";
 const RECORD: &str = ".record";
 const LOCK: &str = ".lock";
+const DRAFT: &str = ".new";
 
 /// A store reports a new *incarnation* whenever it may have lost writes. A folder never loses a
 /// synced write, so its incarnation is a constant.
@@ -32,6 +35,14 @@ pub struct FileSequences {
     given: PathBuf,
     /// The path by which the store reaches that folder.
     path: PathBuf,
+}
+
+/// The cause of an [`Error::Unavailable`] in a folder.
+#[derive(Debug, thiserror::Error)]
+#[error("{message}")]
+struct FolderError {
+    message: String,
+    kind: io::ErrorKind,
 }
 
 impl FileSequences {
@@ -66,6 +77,38 @@ impl FileSequences {
         &self.given
     }
 
+    /// Judges a failed read of a folder that is not in use, but may have held sequences earlier.
+    ///
+    /// Many services cannot read their home directory, and have never had a state folder. So a permission
+    /// error only causes one warning per process, and only if the state folder is seen to exist.
+    ///
+    /// # Errors
+    /// Returns any other error, unless it shows that there is no folder.
+    #[doc(hidden)]
+    pub fn tolerate(&self, error: Error) -> Result<(), Error> {
+        // It guards no other memory.
+        static HAS_WARNED: AtomicBool = AtomicBool::new(false);
+
+        let Error::Unavailable(cause) = &error else { return Err(error) };
+        match cause.downcast_ref::<FolderError>().map(|cause| cause.kind) {
+            Some(io::ErrorKind::NotADirectory) => Ok(()),
+            Some(io::ErrorKind::PermissionDenied) => {
+                let is_seen = self.path.parent().is_some_and(Path::is_dir);
+                if is_seen && !HAS_WARNED.swap(true, Ordering::Relaxed) {
+                    warn(&format!(
+                        "{error}; a new sequence may repeat the numbers of one in that folder, so let \
+                         the folder's owner check with `idgen sequence list --state FOLDER`"
+                    ));
+                }
+                Ok(())
+            }
+            _ => Err(Error::unavailable(format!(
+                "{error}; a new sequence may repeat the numbers of one in that folder, so none is \
+                 created until it can be read"
+            ))),
+        }
+    }
+
     fn existing_folder(&self) -> Result<Option<Box<dyn Folder>>, Error> {
         match SystemDisk.open_folder(&self.path) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
@@ -82,11 +125,12 @@ impl FileSequences {
         let Some(mut lock) = folder.try_lock(&format!("{key}{LOCK}"), false)? else {
             return Ok(false);
         };
+        lock.share_with_group();
         if read_record(&*folder, key)? != read.text {
             return Ok(false);
         }
 
-        let draft = format!("{key}.new");
+        let draft = format!("{key}{DRAFT}");
         folder.write(&draft, format!("{text}\n").as_bytes())?;
         // If the lock file was deleted, our lock protects nothing: another process can create a new
         // lock file and lock that one.
@@ -97,7 +141,8 @@ impl FileSequences {
         folder.rename(&draft, &format!("{key}{RECORD}"))?;
         folder.sync()?;
 
-        if read.text.is_none() {
+        // The first writer may have crashed here, or found the disk full. So every writer checks.
+        if !has_note(&*folder, &self.path, key)? {
             lock.note("This note shows that the record beside this file must exist.\n")?;
         }
 
@@ -107,24 +152,42 @@ impl FileSequences {
     }
 
     fn error_for(&self, verb: &'static str) -> impl Fn(io::Error) -> Error {
-        let path = self.path.display();
-        move |error| {
-            let advice = StoreError::advice_on_limit(&error);
-            Error::unavailable(format!("cannot {verb} sequences in {path}: {error}{advice}"))
-        }
+        move |error| self.error(verb, None, &error)
+    }
+
+    /// Describes a failure of the whole folder, or of the files that belong to `key`.
+    fn error(&self, verb: &str, key: Option<&str>, error: &io::Error) -> Error {
+        let suspects = match key {
+            Some(key) => {
+                [LOCK, RECORD, DRAFT].map(|suffix| self.path.join(format!("{key}{suffix}"))).into()
+            }
+            None => vec![self.path.clone()],
+        };
+        let mut owners = suspects.iter().map(|file| StoreError::note_on_owner(file, error));
+        let owner = owners.find(|note| !note.is_empty()).unwrap_or_default();
+
+        let path = shown(&self.path);
+        let advice = StoreError::advice_on_limit(error);
+        let message = format!("cannot {verb} sequences in {path}: {error}{owner}{advice}");
+        Error::unavailable(FolderError { message, kind: error.kind() })
+    }
+
+    fn read_in(&self, folder: &dyn Folder, key: &str) -> Result<Entry, Error> {
+        read_entry(folder, &self.path, key).map_err(|error| self.error("read", Some(key), &error))
     }
 }
 
 impl SequenceStore for FileSequences {
     fn read(&self, key: &str) -> Result<Entry, Error> {
         match self.existing_folder()? {
-            Some(folder) => read_entry(&*folder, &self.path, key).map_err(self.error_for("read")),
+            Some(folder) => self.read_in(&*folder, key),
             None => Ok(Entry::new(key, None, INCARNATION)),
         }
     }
 
     fn replace(&self, read: &Entry, text: &str) -> Result<bool, Error> {
-        self.replace_locked(read, text).map_err(self.error_for("write"))
+        self.replace_locked(read, text)
+            .map_err(|error| self.error("write", Some(&read.key), &error))
     }
 
     fn now(&self) -> Result<UnixTime, Error> {
@@ -142,7 +205,7 @@ impl SequenceStore for FileSequences {
 
         let mut entries = Vec::new();
         for key in keys.collect::<BTreeSet<_>>() {
-            entries.push(read_entry(&*folder, &self.path, key).map_err(self.error_for("read"))?);
+            entries.push(self.read_in(&*folder, key)?);
         }
         entries.retain(|entry| entry.text.is_some() || entry.was_removed);
         Ok(entries)

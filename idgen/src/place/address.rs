@@ -3,17 +3,20 @@
 #[cfg(feature = "store")]
 use std::fmt;
 use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicBool, Ordering};
 
 #[cfg(feature = "store-idgen")]
 use idgen_client::Lender;
 use idgen_core::environment::variable;
 use idgen_lease::FileStore;
+use idgen_lease::folder_name::is_address;
 #[cfg(feature = "store")]
 use {idgen_lease::StoreError, idgen_store::RemoteStore};
 
 use super::Place;
 use crate::OpenError;
 use crate::state::{STATE_VARIABLE, state_folder};
+use crate::warning::warn;
 
 /// The environment variable for the address of the server that all machines share.
 pub const STORE_VARIABLE: &str = "IDGEN_STORE";
@@ -22,7 +25,8 @@ impl Place {
     /// The server in `IDGEN_STORE`, or else the [state folder](state_folder).
     ///
     /// # Errors
-    /// If `IDGEN_STORE` is empty or no address, or if there is no default folder.
+    /// If `IDGEN_STORE` is empty or not an address, if `IDGEN_STATE` is an address, or if there is no
+    /// default folder.
     pub fn from_env() -> Result<Self, OpenError> {
         match variable(STORE_VARIABLE).map(|value| value.to_string_lossy().into_owned()) {
             // A deployment template leaves an empty value if one is missing. Each replica would
@@ -32,13 +36,17 @@ impl Place {
                  share, or to use a folder, remove it"
             ))),
             Some(address) => Self::server(&address),
-            None => state_folder().map(Self::in_folder).ok_or_else(|| {
+            None => {
+                let folder = state_folder().ok_or_else(|| {
                 let home = if cfg!(windows) { "LOCALAPPDATA" } else { "HOME" };
                 OpenError::Setting(format!(
                     "{home} is not set, so there is no default folder; set {STATE_VARIABLE} to a \
                      folder that survives restarts"
                 ))
-            }),
+            })?;
+                check_state_folder(&folder)?;
+                Ok(Self::in_folder(folder))
+            }
         }
     }
 
@@ -101,4 +109,34 @@ impl Place {
               node ids, a program needs the feature store-idgen of idgen",
         ))
     }
+}
+
+/// Rejects a state folder that is named like a store's address. If that folder exists, its records are
+/// still needed, so this only warns, once per process.
+///
+/// # Errors
+/// If the path is an address, and no such folder exists.
+pub fn check_state_folder(folder: &Path) -> Result<(), OpenError> {
+    // It guards no other memory.
+    static HAS_WARNED: AtomicBool = AtomicBool::new(false);
+
+    if !is_address(folder) {
+        return Ok(());
+    }
+
+    // Neither message shows the path, because it may contain a password.
+    if !folder.is_dir() {
+        return Err(OpenError::Setting(format!(
+            "the state folder is set to a store's address; pass the address as --store or \
+             {STORE_VARIABLE} instead, and remove it from --state, --replica or {STATE_VARIABLE}"
+        )));
+    }
+    if !HAS_WARNED.swap(true, Ordering::Relaxed) {
+        warn(&format!(
+            "the state folder is named like a store's address, but it is a local directory, so other \
+             machines can issue the same ids and numbers; run `idgen store move ./ADDRESS ADDRESS`, \
+             and then use --store or {STORE_VARIABLE}"
+        ));
+    }
+    Ok(())
 }

@@ -5,6 +5,7 @@ use std::process::ExitCode;
 
 use anstyle::AnsiColor;
 use idgen::input::escaped;
+use idgen::lease::folder_name::hide_passwords;
 use idgen::lease::password::hide_quoted;
 
 use crate::width::{error_columns, wrapped_message};
@@ -61,7 +62,7 @@ pub(crate) fn without_passwords(message: &str) -> String {
     let ours =
         std::env::vars_os().filter(|(name, _)| name.as_encoded_bytes().starts_with(b"IDGEN_"));
     let words = std::env::args_os().chain(ours.map(|(_, value)| value));
-    hide_quoted(message, words.map(|word| word.to_string_lossy().into_owned()))
+    hide_quoted(&hide_passwords(message), words.map(|word| word.to_string_lossy().into_owned()))
 }
 
 /// Prints a message with all control characters escaped, except for line ends. Messages quote ids,

@@ -14,6 +14,7 @@ mod exit;
 mod file;
 #[cfg(feature = "stores")]
 mod fleet;
+mod folders;
 mod generate;
 mod grammar;
 mod help;
@@ -113,5 +114,6 @@ fn main() -> ExitCode {
             stdout::print(script)
         }
     };
+    folders::note_lockouts();
     exit::code(done)
 }

@@ -6,11 +6,12 @@ use std::time::Duration;
 
 use clap::Args;
 use idgen::lease::fleet::overlap_summary;
-use idgen::lease::{ErrorKind, Event, FileStore, Idle, LeaseError, Realm, StoreError};
+use idgen::lease::{ErrorKind, Event, Idle, LeaseError, Realm, StoreError};
 use idgen::{AnyIds, NODE_VARIABLE, Name, Place, Recipe, STORE_VARIABLE, Scheme};
 
 use crate::choice;
 use crate::exit::{Failure, note};
+use crate::folders;
 use crate::notes::Notes;
 
 /// The end of an error message about the state folder, for commands that have `--stateless`.
@@ -105,8 +106,7 @@ impl State {
                 folder.display()
             ));
         }
-        let store = FileStore::new(folder).random_first_node();
-        Ok(self.replica.iter().fold(store, FileStore::second).into())
+        Ok(folders::open(&folder, self.replica.as_deref())?.into())
     }
 
     /// The address of the server, if the records are on one.
@@ -214,8 +214,7 @@ fn failure_or(error: &StoreError, alternative: &str) -> Failure {
     Failure::Data(match error {
         _ if error.kind() == ErrorKind::Invalid => return Failure::Usage(error.to_string()),
         _ if error.is_limit_on_files() => error.to_string(),
-        // The folder could not be created, so it has no records, and it is safe to use another one.
-        StoreError::Io { doing: StoreError::MAKING_FOLDER, .. } => {
+        _ if error.is_about_unused_folder() => {
             format!(
                 "{error}; give --state DIR with a writable folder (or set IDGEN_STATE){alternative}"
             )

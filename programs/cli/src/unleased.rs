@@ -7,7 +7,7 @@
 
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
-use std::path::{self, Path};
+use std::path::Path;
 
 use idgen::layout::Layout;
 use idgen::lease::StoreError;
@@ -60,7 +60,7 @@ impl Leases {
     /// flag names must be readable.
     pub(crate) fn read(flag: Option<&str>, folder: Option<&Path>) -> Result<Self, Failure> {
         if let Some(folder) = folder {
-            let place = Place::in_folder(path::absolute(folder).unwrap_or(folder.into()));
+            let place = Place::from(crate::folders::open(folder, None)?);
             let grants = Grants::read(place.records()).map_err(|error| state::failure(&error))?;
             return Ok(Self::Known(Box::new(grants)));
         }

@@ -36,13 +36,21 @@ pub(crate) fn earlier_folder(place: &Place) -> Option<PathBuf> {
     idgen::state_folder().filter(|_| place.folder().is_none())
 }
 
+/// Lists a folder's sequences. A failure does not prevent the start, because each creation checks again.
+fn sequences_in(folder: PathBuf) -> Vec<Status> {
+    let store = Arc::new(FileSequences::new(folder));
+    Sequences::new(store.clone(), Options::new()).list().unwrap_or_else(|error| {
+        if let Err(error) = store.tolerate(error) {
+            warn!("{error}");
+        }
+        Vec::new()
+    })
+}
+
 impl Leftovers {
     /// Reads the folder, but not the store.
     pub(crate) fn new(place: &Place, sequences: &Sequences) -> Self {
-        let list =
-            |folder| Sequences::new(Arc::new(FileSequences::new(folder)), Options::new()).list();
-        let mut in_folder =
-            earlier_folder(place).map(list).and_then(Result::ok).unwrap_or_default();
+        let mut in_folder = earlier_folder(place).map(sequences_in).unwrap_or_default();
         in_folder.retain(|status| sequences.check_folder(&status.name, None).is_err());
         let missing = ArcSwapOption::from_pointee(in_folder.is_empty().then(Vec::new));
         Self { in_folder, missing }

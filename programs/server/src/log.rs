@@ -116,6 +116,6 @@ impl Visit for Fields {
     }
 
     fn record_debug(&mut self, field: &Field, value: &dyn Debug) {
-        self.record_str(field, &format!("{value:?}"));
+        self.record_str(field, &idgen::lease::folder_name::hide_passwords(&format!("{value:?}")));
     }
 }

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use idgen::gossip::{self, Gossip};
+use idgen::lease::LockoutCheck;
 use tokio::net::TcpListener;
 use tokio::runtime::{Builder, Runtime};
 use tokio::time::{sleep, timeout};
@@ -35,6 +36,7 @@ const SHUTDOWN_TIME: Duration = Duration::from_secs(1);
 pub fn run(arguments: &Arguments) -> Result<(), Error> {
     log::start(arguments);
     let service = Arc::new(Service::new(arguments)?);
+    let lockout = service.place.folder().map(|store| LockoutCheck::begin(store.folder()));
     let runtime = runtime(arguments)?;
     let served = runtime.block_on(serve(arguments, &service));
     runtime.block_on(close_sequences(&service));
@@ -42,6 +44,10 @@ pub fn run(arguments: &Arguments) -> Result<(), Error> {
     let gossip = service.gossip.clone();
     drop(service); // gives the node ids back
     gossip.inspect(Gossip::leave);
+
+    if let Some(warning) = lockout.and_then(|check| check.warning()) {
+        warn!("{warning}");
+    }
     served
 }
 

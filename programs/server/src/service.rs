@@ -224,10 +224,8 @@ impl Service {
             {
                 crate::leap::check_leap(None, first)?;
                 drop(caller.charge(1)?);
-                let subject = Subject::Sequence(name.into());
-                let name = name.to_owned();
-                self.ask(caller, subject, move |sequences| sequences.create_if_new(&name, first))
-                    .await
+                let max_wait = self.config().limits.max_wait;
+                self.told(caller, Box::pin(self.numbers.create(name, first, max_wait)).await)
             }
             opened => opened.map(|_| false),
         }
@@ -373,11 +371,17 @@ fn place(arguments: &Arguments) -> Result<Place, Error> {
              use a folder, remove it or give --state DIR",
         )),
         (Some(address), _) => Place::server(address).map_err(Error::usage),
-        (None, Some(folder)) => Ok(Place::in_folder(folder)),
+        (None, Some(folder)) => {
+            idgen::check_state_folder(folder).map_err(Error::usage)?;
+            Ok(Place::in_folder(folder))
+        }
         (None, None) if std::env::var(STORE_VARIABLE).is_ok_and(|it| !it.trim().is_empty()) => {
             Place::from_env().map_err(Error::usage)
         }
         (None, None) => {
+            if let Some(folder) = idgen::state_folder() {
+                idgen::check_state_folder(&folder).map_err(Error::usage)?;
+            }
             Place::from_env().map_err(|error| Error::usage(format!("{error} or give --state DIR")))
         }
     };

@@ -153,6 +153,12 @@ pub trait Records: Store + Changes {
     /// If the store cannot be reached, or the namespace's own record cannot be read.
     fn contents(&self, namespace: Name) -> Result<Option<Contents>, StoreError>;
 
+    /// Fails if [`contents`](Self::contents) leaves out a record because it is unreadable.
+    #[doc(hidden)]
+    fn check_marks(&self, _namespace: Name) -> Result<(), StoreError> {
+        Ok(())
+    }
+
     /// Reads only [`Contents::last_loss`].
     #[doc(hidden)]
     fn last_loss(&self, namespace: Name) -> Result<Option<UnixTime>, StoreError> {

@@ -14,6 +14,7 @@ mod folders;
 mod free;
 mod handle;
 mod lock;
+mod lockout;
 mod namespace;
 mod open_record;
 mod overview;
@@ -26,4 +27,5 @@ mod system;
 
 pub use disk::{Disk, Folder, Lock};
 pub use file_store::FileStore;
+pub use lockout::LockoutCheck;
 pub use system::SystemDisk;

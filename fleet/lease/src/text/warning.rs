@@ -3,7 +3,7 @@
 use std::io::Write;
 
 /// Sends a warning to `tracing`, or to standard error if no subscriber takes it.
-pub(crate) fn warn(message: &str) {
+pub fn warn(message: &str) {
     #[cfg(feature = "tracing")]
     {
         tracing::warn!(target: "idgen_lease", "{message}");

@@ -18,8 +18,10 @@ impl Ledger {
     pub(crate) fn check_folder(&self, name: &str, first: Option<u64>) -> Result<(), Error> {
         let Some(path) = &self.folder else { return Ok(()) };
         let folder = FileSequences::new(path);
-        // If the read fails for any reason, assume that this program has never used the folder.
-        let Ok(entry) = folder.read(&key(name)) else { return Ok(()) };
+        let entry = match folder.read(&key(name)) {
+            Ok(entry) => entry,
+            Err(error) => return folder.tolerate(error),
+        };
         let in_folder = |next| Error::InFolder { name: name.into(), folder: path.clone(), next };
 
         let decoded = decode::<Record>(&entry);

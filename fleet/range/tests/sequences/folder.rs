@@ -64,3 +64,32 @@ fn a_removed_record_does_not_begin_again() {
     fs::remove_file(store.record("orders")).unwrap();
     assert_eq!(take(&store.process(), 1), Err(Loss::Forgotten));
 }
+
+#[test]
+fn a_note_that_the_first_writer_missed_is_written_later() {
+    let store = Store::new();
+    store.process().create("orders", 1).unwrap();
+    fs::write(store.record("orders").with_extension("lock"), "").unwrap();
+
+    assert_eq!(take(&store.process(), 1), Ok(1));
+    fs::remove_file(store.record("orders")).unwrap();
+    assert_eq!(take(&store.process(), 1), Err(Loss::Forgotten));
+}
+
+#[cfg(unix)] // Windows reports a folder in place of a file as a permission error
+#[test]
+fn an_unreadable_earlier_folder_prevents_a_creation_but_a_missing_one_does_not() {
+    use idgen_range::{Options, Sequences};
+
+    let earlier = Store::new();
+    assert_eq!(take(&earlier.process(), 1), Ok(1));
+    let record = earlier.record("orders");
+    fs::remove_file(&record).unwrap();
+    fs::create_dir(&record).unwrap();
+
+    let after = |folder| Sequences::after_folder(folder, Store::new(), Options::new());
+    let sequences = after(record.ancestors().nth(2).unwrap());
+    assert!(matches!(sequences.open_or_create("orders"), Err(Error::Unavailable(_))));
+    sequences.open_or_create("tickets").unwrap();
+    after("/dev/null/state".as_ref()).open_or_create("orders").unwrap();
+}

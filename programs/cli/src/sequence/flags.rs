@@ -22,6 +22,15 @@ pub(crate) struct Location {
 }
 
 impl Location {
+    /// Whether a flag or one of our variables names the store or the folder.
+    pub(super) fn is_named(&self) -> bool {
+        let is_set = |name| std::env::var_os(name).is_some_and(|value| !value.is_empty());
+        self.store.is_some()
+            || self.state.is_some()
+            || is_set(idgen::STORE_VARIABLE)
+            || is_set(idgen::STATE_VARIABLE)
+    }
+
     /// With a blank `$IDGEN_STORE`, the default folder serves only if `is_in_use` says so of its
     /// sequences. A new sequence there could repeat the numbers of the store that was meant.
     pub(crate) fn place(&self, is_in_use: impl Fn(&Sequences) -> bool) -> Result<Place, Failure> {

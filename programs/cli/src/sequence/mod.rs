@@ -192,7 +192,12 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
         }
         Action::Confirm { none_missing } => confirm(site, sequences, *none_missing),
         Action::Resume { nothing_was_lost } => resume(site, sequences, *nothing_was_lost),
-        Action::TakeOver(action) => takeover::run(action, site),
+        Action::TakeOver(action) => {
+            if !arguments.location.is_named() {
+                takeover::note_default_folder(site);
+            }
+            takeover::run(action, site)
+        }
     }
 }
 

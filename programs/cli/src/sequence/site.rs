@@ -1,6 +1,6 @@
 //! The store that a command acts on. Every change of a sequence and every advice names it.
 
-use std::path::{self, PathBuf};
+use std::path::PathBuf;
 use std::sync::Arc;
 
 use idgen::Place;
@@ -28,8 +28,7 @@ impl Site {
         }
         match place.present() {
             Source::Folder(store) => {
-                let folder = path::absolute(store.folder()).unwrap_or(store.folder().into());
-                let (store, place) = (Arc::new(FileSequences::new(&folder)), folder.display());
+                let store = Arc::new(FileSequences::new(store.folder()));
                 Self { store, flag: "--state", place: place.to_string(), folder: None }
             }
             Source::Server(store) => Self {

@@ -116,6 +116,16 @@ pub(super) fn run(action: &Action, site: &Site) -> Result<(), Failure> {
     print_result(&report, &lines)
 }
 
+/// Warns that the operator's own state folder may not be the one that the service reads.
+pub(super) fn note_default_folder(site: &Site) {
+    note(&format!(
+        "the new sequence goes into this user's default folder, {}; a service with another folder or \
+         store would restart the counter at 1, so in that case repeat this command with its --state or \
+         --store before clients switch",
+        site.place
+    ));
+}
+
 fn print_result(report: &Report, lines: &[String]) -> Result<(), Failure> {
     print(&format!("{}\n{}", escaped(&report.effect), lines.join("\n")))
 }

@@ -33,7 +33,7 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let store = arguments.state.real_store()?;
     let (place, mut findings) = match &store.present() {
         Source::Server(store) => (store.address().to_owned(), store.check()),
-        Source::Folder(store) => (store.folder().display().to_string(), check::folder(store)),
+        Source::Folder(folder) => (store.to_string(), check::folder(folder)),
     };
     // If the namespaces could not be listed, the findings say so already.
     if let Some(at) = findings.iter().rposition(|finding| finding.topic == "namespaces") {

@@ -211,9 +211,15 @@ fn note_no_reserve(address: &str) {
 fn note_folder(store: &RemoteStore) {
     let Some(folder) = idgen::state_folder() else { return };
     let local = Arc::new(FileSequences::new(&folder));
-    let is_unsealed = survey(&*local).is_ok_and(|found| !found.is_sealed);
-    if is_unsealed && Sequences::new(local, Options::new()).list().is_ok_and(|all| !all.is_empty())
-    {
+    let listed = Sequences::new(local.clone(), Options::new()).list().unwrap_or_else(|error| {
+        if let Err(error) = local.tolerate(error) {
+            note(&error.to_string());
+        }
+        Vec::new()
+    });
+
+    let is_sealed = survey(&*local).is_ok_and(|found| found.is_sealed);
+    if !is_sealed && !listed.is_empty() {
         note(&format!(
             "{0} has sequences; if they belong to this fleet, they would begin at 1 again; bring \
              them along with `idgen store move {0} {1}`",

@@ -5,7 +5,6 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 use idgen::clock::{Clock, SystemClock};
 use idgen::input::escaped;
-use idgen::lease::FileStore;
 use idgen::lease::fleet::{Fleet, Nodes, Reserve};
 use idgen::lease::shell::flag_for;
 use idgen::sequence::SequenceStore;
@@ -95,12 +94,11 @@ fn source(Arguments { from, replica, .. }: &Arguments) -> Result<Source, Failure
         // The text is not shown, because it may be a mistyped address with a password.
         return Err(Failure::Usage("FROM is neither a folder nor the address of a server".into()));
     }
-    let store = FileStore::new(from);
-    Ok(Source::Folder(replica.iter().fold(store, FileStore::second)))
+    crate::folders::open(from.as_ref(), replica.as_deref()).map(Source::Folder)
 }
 
 fn is_address(text: &str) -> bool {
-    text.contains("://")
+    (text.contains("://") && !text.starts_with(['.', '/']))
         || ["sqlite:", "kubernetes:", "host=", "dbname="].iter().any(|kind| text.starts_with(kind))
 }
 

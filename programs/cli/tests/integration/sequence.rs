@@ -174,6 +174,16 @@ fn a_takeover_checks_first_and_happens_once() {
     assert_eq!(incr(), "1\n");
 
     assert!(sequence(&state, &format!("{take_over} --dry-run"), 0).ends_with("continues at 2\n"));
+    for (variable, warns) in [("XDG_STATE_HOME", true), ("IDGEN_STATE", false)] {
+        let mut command = program::process();
+        command.env_remove("IDGEN_STATE").env(variable, state.path());
+        let notes = command
+            .args(format!("sequence {take_over} --dry-run").split(' '))
+            .run()
+            .exits(0)
+            .stderr;
+        assert_eq!(notes.contains("would restart the counter at 1"), warns, "{notes}");
+    }
     sequence(&state, &format!("{take_over} --limit 1"), 1);
     sequence(&other, "create orders", 0);
     assert!(sequence(&other, &take_over, 1).contains("already"));

@@ -95,3 +95,74 @@ fn a_private_folder_for_notes_is_refused_beside_a_shared_namespace() {
         run("chmod g+rwxs .; idgen store range 0-31 >&2; stat -c %a fleet.d");
     assert_eq!(output, "2770\n", "{errors}");
 }
+
+#[test]
+fn an_address_does_not_become_a_folder() {
+    let folder = tempfile::tempdir().unwrap();
+    let run = |line: &str| shell(folder.path(), &format!("cd \"$IDGEN_STATE\"; {line}"));
+    let of_each_store = idgen_connect::Kind::ALL
+        .iter()
+        .map(|kind| format!("idgen generate --state {}db", kind.prefix()));
+    let of_each_command = [
+        "idgen sequence create orders --state ADDRESS",
+        "idgen generate --replica ADDRESS",
+        "idgen serve --listen 0 --state ADDRESS",
+        "IDGEN_STATE=ADDRESS; idgen serve --listen 0",
+        "IDGEN_STATE=ADDRESS; idgen store check",
+    ];
+
+    for line in of_each_store.chain(of_each_command.map(String::from)) {
+        let error = run(&line.replace("ADDRESS", "postgres://app:secret@db/shop")).exits(2).stderr;
+        assert!(error.contains("--store or IDGEN_STORE") && !error.contains("secret"), "{error}");
+        assert_eq!(fs::read_dir(&folder).unwrap().count(), 0, "{line}");
+    }
+}
+
+#[test]
+fn an_existing_folder_that_is_named_like_an_address_works_with_a_warning() {
+    let folder = tempfile::tempdir().unwrap();
+    let script = "set -e; cd \"$IDGEN_STATE\"; IDGEN_STATE=postgres://app:secret@db/shop; mkdir -p $IDGEN_STATE
+        idgen sequence create orders --first 7; idgen store check
+        idgen store move ./$IDGEN_STATE 'sqlite:ids.db?mode=rwc'
+        idgen sequence next orders --store sqlite:ids.db";
+
+    let ended = shell(folder.path(), script).exits(0);
+    assert!(ended.stdout.ends_with("\n7\n") && !ended.text().contains("secret"), "{ended:?}");
+    assert_eq!(ended.stderr.matches("it is a local directory").count(), 2, "{ended:?}");
+}
+
+#[test]
+fn a_short_counter_with_a_damaged_record_is_neither_moved_nor_released() {
+    let folder = tempfile::tempdir().unwrap();
+    let run = |line: &str| {
+        shell(&folder.path().join("state"), &format!("cd \"${{IDGEN_STATE%/*}}\"; {line}"))
+    };
+    let scheme = "name = 'short'\nlike = 'lamport'\nlayout = 'unused=1:tick=43:node=20'";
+    fs::write(folder.path().join("short.toml"), scheme).unwrap();
+    run("idgen generate --config short.toml --node 7; echo damaged >state/short/node-7.json").ok();
+
+    let move_folder = "idgen store move state 'sqlite:ids.db?mode=rwc'";
+    for line in [move_folder, "idgen node release 7 --config short.toml --yes"] {
+        let error = run(line).exits(1).stderr;
+        assert!(error.contains("would restart at 0"), "{error}");
+    }
+
+    // After the advised steps, the target never grants that node id.
+    run(&format!("idgen store range 8-1000 --yes && rm state/short/node-7.json && {move_folder}"))
+        .ok();
+    let generate = "idgen generate --config short.toml --store sqlite:ids.db --node";
+    assert!(!run(&format!("{generate} 7")).succeeded());
+    run(&format!("{generate} 8")).ok();
+}
+
+#[test]
+fn another_folder_is_advised_without_conditions_only_if_this_one_is_unused() {
+    let folder = tempfile::tempdir().unwrap();
+    let advice = |state: &Path| shell(state, "idgen generate").exits(1).stderr;
+
+    // Unlike a mode, a file in the way also stops root.
+    let file = folder.path().join("snowflake");
+    fs::write(&file, "").unwrap();
+    assert!(advice(folder.path()).contains("no process in the old folder uses"));
+    assert!(advice(&file).contains("with a writable folder"));
+}

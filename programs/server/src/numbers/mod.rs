@@ -3,6 +3,7 @@
 //! **Invariant:** work begins only while its request is waiting, and the request then waits anew for
 //! the result. So a request that is refused or abandoned before its turn takes no number.
 
+mod creations;
 mod queues;
 
 use std::sync::Arc;
@@ -62,6 +63,15 @@ impl Numbers {
         let (reply, answer) = oneshot::channel();
         let work = Work::Take(Take { name: name.into(), form, creates, count, reply });
         self.run(Subject::Sequence(name.into()), max_wait, work, answer).await
+    }
+
+    /// Creates a sequence unless it exists. Returns whether it is new.
+    pub(crate) async fn create(&self, name: &str, first: u64, max_wait: Duration) -> Answer<bool> {
+        let queues = Arc::clone(&self.0);
+        let subject = Subject::Sequence(name.into());
+        let name = name.to_owned();
+        self.ask(subject, max_wait, move |all| queues.creations.create_if_new(all, &name, first))
+            .await
     }
 
     /// The first `limit` sequences of the store that pass `is_wanted`, sorted by name.

@@ -13,6 +13,7 @@ use tokio::sync::oneshot;
 use tokio::task::spawn_blocking;
 use tokio::time::Instant;
 
+use super::creations::Creations;
 use crate::refusal::{Reason, Refusal, store_failed};
 use crate::taken::{Form, open_or_explain};
 
@@ -65,6 +66,7 @@ pub(super) struct Take {
 
 pub(super) struct Queues {
     pub(super) sequences: Sequences,
+    pub(super) creations: Creations,
     state: Mutex<State>,
 }
 
@@ -83,7 +85,7 @@ struct State {
 
 impl Queues {
     pub(super) fn new(sequences: Sequences) -> Self {
-        Self { sequences, state: Mutex::default() }
+        Self { sequences, creations: Creations::default(), state: Mutex::default() }
     }
 
     pub(super) fn answers(&self) -> u64 {
@@ -166,8 +168,12 @@ impl Queues {
     /// Takes the numbers of one request. An ordered sequence needs a write for that, so all requests
     /// that wait for it share that write.
     fn take(&self, subject: &Subject, first: Take) -> Option<Error> {
-        let open = if first.creates { Sequences::open_or_create } else { open_or_explain };
-        let sequence = match open(&self.sequences, &first.name) {
+        let opened = if first.creates {
+            self.creations.open_or_create(&self.sequences, &first.name)
+        } else {
+            open_or_explain(&self.sequences, &first.name)
+        };
+        let sequence = match opened {
             Ok(sequence) => sequence,
             Err(error) => return first.answer(Err(error)),
         };

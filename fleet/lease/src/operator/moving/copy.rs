@@ -47,6 +47,12 @@ impl CopiedNamespace {
     /// Fails if the namespace cannot be copied. Writes nothing.
     pub(super) fn check(from: &dyn Records, to: &Client, name: Name) -> Result<(), StoreError> {
         let Some(source) = from.contents(name)? else { return Ok(()) };
+
+        // Other schemes skip ahead in the target. For a short counter, only the marks prevent duplicates.
+        if is_short_counter(&source.realm, source.now) {
+            from.check_marks(name)?;
+        }
+
         let read = to.namespaces.read(name, Some(Block::FIRST))?;
         to.namespaces.check_clocks(&read, &to.terms.margins)?;
 

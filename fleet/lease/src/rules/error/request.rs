@@ -7,6 +7,7 @@ use idgen_core::{Name, UnixTime};
 
 use super::Refusal;
 use crate::DatedTick;
+use crate::text::folder_name::shown;
 
 /// Why an operation on a store failed.
 #[derive(Debug, thiserror::Error)]
@@ -14,8 +15,8 @@ use crate::DatedTick;
 pub enum StoreError {
     /// The operating system reports an error.
     #[error(
-        "cannot {doing} {path}: {source}{advice}",
-        path = .path.display(), advice = Self::advice_on_limit(.source)
+        "cannot {doing} {path}: {source}{owner}{advice}",
+        path = shown(.path), owner = Self::note_on_owner(.path, .source), advice = Self::advice_on_limit(.source)
     )]
     Io {
         /// What the store was doing.
@@ -273,6 +274,43 @@ impl StoreError {
     #[must_use]
     pub fn advice_on_limit(error: &io::Error) -> String {
         if is_limit_on_files(error) { format!("; {RAISE_LIMIT}") } else { String::new() }
+    }
+
+    /// The part of a message that names the user who owns `path`, or the folder that hides it. It is
+    /// empty unless access to another user's file was denied.
+    #[doc(hidden)]
+    #[must_use]
+    #[cfg_attr(not(unix), allow(unused_variables, reason = "only Unix has user ids"))]
+    pub fn note_on_owner(path: &Path, error: &io::Error) -> String {
+        #[cfg(unix)]
+        if error.kind() == io::ErrorKind::PermissionDenied
+            && let Some(existing) = path.ancestors().find(|ancestor| ancestor.exists())
+            && let Ok(file) = rustix::fs::stat(existing)
+            && file.st_uid != rustix::process::geteuid().as_raw()
+        {
+            let owner = match file.st_uid {
+                0 => "root".into(),
+                uid => format!("user id {uid}"),
+            };
+            return format!(" ({} belongs to {owner})", shown(existing));
+        }
+        String::new()
+    }
+
+    /// Returns whether the error is about a state folder that is missing or empty. Only then is it safe
+    /// to advise another folder: one that this user cannot write to may be in use by another user.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn is_about_unused_folder(&self) -> bool {
+        use io::ErrorKind::{NotADirectory, NotFound};
+
+        let Self::Io { doing: Self::MAKING_FOLDER, path: subfolder, .. } = self else {
+            return false;
+        };
+        match subfolder.parent().unwrap_or(subfolder).read_dir() {
+            Ok(mut entries) => entries.next().is_none(),
+            Err(error) => matches!(error.kind(), NotFound | NotADirectory),
+        }
     }
 
     /// Returns advice for the operator if this is an I/O error. Returns `None` for all other

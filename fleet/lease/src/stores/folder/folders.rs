@@ -195,14 +195,8 @@ impl Folders {
         let mut held = Vec::new();
         for folder in &self.all {
             for block in folder.blocks(".lock")? {
-                if held.contains(&block) {
-                    continue;
-                }
-                match folder.is_locked(&lock_name(block)) {
-                    Ok(false) => {}
-                    Ok(true) => held.push(block),
-                    Err(error) if affects_one_file(&error) => held.push(block),
-                    Err(error) => return Err(error),
+                if !held.contains(&block) && folder.may_be_held(block)? {
+                    held.push(block);
                 }
             }
         }
@@ -316,6 +310,14 @@ impl OpenFolder {
 
     pub(super) fn is_locked(&self, name: &str) -> Result<bool, StoreError> {
         self.folder.is_locked(name).map_err(StoreError::io("inspect", self.path.join(name)))
+    }
+
+    /// Returns whether a block is locked, or this user lacks permission to find out.
+    pub(super) fn may_be_held(&self, block: Block) -> Result<bool, StoreError> {
+        match self.is_locked(&lock_name(block)) {
+            Err(error) if affects_one_file(&error) => Ok(true),
+            is_locked => is_locked,
+        }
     }
 
     /// Locks a file, exclusively or shared. Returns `None` if another holder has a conflicting

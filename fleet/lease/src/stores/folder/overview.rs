@@ -10,6 +10,7 @@
 
 use core::ops::RangeInclusive;
 use core::time::Duration;
+use std::collections::BTreeSet;
 use std::io;
 use std::path::Path;
 
@@ -27,6 +28,7 @@ use crate::rules::records::{Contents, FLEET, Records};
 use crate::stores::host;
 use crate::stores::notes;
 use crate::stores::remote::{self, Node};
+use crate::text::folder_name::shown;
 use crate::text::shell::quoted;
 use crate::text::warning::warn;
 use crate::{Block, Realm, Remedy, Store, StoreError};
@@ -181,8 +183,9 @@ impl<D: Disk> FileStore<D> {
         Ok(())
     }
 
-    /// Adds the records and the holders of one folder to `nodes`. A damaged record is left out. That is
-    /// safe, because its windows end within [`Contents::reach`] like any that the store has forgotten.
+    /// Adds the records and the holders of one folder to `nodes`. An unreadable record is left out,
+    /// like one that the store has forgotten. A caller that cannot skip forgotten windows must call
+    /// [`Records::check_marks`].
     fn read_nodes(&self, folder: &OpenFolder, nodes: &mut Vec<Node>) -> Result<(), StoreError> {
         for block in folder.blocks(".json")? {
             let record = match folder.read::<Record>(&record_name(block)) {
@@ -192,7 +195,7 @@ impl<D: Disk> FileStore<D> {
                 Err(error) => return Err(error),
             };
 
-            let holder = holder_of(folder, block);
+            let holder = holder_of(folder, block)?;
             // In a server's record, any stamp but 0 means that the block is held.
             let stamp = u64::from(holder.is_some());
             let mark = record.mark;
@@ -210,11 +213,11 @@ impl<D: Disk> FileStore<D> {
 
 impl<D: Disk> Records for FileStore<D> {
     fn place(&self) -> String {
-        self.folder().display().to_string()
+        shown(self.folder())
     }
 
     fn label(&self) -> String {
-        format!("{}:{}", host::Holder::this_process().host, self.place())
+        format!("{}:{}", host::Holder::this_process().host, self.folder().display())
     }
 
     fn wall(&self) -> UnixTime {
@@ -297,6 +300,31 @@ impl<D: Disk> Records for FileStore<D> {
 
         let now = self.clock.wall();
         Ok(realm.map(|realm| Contents { realm, margins: None, now, reach, last_loss: None, nodes }))
+    }
+
+    fn check_marks(&self, namespace: Name) -> Result<(), StoreError> {
+        let readable = self.contents(namespace)?.map(|contents| contents.nodes).unwrap_or_default();
+        let readable: BTreeSet<_> = readable.iter().map(Node::block).collect();
+
+        for folder in self.open_subfolders(namespace.as_str())? {
+            for block in
+                folder.blocks(".json")?.into_iter().filter(|block| !readable.contains(block))
+            {
+                match folder.read::<Record>(&record_name(block)) {
+                    Err(StoreError::Damaged { path, .. }) => {
+                        let why = format!(
+                            "has a damaged record for {block}, whose counter would restart at 0 and \
+                             repeat ids; pass --replica if you keep a copy, or else exclude it with \
+                             `idgen store range` and delete {}",
+                            shown(&path)
+                        );
+                        return Err(StoreError::fleet(&self.place(), why));
+                    }
+                    read => drop(read?),
+                }
+            }
+        }
+        Ok(())
     }
 
     fn fence(&self, namespace: Name, fleet: &Fleet) -> Result<(), StoreError> {
@@ -406,11 +434,9 @@ fn explain_held_lock(error: StoreError) -> StoreError {
 }
 
 /// Names the process that holds a block, as a server's record would.
-fn holder_of(folder: &OpenFolder, block: Block) -> Option<String> {
-    // A lock that cannot be inspected shows no holder. The block's windows are listed all the same.
-    let is_held = folder.is_locked(&lock_name(block)).unwrap_or(false);
-    if !is_held {
-        return None;
+fn holder_of(folder: &OpenFolder, block: Block) -> Result<Option<String>, StoreError> {
+    if !folder.may_be_held(block)? {
+        return Ok(None);
     }
 
     // Windows refuses to read a locked file. The holder then has this host's name and no process id.
@@ -420,7 +446,7 @@ fn holder_of(folder: &OpenFolder, block: Block) -> Option<String> {
     let host =
         held.as_ref().and_then(Holder::host).unwrap_or_else(|| host::Holder::this_process().host);
     let process = held.as_ref().and_then(Holder::process);
-    Some(host::Holder { host, process }.to_string())
+    Ok(Some(host::Holder { host, process }.to_string()))
 }
 
 /// Whether the error says that there is no folder at a path, or a file in its place.

@@ -7,6 +7,8 @@ use super::folders::Folders;
 use super::lock::Locks;
 use super::record::Record;
 use crate::rules::grant::first_after;
+use crate::rules::records::Records;
+use crate::rules::stored_scheme::is_short_counter;
 use crate::{Block, Realm, Store, StoreError};
 
 /// What happens to the high-water mark in a block's old record.
@@ -29,6 +31,7 @@ impl<D: Disk> FileStore<D> {
     /// - [`StoreError::Ahead`] if the high-water mark of this block, or of an overlapping block,
     ///   lies beyond the end of the delay. Ids up to that mark may exist, so a reset is not safe.
     /// - [`StoreError::Damaged`] if the record of an overlapping block is damaged.
+    /// - If the block's record is damaged, and the ids are a counter that is too narrow to skip ahead.
     /// - If the block has a holder, or the folder cannot be written.
     pub fn reset(&self, realm: &Realm, block: Block) -> Result<(), StoreError> {
         self.replace_record(realm, block, OldMark::Keep)
@@ -74,6 +77,16 @@ impl<D: Disk> FileStore<D> {
 
         let mark = match old_mark {
             OldMark::Keep => {
+                // A short counter cannot skip the ids that a damaged record has covered.
+                let is_damaged = recorded.is_none() && folders.recorded_blocks()?.contains(&block);
+                if is_damaged && is_short_counter(&realm.describe(), now) {
+                    let why = format!(
+                        "has a damaged record for {block}, whose counter would restart at 0 and repeat \
+                         ids; use another node id, or pass --forget if none of its ids were stored"
+                    );
+                    return Err(StoreError::fleet(&self.place(), why));
+                }
+
                 let mark = recorded.as_ref().map_or(0, |record| record.mark);
 
                 // A creation time in the future delays the block just as a mark does, so check

@@ -8,7 +8,7 @@ use std::fs::{self, DirBuilder, File, Metadata, Permissions};
 use std::hash::{BuildHasher, RandomState};
 use std::io;
 use std::os::unix::fs::{DirBuilderExt, MetadataExt, PermissionsExt};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use crate::text::shell::quoted;
 use crate::text::warning::warn;
@@ -92,6 +92,68 @@ pub(super) fn new_files_would_be_unreadable(subfolder: &Path) -> bool {
     new.mode() & readers == 0
 }
 
+/// Lists this user's subfolders and files that the state folder's owner, or the group that shares it,
+/// cannot use. The result only decides about a warning, so whatever cannot be inspected is skipped.
+pub(super) fn unusable_by_others(folder: &Path) -> BTreeSet<PathBuf> {
+    let mut unusable = BTreeSet::new();
+    let Ok(state) = fs::metadata(folder) else { return unusable };
+    let user = rustix::process::geteuid().as_raw();
+    let has_other_owner = state.uid() != user && state.uid() != ROOT;
+    if !(has_other_owner || is_shared(folder)) || has_default_acl(folder) {
+        return unusable;
+    }
+
+    // `needed` is one octal digit of a mode. The folder's users are assumed to be in its group.
+    let denies = |path: &Path, needed: u32| {
+        let Ok(file) = fs::symlink_metadata(path) else { return false };
+        let granted = if file.gid() == state.gid() { file.mode() >> 3 } else { file.mode() };
+        file.uid() == user && granted & needed != needed
+    };
+
+    for subfolder in paths_in(folder).filter(|path| has_records(path)) {
+        if denies(&subfolder, 0o7) {
+            unusable.insert(subfolder);
+            continue;
+        }
+        for file in paths_in(&subfolder) {
+            let name = file.file_name().unwrap_or_default().to_string_lossy();
+            let needed = match name.rsplit_once('.') {
+                // The members of a group each take their own node ids.
+                _ if name.starts_with("node") && !has_other_owner => continue,
+                // The locks of blocks are usually shared locks, and records are replaced by a rename.
+                Some((stem, "lock")) if !stem.starts_with("nodes-") => 0o6,
+                Some((_, "lock" | "json" | "record")) => 0o4,
+                _ => continue,
+            };
+            if denies(&file, needed) {
+                unusable.insert(file);
+            }
+        }
+    }
+    unusable
+}
+
+/// Returns the command that lets the folder's owner or group use all of its files.
+pub(super) fn repair_command(folder: &Path) -> Option<String> {
+    // `chown -R` does not follow a symbolic link, such as systemd's `/var/lib/idgen`.
+    let path = quoted(&folder.canonicalize().ok()?.to_string_lossy());
+    if is_shared(folder) {
+        return Some(format!("chmod -R g+rwX {path}"));
+    }
+    let state = fs::metadata(folder).ok()?;
+    Some(format!("chown -R {}:{} {path}", state.uid(), state.gid()))
+}
+
+/// Whether idgen keeps sequences, notes or a namespace in this subfolder.
+fn has_records(subfolder: &Path) -> bool {
+    subfolder.extension().is_some_and(|extension| extension == "d")
+        || subfolder.join("namespace.json").exists()
+}
+
+fn paths_in(folder: &Path) -> impl Iterator<Item = PathBuf> + use<> {
+    fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path())
+}
+
 /// Whether new files in this folder inherit an ACL. Their mode then does not show who can read them.
 #[cfg(target_os = "linux")]
 fn has_default_acl(folder: &Path) -> bool {
@@ -153,8 +215,7 @@ impl Sample {
 
 /// The files in this folder. Those that cannot be inspected are no evidence of a user.
 fn files_in(folder: &Path) -> impl Iterator<Item = Metadata> {
-    let files = fs::read_dir(folder).into_iter().flatten().flatten();
-    files.filter_map(|file| file.metadata().ok())
+    paths_in(folder).filter_map(|file| file.symlink_metadata().ok())
 }
 
 /// Adds the bits that the umask has removed, or that the system has not passed on.

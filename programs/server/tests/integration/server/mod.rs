@@ -20,3 +20,4 @@ mod running;
 mod sequences;
 mod settings;
 mod strangers;
+mod transactions;

@@ -1,0 +1,77 @@
+//! Recognises a store's address that was mistaken for the path of a state folder.
+//!
+//! `postgres://app:secret@db/shop` is a valid relative path. If each machine created that folder, they
+//! would all issue the same numbers. Such folders may exist already, and their paths contain passwords.
+
+use std::path::Path;
+
+use super::password::hide_quoted;
+
+/// The URL schemes of all stores and of lenders begin with one of these.
+const SCHEMES: [&str; 11] = [
+    "postgres",
+    "mysql",
+    "mariadb",
+    "jdbc:",
+    "redis",
+    "valkey",
+    "unix",
+    "etcd",
+    "zookeeper",
+    "kubernetes",
+    "http",
+];
+
+/// Returns whether a path begins like the address of a store.
+#[must_use]
+pub fn is_address(folder: &Path) -> bool {
+    let text = folder.to_string_lossy();
+    ["sqlite:", "kubernetes:"].iter().any(|prefix| text.starts_with(prefix))
+        || text.split_once("://").is_some_and(|(scheme, _)| is_store_scheme(scheme))
+}
+
+/// Hides the password wherever a message shows the absolute path of a folder that is named like an
+/// address. In such a path, the address has lost one of its two slashes.
+#[must_use]
+pub fn hide_passwords(message: &str) -> String {
+    let addresses = message.match_indices(":/").filter_map(|(colon, _)| {
+        let (parent, scheme) = message[..colon].rsplit_once('/')?;
+        let address = message[parent.len() + 1..].split_whitespace().next()?;
+        is_store_scheme(scheme).then_some(address)
+    });
+    hide_quoted(message, addresses)
+}
+
+/// Formats a path for a message, without any password.
+#[must_use]
+pub fn shown(path: &Path) -> String {
+    hide_passwords(&path.to_string_lossy())
+}
+
+fn is_store_scheme(scheme: &str) -> bool {
+    let scheme = scheme.to_ascii_lowercase();
+    !scheme.contains(['/', ' ']) && SCHEMES.iter().any(|known| scheme.starts_with(known))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn ordinary_paths_are_no_addresses() {
+        for path in ["redis", "./redis://cache", "/var/lib/postgres:15", "C://state", "redis/a://b"]
+        {
+            assert!(!is_address(path.as_ref()), "{path}");
+            assert_eq!(shown(path.as_ref()), path);
+        }
+    }
+
+    #[test]
+    fn an_absolute_path_is_shown_without_its_password() {
+        assert_eq!(shown("/srv/postgres:/app:secret@db/shop".as_ref()), "/srv/postgres:…@db/shop");
+        assert_eq!(
+            shown("/srv/mysql:/db/a?password=secret".as_ref()),
+            "/srv/mysql:/db/a?password=…"
+        );
+    }
+}

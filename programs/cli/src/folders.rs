@@ -1,0 +1,33 @@
+//! Opens the state folders that a command uses, and checks afterwards that their owners can still use them.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
+use idgen::lease::{FileStore, LockoutCheck};
+
+use crate::exit::{Failure, note};
+
+static OPENED: Mutex<BTreeMap<PathBuf, LockoutCheck>> = Mutex::new(BTreeMap::new());
+
+/// Returns the store in this folder, with a copy of its records in `replica`.
+pub(crate) fn open(folder: &Path, replica: Option<&Path>) -> Result<FileStore, Failure> {
+    for path in std::iter::once(folder).chain(replica) {
+        idgen::check_state_folder(path).map_err(|error| Failure::Usage(error.to_string()))?;
+        opened().entry(path.into()).or_insert_with(|| LockoutCheck::begin(path));
+    }
+
+    let store = FileStore::new(folder).random_first_node();
+    Ok(replica.into_iter().fold(store, FileStore::second))
+}
+
+/// Warns about each folder in which the command has left files that the folder's owner cannot use.
+pub(crate) fn note_lockouts() {
+    for warning in opened().values().filter_map(LockoutCheck::warning) {
+        note(&warning);
+    }
+}
+
+fn opened() -> MutexGuard<'static, BTreeMap<PathBuf, LockoutCheck>> {
+    OPENED.lock().unwrap_or_else(PoisonError::into_inner)
+}

@@ -1,7 +1,7 @@
 //! Tests the atomic loops of `Sequencer` and `Line`, and the queue of waiting callers, under
 //! all interleavings of threads.
 //!
-//! Run with `RUSTFLAGS="--cfg loom" cargo test -p idgen-core --features random --test loom --release`.
+//! Run with `RUSTFLAGS="--cfg loom" cargo test -p idgen-core --features random --test interleavings --release`.
 
 #![cfg(loom)]
 

@@ -3,7 +3,7 @@
 
 # loom_tests CARGO_ARGUMENT...
 loom_tests() {
-    RUSTFLAGS='--cfg loom' run cargo test --locked -p idgen-core --features random --test loom --target-dir "$target_dir/loom" "$@"
+    RUSTFLAGS='--cfg loom' run cargo test --locked -p idgen-core --features random --test interleavings --target-dir "$target_dir/loom" "$@"
 }
 
 step_loom() {

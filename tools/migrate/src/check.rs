@@ -1,6 +1,9 @@
 //! The names of all checks and findings. A *check* runs before a phase change, and a *finding* is a
 //! problem found while planning. To continue despite either, the operator passes its name to
 //! `--accept`.
+//!
+//! Stored text: plans and audit trails store these names. The gates and `status` look them up
+//! there, and operators' scripts pass them to `--accept`.
 
 use serde::Serialize;
 

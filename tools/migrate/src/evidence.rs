@@ -1,4 +1,7 @@
 //! The record of a phase change. It is shown to the operator and stored in the audit trail.
+//!
+//! Stored text: the audit trail holds this record as JSON, in which `status` finds the last result
+//! of each check by the field names.
 
 use serde::Serialize;
 

@@ -180,6 +180,7 @@ fn findings(all: &[Finding], most: usize) -> String {
 pub(super) fn listed(findings: &[&str], most: usize) -> String {
     let mut groups: Vec<(&str, Vec<_>)> = Vec::new();
     for finding in findings {
+        // Parsed text: here and in `started`, the first ": " of a finding ends its fact.
         let (what, advice) = finding.split_once(": ").unwrap_or((finding, ""));
         match groups.iter_mut().find(|(known, _)| *known == advice) {
             Some((_, group)) => group.push(escaped(what)),

@@ -13,7 +13,7 @@ use crate::session::{Session, Value};
 use crate::store::{self, State};
 
 /// The event in the audit trail after `idgen migrate adopt` has repaired the copies of a widening.
-/// Releases have stored this text, so it must not change.
+// Stored text: `wait_for_exchange` searches the audit trail for it.
 pub(crate) const RENEWED: &str = "restored the triggers and the copies";
 
 /// The interval at which the open transactions are polled. InnoDB renews its list of them only
@@ -74,5 +74,16 @@ async fn wait(
         }
         options.watch.waits(&format!("older transactions: {described}"));
         tokio::time::sleep(POLL_INTERVAL).await;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_event_is_the_one_that_a_release_stored() {
+        let stored = include_str!("../../tests/fixtures/db01e95a/events.txt");
+        assert!(stored.lines().any(|event| event == RENEWED), "{stored}");
     }
 }

@@ -49,6 +49,8 @@ pub(super) fn findings(plan: &Plan, found: &[Fired], how: &str, also: &str) -> V
         let Fired { table, what, each_row, .. } = fired;
         let table = &plan.tables[*table].name;
         let each = if *each_row { "every row" } else { "every chunk" };
+        // Stored text: the subject of an `on-update` finding, including the engine's `what`. The
+        // gates look it up in the plan to see whether the trigger was accepted.
         let trigger = format!("{what} of {table}");
 
         if fired.has_condition {

@@ -124,9 +124,7 @@ pub(crate) struct FoundIndex {
     pub(crate) index: Index,
     /// What is special about this index, for example that it is partial. `None` for an index that
     /// is a plain list of columns.
-    ///
-    /// Do not reword these texts. They are stored in a plan's [`Fingerprint`](super::Fingerprint),
-    /// so a different text would look like a change of the schema.
+    // Stored text: part of a plan's fingerprint, which the `schema` check compares.
     pub(crate) odd: Option<&'static str>,
     /// How many of the index's leading columns together form a unique key. For example, this is 2
     /// for a unique index on `(a, b) INCLUDE (c)`. It is 0 if the index is not unique, is partial,

@@ -1,4 +1,11 @@
 //! What the operator should know before a migration begins.
+//!
+//! Stored text: a plan stores the name and the text of every finding, wherever it is built. The
+//! `schema` check and `adopt` compare them with fresh findings, so a reworded finding can close a
+//! gate of a running migration. Reword a finding only when printing it.
+//!
+//! Parsed text: the CLI's `migrate/overview.rs` splits a finding into its fact and its advice at
+//! the first ": ".
 
 use serde::{Deserialize, Serialize};
 

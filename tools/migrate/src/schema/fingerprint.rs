@@ -1,6 +1,9 @@
 //! Takes a snapshot of the schema when a plan is made, to detect and describe later changes.
 //!
 //! A *fact* is the name under which an object's definition is stored, such as `column id of users`.
+//!
+//! Stored text: plans store the facts and their definitions. The `schema` check compares them with
+//! those of the current schema, and would report any rewording as a schema change.
 
 use std::collections::BTreeMap;
 
@@ -127,7 +130,7 @@ pub(crate) fn full_name(table: &Table) -> String {
     }
 }
 
-/// Describes a foreign key that refers to the table `to`. Plans store this text, so it must not change.
+/// Describes a foreign key that refers to the table `to`.
 pub(crate) fn reference_definition(reference: &Reference, to: &Table) -> String {
     let columns = reference.columns.join(", ");
     let to_columns = reference.to_columns.join(", ");

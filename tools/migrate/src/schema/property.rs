@@ -141,8 +141,8 @@ pub(crate) enum Property<'a> {
 }
 
 impl Property<'_> {
-    /// The key under which plans store this property. A later release must not change these keys,
-    /// or it could not read stored plans.
+    /// The key under which plans store this property.
+    // Stored text: every later release looks the properties of a stored plan up by these keys.
     pub(super) fn name(self) -> String {
         match self {
             Self::Shape(table, index) => format!("shape {table} {index}"),

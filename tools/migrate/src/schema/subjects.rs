@@ -1,5 +1,8 @@
 //! The objects that a plan's findings are about. A gate lets such an object pass, because the
 //! operator has accepted its finding to start the migration.
+//!
+//! Stored text: plans store each subject, and the gates compare it with a fresh description of the
+//! object. If that is reworded, the operator's acceptance is lost.
 
 use super::{Finding, Plan, Property};
 

@@ -16,7 +16,8 @@ use crate::session::Session;
 use crate::store::{self, Note};
 use crate::{Error, runner};
 
-/// The events in the audit trail. Releases have stored these texts, so they must not change.
+/// The events in the audit trail.
+// Stored text: `restore` searches the audit trail for them.
 const SUSPENDED: &str = "segments: cache suspended";
 const RESTORED: &str = "segments: cache restored";
 
@@ -61,4 +62,17 @@ pub(super) async fn restore(
         runner::carry_out(session, &[step], options).await?;
     }
     store::note(session, name, &Note::new(options, RESTORED, "{}")).await
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_events_are_those_that_a_release_stored() {
+        let stored = include_str!("../../tests/fixtures/db01e95a/events.txt");
+        for ours in [SUSPENDED, RESTORED] {
+            assert!(stored.lines().any(|event| event == ours), "{ours}: {stored}");
+        }
+    }
 }

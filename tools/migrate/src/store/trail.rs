@@ -1,4 +1,7 @@
 //! The audit trail records what each operator did and when, and the results of all checks.
+//!
+//! Stored text: the event and the detail of every `Note`, wherever it is built. The gates and
+//! `status` read the entries of earlier releases, and scripts read them in `status --json`.
 
 use serde::{Deserialize, Serialize};
 
@@ -6,8 +9,8 @@ use crate::options::Options;
 use crate::session::Session;
 use crate::{Error, Phase};
 
-/// Separates the two phases in the event of a phase change, as in `reading-new -> swapped`. Releases
-/// have stored no other sign that an entry is a phase change, so this format must not change.
+/// Separates the two phases in the event of a phase change, as in `reading-new -> swapped`.
+// Stored text: `Entry::enters` recognises a phase change by it.
 const PHASE_SEPARATOR: &str = " -> ";
 
 /// An entry of the audit trail.

@@ -139,6 +139,7 @@ pub(crate) fn dismiss(catalog: &Catalog, plan: &mut Plan, name: &str) -> Result<
         catalog.all_columns().filter(|(table, column)| has_name(table, column, name)),
         name,
     )?;
+    // Stored text: the last gate looks this name up in the plan.
     plan.set(Property::Dismissed(&(full_name(table, column) + of_type)), true);
     Ok(())
 }

@@ -5,6 +5,9 @@
 //! it. A *finding* is a message in the plan: `Finding::care` warns, and `Finding::stop` blocks the
 //! migration. A *widening* is a migration that keeps the ids, and only makes their columns 64 bits
 //! wide.
+//!
+//! Stored text: plans store these findings, and the `schema` check and `adopt` compare them with
+//! fresh ones (see `schema/finding.rs`).
 
 use crate::Error;
 use crate::check::{DEFAULTS, DEPENDENTS, LOST, ROOM};

@@ -36,6 +36,7 @@ const MANY: usize = 20;
 /// A column, or one type of a polymorphic column, that may hold old ids.
 pub(crate) struct Suspect {
     /// The argument for `--reference` and `--dismiss`.
+    // Stored text: the subject of an `unlinked` finding, which the last gate looks up in the plan.
     pub(crate) name: String,
     /// Whether the evidence closes a gate.
     pub(crate) is_likely: bool,

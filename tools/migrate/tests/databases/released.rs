@@ -7,6 +7,8 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use idgen_core::clock::SystemClock;
+use idgen_migrate::plan::{Links, Settings, Wish, survey_with};
 use idgen_migrate::segment::{Change, Number, Segments, Stage};
 use idgen_migrate::session::{Engine, Session};
 use idgen_migrate::{Migration, Phase};
@@ -16,7 +18,11 @@ use crate::dump::{self, rows};
 use crate::every_engine;
 use crate::references::quick_options;
 use crate::server::{Database, run};
-use crate::shop::now;
+use crate::shop::{flakes, now};
+use crate::trial::accepting;
+
+/// The release whose fixtures pin the strings that the source marks as `Stored text`.
+const STORED_TEXTS: &str = "db01e95a";
 
 /// The shop database, with a migration that an earlier release of idgen began and did not finish.
 struct Left {
@@ -46,18 +52,27 @@ fn fixtures() -> PathBuf {
     PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures")
 }
 
-async fn restore(engine: Engine, release: &Path, phase: &str) -> Left {
+fn dump_file(engine: Engine, release: &Path, phase: &str) -> PathBuf {
     let name = match engine {
         Engine::Postgres => "postgres",
         Engine::MariaDb => "mariadb",
         Engine::Sqlite => "sqlite",
     };
-    println!("{name} {phase} of {}", release.display());
-    let file = release.join(format!("{name}-{phase}"));
+    release.join(format!("{name}-{phase}.sql"))
+}
+
+async fn load(engine: Engine, file: &Path) -> Database {
+    println!("{}", file.display());
     let database = Database::new(engine).await;
-    let dump = fs::read_to_string(file.with_extension("sql")).unwrap();
+    let dump = fs::read_to_string(file).unwrap();
     // Run the dump in a separate session, because it changes session settings.
     run(&mut database.session().await, &dump).await;
+    database
+}
+
+async fn restore(engine: Engine, release: &Path, phase: &str) -> Left {
+    let file = dump_file(engine, release, phase);
+    let database = load(engine, &file).await;
     let pairs = fs::read_to_string(file.with_extension("csv")).unwrap();
     let pairs = pairs.lines().filter(|line| *line != "old,new").map(String::from).collect();
     Left { database, pairs }
@@ -213,4 +228,63 @@ async fn mariadb_a_last_phase_without_triggers_is_finished_safely() {
     a_last_phase_without_triggers_is_finished_safely(Engine::MariaDb).await;
 }
 
-every_engine!(a_migration_goes_on_to_the_end, a_migration_goes_back, numbers_go_on_in_segments);
+async fn with_accepted_findings(engine: Engine) -> (Database, Migration) {
+    let database =
+        load(engine, &dump_file(engine, &fixtures().join(STORED_TEXTS), "accepted")).await;
+    let migration = Migration::open(&database.address, "customers", accepting(&[])).await.unwrap();
+    (database, migration)
+}
+
+async fn a_new_plan_has_the_stored_findings_and_fingerprint(engine: Engine) {
+    let (database, migration) = with_accepted_findings(engine).await;
+    let stored = migration.plan().clone();
+    assert!(stored.findings.iter().any(|finding| finding.name == "lost"));
+    migration.forget().await.unwrap();
+
+    let wish = Wish::new("customers", flakes()).in_key_order();
+    let links = Links::default().dismiss("imports.customer_id");
+    let fresh =
+        survey_with(&mut database.session().await, &wish, &links, &SystemClock).await.unwrap();
+    assert_eq!(stored.fingerprint.until(&fresh.fingerprint), [""; 0]);
+    for finding in &stored.findings {
+        assert!(fresh.findings.contains(finding), "{finding:#?} is not in {:#?}", fresh.findings);
+    }
+}
+
+async fn accepted_findings_close_no_gate(engine: Engine) {
+    let (_database, mut migration) = with_accepted_findings(engine).await;
+    let evidence = advance_to(&mut migration, Phase::Contracted).await;
+    let last_gate = &evidence.last().unwrap().checks;
+    let lost = last_gate.iter().find(|check| check.name == "lost").unwrap();
+    assert!(lost.open && lost.found.contains("has the default 1"), "{lost:?}");
+}
+
+async fn the_history_and_the_errors_of_triggers_keep_their_words(engine: Engine) {
+    let release = fixtures().join(STORED_TEXTS);
+    let file = dump_file(engine, &release, "swapped");
+    let dump = fs::read_to_string(&file).unwrap();
+    let (_database, mut migration) = with_accepted_findings(engine).await;
+    migration.advance().await.unwrap();
+    for entry in migration.status().await.unwrap().trail {
+        assert!(dump.contains(&format!("'{}'", entry.event)), "{}", entry.event);
+    }
+
+    let database = load(engine, &file).await;
+    let migration = Migration::open(&database.address, "customers", quick_options()).await.unwrap();
+    let steps = format!("{:?}", migration.plan().course(Settings::default()).unwrap());
+    let errors = Vec::from_iter(dump.split("'idgen: ").skip(1));
+    assert!(!errors.is_empty());
+    for rest in errors {
+        let (error, _) = rest.split_once('\'').unwrap();
+        assert!(steps.contains(&format!("'idgen: {error}'")), "{error}");
+    }
+}
+
+every_engine!(
+    a_migration_goes_on_to_the_end,
+    a_migration_goes_back,
+    numbers_go_on_in_segments,
+    a_new_plan_has_the_stored_findings_and_fingerprint,
+    accepted_findings_close_no_gate,
+    the_history_and_the_errors_of_triggers_keep_their_words
+);

@@ -3,6 +3,10 @@
 //! An `Odd` records something that a migration cannot handle. The plan reports it only if one of
 //! its columns holds migrated ids. An index's *shape* is its SQL after the table name, if that is
 //! more than a list of columns.
+//!
+//! Stored text: plans store the reasons why an index is special, such as "is no B-tree", and the
+//! text of each `Odd`, including the parts that the queries build. The `schema` check and `adopt`
+//! compare them with a fresh catalog.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,7 @@
 //! Builds the SQL with which triggers generate old ids, once the app has stopped writing them.
+//!
+//! Stored text: the error messages in these triggers are installed in the database, where they
+//! outlive an upgrade. Apps match them to handle the errors.
 
 use super::positions::Uuid;
 use super::{Dialect, MariaDb, flavor, own_name};

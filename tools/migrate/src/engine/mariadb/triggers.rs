@@ -9,6 +9,9 @@
 //! A foreign key cascade changes rows without firing their triggers. The ids still stay consistent,
 //! because the foreign key on the new id has the same `ON DELETE` and `ON UPDATE` actions as the
 //! foreign key on the old id.
+//!
+//! Stored text: the error messages in these triggers are installed in the database, where they
+//! outlive an upgrade. Apps match them to handle the errors.
 
 use super::alter::{exclusive_step, title_with_table};
 use super::defaults::value_if_omitted;

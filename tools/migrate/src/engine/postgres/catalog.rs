@@ -5,6 +5,10 @@
 //! more than a list of columns.
 //!
 //! The queries skip the server's own tables, whose object ids are below 16384.
+//!
+//! Stored text: plans store the reasons why an index is special, such as "is no B-tree", and the
+//! text of each `Odd`, including the parts that the queries build. The `schema` check and `adopt`
+//! compare them with a fresh catalog.
 
 use serde::Deserialize;
 

@@ -3,6 +3,9 @@
 //! From the phase `swapped` on, the foreign keys are on the new ids, so triggers have to protect
 //! the old ids. If an old id changes, the triggers do what the old foreign key would have done:
 //! they update the referring rows, or refuse the change.
+//!
+//! Stored text: the error messages in these triggers are installed in the database, where they
+//! outlive an upgrade. Apps match them to handle the errors.
 
 use super::names::{changed, create_function, object_name, trigger_name};
 use super::{Dialect, Postgres};

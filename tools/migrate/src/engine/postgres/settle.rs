@@ -17,6 +17,9 @@
 //! an AFTER trigger must exist to replace it. The migration creates the AFTER triggers before any
 //! BEFORE trigger writes stand-ins, and keeps their functions until no BEFORE trigger does so any
 //! more.
+//!
+//! Stored text: the error messages in these triggers are installed in the database, where they
+//! outlive an upgrade. Apps match them to handle the errors.
 
 use super::late::late_carriers;
 use super::names::{create_function, settling_function, settling_trigger};

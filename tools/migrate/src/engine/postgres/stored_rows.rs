@@ -1,6 +1,9 @@
 //! Finds the columns that store whole rows of the plan's tables, also within arrays, domains and
 //! other rows. The server drops an old column from those rows without an error, and the backfill
 //! does not fill the new one.
+//!
+//! Stored text: the description of each lost object, including any advice, is the subject of a
+//! `lost` finding. The last gate looks it up in the plan to see whether the loss was accepted.
 
 use serde::Deserialize;
 

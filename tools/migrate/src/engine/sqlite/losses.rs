@@ -3,6 +3,9 @@
 //!
 //! A *finding* is a message in the plan: `Finding::care` warns, and `Finding::stop` blocks the
 //! migration.
+//!
+//! Stored text: plans store these findings, and the `schema` check and `adopt` compare them with
+//! fresh ones (see `schema/finding.rs`).
 
 use super::definition::{Clause, Rule};
 use super::index::uses_value_of;

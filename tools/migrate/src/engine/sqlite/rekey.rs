@@ -1,6 +1,9 @@
 //! Handles updates of an old id that other rows refer to. Once the new ids have become the primary
 //! key, the old ids have no foreign keys. Triggers therefore emulate those foreign keys: they
 //! update the references, or refuse the change.
+//!
+//! Stored text: the error messages in these triggers are installed in the database, where they
+//! outlive an upgrade. Apps match them to handle the errors.
 
 use super::{Dialect, Sqlite, changed};
 use crate::engine::conditions;

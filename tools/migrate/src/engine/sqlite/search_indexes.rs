@@ -5,6 +5,9 @@
 //!
 //! # Source
 //! "External Content Tables", on SQLite's pages about FTS5 and FTS4.
+//!
+//! Stored text: the description of each lost object, including any advice, is the subject of a
+//! `lost` finding. The last gate looks it up in the plan to see whether the loss was accepted.
 
 use serde::Deserialize;
 

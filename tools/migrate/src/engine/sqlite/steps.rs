@@ -9,6 +9,9 @@
 //!
 //! # Source
 //! "Making Other Kinds Of Table Schema Changes", the twelve steps of SQLite's page on ALTER TABLE.
+//!
+//! Stored text: the error messages in these triggers are installed in the database, where they
+//! outlive an upgrade. Apps match them to handle the errors.
 
 use std::collections::BTreeSet;
 

@@ -17,6 +17,7 @@ use crate::schema::{Carrier, Made, Plan, Property, Reference};
 ///
 /// It must be part of the table's definition. Earlier releases then find a difference from their
 /// plan, and stop with a message that quotes this name. They would overlook a separate index.
+// Stored text: the swap and its rollback search the table's definition for this name.
 pub(super) const NEW_KEY: &str = "idgen_migrate_needs_0_1_5";
 
 /// Which version of a table's definition to create.

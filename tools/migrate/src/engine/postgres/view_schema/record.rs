@@ -9,6 +9,7 @@ use crate::schema::{Plan, Property};
 use crate::session::Session;
 
 /// The comment of a schema of views begins with this, and ends with the JSON of its `Contents`.
+// Stored text: `views` and the gates recognise their schemas by it.
 const MARK: &str = "idgen migrate views, format 1: ";
 
 pub(super) fn comment(contents: &Contents) -> Result<String, Error> {

@@ -12,6 +12,9 @@
 //! SQLite has one writer at a time, so a plain table can serve as the id counter. If a transaction
 //! is rolled back, so is the counter, and the same ids may be generated again. That is safe,
 //! because their first use was never committed.
+//!
+//! Stored text: the error messages in these triggers are installed in the database, where they
+//! outlive an upgrade. Apps match them to handle the errors.
 
 mod counters;
 mod key;

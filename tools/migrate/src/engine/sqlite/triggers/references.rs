@@ -4,6 +4,9 @@
 //!
 //! A *carrier* is a column that holds migrated ids: the key (`plan.carriers[0]`), or a reference to
 //! it. The *swap* is the step that moves the keys to the new ids.
+//!
+//! Stored text: the error messages in these triggers are installed in the database, where they
+//! outlive an upgrade. Apps match them to handle the errors.
 
 use super::super::{Dialect, Sqlite, changed};
 use super::counters::advance_id_counter;

@@ -94,6 +94,12 @@ pub(crate) const TRIGGERS: &str = "triggers";
 /// The swap takes the rowid away from SQLite's old key.
 pub(crate) const ROWID: &str = "rowid";
 
+/// On SQLite, the new column of a polymorphic reference changes no id of another table.
+pub(crate) const CONVERSION: &str = "conversion";
+
+/// On SQLite, all new ids have the storage class of their column.
+pub(crate) const STORAGE: &str = "storage";
+
 /// Checks that only warn.
 const WARNINGS: [&str; 1] = [ROWID];
 
@@ -133,6 +139,8 @@ impl Check {
         VIEWS,
         LOCKED,
         TRIGGERS,
+        CONVERSION,
+        STORAGE,
     ];
 
     /// The first twelve of [`ACCEPTABLE`](Self::ACCEPTABLE). This array cannot grow, because its

@@ -127,7 +127,7 @@ fn rate(chunks: &[Chunk], now_millis: i64) -> Option<f64> {
     Some(rows as f64 * 1_000.0 / (now_millis - began).max(1) as f64)
 }
 
-/// Estimates the remaining work. `all` has the chunks of each column.
+/// Estimates the remaining work. `all` has the chunks of each pass.
 async fn estimate_remaining_work(
     session: &mut Session,
     state: &State,
@@ -135,10 +135,10 @@ async fn estimate_remaining_work(
 ) -> Result<Filling, Error> {
     let plan = &state.plan;
     let mut rows_left = 0;
-    for (carrier, chunks) in plan.carriers.iter().zip(all) {
+    for (number, chunks) in backfill::columns_to_fill(plan).into_iter().zip(all) {
         rows_left += match chunks.is_empty() {
             // This column has not been split into chunks yet, so all its rows are left.
-            true => plan.tables[carrier.table].rows,
+            true => plan.tables[plan.carriers[number].table].rows,
             false => chunks.iter().filter(|chunk| !chunk.done).map(|chunk| chunk.rows).sum(),
         };
     }
@@ -168,7 +168,7 @@ pub(crate) async fn read(
     let trail = store::trail(session, name).await?;
     let skipped = match next {
         Some(to) => gate::row_check_names(state, state.phase, to),
-        None => &[],
+        None => Vec::new(),
     };
     let unasked = skipped
         .iter()

@@ -10,6 +10,7 @@ use crate::options::Options;
 use crate::schema::{Catalog, Table};
 use crate::session::Session;
 use crate::store::{self, Note, State};
+use crate::survey::text_references;
 use crate::{Done, Error, Phase, gate, runner};
 
 /// A change of a schema of views on PostgreSQL, which [`apply`](Self::apply) carries out.
@@ -159,6 +160,13 @@ impl Views {
         let (steps, warnings) = viewing.prepare(&mut self.session, scope).await?;
         self.steps = [steps, comparison.steps].concat();
         self.warnings = [warnings, comparison.strays, comparison.warnings].concat();
+
+        let catalog = self.session.sql().catalog(&mut self.session).await?;
+        for running in &scope.migrations {
+            if running.is_shown && running.phase < Phase::Contracted {
+                self.warnings.extend(text_references::warnings(&catalog, &running.plan));
+            }
+        }
         Ok(())
     }
 

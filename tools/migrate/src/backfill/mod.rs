@@ -42,6 +42,7 @@ use crate::plural;
 use crate::schema::{Plan, Property};
 use crate::session::{Address, Session};
 use crate::store::{self, Chunk, State};
+use crate::survey::HISTORY_ADVICE;
 use crate::target::Lanes;
 use crate::{Error, fnv, runner};
 
@@ -212,7 +213,12 @@ pub(crate) fn missing_ids_check(plan: &Plan, number: usize, missing: i64, advice
         // No id was planned for it, so the backfill must be planned again.
         &format!("such rows bypassed the triggers; {FILL_AGAIN}")
     };
-    Check::new(MISSING, false, format!("{found}: {advice}"))
+
+    let mut found = format!("{found}: {advice}");
+    if !plan.widens() && plan.declared(&plan.carriers[number]).is_some() {
+        found += &format!("; the id of a missing row gets no new id, so {HISTORY_ADVICE}");
+    }
+    Check::new(MISSING, false, found)
 }
 
 /// Says that `missing` rows lack their value in the column `plan.carriers[number]`.

@@ -5,7 +5,7 @@
 
 use crate::Phase;
 use crate::engine::dialect;
-use crate::schema::{Breakage, Carrier, Plan};
+use crate::schema::{Breakage, Carrier, Kind, Plan};
 use crate::session::Engine;
 
 impl Plan {
@@ -50,6 +50,16 @@ impl Plan {
             all.push(Breakage { name: "null-key", from: Phase::Swapped, what });
         }
 
+        let new = dialect(self.engine).new_column(&self.target, &key.new);
+        let sql_type = &new.sql_type;
+        if new.kind == Kind::Bytes {
+            let what = format!(
+                "a UUID that is sent as text, as by Django's UUIDField, does not match the new \
+                 {sql_type} columns: send its 16 bytes (docs/guides/migration/orms.md#django)"
+            );
+            all.push(Breakage { name: "uuid-as-text", from: Phase::ReadingNew, what });
+        }
+
         let has_views = dialect(self.engine).viewing().is_some();
         let or_views = if has_views { " or to `idgen migrate views`" } else { "" };
         all.push(Breakage {
@@ -57,7 +67,7 @@ impl Plan {
             from: Phase::Contracted,
             what: format!(
                 "every query that uses {} fails, which with an ORM is nearly every query on these \
-                 tables: first switch the app to the new columns{or_views}, or use --keep-key; also, an \
+                 tables: first switch the app to the new {sql_type} columns{or_views}, or use --keep-key; also, an \
                  INSERT without column names may put its values into the wrong columns",
                 columns.join(", ")
             ),

@@ -42,6 +42,12 @@ pub(crate) trait Dialect: Reader + Numbers + Sync {
         None
     }
 
+    /// Returns a query for the roles that were granted SELECT on the ledger, which all migrations
+    /// share, but may not read the migrated table.
+    fn other_ledger_readers(&self, _plan: &Plan) -> Option<String> {
+        None
+    }
+
     /// Returns a query for the roles that own a trigger function which this session may not replace.
     fn other_owners(&self, _plan: &Plan) -> Option<String> {
         None

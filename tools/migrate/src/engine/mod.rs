@@ -47,7 +47,7 @@ use method::Method;
 pub(crate) use mismatch::Mismatch;
 pub(crate) use numbers::Grant;
 pub(crate) use programs::column_counts;
-pub(crate) use reader::{OUTDATED, RECREATED, SAFEGUARD};
+pub(crate) use reader::{OUTDATED, RECREATED, SAFEGUARD, UNREAD};
 pub(crate) use rehearsing::{Blocking, statements};
 pub(crate) use shape::{Twin, in_old_names, original_shape};
 pub(crate) use side::Side;

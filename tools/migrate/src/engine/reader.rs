@@ -21,6 +21,10 @@ pub(crate) const RECREATED: &str = "recreated";
 /// it. Its description includes the way out.
 pub(crate) const OUTDATED: &str = "outdated";
 
+/// Marks a note among `Method::dependents` about a program whose text is hidden from the operator.
+/// It closes no gate.
+pub(crate) const UNREAD: &str = "unread";
+
 /// The app's objects that depend on the old columns. Each item is a pair: the name of the migration
 /// check that reports the object, and a description of the object.
 pub(crate) type Dependents = Vec<(String, String)>;

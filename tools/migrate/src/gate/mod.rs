@@ -17,6 +17,7 @@ mod needed;
 mod objects;
 pub(crate) mod owners;
 pub(crate) mod schema;
+mod storage;
 pub(crate) mod triggers;
 mod verdict;
 pub(crate) mod views;
@@ -32,8 +33,8 @@ use idgen_core::UnixTime;
 
 use crate::backfill::{self, copies_existing_ids, count_unfilled, missing_ids_check};
 use crate::check::{
-    Check, DEPENDENTS, DUPLICATES, KEY_DEFAULT, MISSING, OLD_WRITERS, ON_UPDATE, REFERENCES, ROWID,
-    SCHEMA, SHADOW, UNLINKED,
+    CONVERSION, Check, DEPENDENTS, DUPLICATES, KEY_DEFAULT, MISSING, OLD_WRITERS, ON_UPDATE,
+    REFERENCES, ROWID, SCHEMA, SHADOW, STORAGE, UNLINKED,
 };
 use crate::engine::{Mismatch, Side, dialect, made_by_trigger};
 use crate::options::Options;
@@ -182,7 +183,20 @@ async fn has_replaced_columns(session: &mut Session, state: &State) -> Result<bo
 
 /// Returns the names of the checks that must read every table for this phase change. These checks
 /// are slow, so `status` does not run them.
-pub(crate) fn row_check_names(state: &State, from: Phase, to: Phase) -> &'static [&'static str] {
+pub(crate) fn row_check_names(state: &State, from: Phase, to: Phase) -> Vec<&'static str> {
+    let mut names = row_checks_of_all_engines(state, from, to).to_vec();
+    if to > from && !survey::conversion::columns(&state.plan).is_empty() {
+        names.push(CONVERSION);
+    }
+
+    let begins_last_phase = to == Phase::Contracted && !state.is_contracting();
+    if begins_last_phase && !dialect(state.plan.engine).facts().enforces_types {
+        names.push(STORAGE);
+    }
+    names
+}
+
+fn row_checks_of_all_engines(state: &State, from: Phase, to: Phase) -> &'static [&'static str] {
     // The phase `constrained` repairs the copies of tables, so only the last gate compares them.
     if state.plan.table_copies().is_some() {
         let begins_last_phase = to == Phase::Contracted && !state.is_contracting();
@@ -208,11 +222,12 @@ pub(crate) fn row_check_names(state: &State, from: Phase, to: Phase) -> &'static
     }
 }
 
-/// Runs the slow checks that `asked` names. There are three:
+/// Runs the slow checks that `asked` names.
 ///
 /// - `MISSING`: every row has its new id.
 /// - `REFERENCES`: in every referring row, the old id and the new id point to the same row.
 /// - `UNLINKED`: no column without a foreign key holds old ids.
+/// - `CONVERSION` and `STORAGE`: SQLite's flexible typing has damaged no id.
 pub(crate) async fn run_row_checks(
     session: &mut Session,
     state: &State,
@@ -241,6 +256,12 @@ pub(crate) async fn run_row_checks(
     if asks(REFERENCES) {
         let repeated = survey::repeated_keys(session, &state.plan).await?;
         checks.extend(repeated.map(|what| Check::new(DUPLICATES, false, what)));
+    }
+    if asks(CONVERSION) {
+        checks.extend(survey::conversion::checks(session, &state.plan, state.phase).await?);
+    }
+    if asks(STORAGE) {
+        checks.push(storage::check(session, &state.plan).await?);
     }
     if asks(UNLINKED) {
         checks.push(objects::no_unlinked_references(session, &state.plan).await?);

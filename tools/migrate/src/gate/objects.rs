@@ -5,7 +5,7 @@
 //! migration that keeps the ids, and only makes their columns 64 bits wide.
 
 use crate::check::{COLUMNS, Check, DEPENDENTS, LOST, MISSING, READERS, UNLINKED};
-use crate::engine::{self, OUTDATED, SAFEGUARD, Side, dialect};
+use crate::engine::{self, OUTDATED, SAFEGUARD, Side, UNREAD, dialect};
 use crate::schema::{self, Plan};
 use crate::session::Session;
 use crate::{Error, plural, survey};
@@ -33,6 +33,8 @@ pub(super) async fn dependents(session: &mut Session, plan: &Plan) -> Result<Vec
     }
 
     // These objects come with their own advice, so each gets a check of its own.
+    let unread = found.iter().filter(|(kind, _)| kind == UNREAD);
+    checks.extend(unread.map(|(_, what)| Check::new(READERS, true, what)));
     let safeguards = found.iter().filter(|(kind, _)| kind == SAFEGUARD);
     checks.extend(safeguards.map(|(_, what)| Check::new(DEPENDENTS, false, what)));
     let outdated = found
@@ -56,7 +58,7 @@ fn accepted_losses(plan: &Plan) -> String {
     }
 }
 
-/// Checks that all_clear of the app's objects depends on a primary key that is about to be replaced. For
+/// Checks that none of the app's objects depends on a primary key that is about to be replaced. For
 /// example, `SELECT id, name … GROUP BY id` in a view is valid only while `id` is the primary key.
 ///
 /// The swap replaces the keys on the old `side`, and its rollback those on the new one.

@@ -255,7 +255,7 @@ impl Migration {
 
         if checks.iter().all(|check| !gate::blocks_gate(check, options)) {
             let asked = gate::row_check_names(state, from, to);
-            checks.extend(gate::run_row_checks(session, state, asked).await?);
+            checks.extend(gate::run_row_checks(session, state, &asked).await?);
         }
         Ok(checks)
     }
@@ -275,7 +275,7 @@ impl Migration {
         let asked = gate::row_check_names(state, from, to);
         let checks = gate::append_checks(
             checks,
-            gate::run_row_checks(session, state, asked).await,
+            gate::run_row_checks(session, state, &asked).await,
             options,
         )?;
 

@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hash, Hasher};
 
 use super::{Rehearsal, gets_new_ids};
+use crate::engine::{dialect, keeps_value_condition};
 use crate::schema::{Plan, Table, full_name};
 use crate::session::{Row, Session};
 use crate::{Error, plural};
@@ -28,6 +29,8 @@ pub(super) struct Digest {
 /// The digest of one column.
 #[derive(Default)]
 struct Values {
+    /// The SQL that selects the values.
+    expression: String,
     sum: u64,
     /// The value that has the least hash, with that hash. This picks the same example in any row
     /// order.
@@ -57,7 +60,7 @@ impl Digest {
     }
 }
 
-/// Reads every table. The columns that get new ids are left to the gates, which compare each id.
+/// Reads every table. The migrated ids are left to the gates, which compare each of them.
 pub(super) async fn read(session: &mut Session, plan: &Plan) -> Result<Contents, Error> {
     let sql = session.sql();
     let catalog = sql.catalog(session).await?;
@@ -65,10 +68,9 @@ pub(super) async fn read(session: &mut Session, plan: &Plan) -> Result<Contents,
     let mut tables: BTreeMap<String, (&Table, Digest)> = BTreeMap::new();
     for (table, column) in catalog.all_columns() {
         let name = full_name(table);
-        let is_compared = !gets_new_ids(plan, &format!("{name}.{}", column.name));
         let (_, digest) = tables.entry(name).or_insert_with(|| (table, Digest::default()));
-        if is_compared {
-            digest.columns.insert(column.name.clone(), Values::default());
+        if let Some(expression) = compared_values(plan, table, &column.name) {
+            digest.columns.insert(column.name.clone(), Values { expression, ..Values::default() });
         }
     }
 
@@ -77,7 +79,7 @@ pub(super) async fn read(session: &mut Session, plan: &Plan) -> Result<Contents,
         // A table with only id columns would have an empty SELECT list, so always append a
         // constant.
         let fields: Vec<_> =
-            digest.columns.keys().map(|column| sql.quote(column)).chain(["1".into()]).collect();
+            digest.columns.values().map(|values| values.expression.as_str()).chain(["1"]).collect();
         let query = format!(
             "SELECT {columns} FROM {table}",
             columns = fields.join(", "),
@@ -96,6 +98,27 @@ pub(super) async fn read(session: &mut Session, plan: &Plan) -> Result<Contents,
         contents.insert(name, found);
     }
     Ok(contents)
+}
+
+/// Returns SQL for those values of a column that the migration must preserve, if it has any.
+fn compared_values(plan: &Plan, table: &Table, column: &str) -> Option<String> {
+    let sql = dialect(plan.engine);
+    let quoted = sql.quote(column);
+    if !gets_new_ids(plan, &format!("{}.{column}", full_name(table))) {
+        return Some(quoted);
+    }
+
+    // The ids of other tables move into a column of another type, so they are compared as text.
+    let mut carriers = plan.carriers_of(plan.table_number(table)?);
+    let carrier = carriers.find(|carrier| carrier.column.name == column)?;
+    let is_copied = keeps_value_condition(plan, carrier, &|name| sql.quote(name), column)?;
+    let text = if sql.facts().enforces_types {
+        sql.read(&quoted, carrier.column.kind)
+    } else {
+        // SQLite's column may also hold BLOBs, which are not valid text.
+        format!("iif(typeof({quoted}) = 'blob', quote({quoted}), CAST({quoted} AS TEXT))")
+    };
+    Some(format!("CASE WHEN {is_copied} THEN {text} END"))
 }
 
 /// Adds the differences to the report. The catalog's comparison lists what is gone.

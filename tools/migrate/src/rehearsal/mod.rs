@@ -14,7 +14,7 @@ use std::time::Duration;
 
 use serde::Serialize;
 
-use crate::check::{COLUMNS, INSTANCES, KEY_DEFAULT, OLD_WRITERS, READERS, SHADOW};
+use crate::check::{COLUMNS, CONVERSION, INSTANCES, KEY_DEFAULT, OLD_WRITERS, READERS, SHADOW};
 use crate::engine::{Blocking, dialect, statements};
 use crate::schema::{Finding, Plan, Risk, full_name};
 use crate::session::{Session, shortened};
@@ -199,10 +199,10 @@ impl Rehearsal {
             entered => entered?,
         };
 
-        let closed = evidence
-            .checks
-            .iter()
-            .filter(|check| !check.open && !CHECKS_NEEDING_APP.contains(&check.name));
+        // Every gate repeats the plan's `conversion` finding, which is an obstacle already.
+        let closed = evidence.checks.iter().filter(|check| {
+            !check.open && check.name != CONVERSION && !CHECKS_NEEDING_APP.contains(&check.name)
+        });
         self.obstacles.extend(closed.map(|check| format!("{} ({})", check.found, check.name)));
         Ok(())
     }

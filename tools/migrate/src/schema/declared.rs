@@ -32,6 +32,11 @@ impl Plan {
         if has_lost_foreign_key { Some(Declared::default()) } else { None }
     }
 
+    /// Whether a column is declared for only some values of a type column.
+    pub(crate) fn is_polymorphic(&self, carrier: &Carrier) -> bool {
+        self.declared(carrier).is_some_and(|declared| declared.when.is_some())
+    }
+
     /// Whether a column has the default 0, which stands for no row and so stays.
     pub(crate) fn keeps_zero_default(&self, carrier: &Carrier) -> bool {
         matches!(carrier.column.constant_default(), Some("0" | "'0'"))

@@ -10,7 +10,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::check::{
-    CASCADES, FIRM, LATE, LOCKED, LOST, ON_UPDATE, OUTLYING, OUTSIDE, TYPES, UNLINKED,
+    CASCADES, CONVERSION, FIRM, LATE, LOCKED, LOST, ON_UPDATE, OUTLYING, OUTSIDE, TYPES, UNLINKED,
 };
 
 /// A problem or a notable fact that was found while planning a migration.
@@ -29,7 +29,7 @@ pub struct Finding {
 impl Finding {
     /// The names of all findings that can be accepted.
     pub const ACCEPTABLE: &[&str] =
-        &[LOST, OUTSIDE, LOCKED, ON_UPDATE, CASCADES, LATE, OUTLYING, UNLINKED, TYPES];
+        &[LOST, OUTSIDE, LOCKED, ON_UPDATE, CASCADES, LATE, OUTLYING, UNLINKED, TYPES, CONVERSION];
 
     /// The first seven of [`ACCEPTABLE`](Self::ACCEPTABLE). This array cannot grow, because its
     /// length is part of its type.

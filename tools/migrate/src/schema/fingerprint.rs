@@ -85,6 +85,10 @@ impl Fingerprint {
         self.0.iter().filter(|(name, _)| !name.starts_with(PROPERTY))
     }
 
+    pub(super) fn property_names(&self) -> impl Iterator<Item = &str> {
+        self.0.keys().filter_map(|name| name.strip_prefix(PROPERTY))
+    }
+
     pub(super) fn property(&self, name: &str) -> Option<&str> {
         self.0.get(&format!("{PROPERTY}{name}")).map(String::as_str)
     }

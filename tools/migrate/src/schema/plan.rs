@@ -280,6 +280,13 @@ impl Plan {
         self.fingerprint.property(&property.name())
     }
 
+    /// Lists the rest of each property's key that begins with the key of `start`. For example,
+    /// `Dismissed("")` yields all dismissed columns.
+    pub(crate) fn endings_of(&self, start: Property<'_>) -> impl Iterator<Item = &str> {
+        let start = start.name();
+        self.fingerprint.property_names().filter_map(move |name| name.strip_prefix(&start))
+    }
+
     /// Adds a property without a value, which is stored as an empty string, or removes a property.
     pub(crate) fn set(&mut self, property: Property<'_>, holds: bool) {
         self.set_text(property, holds.then(String::new));

@@ -143,7 +143,7 @@ fn check_undeclared(
         if settled.iter().any(is_this_column) {
             return Err(Error::Schema(format!(
                 "{}.{column} is in the plan already, and its declaration cannot change: dismiss a \
-                 further type, and replace its ids from the mapping after the last phase",
+                 further type, and replace its ids from the lookup once the old version has stopped",
                 table.name
             )));
         }
@@ -228,7 +228,8 @@ async fn check_rows(session: &mut Session, plan: &Plan, before: Extent) -> Resul
         return Ok(());
     };
     Err(Error::Schema(format!(
-        "{rows} of {table} {refer} to no old id of {root} through {name}: correct or clear these references first",
+        "{rows} of {table} {refer} to no old id of {root} through {name}: correct or clear these references first; {history}",
+        history = links::HISTORY_ADVICE,
         rows = plural::rows(count),
         table = plan.tables[table].name,
         refer = plural::form(count, "refers", "refer"),

@@ -7,6 +7,7 @@
 //! `Finding::care` warns, and `Finding::stop` blocks the migration.
 
 use super::polymorphic::{Meaning, guess_type_column, read_types, type_column};
+use super::text_references;
 use crate::check::TYPES;
 use crate::engine::{dialect, keeps_value_condition, type_constant};
 use crate::schema::{
@@ -14,6 +15,10 @@ use crate::schema::{
 };
 use crate::session::Session;
 use crate::{Error, plural, schema, store};
+
+/// The advice for a column with ids of rows that no longer exist, and so get no new id.
+pub(crate) const HISTORY_ADVICE: &str = "a history table that must keep such ids needs --dismiss and a \
+    second column instead (docs/guides/migration/references.md#history-tables)";
 
 /// Says which columns without a foreign key refer to the migrated table, and which do not.
 ///
@@ -250,9 +255,14 @@ pub(super) fn misfit(plan: &Plan, column: &Column, is_polymorphic: bool) -> Opti
             own_type = column.sql_type,
             key_type = key.sql_type
         );
-        let advice = "change the column's type to the key's before you use --reference, or \
-            dismiss it and replace its ids from the mapping after the last phase";
-        Some(Misfit { cause, advice: advice.into() })
+        if plan.widens() {
+            return Some(Misfit { cause, advice: "widen it yourself".into() });
+        }
+        let advice = format!(
+            "change the column's type to the key's before you use --reference, or dismiss it and {}",
+            text_references::advice()
+        );
+        Some(Misfit { cause, advice })
     } else if is_polymorphic && column.kind != new.kind {
         let cause = format!(
             "is polymorphic, and the ids of other tables, of type {own_type}, do not fit a new column of type {new_type}",
@@ -436,7 +446,7 @@ async fn declaration_findings(
             }
         };
         findings.push(Finding::care(format!(
-            "{rows} of {table} {refer} to no row of {root} through {column}: {advice} before the phase backfilled",
+            "{rows} of {table} {refer} to no row of {root} through {column}: {advice} before the phase backfilled; {HISTORY_ADVICE}",
             rows = plural::rows(count),
             refer = plural::form(count, "refers", "refer")
         )));

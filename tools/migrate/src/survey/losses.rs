@@ -11,7 +11,7 @@
 
 use crate::Error;
 use crate::check::{DEFAULTS, DEPENDENTS, LOST, ROOM};
-use crate::engine::{OUTDATED, RECREATED, SAFEGUARD, Side, Twin, dialect};
+use crate::engine::{OUTDATED, RECREATED, SAFEGUARD, Side, Twin, UNREAD, dialect};
 use crate::schema::{Carrier, Catalog, Column, Finding, Index, Plan, Reference};
 use crate::session::Session;
 
@@ -219,13 +219,14 @@ pub(super) async fn add_dependent_findings(
                 plan.stop_at(LOST, &what, format!("{what} {fate}"));
                 continue;
             }
-            // For this kind and the next two, `what` is a whole message. `stop_at` adds a blocking
+            // For this kind and the next three, `what` is a whole message. `stop_at` adds a blocking
             // finding, and takes its subject and its text.
             OUTDATED => {
                 plan.stop_at(LOST, &what, what.clone());
                 continue;
             }
             SAFEGUARD | RECREATED => Finding::care(what),
+            UNREAD => Finding::note(what),
             DEPENDENTS => {
                 Finding::care(format!("{what} depends on old ids: drop it before the last phase"))
             }

@@ -8,6 +8,7 @@ mod addition;
 mod adoption;
 mod comparison;
 pub(crate) mod conflict;
+pub(crate) mod conversion;
 mod dangling;
 mod graph;
 mod hint;
@@ -20,6 +21,7 @@ mod rows;
 mod running;
 mod sample;
 pub(crate) mod sharing;
+pub(crate) mod text_references;
 pub(crate) mod triggers;
 mod unlinked;
 mod widening;
@@ -28,7 +30,7 @@ pub(crate) use adoption::revise_plan;
 pub(crate) use comparison::{Difference, Remedy, differences, follow_twins};
 pub(crate) use dangling::dangling_indirectly;
 pub use links::Links;
-pub(crate) use links::dismiss;
+pub(crate) use links::{HISTORY_ADVICE, dismiss};
 pub(crate) use rows::{check_old_ids, has_backfilled_ids, repeated_keys};
 pub(crate) use unlinked::suspects;
 
@@ -180,6 +182,7 @@ pub async fn survey_with(
     let conflict = conflict::over_copies(&plan, &others);
     plan.findings.extend(conflict.map(|(_, error)| Finding::stop(DEPENDENTS, error.to_string())));
     plan.findings.extend(lookup::of_earlier(session, &plan).await);
+    plan.findings.extend(ledger_warnings(session, &plan).await?);
     links::record(session, &catalog, links, &mut plan).await?;
     losses::add_default_findings(&mut plan);
     let failing = column_counts(session, &plan).await?;
@@ -190,6 +193,7 @@ pub async fn survey_with(
     }
 
     // Collect the findings about the rows.
+    plan.findings.extend(conversion::findings(session, &plan).await?);
     dangling::find_dangling(session, &mut plan).await?;
     count_and_check_rows(session, &mut plan).await?;
     plan.findings.extend(time_column_findings);
@@ -197,8 +201,27 @@ pub async fn survey_with(
     let cheaper = rows::advice_on_random_uuids(session, &plan).await?;
     plan.findings.extend(left.into_iter().chain(cheaper));
     plan.findings.extend(rails_warning(&catalog, &plan));
+    plan.findings.extend(text_references::warnings(&catalog, &plan).into_iter().map(Finding::care));
     unlinked::find(session, &catalog, &mut plan).await?;
     Ok(plan)
+}
+
+/// Returns a finding for each role that would see keys of the migrated table only through the
+/// migration's records. An earlier migration grants that access to its own table's owner, for dumps.
+async fn ledger_warnings(session: &mut Session, plan: &Plan) -> Result<Vec<Finding>, Error> {
+    let sql = session.sql();
+    let Some(query) = sql.other_ledger_readers(plan) else { return Ok(Vec::new()) };
+    let shared = ["state", "ledger", "edited", "audit"].map(|name| sql.own_name(name)).join(", ");
+
+    let warning = |role| {
+        Finding::care(format!(
+            "the role {role} may not read {table}, but can read the migration's records, which will \
+             hold some of its keys and creation times: unless that role needs them for pg_dump, \
+             run: REVOKE SELECT ON {shared} FROM {role}",
+            table = plan.root().name
+        ))
+    };
+    Ok(session.texts(&query).await?.iter().map(warning).collect())
 }
 
 /// Returns a finding if the database belongs to a Rails app. Rails reads its keys and columns from the

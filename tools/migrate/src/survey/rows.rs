@@ -112,8 +112,31 @@ async fn check_creation_times(
             outside.push(Outliers { count, farthest, bound });
         }
     }
-    plan.findings.extend(outlier_findings(plan.root().rows, &column.name, &outside));
+
+    let mut findings = outlier_findings(plan.root().rows, &column.name, &outside);
+    if column.kind == Kind::Integer
+        && let Some(unit) = times.latest.and_then(|latest| finer_unit(latest, to))
+        && let Some(too_late) = findings.last_mut()
+    {
+        too_late.what += &format!(
+            "; the values look like {unit}, but only seconds and milliseconds are supported, so \
+             pass --key-order, or --created with another column"
+        );
+    }
+    plan.findings.extend(findings);
     Ok(())
+}
+
+/// Returns the unit finer than milliseconds in which `value` is a time between 2001 and now.
+fn finer_unit(value: i64, now_millis: i64) -> Option<&'static str> {
+    let plausible_millis = 1_000_000_000_000..=now_millis;
+    if plausible_millis.contains(&(value / 1_000)) {
+        Some("microseconds")
+    } else if plausible_millis.contains(&(value / 1_000_000)) {
+        Some("nanoseconds")
+    } else {
+        None
+    }
 }
 
 /// Returns a finding if the database counts the old ids, and has used more than half of them.

@@ -54,7 +54,11 @@ pub(super) async fn sample(
         Kind::Text
     };
 
-    let value = sql.read("s.v", kind);
+    let mut value = sql.read("s.v", kind);
+    if kind == Kind::Text && !sql.facts().enforces_types {
+        // The bytes of a UUID are not valid text, and would make the column unreadable.
+        value = format!("iif(typeof(s.v) = 'blob' AND length(s.v) = 16, quote(s.v), {value})");
+    }
     let short = if kind == Kind::Integer || is_list(column) {
         "1 = 1".into()
     } else {

@@ -13,10 +13,11 @@
 use idgen_core::shell::quoted;
 
 use super::hint::{Hint, hint, is_carrier};
-use super::links::{full_name, misfit};
+use super::links::{HISTORY_ADVICE, full_name, misfit};
 use super::naming::{is_named_after_user, may_name_a_row, names_a_category, names_a_person};
 use super::polymorphic::{Meaning, Type, guess_type_column, read_types};
 use super::sample::{Sample, is_list, maximum_is_near_last_id, sample};
+use super::text_references::{self, is_text};
 use crate::Error;
 use crate::check::UNLINKED;
 use crate::engine::{dialect, keeps_value_condition};
@@ -52,15 +53,17 @@ struct Evidence {
     of_type: String,
     is_likely: bool,
     why: String,
+    /// Whether some sampled values match no row.
+    has_unmatched: bool,
 }
 
 impl Evidence {
     fn new(is_likely: bool, why: String) -> Self {
-        Self { of_type: String::new(), is_likely, why }
+        Self { of_type: String::new(), is_likely, why, has_unmatched: false }
     }
 
     fn for_whole_column(self) -> Self {
-        Self::new(self.is_likely, self.why)
+        Self { of_type: String::new(), ..self }
     }
 }
 
@@ -192,9 +195,7 @@ fn has_fitting_type(plan: &Plan, column: &Column) -> bool {
 
     match column.kind {
         Kind::Time => false,
-        Kind::Text => true,
-        // MariaDB's TEXT cannot be a key, so it has no kind of its own.
-        Kind::Other if column.sql_type.contains("text ") => true,
+        _ if is_text(column) => true,
         kind if kind == key.kind || !sql.facts().enforces_types => true,
         kind => kind == Kind::Uuid && key.kind != Kind::Integer,
     }
@@ -280,7 +281,8 @@ impl Candidate<'_> {
             return Ok(None);
         }
         let is_likely = likelihood == Likelihood::Likely;
-        Ok(Some(Evidence::new(is_likely, self.describe_matches(is_likely, &sample))))
+        let evidence = Evidence::new(is_likely, self.describe_matches(is_likely, &sample));
+        Ok(Some(Evidence { has_unmatched: sample.ids.len() < sample.values, ..evidence }))
     }
 
     /// Judges a column by its name, and by the share of its sampled values that are old ids.
@@ -388,6 +390,7 @@ impl Candidate<'_> {
             // enough.
             is_likely: is_certain || sample.ids.len() * 2 >= sample.values,
             why: self.describe_matches(is_certain, &sample) + &doubt,
+            has_unmatched: sample.ids.len() < sample.values,
         }))
     }
 
@@ -423,7 +426,7 @@ impl Candidate<'_> {
         )
     }
 
-    fn suspect(self, Evidence { of_type, is_likely, why }: Evidence) -> Suspect {
+    fn suspect(self, Evidence { of_type, is_likely, why, has_unmatched }: Evidence) -> Suspect {
         let Self { catalog, plan, table, column } = self;
         let is_ambiguous =
             catalog.tables.iter().filter(|other| other.name == table.name).count() > 1;
@@ -438,8 +441,15 @@ impl Candidate<'_> {
         let is_polymorphic = !of_type.is_empty();
         let advice = if is_list(column) {
             plan.goal().list_advice.into()
+        } else if is_polymorphic && is_text(column) && plan.key().column.kind != Kind::Text {
+            // Other tables may need the column's type, even if SQLite would allow a declaration.
+            format!("dismiss it, and {}", text_references::advice())
         } else if let Some(misfit) = misfit(plan, column, is_polymorphic) {
             misfit.advice
+        } else if has_unmatched && !plan.widens() {
+            format!(
+                "migrate it with --reference, but some values match no row, and {HISTORY_ADVICE}"
+            )
         } else {
             "migrate it with --reference".into()
         };

@@ -3,9 +3,11 @@
 use idgen_migrate::plan::Links;
 use idgen_migrate::session::{Engine, Session};
 use idgen_migrate::target::Target;
-use idgen_migrate::{Failpoints, Migration, Options, Phase};
+use idgen_migrate::{Failpoints, Migration, Options, Phase, Views};
 
 use crate::course::{advance_to, back_to_planned};
+use crate::declared::begin;
+use crate::obstacles::closed;
 use crate::server::Database;
 use crate::trial::{PAIR, Trial, accepting};
 
@@ -140,4 +142,53 @@ async fn postgres_no_grant_exposes_a_later_migration_of_a_hidden_table() {
     trial.begin(&[]).await;
     let mut session = Session::connect(&owner).await.unwrap();
     assert!(session.run("SELECT plan FROM idgen_migrate.state").await.is_err());
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
+async fn postgres_a_later_migration_warns_of_an_earlier_grant() {
+    let warning = async |trial: &Trial| {
+        trial.plan().await.findings.into_iter().find(|finding| finding.what.contains("REVOKE"))
+    };
+    let (mut trial, owner) = with_owner().await;
+    let mut earlier = trial.begin(&[]).await;
+    trial.run("CREATE TABLE other (id INT PRIMARY KEY); GRANT SELECT ON other TO PUBLIC").await;
+    trial.wish.table = "other".into();
+    assert_eq!(warning(&trial).await, None);
+
+    trial.run("REVOKE SELECT ON other FROM PUBLIC").await;
+    let found = warning(&trial).await.unwrap();
+    trial.run(found.what.split_once("run: ").unwrap().1).await;
+    earlier.advance().await.unwrap();
+    let mut session = Session::connect(&owner).await.unwrap();
+    assert!(session.run("SELECT * FROM idgen_migrate.ledger").await.is_err());
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
+async fn postgres_the_views_warn_of_an_accepted_text_reference() {
+    let notes = "CREATE TABLE notes (owner_type text, owner_id text); INSERT INTO notes VALUES ('a b', '1')";
+    let trial = Trial::new(Engine::Postgres, &format!("{PAIR}; {notes}")).await;
+    advance_to(&mut trial.begin(&["unlinked"]).await, Phase::Verified).await;
+
+    let views = Views::create(&trial.database.address, "next", &["p".into()], accepting(&[]))
+        .await
+        .unwrap();
+    let warnings = views.warnings().join("\n");
+    assert!(warnings.contains("notes.owner_id is not migrated"), "{warnings}");
+    assert!(!warnings.contains("owner_type"), "{warnings}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn sqlite_each_message_about_ids_of_deleted_rows_leads_to_the_recipe() {
+    let recipe = "references.md#history-tables";
+    let log = "CREATE TABLE log (p_id INT NOT NULL); INSERT INTO log VALUES (1), (99)";
+    let mut trial = Trial::new(Engine::Sqlite, &format!("{PAIR}; {log}")).await;
+    trial.assert_finding("unlinked", recipe).await;
+
+    let mut migration = begin(&mut trial, &Links::default().reference("log.p_id")).await;
+    assert!(migration.plan().findings.iter().any(|finding| finding.what.contains(recipe)));
+    advance_to(&mut migration, Phase::Backfilling).await;
+    let reasons = closed(&mut migration).await;
+    assert!(reasons.contains(recipe), "{reasons}");
 }

@@ -11,6 +11,7 @@ use crate::every_engine;
 use crate::references::quick_options;
 use crate::server::{Database, run};
 use crate::shop::{self, Path, flakes, literal, now};
+use crate::trial::Trial;
 
 const PATH: Path = Path::FlakeToUuid;
 
@@ -86,8 +87,20 @@ async fn made_up_ids_do_not_block_a_later_attempt(engine: Engine) {
     twice(&database, &PATH.wish(), insert).await;
 }
 
+async fn times_in_too_fine_a_unit_are_named(engine: Engine) {
+    let schema =
+        "CREATE TABLE p (id INT PRIMARY KEY, made BIGINT); INSERT INTO p VALUES (1, 1750000000000)";
+    let mut trial = Trial::new(engine, schema).await;
+    trial.wish.created = Some("made".into());
+    for unit in ["microseconds", "nanoseconds"] {
+        trial.run("UPDATE p SET made = made * 1000").await;
+        trial.assert_finding("outlying", unit).await;
+    }
+}
+
 every_engine!(
     schemas:
+    times_in_too_fine_a_unit_are_named,
     ids_with_impossible_times_are_reported_and_keep_their_order,
     made_up_ids_do_not_block_a_later_attempt
 );

@@ -119,7 +119,9 @@ async fn postgres_the_plan_advises_no_declaration_that_it_refuses() {
     let mut trial = blog(Engine::Postgres, &schema).await;
     trial.wish.target = Target::uuid();
     trial.assert_finding("unlinked", "into a column of their own").await;
-    trial.assert_finding("unlinked", "replace its ids from the mapping").await;
+    trial
+        .assert_finding("unlinked", "replace its ids as soon as the old version has stopped")
+        .await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -1,11 +1,13 @@
 //! Tests of migrations in which the app's own triggers, routines or views still read the old ids.
 
-use idgen_migrate::Phase;
 use idgen_migrate::session::Engine;
+use idgen_migrate::target::Target;
+use idgen_migrate::{Migration, Phase};
 
 use crate::course::advance_to;
 use crate::every_engine;
-use crate::trial::{PAIR, Trial};
+use crate::server::Database;
+use crate::trial::{PAIR, Trial, accepting};
 
 /// Returns the names of some triggers, routines and views, and SQL that creates or replaces them.
 /// They all read one column of the table `p`. The argument `id` gives that column's name.
@@ -88,6 +90,28 @@ async fn programs_that_rely_on_the_order_of_columns_are_named(engine: Engine) {
     };
     assert_eq!(findings.matches("fails from the phase expanded").count(), early, "{findings}");
     assert_eq!(findings.matches("uses old ids").count(), 2, "{findings}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs a MariaDB: scripts/test schemas"]
+async fn mariadb_a_widening_notes_a_routine_that_it_cannot_read() {
+    let database = Database::on(Engine::MariaDb, "IDGEN_TEST_MYSQL_LOGGING").await;
+    let mut trial = Trial::within(database, PAIR).await;
+    trial.wish.target = Target::bigint();
+    trial.run("CREATE PROCEDURE tidy() DELETE FROM p WHERE id < 0").await;
+    advance_to(&mut trial.begin(&[]).await, Phase::Constrained).await;
+
+    let address = trial.database.address.clone();
+    let (_, name) = address.rsplit_once('/').unwrap();
+    let privileges = "SELECT, REFERENCES, TRIGGER, EXECUTE";
+    trial.run(&format!("CREATE USER {name}; GRANT {privileges} ON {name}.* TO {name}")).await;
+    let address = format!("mysql://{name}@{}", address.split_once('@').unwrap().1);
+
+    let mut migration = Migration::open(&address, "p", accepting(&[])).await.unwrap();
+    let checks = migration.status().await.unwrap().gate;
+    let note =
+        checks.iter().find(|check| check.found.starts_with("procedure tidy was not checked"));
+    assert!(note.is_some_and(|note| note.name == "readers" && note.open), "{checks:?}");
 }
 
 every_engine!(

@@ -24,12 +24,12 @@ async fn beside(real: &str, copy: &Trial, links: &Links, probes: &str) -> Result
     .await
 }
 
-async fn rehearse(copy: &Trial, links: &Links, probes: &str) -> Rehearsal {
+pub(crate) async fn rehearse(copy: &Trial, links: &Links, probes: &str) -> Rehearsal {
     let real = Database::new(copy.database.engine).await;
     beside(&real.address, copy, links, probes).await.unwrap()
 }
 
-fn unplanned(report: &Rehearsal) -> Vec<String> {
+pub(crate) fn unplanned(report: &Rehearsal) -> Vec<String> {
     let found = report.differences.iter().filter(|it| !it.planned);
     found.map(|it| format!("{}: {} -> {}", it.object, it.before, it.after)).collect()
 }

@@ -1,11 +1,13 @@
 //! The status of a backfill while it runs.
 
 use idgen_migrate::session::Engine;
+use idgen_migrate::target::Target;
 use idgen_migrate::{Error, Failpoints, Migration, Options, Phase};
 
 use crate::course::{advance_to, begin, options};
 use crate::races::{PATH, shop};
-use crate::server::run_past_triggers;
+use crate::server::{numbers, run_past_triggers};
+use crate::trial::Trial;
 
 async fn the_status_shows_the_rate_and_the_remaining_rows(engine: Engine) {
     let database = shop(engine, 200).await;
@@ -58,6 +60,21 @@ async fn the_status_reads_no_table_and_shows_the_last_results(engine: Engine) {
     let status = migration.status().await.unwrap();
     let (found, _) = status.unasked[0].last.clone().unwrap();
     assert!(found.starts_with("1 row of customers lacks id_new"), "{found}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs a MariaDB: scripts/test schemas"]
+async fn mariadb_a_widening_counts_a_table_with_two_id_columns_once() {
+    let schema = format!(
+        "CREATE TABLE p (id INT PRIMARY KEY, boss INT, CONSTRAINT a FOREIGN KEY (boss) REFERENCES p (id)); \
+         CREATE TABLE z (n INT PRIMARY KEY, p INT, CONSTRAINT b FOREIGN KEY (p) REFERENCES p (id)); \
+         INSERT INTO p VALUES (1, NULL); INSERT INTO z SELECT seq, 1 FROM {}; ANALYZE TABLE z",
+        numbers(1, 50)
+    );
+    let trial = Trial::of(Engine::MariaDb, &schema, "p", Target::bigint()).await;
+    let mut migration = trial.begin(&[]).await;
+    advance_to(&mut migration, Phase::Backfilling).await;
+    assert_eq!(migration.status().await.unwrap().filling.unwrap().rows_left, 51);
 }
 
 crate::every_engine!(

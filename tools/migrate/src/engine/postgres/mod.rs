@@ -277,6 +277,10 @@ impl Dialect for Postgres {
         Some(owners::grants_for_dump(plan))
     }
 
+    fn other_ledger_readers(&self, plan: &Plan) -> Option<String> {
+        Some(owners::other_ledger_readers(plan))
+    }
+
     fn other_owners(&self, plan: &Plan) -> Option<String> {
         Some(owners::of_functions(plan))
     }

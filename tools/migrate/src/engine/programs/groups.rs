@@ -7,6 +7,8 @@ use crate::engine::Dialect;
 pub(super) struct Group {
     /// The position of the `(` among the program's words.
     start: usize,
+    /// The position of the `)`.
+    end: usize,
     /// The words inside. An inner group is represented by its `)` alone.
     pub(super) words: Vec<Word>,
 }
@@ -17,12 +19,12 @@ pub(super) fn of(all: &[Word]) -> Vec<Group> {
     let mut closed = Vec::new();
     for (at, word) in all.iter().enumerate() {
         if word.spells("(") {
-            open.push(Group { start: at, words: Vec::new() });
+            open.push(Group { start: at, end: at, words: Vec::new() });
             continue;
         }
 
         if word.spells(")") {
-            closed.extend(open.pop());
+            closed.extend(open.pop().map(|group| Group { end: at, ..group }));
         }
         if let Some(innermost) = open.last_mut() {
             innermost.words.push(word.clone());
@@ -52,6 +54,12 @@ impl Program {
         let keyword = before.next()?;
         let name = before.next()?;
         if keyword.spells("AS") && !name.spells(")") { Some(&name.0) } else { None }
+    }
+
+    /// Whether the innermost parentheses around the word at `at` belong to one of these functions.
+    pub(super) fn is_in_call_of(&self, at: usize, functions: &[&str]) -> bool {
+        let innermost = self.groups.iter().find(|group| (group.start..group.end).contains(&at));
+        innermost.is_some_and(|group| self.follows(group.start, functions))
     }
 
     /// The built-in functions that get this column without a cast, and take no `bigint`.

@@ -12,7 +12,7 @@
 mod groups;
 mod positions;
 
-use super::reader::{Dependents, ProgramRow};
+use super::reader::{Dependents, ProgramRow, UNREAD};
 use super::tokens::{Syntax, Token, tokens_of};
 use crate::Error;
 use crate::check::READERS;
@@ -21,6 +21,9 @@ use crate::session::Session;
 
 /// The keywords that come before a table's name.
 const BEFORE_TABLE: [&str; 3] = ["FROM", "JOIN", "UPDATE"];
+
+/// The functions in which FROM comes before a value, as in `TRIM(LEADING '0' FROM id)`.
+const FUNCTIONS_WITH_FROM: [&str; 6] = ["SUBSTRING", "SUBSTR", "MID", "TRIM", "OVERLAY", "EXTRACT"];
 
 /// The integer types that have fewer than 64 bits.
 const NARROW: [&str; 7] = ["int", "integer", "int4", "int2", "smallint", "mediumint", "serial"];
@@ -76,7 +79,8 @@ pub(super) async fn readers(
     let Programs { readable: programs, hidden } = read(session, plan).await?;
 
     // A program whose text we may not read could use old ids, so it is always reported.
-    let mut found = hidden;
+    let possibly = |what| format!("{what} (possibly; this user may not read its definition)");
+    let mut found = Vec::from_iter(hidden.iter().map(possibly));
     for carrier in &plan.carriers {
         let tables = sources(plan, carrier, &programs);
         let reads = |program: &&Program| {
@@ -94,7 +98,7 @@ pub(super) async fn narrow_readers(
     plan: &Plan,
     counters: &[String],
 ) -> Result<Dependents, Error> {
-    let programs = read(session, plan).await?.readable;
+    let Programs { readable: programs, hidden } = read(session, plan).await?;
     let sql = super::dialect(plan.engine);
 
     // If an engine widens by replacing columns, the wide ones come last. A copy of the whole table
@@ -133,7 +137,16 @@ pub(super) async fn narrow_readers(
             }
         }
     }
-    Ok(as_readers(found))
+
+    let mut dependents = as_readers(found);
+    for what in hidden {
+        let note = format!(
+            "{what} was not checked, because this user may not read its definition: make sure that \
+             it uses bigint for ids"
+        );
+        dependents.push((UNREAD.into(), note));
+    }
+    Ok(dependents)
 }
 
 /// Assigns these descriptions to the check `readers`, without duplicates.
@@ -190,9 +203,7 @@ async fn read(session: &mut Session, plan: &Plan) -> Result<Programs, Error> {
     for row in session.rows_as::<ProgramRow>(&sql.programs(), &[]).await? {
         let what = row.what;
         let Some(body) = row.body else {
-            programs
-                .hidden
-                .push(format!("{what} (possibly; this user may not read its definition)"));
+            programs.hidden.push(what);
             continue;
         };
 
@@ -346,6 +357,7 @@ impl Program {
         // `ON DUPLICATE KEY UPDATE`.
         self.follows(start, &BEFORE_TABLE)
             && !self.follows(start - 1, &["DISTINCT", "KEY"])
+            && !self.is_in_call_of(start - 1, &FUNCTIONS_WITH_FROM)
             && !self.word_is(at + 1, &["."])
     }
 
@@ -398,6 +410,11 @@ mod tests {
             ("INSERT INTO p (n, id) VALUES (1, 2)", true),
             ("WITH w AS (SELECT * FROM p) SELECT w.id FROM w", true),
             ("SELECT 1 FROM p WHERE n IS DISTINCT FROM id", true),
+            ("SELECT SUBSTRING(lower(n) FROM id FOR 2) FROM p", true),
+            ("SELECT TRIM(LEADING '0' FROM (p.id)) FROM p", true),
+            ("SELECT OVERLAY(n PLACING 'x' FROM id) FROM p", true),
+            ("SELECT TRIM((SELECT n FROM id)) FROM p", false),
+            ("SELECT TRIM(n) FROM id JOIN p", false),
             ("SELECT 1 FROM (s.id JOIN s.p)", false),
             ("INSERT INTO s.p VALUES (1)", true),
             ("INSERT INTO other SELECT * FROM p", true),

@@ -79,8 +79,10 @@ pub(super) fn add_statements(
 
     // After such an update, a backfilled id may look out of order. Tell the verification.
     let backfilled = conditions::is_backfilled(&Sqlite, plan, lanes)?;
-    let edited = conditions::record_edited(&Sqlite, plan, "INSERT OR IGNORE INTO");
-    update.push(format!("{edited} WHERE {backfilled} AND ({moved})"));
+    // OR IGNORE would not do: the conflict policy of the app's statement overrides it, and an
+    // upsert's policy is ABORT.
+    let edited = conditions::record_edited(&Sqlite, plan, "INSERT INTO");
+    update.push(format!("{edited} WHERE {backfilled} AND ({moved}) ON CONFLICT DO NOTHING"));
 
     if stage == Stage::Swapped {
         // The migration checks whether any client still writes only old ids, by watching the

@@ -120,9 +120,19 @@ fn derive_id_from(plan: &Plan, carrier: &Carrier, given: Side, condition: &str) 
     let table = Sqlite.table(plan, carrier.table);
     let other = Sqlite.quote(given.other().column(carrier));
     let found = id_derived_from(plan, carrier, given);
-    format!(
+    let mut update = format!(
         "UPDATE {table} SET {other} = {found} WHERE rowid = NEW.rowid AND ({condition}) AND {other} IS NOT {found}"
-    )
+    );
+
+    // The new INT column stores another table's id '007' as 7. Copying that back would destroy the
+    // original before a gate can report it. When two columns are compared, '007' equals 7.
+    let Lookup { given_column, keeps_value, .. } = Lookup::new(&Sqlite, plan, carrier, given);
+    if given == Side::New
+        && let Some(keeps_value) = keeps_value
+    {
+        update += &format!(" AND NOT ({keeps_value} AND {other} IS {given_column})");
+    }
+    update
 }
 
 /// Returns SQL that looks up one id of a reference from the other.

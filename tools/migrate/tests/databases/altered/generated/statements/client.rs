@@ -2,6 +2,7 @@
 
 use std::process::Command;
 
+use idgen_migrate::Phase;
 use idgen_migrate::session::{Engine, Row};
 use idgen_migrate::target::Target;
 
@@ -14,6 +15,12 @@ pub(super) const CHANGING: [u64; 6] = [1, 2, 3, 4, 5, 6];
 
 /// The users that stay from before the migration until its end.
 pub(super) const STAYING: [u64; 3] = [7, 8, 9];
+
+/// Returns the user whom forms change only in this phase. An earlier change of the creation time
+/// would take the row away from the backfill.
+pub(super) fn reserved_for(phase: Phase) -> u64 {
+    10 + phase as u64
+}
 
 /// The columns with a foreign key to `users`.
 const REFERENCES: [(&str, &str); 5] = [
@@ -29,6 +36,7 @@ const REFERENCES: [(&str, &str); 5] = [
 pub(super) struct Values {
     pub(super) changing: u64,
     pub(super) staying: u64,
+    pub(super) reserved: u64,
     /// The first of two unused numbers.
     pub(super) unused: u64,
 }
@@ -44,7 +52,12 @@ impl AppClient {
     pub(super) async fn new(engine: Engine, target: &Target, seed: u64) -> Self {
         let trial = Trial::of(engine, &schema(engine, target, seed), "users", target.clone()).await;
         let mut client = Self { trial };
-        for user in CHANGING.into_iter().chain(STAYING) {
+        // In four seeds, each kind of key runs with and without `--created`.
+        if matches!(seed % 4, 0 | 3) {
+            client.trial.wish.created = Some("moment".into());
+        }
+
+        for user in CHANGING.into_iter().chain(STAYING).chain(Phase::ALL.map(reserved_for)) {
             client.add_user(user).await;
         }
         let members = "INSERT INTO members (user_id, k) SELECT id, k FROM users";
@@ -82,7 +95,7 @@ impl AppClient {
             ("$m".to_owned(), values.unused.to_string()),
             ("$n".into(), (values.unused + 1).to_string()),
         ];
-        for (name, k) in [('a', values.changing), ('b', values.staying)] {
+        for (name, k) in [('a', values.changing), ('b', values.staying), ('c', values.reserved)] {
             let id = self.rows(&format!("SELECT id FROM users WHERE k = {k}")).await.concat();
             replacements.extend([(format!("${name}"), k.to_string()), (format!("@{name}"), id)]);
         }
@@ -205,6 +218,7 @@ fn schema(engine: Engine, target: &Target, seed: u64) -> String {
 
     format!(
         "CREATE TABLE users (id {key}, k INT NOT NULL UNIQUE, body VARCHAR(20), boss_id INT, \
+            moment BIGINT NOT NULL DEFAULT 1700000000, \
             FOREIGN KEY (boss_id) REFERENCES users (id) ON DELETE SET NULL); \
          CREATE TABLE orders (id {key}, k INT NOT NULL UNIQUE, body VARCHAR(20) CHECK (body <> 'bad'), \
             user_id INT NOT NULL, {refers} ON DELETE CASCADE ON UPDATE CASCADE); \

@@ -2,14 +2,15 @@
 //!
 //! Both must agree in success or failure, affected rows, returned keys and all data, unless the
 //! manual lists the difference. A listed difference must occur, and the plan must name a silent one.
-//! A seed chooses the order of the statements, their values, the kind of key and the new ids.
+//! A seed chooses the order of the statements, their values, the kind of key, the new ids, and
+//! whether the migration reads a creation time.
 
 mod client;
 mod forms;
 
 use std::collections::BTreeSet;
 
-use client::{AppClient, CHANGING, STAYING, Values};
+use client::{AppClient, CHANGING, STAYING, Values, reserved_for};
 use forms::{Accepted, Form};
 use idgen_migrate::session::Engine;
 use idgen_migrate::target::Target;
@@ -71,6 +72,7 @@ impl Experiment {
             let values = Values {
                 changing: pick(&mut self.random, &CHANGING),
                 staying: pick(&mut self.random, &STAYING),
+                reserved: reserved_for(phase),
                 unused: 100 + self.random.below(1_000_000),
             };
             if let Some(deviation) = self.compare(form, values).await {

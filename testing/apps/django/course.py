@@ -7,21 +7,15 @@ without a pause. No query may fail.
 
 usage: course.py IDGEN ADDRESS [bigint]
 
-On a database server, the script creates its own database. For SQLite, ADDRESS must name a new file.
+The script creates its own database beside the one at ADDRESS.
 """
 
-import json
-import os
-import subprocess
 import sys
 from concurrent.futures import ThreadPoolExecutor
-from urllib.parse import unquote, urlsplit
 
 import django
-import pymysql
-from django.conf import settings
-from django.core.management import call_command
 from django.db import connection
+from project import DISMISSALS, install, migrate_json
 
 IDGEN, ADDRESS, *WIDENS = sys.argv[1:]
 
@@ -33,42 +27,6 @@ QUERIES_OF_KIND = {"group-by-key": {"annotate"}, "returning-key": {"create", "bu
 # During a widening, this many clients run at once. Some queries assume that no other client writes.
 CLIENTS = 4
 NEED_ONE_CLIENT = {"annotate", "newest_has_the_greatest_key"}
-
-
-def database():
-    url = urlsplit(ADDRESS)
-    if url.scheme == "sqlite":
-        return {"ENGINE": "django.db.backends.sqlite3", "NAME": url.path}
-    pymysql.install_as_MySQLdb()
-    return {
-        "ENGINE": "django.db.backends." + ("mysql" if url.scheme == "mysql" else "postgresql"),
-        "NAME": url.path[1:],
-        "USER": url.username,
-        "PASSWORD": unquote(url.password or ""),
-        "HOST": url.hostname,
-        "PORT": url.port,
-    }
-
-
-def use_new_database():
-    """Switches to a new database, and returns its address. A SQLite file is new already."""
-    if connection.vendor == "sqlite":
-        return ADDRESS
-    name = f"idgen_django_{os.getpid()}"
-    connection.cursor().execute(f"CREATE DATABASE {name}")
-    connection.close()
-    connection.settings_dict["NAME"] = name
-    return urlsplit(ADDRESS)._replace(path=name).geturl()
-
-
-def migrate(*arguments):
-    done = subprocess.run([IDGEN, "migrate", *arguments], capture_output=True, text=True, check=False)
-    assert done.returncode == 0, done.stderr
-    return done.stdout
-
-
-def idgen(*arguments):
-    return json.loads(migrate(*arguments, "--json"))
 
 
 def failures(queries):
@@ -92,14 +50,15 @@ def run_until(advance, queries):
 
 
 def widen(queries):
-    from django.contrib.auth.models import Group, User
+    from django.contrib.auth.models import Group
+    from people.models import User
 
     User.objects.bulk_create(User(username=f"old {number}") for number in range(10_000))
-    plan = idgen("start", "auth_user", "--to", "bigint")
+    plan = migrate_json("start", "users", "--to", "bigint", "--reference=history.user_id")
     shared = [query for query in queries if query.__name__ not in NEED_ONE_CLIENT]
     with ThreadPoolExecutor(1 + CLIENTS) as threads:
         for phase in (leg["phase"] for leg in plan["course"]):
-            advance = threads.submit(idgen, "advance", "auth_user", "--yes", "--chunk-rows", "200")
+            advance = threads.submit(migrate_json, "advance", "users", "--yes", "--chunk-rows", "200")
             clients = [threads.submit(run_until, advance, shared) for _ in range(CLIENTS)]
             count = sum(client.result() for client in clients)
             advance.result()
@@ -107,9 +66,9 @@ def widen(queries):
             assert not failed, f"{phase}: {failed}"
             print(f"{phase}: none of {count} requests of {CLIENTS} clients failed")
     connection.cursor().execute(
-        "ALTER TABLE auth_user AUTO_INCREMENT = 2147483648"
+        "ALTER TABLE users AUTO_INCREMENT = 2147483648"
         if connection.vendor == "mysql"
-        else "SELECT setval('auth_user_id_seq', 2147483647)"
+        else "SELECT setval('users_id_seq', 2147483647)"
     )
     user = User.objects.create_user("wide")
     Group.objects.first().user_set.add(user)
@@ -119,15 +78,7 @@ def widen(queries):
 
 
 def main():
-    settings.configure(
-        DATABASES={"default": database()},
-        INSTALLED_APPS=[f"django.contrib.{app}" for app in ("admin", "auth", "contenttypes")],
-        PASSWORD_HASHERS=["django.contrib.auth.hashers.MD5PasswordHasher"],
-        SECRET_KEY="test",
-    )
-    django.setup()
-    os.environ["IDGEN_DATABASE"] = use_new_database()
-    call_command("migrate", verbosity=0)
+    install(IDGEN, ADDRESS)
     from queries import QUERIES  # Models can be imported only now.
 
     kinds = {**QUERIES_OF_KIND, "old-columns": {query.__name__ for query in QUERIES}}
@@ -136,11 +87,11 @@ def main():
     if WIDENS:
         widen(QUERIES)
         return
-    plan = idgen("start", "auth_user", "--to", "snowflake")
+    plan = migrate_json("start", "users", "--to", "snowflake", *DISMISSALS)
     assert plan["plan"]["order"]["time"]["column"]["name"] == "date_joined"
     expected = set()
     for phase in (leg["phase"] for leg in plan["course"]):
-        idgen("advance", "auth_user", "--yes", "--quiet", "0s", "--accept=shadow", "--accept=key-default")
+        migrate_json("advance", "users", "--yes", "--quiet", "0s", "--accept=shadow", "--accept=key-default")
         for breakage in plan["breakages"]:
             if breakage["from"] == phase:
                 expected |= kinds.get(breakage["name"], set())

@@ -4,9 +4,10 @@ from uuid import uuid4
 
 from django.contrib.admin.models import ADDITION, LogEntry
 from django.contrib.auth import authenticate
-from django.contrib.auth.models import Group, Permission, User
+from django.contrib.auth.models import Group, Permission
 from django.db import connection, transaction
 from django.db.models import Count, Exists, Max, OuterRef
+from people.models import History, Note, User
 
 QUERIES = []
 
@@ -82,7 +83,7 @@ def join_and_leave_groups():
 def permissions():
     user = stored_user()
     user.user_permissions.set(Permission.objects.filter(codename="add_user"))
-    assert user.has_perm("auth.add_user") and not user.has_perm("auth.delete_user")
+    assert user.has_perm("people.add_user") and not user.has_perm("people.delete_user")
 
 
 @query
@@ -91,6 +92,22 @@ def admin_log():
     entry = LogEntry.objects.create(user=user, action_flag=ADDITION)
     assert LogEntry.objects.select_related("user").get(pk=entry.pk).user == user
     assert user in User.objects.filter(Exists(LogEntry.objects.filter(user=OuterRef("pk"))))
+
+
+@query
+def generic_relation() -> None:
+    user = stored_user()
+    note = user.notes.create(subject_name=user.username)
+    assert Note.objects.prefetch_related("subject").get(pk=note.pk).subject == user
+    assert list(User.objects.prefetch_related("notes").get(pk=user.pk).notes.all()) == [note]
+
+
+@query
+def history_outlives_its_user() -> None:
+    user = stored_user()
+    entry = History.objects.create(user=user, subject_name=user.username)
+    User.objects.get(history=entry).delete()
+    assert History.objects.get(user_id=user.pk) == entry
 
 
 @query

@@ -1,0 +1,75 @@
+"""Sets Django up for the database in IDGEN_DATABASE, and runs idgen on it."""
+
+import json
+import os
+import subprocess
+from typing import Any
+from urllib.parse import unquote, urlsplit
+
+import django
+import pymysql
+from django.conf import settings
+from django.core.management import call_command
+from django.db import connection
+
+CONTRIB = ("admin", "auth", "contenttypes")
+
+# The columns that hold ids of users, but stay outside a migration to new ids.
+DISMISSALS = ["--dismiss=notes.object_id", "--dismiss=django_admin_log.object_id", "--dismiss=history.user_id"]
+
+
+def database() -> dict[str, Any]:
+    url = urlsplit(os.environ["IDGEN_DATABASE"])
+    if url.scheme == "sqlite":
+        return {"ENGINE": "django.db.backends.sqlite3", "NAME": url.path}
+    pymysql.install_as_MySQLdb()
+    return {
+        "ENGINE": "django.db.backends." + ("mysql" if url.scheme == "mysql" else "postgresql"),
+        "NAME": url.path[1:],
+        "USER": url.username,
+        "PASSWORD": unquote(url.password or ""),
+        "HOST": url.hostname,
+        "PORT": url.port,
+    }
+
+
+def configure(idgen: str, next_scheme: str | None = None) -> None:
+    """Loads the old version of the app, or the next version if its scheme is given."""
+    settings.configure(
+        DATABASES={"default": database()},
+        INSTALLED_APPS=[*(f"django.contrib.{app}" for app in CONTRIB), "people"],
+        # The tables are created straight from the models.
+        MIGRATION_MODULES=dict.fromkeys(CONTRIB),
+        AUTH_USER_MODEL="people.User",
+        DEFAULT_AUTO_FIELD="django.db.models.AutoField",
+        PASSWORD_HASHERS=["django.contrib.auth.hashers.MD5PasswordHasher"],
+        SECRET_KEY="test",
+        IDGEN=idgen,
+        NEXT_SCHEME=next_scheme,
+    )
+    django.setup()
+
+
+def install(idgen: str, address: str) -> None:
+    """Loads the old version, and creates its tables in a new database beside the one at `address`."""
+    name = f"idgen_django_{os.getpid()}"
+    is_file = address.startswith("sqlite:")
+    os.environ["IDGEN_DATABASE"] = f"{address}.{name}" if is_file else address
+    configure(idgen)
+
+    if not is_file:
+        connection.cursor().execute(f"CREATE DATABASE {name}")
+        connection.close()
+        connection.settings_dict["NAME"] = name
+        os.environ["IDGEN_DATABASE"] = urlsplit(address)._replace(path=name).geturl()
+    call_command("migrate", run_syncdb=True, verbosity=0)
+
+
+def migrate(*arguments: str) -> subprocess.CompletedProcess[str]:
+    done = subprocess.run([settings.IDGEN, "migrate", *arguments], capture_output=True, text=True, check=False)
+    assert done.returncode == 0, done.stderr
+    return done
+
+
+def migrate_json(*arguments: str) -> Any:
+    return json.loads(migrate(*arguments, "--json").stdout)

@@ -10,6 +10,7 @@ use crate::course::{advance_to, back_to_planned};
 use crate::dump::{self, rows};
 use crate::every_engine;
 use crate::obstacles::closed;
+use crate::rehearsal::{rehearse, unplanned};
 use crate::trial::{PAIR, Trial, accepting};
 
 /// The type of a post is a text that would end an SQL string.
@@ -178,8 +179,15 @@ async fn a_damaged_declaration_stops_advance_and_adopt_but_no_rollback() {
     assert_eq!(trial.count("sqlite_master WHERE instr(sql, 'id_new') > 0").await, 0);
 }
 
+async fn a_rehearsal_finds_the_copied_values_unchanged(engine: Engine) {
+    let report = rehearse(&Trial::new(engine, BLOG).await, &links(), "").await;
+    assert_eq!(unplanned(&report), [""; 0]);
+    assert_eq!(report.unchecked, [""; 0]);
+}
+
 every_engine!(
     schemas:
+    a_rehearsal_finds_the_copied_values_unchanged,
     declared_references_migrate_like_the_others,
     a_rollback_restores_the_schema,
     a_missing_row_stops_the_backfill_but_a_later_deletion_stops_nothing,

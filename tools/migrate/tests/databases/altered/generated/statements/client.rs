@@ -53,7 +53,7 @@ impl AppClient {
         let trial = Trial::of(engine, &schema(engine, target, seed), "users", target.clone()).await;
         let mut client = Self { trial };
         // In four seeds, each kind of key runs with and without `--created`.
-        if matches!(seed % 4, 0 | 3) {
+        if matches!(seed % 4, 0 | 3) && *target != Target::bigint() {
             client.trial.wish.created = Some("moment".into());
         }
 

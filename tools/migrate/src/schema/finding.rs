@@ -1,9 +1,16 @@
 //! What the operator should know before a migration begins.
+//!
+//! Stored text: a plan stores the name and the text of every finding, wherever it is built. The
+//! `schema` check and `adopt` compare them with fresh findings, so a reworded finding can close a
+//! gate of a running migration. Reword a finding only when printing it.
+//!
+//! Parsed text: the CLI's `migrate/overview.rs` splits a finding into its fact and its advice at
+//! the first ": ".
 
 use serde::{Deserialize, Serialize};
 
 use crate::check::{
-    CASCADES, FIRM, LATE, LOCKED, LOST, ON_UPDATE, OUTLYING, OUTSIDE, TYPES, UNLINKED,
+    CASCADES, CONVERSION, FIRM, LATE, LOCKED, LOST, ON_UPDATE, OUTLYING, OUTSIDE, TYPES, UNLINKED,
 };
 
 /// A problem or a notable fact that was found while planning a migration.
@@ -22,7 +29,7 @@ pub struct Finding {
 impl Finding {
     /// The names of all findings that can be accepted.
     pub const ACCEPTABLE: &[&str] =
-        &[LOST, OUTSIDE, LOCKED, ON_UPDATE, CASCADES, LATE, OUTLYING, UNLINKED, TYPES];
+        &[LOST, OUTSIDE, LOCKED, ON_UPDATE, CASCADES, LATE, OUTLYING, UNLINKED, TYPES, CONVERSION];
 
     /// The first seven of [`ACCEPTABLE`](Self::ACCEPTABLE). This array cannot grow, because its
     /// length is part of its type.

@@ -5,10 +5,13 @@
 //! it. A *finding* is a message in the plan: `Finding::care` warns, and `Finding::stop` blocks the
 //! migration. A *widening* is a migration that keeps the ids, and only makes their columns 64 bits
 //! wide.
+//!
+//! Stored text: plans store these findings, and the `schema` check and `adopt` compare them with
+//! fresh ones (see `schema/finding.rs`).
 
 use crate::Error;
 use crate::check::{DEFAULTS, DEPENDENTS, LOST, ROOM};
-use crate::engine::{OUTDATED, RECREATED, SAFEGUARD, Side, Twin, dialect};
+use crate::engine::{OUTDATED, RECREATED, SAFEGUARD, Side, Twin, UNREAD, dialect};
 use crate::schema::{Carrier, Catalog, Column, Finding, Index, Plan, Reference};
 use crate::session::Session;
 
@@ -216,13 +219,14 @@ pub(super) async fn add_dependent_findings(
                 plan.stop_at(LOST, &what, format!("{what} {fate}"));
                 continue;
             }
-            // For this kind and the next two, `what` is a whole message. `stop_at` adds a blocking
+            // For this kind and the next three, `what` is a whole message. `stop_at` adds a blocking
             // finding, and takes its subject and its text.
             OUTDATED => {
                 plan.stop_at(LOST, &what, what.clone());
                 continue;
             }
             SAFEGUARD | RECREATED => Finding::care(what),
+            UNREAD => Finding::note(what),
             DEPENDENTS => {
                 Finding::care(format!("{what} depends on old ids: drop it before the last phase"))
             }

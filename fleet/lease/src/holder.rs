@@ -4,6 +4,7 @@ mod counter_limit;
 mod exit;
 mod first_window;
 mod generators;
+mod grace;
 pub(crate) mod interval;
 mod keeper;
 pub(crate) mod lease;

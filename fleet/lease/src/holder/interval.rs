@@ -63,11 +63,15 @@ pub(crate) struct Progress {
 }
 
 impl Progress {
+    /// Returns how many ticks of the current window are neither used nor in the past.
+    pub(crate) fn ticks_left(self) -> u64 {
+        self.end.saturating_sub(self.now.max(self.reached))
+    }
+
     /// Returns the request for the next window if it is time to renew. Returns `None` while the
-    /// current window still has more than half an interval left.
-    pub(crate) fn ask_if_due(self, interval: u64, reach: Reach) -> Option<Ask> {
-        let at = self.now.max(self.reached);
-        if self.end > at && self.end - at > interval / 2 {
+    /// current window still has more than `margin` ticks left.
+    pub(crate) fn ask_if_due(self, interval: u64, margin: u64, reach: Reach) -> Option<Ask> {
+        if self.ticks_left() > margin {
             return None;
         }
         self.ask(interval, reach)
@@ -106,7 +110,7 @@ mod tests {
     #[test]
     fn a_window_is_renewed_when_half_of_it_is_left() {
         let longest = Reach::of(None, Duration::ZERO);
-        let due = |now, reached, end| Progress { now, reached, end }.ask_if_due(100, longest);
+        let due = |now, reached, end| Progress { now, reached, end }.ask_if_due(100, 50, longest);
         assert_eq!(due(149, 50, 200), None);
         assert_eq!(due(150, 50, 200), Some(Ask { from: 200, length: 50 }));
         assert_eq!(due(100, 160, 200), Some(Ask { from: 200, length: 60 })); // ids run ahead
@@ -118,7 +122,7 @@ mod tests {
     fn no_window_reaches_past_the_longest() {
         let seconds = Timebase::new(UnixTime::EPOCH, Duration::from_secs(1));
         let longest = Reach::of(Some(seconds), Duration::from_secs(2));
-        let due = |now, reached, end| Progress { now, reached, end }.ask_if_due(2, longest);
+        let due = |now, reached, end| Progress { now, reached, end }.ask_if_due(2, 1, longest);
         assert_eq!(due(10, 10, 0), Some(Ask { from: 10, length: 2 }));
         assert_eq!(due(10, 11, 12), None); // an empty window is not asked for
         assert_eq!(due(11, 11, 12), Some(Ask { from: 12, length: 1 }));

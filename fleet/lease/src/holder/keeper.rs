@@ -15,6 +15,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, TryLockError};
 use std::thread;
 
+use idgen_core::clock::{Clock, SystemClock};
 use idgen_core::generator::ErasedGenerator;
 use idgen_core::{UnixTime, Windowed};
 use idgen_fork::Thread;
@@ -31,6 +32,9 @@ use crate::{Event, Health, Lease, LeaseError, ReserveHealth, StoreError};
 /// generator that runs out of ids wakes the keeper early.
 const MIN_POLL: Duration = Duration::from_millis(1);
 const MAX_POLL: Duration = Duration::from_millis(50);
+
+/// If the keeper oversleeps by more than this, the process was frozen.
+const MIN_FREEZE: Duration = Duration::from_secs(1);
 
 impl<G: ErasedGenerator + 'static> LeaseState<G> {
     /// Starts the lease, in the configuration that is in force. Another thread can cancel the start
@@ -303,10 +307,32 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
             // Otherwise the thread could sleep through that wake-up.
             let pause = self.pause();
             if !self.has_ended() {
-                #[allow(clippy::disallowed_methods, reason = "this is our own thread")]
-                thread::park_timeout(pause);
+                self.sleep(pause);
             }
         }
+    }
+
+    /// Parks the keeper thread, and notices if the process was frozen until its window had expired.
+    fn sleep(&self, pause: Duration) {
+        let began = SystemClock.monotonic();
+        let window_left = self.window_left();
+        #[allow(clippy::disallowed_methods, reason = "this is our own thread")]
+        thread::park_timeout(pause);
+
+        let slept = SystemClock.monotonic().saturating_sub(began);
+        let was_frozen = slept > pause.saturating_add(MIN_FREEZE);
+        if was_frozen && window_left.is_some_and(|left| slept >= left) {
+            self.process.here().grace.note_thaw();
+        }
+    }
+
+    /// Returns the time until the window expires. Returns `None` if the scheme has no clock, or if an
+    /// outage has already ended the window.
+    fn window_left(&self) -> Option<Duration> {
+        let realm = &self.lease().realm;
+        realm.scheme().timebase?;
+        let ticks = self.current_period().node()?.end().saturating_sub(self.line().now());
+        if ticks == 0 && !self.health().is_good() { None } else { Some(realm.duration(ticks)) }
     }
 
     /// Returns how long the keeper thread sleeps before its next check.
@@ -331,10 +357,10 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
                 (interval / 4).min(rest_period).max(MIN_POLL)
             }
             (Phase::Resting, Some(rest_period)) => rest_period,
-            // Sleep until the next renewal, heartbeat or idle check. The renewal is due when half
-            // an interval is left, and ids can get there `max_drift` ticks before the clock.
+            // Sleep until the next renewal, heartbeat or idle check. The renewal is due when only
+            // its margin is left, and ids can get there `max_drift` ticks before the clock.
             (Phase::Awake, _) if !self.needs_polling(&node, line) => {
-                let lead = line.max_drift().saturating_add(node.interval() / 2);
+                let lead = line.max_drift().saturating_add(node.renewal_margin());
                 let renewal_tick = node.end().saturating_sub(lead);
                 let until_renewal = realm.duration(renewal_tick.saturating_sub(line.now()));
                 let until_idle_check = match self.lease().idle_limit() {

@@ -73,6 +73,8 @@ pub(crate) struct LeasedNode {
     pub(crate) keep_period: Duration,
     /// The number of ticks to reserve at a time. Synchronised like `end`.
     interval: AtomicU64,
+    /// The [`margin_limit`] of the current window. Synchronised like `end`.
+    margin_limit: AtomicU64,
     /// The limit up to which `interval` may grow.
     max_interval: u64,
     /// How far ahead of the clock the window may reach.
@@ -205,7 +207,9 @@ impl LeasedNode {
         let first = Window::new(window.start().max(from), window.end())?.start();
         lease.report(&Event::Granted { start: window.start(), end: window.end() });
 
+        let granted = Progress { now: line.now(), reached: first, end: window.end() };
         Ok(Self {
+            margin_limit: AtomicU64::new(margin_limit(lease, &*hold, ask, granted)),
             end: AtomicU64::new(window.end()),
             first,
             jumped_to: AtomicU64::new(0),
@@ -294,7 +298,7 @@ impl LeasedNode {
         let ask = if is_early {
             None
         } else {
-            Progress { now, reached, end }.ask_if_due(interval, self.reach)
+            Progress { now, reached, end }.ask_if_due(interval, self.renewal_margin(), self.reach)
         };
         let Some(Ok(ask)) = ask.map(|ask| clamp_to_layout(line, ask)) else {
             // No renewal is due, or the layout has no ticks left.
@@ -326,6 +330,8 @@ impl LeasedNode {
             }
         }
 
+        let granted = Progress { now: line.now(), reached: line.reached(), end: window.end() };
+        self.margin_limit.store(margin_limit(lease, &**hold, ask, granted), Ordering::Relaxed);
         self.era.store(request_era, Ordering::Relaxed);
         self.end.store(window.end(), Ordering::Relaxed);
         Ok(Some(window))
@@ -356,6 +362,11 @@ impl LeasedNode {
     /// The present length of an interval, in ticks.
     pub(crate) fn interval(&self) -> u64 {
         self.interval.load(Ordering::Relaxed)
+    }
+
+    /// The next renewal is due when the window has this many ticks left.
+    pub(crate) fn renewal_margin(&self) -> u64 {
+        (self.interval() / 2).min(self.margin_limit.load(Ordering::Relaxed))
     }
 
     /// Stops the generator and frees the node id. Returns the first tick that the generator has not
@@ -418,6 +429,30 @@ impl LeasedNode {
     /// Whether the keeper thread is waiting for the store. This call never blocks.
     pub(crate) fn is_renewing(&self) -> bool {
         matches!(self.hold.try_lock(), Err(TryLockError::WouldBlock))
+    }
+}
+
+/// Limits the [renewal margin](LeasedNode::renewal_margin) of a window that was just granted. Returns
+/// half of its remaining ticks if the store has shortened it, and otherwise `u64::MAX`.
+///
+/// If this machine's clock is 7 s ahead, a request for 10 s gets only 4 s. With the usual margin of
+/// 5 s, each such window would be due for renewal at once.
+fn margin_limit(lease: &Lease, hold: &dyn Hold, ask: Ask, granted: Progress) -> u64 {
+    let has_clock = lease.realm.scheme().timebase.is_some();
+    let is_shortened = granted.end < ask.from.saturating_add(ask.length);
+
+    // A borrower's hold reports no time limit. It paces its requests itself, and hands out short
+    // windows as they arrive.
+    let has_time_limit = hold.latest_time().is_some();
+    let ends_at_voted_change = || {
+        let change = lease.ending_change();
+        change.is_some_and(|change| change.configuration.fence_tick(&lease.realm) == granted.end)
+    };
+
+    if has_clock && is_shortened && has_time_limit && !ends_at_voted_change() {
+        granted.ticks_left().div_ceil(2)
+    } else {
+        u64::MAX
     }
 }
 

@@ -18,6 +18,7 @@ use idgen_core::{Scheme, Windowed};
 use idgen_fork::{List, Thread, Wakeup, generation};
 
 use super::generators::{BlockGenerator, Generators};
+use super::grace::Grace;
 use super::node::LeasedNode;
 use super::reserve::Reserve;
 use super::rest::{Phase, Rest};
@@ -77,6 +78,7 @@ pub(crate) enum ReserveUse {
 pub(crate) struct Process {
     pub(crate) health: Mutex<Health>,
     rest: Rest,
+    pub(crate) grace: Grace,
     pub(crate) keeper: Mutex<Option<Thread>>,
     /// Whether a forked child was asked for its health. The flag guards no other memory.
     pub(crate) was_probed: AtomicBool,
@@ -291,6 +293,7 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
     }
 
     pub(crate) fn notify_new_window(&self) {
+        self.process.here().grace.note_window();
         self.changed.raise();
         #[cfg(feature = "tracing")]
         self.calls.got_window(&self.lease().realm);

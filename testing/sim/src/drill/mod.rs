@@ -9,6 +9,8 @@ mod lenders;
 mod lending;
 mod numbers;
 #[cfg(test)]
+mod renewals;
+#[cfg(test)]
 mod requests;
 mod steps;
 #[cfg(test)]

@@ -79,6 +79,8 @@ pub(crate) struct Cluster {
     pub(super) was_replica: bool,
     /// How many calls the server has got, and how many records of blocks it has sent.
     pub(crate) traffic: (u64, u64),
+    /// How many writes the server has received, including those that it has refused.
+    pub(crate) writes: u64,
     margins: Margins,
     mutation: Option<Mutation>,
 }
@@ -106,6 +108,7 @@ impl Cluster {
             is_copy: false,
             was_replica: false,
             traffic: (0, 0),
+            writes: 0,
             margins,
             mutation,
         }
@@ -197,6 +200,7 @@ impl Cluster {
 
     /// Carries out a write in one atomic step. Returns `false` if the server refuses it.
     pub(super) fn carry_out(&mut self, write: Write) -> bool {
+        self.writes += 1;
         let written = match write {
             Write::Rewrite(name, rewrite) => self.rewrite(name, rewrite),
             Write::Acquire(name, acquisition, holder) => self.acquire(name, acquisition, &holder),

@@ -203,18 +203,31 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
     ///
     /// A step of the clock looks like a restored snapshot: the [era](restore::era) changes, and the
     /// lease drops its window. That must not make calls fail. So unless the program has set
-    /// `max_wait`, the call also waits for the end of a dropped window.
+    /// `max_wait`, the call also waits for the end of a dropped window. Likewise, it waits for the end
+    /// of the [grace period](crate::holder::grace) after a fork or a thaw.
     pub(super) fn wait_limit(&self) -> impl Fn(Stall) -> Duration {
         let period = self.state().current_period();
         let lease = &period.lease;
         let era = period.node().map(|node| node.era());
+
+        let process = &self.state().process;
+        let stalled_at = SystemClock.monotonic();
+        if lease.has_keeper && self.state().uses_parents_generator() {
+            process.here().grace.note_stall_after_fork(stalled_at);
+        }
+
         move |_| {
-            let has_dropped_window = || era.is_some_and(|era| era != restore::era());
-            if lease.settings.max_wait.is_none() && has_dropped_window() {
-                // The dropped window ends within one longest window. The rest is for the store.
-                return lease.max_wait().saturating_mul(2).saturating_add(lease.longest_window());
+            let mut limit = lease.max_wait();
+            if lease.settings.max_wait.is_some() {
+                return limit;
             }
-            lease.max_wait()
+
+            let has_dropped_window = era.is_some_and(|era| era != restore::era());
+            if has_dropped_window {
+                // The dropped window ends within one longest window. The rest is for the store.
+                limit = limit.saturating_mul(2).saturating_add(lease.longest_window());
+            }
+            limit.max(process.here().grace.wait_limit(stalled_at, SystemClock.monotonic()))
         }
     }
 

@@ -171,10 +171,15 @@ impl Stream {
         self.lines.nth(20_000).map(|line| line.unwrap().parse().unwrap())
     }
 
+    #[cfg(unix)]
+    pub(crate) fn signal(&self, signal: Signal) {
+        kill_process(Pid::from_child(&self.process.0), signal).unwrap();
+    }
+
     /// Sends SIGTERM, and returns how the process has ended.
     #[cfg(unix)]
     pub(crate) fn terminate(mut self) -> ExitStatus {
-        kill_process(Pid::from_child(&self.process.0), Signal::TERM).unwrap();
+        self.signal(Signal::TERM);
         self.process.0.wait().unwrap()
     }
 

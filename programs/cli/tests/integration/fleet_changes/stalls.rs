@@ -7,9 +7,11 @@ use std::process::{Command, Stdio};
 use std::time::Duration;
 
 use idgen::clock::{Clock, SystemClock};
-use idgen_rig::{Redis, wait_until};
+use idgen_rig::{Proxy, Redis, wait_until};
+use rustix::process::Signal;
 
 use super::machine::{Machine, Process, Replica, millis_of, node_of, now, parsed};
+use super::servers::shared;
 
 #[test]
 fn a_terminated_command_gives_back_its_node_id() {
@@ -86,4 +88,19 @@ fn an_idle_replica_has_a_window_when_its_store_goes_away() {
     SystemClock.wait(Duration::from_secs(17));
     redis.kill();
     assert!(replica.ids().is_some());
+}
+
+#[test]
+#[ignore = "needs PostgreSQL: scripts/test stores"]
+fn a_thawed_process_outwaits_its_dropped_connection() {
+    let machine = Machine::new();
+    let proxy = Proxy::in_front_of(&shared("IDGEN_TEST_POSTGRES"));
+    let mut stream = machine.stream(&format!("--store {}", machine.init(proxy.address())));
+
+    stream.signal(Signal::STOP);
+    proxy.silence();
+    SystemClock.wait(Duration::from_secs(11));
+    let thawed = now();
+    stream.signal(Signal::CONT);
+    wait_until("a new id comes", || millis_of(stream.next().unwrap()) >= thawed);
 }

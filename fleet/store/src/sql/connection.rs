@@ -84,7 +84,7 @@ impl<DB: Engine> Connections<DB> {
         let Self::Dedicated(dedicated) = self else { return false };
         // A locked slot means that another request is using the connection, or opening it.
         let Ok(slot) = dedicated.slot.try_lock() else { return false };
-        slot.idle.as_ref().is_none_or(is_near_idle_limit)
+        slot.idle.as_ref().is_none_or(has_idled_too_long)
     }
 
     /// Lends a connection for one request. If the request fails or is cancelled, our own connection
@@ -107,7 +107,11 @@ impl<DB: Engine> Dedicated<DB> {
     async fn lend(&self) -> sqlx::Result<Lent<'_, DB>> {
         request::watch_connect_errors(&self.connect_error);
         let mut slot = request::wait_in_queue(self.slot.lock()).await;
-        if let Some(stale) = slot.idle.take_if(|open| is_near_idle_limit(open)) {
+        if let Some(stale) = slot.idle.take_if(|open| has_idled_too_long(open)) {
+            // If a firewall has dropped the connection, only a sweep ends its backend.
+            if DB::IDLE_LIMIT.is_none() {
+                self.leftovers.add_closed(stale.tag);
+            }
             // The server may have closed it already.
             _ = stale.connection.close().await;
         }
@@ -176,7 +180,7 @@ impl<DB: Engine> Slot<DB> {
 
             match opened.map_err(io::Error::from)? {
                 // An earlier request began this attempt, and the connection has idled too long since.
-                Ok(open) if is_near_idle_limit(&open) => {}
+                Ok(open) if has_idled_too_long(&open) => {}
                 Ok(open) => {
                     request::restart_timeout();
                     return Ok(open);
@@ -191,9 +195,12 @@ impl<DB: Engine> Slot<DB> {
     }
 }
 
-/// Whether the server may close this idle connection before a request has ended.
-fn is_near_idle_limit<DB: Engine>(open: &Open<DB>) -> bool {
-    DB::IDLE_LIMIT.is_some_and(|limit| SystemClock.monotonic() + IDLE_MARGIN > open.used + limit)
+/// Whether the server may close this idle connection before a request has ended, or a firewall may
+/// have dropped it.
+fn has_idled_too_long<DB: Engine>(open: &Open<DB>) -> bool {
+    let idle = SystemClock.monotonic().saturating_sub(open.used);
+    DB::IDLE_LIMIT.is_some_and(|limit| idle + IDLE_MARGIN > limit)
+        || DB::REPLACE_AFTER.is_some_and(|limit| idle >= limit)
 }
 
 /// A connection for one request.

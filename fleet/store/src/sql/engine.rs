@@ -44,6 +44,10 @@ pub(crate) trait Engine: Database + EvidenceSource {
     /// The time after which the server closes an idle connection of our own, if it does.
     const IDLE_LIMIT: Option<Duration> = None;
 
+    /// The idle time after which we replace a connection that the server would keep open. A firewall
+    /// may have dropped it without telling either side.
+    const REPLACE_AFTER: Option<Duration> = None;
+
     /// A query for the server's lowest limit on connections. It returns three texts: the limit's
     /// name, its value, and how many connections are open.
     const CONNECTION_LIMIT: &'static str = "";

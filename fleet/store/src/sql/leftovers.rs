@@ -26,6 +26,8 @@ struct Leftover {
     tag: u64,
     /// When the backend was last known to live, by the monotonic clock.
     seen: Duration,
+    /// Whether we closed the connection while it was idle, so that its backend has probably ended.
+    was_closed: bool,
 }
 
 /// The connections whose backends may still live.
@@ -42,12 +44,21 @@ impl Leftovers {
     }
 
     pub(super) fn add(&self, tag: u64) {
+        self.push(Leftover { tag, seen: SystemClock.monotonic(), was_closed: false });
+    }
+
+    /// Adds an idle connection that we close. It is forgotten unless the next sweep finds its backend.
+    pub(super) fn add_closed(&self, tag: u64) {
+        self.push(Leftover { tag, seen: SystemClock.monotonic(), was_closed: true });
+    }
+
+    fn push(&self, leftover: Leftover) {
         let mut all = self.all();
         // Keep only the latest ones. `backoff` has made the process wait until older ones timed
         // out.
         let expired = all.len().saturating_sub(MOST_BACKENDS - 1);
         all.drain(..expired);
-        all.push(Leftover { tag, seen: SystemClock.monotonic() });
+        all.push(leftover);
     }
 
     pub(super) fn inherit(&self, old: &Self) {
@@ -82,7 +93,10 @@ impl Leftovers {
         let live_backends = match DB::sweep(connection, &tags).await {
             Ok(Some(live_backends)) => live_backends,
             // The server does not show its backends, or not to this user.
-            Ok(None) | Err(sqlx::Error::Database(_)) => return Ok(false),
+            Ok(None) | Err(sqlx::Error::Database(_)) => {
+                self.all().retain(|leftover| !leftover.was_closed);
+                return Ok(false);
+            }
             Err(error) => return Err(error),
         };
 

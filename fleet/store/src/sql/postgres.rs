@@ -4,6 +4,7 @@
 //! it. If we give up a connection, its *backend* (the server's process) can live on. The next
 //! connection finds that backend by the tag in `pg_stat_activity`, and ends it.
 
+use core::time::Duration;
 use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
@@ -51,6 +52,8 @@ impl Engine for Postgres {
     // Use `SET LOCAL`, because a pooler would pass a session's settings on to other clients.
     const BEGIN: &'static str = "BEGIN ISOLATION LEVEL READ COMMITTED; \
         SET LOCAL idle_in_transaction_session_timeout = '10s'; SET LOCAL lock_timeout = '1s'";
+
+    const REPLACE_AFTER: Option<Duration> = Some(Duration::from_secs(60));
 
     const CONNECTION_LIMIT: &'static str = "SELECT name, CAST(most AS text), CAST(used AS text) FROM ( \
         SELECT 'max_connections' AS name, CAST(current_setting('max_connections') AS int) \
@@ -248,8 +251,8 @@ fn tag_comment(tag: u64) -> String {
     format!("/* idgen {tag:016x} */ ")
 }
 
-/// Replaces `$1`, `$2` and so on by the values. Text is written in hexadecimal, so no character of it
-/// can end its literal, whatever the server's settings are.
+/// Replaces `$1`, `$2` and so on by the values. Text other than a plain key is written in
+/// hexadecimal, so no character of it can end its literal, whatever the server's settings are.
 fn with_values(sql: &str, values: &[Value]) -> String {
     let mut parts = sql.split('$');
     let mut filled = parts.next().unwrap_or_default().to_owned();
@@ -273,9 +276,17 @@ fn literal(value: &Value) -> String {
     match value {
         Value::Null => "CAST(NULL AS bigint)".into(),
         Value::Number(number) => format!("CAST('{number}' AS bigint)"),
+        // The result of `convert_from` has the collation "C". A comparison with it would use neither
+        // the index nor the order of the column.
+        Value::Text(text) if is_plain_key(text) => format!("CAST('{text}' AS text)"),
         Value::Text(text) => {
             let hex: String = text.bytes().map(|byte| format!("{byte:02x}")).collect();
             format!("convert_from(decode('{hex}', 'hex'), 'UTF8')")
         }
     }
+}
+
+/// Whether the text has only the characters of our keys, none of which needs an escape.
+fn is_plain_key(text: &str) -> bool {
+    text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_./".contains(&byte))
 }

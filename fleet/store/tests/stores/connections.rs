@@ -8,7 +8,7 @@ use std::{env, thread};
 use idgen_lease::remote::Borrower;
 use idgen_lease::{Hold, Store, Wanted};
 use idgen_range::{Options, Sequences};
-use idgen_rig::{MySql, Postgres, Proxy, Redis, wait_until};
+use idgen_rig::{Fate, MySql, Postgres, Proxy, Redis, wait_until};
 use idgen_store::RemoteStore;
 use idgen_store::check::Level;
 use sqlx::mysql::MySqlPoolOptions;
@@ -60,6 +60,19 @@ fn the_first_write_after_a_long_rest_succeeds() {
     let mut hold = take(&declared(apart(Server::mariadb("long_rest").address())), ANY);
     pause(outage_millis());
     hold.grant(ask()).unwrap();
+}
+
+#[test]
+#[ignore = "needs PostgreSQL, and takes a minute: scripts/test --thorough stores"]
+fn a_connection_that_a_firewall_has_dropped_is_replaced_and_its_backend_ended() {
+    let address = new_database("firewall");
+    let proxy = Proxy::in_front_of(&address);
+    let sequences = Sequences::new(Arc::new(works(proxy.address())), Options::new());
+    proxy.set_rule(|chunk| if chunk.connection == 0 { Fate::Vanish } else { Fate::Pass });
+
+    pause(61_000);
+    sequences.take_unbuffered("orders", 1).unwrap();
+    wait_until("one backend is left", || sql(&address, POSTGRES_BACKENDS).len() == 1);
 }
 
 /// The work of a process: it asks for windows and for numbers.

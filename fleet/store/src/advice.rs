@@ -193,7 +193,8 @@ pub(crate) const NO_REPLICAS: &str = "connect replicas to this server with REPLI
     min-replicas-to-write";
 
 pub(crate) const NO_SPACE: &str = "compact and defragment etcd, or raise its --quota-backend-bytes; \
-    then run `etcdctl alarm disarm`";
+    then run `etcdctl alarm disarm`; start etcd with --auto-compaction-retention=1h, or it fills \
+    up again";
 
 impl Advice {
     /// The advice for a client library's error with this text.
@@ -244,7 +245,7 @@ pub(crate) fn rights(address: &Address) -> String {
     match address.kind() {
         Some(Kind::Redis) => {
             let commands = "+eval +evalsha +script|load +hget +hset +hmget +hgetall +info +time \
-                +scan +select +role +asking";
+                +scan +select +role +asking +hscan";
             let scheme = address.scheme();
             let keys = if scheme.ends_with("cluster") {
                 format!("{{{prefix}}}:*")

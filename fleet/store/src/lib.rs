@@ -88,6 +88,8 @@ mod http;
 #[cfg(feature = "kubernetes")]
 mod kubernetes;
 mod moving;
+#[cfg(any(feature = "postgres", feature = "mysql", feature = "sqlite", feature = "redis"))]
+mod paging;
 pub mod recovery;
 #[cfg(feature = "redis")]
 mod redis;

@@ -20,7 +20,7 @@ mod sentinels;
 
 use core::fmt::Display;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use idgen_connect::Address;
 use idgen_core::{Name, UnixTime};
@@ -36,6 +36,7 @@ use self::link::Link;
 use crate::check::Finding;
 use crate::check::hosts::Hosts;
 use crate::client::{Answer, Client, Fault, Pending, Refusal, Search, Shelf, Shelves};
+use crate::paging::{self, Origin, PAGE_SIZE, Page};
 use crate::request;
 use crate::visit::{VISIT, Visit, run_of};
 
@@ -50,6 +51,8 @@ const REALM: &str = "realm";
 pub(crate) struct RedisClient {
     endpoint: Endpoint,
     connection: Mutex<Option<Link>>,
+    /// Only the thread of the requests uses this counter, so relaxed ordering is enough.
+    connections_opened: AtomicU64,
     prefix: String,
     scripts: Scripts,
     /// See [`Client::is_visit_recorded`]. No other memory depends on it, so relaxed ordering is
@@ -63,6 +66,7 @@ struct Scripts {
     acquire: Script,
     update: Script,
     read_sequences: Script,
+    list_sequences: Script,
     replace_sequence: Script,
 }
 
@@ -72,23 +76,29 @@ const COMMON_PRELUDE: &str = include_str!("redis/present.lua");
 /// The prelude of the scripts that search the records of blocks.
 const OVERLAPPING: &str = include_str!("redis/overlapping.lua");
 
+/// The prelude of the scripts that read a shelf.
+const ENTRIES: &str = include_str!("redis/entries.lua");
+
 impl RedisClient {
     pub(crate) fn connect(address: &Address) -> Result<Arc<dyn Client>, Fault> {
         let script = |text: &str| Script::new(&format!("{COMMON_PRELUDE}{text}"));
         let script_with_search = |text: &str| script(&format!("{OVERLAPPING}{text}"));
+        let script_with_entries = |text: &str| script(&format!("{ENTRIES}{text}"));
         let endpoint = Endpoint::new(address)?;
 
         Ok(Arc::new(Self {
             prefix: endpoint.key_prefix(address.prefix()),
             endpoint,
             connection: Mutex::new(None),
+            connections_opened: AtomicU64::new(0),
             is_visit_recorded: AtomicBool::new(false),
             scripts: Scripts {
                 read: script_with_search(include_str!("redis/read.lua")),
                 rewrite: script(include_str!("redis/rewrite.lua")),
                 acquire: script_with_search(include_str!("redis/acquire.lua")),
                 update: script(include_str!("redis/update.lua")),
-                read_sequences: script(include_str!("redis/read_sequences.lua")),
+                read_sequences: script_with_entries(include_str!("redis/read_sequences.lua")),
+                list_sequences: script_with_entries(include_str!("redis/list_sequences.lua")),
                 replace_sequence: script(include_str!("redis/replace_sequence.lua")),
             },
         }))
@@ -234,6 +244,7 @@ impl RedisClient {
         }
 
         let new = self.endpoint.connect().await?;
+        self.connections_opened.fetch_add(1, Ordering::Relaxed);
         request::restart_timeout();
         Ok(connection.insert(new).clone())
     }
@@ -256,21 +267,27 @@ impl RedisClient {
         .into())
     }
 
-    /// Reads the entries with these keys. Without a key, reads all entries.
+    /// Reads the entries with these keys.
     async fn entries(&self, shelf: Shelf, keys: &[&str]) -> Result<Vec<Entry>, Fault> {
         let keys = keys.iter().map(|&key| key.into()).collect();
         let answer = self.run(&self.scripts.read_sequences, shelf.name(), keys).await?;
+        Ok(parse_entries(&answer))
+    }
 
-        // The answer is a flat list with four values for each entry. An empty one means "none".
-        let (rows, _) = answer.as_chunks();
-        let mut entries = Vec::new();
-        for [key, text, incarnation, former_role] in rows {
-            let text = if text.is_empty() { None } else { Some(text.clone()) };
-            let mut entry = Entry::new(key, text, incarnation);
-            entry.was_replica = !former_role.is_empty();
-            entries.push(entry);
-        }
-        Ok(entries)
+    /// Reads one page of sequences.
+    async fn read_page(&self, cursor: Option<String>) -> Result<Page, Fault> {
+        // A scan begins and ends with the cursor 0.
+        let arguments = vec![cursor.unwrap_or_else(|| "0".into()), PAGE_SIZE.to_string()];
+        let answer =
+            self.run(&self.scripts.list_sequences, Shelf::Sequences.name(), arguments).await?;
+        let ([next, identity], values) = answer.split_first_chunk().ok_or("the answer is empty")?;
+
+        let connections = self.connections_opened.load(Ordering::Relaxed);
+        Ok(Page {
+            entries: parse_entries(values),
+            next: if next == "0" { None } else { Some(next.clone()) },
+            origin: Origin { connections, identity: identity.clone() },
+        })
     }
 }
 
@@ -441,6 +458,19 @@ impl Shelves for RedisClient {
     }
 
     fn sequences(&self) -> Pending<'_, Vec<Entry>> {
-        Box::pin(self.entries(Shelf::Sequences, &[]))
+        Box::pin(paging::read_all(|cursor| self.read_page(cursor)))
     }
+}
+
+/// Parses the result of `entries.lua`, which has four values for each entry. An empty one means "none".
+fn parse_entries(values: &[String]) -> Vec<Entry> {
+    let (rows, _) = values.as_chunks();
+    let mut entries = Vec::new();
+    for [key, text, incarnation, former_role] in rows {
+        let text = if text.is_empty() { None } else { Some(text.clone()) };
+        let mut entry = Entry::new(key, text, incarnation);
+        entry.was_replica = !former_role.is_empty();
+        entries.push(entry);
+    }
+    entries
 }

@@ -22,6 +22,9 @@ use crate::advice::Advised;
 /// The most names of sequences, or of unused namespaces, in one finding.
 const MOST_NAMES: usize = 5;
 
+/// With more sequences than this, their names probably contain dates.
+const MANY_SEQUENCES: usize = 10_000;
+
 const NAMESPACES: &str = "namespaces";
 const SEQUENCES: &str = "sequences";
 
@@ -382,6 +385,14 @@ fn examine_sequences(store: Arc<dyn SequenceStore>) -> Result<Vec<Finding>, Erro
     }
     if findings.is_empty() {
         findings.push(all_ready(all.len(), survey));
+    }
+
+    // This is not a warning, because no operator can remove sequences to pass a strict check.
+    if all.len() > MANY_SEQUENCES {
+        let fact = "sequences are never deleted, and each one makes a recovery or a move slower";
+        let remedy = "instead of a new name per day, use a dated sequence; see --format in \
+            `idgen sequence create --help`";
+        findings.push(Finding::ok(SEQUENCES, fact).with_remedy(remedy));
     }
 
     if let Some(Status { name, .. }) = all.iter().find(|status| status.kind.has_local_zone()) {

@@ -12,7 +12,8 @@ use crate::{Fault, advice, request};
 const DENIED_COMMANDS_SCRIPT: &str = "local denied = {}
 for _, call in ipairs({ { 'HGET', KEYS[1], 'a' }, { 'HMGET', KEYS[1], 'a' }, { 'HGETALL', KEYS[1] },
     { 'HSET', KEYS[1], 'a', 'b' }, { 'TIME' }, { 'INFO' }, { 'EVALSHA', 'a', '1', KEYS[1] },
-    { 'SCRIPT', 'LOAD', 'a' }, { 'SCAN', '0' }, KEYS[1]:sub(1, 1) == '{' and { 'ASKING' } or nil }) do
+    { 'SCRIPT', 'LOAD', 'a' }, { 'SCAN', '0' }, { 'HSCAN', KEYS[1], '0' },
+    KEYS[1]:sub(1, 1) == '{' and { 'ASKING' } or nil }) do
     if not redis.acl_check_cmd(unpack(call)) then denied[#denied + 1] = call[1] end
 end
 return denied";
@@ -183,9 +184,15 @@ async fn rights(connection: &mut Link, prefix: &str, remedy: &str) -> Finding {
         }
     };
 
-    let commands: Vec<_> = commands.iter().map(String::as_str).collect();
+    // Everything works without HSCAN, unless the store has very many sequences.
+    let mut commands: Vec<_> = commands.iter().map(String::as_str).collect();
+    let lacks_hscan = commands.contains(&"HSCAN");
+    commands.retain(|&command| command != "HSCAN");
+
     let denied = commands.join(", ");
     match commands.as_slice() {
+        [] if lacks_hscan => Finding::ok("rights", "the user may read and write")
+            .with_remedy("with over 10,000 sequences, allow +hscan, or listing them blocks Redis"),
         [] => Finding::ok("rights", "the user may read and write"),
         ["SCAN"] => {
             let fact = "the user may not run SCAN, which finds the namespaces for `idgen store`";

@@ -41,6 +41,7 @@ mod taking;
 use core::any::Any;
 use core::time::Duration;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 
 use idgen_connect::Address;
 use idgen_core::{Name, UnixTime};
@@ -86,13 +87,20 @@ type PickStatement = fn(&Statements) -> &str;
 /// A client of one database.
 pub(crate) struct SqlClient<DB: Engine> {
     connections: Connections<DB>,
+    /// Only the thread of the requests uses this counter, so relaxed ordering is enough.
+    connections_opened: AtomicU64,
     location: Location<DB>,
     unconfirmed: standby::UnconfirmedWrites,
 }
 
 impl<DB: Engine> SqlClient<DB> {
     pub(crate) fn create(connections: Connections<DB>, location: Location<DB>) -> Arc<dyn Client> {
-        Arc::new(Self { connections, location, unconfirmed: Default::default() })
+        Arc::new(Self {
+            connections,
+            connections_opened: AtomicU64::new(0),
+            location,
+            unconfirmed: Default::default(),
+        })
     }
 
     fn identity(&self) -> &Identity {
@@ -111,6 +119,7 @@ impl<DB: Engine> SqlClient<DB> {
         let connection = self.connections.lend().await?;
         // A new connection may lead to a restarted server, so the cached examination is void.
         if connection.is_new {
+            self.connections_opened.fetch_add(1, Ordering::Relaxed);
             self.identity().clear_cache();
         }
         Ok(connection)

@@ -3,11 +3,14 @@
 //! A *shelf* is one of these two kinds of texts under a key. An entry's *incarnation* is the
 //! server's identity when it was read, and a write of a sequence succeeds only under the same one.
 
+use std::sync::atomic::Ordering;
+
 use idgen_range::Entry;
 
 use super::evidence::note_name;
 use super::{Engine, PickStatement, Row, SqlClient, Value};
 use crate::client::{Fault, Pending, Shelf, Shelves};
+use crate::paging::{self, Origin, PAGE_SIZE, Page};
 
 impl<DB: Engine> SqlClient<DB> {
     async fn read_note(&self, key: &str) -> Result<Entry, Fault> {
@@ -28,6 +31,26 @@ impl<DB: Engine> SqlClient<DB> {
             Some(row) => entry(key, row),
             None => Entry::new(key, None, ""),
         })
+    }
+
+    /// Reads the sequences whose keys follow `after`, in the server's order.
+    async fn read_page(&self, after: Option<String>) -> Result<Page, Fault> {
+        let after = [after.unwrap_or_default().into()];
+        let rows = self.sequence_rows(|sql| &sql.sequences, &after).await?;
+        let origin = Origin {
+            connections: self.connections_opened.load(Ordering::Relaxed),
+            identity: rows.first().and_then(|row| row.text(0)).unwrap_or_default().into(),
+        };
+
+        let mut entries = Vec::new();
+        for row in &rows {
+            // An empty page has one row without a key.
+            if let [_identity, Some(key)] = row.texts() {
+                entries.push(entry(key, row));
+            }
+        }
+        let next = entries.get(PAGE_SIZE - 1).map(|last| last.key.clone());
+        Ok(Page { entries, next, origin })
     }
 
     /// Runs a query for sequences. It returns no rows if a table is missing.
@@ -86,16 +109,7 @@ impl<DB: Engine> Shelves for SqlClient<DB> {
     }
 
     fn sequences(&self) -> Pending<'_, Vec<Entry>> {
-        Box::pin(async move {
-            let mut entries = Vec::new();
-            for row in self.sequence_rows(|sql| &sql.sequences, &[]).await? {
-                // An empty table returns one row without a key.
-                if let [_identity, Some(key)] = row.texts() {
-                    entries.push(entry(key, &row));
-                }
-            }
-            Ok(entries)
-        })
+        Box::pin(paging::read_all(|after| self.read_page(after)))
     }
 }
 

@@ -9,6 +9,7 @@
 
 use super::engine::{Engine, schema};
 use super::evidence::{EVIDENCE_NOTE, RESTORE_NOTE};
+use crate::paging::PAGE_SIZE;
 
 /// The store's SQL statements, with a `?` for each parameter, or `$1` and so on for PostgreSQL.
 pub(crate) struct Statements {
@@ -46,9 +47,9 @@ pub(crate) struct Statements {
     pub(super) add_block: String,
     /// Updates a block's record for a renewal, a heartbeat or a release.
     pub(super) update: String,
-    /// `sequence` reads the key and record of one sequence, and `sequences` those of all. Each row
-    /// also has the server's identity and its last restore. If there is no record, both still
-    /// return a row, with only these two.
+    /// `sequence` reads the key and record of one sequence, and `sequences` those of the page after a
+    /// key. Each row also has the server's identity and its last restore. If there is no record, both
+    /// still return a row, with only these two.
     pub(super) sequence: String,
     pub(super) sequences: String,
     /// Inserts or replaces the record of a sequence. Does nothing if the server's identity has
@@ -84,10 +85,8 @@ impl Statements {
                 "(SELECT realm FROM {prefix}_namespaces WHERE namespace = '{RESTORE_NOTE}')"
             ),
         };
-        let sequences = format!(
-            "SELECT {identity}, name, record, {restore} FROM (SELECT 1 AS one) AS one \
-             LEFT JOIN {prefix}_sequences"
-        );
+        let sequences =
+            format!("SELECT {identity}, name, record, {restore} FROM (SELECT 1 AS one) AS one");
 
         // These end the `WHERE` clause of a write, and make it report whether it changed a row.
         let write_suffix = format!("{writable} AND {durable}{}", DB::REPORT_CHANGE);
@@ -147,8 +146,11 @@ impl Statements {
                  SELECT ?, ?, ?, ?, ?, ?, ?, ?, ? FROM (SELECT 1 AS one) AS one WHERE {writable}"
             ),
             update: DB::update(prefix, "stamp = ?, mark = ?", &may_update_block),
-            sequence: format!("{sequences} ON name = ?"),
-            sequences: format!("{sequences} ON 1 = 1"),
+            sequence: format!("{sequences} LEFT JOIN {prefix}_sequences ON name = ?"),
+            sequences: format!(
+                "{sequences} LEFT JOIN (SELECT name, record FROM {prefix}_sequences \
+                 WHERE name > ? ORDER BY name LIMIT {PAGE_SIZE}) AS listed ON 1 = 1 ORDER BY name"
+            ),
             add_sequence: format!(
                 "INSERT INTO {prefix}_sequences (record, name) \
                  SELECT ?, ? FROM (SELECT 1 AS one) AS one WHERE {is_same_server}"
@@ -179,6 +181,7 @@ impl Statements {
             &mut self.add_block,
             &mut self.update,
             &mut self.sequence,
+            &mut self.sequences,
             &mut self.add_sequence,
             &mut self.replace_sequence,
         ];

@@ -21,6 +21,8 @@ mod network;
 mod outages;
 mod overload;
 #[cfg(unix)]
+mod paging;
+#[cfg(unix)]
 mod read_only;
 #[cfg(unix)]
 mod real_kubernetes;
@@ -41,6 +43,8 @@ mod sentinels;
 mod sequences;
 mod server;
 mod takeover;
+#[cfg(unix)]
+mod workers;
 
 use core::time::Duration;
 use std::collections::HashSet;

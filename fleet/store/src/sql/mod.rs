@@ -299,6 +299,27 @@ impl<DB: Engine> SqlClient<DB> {
         Err("the server does not keep the tables".into())
     }
 
+    /// Finishes the work of a process that was killed after its first `CREATE TABLE`.
+    async fn ensure_nodes_table(&self) -> Result<(), Fault> {
+        // A namespace is recorded only once the table exists, so look for namespaces first.
+        let was_used = !self.names(|sql| &sql.namespaces).await?.is_empty();
+        let tables = self.locate().await?;
+        if self.query(&tables.statements.any_node, &[String::new().into()]).await?.is_some() {
+            return Ok(());
+        }
+
+        // With an empty table, the namespaces would grant their current windows again.
+        if was_used {
+            let why = format!(
+                "the table {prefix}_nodes is missing from a store that was in use; restore it or \
+                 drop {prefix}_namespaces too, and then run `idgen store recover`",
+                prefix = tables.prefix
+            );
+            return Err(Refusal(why).into());
+        }
+        self.ensure_tables_for(|sql| &sql.any_node).await
+    }
+
     /// Runs a query that lists namespaces.
     async fn names(&self, pick: PickStatement) -> Result<Vec<Name>, Fault> {
         let statements = &self.locate().await?.statements;
@@ -410,7 +431,10 @@ impl<DB: Engine> Client for SqlClient<DB> {
     }
 
     fn prepare(self: Arc<Self>) -> Answer<()> {
-        Box::pin(async move { self.ensure_tables_for(|sql| &sql.note).await })
+        Box::pin(async move {
+            self.ensure_tables_for(|sql| &sql.note).await?;
+            self.ensure_nodes_table().await
+        })
     }
 
     fn rewrite(self: Arc<Self>, namespace: Name, rewrite: Rewrite) -> Answer<bool> {

@@ -31,6 +31,8 @@ pub(crate) struct Statements {
     pub(super) namespaces: String,
     /// Lists the namespaces that have granted a node id.
     pub(super) used_namespaces: String,
+    /// Reads one block of a namespace. It serves to find out whether the table of blocks exists.
+    pub(super) any_node: String,
     /// Reads, inserts and replaces a note. A note is a row in the table of namespaces, with its text
     /// in the column `realm`. So a database that an earlier release has used needs no new table.
     pub(super) note: String,
@@ -119,6 +121,7 @@ impl Statements {
             ),
             namespaces: format!("SELECT namespace FROM {prefix}_namespaces"),
             used_namespaces: format!("SELECT DISTINCT namespace FROM {prefix}_nodes"),
+            any_node: format!("SELECT bits FROM {prefix}_nodes WHERE namespace = ? LIMIT 1"),
             note: format!("SELECT realm FROM {prefix}_namespaces WHERE namespace = ?"),
             add_note: format!(
                 "INSERT INTO {prefix}_namespaces (realm, namespace, format, longest_window, \
@@ -171,6 +174,7 @@ impl Statements {
             &mut self.lock,
             &mut self.add_namespace,
             &mut self.update_namespace,
+            &mut self.any_node,
             &mut self.note,
             &mut self.add_note,
             &mut self.replace_note,

@@ -9,8 +9,8 @@ use idgen_lease::{Ask, Realm, Store, Wanted};
 use idgen_snowflake::Snowflake;
 use idgen_store::RemoteStore;
 
-use crate::server::Server;
-use crate::{ask, declared, node, now, take, unused};
+use crate::server::{Server, sql};
+use crate::{apart, ask, declared, failure, node, now, take, unused};
 
 #[test]
 fn a_holder_records_the_margins_that_were_lost() {
@@ -38,4 +38,18 @@ fn a_short_counter_does_not_begin_again() {
     acquire().unwrap();
     server.forget_everything();
     assert!(acquire().unwrap_err().to_string().contains("may have lost writes"));
+}
+
+#[test]
+fn a_start_completes_half_made_tables_but_replaces_no_lost_one() {
+    let server = Server::sqlite();
+    let store = apart(server.address());
+    let schema = store.schema().unwrap().unwrap();
+    let (first_table, _) = schema.split_once(';').unwrap();
+    sql(server.address(), first_table);
+    drop(take(&store, Wanted::Any { bits: 0 }));
+
+    sql(server.address(), "DROP TABLE idgen_nodes");
+    let error = failure(server.address());
+    assert!(error.contains("idgen_nodes is missing"), "{error}");
 }

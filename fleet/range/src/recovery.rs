@@ -3,6 +3,7 @@
 //! After such a *loss*, sequences stop, because their stored numbers may be too low. The operator
 //! looks up the greatest issued numbers in the application's data. Each sequence then continues
 //! above that number, and above the numbers that running processes may still have in their buffers.
+//! A sequence that has reached its limit stays exhausted.
 //!
 //! ```
 //! use idgen_range::recovery::{Answers, Issued, Recovery};
@@ -269,14 +270,30 @@ fn continue_above(
         return Err(Error::BadValue { why });
     };
 
+    let first_unreserved = match old {
+        Some(old) if !kind.reuses_numbers() => old.next,
+        _ => 0,
+    };
+    // An answer above both the limit and the record is a typo, or the store has lost a higher limit.
+    let is_plausible = greatest < first_unreserved || limit.is_none_or(|limit| greatest <= limit);
+    let exceeds_limit = |next: u64| limit.is_some_and(|limit| stride.round_up(next) > limit);
+
     let continue_after = |last_used: u64| {
-        let next = first_safe_number(kind, stride, last_used, skip);
+        // If no number remains even without a skip, the sequence stays exhausted.
+        let unskipped = first_safe_number(kind, stride, last_used, Some(0));
+        let is_exhausted = is_plausible
+            && kind.as_cycle().is_none()
+            && exceeds_limit(unskipped.max(first_unreserved));
+
+        let next =
+            if is_exhausted { unskipped } else { first_safe_number(kind, stride, last_used, skip) };
         if let Some(limit) = limit
             && next > limit
+            && !is_exhausted
         {
             return Err(Error::Exhausted { name: name.clone(), limit });
         }
-        let setting = Setting { next, kind: Some(kind), may_widen_stride: false };
+        let setting = Setting { may_exhaust: is_exhausted, ..Setting::new(next, Some(kind)) };
         ledger.set(name, setting, None).map(drop)
     };
 

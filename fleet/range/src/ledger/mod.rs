@@ -104,6 +104,15 @@ pub(crate) struct Setting<'a> {
     pub(crate) kind: Option<&'a Kind>,
     /// Whether the new stride may have numbers that the old one left to other stores.
     pub(crate) may_widen_stride: bool,
+    /// Whether `next` may lie above the limit, which leaves the sequence exhausted.
+    pub(crate) may_exhaust: bool,
+}
+
+impl<'a> Setting<'a> {
+    /// A setting that must stay within the stride and the limit.
+    pub(crate) const fn new(next: u64, kind: Option<&'a Kind>) -> Self {
+        Self { next, kind, may_widen_stride: false, may_exhaust: false }
+    }
 }
 
 /// What causes a sequence to be created.
@@ -218,6 +227,7 @@ impl Ledger {
             let default_first = kind.as_cycle().map_or(1, |cycle| cycle.low);
             let next = first.unwrap_or(default_first);
             let plain = self.plain_record(name, next, None, history)?;
+            check_within_limit(&plain)?;
             write(self.apply_kind(plain, kind, None, earlier_use)?)
         })?;
 
@@ -268,10 +278,6 @@ impl Ledger {
             let why = format!("the limit {limit} is not in 0..={MAX_NUMBER}");
             return Err(Error::BadValue { why });
         }
-        if next > limit {
-            let why = format!("the number {next} is not in 0..={limit} for the sequence '{name}'");
-            return Err(Error::BadValue { why });
-        }
 
         Ok(Record {
             name: name.into(),
@@ -312,6 +318,15 @@ impl Ledger {
     ) -> Result<T, Error> {
         update(&*self.store, key, self.options.timeout, decide)
     }
+}
+
+/// Fails if a new plain record has no number to issue.
+fn check_within_limit(Record { name, next, limit, .. }: &Record) -> Result<(), Error> {
+    if next > limit {
+        let why = format!("the number {next} is not in 0..={limit} for the sequence '{name}'");
+        return Err(Error::BadValue { why });
+    }
+    Ok(())
 }
 
 /// The decision to store this record, and to return it.

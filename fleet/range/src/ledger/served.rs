@@ -112,7 +112,7 @@ impl Served<'_> {
 
     /// As [`Ledger::set`].
     pub(super) fn set(self, name: &str, setting: Setting<'_>) -> Result<Record, Error> {
-        let Setting { next, kind, may_widen_stride } = setting;
+        let Setting { next, kind, may_widen_stride, .. } = setting;
         if may_widen_stride {
             return Err(unsupported_by_server("change a stride"));
         }

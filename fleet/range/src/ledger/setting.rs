@@ -6,7 +6,7 @@
 //! issued.
 
 use super::kinds::EarlierUse;
-use super::{Ledger, Setting, write};
+use super::{Ledger, Setting, check_within_limit, write};
 use crate::error::{Error, Loss};
 use crate::kind::Kind;
 use crate::name::key;
@@ -92,7 +92,7 @@ impl Ledger {
             return served.set(name, setting);
         }
 
-        let Setting { next, kind, may_widen_stride } = setting;
+        let Setting { next, kind, may_widen_stride, may_exhaust } = setting;
         let record = self.update(&key(name), |entry| {
             let found = self.classify(name, entry, setting)?;
             // If the store was emptied, record that now. Other sequences may be missing too.
@@ -114,6 +114,10 @@ impl Ledger {
             let inherits_from = if new_kind.as_cycle().is_some() { None } else { previous };
             let plain =
                 self.plain_record(name, next, inherits_from, History::begun_by_operator(entry)?)?;
+            if !may_exhaust {
+                check_within_limit(&plain)?;
+            }
+
             // An operator also sets a sequence after a loss that nothing in the store shows. So
             // even a healthy record does not prove that the numbers are unused.
             let mut new = self.apply_kind(plain, new_kind, previous, EarlierUse::Possible)?;
@@ -133,7 +137,7 @@ impl Ledger {
 
     /// Classifies `entry` for [`set`](Self::set).
     fn classify(&self, name: &str, entry: &Entry, setting: Setting<'_>) -> Result<Found, Error> {
-        let Setting { next, kind, may_widen_stride } = setting;
+        let Setting { next, kind, may_widen_stride, .. } = setting;
         match self.examine(name, entry) {
             Ok(Examined { record, refusal }) => match refusal {
                 None if record.undo != Some(Undo::Kind) => Ok(Found::Healthy(record)),

@@ -55,7 +55,7 @@ impl Sequences {
     /// # Errors
     /// As for `set_next`, and if the sequence has another kind.
     pub fn set_next_with(&self, name: &str, kind: &Kind, next: u64) -> Result<(), Error> {
-        self.set(name, Setting { next, kind: Some(kind), may_widen_stride: false })
+        self.set(name, Setting::new(next, Some(kind)))
     }
 
     /// Takes exactly `count` numbers from the store, bypassing the buffer. Each call writes to the

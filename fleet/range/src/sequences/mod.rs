@@ -160,7 +160,7 @@ impl Sequences {
     /// [`Options::stride`] has numbers that the sequence's stride lacks. A stopped sequence accepts its
     /// stored number only where [`resume`](Self::resume) would, and with the same risk.
     pub fn set_next(&self, name: &str, next: u64) -> Result<(), Error> {
-        self.set(name, Setting { next, kind: None, may_widen_stride: false })
+        self.set(name, Setting::new(next, None))
     }
 
     /// Like [`set_next`](Self::set_next), but accepts any [`Options::stride`].
@@ -171,7 +171,7 @@ impl Sequences {
     /// # Errors
     /// As for `set_next`.
     pub fn change_stride(&self, name: &str, next: u64) -> Result<(), Error> {
-        self.set(name, Setting { next, kind: None, may_widen_stride: true })
+        self.set(name, Setting { may_widen_stride: true, ..Setting::new(next, None) })
     }
 
     /// Declares that the store lost nothing in a restart or a failover. Returns the sequences that

@@ -1,4 +1,7 @@
-//! Reads an operator's answers, as typed on a terminal or given as the value of a flag.
+//! Reads an operator's answers, as typed on a terminal, or passed in a flag or a file.
+
+use std::fs;
+use std::path::Path;
 
 use clap::{Args, Command};
 use idgen::sequence::recovery::Issued;
@@ -31,8 +34,32 @@ pub(super) fn issued(text: &str) -> Result<Issued, Failure> {
     issued_of(name, rest)
 }
 
+/// Reads a file in which each line is blank, or has the form that [`issued`] parses.
+pub(super) fn issued_in_file(path: &Path) -> Result<Vec<Issued>, Failure> {
+    let file = path.display();
+    let text = fs::read_to_string(path)
+        .map_err(|error| Failure::Data(format!("cannot read {file}: {error}")))?;
+
+    let mut answers = Vec::new();
+    for (number, line) in (1_u64..).zip(text.trim_start_matches('\u{feff}').lines()) {
+        if line.trim().is_empty() {
+            continue;
+        }
+        answers.push(issued(line).map_err(|failure| match failure {
+            Failure::Usage(why) => Failure::Usage(format!("{file}, line {number}: {why}")),
+            other => other,
+        })?);
+    }
+    Ok(answers)
+}
+
 /// Parses `N`, and the flags after it.
 pub(super) fn issued_of(name: &str, text: &str) -> Result<Issued, Failure> {
+    // Building a flag parser for each line of a large file would take seconds.
+    if let Ok(greatest) = text.parse() {
+        return Ok(Issued::new(name, greatest));
+    }
+
     let Known { greatest, plain, stride, limit, kind } = flags(text)?;
     let mut issued = Issued::new(name, greatest);
     (issued.stride, issued.limit) = (stride, limit);

@@ -38,8 +38,8 @@ pub(super) fn findings(Recovery { lost_terms, found, .. }: &Recovery) -> String 
 
 /// Warns of an answer that may be a typo, and of a leap that an application may not expect.
 pub(super) fn warn(Issued { name, greatest, .. }: &Issued, found: &[Status], planned: &[Status]) {
-    let Some(new) = planned.iter().find(|it| it.name == *name) else { return };
-    let old = found.iter().find(|it| it.name == *name && it.period == new.period);
+    let Some(new) = find(planned, name) else { return };
+    let old = find(found, name).filter(|old| old.period == new.period);
     let old = old.filter(|old| !matches!(old.kind, Kind::Cycle { .. }));
     let reserved = old.map_or(0, |old| old.next.saturating_sub(old.stride.step()));
     let (name, next) = (escaped(name), new.next);
@@ -50,6 +50,9 @@ pub(super) fn warn(Issued { name, greatest, .. }: &Issued, found: &[Status], pla
              again if it is wrong"
         ));
     }
+    if next > new.limit {
+        return; // an exhausted sequence makes no leap
+    }
     if (*greatest..next).contains(&LAST_INT) {
         note(&format!("'{name}' leaps past {LAST_INT}, the end of a 32-bit column; see --skip"));
     }
@@ -59,6 +62,12 @@ pub(super) fn warn(Issued { name, greatest, .. }: &Issued, found: &[Status], pla
              wider; see --all-stopped and --skip"
         ));
     }
+}
+
+/// Looks up a sequence in a list that is sorted by name.
+fn find<'a>(sorted: &'a [Status], name: &str) -> Option<&'a Status> {
+    let index = sorted.binary_search_by(|status| status.name.as_str().cmp(name)).ok()?;
+    sorted.get(index)
 }
 
 /// Explains why a recovery with `--all-stopped` takes time.
@@ -107,12 +116,18 @@ pub(super) fn outcome(
     answers: &Answers,
     is_server: bool,
 ) -> String {
-    let lines = sequences.iter().map(|it| {
-        let wait = it
+    let lines = sequences.iter().map(|status| {
+        let name = escaped(&status.name);
+        if status.next > status.limit {
+            let period = if status.period.is_some() { " until its next period" } else { "" };
+            return format!("  {name} stays exhausted{period} ({})\n", shape(status));
+        }
+
+        let wait = status
             .free_at
             .map(|time| format!(", but issues nothing before {time}"))
             .unwrap_or_default();
-        format!("  {} continues at {}{wait} ({})\n", escaped(&it.name), it.next, shape(it))
+        format!("  {name} continues at {}{wait} ({})\n", status.next, shape(status))
     });
     let windows = match recovery.found.noticed {
         Some(_) => {

@@ -1,12 +1,13 @@
 //! `idgen store recover`: says what a store has lost, asks for the rest, and goes on safely.
 
+use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
 use idgen::sequence::{Error, Status};
 use idgen::store::recovery::{Answers, Issued, Recovery, Role};
 
-use super::answers::{issued, issued_of};
+use super::answers::{issued, issued_in_file, issued_of};
 use super::plan::{findings, note_holders, outcome, savings, warn, warn_of_original};
 use super::{deployed, deployment, print};
 use crate::exit::{Failure, note};
@@ -28,6 +29,14 @@ const MISSING: &str = "  a sequence that is not listed here would begin at 1 aga
 
 const KIND: &str = "--plain or the flags of its kind, and any --stride and --limit";
 
+/// Redis changes its replication id when it frees its backlog. On a former replica, that cannot be
+/// told from another failover.
+const BACKLOG: &str = "if this server has no replica for as long as its repl-backlog-ttl (by default \
+    an hour), sequences stop again; connect a replica, or run CONFIG SET repl-backlog-ttl 0";
+
+/// The most sequences that an error names.
+const MOST_NAMES: usize = 20;
+
 #[derive(Args, Debug)]
 pub(super) struct Arguments {
     /// The greatest number that a sequence has issued; for a dated one, the count in the current
@@ -35,6 +44,9 @@ pub(super) struct Arguments {
     /// --stride and --limit, within the same value
     #[arg(long, value_name = "NAME=N")]
     issued: Vec<String>,
+    /// Read values for --issued from this file, one per line
+    #[arg(long, value_name = "FILE")]
+    issued_file: Option<PathBuf>,
     /// Declare that no other sequence is missing, so that programs can create new ones. A restore
     /// with errors can lose any sequence
     #[arg(long)]
@@ -50,7 +62,7 @@ pub(super) struct Arguments {
     #[arg(long, value_name = "DURATION", value_parser = idgen::config::parse_window)]
     window: Option<Duration>,
     /// Declare that the store has every write, as after a clean restart. If it does not, numbers repeat
-    #[arg(long, conflicts_with_all = ["issued", "skip", "window"])]
+    #[arg(long, conflicts_with_all = ["issued", "issued_file", "skip", "window"])]
     nothing_was_lost: bool,
     /// The server is a copy whose ids never mix with the fleet's, as in staging. Give it its own
     /// identity
@@ -113,6 +125,9 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
     }
     let done = site.checked(recovery.run(&answers))?;
     print(&format!("recovered:\n{}", outcome(&recovery, &done, &answers, server.is_some())))?;
+    if recovery.found.was_replica {
+        note(BACKLOG);
+    }
     match server.filter(|_| role != Role::Same) {
         Some(server) => print(&deployment(server, &deployed(server)?)),
         None => Ok(()),
@@ -123,6 +138,9 @@ impl Arguments {
     fn answers(&self) -> Result<Answers, Failure> {
         let mut answers = Answers::default();
         answers.issued = self.issued.iter().map(|text| issued(text)).collect::<Result<_, _>>()?;
+        if let Some(path) = &self.issued_file {
+            answers.issued.extend(issued_in_file(path)?);
+        }
         (answers.skip, answers.all_stopped) = (self.skip, self.all_stopped);
         (answers.nothing_was_lost, answers.none_missing) =
             (self.nothing_was_lost, self.none_missing);
@@ -188,18 +206,27 @@ fn rehearse(site: &Site, recovery: &Recovery, answers: &Answers) -> Result<Vec<S
     answers.issued.iter().try_for_each(|it| with_kind(recovery, it.clone()).map(drop))?;
     let names = Vec::from_iter(found.unanswered(answers).iter().map(|it| it.name.as_str()));
     if !names.is_empty() {
+        let mut listed = names[..names.len().min(MOST_NAMES)].join(", ");
+        if names.len() > MOST_NAMES {
+            let more = names.len() - MOST_NAMES;
+            listed += &format!(" and {more} more; --issued-file reads such answers from a file");
+        }
         let or = "; or, only if the store has every write, --nothing-was-lost";
         return Err(Failure::Usage(format!(
-            "nothing has changed; give --issued NAME=N, with the greatest number in your data, for {}{}",
-            names.join(", "),
+            "nothing has changed; give --issued NAME=N, with the greatest number in your data, for {listed}{}",
             if found.may_be_intact() { or } else { "" }
         )));
     }
-    match found.rehearse(answers) {
-        Err(error @ Error::Exhausted { .. }) => Err(Failure::Data(format!(
-            "{error}; stop all processes and add --all-stopped, give a smaller --skip, or add a \
-             higher --limit after its number"
-        ))),
-        planned => site.checked(planned),
-    }
+
+    let planned = found.rehearse(answers);
+    let Err(error @ Error::Exhausted { name, limit }) = &planned else {
+        return site.checked(planned);
+    };
+    let is_above_limit = |issued: &Issued| issued.name == *name && issued.greatest > *limit;
+    let remedy = if answers.all_stopped || answers.issued.iter().any(is_above_limit) {
+        "correct the answer"
+    } else {
+        "stop all processes and add --all-stopped, give a smaller --skip"
+    };
+    Err(Failure::Data(format!("{error}; {remedy}, or add a higher --limit after its number")))
 }

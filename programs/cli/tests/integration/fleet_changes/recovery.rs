@@ -123,3 +123,76 @@ fn a_terminal_is_asked_for_everything() {
     assert!(recover("orders\nmany\n41\n41 --plain\n\ny\ny\n"));
     assert_eq!(machine.ok(&format!("sequence next orders {store}")), "42\n");
 }
+
+#[test]
+fn an_exhausted_sequence_stays_so_and_the_others_continue() {
+    let dated = format!("--format B{{date}}-{{n}} --zone {}", idgen_rig::zone_at_noon());
+    for (kind, count, last) in
+        [("--first 1", 6, 6), ("--ordered", 6, 6), ("--stride odd", 3, 5), (&dated, 6, 6)]
+    {
+        let machine = Machine::new();
+        machine.ok(&format!("sequence create seats --limit 6 {kind}"));
+        machine.ok(&format!("sequence next seats -n {count}"));
+        machine.ok("sequence create orders");
+        let recover = "store recover --yes --none-missing --issued orders=9 --issued seats";
+        machine.refuses(&format!("{recover}=60 --all-stopped"), "; correct the answer, or add");
+
+        for flags in ["", " --all-stopped"] {
+            let records = idgen::sequence::FileSequences::new(machine.folder());
+            idgen::sequence::moving::stop_all(&records).unwrap();
+            // An interrupted recovery is run again.
+            for _ in 0..2 {
+                let done = machine.ok(&format!("{recover}={last}{flags}"));
+                assert!(done.contains("seats stays exhausted"), "{kind}: {done}");
+            }
+            machine.refuses("sequence next seats", "'seats'");
+            assert!(parsed(&machine.ok("sequence next orders"))[0] > 9);
+        }
+    }
+}
+
+#[test]
+fn a_sequence_that_was_exhausted_after_the_backup_issues_nothing_more() {
+    let machine = Machine::new();
+    machine.ok("sequence create seats --limit 6");
+    machine.refuses("store recover --yes --issued seats=5", "--all-stopped");
+    machine.ok("store recover --yes --issued seats=6");
+    machine.refuses("sequence next seats", "limit");
+
+    machine.ok("sequence set seats 7 --limit 9");
+    assert_eq!(machine.ok("sequence next seats"), "7\n");
+}
+
+#[test]
+fn answers_can_come_from_a_file() {
+    let machine = Machine::new();
+    machine.ok("sequence create orders");
+    let file = machine.path("issued");
+    let recover = format!("store recover --yes --all-stopped --issued-file {}", file.display());
+    machine.refuses(&recover, "cannot read");
+    fs::write(&file, "orders=41\n\nbills\n").unwrap();
+    machine.refuses(&recover, "line 3: 'bills' is not of the form");
+
+    fs::write(&file, "\u{feff}orders=41\r\n\r\nbills=7 --plain --stride odd\r\n").unwrap();
+    machine.ok(&format!("{recover} --issued seats=2·--plain"));
+    let next =
+        ["orders", "bills", "seats"].map(|name| machine.ok(&format!("sequence next {name}")));
+    assert_eq!(next, ["42\n", "9\n", "3\n"]);
+}
+
+#[test]
+#[ignore = "needs a Redis: scripts/test stores"]
+fn a_recovery_after_a_failover_warns_of_the_end_of_the_backlog() {
+    let machine = Machine::new();
+    let mut redis = Redis::start();
+    let store = format!("--store {}", machine.setup(&redis.address()));
+    machine.ok(&format!("sequence create orders {store}"));
+    let replica = redis.lagging_replica();
+    redis.fail_over(replica);
+    machine.warns(&format!("store recover --yes --issued orders=1 {store}"), "repl-backlog-ttl");
+
+    let next = format!("sequence next orders {store}");
+    machine.ok(&next);
+    redis.send("CONFIG SET repl-backlog-ttl 1");
+    wait_until("the warning comes true", || machine.run(&next).is_err());
+}

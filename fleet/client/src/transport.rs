@@ -190,8 +190,11 @@ fn successful_body(address: &str, answer: Response<Vec<u8>>) -> Result<Vec<u8>, 
     let field = |name| json["error"][name].as_str().map(printable);
     let message =
         field("message").unwrap_or_else(|| printable(&String::from_utf8_lossy(answer.body())));
-    if !matches!(status, 408 | 429 | 500..) {
-        let code = field("code").unwrap_or_default();
+    let code = field("code").unwrap_or_default();
+
+    // Our own 404 has a code. A proxy such as Traefik sends one without while its backend is down.
+    let has_no_backend = status == 404 && code.is_empty();
+    if !has_no_backend && !matches!(status, 408 | 429 | 500..) {
         return Err(Error::Refused { server: address.into(), status, code, message }.into());
     }
     Err(Failure::Answered {
@@ -296,8 +299,10 @@ mod tests {
     }
 
     #[test]
-    fn only_overload_and_server_errors_are_temporary() {
-        for (status, expected) in [(302, (false, 1)), (429, (true, 3)), (502, (true, 3))] {
+    fn only_overload_server_errors_and_a_proxys_404_are_temporary() {
+        for (status, expected) in
+            [(302, (false, 1)), (404, (true, 3)), (429, (true, 3)), (502, (true, 3))]
+        {
             let answer = Response::builder().status(status).header(RETRY_AFTER, "3");
             let failure = successful_body("a", answer.body(b"<html>".to_vec()).unwrap());
             let Err(Failure::Answered { error, retry_after }) = failure else { panic!("{status}") };

@@ -1,6 +1,8 @@
 //! The client with servers that die or hang.
 
 use std::collections::HashSet;
+use std::io::{BufRead, BufReader, Write};
+use std::net::TcpListener;
 use std::path::Path;
 use std::time::Duration;
 
@@ -94,6 +96,26 @@ async fn the_fallback_issues_ids_only_while_the_server_fails() {
 
     server.start();
     wait_until("the server has taken over", || ids.generate().unwrap().node() == 0);
+}
+
+#[test]
+fn the_fallback_serves_while_a_proxy_answers_404() {
+    let proxy = TcpListener::bind("127.0.0.1:0").unwrap();
+    let url = format!("http://{}", proxy.local_addr().unwrap());
+    std::thread::spawn(move || {
+        for mut stream in proxy.incoming().map_while(Result::ok) {
+            let lines = BufReader::new(&stream).lines().map_while(Result::ok);
+            lines.take_while(|line| !line.is_empty()).for_each(drop);
+            _ = stream.write_all(b"HTTP/1.1 404 Not Found\r\nconnection: close\r\n\r\nno route");
+        }
+    });
+
+    let folder = tempdir().unwrap();
+    let client = idgen_client::Client::new([url]).unwrap();
+    let ids =
+        client.ids_with_fallback::<Snowflake>("orders", FileStore::new(folder.path())).unwrap();
+    ids.generate().unwrap();
+    assert_eq!(ids.status().from_fallback, 1);
 }
 
 #[test]

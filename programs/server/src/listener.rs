@@ -8,6 +8,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use socket2::{SockRef, TcpKeepalive};
 use tokio::net::{TcpListener, TcpSocket, TcpStream};
 use tokio::sync::{Semaphore, watch};
 use tokio::time::{sleep, timeout};
@@ -22,6 +23,10 @@ use crate::timed::{Stream, Timed};
 
 /// Connections that the kernel holds until the server accepts them.
 const BACKLOG: u32 = 4_096;
+
+/// The idle time before the first TCP keepalive probe, as in Redis. The kernel's default of two hours
+/// is longer than most firewalls remember a connection.
+const KEEPALIVE: Duration = Duration::from_secs(300);
 
 /// A connection over the limit stays open for a while, so that its client can ask for a page of
 /// operators, or read the error. At most this many stay open at a time. Any further ones are closed
@@ -90,7 +95,7 @@ pub(crate) fn bind(address: SocketAddr, flag: &str) -> Result<TcpListener, Error
         socket.set_reuseaddr(cfg!(unix))?;
         // Accepted connections inherit TCP keepalive, which detects idle clients that have
         // vanished.
-        socket.set_keepalive(true)?;
+        SockRef::from(&socket).set_tcp_keepalive(&TcpKeepalive::new().with_time(KEEPALIVE))?;
         socket.bind(address)?;
         socket.listen(BACKLOG)
     };
@@ -246,4 +251,21 @@ fn raise_limit_on_files() -> usize {
 #[cfg(not(unix))]
 fn raise_limit_on_files() -> usize {
     usize::MAX
+}
+
+#[cfg(test)]
+#[cfg(target_os = "linux")]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn an_accepted_connection_is_probed_after_five_minutes() {
+        let listener = bind(([127, 0, 0, 1], 0).into(), "--redis").unwrap();
+        let _client = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
+        let (accepted, _) = listener.accept().await.unwrap();
+
+        let socket = SockRef::from(&accepted);
+        assert!(socket.keepalive().unwrap());
+        assert_eq!(socket.tcp_keepalive_time().unwrap().as_secs(), 300);
+    }
 }

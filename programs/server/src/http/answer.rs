@@ -1,9 +1,12 @@
 //! Builds responses. All of them forbid caching, because a cache would hand out an id twice.
 
+use std::time::{Duration, UNIX_EPOCH};
+
 use axum::body::{Body, Bytes};
 use axum::http::header::{CACHE_CONTROL, CONTENT_TYPE, RETRY_AFTER, WWW_AUTHENTICATE};
 use axum::http::{HeaderValue, StatusCode};
 use axum::response::{IntoResponse, Response};
+use idgen::clock::{Clock, SystemClock};
 use idgen::lease::{ErrorKind, Remedy};
 use serde_json::{Value, json};
 
@@ -54,7 +57,18 @@ pub(super) fn raw(refusal: &Refusal, connection: &str) -> Vec<u8> {
     for (name, value) in &head.headers {
         text += &format!("{name}: {}\r\n", value.to_str().unwrap_or_default());
     }
-    format!("{text}content-length: {}\r\n\r\n{body}", body.len()).into()
+    let date = http_date(unix_second());
+    format!("{text}date: {date}\r\ncontent-length: {}\r\n\r\n{body}", body.len()).into()
+}
+
+/// Returns the current Unix time in seconds.
+pub(super) fn unix_second() -> u64 {
+    u64::try_from(SystemClock.wall().as_nanos()).unwrap_or(0) / 1_000_000_000
+}
+
+/// Formats a time for the `Date` header.
+pub(super) fn http_date(unix_second: u64) -> String {
+    httpdate::fmt_http_date(UNIX_EPOCH + Duration::from_secs(unix_second))
 }
 
 /// Names the routes that do the work of the commands in a message. A caller may have no shell.

@@ -114,6 +114,10 @@ impl Call {
         matches!(self.head.method, Method::HEAD | Method::OPTIONS)
     }
 
+    pub(super) fn accepts_only_json(&self) -> bool {
+        self.head.headers.get(ACCEPT).is_some_and(|accepted| accepted == "application/json")
+    }
+
     /// Takes numbers from a sequence. Returns `None` for a [probe](Self::is_probe) that would get some.
     pub(super) async fn take<T: Taken>(
         &self,

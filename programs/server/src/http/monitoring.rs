@@ -31,9 +31,17 @@ async fn metrics(call: Call, surveyor: Surveyor) -> Answer {
     // Only the metrics of a lender need the store.
     let lends = call.service.config().ticket_keys.is_some();
     let survey = if lends { surveyor.latest(&call.service).await } else { Survey::default() };
+
+    // A generated OpenAPI client asks for JSON, the type of our errors. It also reads plain text, but
+    // rejects the OpenMetrics type.
+    let content_type = if call.accepts_only_json() {
+        answer::TEXT
+    } else {
+        HeaderValue::from_static(idgen_metrics::CONTENT_TYPE)
+    };
     on_another_thread(move || {
         let text = call.service.encode_metrics(Accounts::collect(&call.service, &survey));
-        answer::with_type(HeaderValue::from_static(idgen_metrics::CONTENT_TYPE), text)
+        answer::with_type(content_type, text)
     })
     .await
 }

@@ -112,7 +112,8 @@ pub(super) async fn set(Name(name): Name, call: Call) -> Answer {
         "ordered",
     ])?;
     let kind = read_kind(kind.each_ref().map(Option::as_deref))?;
-    let set_next = match (is_true("change_stride", change_stride.as_deref())?, &kind) {
+    let changes_stride = is_true("change_stride", change_stride.as_deref())?;
+    let set_next = match (changes_stride, &kind) {
         (false, _) => Sequences::set_next,
         (true, None) => Sequences::change_stride,
         (true, Some(_)) => {
@@ -129,7 +130,7 @@ pub(super) async fn set(Name(name): Name, call: Call) -> Answer {
         }
     };
     let only_new = is_true("only_new", only_new.as_deref())?;
-    if only_new && (change_stride.is_some() || next.is_some() && kind.is_some()) {
+    if only_new && (changes_stride || next.is_some() && kind.is_some()) {
         let why =
             "only_new goes with next alone; a kind without next never moves a sequence either";
         return Err(Reason::BadRequest.because(why));

@@ -8,11 +8,9 @@
 use std::io;
 use std::pin::pin;
 use std::sync::Arc;
-use std::time::{Duration, UNIX_EPOCH};
 
 use axum::body::Body;
 use axum::http::{HeaderValue, Request};
-use idgen::clock::{Clock, SystemClock};
 use idgen_metrics::{Outcome, Requests};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::time::Instant;
@@ -138,9 +136,9 @@ impl Writer {
         content_type: &HeaderValue,
         body: &[u8],
     ) -> io::Result<()> {
-        let second = u64::try_from(SystemClock.wall().as_nanos()).unwrap_or(0) / 1_000_000_000;
+        let second = answer::unix_second();
         if self.date.1 != second {
-            self.date = (httpdate::fmt_http_date(UNIX_EPOCH + Duration::from_secs(second)), second);
+            self.date = (answer::http_date(second), second);
         }
         // Append a small body to the headers, so that one system call sends both. Send a large body
         // separately, because an extra system call is cheaper than the copy.

@@ -62,7 +62,12 @@ async fn numbers(call: Call, style: Style) -> Answer {
 /// The client uses each number `n` with `current < n <= max` and `n % delta == remainder`. When it
 /// reaches the number `loading`, a fifth of the way through, it asks for the next segment.
 async fn segment(call: Call, style: Style) -> Answer {
-    let Some(run) = take(&call, SEGMENT_NUMBERS).await? else {
+    // The client cannot choose the size. More than one second's allowance would lock its token out.
+    let size = match &call.caller_by_parameter()?.rate {
+        Some(rate) => rate.per_second.get().min(SEGMENT_NUMBERS),
+        None => SEGMENT_NUMBERS,
+    };
+    let Some(run) = take(&call, size).await? else {
         return Ok(answer::empty(answer::TEXT));
     };
     let (current, max) = (run.first.saturating_sub(1), run.last());

@@ -1,6 +1,7 @@
 //! Parses the Redis commands that the server supports. These are the commands for counters, and the
 //! commands that clients send automatically when they connect.
 
+use idgen::clock::{Clock, SystemClock};
 use idgen::input::excerpt;
 
 use crate::refusal::{Reason, Refusal};
@@ -27,7 +28,7 @@ pub(super) enum Command<'a> {
     TimeToLive {
         key: &'a str,
     },
-    /// `EXPIRE` and `PEXPIRE` with a time above 0. They have no effect.
+    /// `EXPIRE`, `PEXPIRE`, `EXPIREAT` and `PEXPIREAT` with a future time. They have no effect.
     Expire {
         key: &'a str,
     },
@@ -87,6 +88,12 @@ impl<'a> Command<'a> {
             (b"EXPIRE" | b"PEXPIRE", [key, time, ..]) if number(time)? > 0 => {
                 Self::Expire { key: text(key)? }
             }
+            (b"EXPIREAT", [key, time, ..]) if is_future(number(time)?.saturating_mul(1_000)) => {
+                Self::Expire { key: text(key)? }
+            }
+            (b"PEXPIREAT", [key, time, ..]) if is_future(number(time)?) => {
+                Self::Expire { key: text(key)? }
+            }
             (b"EVAL", [script, b"1", key, by]) if is_script(script, INCREASE) => {
                 Self::Increase { key: text(key)?, by: number(by)? }
             }
@@ -115,7 +122,7 @@ impl<'a> Command<'a> {
             }
             (b"POST" | b"HOST:", _) => Self::Http,
             (b"SET" | b"GETSET" | b"DEL" | b"UNLINK" | b"DECR" | b"DECRBY", _)
-            | (b"EXPIRE" | b"PEXPIRE", _) => {
+            | (b"EXPIRE" | b"PEXPIRE" | b"EXPIREAT" | b"PEXPIREAT", _) => {
                 return Err(bad("a sequence never goes back, and never expires; \
                                 `idgen sequence set NAME N --store URL` moves it forward"));
             }
@@ -165,6 +172,10 @@ fn unknown(name: &[u8]) -> Refusal {
         true => bad(&format!("wrong number of arguments for '{}' command", shown.to_lowercase())),
         false => bad(&format!("unknown command '{shown}'; idgen counts with INCR, INCRBY and GET")),
     }
+}
+
+fn is_future(unix_millis: u64) -> bool {
+    i128::from(unix_millis) > SystemClock.wall().as_millis()
 }
 
 fn is_script(script: &[u8], known: &[u8]) -> bool {

@@ -38,8 +38,24 @@ fn one_request_takes_a_minute_of_the_rate_at_most() {
     server.get("/v1/sequences/a/numbers?count=10000000").assert_refused(400, "600 at most");
     server.get("/v1/ids/ulid?count=601").assert_refused(400, "too_many_ids");
     assert!(Peer::connect(&server.redis).command("INCRBY a 601").contains("600 at most"));
-    // A client of tinyid cannot ask for a smaller segment.
-    assert_eq!(server.get("/tinyid/id/nextSegmentIdSimple?bizType=a").text(), "0,120,600,1,0");
+}
+
+#[test]
+fn a_tinyid_segment_does_not_lock_its_token_out() {
+    let server =
+        Server::start("[tokens.a]\nsecret = 'for-the-job'\nnamespaces = ['*']\nrate = 1000");
+    for segment in ["0,200,1000,1,0", "1000,1200,2000,1,0"] {
+        let reply = server.get("/tinyid/id/nextSegmentIdSimple?bizType=a&token=for-the-job");
+        assert_eq!(reply.text(), segment);
+    }
+}
+
+#[test]
+fn an_error_on_the_fast_path_has_a_date() {
+    let server = Server::start("max-batch = 5");
+    let reply = Peer::connect(&server.http).send("GET /v1/ids?count=6 HTTP/1.1\r\n\r\n").head();
+    assert_eq!(reply.status, 400);
+    httpdate::parse_http_date(reply.header("date").unwrap()).unwrap();
 }
 
 #[test]

@@ -30,6 +30,19 @@ fn every_described_operation_answers_as_described() {
 }
 
 #[test]
+fn the_defaults_of_generated_clients_are_accepted() {
+    let server = Server::start("");
+    let defaults = "confirm_leap=false&change_stride=false&ordered=false";
+    let create = format!("PUT /v1/sequences/orders?next=5&only_new=true&{defaults}");
+    assert_eq!(server.request(&create, "", "").status, 200);
+
+    for (accepted, expected) in [("application/json", "text/plain"), ("*/*", "openmetrics-text")] {
+        let reply = server.request("GET /metrics", &format!("accept: {accepted}\r\n"), "");
+        assert!(reply.header("content-type").unwrap().contains(expected), "{accepted}");
+    }
+}
+
+#[test]
 fn the_description_has_this_servers_limits() {
     let server = Server::start("max-batch = 77\nmax-range = 88");
     let document = server.get("/openapi.json").json();

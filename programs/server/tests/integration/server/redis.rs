@@ -33,7 +33,15 @@ fn no_command_moves_a_sequence_back() {
     let server = Server::start("");
     let mut client = Peer::connect(&server.redis);
     client.command("INCRBY a 9");
-    for command in ["SET a 0", "DEL a", "DECR a", "INCRBY a -5", "EXPIRE a 0"] {
+    for command in [
+        "SET a 0",
+        "DEL a",
+        "DECR a",
+        "INCRBY a -5",
+        "EXPIRE a 0",
+        "EXPIREAT a 1700000000",
+        "PEXPIREAT a 99999999999",
+    ] {
         assert!(client.command(command).contains("never goes back"), "{command}");
     }
     assert_eq!(client.command("INCR a"), ":10");
@@ -45,6 +53,9 @@ fn a_sequence_has_no_time_to_live_and_gets_none() {
     let mut client = Peer::connect(&server.redis);
     let replies = ["TTL a", "INCR a", "TTL a", "EXPIRE a 1", "PEXPIRE a 1 NX", "PTTL a"];
     assert_eq!(replies.map(|it| client.command(it)), [":-2", ":1", ":-1", ":0", ":0", ":-1"]);
+    for command in ["EXPIREAT a 99999999999", "PEXPIREAT a 99999999999000 NX"] {
+        assert_eq!(client.command(command), ":0");
+    }
     assert_eq!(server.log().matches("'a' to expire").count(), 1);
     assert!(client.command("EVAL return(1) 1 a 1").starts_with("-ERR"));
 }

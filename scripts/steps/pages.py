@@ -43,7 +43,7 @@ DEFINED = set(re.findall(r"\b(?:fn|mod|as|macro_rules!) (\w+)", "\n".join(CODE.v
 # Names that belong to database servers, and one table name that our code builds at run time.
 OTHER_NAMES = {"auto_increment_increment", "auto_increment_offset", "last_insert_rowid", "pg_stat_statements"}
 OTHER_NAMES |= {"synchronous_standby_names", "idgen_migrate_instance", "SSL_CERT_DIR", "model_validate_json"}
-OTHER_NAMES |= {"PROPTEST_RNG_SEED"}
+OTHER_NAMES |= {"PROPTEST_RNG_SEED", "max_wal_size", "max_slot_wal_keep_size", "binlog_expire_logs_seconds"}
 
 # A block of code between fences: its language and its text.
 BLOCK = re.compile(r"^ *```(\w*).*?\n(.*?)^ *```$", re.DOTALL | re.MULTILINE)

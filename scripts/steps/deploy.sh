@@ -43,6 +43,7 @@ check_unit() {
 
     read -ra command < <(sed -n 's/^ExecStart=//p' "$unit")
     mapfile -t variables < <(sed -n 's/^Environment=//p' "$unit")
+    ! grep '^RestartPreventExitStatus=' "$unit" || fail "a late password-file would stop the unit for good"
     port=$(free_port)
     start unit "${as_server[@]}" env -i "${variables[@]}" IDGEN_LISTEN="$port" \
         strace -D -f -qq -o "$scratch/unit/calls" "${command[@]}"
@@ -103,7 +104,7 @@ from_guide() {
 }
 
 check_proxies() {
-    local folder=$scratch/proxies server port check
+    local folder=$scratch/proxies server frozen port check
     need_debian nginx /usr/sbin/nginx
     need_debian haproxy /usr/sbin/haproxy
     server_folder "$folder"
@@ -111,16 +112,25 @@ check_proxies() {
     start proxied "$scratch/bin/idgen" serve --listen "$server" --generator ulid --allow-host ids.example.com
     wait_for proxied answers 200 "127.0.0.1:$server/health/ready"
 
+    # nginx tries a frozen replica first, and must turn to the other one before curl gives up.
+    frozen=$(free_port)
+    start frozen "$scratch/bin/idgen" serve --listen "$frozen" --generator ulid --allow-host ids.example.com
+    wait_for frozen answers 200 "127.0.0.1:$frozen/health/ready"
+
     port=$(free_port)
     cat >"$scratch/nginx.conf" <<TEXT
 daemon off; pid nginx.pid; events {}
 http {
     access_log off; client_body_temp_path .; proxy_temp_path .;
     fastcgi_temp_path .; uwsgi_temp_path .; scgi_temp_path .;
-    $(from_guide nginx "$port" "$server")
+    $(from_guide nginx "$port" "$server" | sed "/max_fails/{h; s/$server/$frozen/; G}")
 }
 TEXT
     start nginx "${as_server[@]}" /usr/sbin/nginx -e stderr -p "$folder" -c "$scratch/nginx.conf"
+    wait_for nginx listens "$port"
+    kill -STOP "${started[-2]}"
+    expect_status 200 --max-time 30 --header 'Host: ids.example.com' "127.0.0.1:$port/v1/ids"
+    kill -CONT "${started[-2]}"
     through_proxy nginx "$port"
 
     # The guide's check, and HAProxy's default one.

@@ -7,6 +7,7 @@ step_serve() {
     need_debian curl curl
     build_with_tests
     foreign_clients
+    ((!thorough)) || generated_client
     # Run the load tool briefly, only to check that it still works. The figures of a debug build
     # mean nothing.
     measure_throughput debug --rounds 1 --millis 10
@@ -65,6 +66,25 @@ typed_client() (
     run npx openapi-typescript "http://$http_address/openapi.json" -o described.d.ts
     run npx tsc --noEmit --strict --target es2022 --module nodenext typed.ts
 )
+
+# generated_client: calls each route with a client that OpenAPI Generator makes.
+generated_client() {
+    local folder=$scratch/generated token=open-sesame-for-all-routes port store
+    lint_python testing/apps/clients/generated.py
+    new_venv "$folder" /usr/bin/python3 openapi-generator-cli==7.26.0 pydantic python-dateutil urllib3
+    store="sqlite:$folder/ids.db"
+    run "$target_dir/debug/idgen" store setup "$store" --no-reserve
+    "$target_dir/debug/idgen" generate uuid-v4 >"$folder/lend.key"
+    port=$(free_port)
+    start generated env IDGEN_TOKEN=$token "$target_dir/debug/idgen-server" --listen "$port" \
+        --store "$store" --lend-key-file "$folder/lend.key"
+    wait_for generated grep -qs 'ready$' "$scratch/generated.log"
+    run "$folder/bin/openapi-generator-cli" generate -g python -i programs/server/openapi.json \
+        -o "$folder/client" >"$folder/generator.log"
+    PYTHONPATH=$folder/client run "$folder/bin/python" testing/apps/clients/generated.py \
+        "http://127.0.0.1:$port" $token
+    stop "${started[-1]}"
+}
 
 # install_clients FOLDER
 install_clients() {

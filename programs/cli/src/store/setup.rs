@@ -97,6 +97,13 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
         Setup::Restored => note("the server had lost the fleet's identity, and has it again"),
         _ => {}
     }
+    if done == Setup::Founded && store.records().namespaces().is_err() {
+        note(
+            "the user cannot list the namespaces (on Redis, that needs +scan), so the server was set \
+             up as unused; if processes already use it, deploy the printed address to them now, \
+             because the store may refuse their old one",
+        );
+    }
     note_loss(&store, &address)?;
     if store.has_password() {
         note("the line lacks the password; add it, or use password-file=FILE in the address");

@@ -203,3 +203,17 @@ fn a_fleet_outlasts_the_faults_of_redis() {
         Event::Start => redis.restart(),
     });
 }
+
+#[test]
+#[ignore = "needs a Redis: scripts/test stores"]
+fn a_setup_warns_if_it_cannot_see_whether_the_server_is_in_use() {
+    let machine = Machine::new();
+    let redis = Redis::start();
+    let setup = format!("store setup {}", redis.address());
+    let warning = "if processes already use it";
+    assert!(!machine.command(&format!("{setup}?idgen=seen")).run().stderr.contains(warning));
+
+    redis.send("ACL SETUSER default -scan");
+    machine.ok(&format!("generate --namespace posts --store {}?window=2s", redis.address()));
+    machine.warns(&format!("{setup}?window=2s"), warning);
+}

@@ -85,9 +85,13 @@ pub use idgen_core::ErrorKind;
 pub use operator::{change, fleet, moving};
 #[doc(hidden)]
 pub use process::PerProcess;
+#[doc(hidden)]
+pub use rules::clock_offset::ClockOffset;
 pub use rules::dated_tick::DatedTick;
 pub use rules::error::{LeaseError, StoreError};
 pub use rules::health::{Event, Health, ReserveHealth, Watch};
+#[doc(hidden)]
+pub use rules::health::{LeaseProbe, LeaseReport};
 pub use rules::realm::{Block, Realm};
 pub use rules::remedy::Remedy;
 pub use rules::store::{Ask, Hold, NodeState, ReserveStore, Store, Wanted};

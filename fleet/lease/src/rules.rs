@@ -1,6 +1,7 @@
 //! The values, traits and pure functions on which holders, stores and operators agree.
 
 pub mod choice;
+pub(crate) mod clock_offset;
 pub(crate) mod configuration;
 pub(crate) mod dated_tick;
 pub(crate) mod error;

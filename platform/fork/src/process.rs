@@ -60,6 +60,13 @@ impl<T> PerProcess<T> {
         cell
     }
 
+    /// Returns the value of the nearest ancestor that has one. Never wait for a lock in that value.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn of_ancestor(&self) -> Option<&T> {
+        self.0.iter().filter(|own| own.born != generation()).last()?.value.as_ref()
+    }
+
     /// Returns this process's own value. If there is none yet, `make` creates it.
     ///
     /// # Errors

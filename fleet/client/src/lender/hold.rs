@@ -10,7 +10,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use idgen_core::{Timebase, Window, restore};
 use idgen_lease::grant::{Reach, Refusal};
-use idgen_lease::{Ask, Block, Hold, PerProcess, Realm, StoreError};
+use idgen_lease::{Ask, Block, ClockOffset, Hold, PerProcess, Realm, StoreError};
 
 use super::answer::LentWindow;
 use super::loan::Loan;
@@ -183,6 +183,10 @@ impl Hold for LentHold {
 
     fn shown(&self, _from: u64) -> Result<Option<u64>, StoreError> {
         Ok(self.loan.as_ref().and_then(Loan::store_tick))
+    }
+
+    fn clock_offset(&self) -> Option<ClockOffset> {
+        self.loan.as_ref()?.clock_offset
     }
 
     fn grant(&mut self, ask: Ask) -> Result<Window, StoreError> {

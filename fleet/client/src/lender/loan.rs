@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use idgen_core::clock::Clock;
 use idgen_core::{Timebase, restore};
-use idgen_lease::{Realm, StoreError};
+use idgen_lease::{ClockOffset, Realm, StoreError};
 use percent_encoding::utf8_percent_encode;
 use serde_json::json;
 use ureq::http::Method;
@@ -25,6 +25,7 @@ pub(super) struct Loan {
     pub(super) realm: Realm,
     pub(super) timebase: Timebase,
     pub(super) borrower: Borrower,
+    pub(super) clock_offset: Option<ClockOffset>,
     replicas: Arc<Replicas>,
     /// For each node id, the first tick that has not been handed to a generator or skipped.
     spent: BTreeMap<u64, u64>,
@@ -35,7 +36,7 @@ impl Loan {
         let shape = Shape::of(&realm.scheme().layout, timebase);
         let (count, now) = (replicas.addresses().len(), moment(replicas.clock()));
         let borrower = Borrower::new(count, replicas.preferred(), Some(shape), now);
-        Self { realm, timebase, borrower, replicas, spent: BTreeMap::new() }
+        Self { realm, timebase, borrower, clock_offset: None, replicas, spent: BTreeMap::new() }
     }
 
     pub(super) fn moment(&self) -> Moment {
@@ -53,7 +54,12 @@ impl Loan {
                 body["ticket"] = ticket.into();
             }
             let route = (&Method::POST, &*self.path(""));
+            let clock = self.replicas.clock();
+            let sent = clock.monotonic();
             let outcome = self.replicas.ask(replica, route, Some(&body), Answer::read);
+            if let Ok(answer) = &outcome {
+                self.clock_offset = Some(ClockOffset::measure(answer.now, sent, clock));
+            }
             self.borrower.receive(self.moment(), outcome);
             if let Some(Trouble::OtherLayout(_)) = self.borrower.trouble() {
                 // The lender never lowers a mark, so a generator may use up what it has got.

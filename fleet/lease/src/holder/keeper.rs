@@ -8,6 +8,7 @@
 //!
 //! A [`Period`] is the lease's state in one configuration of the fleet. There is usually just one.
 
+mod monitoring;
 mod successor;
 
 use core::time::Duration;
@@ -45,7 +46,7 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
 
         let state = Self::new(lease, generators);
         state.install(state.current_period(), node);
-        state.advance_period();
+        state.start_monitoring(state.advance_period());
 
         if state.lease().has_keeper {
             state.start_keeper().map_err(LeaseError::Keeper)?;
@@ -72,6 +73,7 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
             Some(node) => self.keep_node(period, &node, phase),
             None => self.replace_node(period),
         }
+        self.observe_store_clock(period);
 
         // The next configuration can take effect during any step, so look up the period each time.
         self.vote_and_follow(self.advance_period());
@@ -105,7 +107,9 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
         let has_changed =
             period.reserve().extend_if_due(lease, &self.generators, now, FirstAttempt::Delayed);
         if has_changed {
-            lease.report(&Event::Reserve { health: self.reserve_health() });
+            let health = self.reserve_health();
+            self.observe_reserve(health.as_ref());
+            lease.report(&Event::Reserve { health });
         }
     }
 

@@ -10,7 +10,7 @@ mod stalls;
 
 use core::convert::identity;
 use core::fmt;
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 
 use idgen_core::generator::{BoxedGenerate, ErasedGenerator, Generator};
 use idgen_core::succession::Succession;
@@ -20,7 +20,7 @@ use idgen_fork::Cursor;
 use super::exit::ExitFlag;
 use super::rest::Phase;
 use super::state::LeaseState;
-use crate::{Block, Health, ReserveHealth};
+use crate::{Block, Health, LeaseProbe, ReserveHealth};
 
 /// A generator with a leased node id. It issues ids from windows: ranges of ticks that the lease
 /// reserves in a store before they are needed.
@@ -121,6 +121,13 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
     #[must_use]
     pub fn reserve(&self) -> Option<ReserveHealth> {
         self.state().reserve_health()
+    }
+
+    /// Returns the probe from which metrics read the state of the lease.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn probe(&self) -> Weak<dyn LeaseProbe> {
+        Arc::<LeaseState<G>>::downgrade(self.state())
     }
 
     /// Whether the lease is [resting](crate::Idle): it has stopped renewing its window because no ids are

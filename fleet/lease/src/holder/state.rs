@@ -24,7 +24,7 @@ use super::rest::{Phase, Rest};
 use super::switch::{HasLine, SwitchGuard};
 use super::timer::Signal;
 use crate::process::lock;
-use crate::{Block, Event, Health, Lease, PerProcess};
+use crate::{Block, ClockOffset, Event, Health, Lease, PerProcess};
 
 /// How long dropping a generator may block while its unused ticks are given back to the store.
 const RELEASE_WAIT: Duration = Duration::from_secs(1);
@@ -90,6 +90,17 @@ pub(crate) struct Process {
     pub(crate) last_ballot: AtomicU64,
     /// A fingerprint of the state in which the keeper last prepared the next namespace.
     pub(crate) last_preparation: AtomicU64,
+    pub(crate) observations: Mutex<Observations>,
+}
+
+/// What the keeper notes for metrics and early warnings.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Observations {
+    pub(crate) clock_offset: Option<ClockOffset>,
+    pub(crate) is_clock_reported: bool,
+    /// How many requests in a row have left the process without a reserve. It is `None` before the
+    /// first request.
+    pub(crate) reserve_misses: Option<u32>,
 }
 
 impl Period {

@@ -10,7 +10,7 @@ use idgen_core::GenerateError;
 use tracing::Level;
 
 use crate::text::password::without_password;
-use crate::{Event, Health, Realm};
+use crate::{Event, Health, Realm, ReserveHealth};
 
 /// A start that waits at least this many seconds is reported at the level `INFO`.
 const NOTABLE_WAIT: f64 = 0.1;
@@ -82,6 +82,13 @@ pub(crate) fn event(realm: &Realm, event: &Event) {
         Event::ClockBehind { seconds } => {
             emit!(WARN, realm, seconds, "the clock was set back; ids continue from the later time");
         }
+        Event::StoreClockDiffers { seconds } => emit!(
+            WARN,
+            realm,
+            seconds,
+            "the system clock differs from the store's by {seconds:+.1} s; check the time service \
+             on both hosts"
+        ),
         Event::Waiting { seconds } if *seconds >= NOTABLE_WAIT => {
             emit!(INFO, realm, seconds, "waiting {seconds:.1} s, so that no earlier id can repeat");
         }
@@ -106,6 +113,16 @@ pub(crate) fn event(realm: &Realm, event: &Event) {
 pub(crate) fn warning(realm: &Realm, message: &str) -> bool {
     emit!(WARN, realm, "{message}");
     tracing::event_enabled!(target: "idgen_lease", Level::WARN)
+}
+
+/// Reports that the store has a reserve, but this process cannot use it.
+pub(crate) fn missing_reserve(realm: &Realm, health: &ReserveHealth) {
+    emit!(
+        WARN,
+        realm,
+        error = health.error.as_ref().map(redacted),
+        "this process has no reserve, so a store outage would stop its ids; run `idgen store check`"
+    );
 }
 
 /// Reports that the process gets no node id, which has no [`Event`]. The keeper thread retries many

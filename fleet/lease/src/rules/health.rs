@@ -2,7 +2,7 @@
 
 use core::time::Duration;
 use std::fmt;
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 
 use idgen_core::clock::Gap;
 use idgen_core::{Name, Scheme, UnixTime};
@@ -114,6 +114,36 @@ impl fmt::Display for ReserveHealth {
     }
 }
 
+/// Reads the state of a lease for the metrics, without asking the store or acquiring a node id.
+pub trait LeaseProbe: Send + Sync {
+    /// Returns the present state, or `None` if the lease is closed.
+    fn report(&self) -> Option<LeaseReport>;
+}
+
+/// What a [`LeaseProbe`] reads.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct LeaseReport {
+    /// The namespace of the configuration that is in force.
+    pub namespace: Name,
+    /// The scheme, if a vote has begun that configuration.
+    pub voted_scheme: Option<Scheme>,
+    /// Whether the process's own settings do not name that configuration.
+    pub is_unsettled: bool,
+    /// Whether this is a forked child that has neither acquired a node id nor failed to.
+    pub is_new_child: bool,
+    /// The node ids that the process holds.
+    pub block: Option<Block>,
+    /// The first tick after their window, or 0.
+    pub window_end: u64,
+    /// Why renewals fail.
+    pub error: Option<Arc<StoreError>>,
+    /// The reserve, once the lease has asked for one.
+    pub reserve: Option<ReserveHealth>,
+    /// How far the system clock was ahead of the store's in a recent answer.
+    pub clock_offset_seconds: Option<f64>,
+}
+
 /// An event that a lease reports to its `Watch` callback.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
@@ -218,6 +248,12 @@ pub enum Event {
         /// fleet then depends on the store's record of the change.
         unsettled: Option<String>,
     },
+    /// The system clock is more than 2 s from the clock of a remote store. This is not reported again
+    /// until the clocks have agreed.
+    StoreClockDiffers {
+        /// How far the system clock is ahead, in seconds. It is negative if the clock is behind.
+        seconds: f64,
+    },
 }
 
 /// Receives the events of a lease. It may be called on the caller's thread, or on the background
@@ -234,6 +270,12 @@ pub trait Watch: Send + Sync {
     #[doc(hidden)]
     fn shows_waits(&self) -> bool {
         true
+    }
+
+    /// Receives the probe of the lease, once the lease has started.
+    #[doc(hidden)]
+    fn attach(&self, probe: Weak<dyn LeaseProbe>) {
+        let _ = probe;
     }
 
     /// Whether the watch may raise a signal or start a process. Otherwise signals stay blocked.

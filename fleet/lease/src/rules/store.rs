@@ -8,7 +8,7 @@ use idgen_core::clock::OnJump;
 use idgen_core::{UnixTime, Window};
 
 use super::configuration::Changes;
-use crate::{Block, Event, Realm, StoreError};
+use crate::{Block, ClockOffset, Event, Realm, StoreError};
 
 /// The default for [`Lease::max_start_wait`](crate::Lease::max_start_wait).
 pub(crate) const MAX_START_WAIT: Duration = Duration::from_secs(10);
@@ -163,6 +163,13 @@ pub trait Hold: Send + fmt::Debug {
         None
     }
 
+    /// Returns the system clock's offset in the store's last answer, or `None` if the store has no
+    /// clock of its own. The call sends no request.
+    #[doc(hidden)]
+    fn clock_offset(&self) -> Option<ClockOffset> {
+        None
+    }
+
     /// Grants the next window and makes it durable.
     ///
     /// The window normally starts at `ask.from` or at [`begins`](Self::begins), whichever is later,
@@ -237,6 +244,10 @@ macro_rules! forward_hold_queries {
 
         fn latest_time(&self) -> Option<::idgen_core::UnixTime> {
             self.$inner.latest_time()
+        }
+
+        fn clock_offset(&self) -> Option<$crate::ClockOffset> {
+            self.$inner.clock_offset()
         }
 
         fn shown(&self, from: u64) -> Result<Option<u64>, $crate::StoreError> {

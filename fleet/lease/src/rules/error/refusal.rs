@@ -16,3 +16,12 @@ pub enum Refusal {
     #[error("the last window has been granted")]
     Exhausted,
 }
+
+impl Refusal {
+    pub(super) const fn advice(self) -> &'static str {
+        match self {
+            Self::TooFarAhead { .. } => "check the clock (date -u) here and on the store's host",
+            Self::Exhausted => "use another node id",
+        }
+    }
+}

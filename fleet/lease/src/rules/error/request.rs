@@ -113,10 +113,11 @@ pub enum StoreError {
     },
     /// The requested window breaks one of the store's rules for granting windows.
     #[error(
-        "{what}: {refusal}{}; check the clock (date -u), or use another node id",
+        "{what}: {refusal}{}; {}",
         .times
             .map(|(starts, now)| format!(": it starts at {starts}, and now is {now}"))
-            .unwrap_or_default()
+            .unwrap_or_default(),
+        .refusal.advice()
     )]
     Refused {
         /// The node id, or the block.

@@ -16,7 +16,7 @@ use super::clock::ServerClock;
 use super::namespaces::NamespaceSettings;
 use super::{Holding, Node, Seen, Update, after};
 use crate::rules::grant::Refusal;
-use crate::{Ask, Block, Hold, Realm, StoreError};
+use crate::{Ask, Block, ClockOffset, Hold, Realm, StoreError};
 
 /// How many times to try a renewal. Even a healthy server may refuse two attempts, one for each of
 /// these reasons:
@@ -55,6 +55,7 @@ pub(super) struct RemoteHold {
     term: u64,
     holding: Holding,
     server_clock: ServerClock,
+    clock_offset: Option<ClockOffset>,
     backoff: Backoff,
     /// The fork generation of the process that took the block. A child of fork has a different
     /// generation.
@@ -83,6 +84,7 @@ impl RemoteHold {
             realm,
             block,
             term,
+            clock_offset: None,
             backoff: Backoff::default(),
             fork_generation: generation(),
             last_grant_era: restore::era(),
@@ -98,6 +100,12 @@ impl RemoteHold {
     /// The server's time, as far as this process knows.
     fn server_now(&self) -> UnixTime {
         self.server_clock.now(self.clock())
+    }
+
+    /// Notes the time in the answer to a request that was `sent` at this monotonic time.
+    fn note_server_time(&mut self, now: UnixTime, sent: Duration) {
+        self.server_clock = ServerClock::new(now, self.clock());
+        self.clock_offset = Some(ClockOffset::measure(now, sent, self.clock()));
     }
 
     /// Runs `attempt`, unless an earlier failure calls for a pause.
@@ -153,9 +161,10 @@ impl RemoteHold {
 
     /// Updates the record of this block, and returns whether the server accepted the update.
     fn write(&mut self, update: Update) -> Result<bool, StoreError> {
+        let sent = self.clock().monotonic();
         let written = self.client.server().update(self.realm.namespace(), update)?;
         if let Some(now) = written {
-            self.server_clock = ServerClock::new(now, self.clock());
+            self.note_server_time(now, sent);
             self.client.observe_time(now);
         }
         Ok(written.is_some())
@@ -164,8 +173,9 @@ impl RemoteHold {
     /// Re-reads this block's record, to learn the outcome of an update that was refused or got no
     /// answer. If the update did take effect and granted a window, returns that window.
     fn reread_record(&mut self) -> Result<Option<Window>, StoreError> {
+        let sent = self.clock().monotonic();
         let opened = self.open_and_detect_loss()?;
-        self.server_clock = ServerClock::new(opened.now, self.clock());
+        self.note_server_time(opened.now, sent);
 
         let record = opened.node(self.block).map(|node| &node.record);
         let place = self.client.server().place();
@@ -405,6 +415,11 @@ impl Hold for RemoteHold {
 
     fn latest_time(&self) -> Option<UnixTime> {
         Some(after(self.server_now(), self.client.terms.margins.max_skew))
+    }
+
+    fn clock_offset(&self) -> Option<ClockOffset> {
+        let is_in_process = self.client.server().place().starts_with("sqlite:");
+        if is_in_process { None } else { self.clock_offset }
     }
 
     fn grant(&mut self, ask: Ask) -> Result<Window, StoreError> {

@@ -1,4 +1,7 @@
 # Prometheus alert rules for idgen. They need a scrape interval of 30 s or less.
+#
+# A quiet service does not fail in every minute. So the rules that count failures also fire if two
+# consecutive periods of three minutes each had some. One short burst meets neither condition.
 groups:
   - name: idgen
     rules:
@@ -21,7 +24,10 @@ groups:
             the range of ids that may have repeated.
 
       - alert: IdgenGenerationFailing
-        expr: increase(idgen_generation_errors_total[1m]) > 0
+        expr: >-
+          increase(idgen_generation_errors_total[1m]) > 0
+          or (increase(idgen_generation_errors_total[3m]) > 0
+            and increase(idgen_generation_errors_total[3m] offset 3m) > 0)
         for: 1m
         labels: { severity: critical }
         annotations:
@@ -34,6 +40,10 @@ groups:
         expr: >-
           sum without (outcome) (rate(idgen_requests_total{outcome="failed"}[1m]))
           / sum without (outcome) (rate(idgen_requests_total[1m])) > 0.01
+          or (sum without (outcome) (rate(idgen_requests_total{outcome="failed"}[3m]))
+            / sum without (outcome) (rate(idgen_requests_total[3m])) > 0.01
+            and sum without (outcome) (rate(idgen_requests_total{outcome="failed"}[3m] offset 3m))
+            / sum without (outcome) (rate(idgen_requests_total[3m] offset 3m)) > 0.01)
         for: 1m
         labels: { severity: critical }
         annotations:
@@ -83,7 +93,6 @@ groups:
             stopped, run idgen store recover. If it is exhausted, set a higher --limit.
             Give each command the --store or --state of the program.
 
-      # All replicas of a job draw from the same sequence, so their rates add up.
       - alert: IdgenConfigurationUnsettled
         expr: idgen_configuration_unsettled == 1
         for: 10m
@@ -114,6 +123,16 @@ groups:
             If the store is down, restore it. If it has lost writes, the reserve returns by itself.
             Otherwise look for a free node id of the reserve with idgen node list.
 
+      - alert: IdgenStoreClockOffset
+        expr: abs(idgen_store_clock_offset_seconds) > 2
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: The system clock is over 2 s from the store's clock
+          description: >-
+            Check the time service on both hosts. If the offset grows to the length of a window, ids
+            stop and processes cannot start.
+
       - alert: IdgenFleetClockDrift
         expr: abs(idgen_gossip_clock_offset_seconds) - idgen_gossip_clock_uncertainty_seconds > 0.1
         for: 2m
@@ -134,10 +153,12 @@ groups:
             Unless one layout is the successor of the other, their ids can be equal. Give all
             members the same scheme.
 
+      # All replicas of a job draw from the same sequence, so their rates add up.
       - alert: IdgenSequenceRunwayShort
         expr: >-
           min by (job, sequence) (idgen_sequence_remaining_numbers)
           / sum by (job, sequence) (rate(idgen_sequence_numbers_total[1h])) < 30 * 86400
+          unless on (job, sequence) idgen_sequence_reuses_numbers == 1
         for: 15m
         labels: { severity: warning }
         annotations:
@@ -157,9 +178,12 @@ groups:
 
       # This rule fires only at 100 calls a second or more. Infrequent calls are slow even when
       # nothing is wrong, because caches are cold and an idle lease has to wake up.
+      # Spring exports the number of slow calls in place of the buckets.
       - alert: IdgenLatencyHigh
         expr: >-
-          histogram_quantile(0.99, rate(idgen_generation_latency_seconds_bucket[5m])) > 0.00001
+          (histogram_quantile(0.99, rate(idgen_generation_latency_seconds_bucket[5m])) > 0.00001
+            or rate(idgen_generation_slow_calls_total[5m])
+            / rate(idgen_generation_latency_seconds_count[5m]) > 0.01)
           and rate(idgen_generation_latency_seconds_count[5m]) >= 100
         for: 5m
         labels: { severity: warning }
@@ -212,6 +236,10 @@ groups:
         expr: >-
           rate(idgen_lending_refusals_total{code!="ticket_refused"}[1m]) > 0
           or rate(idgen_requests_total{protocol="leases", outcome="denied"}[1m]) > 0
+          or (rate(idgen_lending_refusals_total{code!="ticket_refused"}[3m]) > 0
+            and rate(idgen_lending_refusals_total[3m] offset 3m) > 0)
+          or (rate(idgen_requests_total{protocol="leases", outcome="denied"}[3m]) > 0
+            and rate(idgen_requests_total[3m] offset 3m) > 0)
         for: 2m
         labels: { severity: critical }
         annotations:
@@ -228,3 +256,14 @@ groups:
           summary: A token has more than 80% of the node ids that it may borrow
           description: >-
             Raise its lease and reload, before the next rollout needs more node ids.
+
+  # Only a server with TLS has this metric.
+  - name: idgen-tls
+    rules:
+      - alert: IdgenCertificateExpiring
+        expr: idgen_certificate_expiry_timestamp_seconds - time() < 14 * 86400
+        labels: { severity: warning }
+        annotations:
+          summary: The server's certificate expires within 14 days, or has expired
+          description: >-
+            Replace the certificate's file, and reload the server.

@@ -6,6 +6,7 @@
 use core::time::Duration;
 
 use idgen_core::UnixTime;
+use idgen_lease::ClockOffset;
 use idgen_range::{State, Status};
 
 use crate::gossip::GossipSnapshot;
@@ -181,6 +182,14 @@ const RULES: &[Rule] = &[
         },
     },
     Rule {
+        name: "IdgenStoreClockOffset",
+        severity: Severity::Warning,
+        summary: "The system clock is over 2 s from the store's clock",
+        advice: "Check the time service on both hosts. If the offset grows to the length of a \
+                 window, ids stop and processes cannot start.",
+        check: |all| generators(all, differs_from_store_clock),
+    },
+    Rule {
         name: "IdgenFleetClockDrift",
         severity: Severity::Warning,
         summary: "The clock is over 100 ms from the fleet's median",
@@ -296,6 +305,11 @@ fn is_slow(generator: &GeneratorSnapshot) -> bool {
     latency.count() >= 100 * MINUTE && latency.quantile_seconds(0.99) > Some(10e-6)
 }
 
+fn differs_from_store_clock(generator: &GeneratorSnapshot) -> bool {
+    let offset = generator.lease.as_ref().and_then(|lease| lease.store_clock_offset_seconds);
+    offset.is_some_and(|seconds| seconds.abs() > ClockOffset::TOLERANCE)
+}
+
 fn ends_soon(generator: &GeneratorSnapshot, now: UnixTime) -> bool {
     let seconds_left = |end: UnixTime| (end.as_millis() - now.as_millis()) / 1_000;
     generator.layout_end.is_some_and(|end| seconds_left(end) < i128::from(365 * DAY))
@@ -308,7 +322,7 @@ mod tests {
     #[test]
     fn the_rule_file_has_the_same_names_and_texts() {
         let file = ALERT_RULES.split_whitespace().collect::<Vec<_>>().join(" ");
-        // The server evaluates the rules of the last group.
+        // The server evaluates the rules of the later groups.
         let (file, _) = file.split_once("- name: idgen-lending").unwrap();
         let entries: Vec<_> = file.split("- alert: ").skip(1).collect();
         assert_eq!(entries.len(), RULES.len());

@@ -7,6 +7,7 @@ use std::sync::{Arc, Mutex};
 
 use idgen_core::UnixTime;
 use idgen_core::clock::{Clock, ClockHealth, ClockObserver, Disciplined, NtpState};
+use idgen_lease::PerProcess;
 
 use crate::histogram::Histogram;
 use crate::lock::lock;
@@ -53,12 +54,12 @@ pub(crate) struct SampledClock {
     /// sample is due, only the one that advances this value records the sample. Relaxed ordering is
     /// enough, because the samples have their own lock.
     due: AtomicU64,
-    skews: Mutex<Histogram>,
+    skews: PerProcess<Mutex<Histogram>>,
 }
 
 impl SampledClock {
     pub(crate) fn new(clock: Box<dyn ReportingClock>) -> Self {
-        Self { clock, due: AtomicU64::new(0), skews: Mutex::default() }
+        Self { clock, due: AtomicU64::new(0), skews: PerProcess::new() }
     }
 
     pub(crate) fn monotonic(&self) -> Duration {
@@ -68,7 +69,7 @@ impl SampledClock {
             && self.due.fetch_max(second + 1, Ordering::Relaxed) <= second
         {
             let skew = skew(&self.clock.report());
-            lock(&self.skews).record(skew);
+            lock(self.skews.here()).record(skew);
         }
         now
     }
@@ -85,7 +86,7 @@ impl SampledClock {
     pub(crate) fn snapshot(&self) -> ClockSnapshot {
         self.monotonic(); // An idle process gets its samples from snapshots.
         let (now, health) = (self.wall(), self.clock.report());
-        ClockSnapshot { now, health, skew: skew(&health), skews: lock(&self.skews).clone() }
+        ClockSnapshot { now, health, skew: skew(&health), skews: lock(self.skews.here()).clone() }
     }
 }
 

@@ -7,8 +7,10 @@ use core::fmt;
 
 use idgen_lease::ReserveHealth;
 use idgen_range::{State, Status};
-use prometheus_client::encoding::{DescriptorEncoder, MetricEncoder, NoLabelSet};
+use prometheus_client::collector::Collector;
+use prometheus_client::encoding::{DescriptorEncoder, MetricEncoder, NoLabelSet, text};
 use prometheus_client::metrics::MetricType;
+use prometheus_client::registry::Registry;
 
 use crate::clock::ClockSnapshot;
 use crate::gossip::GossipSnapshot;
@@ -53,7 +55,7 @@ impl<T> Value<T> {
     }
 }
 
-const GENERATOR: &[Metric<GeneratorSnapshot>] = &[
+const CALLS: &[Metric<GeneratorSnapshot>] = &[
     Metric {
         name: "idgen_ids_total",
         help: "Ids issued.",
@@ -84,6 +86,9 @@ const GENERATOR: &[Metric<GeneratorSnapshot>] = &[
         help: "Repeated ids that were found in a sample or reported, and doubled node ids.",
         value: Value::Counter(|generator| generator.collisions),
     },
+];
+
+const GENERATOR: &[Metric<GeneratorSnapshot>] = &[
     Metric {
         name: "idgen_id_space_used_ratio",
         help: "Share of the layout's ticks that have passed.",
@@ -103,6 +108,11 @@ const GENERATOR: &[Metric<GeneratorSnapshot>] = &[
         name: "idgen_lease_healthy",
         help: "0 if the last renewal failed or the node id was lost, otherwise 1.",
         value: Value::Gauge(|generator| Some(generator.lease.as_ref()?.error.is_none().into())),
+    },
+    Metric {
+        name: "idgen_store_clock_offset_seconds",
+        help: "How far the system clock is ahead of the store's clock, at least.",
+        value: Value::Gauge(|generator| generator.lease.as_ref()?.store_clock_offset_seconds),
     },
     Metric {
         name: "idgen_reserve_outage_seconds",
@@ -146,6 +156,11 @@ const SEQUENCE: &[Metric<Status>] = &[
         name: "idgen_sequence_remaining_numbers",
         help: "Numbers left before the limit.",
         value: Value::Gauge(|sequence| Some(sequence.remaining as f64)),
+    },
+    Metric {
+        name: "idgen_sequence_reuses_numbers",
+        help: "1 for a cyclic or dated sequence, which starts over, otherwise 0.",
+        value: Value::Gauge(|sequence| Some(sequence.kind.reuses_numbers().into())),
     },
     Metric {
         name: "idgen_sequence_runway_seconds",
@@ -210,10 +225,34 @@ fn of_reserve(generator: &GeneratorSnapshot, figure: fn(&ReserveHealth) -> f64) 
     Some(generator.lease.as_ref()?.reserve.as_ref().map_or(0.0, figure))
 }
 
+pub(crate) fn to_text(snapshot: Snapshot) -> String {
+    #[derive(Debug)]
+    struct Scrape(Snapshot);
+
+    impl Collector for Scrape {
+        fn encode(&self, mut out: DescriptorEncoder<'_>) -> fmt::Result {
+            encode(&self.0, &mut out)
+        }
+    }
+
+    let mut registry = Registry::default();
+    registry.register_collector(Box::new(Scrape(snapshot)));
+    let mut encoded = String::new();
+    let written = text::encode(&mut encoded, &registry);
+    debug_assert!(written.is_ok(), "writing to a string cannot fail");
+    encoded
+}
+
 pub(crate) fn encode(snapshot: &Snapshot, out: &mut DescriptorEncoder<'_>) -> fmt::Result {
     let Snapshot { clock, generators, requests, sequences, sequences_open, gossip, .. } = snapshot;
     encode_clock(clock, out)?;
+
+    let measured = generators.iter().filter(|generator| generator.counts_calls);
+    if generators.is_empty() || measured.clone().next().is_some() {
+        encode_table(CALLS, measured, |generator| ("generator", &generator.namespace), out)?;
+    }
     encode_table(GENERATOR, generators, |generator| ("generator", &generator.namespace), out)?;
+
     let help = "Open sequences. At most 1,000 have series of their own.";
     out.encode_descriptor("idgen_sequences_open", help, None, MetricType::Gauge)?
         .encode_gauge(sequences_open)?;
@@ -223,15 +262,15 @@ pub(crate) fn encode(snapshot: &Snapshot, out: &mut DescriptorEncoder<'_>) -> fm
     gossip.as_ref().map_or(Ok(()), |gossip| encode_gossip(gossip, out))
 }
 
-fn encode_table<T>(
+fn encode_table<'a, T: 'a>(
     metrics: &[Metric<T>],
-    subjects: &[T],
+    subjects: impl IntoIterator<Item = &'a T> + Clone,
     label: fn(&T) -> (&'static str, &str),
     out: &mut DescriptorEncoder<'_>,
 ) -> fmt::Result {
     for Metric { name, help, value } in metrics {
         let mut family = out.encode_descriptor(family_name(name), help, None, value.kind())?;
-        for subject in subjects {
+        for subject in subjects.clone() {
             let labels = [label(subject)];
             value.encode(subject, family.encode_family(&labels)?)?;
         }

@@ -62,12 +62,15 @@ impl Histogram {
         self.sum_nanos += other.sum_nanos;
     }
 
-    pub(crate) fn sum_seconds(&self) -> f64 {
+    /// Returns the sum of the recorded durations.
+    #[must_use]
+    pub fn sum_seconds(&self) -> f64 {
         self.sum_nanos as f64 / 1e9
     }
 
-    /// Each bucket's upper bound in seconds, and its count.
-    pub(crate) fn buckets(&self) -> impl Iterator<Item = (f64, u64)> {
+    /// Returns each bucket's upper bound in seconds, and its count. The last bound is infinite. Unlike
+    /// in Prometheus, a count does not include the lower buckets.
+    pub fn buckets(&self) -> impl Iterator<Item = (f64, u64)> {
         let bounds = BOUNDS_NANOS.iter().map(|&nanos| nanos as f64 / 1e9);
         bounds.chain([f64::INFINITY]).zip(self.counts)
     }

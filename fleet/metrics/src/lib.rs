@@ -33,9 +33,8 @@
 //! | [`Snapshot`] | a copy of all measurements, for custom reporting |
 //! | [`Alert`] | a rule of [`ALERT_RULES`] that fires in a snapshot |
 //!
-//! The crate does not start threads or timers. Recording a measurement briefly takes a lock. If
-//! another thread forks at that moment, the lock stays held in the child, so the child must create
-//! its own [`Metrics`].
+//! The crate does not start threads or timers. Recording a measurement briefly takes a lock. A forked
+//! child inherits the meters, but has its own counts and locks.
 
 #![cfg_attr(docsrs, feature(doc_cfg))]
 
@@ -51,11 +50,15 @@ mod exposition;
 mod gossip;
 mod histogram;
 mod history;
+mod inherited;
+mod labels;
+mod lease;
 mod lock;
 mod meter;
 mod metered;
 mod metrics;
 mod requests;
+mod sequence_handles;
 mod snapshot;
 
 pub use alerts::{ALERT_RULES, Alert, Severity};
@@ -64,10 +67,15 @@ pub use exposition::CONTENT_TYPE;
 pub use gossip::GossipSnapshot;
 pub use histogram::Histogram;
 pub use history::{Activity, History};
-pub use meter::{GeneratorSnapshot, LeaseSnapshot, Meter};
+pub use lease::LeaseSnapshot;
+#[doc(hidden)]
+pub use meter::OpenedGenerator;
+pub use meter::{GeneratorSnapshot, Meter};
 pub use metered::Metered;
 #[doc(hidden)]
 pub use metered::handle::Handle;
 pub use metrics::Metrics;
 pub use requests::{Outcome, Requests, RequestsSnapshot};
+#[doc(hidden)]
+pub use sequence_handles::WatchedSequence;
 pub use snapshot::Snapshot;

@@ -1,17 +1,24 @@
 //! Measures the generators of one namespace. A call updates all measurements under one lock, which
 //! is cheaper than an atomic operation for each.
 
+mod registry;
+
 use core::time::Duration;
 use std::collections::VecDeque;
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, MutexGuard, Weak};
 
 use idgen_core::{Name, Scheme, Stall, UnixTime};
-use idgen_lease::{Block, Event, ReserveHealth, StoreError, Watch};
+use idgen_lease::{Event, LeaseProbe, PerProcess, ReserveHealth, Watch};
 
 use crate::clock::SampledClock;
 use crate::collisions::{Detector, hash};
 use crate::history::History;
+use crate::inherited::Inherited;
+use crate::labels::Label;
+use crate::lease::{LeaseSetup, LeaseSnapshot, LeaseView};
 use crate::lock::lock;
+
+pub(crate) use registry::Meters;
 
 /// A meter remembers up to `RECENT` recent ids, and takes at most `RECENT_PER_CALL` of them from
 /// any one call.
@@ -20,9 +27,9 @@ const RECENT_PER_CALL: usize = 16;
 
 /// Records what the generators of one namespace do. Clones share their measurements.
 ///
-/// [`Metered`](crate::Metered) calls the recording methods for you. To measure a lease as well,
-/// pass a clone of the meter to [`Lease::watch`](idgen_lease::Lease::watch). Each meter can watch
-/// only one lease.
+/// [`Metered`](crate::Metered) calls the recording methods for you. `Ids::measured` also exports
+/// the handle's lease. For a lease that you build yourself, pass a clone of the meter to
+/// [`Lease::watch`](idgen_lease::Lease::watch). Each meter can watch only one lease.
 #[derive(Clone, Debug)]
 pub struct Meter(Arc<Inner>);
 
@@ -50,6 +57,8 @@ pub struct GeneratorSnapshot {
     pub lease: Option<LeaseSnapshot>,
     /// Whether the lease follows a change of configuration that its own settings do not name.
     pub is_unsettled: bool,
+    /// Whether the series about calls are exported.
+    pub(crate) counts_calls: bool,
 }
 
 impl GeneratorSnapshot {
@@ -60,29 +69,33 @@ impl GeneratorSnapshot {
     }
 }
 
-/// The state of a lease, according to its events.
-#[derive(Clone, Debug, Default)]
-#[non_exhaustive]
-pub struct LeaseSnapshot {
-    /// The node ids that the lease holds.
-    pub block: Option<Block>,
-    /// How long ids can still be issued if the lease is not renewed again. `None` if the ids
-    /// contain no time.
-    pub time_left: Option<Duration>,
-    /// Why renewals fail. `None` while they work.
-    pub error: Option<Arc<StoreError>>,
-    /// The reserve, once the lease has asked for one.
-    pub reserve: Option<ReserveHealth>,
+/// The generator that a meter belongs to. This serves idgen's own crates.
+#[derive(Debug)]
+pub struct OpenedGenerator<'a> {
+    /// The label, which gets a suffix if it is in use.
+    pub name: &'a str,
+    /// The scheme of the ids.
+    pub scheme: Scheme,
+    /// The lease, if the generator has one.
+    pub probe: Option<Weak<dyn LeaseProbe>>,
+    /// Whether the generator reports its calls. Otherwise the series about calls are omitted.
+    pub counts_calls: bool,
 }
 
 #[derive(Debug)]
 struct Inner {
-    namespace: String,
+    label: Label,
     scheme: Scheme,
     clock: Arc<SampledClock>,
-    state: Mutex<State>,
+    counts_calls: bool,
+    /// If the meter belongs to one generator, the registry that it leaves when that is closed.
+    registry: Option<Weak<Meters>>,
+    state: PerProcess<Mutex<State>>,
+    setup: Inherited<LeaseSetup>,
+    events: PerProcess<Mutex<LeaseView>>,
 }
 
+/// The calls of one process.
 #[derive(Debug, Default)]
 struct State {
     history: History,
@@ -92,26 +105,29 @@ struct State {
     recent: VecDeque<u128>,
     /// The latest tick that was counted as an overflow.
     overflowed: Option<u64>,
-    lease: Option<LeaseSnapshot>,
-    /// The first tick after the lease's window.
-    window_end: u64,
-    /// The monotonic time at which the lease last reported its reserve.
-    reserve_at: Duration,
-    /// The scheme after a change of configuration, under the meter's own name.
-    later_scheme: Option<Box<Scheme>>,
-    is_unsettled: bool,
-    /// The namespace of the lease, if the meter has another name.
-    leased_in: Option<Name>,
 }
 
 impl Meter {
-    pub(crate) fn new(namespace: &str, scheme: Scheme, clock: Arc<SampledClock>) -> Self {
-        Self(Arc::new(Inner {
-            namespace: namespace.into(),
-            scheme,
+    fn new(
+        label: Label,
+        generator: &OpenedGenerator<'_>,
+        clock: Arc<SampledClock>,
+        registry: Option<Weak<Meters>>,
+    ) -> Self {
+        let meter = Self(Arc::new(Inner {
+            label,
+            scheme: generator.scheme,
             clock,
-            state: Mutex::default(),
-        }))
+            counts_calls: generator.counts_calls,
+            registry,
+            state: PerProcess::new(),
+            setup: Inherited::default(),
+            events: PerProcess::new(),
+        }));
+        if let Some(probe) = &generator.probe {
+            meter.attach(Weak::clone(probe));
+        }
+        meter
     }
 
     /// Records the ids of one call and how long the call took, and checks the ids for collisions.
@@ -128,7 +144,7 @@ impl Meter {
     pub fn stalled(&self, stall: &Stall) {
         let Stall::SequenceExhausted { last, .. } = *stall else { return };
         let second = self.0.clock.second();
-        let mut state = lock(&self.0.state);
+        let mut state = self.state();
         if state.overflowed < Some(last) {
             state.overflowed = Some(last);
             state.history.at(second).overflows += 1;
@@ -138,13 +154,13 @@ impl Meter {
     /// Records a call that gave up and returned an error.
     pub fn failed(&self) {
         let second = self.0.clock.second();
-        lock(&self.0.state).history.at(second).errors += 1;
+        self.state().history.at(second).errors += 1;
     }
 
     /// Records a collision that was found elsewhere, for example by a unique index. The meter
     /// itself sees only the ids of this process.
     pub fn collided(&self, id: impl Into<u128>) {
-        let mut state = lock(&self.0.state);
+        let mut state = self.state();
         state.collisions += 1;
         state.last_collision = Some(id.into());
     }
@@ -152,54 +168,77 @@ impl Meter {
     /// Records as one collision that another process had the same node id in the same ticks. Ids
     /// may have repeated, but it is not known which.
     pub fn doubled(&self) {
-        lock(&self.0.state).collisions += 1;
+        self.state().collisions += 1;
     }
 
     /// Copies the current measurements.
     #[must_use]
     pub fn snapshot(&self) -> GeneratorSnapshot {
-        let Inner { namespace, scheme, clock, state } = &*self.0;
-        let (second, now) = (clock.second(), clock.wall());
-        let mut state = lock(state);
-        state.history.at(second);
-        let scheme = state.later_scheme.as_deref().unwrap_or(scheme);
-        let time_left = scheme.timebase.map(|base| {
-            let nanos = (base.time_of(state.window_end).as_nanos() - now.as_nanos()).max(0);
-            Duration::from_nanos(u64::try_from(nanos).unwrap_or(u64::MAX))
-        });
-        let mut lease = state.lease.clone().map(|lease| LeaseSnapshot { time_left, ..lease });
-        if let Some(reserve) = lease.as_mut().and_then(|lease| lease.reserve.as_mut()) {
-            reserve.left = reserve.left.saturating_sub(self.now().saturating_sub(state.reserve_at));
-            reserve.is_in_use &= !reserve.left.is_zero();
-        }
-        GeneratorSnapshot {
-            namespace: namespace.clone(),
-            scheme: *scheme,
-            history: state.history.clone(),
-            collisions: state.collisions,
-            last_collision: state.last_collision,
-            recent: state.recent.iter().copied().collect(),
-            space_used: space_used(scheme, now, state.recent.front().copied()),
+        let Inner { label, clock, counts_calls, .. } = &*self.0;
+        let lease = self.read_lease();
+        let setup = self.0.setup.get();
+        let scheme = setup.voted_scheme.as_deref().unwrap_or(&self.0.scheme);
+
+        let mut snapshot = GeneratorSnapshot {
+            namespace: label.text(),
+            scheme: Scheme { name: self.0.scheme.name, ..*scheme },
+            history: History::default(),
+            collisions: 0,
+            last_collision: None,
+            recent: Vec::new(),
+            space_used: None,
             layout_end: scheme.capacity().last,
-            lease,
-            is_unsettled: state.is_unsettled,
+            lease: lease.snapshot(scheme, clock),
+            is_unsettled: setup.is_unsettled,
+            counts_calls: *counts_calls,
+        };
+
+        // The state is large, so it is not allocated for a generator that reports no calls.
+        if *counts_calls {
+            let second = clock.second();
+            let mut state = self.state();
+            state.history.at(second);
+            snapshot.history = state.history.clone();
+            snapshot.collisions = state.collisions;
+            snapshot.last_collision = state.last_collision;
+            snapshot.recent = state.recent.iter().copied().collect();
         }
+
+        snapshot.space_used = space_used(scheme, clock.wall(), snapshot.recent.first().copied());
+        snapshot
+    }
+
+    /// Removes the meter of an opened generator from its metrics, and frees its label.
+    #[doc(hidden)]
+    pub fn close(&self) {
+        self.0.unregister();
     }
 
     /// Names the namespace of the lease, if the meter has another name. Gossip finds the meter by
     /// it. A meter that watches the lease learns the namespace of a later configuration by itself.
     pub fn set_leased_in(&self, namespace: Name) {
-        lock(&self.0.state).leased_in = Some(namespace);
+        self.0.setup.lock().update(|setup| setup.namespace = Some(namespace));
+    }
+
+    /// The label without its suffix.
+    pub(crate) fn name(&self) -> &str {
+        &self.0.label.name
     }
 
     /// The namespace in which the ids are made now.
     pub(crate) fn leased_in(&self) -> String {
-        lock(&self.0.state).leased_in.map_or_else(|| self.0.namespace.clone(), |it| it.to_string())
+        let setup = self.0.setup.get();
+        // The meter of an opened generator gets no events.
+        let report = if self.0.registry.is_some() { setup.report() } else { None };
+        match report.map(|report| report.namespace).or(setup.namespace) {
+            Some(namespace) => namespace.to_string(),
+            None => self.0.label.text(),
+        }
     }
 
     pub(crate) fn rate(&self) -> f64 {
         let second = self.0.clock.second();
-        let history = &mut lock(&self.0.state).history;
+        let history = &mut self.state().history;
         history.at(second);
         history.rate()
     }
@@ -215,7 +254,7 @@ impl Meter {
             return;
         }
         let each = took / u32::try_from(ids.len()).unwrap_or(u32::MAX);
-        let state = &mut *lock(&self.0.state);
+        let state = &mut *self.state();
         let activity = state.history.at(now.as_secs());
         activity.count += ids.len() as u64;
         activity.latency.record(each);
@@ -231,6 +270,36 @@ impl Meter {
             state.recent.push_front(part[place].into());
         }
     }
+
+    fn state(&self) -> MutexGuard<'_, State> {
+        lock(self.0.state.here())
+    }
+
+    fn read_lease(&self) -> LeaseView {
+        let Some(report) = self.0.setup.get().report() else {
+            return lock(self.0.events.here()).clone();
+        };
+        if let Some(scheme) = &report.voted_scheme {
+            self.follow_vote(scheme, report.is_unsettled);
+        }
+        LeaseView::of_report(report, self.now())
+    }
+
+    fn follow_vote(&self, scheme: &Scheme, is_unsettled: bool) {
+        let setup = self.0.setup.lock();
+        let is_new = setup.read(|setup| setup.voted_scheme.as_deref() != Some(scheme));
+        setup.update(|setup| {
+            setup.voted_scheme = Some(Box::new(*scheme));
+            setup.is_unsettled = is_unsettled;
+        });
+
+        // Earlier ids and ticks would be read by the wrong layout.
+        if is_new && self.0.counts_calls {
+            let mut state = self.state();
+            state.recent.clear();
+            state.overflowed = None;
+        }
+    }
 }
 
 impl Watch for Meter {
@@ -242,37 +311,17 @@ impl Watch for Meter {
         false
     }
 
+    fn attach(&self, probe: Weak<dyn LeaseProbe>) {
+        self.0.setup.lock().update(|setup| setup.probe = Some(Weak::clone(&probe)));
+    }
+
     fn event(&self, event: &Event) {
-        let state = &mut *lock(&self.0.state);
-        let lease = state.lease.get_or_insert_default();
-        match event {
-            Event::Acquired { block, .. } => lease.block = Some(*block),
-            Event::Granted { end, .. } => {
-                (state.window_end, lease.error) = (*end, None);
-                lease.reserve.iter_mut().for_each(|reserve| reserve.is_in_use = false);
-            }
-            Event::OnReserve { .. } => lease.reserve.iter_mut().for_each(|it| it.is_in_use = true),
-            Event::Reserve { health } => {
-                (lease.reserve, state.reserve_at) = (health.clone(), self.now())
-            }
-            Event::Configured { namespace, scheme, unsettled, .. } => {
-                state.leased_in = Some(*namespace);
-                let scheme = Scheme { name: self.0.scheme.name, ..**scheme };
-                // Earlier ids and ticks would be read by the wrong layout.
-                state.recent.clear();
-                (state.later_scheme, state.overflowed) = (Some(Box::new(scheme)), None);
-                (state.is_unsettled, lease.reserve) = (unsettled.is_some(), None);
-            }
-            Event::Recovered => lease.error = None,
-            Event::Failed { error } => lease.error = Some(Arc::clone(error)),
-            Event::Lost { error } => {
-                (state.window_end, lease.block, lease.error) = (0, None, Some(Arc::clone(error)));
-            }
-            Event::Released { block } if lease.block == Some(*block) => {
-                (state.window_end, state.lease) = (0, None);
-            }
-            _ => {}
+        if let Event::Configured { namespace, scheme, unsettled, .. } = event {
+            self.set_leased_in(*namespace);
+            self.follow_vote(scheme, unsettled.is_some());
         }
+        let now = self.now();
+        lock(self.0.events.here()).apply(event, now);
     }
 }
 

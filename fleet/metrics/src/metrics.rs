@@ -2,7 +2,7 @@
 
 use core::fmt;
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
 use idgen_core::Scheme;
 use idgen_core::clock::{Clock, ClockObserver, Disciplined, ProcessClock};
@@ -10,16 +10,16 @@ use idgen_core::generator::ErasedGenerator;
 use idgen_lease::Realm;
 use idgen_range::Sequences;
 use prometheus_client::collector::Collector;
-use prometheus_client::encoding::{DescriptorEncoder, text};
-use prometheus_client::registry::Registry;
+use prometheus_client::encoding::DescriptorEncoder;
 
 use crate::clock::{ReportingClock, SampledClock};
 use crate::exposition;
 use crate::gossip::{GossipSnapshot, Source};
-use crate::lock::lock;
-use crate::meter::Meter;
+use crate::inherited::Inherited;
+use crate::meter::{Meter, Meters, OpenedGenerator};
 use crate::metered::Metered;
 use crate::requests::Requests;
+use crate::sequence_handles::{SequenceHandles, WatchedSequence};
 use crate::snapshot::{MAX_SEQUENCES, Snapshot, most_urgent};
 
 /// All measurements of a process. Clones share their measurements.
@@ -33,12 +33,13 @@ use crate::snapshot::{MAX_SEQUENCES, Snapshot, most_urgent};
 #[derive(Clone, Debug)]
 pub struct Metrics {
     clock: Arc<SampledClock>,
-    sources: Arc<Mutex<Sources>>,
+    meters: Arc<Meters>,
+    sequence_handles: Arc<SequenceHandles>,
+    sources: Arc<Inherited<Sources>>,
 }
 
 #[derive(Clone, Debug, Default)]
 struct Sources {
-    meters: BTreeMap<String, Meter>,
     requests: BTreeMap<&'static str, Requests>,
     sequences: Option<Sequences>,
     gossip: Option<Source>,
@@ -60,7 +61,16 @@ impl Metrics {
     }
 
     fn on(clock: Box<dyn ReportingClock>) -> Self {
-        Self { clock: Arc::new(SampledClock::new(clock)), sources: Arc::default() }
+        Self::empty(Arc::new(SampledClock::new(clock)))
+    }
+
+    fn empty(clock: Arc<SampledClock>) -> Self {
+        Self {
+            clock,
+            meters: Arc::default(),
+            sequence_handles: Arc::default(),
+            sources: Arc::default(),
+        }
     }
 
     /// Wraps a generator so that it reports to the meter of `namespace`.
@@ -75,22 +85,47 @@ impl Metrics {
     /// namespaces freely.
     #[must_use]
     pub fn meter(&self, namespace: &str, scheme: &Scheme) -> Meter {
-        let new = || Meter::new(namespace, *scheme, Arc::clone(&self.clock));
-        lock(&self.sources).meters.entry(namespace.into()).or_insert_with(new).clone()
+        self.meters.named(namespace, *scheme, &self.clock)
+    }
+
+    /// Creates the meter of one generator. It is exported until it is closed or dropped.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn open_meter(&self, generator: &OpenedGenerator<'_>) -> Meter {
+        self.meters.open(generator, &self.clock)
+    }
+
+    /// Frees the labels of generators whose lease was closed without [`Meter::close`].
+    #[doc(hidden)]
+    pub fn remove_closed(&self) {
+        self.meters.remove_closed();
     }
 
     /// The recorder for the requests of a protocol, such as `"http"`. The first call makes the
     /// recorder.
     #[must_use]
     pub fn requests(&self, protocol: &'static str) -> Requests {
-        let new = || Requests::new(protocol, Arc::clone(&self.clock));
-        lock(&self.sources).requests.entry(protocol).or_insert_with(new).clone()
+        let sources = self.sources.lock();
+        if let Some(requests) = sources.read(|sources| sources.requests.get(protocol).cloned()) {
+            return requests;
+        }
+
+        let requests = Requests::new(protocol, Arc::clone(&self.clock));
+        sources.update(|sources| drop(sources.requests.insert(protocol, requests.clone())));
+        requests
     }
 
     /// Adds `sequences` to the metrics. Each sequence appears once the process has opened it. A
     /// later call replaces the sequences of an earlier call.
     pub fn watch_sequences(&self, sequences: &Sequences) {
-        lock(&self.sources).sequences = Some(sequences.clone());
+        self.sources.lock().update(|sources| sources.sequences = Some(sequences.clone()));
+    }
+
+    /// Adds a package's handle for one sequence. The handles with the same store and name are merged.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn watch_sequence(&self, store: &str, name: &str, handle: &Sequences) -> WatchedSequence {
+        self.sequence_handles.add(store, name, handle)
     }
 
     /// Adds the figures of gossip to the metrics. `idgen_gossip::Settings::metrics` calls this for
@@ -99,23 +134,24 @@ impl Metrics {
         &self,
         source: impl Fn() -> Option<GossipSnapshot> + Send + Sync + 'static,
     ) {
-        lock(&self.sources).gossip = Some(Source(Arc::new(source)));
+        let source = Source(Arc::new(source));
+        self.sources.lock().update(|sources| sources.gossip = Some(source.clone()));
     }
 
     /// Each namespace with its ids a second, over the last five seconds. This costs far less than a
     /// [`snapshot`](Self::snapshot).
     #[must_use]
     pub fn rates(&self) -> Vec<(String, f64)> {
-        let meters = lock(&self.sources).meters.clone();
-        meters.values().map(|meter| (meter.leased_in(), meter.rate())).collect()
+        self.meters.all().iter().map(|meter| (meter.leased_in(), meter.rate())).collect()
     }
 
     /// The meter whose lease is in this realm's namespace now. If there is none, the call returns the
     /// [`meter`](Self::meter) with the name of the namespace.
     #[must_use]
     pub fn meter_of(&self, realm: &Realm) -> Meter {
-        let (meters, namespace) = (lock(&self.sources).meters.clone(), realm.namespace());
-        let found = meters.into_values().find(|meter| meter.leased_in() == namespace.as_str());
+        let namespace = realm.namespace();
+        let found =
+            self.meters.all().into_iter().find(|meter| meter.leased_in() == namespace.as_str());
         found.unwrap_or_else(|| self.meter(namespace.as_str(), realm.scheme()))
     }
 
@@ -123,11 +159,14 @@ impl Metrics {
     /// block if the store of a sequence is slow.
     #[must_use]
     pub fn snapshot(&self) -> Snapshot {
-        let sources = lock(&self.sources).clone();
-        let in_use = sources.sequences.as_ref().map(Sequences::statuses).unwrap_or_default();
+        self.meters.remove_closed();
+        let sources = self.sources.get();
+        let mut in_use = sources.sequences.as_ref().map(Sequences::statuses).unwrap_or_default();
+        in_use.extend(self.sequence_handles.statuses());
+
         Snapshot {
             clock: self.clock.snapshot(),
-            generators: sources.meters.values().map(Meter::snapshot).collect(),
+            generators: self.meters.all().iter().map(Meter::snapshot).collect(),
             requests: sources.requests.values().map(Requests::snapshot).collect(),
             sequences_open: in_use.len(),
             numbers_issued: sources.sequences.as_ref().map_or(0, Sequences::issued),
@@ -141,12 +180,19 @@ impl Metrics {
     /// [`CONTENT_TYPE`](crate::CONTENT_TYPE).
     #[must_use]
     pub fn encode(&self) -> String {
-        let mut registry = Registry::default();
-        registry.register_collector(Box::new(self.clone()));
-        let mut encoded = String::new();
-        let written = text::encode(&mut encoded, &registry);
-        debug_assert!(written.is_ok(), "writing to a string cannot fail");
-        encoded
+        exposition::to_text(self.snapshot())
+    }
+
+    /// Encodes only the clock and this meter, whose label then has no suffix.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn encode_meter(&self, meter: &Meter) -> String {
+        let mut generator = meter.snapshot();
+        generator.namespace = meter.name().into();
+
+        let mut snapshot = Self::empty(Arc::clone(&self.clock)).snapshot();
+        snapshot.generators.push(generator);
+        exposition::to_text(snapshot)
     }
 }
 

@@ -3,6 +3,8 @@
 use core::time::Duration;
 use std::sync::{Arc, Mutex};
 
+use idgen_lease::PerProcess;
+
 use crate::clock::SampledClock;
 use crate::history::History;
 use crate::lock::lock;
@@ -56,7 +58,15 @@ impl Outcome {
 #[derive(Clone, Debug)]
 pub struct Requests {
     clock: Arc<SampledClock>,
-    state: Arc<Mutex<RequestsSnapshot>>,
+    protocol: &'static str,
+    state: Arc<PerProcess<Mutex<State>>>,
+}
+
+#[derive(Default)]
+struct State {
+    history: History,
+    /// In the order of `OUTCOMES`.
+    outcomes: [u64; OUTCOMES.len()],
 }
 
 /// A copy of the measurements of one [`Requests`].
@@ -73,9 +83,7 @@ pub struct RequestsSnapshot {
 
 impl Requests {
     pub(crate) fn new(protocol: &'static str, clock: Arc<SampledClock>) -> Self {
-        let outcomes = OUTCOMES.map(|outcome| (outcome, 0)).into();
-        let state = RequestsSnapshot { protocol, history: History::default(), outcomes };
-        Self { clock, state: Arc::new(Mutex::new(state)) }
+        Self { clock, protocol, state: Arc::default() }
     }
 
     /// Records one request.
@@ -90,8 +98,8 @@ impl Requests {
             return;
         }
         let second = self.clock.second();
-        let mut state = lock(&self.state);
-        state.outcomes[outcome as usize].1 += count;
+        let mut state = lock(self.state.here());
+        state.outcomes[outcome as usize] += count;
         let activity = state.history.at(second);
         activity.count += count;
         activity.latency.record(took);
@@ -104,8 +112,12 @@ impl Requests {
     #[must_use]
     pub fn snapshot(&self) -> RequestsSnapshot {
         let second = self.clock.second();
-        let mut state = lock(&self.state);
+        let mut state = lock(self.state.here());
         state.history.at(second);
-        state.clone()
+        RequestsSnapshot {
+            protocol: self.protocol,
+            history: state.history.clone(),
+            outcomes: OUTCOMES.into_iter().zip(state.outcomes).collect(),
+        }
     }
 }

@@ -8,7 +8,7 @@ use crate::meter::GeneratorSnapshot;
 use crate::requests::RequestsSnapshot;
 
 /// The most sequences in a snapshot. A limit is needed because clients can create any number of
-/// sequences, and each sequence adds five time series to Prometheus.
+/// sequences, and each sequence adds six time series to Prometheus.
 pub(crate) const MAX_SEQUENCES: usize = 1_000;
 
 const SHORT_RUNWAY_SECONDS: u64 = 30 * 86_400;

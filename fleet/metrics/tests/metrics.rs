@@ -103,6 +103,10 @@ fn latency_includes_the_wait_for_the_next_tick() {
     ids.generate_batch(10).unwrap();
     assert_eq!(process.scrape("generation_latency_seconds_sum"), 0.001 / 10.0);
     assert_eq!(process.scrape("generation_latency_seconds_count"), 2.0);
+
+    let latency = process.meter.snapshot().history.total().latency;
+    let used_buckets: Vec<_> = latency.buckets().filter(|&(_, count)| count > 0).collect();
+    assert_eq!(used_buckets, [(3e-9, 1), (1e-4, 1)]);
 }
 
 #[test]

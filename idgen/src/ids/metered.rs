@@ -1,12 +1,57 @@
-//! Gives `Metered` the calls of the handle that it wraps.
+//! Measures a handle, and gives `Metered` the calls of the handle that it wraps.
+
+use std::sync::Weak;
 
 use idgen_core::generator::{ErasedGenerator, Generator};
-use idgen_core::{GenerateError, Id, IdScheme, Stall};
-use idgen_metrics::Handle;
+use idgen_core::{GenerateError, Id, IdScheme, Scheme, Stall};
+use idgen_lease::{LeaseProbe, Leased};
+use idgen_metrics::{Handle, Meter, Metered, Metrics, OpenedGenerator};
 
 use super::any::AnyIds;
 use super::any_id::AnyId;
 use super::typed::Ids;
+
+impl<S: IdScheme> Ids<S> {
+    /// Adds the handle's calls, lease and reserve to `metrics`, with `name` as the `generator` label.
+    ///
+    /// Call this once, and clone the result. If the label is in use, it gets a suffix, as in `orders#2`.
+    /// The series end when the lease is closed, or the last clone of the result is dropped.
+    ///
+    /// # Example
+    /// ```
+    /// # #[cfg(feature = "snowflake")] {
+    /// use idgen::prelude::*;
+    ///
+    /// let metrics = idgen::metrics::Metrics::new();
+    /// let ids = Ids::<Snowflake>::from_env()?.measured(&metrics, "orders");
+    /// ids.generate()?;
+    /// assert!(metrics.encode().contains(r#"idgen_lease_healthy{generator="orders"} 1"#));
+    /// # }
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
+    #[must_use]
+    pub fn measured(self, metrics: &Metrics, name: &str) -> Metered<Self> {
+        let probe = self.backend.lease().map(Leased::probe);
+        let meter = open_meter(metrics, name, *self.scheme(), probe);
+        Metered::new(self, meter)
+    }
+}
+
+impl AnyIds {
+    /// Adds the handle's calls, lease and reserve to `metrics`, as [`Ids::measured`] does.
+    #[must_use]
+    pub fn measured(self, metrics: &Metrics, name: &str) -> Metered<Self> {
+        let meter = open_meter(metrics, name, *self.scheme(), self.lease_probe());
+        Metered::new(self, meter)
+    }
+
+    /// Returns the probe from which a meter reads the state of the lease.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn lease_probe(&self) -> Option<Weak<dyn LeaseProbe>> {
+        self.backend.lease().map(Leased::probe)
+    }
+}
 
 impl<S: IdScheme> Handle for Ids<S> {
     fn in_shard(&self, shard: u64) -> Result<Self, GenerateError> {
@@ -56,4 +101,14 @@ impl Handle for AnyIds {
         ids.extend(self.ids(&words[..made]));
         Ok(())
     }
+}
+
+fn open_meter(
+    metrics: &Metrics,
+    name: &str,
+    scheme: Scheme,
+    probe: Option<Weak<dyn LeaseProbe>>,
+) -> Meter {
+    metrics.remove_closed();
+    metrics.open_meter(&OpenedGenerator { name, scheme, probe, counts_calls: true })
 }

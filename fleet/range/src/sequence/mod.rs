@@ -13,7 +13,8 @@ mod kinds;
 use core::convert::Infallible;
 use core::fmt;
 use core::time::Duration;
-use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
+use std::collections::HashMap;
+use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError, Weak};
 
 use idgen_lease::PerProcess;
 
@@ -37,6 +38,23 @@ struct Shared {
     ledger: Arc<Ledger>,
     workers: Workers,
     process: PerProcess<ProcessState>,
+    inherited: InheritedSequences,
+}
+
+/// The sequences that a forked child has used, but that its parent opened.
+#[derive(Clone, Default)]
+pub(crate) struct InheritedSequences(Arc<PerProcess<Mutex<WeakByName>>>);
+
+type WeakByName = HashMap<String, Weak<Shared>>;
+
+impl InheritedSequences {
+    pub(crate) fn in_use(&self) -> Vec<Sequence> {
+        self.lock().values().filter_map(Weak::upgrade).map(Sequence).collect()
+    }
+
+    fn lock(&self) -> MutexGuard<'_, WeakByName> {
+        self.0.here().lock().unwrap_or_else(PoisonError::into_inner)
+    }
 }
 
 /// The part of a sequence that a forked child does not inherit.
@@ -44,6 +62,12 @@ struct ProcessState {
     local: Mutex<Local>,
     /// Notified when a [`Turn`] ends.
     turn_ended: Condvar,
+}
+
+impl ProcessState {
+    fn new(opened: &Record) -> Self {
+        Self { local: Mutex::new(Local::new(opened.clone())), turn_ended: Condvar::new() }
+    }
 }
 
 /// What a request to the store is for.
@@ -63,9 +87,10 @@ impl Sequence {
         error: Option<Error>,
         ledger: Arc<Ledger>,
         workers: Workers,
+        inherited: InheritedSequences,
     ) -> Self {
-        let sequence =
-            Self(Arc::new(Shared { opened, ledger, workers, process: PerProcess::new() }));
+        let process = PerProcess::of(ProcessState::new(&opened));
+        let sequence = Self(Arc::new(Shared { opened, ledger, workers, process, inherited }));
         sequence.lock().error = error;
         sequence
     }
@@ -403,12 +428,12 @@ impl Sequence {
         Ok(local)
     }
 
-    /// The state of the current process, which is created on first use.
+    /// The state of the current process. A forked child creates it on first use.
     #[inline]
     fn process_state(&self) -> &ProcessState {
-        let new = || ProcessState {
-            local: Mutex::new(Local::new(self.0.opened.clone())),
-            turn_ended: Condvar::new(),
+        let new = || {
+            self.0.inherited.lock().insert(self.name().into(), Arc::downgrade(&self.0));
+            ProcessState::new(&self.0.opened)
         };
         let Ok(here) = self.0.process.try_here(|| Ok::<_, Infallible>(new()));
         here

@@ -22,7 +22,7 @@ use crate::memory::Memory;
 use crate::name::{check_name, key};
 use crate::options::Options;
 use crate::record::{Examined, Record};
-use crate::sequence::Sequence;
+use crate::sequence::{InheritedSequences, Sequence};
 use crate::status::Status;
 use crate::store::SequenceStore;
 use crate::workers::Workers;
@@ -44,6 +44,7 @@ pub struct Sequences {
     ledger: Arc<Ledger>,
     workers: Workers,
     open: Arc<PerProcess<RwLock<ByName>>>,
+    inherited: InheritedSequences,
     memory: Arc<PerProcess<Mutex<Memory>>>,
     reviews: Arc<PerProcess<Mutex<Reviews>>>,
 }
@@ -368,6 +369,7 @@ impl Sequences {
             ledger: Arc::new(ledger),
             workers: Workers::default(),
             open: Arc::default(),
+            inherited: InheritedSequences::default(),
             memory: Arc::default(),
             reviews: Arc::default(),
         }
@@ -452,8 +454,13 @@ impl Sequences {
         if open.len() >= self.ledger.options.max_open {
             drop_least_used(&mut open, &mut self.memory());
         }
-        let sequence =
-            Sequence::new(record, refusal, Arc::clone(&self.ledger), self.workers.clone());
+        let sequence = Sequence::new(
+            record,
+            refusal,
+            Arc::clone(&self.ledger),
+            self.workers.clone(),
+            self.inherited.clone(),
+        );
         open.insert(sequence.name().into(), sequence.clone());
         sequence
     }

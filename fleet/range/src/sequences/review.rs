@@ -35,13 +35,18 @@ pub(super) struct Reviews {
 
 impl Sequences {
     /// The state of each open sequence, sorted by name. This never waits for the store.
+    /// In a forked child, it includes the inherited sequences that the child has used.
     ///
     /// From time to time, the call compares the sequences with the store in the background, with a
     /// few requests. A later call then shows that they have stopped, or have been mended. A sequence
     /// that is stopped as a precaution still issues the numbers in its buffer.
     #[must_use]
     pub fn statuses(&self) -> Vec<Status> {
-        let open = self.in_use();
+        let mut open = self.in_use();
+        open.extend(self.inherited.in_use());
+        open.sort_by(|one, other| one.name().cmp(other.name()));
+        open.dedup_by(|one, other| one.name() == other.name());
+
         let all: Vec<_> = open.iter().map(Sequence::cached_status).collect();
         let has_error = all.iter().any(|status| status.error.is_some());
         let pause = if has_error { PAUSE_WITH_ERROR } else { PAUSE };
@@ -67,6 +72,7 @@ impl Sequences {
         let open = self.by_name();
         let dropped = self.memory().issued;
         open.values()
+            .chain(&self.inherited.in_use())
             .map(|sequence| sequence.cached_status().issued)
             .fold(dropped, u64::saturating_add)
     }

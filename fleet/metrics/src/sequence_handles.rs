@@ -1,0 +1,140 @@
+//! The sequences of the language packages, in which each handle has its own buffer.
+//!
+//! The handles of one sequence in one store form a *group*, and are exported as one sequence.
+
+use core::time::Duration;
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex};
+
+use idgen_lease::PerProcess;
+use idgen_range::{Sequences, State, Status};
+
+use crate::inherited::Inherited;
+use crate::labels::{Label, Labelled};
+use crate::lock::lock;
+
+#[derive(Debug, Default)]
+pub(crate) struct SequenceHandles(Inherited<Groups>);
+
+/// Keeps a handle in the metrics until it is [closed](Self::close). This serves idgen's own crates.
+#[derive(Debug)]
+pub struct WatchedSequence {
+    registry: Arc<SequenceHandles>,
+    key: Key,
+    serial: u64,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct Key {
+    store: String,
+    name: String,
+}
+
+#[derive(Clone, Debug, Default)]
+struct Groups {
+    by_key: BTreeMap<Key, Group>,
+    labels: Labelled<()>,
+    next_serial: u64,
+}
+
+#[derive(Clone, Debug)]
+struct Group {
+    label: Label,
+    /// By serial number. Each has only this sequence open.
+    handles: BTreeMap<u64, Sequences>,
+    counts: Arc<PerProcess<Mutex<Counts>>>,
+}
+
+/// Keeps a group's counter from falling. Prometheus would take that for a restart, and compute a
+/// rate that is far too high.
+#[derive(Default)]
+struct Counts {
+    of_closed_handles: u64,
+    /// Java takes numbers in advance, and returns those that it has not used.
+    highest_exported: u64,
+}
+
+impl SequenceHandles {
+    pub(crate) fn add(
+        self: &Arc<Self>,
+        store: &str,
+        name: &str,
+        handle: &Sequences,
+    ) -> WatchedSequence {
+        let key = Key { store: store.into(), name: name.into() };
+        let counts = Arc::default();
+        let groups = self.0.lock();
+        let serial = groups.read(|groups| groups.next_serial);
+
+        groups.update(|groups| {
+            let group = groups.by_key.entry(key.clone()).or_insert_with(|| {
+                let label = groups.labels.free_label(name);
+                groups.labels.insert(&label, ());
+                Group { label, handles: BTreeMap::new(), counts: Arc::clone(&counts) }
+            });
+            group.handles.insert(serial, handle.clone());
+            groups.next_serial += 1;
+        });
+        WatchedSequence { registry: Arc::clone(self), key, serial }
+    }
+
+    /// Returns one status for each group that this process has opened or used.
+    pub(crate) fn statuses(&self) -> Vec<Status> {
+        self.0.lock().read(|groups| groups.by_key.values().filter_map(Group::status).collect())
+    }
+}
+
+impl WatchedSequence {
+    /// Removes the handle. Its numbers still count while another handle of its group is open.
+    pub fn close(&self) {
+        let groups = self.registry.0.lock();
+        groups.read(|groups| {
+            if let Some(group) = groups.by_key.get(&self.key)
+                && let Some(handle) = group.handles.get(&self.serial)
+            {
+                lock(group.counts.here()).of_closed_handles += handle.issued();
+            }
+        });
+
+        groups.update(|groups| {
+            let Some(group) = groups.by_key.get_mut(&self.key) else { return };
+            group.handles.remove(&self.serial);
+            if group.handles.is_empty() {
+                groups.labels.remove(&group.label);
+                groups.by_key.remove(&self.key);
+            }
+        });
+    }
+}
+
+impl Group {
+    fn status(&self) -> Option<Status> {
+        let mut status = self.handles.values().flat_map(Sequences::statuses).reduce(merge)?;
+        status.name = self.label.text();
+
+        let mut counts = lock(self.counts.here());
+        status.issued = counts.highest_exported.max(status.issued + counts.of_closed_handles);
+        counts.highest_exported = status.issued;
+        Some(status)
+    }
+}
+
+/// Adds up two handles. The result fails if either of them does.
+fn merge(mut sum: Status, other: Status) -> Status {
+    let in_store = |status: &Status| status.remaining.saturating_sub(status.buffered);
+    let left_in_store = in_store(&sum).min(in_store(&other));
+    sum.buffered += other.buffered;
+    sum.remaining = left_in_store + sum.buffered;
+    sum.issued += other.issued;
+    sum.rate += other.rate;
+
+    if sum.runway.is_some() || other.runway.is_some() {
+        let runway = Duration::try_from_secs_f64(sum.remaining as f64 / sum.rate);
+        sum.runway = Some(runway.unwrap_or(Duration::MAX));
+    }
+    if sum.state == State::Ready {
+        sum.state = other.state;
+        sum.error = other.error;
+    }
+    sum
+}

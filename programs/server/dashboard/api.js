@@ -21,14 +21,17 @@ export function stored(storage, key) {
 
 export const token = stored("sessionStorage", "idgen-token");
 
-/** Fetches JSON. If the server refuses, the thrown error has the HTTP `status`. */
-export async function get(path) {
+/** Fetches JSON. */
+export const get = async (path) => (await request(path)).json();
+
+/** Returns a successful response. If the server refuses, the thrown error has the HTTP `status`. */
+export async function request(path) {
   const headers = token.get() ? { authorization: `Bearer ${token.get()}` } : {};
   const signal = AbortSignal.timeout(TIMEOUT_MILLIS);
   const response = await fetch(path, { headers, signal }).catch(() => {
     throw new Error("the server does not answer");
   });
-  if (response.ok) return response.json();
+  if (response.ok) return response;
   const body = await response.json().catch(() => null);
   const message = body?.error?.message ?? `the server answered with status ${response.status}`;
   throw Object.assign(new Error(message), { status: response.status });

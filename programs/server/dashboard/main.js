@@ -1,7 +1,7 @@
 // Polls the server's status, and connects the page's controls.
 
 import { cards } from "./alerts.js";
-import { get, stored, token } from "./api.js";
+import { get, request, stored, token } from "./api.js";
 import { showBorrowers } from "./borrowers.js";
 import { badge, byId, show } from "./dom.js";
 import { clockTime } from "./format.js";
@@ -65,6 +65,14 @@ function askForToken(error) {
   byId("token").focus();
 }
 
+/** A link cannot send the token, so this fetches the metrics and opens a copy of them. */
+async function openMetrics(event) {
+  if (!token.get()) return;
+  event.preventDefault();
+  const text = await request("metrics").then((response) => response.text(), String);
+  location.assign(URL.createObjectURL(new Blob([text], { type: "text/plain;charset=utf-8" })));
+}
+
 function startThemeMenu() {
   const theme = stored("localStorage", "idgen-theme");
   document.documentElement.dataset.theme = byId("theme").value = theme.get();
@@ -89,6 +97,7 @@ byId("pause").addEventListener("click", () => {
   }
   poll();
 });
+byId("metrics").addEventListener("click", openMetrics);
 byId("source").addEventListener("change", () => showOverview(status));
 byId("generator").addEventListener("change", () => showIds(status));
 document.addEventListener("visibilitychange", poll);

@@ -15,6 +15,7 @@ use crate::service::Service;
 pub(crate) const MAX_SEQUENCES: usize = 20;
 
 const WATCH_INTERVAL: Duration = Duration::from_secs(15);
+const CERTIFICATE_INTERVAL: Duration = Duration::from_secs(3_600);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum State {
@@ -75,6 +76,14 @@ pub(crate) async fn watch_sequences(service: &Service) {
     while service.place.folder().is_none() || service.place.next().is_some() {
         tokio::time::sleep(WATCH_INTERVAL).await;
         logged_statuses(service);
+    }
+}
+
+/// Logs a warning every hour while the certificate is about to expire.
+pub(crate) async fn watch_certificate(service: &Service) {
+    while service.config().tls.is_some() {
+        tokio::time::sleep(CERTIFICATE_INTERVAL).await;
+        service.config().certificate_warning().inspect(|warning| tracing::warn!("{warning}"));
     }
 }
 

@@ -64,6 +64,10 @@ pub(crate) fn log_event(namespace: &str, event: &Event) {
 fn warning(event: &Event) -> Option<String> {
     Some(match event {
         Event::ClockBehind { seconds } => format!("the clock was set back by {seconds:.0} s"),
+        Event::StoreClockDiffers { seconds } => format!(
+            "the system clock differs from the store's by {seconds:+.1} s; check the time service \
+             on both hosts"
+        ),
         Event::Failed { error } => format!("windows cannot be renewed: {error}"),
         Event::Lost { error } => format!("{error}; ids resume when a node id is granted"),
         Event::Restored => {

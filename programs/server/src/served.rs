@@ -63,6 +63,9 @@ impl Served {
                 log_event(name.as_str(), event);
             });
         let ids = AnyIds::start(recipe, lease).map_err(|error| failed_start(name, &error))?;
+        if let Some(probe) = ids.lease_probe() {
+            meter.attach(probe);
+        }
         if recipe.needs_node() {
             // The lease has started, so a store that cannot list its namespaces is no reason to
             // fail.

@@ -14,7 +14,7 @@ use tracing::{error, info, warn};
 use crate::advice::Advice;
 use crate::arguments::Arguments;
 use crate::error::Error;
-use crate::health::{MAX_SEQUENCES, watch_sequences};
+use crate::health::{MAX_SEQUENCES, watch_certificate, watch_sequences};
 use crate::http::Http;
 use crate::listener::{Connections, bind, spawn};
 use crate::log;
@@ -81,6 +81,8 @@ async fn serve(arguments: &Arguments, service: &Arc<Service>) -> Result<(), Erro
     });
     let watched = Arc::clone(service);
     spawn(async move { watch_sequences(&watched).await });
+    let watched = Arc::clone(service);
+    spawn(async move { watch_certificate(&watched).await });
     // `reload` logs its result, and a failed reload leaves the old configuration in effect.
     let reload = || drop(service.reload());
     tokio::select! {

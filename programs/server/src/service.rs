@@ -61,7 +61,7 @@ pub(crate) struct Service {
 impl Service {
     pub(crate) fn new(arguments: &Arguments) -> Result<Self, Error> {
         let config = Config::read(arguments, None)?;
-        config.certificate_problem().inspect(|problem| warn!("{problem}"));
+        config.certificate_warning().inspect(|warning| warn!("{warning}"));
         let (place, metrics) = (place(arguments)?, Metrics::new());
         if config.ticket_keys.is_some() && place.remote().is_none() {
             return Err(Error::usage(
@@ -110,7 +110,7 @@ impl Service {
         let new = Config::read(&self.arguments, Some(&self.config()))
             .and_then(|new| self.config().check_change(&new).map(|()| new))
             .inspect_err(|error| error!("the configuration is unchanged: {error}"))?;
-        new.certificate_problem().inspect(|problem| warn!("{problem}"));
+        new.certificate_warning().inspect(|warning| warn!("{warning}"));
         self.config.store(Arc::new(new));
         info!("the configuration is reloaded");
         Ok(())
@@ -278,7 +278,8 @@ impl Service {
         let config = self.config();
         let tokens = config.access.callers();
         let tokens = tokens.filter_map(|it| Some((it.name.clone(), it.usage.clone()?)));
-        crate::usage::encode(&self.metrics, self.occupancy.clone(), tokens.collect(), more)
+        let expiry = config.tls.as_ref().and_then(|tls| tls.expiry);
+        crate::usage::encode(&self.metrics, self.occupancy.clone(), expiry, tokens.collect(), more)
     }
 
     /// A buffer for an answer with `count` ids of at most `id_bytes` each.

@@ -48,14 +48,20 @@ impl Usage {
     }
 }
 
-/// The text for Prometheus: `metrics`, the connections, the counts of each token, and `more`.
+/// The text for Prometheus: `metrics`, the connections, the certificate, each token, and `more`.
 pub(crate) fn encode(
     metrics: &Metrics,
     occupancy: Occupancy,
+    certificate_expiry: Option<u64>,
     tokens: Vec<(String, Arc<Usage>)>,
     more: impl Collector,
 ) -> String {
     let mut registry = Registry::default();
+    if let Some(expiry) = certificate_expiry {
+        let name = "idgen_certificate_expiry_timestamp_seconds";
+        let help = "Unix time at which the server's certificate expires";
+        registry.register(name, help, ConstGauge::new(expiry as f64));
+    }
     registry.register_collector(Box::new(metrics.clone()));
     registry.register_collector(Box::new(occupancy));
     if !tokens.is_empty() {

@@ -24,7 +24,7 @@ page.setDefaultTimeout(120_000);
 const faults = [];
 page.on("pageerror", (error) => faults.push(error.stack));
 page.on("console", (line) => /Security Policy/i.test(line.text()) && faults.push(line.text()));
-page.on("request", (sent) => sent.url().startsWith(address) || faults.push(sent.url()));
+page.on("request", (sent) => sent.url().replace(/^blob:/, "").startsWith(address) || faults.push(sent.url()));
 process.on("exit", () => process.kill(Number(storeProcess), "SIGCONT"));
 
 const see = (selector, hasText, count = 1) =>
@@ -54,6 +54,10 @@ async function logIn() {
   while (!((await start()) > 0)) await page.waitForEvent("response");
   await shoot("start");
   await page.reload();
+  await see("#state", "ready");
+  await page.getByRole("link", { name: "Metrics" }).click();
+  await see("pre", "idgen_sequences_open");
+  await page.goBack();
   await see("#state", "ready");
 }
 
@@ -111,6 +115,9 @@ async function changeLooks() {
   const cutOff = (cells) => cells.filter((cell) => cell.getBoundingClientRect().right > 320).length;
   assert.equal(await page.locator("td").evaluateAll(cutOff), 0);
   await shoot("narrow");
+  await page.setViewportSize({ width: 375, height: 700 });
+  const mostLines = (ids) => Math.max(...ids.map((id) => id.getClientRects().length));
+  assert.equal(await page.locator("#recent td:first-child code").evaluateAll(mostLines), 1);
   await page.setViewportSize({ width: 1280, height: 900 });
 }
 

@@ -69,6 +69,11 @@ impl Config {
         has_expired.then_some("the certificate has expired; replace its file, and reload")
     }
 
+    /// Returns a warning if the certificate has expired, or soon will.
+    pub(crate) fn certificate_warning(&self) -> Option<String> {
+        self.certificate_problem().map(String::from).or_else(|| self.tls.as_ref()?.expiry_warning())
+    }
+
     /// Rejects the changes that a running server cannot make.
     pub(crate) fn check_change(&self, new: &Self) -> Result<(), Error> {
         if self.tls.is_some() != new.tls.is_some() {

@@ -2,6 +2,7 @@
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::time::Duration;
 
 use rustls::client::verify_server_cert_signed_by_trust_anchor;
 use rustls::crypto::CryptoProvider;
@@ -15,6 +16,9 @@ use tokio_rustls::TlsAcceptor;
 use super::text::{fault, read};
 use crate::error::Error;
 
+/// How long before its expiry a certificate causes warnings, in seconds. The alert rule has it too.
+const NOTICE: u64 = 14 * 86_400;
+
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Tls {
@@ -27,7 +31,8 @@ pub(super) struct Tls {
 /// What the server needs for TLS.
 pub(crate) struct Identity {
     pub(crate) acceptor: TlsAcceptor,
-    certificate: CertificateDer<'static>,
+    /// When the certificate expires, in seconds since 1970. `None` if its dates cannot be read.
+    pub(crate) expiry: Option<u64>,
 }
 
 impl Tls {
@@ -39,7 +44,7 @@ impl Tls {
             .ok()
             .filter(|chain| !chain.is_empty())
             .ok_or_else(|| fault(&chain_file, "found no certificate in PEM form"))?;
-        let certificate = chain[0].clone();
+        let expiry = expiry_of(&chain[0]);
         let key = PrivateKeyDer::from_pem_slice(read(&key_file)?.as_bytes())
             .map_err(|_| fault(&key_file, "found no unencrypted private key in PEM form"))?;
         #[allow(deprecated, reason = "ring lacks post-quantum keys, but the stores use ring too")]
@@ -48,7 +53,7 @@ impl Tls {
         ServerConfig::builder_with_provider(provider)
             .with_safe_default_protocol_versions()
             .and_then(|builder| builder.with_no_client_auth().with_single_cert(chain, key))
-            .map(|config| Identity { acceptor: Arc::new(config).into(), certificate })
+            .map(|config| Identity { acceptor: Arc::new(config).into(), expiry })
             .map_err(|error| fault(&key_file, format!("does not match the certificate: {error}")))
     }
 }
@@ -56,16 +61,32 @@ impl Tls {
 impl Identity {
     /// Whether clients would refuse the certificate for its age.
     pub(super) fn has_expired(&self) -> bool {
-        // Without authorities the check always fails, but it looks at the dates first.
-        let checked = ParsedCertificate::try_from(&self.certificate).and_then(|own| {
-            let none = RootCertStore::empty();
-            verify_server_cert_signed_by_trust_anchor(&own, &none, &[], UnixTime::now(), &[])
-        });
-        matches!(
-            checked,
-            Err(rustls::Error::InvalidCertificate(
-                CertificateError::Expired | CertificateError::ExpiredContext { .. }
-            ))
-        )
+        self.expiry.is_some_and(|expiry| expiry < UnixTime::now().as_secs())
+    }
+
+    /// Returns a warning if the certificate expires soon.
+    pub(super) fn expiry_warning(&self) -> Option<String> {
+        let expiry = self.expiry.filter(|&expiry| expiry < UnixTime::now().as_secs() + NOTICE)?;
+        let time = idgen::UnixTime::from_seconds(expiry.cast_signed());
+        Some(format!("the certificate expires at {time}; replace its file, and reload"))
+    }
+}
+
+/// Reads the expiry from the error of a check in the far future, because rustls has no accessor for
+/// it. The check looks at the dates before it needs a certificate authority.
+fn expiry_of(certificate: &CertificateDer<'_>) -> Option<u64> {
+    let parsed = ParsedCertificate::try_from(certificate).ok()?;
+    let no_authorities = RootCertStore::empty();
+    let far_future = UnixTime::since_unix_epoch(Duration::MAX);
+
+    match verify_server_cert_signed_by_trust_anchor(&parsed, &no_authorities, &[], far_future, &[])
+    {
+        Err(rustls::Error::InvalidCertificate(error)) => match error {
+            CertificateError::ExpiredContext { not_after, .. } => Some(not_after.as_secs()),
+            // The certificate ends before it begins.
+            CertificateError::Expired => Some(0),
+            _ => None,
+        },
+        _ => None,
     }
 }

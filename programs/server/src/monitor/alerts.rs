@@ -1,7 +1,6 @@
 //! The alerts that the dashboard shows. They include all alerts of `idgen_metrics`. This module
 //! adds alerts about this replica, its store, and the other processes that use the store.
 
-use idgen::Place;
 use idgen_metrics::{Severity, Snapshot};
 use serde::Serialize;
 
@@ -10,6 +9,7 @@ use super::lending::Accounts;
 use super::survey::Survey;
 use crate::advice::Advice;
 use crate::health::{self, Report};
+use crate::service::Service;
 
 #[derive(Serialize)]
 pub(super) struct Alert {
@@ -71,6 +71,12 @@ const TOKEN_NEAR_CAP: Alert = Alert::new(
     "A token has more than 80% of the node ids that it may borrow",
     "Raise its lease and reload, before the next rollout needs more node ids.",
 );
+const CERTIFICATE_EXPIRING: Alert = Alert::new(
+    "IdgenCertificateExpiring",
+    Severity::Warning,
+    "The server's certificate expires within 14 days, or has expired",
+    "Replace the certificate's file, and reload the server.",
+);
 
 impl Alert {
     const fn new(
@@ -96,7 +102,7 @@ pub(super) fn firing(
     report: &Report,
     survey: &Survey,
     accounts: &Accounts,
-    place: &Place,
+    service: &Service,
     advice: &Advice,
 ) -> Vec<Alert> {
     let mut alerts = Vec::new();
@@ -119,6 +125,11 @@ pub(super) fn firing(
         let alert = Alert::new(rule.name, rule.severity, rule.summary, advice);
         alerts.push(Alert { subjects: rule.subjects, detail, ..alert });
     }
+    if let Some(warning) = service.config().certificate_warning() {
+        alerts.push(Alert { detail: Some(warning), ..CERTIFICATE_EXPIRING });
+    }
+
+    let place = &service.place;
     let of_fleet = [
         Alert { subjects: fleet::nodes_in(State::Damaged, survey, place), ..RECORD_DAMAGED },
         Alert { subjects: fleet::nodes_in(State::Silent, survey, place), ..HOLDER_SILENT },
@@ -163,9 +174,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_rule_file_has_the_alerts_about_borrowers_with_the_same_texts() {
+    fn the_rule_file_has_the_servers_alerts_with_the_same_texts() {
         let file = idgen_metrics::ALERT_RULES.split_whitespace().collect::<Vec<_>>().join(" ");
-        for Alert { name, severity, summary, advice, .. } in [BORROWERS_REFUSED, TOKEN_NEAR_CAP] {
+        for Alert { name, severity, summary, advice, .. } in
+            [BORROWERS_REFUSED, TOKEN_NEAR_CAP, CERTIFICATE_EXPIRING]
+        {
             let entry = file.split("- alert: ").find(|entry| entry.starts_with(name)).unwrap();
             assert!([severity, summary, advice].iter().all(|text| entry.contains(text)), "{entry}");
         }

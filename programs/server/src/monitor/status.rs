@@ -27,7 +27,7 @@ pub(crate) fn status(service: &Service, survey: Survey, caller: &Caller) -> Valu
         "version": env!("CARGO_PKG_VERSION"),
         "state": report.state.name(),
         "uptime_seconds": service.started.elapsed().as_secs(),
-        "alerts": alerts::firing(&snapshot, &report, survey, &accounts, &service.place, &advice),
+        "alerts": alerts::firing(&snapshot, &report, survey, &accounts, service, &advice),
         "clock": {
             "now": snapshot.clock.now.to_string(),
             "skew_seconds": snapshot.clock.skew.as_secs_f64(),

@@ -80,6 +80,7 @@ func (b *buffer) pop() (int64, bool) {
 	if b.watch.notices(now) {
 		// Other copies of the process have the same numbers, and may get the same answer.
 		b.numbers = nil
+		b.sequence.meter.buffered.Store(0)
 		b.pending = nil
 	}
 	b.watch.forgetDrift(now)
@@ -88,6 +89,8 @@ func (b *buffer) pop() (int64, bool) {
 	}
 	number := b.numbers[0]
 	b.numbers = b.numbers[1:]
+	b.sequence.meter.issued(1)
+	b.sequence.meter.buffered.Store(int64(len(b.numbers)))
 	if b.pending == nil && len(b.numbers) <= b.size/2 {
 		b.order(now)
 	}

@@ -53,7 +53,7 @@ func OpenFixedAs[T Integer](layout Layout, node uint64, options ...Option) (*Gen
 	f := &fixedLine{line: line{spread: spread}, node: issuer}
 	f.start(issuer, &g.run)
 	g.source = f
-	return g, nil
+	return exported(g, schemeName(layout)), nil
 }
 
 // fixedLine shares a fixed node id among the callers.

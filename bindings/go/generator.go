@@ -117,7 +117,7 @@ func OpenAs[T Integer](ctx context.Context, namespace string, options ...Option)
 		}
 		return nil, err
 	}
-	return g, nil
+	return exported(g, namespace), nil
 }
 
 // Generate returns an id that is greater than all earlier ones of this generator, if the layout has
@@ -144,7 +144,12 @@ func (g *Generator[T]) Health() Health { return g.source.health() }
 //
 // With a lender, it waits for up to 2 s for an open request, and as long for each replica. An error
 // means only that the node id stays taken until it expires.
-func (g *Generator[T]) Close() error { return g.source.close() }
+func (g *Generator[T]) Close() error {
+	if g.endMetrics != nil {
+		g.endMetrics()
+	}
+	return g.source.close()
+}
 
 // newGenerator returns a generator that still lacks its source.
 func newGenerator[T Integer](layout Layout) *Generator[T] {

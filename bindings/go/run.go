@@ -22,6 +22,8 @@ type front struct {
 	run     run
 	signBit uint64 // 0 if the generator's type is unsigned
 	source  source
+
+	endMetrics func() // nil if the generator is not exported
 }
 
 func (f *front) next(ctx context.Context) (id uint64, err error) {

@@ -24,6 +24,7 @@ type Sequence struct {
 	name     string
 	isDated  bool
 	buffer   *buffer // nil unless the sequence is plain
+	meter    *sequenceMeter
 
 	life context.Context // ends with Close
 	end  context.CancelFunc
@@ -39,7 +40,7 @@ func OpenSequence(ctx context.Context, name string, options ...Option) (*Sequenc
 	if err != nil {
 		return nil, err
 	}
-	s := &Sequence{replicas: servers, name: name}
+	s := &Sequence{replicas: servers, name: name, meter: newSequenceMeter(servers.addresses, name)}
 	s.life, s.end = context.WithCancel(context.Background())
 
 	var state struct{ Kind string }
@@ -84,6 +85,7 @@ func (s *Sequence) TakeBatch(ctx context.Context, count int) (numbers []int64, e
 		numbers, all = fetch(ctx, s, count, parseNumber)
 		return all
 	})
+	s.meter.issued(len(numbers))
 	return numbers, err
 }
 
@@ -105,12 +107,14 @@ func (s *Sequence) TakeText(ctx context.Context) (string, error) {
 	if err != nil {
 		return "", err
 	}
+	s.meter.issued(1)
 	return texts[0], nil
 }
 
 // Close ends the requests. Waiting and later calls get [ErrClosed]. The error is always nil.
 func (s *Sequence) Close() error {
 	s.end()
+	s.meter.close()
 	s.replicas.close()
 	return nil
 }
@@ -138,6 +142,7 @@ func fetch[T any](ctx context.Context, s *Sequence, count int, parse func(string
 		values = parsed
 		return nil
 	})
+	s.meter.fetched(ctx, all)
 	return values, all
 }
 

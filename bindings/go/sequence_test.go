@@ -132,3 +132,22 @@ func TestASequenceWithoutServersWaitsForItsContextOrClose(t *testing.T) {
 		}
 	}
 }
+
+func TestHandlesOfOneSequenceShareTheirSeries(t *testing.T) {
+	t.Parallel()
+	f := newFleet(t, 1, "", "")
+	f.run("sequence", "create", "scraped", "--ordered", "--limit", "3")
+	first := f.sequence("scraped")
+	second := f.sequence("scraped")
+	must(first.Take(background))
+	must(second.TakeBatch(background, 2))
+	equal(t, first.Close(), nil)
+	equal(t, scrape(`idgen_sequence_numbers_total{sequence="scraped"}`), "3")
+
+	_, err := second.Take(background)
+	wraps(t, err, ErrRefused)
+	equal(t, scrape(`idgen_sequence_ready{sequence="scraped"}`), "0")
+
+	equal(t, second.Close(), nil)
+	equal(t, scrape(`idgen_sequence_ready{sequence="scraped"}`), "")
+}

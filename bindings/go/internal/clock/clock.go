@@ -45,6 +45,9 @@ func read() Instant {
 	}
 }
 
+// Monotonic returns the time since the start of the process.
+func Monotonic() time.Duration { return time.Since(start) }
+
 // Wall returns the time since 1970, rounded down to a microsecond. On some platforms it takes half
 // as long as [Now], and ignores the bubbles of testing/synctest.
 func Wall() time.Duration { return time.Duration(unixMicro()*1000 + shift.Load()) }

@@ -265,6 +265,14 @@ idgen_status idgen_public_decode(const idgen_public *ids, const char *text, idge
 
 void idgen_public_free(idgen_public *ids);
 
+/* ---- metrics ---- */
+
+/* Returns the metrics of all handles and sequences in the OpenMetrics text format, without waiting for a store.
+ * IDGEN_METRICS=1 adds the series about calls. Do not change the text, and free it with idgen_metrics_free. */
+idgen_status idgen_metrics(const char **text, idgen_error *error);
+
+void idgen_metrics_free(const char *text);
+
 /* ---- logging ---- */
 
 typedef enum idgen_level { IDGEN_DEBUG = 1, IDGEN_INFO = 2, IDGEN_WARNING = 3, IDGEN_ERROR = 4 } idgen_level;

@@ -7,6 +7,7 @@
 mod boundary;
 mod ids;
 mod log;
+mod metrics;
 mod public;
 mod scheme;
 mod sequence;

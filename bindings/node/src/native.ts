@@ -80,6 +80,7 @@ interface Native {
   listen(listener: (level: string, message: string) => void): void;
   afterRestore(): void;
   closeAll(): void;
+  metrics(): string;
   openIds(scheme: string, settings: Settings, variables: Variables): Promise<NativeIds>;
   randomIds(scheme: string): NativeIds;
   idsForTest(scheme: string, seed: bigint, isBigint: boolean): NativeIds;

@@ -42,3 +42,11 @@ export async function shared(
 export function afterRestore(): void {
   native().afterRestore();
 }
+
+/**
+ * Returns the metrics of all handles and sequences of the process, in the OpenMetrics text format.
+ * `IDGEN_METRICS=1` adds the series about calls. The call never waits for a store.
+ */
+export function metrics(): string {
+  return native().metrics();
+}

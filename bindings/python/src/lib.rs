@@ -53,6 +53,7 @@ fn _native(module: &Bound<'_, PyModule>) -> PyResult<()> {
     module.add_class::<scheme::Scheme>()?;
     module.add_class::<sequence::Sequence>()?;
     module.add_function(wrap_pyfunction!(process::close_all, module)?)?;
+    module.add_function(wrap_pyfunction!(process::metrics, module)?)?;
     module.add_function(wrap_pyfunction!(process::flush_log, module)?)?;
     module.add_function(wrap_pyfunction!(process::end_log, module)?)?;
     module.add_function(wrap_pyfunction!(uuid_of_name, module)?)?;

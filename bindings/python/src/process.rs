@@ -44,6 +44,14 @@ pub(crate) fn after_restore(py: Python<'_>) {
     py.detach(idgen_binding::after_restore);
 }
 
+/// Returns the metrics of all handles and sequences, in the OpenMetrics text format.
+///
+/// `IDGEN_METRICS=1` adds the series about calls. The call never waits for a store.
+#[pyfunction]
+pub(crate) fn metrics(py: Python<'_>) -> String {
+    py.detach(idgen_binding::metrics)
+}
+
 /// Closes all handles of this process. Call it before `os.exec`.
 #[pyfunction]
 pub(crate) fn close_all(py: Python<'_>) {

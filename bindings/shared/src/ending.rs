@@ -9,6 +9,7 @@ use std::time::Duration;
 use idgen::AnyIds;
 use idgen::clock::{Clock, SystemClock};
 use idgen::lease::PerProcess;
+use idgen::metrics::Meter;
 
 /// How long a lease waits for its store when it is closed.
 const GIVES_UP_AFTER: Duration = Duration::from_secs(1);
@@ -24,10 +25,16 @@ pub(crate) struct Ending {
     pub(crate) ids: AnyIds,
     /// The folder or the address, without a password. `None` if the scheme needs no store.
     pub(crate) place: Option<String>,
+    /// `None` in a handle for tests.
+    pub(crate) meter: Option<Meter>,
 }
 
 impl Ending {
     pub(crate) fn close(&self) {
+        if let Some(meter) = &self.meter {
+            meter.close();
+        }
+
         let begun = SystemClock.monotonic();
         let Some(place) = &self.place else { return self.ids.close() };
         if silent().iter().any(|(known, until)| known == place && begun < *until) {

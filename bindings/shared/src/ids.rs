@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use idgen::clock::{Clock as _, SystemClock};
 use idgen::generator::ErasedGenerator;
-use idgen::metrics::{Meter, Metered, Metrics};
+use idgen::metrics::{Metered, OpenedGenerator};
 use idgen::succession::Succession;
 use idgen::{AnyIds, GenerateError, Place, Recipe, lease};
 
@@ -19,7 +19,7 @@ use crate::exit::{Close, Listed};
 use crate::options::widened;
 use crate::origin::{self, Home};
 use crate::sharers::Sharers;
-use crate::{Error, Health, Options, Pending, Scheme, TextBuf, log};
+use crate::{Error, Health, Options, Pending, Scheme, TextBuf, log, metrics};
 
 /// How many ids [`Ids::fill`] makes at a time. They fit into the processor's first cache.
 const CHUNK: usize = 1_024;
@@ -33,11 +33,13 @@ struct Shared {
     ids: AnyIds,
     /// It guards no other memory: the lease itself stops ids when it is closed.
     is_closed: AtomicBool,
+    /// Whether the handle is closed or measured. With one flag for both, metrics cost nothing when off.
+    skips_fast_path: AtomicBool,
     listed: Listed,
     bits: u8,
     /// The predecessor in the configuration file.
     succession: Option<Succession>,
-    measured: Option<(Metrics, Metered<AnyIds>)>,
+    measured: Option<Metered<AnyIds>>,
     /// `None` if the scheme needs no store.
     home: Option<Arc<Home>>,
     sharers: Arc<Sharers>,
@@ -50,17 +52,18 @@ struct Shared {
 impl Ids {
     /// Opens a handle. If the scheme needs a node id, the call waits for the store: 2 s in a new
     /// folder, and 12 s on a server that has no records. Otherwise it is ready at once.
+    ///
+    /// `IDGEN_METRICS` decides whether its calls are measured.
     pub fn open(options: Options) -> Pending<Self> {
         Self::opening(options, None)
     }
 
-    /// Opens a handle that has [`metrics`](Self::metrics). They count the ids of every call but
-    /// [`try_generate`](Self::try_generate), so use [`try_fill`](Self::try_fill) instead.
-    pub fn open_measured(options: Options) -> Pending<Self> {
-        Self::opening(options, Some(Metrics::new()))
+    /// Opens a handle whose calls are measured or not, whatever `IDGEN_METRICS` says.
+    pub fn open_measured(options: Options, is_measured: bool) -> Pending<Self> {
+        Self::opening(options, Some(is_measured))
     }
 
-    fn opening(mut options: Options, metrics: Option<Metrics>) -> Pending<Self> {
+    fn opening(mut options: Options, is_measured: Option<bool>) -> Pending<Self> {
         Pending::new(async move {
             log::subscribe();
             let mut recipe = Recipe::load_with_data(&options.scheme)?;
@@ -80,16 +83,24 @@ impl Ids {
                 (None, Some(_)) => Some(Place::from_env()?),
                 (None, None) => None,
             };
-            let scheme = &recipe.scheme;
-            let meter = metrics.as_ref().map(|all| all.meter(scheme.name.as_str(), scheme));
-            let watched = |lease| meter.clone().into_iter().fold(lease, lease::Lease::watch);
             let adjusted = |lease: lease::Lease| {
-                watched(if options.declines_reserve { lease.without_reserve() } else { lease })
+                if options.declines_reserve { lease.without_reserve() } else { lease }
             };
             let is_lender = matches!(&home, Some(Ok(home)) if home.is_lender());
             let opened = AnyIds::open_adjusted(recipe, place, adjusted).await;
             let ids = opened.map_err(|error| Error::of_opening(error, is_lender))?;
-            Ok(Self::new(ids, recipe.succession, metrics.zip(meter), home.transpose()?))
+
+            let counts_calls = is_measured.unwrap_or_else(metrics::are_calls_measured);
+            let meter = metrics::of_process().open_meter(&OpenedGenerator {
+                name: recipe.scheme.name.as_str(),
+                scheme: recipe.scheme,
+                probe: ids.lease_probe(),
+                counts_calls,
+            });
+            let measured = counts_calls.then(|| Metered::new(ids.clone(), meter.clone()));
+            let home = home.transpose()?;
+            let ending = Ending { ids, place: home.as_ref().map(Home::place), meter: Some(meter) };
+            Ok(Self::new(ending, recipe.succession, measured, home))
         })
     }
 
@@ -98,21 +109,22 @@ impl Ids {
     /// # Errors
     /// If the scheme is unknown.
     pub fn for_test(scheme: &str, seed: u64) -> Result<Self, Error> {
-        Ok(Self::new(AnyIds::for_test(scheme, seed)?, None, None, None))
+        let ending = Ending { ids: AnyIds::for_test(scheme, seed)?, place: None, meter: None };
+        Ok(Self::new(ending, None, None, None))
     }
 
     fn new(
-        ids: AnyIds,
+        ending: Ending,
         succession: Option<Succession>,
-        meter: Option<(Metrics, Meter)>,
+        measured: Option<Metered<AnyIds>>,
         home: Option<Home>,
     ) -> Self {
-        let measured = meter.map(|(all, meter)| (all, Metered::new(ids.clone(), meter)));
-        let ending = Ending { ids: ids.clone(), place: home.as_ref().map(Home::place) };
+        let ids = ending.ids.clone();
         Self::listed(Shared {
             bits: ids.scheme().layout.width(),
             ids,
             is_closed: false.into(),
+            skips_fast_path: measured.is_some().into(),
             listed: Listed::default(),
             succession,
             measured,
@@ -144,7 +156,7 @@ impl Ids {
         self.0.home.as_ref().is_some_and(|home| home.path().is_some())
     }
 
-    /// Another handle on the same lease, without metrics. Each is closed by itself, and the last
+    /// Another handle on the same lease and meter. Each is closed by itself, and the last
     /// [`close`](Self::close) gives back the node id. After that, the call returns `None`.
     #[must_use]
     pub fn share(&self) -> Option<Self> {
@@ -158,10 +170,16 @@ impl Ids {
     #[inline(always)]
     pub fn try_generate(&self) -> Option<u128> {
         // A handle with an owner has data, and so always gets to `try_again`, which checks the owner.
-        if self.0.is_closed.load(Ordering::Relaxed) {
-            return None;
+        if !self.0.skips_fast_path.load(Ordering::Relaxed)
+            && let Some(id) = self.0.ids.try_generate_word_now()
+        {
+            return Some(id);
         }
-        self.0.ids.try_generate_word_now().or_else(|| self.try_again())
+
+        // With an out parameter, the fast path's result stays in registers. An `Option` that both paths
+        // returned would pass through memory.
+        let mut id = 0;
+        self.try_again(&mut id).then_some(id)
     }
 
     /// The next id. The call waits for up to [`Options::max_wait`].
@@ -180,7 +198,7 @@ impl Ids {
             return 0;
         }
         let filled = match &self.0.measured {
-            Some((_, ids)) => ids.try_fill_words(out),
+            Some(ids) => ids.try_fill_words(out),
             None => self.0.ids.try_fill_words(out),
         };
         filled.inspect_err(|_| self.enlist()).unwrap_or(0)
@@ -263,10 +281,11 @@ impl Ids {
         Ok(Health::of(&self.0.ids))
     }
 
-    /// The metrics in the OpenMetrics text format. Empty unless the handle is measured.
+    /// This handle's metrics in the OpenMetrics text format. Empty unless the handle is measured.
     #[must_use]
     pub fn metrics(&self) -> String {
-        self.0.measured.as_ref().map(|(all, _)| all.encode()).unwrap_or_default()
+        let Some(ids) = &self.0.measured else { return String::new() };
+        metrics::of_process().encode_meter(ids.meter())
     }
 
     /// Whether a call would get an id now.
@@ -294,7 +313,7 @@ impl Ids {
     /// # Errors
     /// Only after a panic.
     pub fn close(&self) -> Result<(), Error> {
-        let was_open = !self.0.is_closed.swap(true, Ordering::Relaxed);
+        let was_open = self.0.mark_closed();
         let is_last = was_open && self.0.owner.is_none() && self.0.sharers.leave();
         if is_last { crate::guard(|| self.0.close()) } else { Ok(()) }
     }
@@ -331,7 +350,7 @@ impl Ids {
         begun: Option<Duration>,
         made: Result<&[u128], GenerateError>,
     ) -> Result<(), Error> {
-        if let Some(((_, ids), begun)) = self.0.measured.as_ref().zip(begun) {
+        if let Some((ids, begun)) = self.0.measured.as_ref().zip(begun) {
             match made {
                 Ok(made) => ids.meter().issued(made, SystemClock.monotonic().saturating_sub(begun)),
                 Err(_) => ids.meter().failed(),
@@ -343,10 +362,26 @@ impl Ids {
 
     #[cold]
     #[inline(never)]
-    fn try_again(&self) -> Option<u128> {
-        self.check_open().ok()?;
-        self.enlist();
-        self.0.ids.try_generate_word().ok()
+    fn try_again(&self, out: &mut u128) -> bool {
+        let made = if self.0.skips_fast_path.load(Ordering::Relaxed) {
+            self.try_measured()
+        } else if self.owner().0.is_closed.load(Ordering::Relaxed) {
+            None
+        } else {
+            self.enlist();
+            self.0.ids.try_generate_word().ok()
+        };
+        made.inspect(|&id| *out = id).is_some()
+    }
+
+    #[cold]
+    #[inline(never)]
+    fn try_measured(&self) -> Option<u128> {
+        if self.is_closed() {
+            return None;
+        }
+        let made = self.0.measured.as_ref()?.try_generate();
+        made.inspect_err(|_| self.enlist()).ok().map(|id| id.word())
     }
 
     fn check_open(&self) -> Result<(), Error> {
@@ -362,13 +397,22 @@ impl Ids {
 }
 
 impl Shared {
-    /// The state of another open handle on this lease, without metrics.
+    /// Makes later calls fail, and returns whether the handle was open.
+    fn mark_closed(&self) -> bool {
+        self.skips_fast_path.store(true, Ordering::Relaxed);
+        !self.is_closed.swap(true, Ordering::Relaxed)
+    }
+
+    /// The state of another open handle on this lease and meter.
     fn on_same_lease(&self, ids: AnyIds) -> Self {
+        let meter = self.measured.as_ref().map(Metered::meter);
+        let measured = meter.map(|meter| Metered::new(ids.clone(), meter.clone()));
         Self {
             ids,
             is_closed: false.into(),
+            skips_fast_path: measured.is_some().into(),
             listed: Listed::default(),
-            measured: None,
+            measured,
             home: self.home.clone(),
             sharers: Arc::clone(&self.sharers),
             owner: None,
@@ -380,7 +424,7 @@ impl Shared {
 
 impl Close for Shared {
     fn close(&self) -> Result<(), Error> {
-        self.is_closed.store(true, Ordering::Relaxed);
+        self.mark_closed();
         self.sharers.end();
         self.ending.close();
         Ok(())

@@ -93,7 +93,8 @@ impl Home {
         serde_json::to_string(&origin).map_err(|error| Error::new(Kind::Internal, error))
     }
 
-    fn label(&self) -> String {
+    /// The folder, or the address without its login and options.
+    pub(crate) fn label(&self) -> String {
         self.place.labels().into_iter().next().unwrap_or_default()
     }
 

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use idgen::clock::{Clock, SystemClock};
 use idgen::lease::PerProcess;
+use idgen::metrics::WatchedSequence;
 use idgen::sequence::{self, Options, Sequences};
 use idgen::{OpenError, Place};
 
@@ -14,7 +15,7 @@ use crate::advice::Advice;
 use crate::exit::{Close, Listed};
 use crate::origin::{self, Home};
 use crate::sharers::Sharers;
-use crate::{Error, Pending, Run, guard};
+use crate::{Error, Pending, Run, guard, metrics};
 
 /// The store that has last failed to close a sequence, the monotonic time, and the error. A runtime
 /// that ends closes its handles one after another, and each would wait for the same store again.
@@ -35,6 +36,7 @@ pub struct Sequence(
 struct Shared {
     sequence: sequence::Sequence,
     all: Sequences,
+    watched: WatchedSequence,
     place: String,
     /// It guards no other memory: a number that is taken during `close` is still unique.
     is_closed: AtomicBool,
@@ -79,6 +81,7 @@ impl Sequence {
         })?;
         let (listed, place) = (Listed::default(), place.to_string());
         let shared = Arc::new(Shared {
+            watched: metrics::of_process().watch_sequence(&home.label(), name, &all),
             sequence,
             all,
             place,
@@ -201,8 +204,13 @@ impl Sequence {
 impl Close for Shared {
     fn close(&self) -> Result<(), Error> {
         self.sharers.end();
+        if self.is_closed.swap(true, Ordering::Relaxed) {
+            return Ok(());
+        }
+        self.watched.close();
+
         // A forked child that has not used the handle has nothing to give back.
-        if self.is_closed.swap(true, Ordering::Relaxed) || !self.listed.is_here() {
+        if !self.listed.is_here() {
             return Ok(());
         }
         let last = || LAST_FAILURE.here().lock().unwrap_or_else(PoisonError::into_inner);

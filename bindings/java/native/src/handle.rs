@@ -94,6 +94,11 @@ pub fn metrics<'local>(env: EnvUnowned<'local>, _: JClass<'local>, of: Address) 
     })
 }
 
+#[jni_mangle("idgen.Native")]
+pub fn all_metrics<'local>(env: EnvUnowned<'local>, _: JClass<'local>) -> JString<'local> {
+    run(env, |env| Ok(env.new_string(idgen_binding::metrics())?))
+}
+
 #[cold]
 fn wrong_type() -> Error {
     Error::new(Kind::Internal, "the handle has another type")

@@ -67,10 +67,8 @@ pub fn open_ids(
             origin: optional_text(env, &origin)?,
             ..Options::of(text(env, &scheme)?)
         };
-        Ok(Address::of(Handle::Ids(match is_measured {
-            true => Slot::measured(wait(env, Ids::open_measured(options))?),
-            false => Slot::new(wait(env, Ids::open(options))?),
-        })))
+        let ids = wait(env, Ids::open_measured(options, is_measured))?;
+        Ok(Address::of(Handle::Ids(Slot::new(ids))))
     })
 }
 
@@ -197,12 +195,11 @@ pub fn with_field(
     ids: Address,
     name: JString<'_>,
     value: jlong,
-    is_measured: jboolean,
 ) -> Address {
     run(env, |env| {
         let ids = ids.ids()?.get()?.with_field(&text(env, &name)?, value.cast_unsigned());
         let ids = ids.map_err(|error| with_sign(error.into(), value))?;
-        Ok(Address::of(Handle::Ids(if is_measured { Slot::measured(ids) } else { Slot::new(ids) })))
+        Ok(Address::of(Handle::Ids(Slot::new(ids))))
     })
 }
 

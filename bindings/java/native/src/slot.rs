@@ -23,11 +23,6 @@ impl<T: Clone> Slot<T> {
         Self { pinned: OnceBox::new(), open: Mutex::new(Some((handle, 0))) }
     }
 
-    /// A slot that is never pinned, so that each call takes the path that counts it.
-    pub(crate) fn measured(handle: T) -> Self {
-        Self { pinned: OnceBox::new(), open: Mutex::new(Some((handle, CALLS_TO_PIN))) }
-    }
-
     /// The handle, if it is pinned. It may be closed.
     #[inline(always)]
     pub(crate) fn pinned(&self) -> Option<&T> {

@@ -238,7 +238,12 @@ public final class Ids implements AutoCloseable, LongSupplier, Serializable {
         return Duration.ofMillis(handle.call(Native::clockGapMillis));
     }
 
-    /** Returns the metrics in the OpenMetrics text format. It is empty without {@link Builder#measured}. */
+    /** Returns the metrics of all handles and sequences in the OpenMetrics text format. The call does not wait. */
+    public static String allMetrics() {
+        return Native.allMetrics();
+    }
+
+    /** Returns this handle's part of {@link #allMetrics}, or an empty string without {@link Builder#measured}. */
     public String metrics() {
         return handle.call(Native::metrics);
     }
@@ -269,8 +274,7 @@ public final class Ids implements AutoCloseable, LongSupplier, Serializable {
     }
 
     Ids derive(String name, long value, boolean isCopy) {
-        boolean isMeasured = settings != null && settings.measured();
-        long address = handle.call(ids -> Native.withField(ids, name, value, isMeasured));
+        long address = handle.call(ids -> Native.withField(ids, name, value));
         Derived base = derived != null ? derived : new Derived(this, Map.of());
         return new Ids(address, settings, isCopy, base.with(name, value));
     }
@@ -299,7 +303,7 @@ public final class Ids implements AutoCloseable, LongSupplier, Serializable {
         private long node = -1;
         private long maxWaitNanos = -1;
         private boolean spread;
-        private boolean measured;
+        private boolean measured = Settings.isMeasuredByDefault();
         private boolean reserve = true;
         private int blockBits;
         private Boolean sendPassword;
@@ -338,7 +342,10 @@ public final class Ids implements AutoCloseable, LongSupplier, Serializable {
             return this;
         }
 
-        /** Makes the handle keep {@link Ids#metrics}. Each call then takes a lock and reads the clock. */
+        /**
+         * Counts and times the handle's calls for the metrics. Each call then takes a lock and reads the clock. The
+         * default is true only if {@code IDGEN_METRICS} is {@code 1} or {@code true}.
+         */
         public Builder measured(boolean measured) {
             this.measured = measured;
             return this;

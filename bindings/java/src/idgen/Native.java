@@ -52,11 +52,13 @@ final class Native {
 
     static native long[] nextHalvesFor(long ids, long shard);
 
-    static native long withField(long ids, String name, long value, boolean isMeasured);
+    static native long withField(long ids, String name, long value);
 
     static native void observe(long ids, long high, long low);
 
     static native String metrics(long handle);
+
+    static native String allMetrics();
 
     static native String[] health(long ids);
 

@@ -29,6 +29,11 @@ record Settings(
     boolean sendsPassword,
     String origin) implements Serializable {
 
+    static boolean isMeasuredByDefault() {
+        String value = System.getenv("IDGEN_METRICS");
+        return "1".equals(value) || Boolean.parseBoolean(value);
+    }
+
     /** Returns the address of a new native handle. */
     long open() {
         try {

@@ -37,6 +37,20 @@ class SchemesTest {
     }
 
     @Test
+    void oneExpositionHasAllHandlesAndCountsTheIdsOfAPinnedOne() {
+        try (Ids busy = builder("uuid-v4").measured(true).open();
+            Ids quiet = builder("uuid-v4").measured(true).open()) {
+            busy.nextUuids(100_123);
+            quiet.nextUuids(321);
+
+            String text = Ids.allMetrics();
+            assertEquals(2, text.lines().filter(line -> line.matches("idgen_ids_total.* (100123|321)")).count(), text);
+            assertEquals(1, text.lines().filter("# EOF"::equals).count());
+            assertTrue(quiet.metrics().contains("idgen_ids_total{generator=\"uuid-v4\"} 321"), quiet.metrics());
+        }
+    }
+
+    @Test
     void aWrongOrMissingShardIsAnIllegalArgument() {
         try (Ids ids = builder("sharded").open()) {
             assertThrows(IllegalArgumentException.class, ids::nextLong);

@@ -92,6 +92,11 @@ pub fn close_all() {
     idgen_binding::close_all();
 }
 
+#[napi(catch_unwind)]
+pub fn metrics() -> String {
+    idgen_binding::metrics()
+}
+
 /// Opens a built-in scheme that needs no node id, and so never waits.
 #[napi]
 pub fn random_ids(scheme: String) -> napi::Result<NativeIds, Code> {

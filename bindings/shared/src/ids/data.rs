@@ -3,7 +3,6 @@
 use std::sync::Arc;
 
 use idgen::GenerateError;
-use idgen::metrics::Metered;
 
 use super::{Ids, Shared};
 use crate::{Error, Pending};
@@ -20,11 +19,8 @@ impl Ids {
             GenerateError::NoShard(_) => Error::of_call(error, self.0.ids.scheme()),
             _ => Error::invalid(error),
         })?;
-        let measured = self.0.measured.as_ref().map(|(all, metered)| {
-            (all.clone(), Metered::new(ids.clone(), metered.meter().clone()))
-        });
         let owner = Some(self.owner().clone());
-        Ok(Self(Arc::new(Shared { measured, owner, ..self.0.on_same_lease(ids) })))
+        Ok(Self(Arc::new(Shared { owner, ..self.0.on_same_lease(ids) })))
     }
 
     /// The handle that was opened: this one, unless it is from [`with_field`](Self::with_field).
@@ -35,14 +31,22 @@ impl Ids {
     }
 
     /// The next id for this shard, if there is one now. After `None`, call
-    /// [`generate_for`](Self::generate_for). Metrics count only that call.
+    /// [`generate_for`](Self::generate_for).
     #[must_use]
     #[inline(always)]
     pub fn try_generate_for(&self, shard: u64) -> Option<u128> {
         if self.is_closed() || self.0.measured.is_some() {
-            return None;
+            return self.try_measured_for(shard);
         }
         self.0.ids.try_word_for(shard)
+    }
+
+    #[cold]
+    #[inline(never)]
+    fn try_measured_for(&self, shard: u64) -> Option<u128> {
+        self.check_open().ok()?;
+        let made = self.0.measured.as_ref()?.for_shard(shard).ok()?.try_generate();
+        made.inspect_err(|_| self.enlist()).ok().map(|id| id.word())
     }
 
     /// The next id for this shard. The call waits as [`generate`](Self::generate) does.

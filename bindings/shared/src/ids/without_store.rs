@@ -45,15 +45,16 @@ impl Ids {
     }
 
     fn wait_for_clock(&self) -> Result<u128, Error> {
-        let ids = self.0.ids.clone();
+        let this = self.clone();
         // Another thread can be ahead in the queue, and use up one more tick.
-        let tick = ids.scheme().timebase.map_or(Duration::ZERO, |base| base.tick());
+        let tick = self.0.ids.scheme().timebase.map_or(Duration::ZERO, |base| base.tick());
         let limit = SLICE + tick.min(SLICE);
         let max_wait = move |stall: Stall| stall.retry_tick().map_or(Duration::ZERO, |_| limit);
         let in_turn = Pending::new(async move {
+            let begun = this.begin_call()?;
             let mut word = [0];
-            let filled = ids.fill_part_async(&mut word, max_wait).await;
-            filled.map(|_| word[0]).map_err(|error| Error::of_call(error, ids.scheme()))
+            let filled = this.0.ids.fill_part_async(&mut word, max_wait).await;
+            this.end_call(begun, filled.map(|made| &word[..made])).map(|()| word[0])
         });
         let made = in_turn.block();
         self.check_open()?;

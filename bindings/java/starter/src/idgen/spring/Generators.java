@@ -88,7 +88,9 @@ public final class Generators implements Handles, AutoCloseable {
 
     Map<String, Object> details() {
         Map<String, Object> details = new TreeMap<>();
-        generators.forEach((name, ids) -> details.put(name, ids.health().message()));
+        // A mocked handle has no health.
+        generators.forEach((name, ids) ->
+            Optional.ofNullable(ids.health()).ifPresent(health -> details.put(name, health.message())));
         return details;
     }
 }

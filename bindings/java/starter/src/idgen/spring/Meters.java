@@ -11,21 +11,22 @@ import io.micrometer.core.instrument.binder.MeterBinder;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import java.util.function.ToDoubleFunction;
-import java.util.regex.Pattern;
 
 /** Passes the library's metrics to Micrometer. In Prometheus they get their usual names back. */
 record Meters(Generators generators) implements MeterBinder {
-    /** A sample whose only label is the generator or the sequence. */
-    private static final Pattern SAMPLE = Pattern.compile("(?m)^(\\w+)\\{(?:generator|sequence)=\"[^\"]*\"} (\\S+)");
+    private static final String LATENCY = "idgen_generation_latency_seconds";
+    /** The threshold of the rule IdgenLatencyHigh. */
+    private static final double SLOW_SECONDS = 1e-5;
 
     @Override
     public void bindTo(MeterRegistry registry) {
+        ProcessMeters.bindTo(registry);
         generators.all().forEach((name, ids) -> bind(registry, Tags.of("generator", name), ids, Ids::metrics));
         generators.watchSequences((name, it) -> bind(registry, Tags.of("sequence", name), it, Sequence::metrics));
     }
 
     private static <T> void bind(MeterRegistry registry, Tags tags, T handle, Function<T, String> text) {
-        SAMPLE.matcher(text.apply(handle)).results().map(sample -> sample.group(1)).forEach(metric -> {
+        new Samples(text.apply(handle)).ofHandle.keySet().forEach(metric -> {
             String name = metric.replaceAll("_(total|seconds_sum)$", "").replace('_', '.');
             ToDoubleFunction<T> value = it -> read(text.apply(it), metric);
             if (metric.endsWith("_total")) {
@@ -34,6 +35,10 @@ record Meters(Generators generators) implements MeterBinder {
                 String count = metric.replace("_sum", "_count");
                 FunctionTimer.builder(name, handle, it -> (long) read(text.apply(it), count), value, TimeUnit.SECONDS)
                     .tags(tags).register(registry);
+            } else if (metric.equals(LATENCY + "_count")) {
+                // A function timer has no buckets, so the rule reads idgen_generation_slow_calls_total instead.
+                FunctionCounter.builder("idgen.generation.slow.calls", handle, ids -> slowCalls(text.apply(ids)))
+                    .tags(tags).register(registry);
             } else if (!metric.endsWith("_count")) {
                 Gauge.builder(name, handle, value).tags(tags).register(registry);
             }
@@ -41,8 +46,11 @@ record Meters(Generators generators) implements MeterBinder {
     }
 
     private static double read(String text, String metric) {
-        return SAMPLE.matcher(text).results().filter(sample -> sample.group(1).equals(metric))
-            .mapToDouble(sample -> Double.parseDouble(sample.group(2).replaceAll("(?i)inf$", "Infinity")))
-            .findFirst().orElse(Double.NaN);
+        return new Samples(text).ofHandle.getOrDefault(metric, Double.NaN);
+    }
+
+    private static double slowCalls(String text) {
+        var buckets = new Samples(text).buckets(LATENCY + "_bucket");
+        return buckets.lastEntry().getValue() - buckets.get(SLOW_SECONDS);
     }
 }

@@ -1,0 +1,62 @@
+package idgen.spring;
+
+import idgen.Ids;
+import io.micrometer.core.instrument.Gauge;
+import io.micrometer.core.instrument.MeterRegistry;
+import io.micrometer.core.instrument.Timer;
+import java.time.Duration;
+
+/**
+ * The metrics that belong to no handle: the number of open sequences, and the clock's skew.
+ *
+ * <p>Micrometer cannot read a histogram from a function. So each reading of the gauge also copies the new samples of
+ * the skew into a timer. There is at most one sample per second.
+ */
+final class ProcessMeters {
+    private static final String SKEW = "idgen_clock_skew_seconds";
+
+    private final Timer skew;
+    private Samples previous = new Samples(Ids.allMetrics());
+
+    private ProcessMeters(MeterRegistry registry) {
+        Duration[] bounds = previous.buckets(SKEW + "_bucket").keySet().stream().filter(Double::isFinite)
+            .map(seconds -> Duration.ofNanos(nanos(seconds))).toArray(Duration[]::new);
+        skew = Timer.builder("idgen.clock.skew").serviceLevelObjectives(bounds).register(registry);
+    }
+
+    static void bindTo(MeterRegistry registry) {
+        Gauge.builder("idgen.sequences.open", new ProcessMeters(registry), ProcessMeters::readOpenSequences)
+            .strongReference(true).register(registry);
+    }
+
+    private synchronized double readOpenSequences() {
+        var current = new Samples(Ids.allMetrics());
+        copySkew(current);
+        previous = current;
+        return current.ofProcess.get("idgen_sequences_open");
+    }
+
+    /** Gives each new sample the value in its bucket that is closest to their mean. */
+    private void copySkew(Samples current) {
+        long mean = nanos(increase(current, SKEW + "_sum") / increase(current, SKEW + "_count"));
+        long lowerBound = -1;
+        int copied = 0;
+        for (var bucket : current.buckets(SKEW + "_bucket").entrySet()) {
+            long upperBound = nanos(bucket.getKey());
+            double added = bucket.getValue() - previous.buckets(SKEW + "_bucket").get(bucket.getKey());
+            while (copied < added) {
+                skew.record(Duration.ofNanos(Math.min(Math.max(mean, lowerBound + 1), upperBound)));
+                copied++;
+            }
+            lowerBound = upperBound;
+        }
+    }
+
+    private double increase(Samples current, String metric) {
+        return current.ofProcess.get(metric) - previous.ofProcess.get(metric);
+    }
+
+    private static long nanos(double seconds) {
+        return Math.round(seconds * 1e9);
+    }
+}

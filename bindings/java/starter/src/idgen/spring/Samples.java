@@ -1,0 +1,43 @@
+package idgen.spring;
+
+import java.util.LinkedHashMap;
+import java.util.Map;
+import java.util.NavigableMap;
+import java.util.TreeMap;
+import java.util.regex.Pattern;
+
+/** The samples of one exposition, without their labels. */
+final class Samples {
+    private static final Pattern SAMPLE = Pattern.compile("(?m)^(\\w+)(\\{.*})? (\\S+)$");
+    private static final Pattern BOUND = Pattern.compile("[{,]le=\"([^\"]+)\"");
+
+    /** The samples of a generator or a sequence, by metric. */
+    final Map<String, Double> ofHandle = new LinkedHashMap<>();
+    final Map<String, Double> ofProcess = new LinkedHashMap<>();
+    private final Map<String, NavigableMap<Double, Double>> buckets = new LinkedHashMap<>();
+
+    /** The text is null if a test has mocked the handle. */
+    Samples(String text) {
+        SAMPLE.matcher(text == null ? "" : text).results()
+            .forEach(sample -> add(sample.group(1), sample.group(2), number(sample.group(3))));
+    }
+
+    /** Returns the cumulative counts of a histogram, by their upper bounds in seconds. */
+    NavigableMap<Double, Double> buckets(String metric) {
+        return buckets.computeIfAbsent(metric, missing -> new TreeMap<>());
+    }
+
+    private void add(String metric, String labels, double value) {
+        if (labels == null) {
+            ofProcess.put(metric, value);
+        } else if (metric.endsWith("_bucket")) {
+            BOUND.matcher(labels).results().forEach(bound -> buckets(metric).put(number(bound.group(1)), value));
+        } else {
+            ofHandle.put(metric, value);
+        }
+    }
+
+    private static double number(String text) {
+        return Double.parseDouble(text.replaceAll("(?i)inf$", "Infinity"));
+    }
+}

@@ -38,8 +38,8 @@ class SchemesTest {
 
     @Test
     void oneExpositionHasAllHandlesAndCountsTheIdsOfAPinnedOne() {
-        try (Ids busy = builder("uuid-v4").measured(true).open();
-            Ids quiet = builder("uuid-v4").measured(true).open()) {
+        try (Ids busy = Ids.builder("uuid-v4").measured(true).open();
+            Ids quiet = Ids.builder("uuid-v4").measured(true).open()) {
             busy.nextUuids(100_123);
             quiet.nextUuids(321);
 

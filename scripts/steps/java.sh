@@ -10,7 +10,7 @@ step_java() {
     (cd "$scratch" && run java -cp "$jar" First.java) | grep -E '[0-9]{18}' ||
         fail "the program of the manual printed no id"
     run checkstyle -c bindings/java/checkstyle.xml bindings/java/{src/idgen,test,bench,{hibernate,starter}/src} \
-        bindings/java/{shop,spark}/{src,test} testing/fleet/*.java
+        bindings/java/{shop,spark}/{src,test} testing/fleet/*.java testing/fleet/services/{*.java,spring/{src,test}}
     build_with_tests
     IDGEN_TEST_COMMAND=$target_dir/debug/idgen java_tests .
     ((!thorough)) || java_benchmark

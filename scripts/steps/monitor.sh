@@ -1,4 +1,5 @@
-# The step `monitor`: tests the alert rules, a scrape and the dashboard. Sourced by scripts/test.
+# The step `monitor` tests the alert rules, a scrape and the dashboard. The step `monitored` tests services that embed
+# idgen. Sourced by scripts/test.
 
 step_monitor() {
     need_debian python3 python3
@@ -6,6 +7,8 @@ step_monitor() {
     need_debian promtool promtool
     run promtool check rules fleet/metrics/alerts.yml
     run promtool test rules fleet/metrics/tests/alerts.yml
+    python3 testing/apps/monitor/rates.py "$PWD/fleet/metrics/alerts.yml" >"$scratch/rates.yml"
+    run promtool test rules "$scratch/rates.yml"
     build_with_tests
     scrape_server
     lint_scripts
@@ -69,4 +72,49 @@ browse_dashboard() {
     run node "$folder/dashboard.mjs" "$target_dir/debug/idgen-server" "$(command -v chromium)" \
         "redis://127.0.0.1:$port" "${started[-1]}" "$target_dir/dashboard"
     stop "${started[-1]}"
+}
+
+step_monitored() {
+    local jar services=$scratch/services
+    need_debian prometheus prometheus
+    need_debian faketime faketime
+    need_debian openssl openssl
+    enter_redis
+    build_with_tests
+    build_services
+    run_services
+}
+
+# Builds the services in $services, with the recipes of the manual.
+build_services() {
+    local file
+    cp -r testing/fleet/services "$services"
+    for file in collector.py gunicorn.conf.py workers.py scrape.mjs go/scrape.go; do
+        sed -nE "\%^(#|//) ${file#go/}\$%,/^\`\`\`\$/{/^\`\`\`/!p}" docs/guides/monitoring.md >"$services/$file"
+    done
+
+    enter_python
+    install_for_node "$services"
+    build_jar
+    compile_java "$jar" "$services/Service.java"
+    maven -f bindings/java install -Dmaven.javadoc.skip
+    maven -f "$services/spring" package -Didgen.version="$(basename "${jar##*-}" .jar)"
+    enter_c
+    compile_c "$services/service.c" $(pkg-config --libs idgen)
+    enter_go
+    run go -C "$services/go" mod edit -replace "idgen.invalid/idgen=$PWD/bindings/go"
+    run go -C "$services/go" build -mod=mod -o "$scratch/go-service"
+}
+
+run_services() {
+    local java='java -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -XX:-UsePerfData'
+    PATH=$target_dir/debug:$PATH run timeout --foreground 1500 python3 -B testing/fleet/monitored.py "$services" \
+        "rust=idgen-fleet-member --monitored" \
+        "python=python service.py" \
+        "gunicorn=gunicorn --preload --workers 2 --no-control-socket --bind 127.0.0.1:{port} service:forking_app()" \
+        "node=node service.mjs" \
+        "java=$java -cp $jar:$scratch/classes Service" \
+        "spring=$java -jar spring/target/service-1.jar" \
+        "c=$scratch/service" \
+        "go=$scratch/go-service"
 }

@@ -9,7 +9,7 @@ step_node() {
     node_platform_project "$scratch/test"
     local tools=$scratch/test/node_modules/.bin
     (cd bindings/node && run "$tools/biome" ci --error-on-warnings --colors off . \
-        ../../testing/fleet/*.mjs ../../testing/apps/orm/drizzle)
+        ../../testing/fleet/{,services/}*.mjs ../../testing/apps/orm/drizzle)
     run "$tools/tsc" --noEmit --strict --checkJs --module node16 --types node bindings/node/build.mjs
     node_page "$scratch/test"
     node_block . web.mjs >"$scratch/test/web.mjs"

@@ -27,7 +27,7 @@ prepare() {
     mkdir -m 1777 "$TMPDIR"
     # Tests must not use the user's state folder, store or database.
     export IDGEN_STATE=$scratch/state
-    unset IDGEN_STORE IDGEN_NEXT_STORE IDGEN_NODE IDGEN_DATABASE
+    unset IDGEN_STORE IDGEN_NEXT_STORE IDGEN_NODE IDGEN_DATABASE IDGEN_METRICS
     at_exit finish
 }
 

@@ -61,11 +61,16 @@ refuses_orders() {
     [[ $(curl -s -o /dev/null -w '%{http_code}' -d tea "127.0.0.1:$1/orders") == 503 ]]
 }
 
+reports_failing_lease() {
+    [[ $(curl -fsS "127.0.0.1:$1/metrics") == *'idgen_lease_healthy{generator="orders"} 0'* ]]
+}
+
 # shop_without_store PORT PID: freezes the store. An unrelated route must answer while orders wait.
 shop_without_store() {
     local orders=() waiting
     kill -STOP "$2"
     wait_for first refuses_orders "$1"
+    wait_for first reports_failing_lease "$1"
     # Each order waits a second for its id. If it blocked the worker, a ping would queue behind all
     # of them.
     for _ in {1..8}; do

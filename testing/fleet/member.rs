@@ -1,7 +1,9 @@
 //! A member of the mixed fleet: see `fleet.py`. It forks after its first id, unless it gets the flag
 //! `--no-fork`. With `--slow`, it makes an id every 10 ms instead of every millisecond. With `--relay`,
-//! it joins the ring instead.
+//! it joins the ring instead. With `--monitored`, it is a service of `monitored.py`.
 
+#[path = "services/service.rs"]
+mod monitored;
 mod relay;
 
 use std::io::Write as _;
@@ -16,6 +18,9 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     let has_flag = |flag| std::env::args().any(|argument| argument == flag);
     if has_flag("--relay") {
         return relay::run();
+    }
+    if has_flag("--monitored") {
+        return monitored::run();
     }
     let ids = Ids::<Snowflake>::from_env()?;
     let print =

@@ -14,6 +14,13 @@ from urllib.parse import urlencode
 
 SERVER, PROMETHEUS, TOKEN, STATE = sys.argv[1:]
 
+# These need a remote store, TLS or Spring. The step `monitored` checks them.
+ELSEWHERE = {
+    "idgen_store_clock_offset_seconds",
+    "idgen_certificate_expiry_timestamp_seconds",
+    "idgen_generation_slow_calls_total",
+}
+
 
 def get(port, path):
     """The status and the text of an answer."""
@@ -46,7 +53,7 @@ def expect(query):
 
 
 def metrics_in(text):
-    return set(re.findall(r"\bidgen_[a-z_]+\b(?!::)", text))
+    return set(re.findall(r"\bidgen_[a-z_]+\b(?!::|\()", text))
 
 
 ask("/v1/ids")
@@ -66,10 +73,10 @@ expect('absent(ALERTS{alertname=~"IdgenLeaseFailing|IdgenSequenceFailing|IdgenCo
 
 # Check that every metric in the alert rules exists. A rule with a missing metric never fires, and
 # promtool cannot detect that.
-for name in metrics_in(get(SERVER, "/alerts.yml")[1]):
+for name in metrics_in(get(SERVER, "/alerts.yml")[1]) - ELSEWHERE:
     expect(name)
 documented = metrics_in(Path("docs/guides/monitoring.md").read_text())
-for name in documented:
+for name in documented - ELSEWHERE:
     expect(f"{name} or {name}_bucket")
 for name in re.findall(r"# TYPE (\w+)", get(SERVER, "/metrics")[1]):
     assert {name, f"{name}_total"} & documented, f"docs/guides/monitoring.md lacks {name}"

@@ -1,0 +1,8 @@
+module service
+
+go 1.26.0
+
+require (
+	github.com/prometheus/client_golang v1.25.0
+	idgen.invalid/idgen v0.0.0
+)

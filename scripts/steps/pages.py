@@ -190,6 +190,7 @@ PRINTED = {
     "docs/guides/migration.md",
     "docs/guides/migration/orms.md",
     "docs/guides/migration/references.md",
+    "docs/guides/migration/sqlite.md",
     "docs/reference/benchmarks.md",
 }
 STUB = re.compile(r"This page has moved to \[.*\]\((.*)\)\.\n")

@@ -18,7 +18,8 @@ step_stores() {
     export IDGEN_TEST_OUTAGE_SECONDS=${IDGEN_TEST_OUTAGE_SECONDS:-$(form 5 600)}
     tests fleet/store --ignored --test-threads 4 outages::
     # These tests mostly wait. Their thorough outage lasts five minutes.
-    IDGEN_TEST_OUTAGE_SECONDS=$(form 5 300) tests fleet/store --ignored --test-threads 12 connections::
+    IDGEN_TEST_OUTAGE_SECONDS=$(form 5 300) tests fleet/store --ignored --test-threads 12 connections:: \
+        $(skipped a_firewall_has_dropped)
     ((!thorough)) || IDGEN_TEST_ACQUISITIONS=1000 \
         tests fleet/store --include-ignored --test-threads 1 many_clients "${debian[@]}"
     tests idgen --ignored ids::crowds::

@@ -60,7 +60,8 @@ impl Sequences {
     ///
     /// Before the store gets a new sequence, the folder is searched for the same name. If the new
     /// sequence could repeat the folder's numbers, the call fails with [`Error::InFolder`]. A
-    /// folder that is missing, unreadable or [moved](crate::moving) has no effect.
+    /// folder that is missing or [moved](crate::moving) has no effect. If this user lacks permission to
+    /// read it, a warning is logged. Any other read error fails the creation.
     #[must_use]
     pub fn after_folder(
         state_folder: impl Into<PathBuf>,

@@ -244,3 +244,19 @@ fn new_ids_are_greater_than_those_of_a_release() {
         }
     }
 }
+
+#[test]
+fn stored_strings_keep_their_wording() {
+    let files = releases().into_iter().map(|release| release.join("strings"));
+    let all: String = files.filter_map(|file| fs::read_to_string(file).ok()).collect();
+    assert!(!all.is_empty(), "no release has recorded its strings");
+
+    for line in all.lines() {
+        let (what, stored) = line.split_once(' ').unwrap();
+        let current = match what {
+            "scheme" => Realm::of(idgen::find(words(stored)[0]).unwrap().scheme).describe(),
+            _ => stored.parse::<idgen::sequence::Kind>().unwrap().to_string(),
+        };
+        assert_eq!(current, stored);
+    }
+}

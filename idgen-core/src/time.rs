@@ -59,6 +59,7 @@ impl UnixTime {
     }
 }
 
+// Stored text: it is the epoch in the scheme description that stores compare.
 /// Writes RFC 3339 in UTC with 0, 3, 6 or 9 decimals, as few as represent the time exactly. Years
 /// outside 0 to 9999 have a sign (the expanded form of ISO 8601).
 impl fmt::Display for UnixTime {

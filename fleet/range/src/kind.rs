@@ -148,6 +148,7 @@ impl Kind {
     }
 }
 
+// Stored text: servers send it, and clients of every release parse it.
 /// The name, and the settings.
 impl fmt::Display for Kind {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

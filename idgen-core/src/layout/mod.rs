@@ -462,6 +462,7 @@ const fn mask(bits: u32) -> u128 {
     if bits >= 128 { u128::MAX } else { (1 << bits) - 1 }
 }
 
+// Stored text: it is part of the scheme description that stores compare.
 /// Writes the form that the parser reads:
 /// `unused=1:tick=41:datacenter(node)=5:worker(node)=5:sequence=12`.
 impl fmt::Display for Layout {

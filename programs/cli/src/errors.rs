@@ -37,6 +37,7 @@ impl RowErrors {
         place: impl Fn() -> Option<String>,
     ) {
         let fault = fault.map(std::mem::discriminant);
+        // Parsed text: errors with equal advice are folded, so different causes need different advice.
         let known = self.kinds.iter().position(|it| (it.fault, it.advice) == (fault, why.advice));
         let at = known.unwrap_or_else(|| {
             self.kinds.push(Kind { fault, advice: why.advice, count: 0, first: place() });

@@ -212,6 +212,7 @@ fn flags(command: &Command) -> impl Iterator<Item = &Arg> {
 
 fn first_clause(help: Option<&StyledStr>) -> String {
     let help = help.map(ToString::to_string).unwrap_or_default();
+    // Parsed text: the help of each flag must make sense up to the first of these marks.
     let end = [". ", "; ", ": ", " [default"].iter().filter_map(|mark| help.find(mark)).min();
     help[..end.unwrap_or(help.len())].into()
 }

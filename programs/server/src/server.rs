@@ -118,6 +118,7 @@ fn listen(arguments: &Arguments, service: &Arc<Service>) -> Result<Connections, 
     let announce = |protocol: &str, listener: &TcpListener| {
         let address = listener.local_addr().map_err(Error::data)?;
         let url = format!("{protocol}{}://{address}", if config.tls.is_some() { "s" } else { "" });
+        // Parsed text: scripts read the port from this line.
         let _ = writeln!(std::io::stdout(), "listening on {url}");
         Ok::<_, Error>(url)
     };

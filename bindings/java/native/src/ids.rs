@@ -205,6 +205,7 @@ pub fn with_field(
 
 /// Shows a refused value as the caller wrote it. Only a field of 64 bits takes a negative `long`.
 fn with_sign(mut failure: Failure, value: jlong) -> Failure {
+    // Parsed text: the message must show the value in plain decimal digits.
     if let Failure::Idgen(error) = &mut failure {
         error.message =
             error.message.replace(&value.cast_unsigned().to_string(), &value.to_string()).into();

@@ -77,6 +77,7 @@ fn datacenter_nodes(layout: &Layout, number: u64) -> Result<RangeInclusive<u64>,
     Ok(first..=last)
 }
 
+// Stored text: it is part of a store's address.
 /// Formats the range as [`FromStr`] reads it: `all`, `32-511` or `datacenter=3`.
 impl fmt::Display for Nodes {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

@@ -34,8 +34,9 @@ impl StoredScheme {
                 && is_same_space(&self.describe(), &other.describe()))
     }
 
-    /// Scheme, layout, epoch and tick length in one phrase. Servers store it, and the functions below
-    /// read it, so it is a stored format and its wording must stay.
+    /// Scheme, layout, epoch and tick length in one phrase.
+    ///
+    /// Stored text: servers keep it, and the functions below parse it.
     pub(crate) fn describe(&self) -> String {
         let Self { scheme, layout, epoch, tick, .. } = self;
         match (epoch, tick) {

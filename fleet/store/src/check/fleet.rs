@@ -157,6 +157,7 @@ pub(crate) fn failure(topic: &'static str, error: &StoreError) -> Finding {
 /// Lays out an error that has only a message, in our usual form `CAUSE; WAY OUT`. The text affects
 /// neither the topic nor the level of the finding.
 fn fault_from_message(topic: &'static str, message: &str) -> Finding {
+    // Parsed text: the first "; " in a store's error must come before its remedy.
     let (fact, remedy) = message.split_once("; ").unwrap_or((message, "remove that cause"));
     Finding::fault(topic, fact, remedy)
 }

@@ -237,6 +237,7 @@ fn deployed(store: &RemoteStore) -> Result<String, Failure> {
 pub(crate) fn deployment(store: &RemoteStore, address: &str) -> String {
     let password = if store.has_password() { ", with the password added" } else { "" };
     let address = quoted(address);
+    // Parsed text: scripts read the address from the second line.
     format!("give every process this address{password}:\n  {STORE_VARIABLE}={address}\n")
 }
 

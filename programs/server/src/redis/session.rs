@@ -60,6 +60,7 @@ struct Queue {
 
 /// Writes a refusal with the code that Redis has for the same case.
 pub(super) fn refuse(out: &mut Vec<u8>, refusal: &Refusal) {
+    // Parsed text: Redis clients match these codes, and all wording that is copied from Redis.
     let code = match refusal.reason {
         Reason::Unauthorized => "NOAUTH",
         Reason::Forbidden => "NOPERM",

@@ -19,6 +19,7 @@ static REMEDIES: PerProcess<Mutex<[BTreeMap<u64, Remedy>; 2]>> = PerProcess::new
 /// An error keeps its remedy while the process makes at least this many different ones.
 const KEPT: usize = 4_096;
 
+// Parsed text: an error whose message is changed after its creation loses its remedy.
 fn key(place: &str, why: &str) -> u64 {
     BuildHasherDefault::<DefaultHasher>::new().hash_one((place, why))
 }

@@ -60,6 +60,7 @@ step_whole() {
     local is_whole=1 thorough=0
     step_migrate
     step_simulate
+    step_alone
 }
 
 # on_benches SUBCOMMAND ARGUMENT...

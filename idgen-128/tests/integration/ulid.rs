@@ -316,7 +316,7 @@ fn a_monotonic_generator_follows_the_order_of_the_tick_fields() {
         const TEXT: Form = Form::Hex;
     }
 
-    let clock = ScriptedClock::new(millis(NOON));
+    let clock = ScriptedClock::at(millis(NOON));
     let mut ids = Monotonic::<LowBitsFirst, _, _>::on(&clock, SystemRandom).unwrap();
-    assert_eq!(ids.try_generate().unwrap().time(), Some(millis(NOON)));
+    assert_eq!(ids.try_next().unwrap().time(), Some(millis(NOON)));
 }

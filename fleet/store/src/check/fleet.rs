@@ -391,8 +391,7 @@ fn examine_sequences(store: Arc<dyn SequenceStore>) -> Result<Vec<Finding>, Erro
     // This is not a warning, because no operator can remove sequences to pass a strict check.
     if all.len() > MANY_SEQUENCES {
         let fact = "sequences are never deleted, and each one makes a recovery or a move slower";
-        let remedy = "instead of a new name per day, use a dated sequence; see --format in \
-            `idgen sequence create --help`";
+        let remedy = "instead of a new name per day, use a dated sequence, which --format creates";
         findings.push(Finding::ok(SEQUENCES, fact).with_remedy(remedy));
     }
 

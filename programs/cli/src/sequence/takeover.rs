@@ -120,8 +120,8 @@ pub(super) fn run(action: &Action, site: &Site) -> Result<(), Failure> {
 pub(super) fn note_default_folder(site: &Site) {
     note(&format!(
         "the new sequence goes into this user's default folder, {}; a service with another folder or \
-         store would restart the counter at 1, so in that case repeat this command with its --state or \
-         --store before clients switch",
+         store would restart the counter at 1, so in that case take no numbers from this folder, and \
+         repeat this command with --force and the service's --state or --store",
         site.place
     ));
 }

@@ -1,6 +1,5 @@
 //! Reads an operator's answers, as typed on a terminal, or passed in a flag or a file.
 
-use std::fs;
 use std::path::Path;
 
 use clap::{Args, Command};
@@ -37,11 +36,11 @@ pub(super) fn issued(text: &str) -> Result<Issued, Failure> {
 /// Reads a file in which each line is blank, or has the form that [`issued`] parses.
 pub(super) fn issued_in_file(path: &Path) -> Result<Vec<Issued>, Failure> {
     let file = path.display();
-    let text = fs::read_to_string(path)
+    let text = idgen::lease::saved::read_text(path)
         .map_err(|error| Failure::Data(format!("cannot read {file}: {error}")))?;
 
     let mut answers = Vec::new();
-    for (number, line) in (1_u64..).zip(text.trim_start_matches('\u{feff}').lines()) {
+    for (number, line) in (1_u64..).zip(text.lines()) {
         if line.trim().is_empty() {
             continue;
         }

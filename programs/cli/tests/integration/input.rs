@@ -283,7 +283,9 @@ fn a_verdict_against_the_generator_also_names_a_join_and_an_update() {
     for (items, cause) in
         [(3, "a new generator for each call"), (2, "two generators with one node id")]
     {
-        let rows: String = (0..40 * items).map(|item| row(item / items, item)).collect();
+        let rows: String = (0..60)
+            .flat_map(|order| (0..=order % items).map(move |item| row(order, item)))
+            .collect();
         let shown =
             expect(&format!("{VERIFY} --column id"), format!("id,item,note\n{rows}"), 1, cause);
         let shown = Vec::from_iter(shown.split_whitespace()).join(" ");

@@ -155,7 +155,8 @@ fn wide_ids_are_compared_as_uuids_or_bytes() {
 
 #[test]
 fn a_guessed_type_of_column_gets_a_note_where_it_may_select_nothing() {
-    let note = |flags: &str| run(&format!("range {flags} --at 2024-05-01 --sql id")).stderr;
+    let note =
+        |flags: &str| run(&format!("range {flags} --at 2024-05-01T12:00:00Z --sql id")).stderr;
     for doubtful in ["uuid-v7 --dialect sqlite", "uuid-v7 --dialect mysql", "ulid"] {
         assert!(note(doubtful).contains("--column-type binary"), "{doubtful}");
     }

@@ -137,7 +137,7 @@ fn a_short_counter_with_a_damaged_record_is_neither_moved_nor_released() {
     let run = |line: &str| {
         shell(&folder.path().join("state"), &format!("cd \"${{IDGEN_STATE%/*}}\"; {line}"))
     };
-    let scheme = "name = 'short'\nlike = 'lamport'\nlayout = 'unused=1:tick=43:node=20'";
+    let scheme = "[scheme]\nname = 'short'\nlike = 'lamport'\nlayout = 'unused=1:tick=43:node=20'";
     fs::write(folder.path().join("short.toml"), scheme).unwrap();
     run("idgen generate --config short.toml --node 7; echo damaged >state/short/node-7.json").ok();
 

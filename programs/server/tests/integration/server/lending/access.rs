@@ -94,7 +94,8 @@ fn a_lender_with_unsafe_settings_does_not_start() {
         let folder = TempDir::new().unwrap();
         fs::write(folder.path().join("key"), key).unwrap();
         fs::write(folder.path().join("server.toml"), config).unwrap();
-        let flags = ["--config", "server.toml", "--lend-key-file", "key", store, "sqlite:ids.db"];
+        let place = if store == "--state" { "state" } else { "sqlite:ids.db" };
+        let flags = ["--config", "server.toml", "--lend-key-file", "key", store, place];
         let output = command(folder.path()).args(["--listen", "0"]).args(flags).output().unwrap();
         let error = String::from_utf8_lossy(&output.stderr);
         assert!(!output.status.success() && error.contains(words), "{words}: {error}");

@@ -1,9 +1,9 @@
 //! Shared parts of the tests: a temporary schema, a fake clock stored in a table, and sessions.
 
 use std::collections::HashSet;
-use std::fs::{self, DirEntry};
+use std::path::Path;
 use std::sync::{Arc, Barrier, Mutex};
-use std::{env, io, thread};
+use std::{env, fs, thread};
 
 use idgen::Scheme;
 use idgen::sql::Postgres;
@@ -13,6 +13,9 @@ pub(crate) const SESSIONS: usize = 12;
 
 /// The expression with which a script reads the time by default.
 pub(crate) const REAL_CLOCK: &str = "pg_catalog.clock_timestamp()";
+
+/// The folder with the releases' scripts.
+const RELEASED: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/released");
 
 fn server() -> Config {
     let server = env::var("IDGEN_TEST_POSTGRES")
@@ -179,14 +182,18 @@ pub(crate) fn published(schema: &str, clock: &str) -> String {
 /// Returns each different script that a release wrote for snowflakes of node 7. The scripts are
 /// changed to use this schema, and to get the time from the expression `clock`.
 pub(crate) fn released_scripts(schema: &str, clock: &str) -> Vec<String> {
-    let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/released");
-    let script = |entry: io::Result<DirEntry>| {
-        fs::read_to_string(entry.unwrap().path())
-            .unwrap()
-            .replace(r#""released""#, &format!(r#""{schema}""#))
-            .replace(REAL_CLOCK, clock)
-    };
-    let scripts: Vec<_> = fs::read_dir(folder).unwrap().map(script).collect();
-    assert!(!scripts.is_empty(), "no release has a fixture");
-    scripts
+    let mut files: Vec<_> =
+        fs::read_dir(RELEASED).unwrap().map(|entry| entry.unwrap().file_name()).collect();
+    assert!(!files.is_empty(), "no release has a fixture");
+
+    files.sort();
+    files.iter().map(|file| released_script(file, schema, clock)).collect()
+}
+
+/// Returns the script in one file of [`RELEASED`], changed as by [`released_scripts`].
+pub(crate) fn released_script(file: impl AsRef<Path>, schema: &str, clock: &str) -> String {
+    fs::read_to_string(Path::new(RELEASED).join(file))
+        .unwrap()
+        .replace(r#""released""#, &format!(r#""{schema}""#))
+        .replace(REAL_CLOCK, clock)
 }

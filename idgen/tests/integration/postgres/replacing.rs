@@ -7,7 +7,7 @@ use idgen::sql::Postgres;
 use idgen::{Scheme, Timebase, UnixTime};
 use postgres::error::SqlState;
 
-use super::harness::{Sandbox, ids, next_id, released_scripts, warnings_of};
+use super::harness::{Sandbox, ids, next_id, released_script, released_scripts, warnings_of};
 
 /// The epoch of snowflakes, in seconds.
 const EPOCH: i64 = 1_577_836_800;
@@ -149,8 +149,8 @@ fn a_function_with_greater_ids_gets_a_warning() {
 fn a_function_that_fails_can_always_be_replaced() {
     let first = variant("41:10:12", EPOCH - 86_400, 1);
     let mut installed = Installed::new("failing", first, 7);
-    // A released script replaces the function without a check.
-    let released = released_scripts(&installed.sandbox.schema, &installed.clock).remove(0);
+    // The first release's script replaces the function without a check.
+    let released = released_script("d2ba41d.sql", &installed.sandbox.schema, &installed.clock);
     installed.sandbox.run(&released);
     let call = installed.call();
     next_id(&mut installed.sandbox.client, &call).unwrap_err();

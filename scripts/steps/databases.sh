@@ -68,11 +68,12 @@ step_schemas() {
 step_migrate() {
     local shop=$target_dir/debug/examples/shop
     need_debian pgbouncer /usr/sbin/pgbouncer
-    # `cargo test` goes on with the migrations of every release, on SQLite.
+    # `cargo test` continues the migrations of further releases, on SQLite.
     # shellcheck disable=SC2046 # words
     IDGEN_TEST_MIGRATE_RELEASES=${IDGEN_TEST_MIGRATE_RELEASES:-$(size "d2ba41d ${releases[-1]}" '' '')} \
         migration_tests "${migration_promises[@]}" $(skipped $(size "${beyond_the_sample[*]}" '' ''))
-    tests programs/cli --ignored --test-threads 8 migrate:: migrate_killed:: --skip last_release:: --skip rowid::released
+    tests programs/cli --ignored --test-threads 8 migrate:: migrate_killed:: --skip last_release:: \
+        --skip rowid::released --skip migrate_killed::killed_on_sqlite
     run psql -qd "$IDGEN_TEST_POSTGRES" -c "CREATE DATABASE idgen_shop"
     run "$shop" "${IDGEN_TEST_POSTGRES%/*}/idgen_shop"
     run "$shop" "sqlite:$scratch/shop.db"

@@ -59,6 +59,9 @@ step_whole() {
     # shellcheck disable=SC2034 # `size` and `form` read them
     local is_whole=1 thorough=0
     step_migrate
+    # `cargo test` runs only a sample of these.
+    tests tools/migrate released::sqlite::
+    tests programs/cli --ignored migrate_killed::killed_on_sqlite released::new_ids_are_greater
     step_simulate
     step_alone
 }

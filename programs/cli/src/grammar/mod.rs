@@ -235,4 +235,6 @@ fn is_scheme(text: &str) -> bool {
 #[cfg(all(test, unix, feature = "migrate", feature = "serve"))]
 mod advice;
 #[cfg(test)]
+mod released;
+#[cfg(test)]
 mod tests;

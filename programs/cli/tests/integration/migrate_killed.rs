@@ -158,6 +158,7 @@ fn on_a_server(variable: &str) {
 }
 
 #[test]
+#[ignore = "long: scripts/test whole"]
 fn killed_on_sqlite() {
     let folder = tempfile::tempdir().unwrap();
     let databases = ["killed", "left"].map(|name| {

@@ -89,9 +89,10 @@ fn required(help: &str) -> usize {
     words(&outside).iter().filter(|word| word.starts_with(['<', '-'])).count()
 }
 
+/// `src/grammar/released.rs` tries each single argument.
 #[test]
-fn every_released_argument_is_accepted() {
-    // Most command lines are the same in all releases, and need only one try.
+fn no_released_subcommand_requires_more_arguments() {
+    // Most subcommands are the same in all releases, and need only one try.
     let mut tried = BTreeSet::new();
     for release in releases() {
         let lines = fs::read_to_string(release.join("arguments")).unwrap();
@@ -106,13 +107,9 @@ fn every_released_argument_is_accepted() {
                 _ => true,
             };
             let needed = needed.iter().filter(|word| word.starts_with(['<', '-'])).count();
-            for arguments in fields.filter(|_| is_built) {
-                // With --help, the command parses its arguments and does nothing else.
-                let line = [&subcommand, &arguments, &vec!["--help"]].map(|w| &w[..]).concat();
-                if tried.insert((line.join(" "), needed)) {
-                    let help = stdout(&line);
-                    assert!(required(&help) <= needed, "{subcommand:?} requires more: {help}");
-                }
+            if is_built && tried.insert((subcommand.join(" "), needed)) {
+                let help = stdout(&[&subcommand[..], &["--help"]].concat());
+                assert!(required(&help) <= needed, "{subcommand:?} requires more: {help}");
             }
         }
     }
@@ -206,13 +203,23 @@ fn without_node<'a>(arguments: &[&'a str]) -> Vec<&'a str> {
         .collect()
 }
 
-/// New ids must be greater than those that an earlier release issued, even if only the state folder
-/// or only its replica survives.
 #[test]
 fn new_ids_are_greater_than_those_of_a_release() {
+    assert_new_ids_are_greater(&[&["state"]]);
+}
+
+#[test]
+#[ignore = "long: scripts/test whole"]
+fn new_ids_are_greater_with_the_replica_of_a_release() {
+    assert_new_ids_are_greater(&[&["state", "replica"], &["replica"]]);
+}
+
+/// Asserts that new ids are greater than those that each release issued, for each of these sets of
+/// surviving folders.
+fn assert_new_ids_are_greater(survivors: &[&[&str]]) {
     for release in releases() {
         let issued = fs::read_to_string(release.join("issued")).unwrap();
-        for folders in [&["state", "replica"][..], &["state"], &["replica"]] {
+        for folders in survivors {
             let copies: Vec<_> = folders.iter().map(|name| copy(&release.join(name))).collect();
             let paths: Vec<_> = copies.iter().map(|copy| copy.path().to_str().unwrap()).collect();
             let mut state = vec!["--state", paths[0]];

@@ -9,19 +9,18 @@ use idgen_core::{IdScheme, Timebase, UnixTime};
 #[cfg(feature = "std")]
 use idgen_core::generator::Builder;
 
-/// A 128-bit id: a 64-bit time in nanoseconds since 1970, a 48-bit node id and a 16-bit sequence.
+/// A 128-bit id: a 64-bit timestamp in nanoseconds since 1970, a 48-bit node id and a 16-bit
+/// sequence.
 ///
-/// Ids last 584 years, until 2554-07-21. The ids of one generator are strictly increasing.
+/// Generate these ids with `Ids::<Nano128>` from the `idgen` crate, which leases a unique node id.
+/// The ids of one generator are strictly increasing, and the timestamp lasts until 2554-07-21.
 ///
-/// An id that is generated on its own uses up a whole nanosecond, and its sequence is 0. Only
-/// batches use the sequence, and take 65,536 ids from each nanosecond. That is room for 6.5e13 ids
-/// per second, thirty thousand times more than one core can count.
+/// A single id takes a whole nanosecond, and its sequence is 0. Only batches use the sequence, with
+/// up to 65,536 ids in each nanosecond, so the layout never limits the rate.
 ///
-/// The time in an id is only as precise as the clock that the generator reads. At high rates, a
-/// shared background thread refreshes the time every 500 µs, and between refreshes the generator
-/// counts nanoseconds up from the last reading. With
-/// [`Builder::clock`](idgen_core::generator::Builder::clock) the generator reads the system's clock
-/// for each id.
+/// At high rates, a shared background thread caches the time every 500 µs. Between updates, the
+/// generator counts up from the cached time, so timestamps can be that much too early. To read the
+/// clock for every id, pass one to [`Builder::clock`](idgen_core::generator::Builder::clock).
 ///
 /// # Example
 /// ```
@@ -51,7 +50,11 @@ impl IdScheme for Nano128 {
 
 #[cfg(feature = "std")]
 impl Nano128 {
-    /// Returns a builder for a generator. Finish it with [`Builder::ticked`].
+    /// Returns a builder for a generator whose node id you assign. Finish it with
+    /// [`Builder::ticked`].
+    ///
+    /// Nothing checks that the node id is unique, and two generators with the same one can produce
+    /// duplicate ids.
     pub fn builder() -> Builder<Self> {
         Builder::new()
     }

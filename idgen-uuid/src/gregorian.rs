@@ -65,7 +65,7 @@ pub(crate) fn with_random_clock(node: u64) -> u64 {
     u64::from(u16::from_be_bytes([high, low])) % CLOCKS * NODES + node
 }
 
-/// An IEEE 802 address as a number.
+/// Converts an IEEE 802 (MAC) address to a number.
 #[cfg(feature = "std")]
 pub(crate) fn node_of(address: [u8; 6]) -> u64 {
     let [a, b, c, d, e, f] = address;
@@ -82,7 +82,7 @@ macro_rules! generators {
             pub const COUNTED: Layout = gregorian::layout(&$time, gregorian::COUNTED);
 
             /// The layout for generators with a fixed node. The clock sequence consists of a 4-bit
-            /// counter and 10 bits that are drawn once. Those 10 bits are as constant as the node,
+            /// counter and 10 random bits that are chosen once. Those 10 bits are as constant as the node,
             /// so the layout counts them as the node's highest bits.
             pub const COUNTED_OF_NODE: Layout =
                 gregorian::layout(&$time, gregorian::COUNTED_OF_NODE);
@@ -90,11 +90,10 @@ macro_rules! generators {
 
         #[cfg(feature = "std")]
         impl $Version {
-            /// Makes a generator that uses the operating system's clock and a random node for each
-            /// id.
+            /// Creates a generator that uses the system clock, and a new random node for each id.
             ///
             /// # Errors
-            /// If the clock is before 1582 or after 5236.
+            /// Returns an error if the clock shows a time before 1582 or after 5236.
             pub fn generator() -> Result<Tailed<Self>, BuildError> {
                 Self::builder().tailed()
             }
@@ -107,7 +106,8 @@ macro_rules! generators {
 
             /// Returns a builder for a generator with this node. Finish it with
             /// [`Builder::shared`]. The node must be an IEEE 802 (MAC) address that no other
-            /// generator uses at the same time.
+            /// generator uses at the same time. Nothing checks this, and two generators with the
+            /// same node can produce duplicate ids.
             ///
             /// # Example
             /// ```

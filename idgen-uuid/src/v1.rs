@@ -1,4 +1,4 @@
-//! Version 1: time since 1582, with its low bits first.
+//! UUID version 1: a timestamp since 1582, with its low bits first.
 
 use idgen_core::layout::{Field, Kind, Layout};
 use idgen_core::text::Form;
@@ -11,20 +11,21 @@ use idgen_core::Id;
 #[cfg(feature = "std")]
 use idgen_core::generator::{BuildError, Builder, Ready, Tailed};
 
-/// A version 1 UUID. It has three fields: a 60-bit time, a 14-bit clock sequence and a 48-bit node.
-/// The time counts steps of 100 ns since 1582, and its low bits are stored first.
+/// A version 1 UUID: a 60-bit timestamp, a 14-bit clock sequence and a 48-bit node.
 ///
-/// Ids last until the year 5236. Their texts do not sort by time. [`UuidV6`](crate::UuidV6) has the
-/// same fields in an order that sorts by time, and the two convert into each other.
+/// The timestamp counts 100 ns intervals since 1582, and lasts until the year 5236. Its low bits
+/// are stored first, so these UUIDs do not sort by time. [`UuidV6`](crate::UuidV6) has the same
+/// fields in a sortable order, and you can convert between the two versions.
 ///
-/// A generator [without a node](Self::generator) draws 47 random bits of node for each id. It sets
-/// the remaining bit, the multicast bit, so that the node is never the address of a real machine.
-/// Ten bits of the clock sequence are random too. The other four bits count the ids within each
-/// 100 ns tick. So up to 16 ids in a row can have the same time, but the time never goes back.
+/// [`generate`](Self::generate) and other generators [without a node](Self::generator) fill the node
+/// field with 47 new random bits for each id. They set the remaining bit, the multicast bit, so that
+/// the node is never the MAC address of a real machine. Ten bits of the clock sequence are random
+/// too, and the other four count the ids within each 100 ns tick. Up to 16 consecutive ids can
+/// therefore have the same timestamp, but the timestamp never decreases.
 ///
-/// A generator [with a node](Self::with_node) draws the ten random bits of the clock sequence only
-/// once, and never repeats a pair of time and counter. You supply the node: this crate never looks
-/// up the machine's own address.
+/// A generator [with a node](Self::with_node) picks the ten random bits of the clock sequence only
+/// once, and never repeats a combination of timestamp and counter. You supply the node: this crate
+/// never looks up the machine's MAC address.
 ///
 /// # Example
 /// ```
@@ -64,14 +65,14 @@ gregorian::generators!(UuidV1, TIME);
 
 #[cfg(feature = "std")]
 impl UuidV1 {
-    /// Returns a new id with a random node, without any set-up.
+    /// Generates a UUID with a random node. This needs no setup.
     ///
-    /// Across all threads of the process, times never go back and no id is repeated. The child of a
-    /// fork continues with its own random bits.
+    /// Across all threads of the process, timestamps never decrease and no id is repeated. A forked
+    /// child uses different random bits from its parent.
     ///
     /// # Panics
-    /// If the operating system has no random bits, or the clock is before 1582 or after
-    /// 5236.
+    /// Panics if the operating system cannot provide random bytes, or if the clock shows a time
+    /// before 1582 or after 5236.
     ///
     /// # Example
     /// ```

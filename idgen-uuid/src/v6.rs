@@ -9,11 +9,11 @@ use crate::{UuidV1, gregorian};
 #[cfg(feature = "std")]
 use idgen_core::generator::{BuildError, Builder, Ready, Tailed};
 
-/// A 60-bit time in steps of 100 ns since 1582, then 14 bits of clock sequence and 48 of node.
+/// A version 6 UUID: a sortable 60-bit timestamp, a 14-bit clock sequence and a 48-bit node.
 ///
-/// Ids last until the year 5236. They sort by time, as numbers and as texts. The ids of one
-/// generator strictly increase. [`UuidV1`] has the same fields in another order, and the two
-/// convert into each other.
+/// The timestamp counts 100 ns intervals since 1582, and lasts until the year 5236. These UUIDs sort
+/// by time, both as numbers and as strings, and the ids of one generator are strictly increasing.
+/// [`UuidV1`] has the same fields in a different order, and you can convert between the two versions.
 ///
 /// Generators [without a node](Self::generator) and [with one](Self::with_node) fill the clock
 /// sequence and the node as those of [`UuidV1`] do.
@@ -100,14 +100,14 @@ impl UuidV1 {
 
 #[cfg(feature = "std")]
 impl UuidV6 {
-    /// Returns a new id with a random node, without any set-up.
+    /// Generates a UUID with a random node. This needs no setup.
     ///
-    /// Each id is greater than all earlier ids of the process, whichever thread calls. The child of
-    /// a fork continues with its own random bits.
+    /// Each id is greater than all that this function has returned before, on any thread. A forked
+    /// child uses different random bits from its parent.
     ///
     /// # Panics
-    /// If the operating system has no random bits, or the clock is before 1582 or after
-    /// 5236.
+    /// Panics if the operating system cannot provide random bytes, or if the clock shows a time
+    /// before 1582 or after 5236.
     ///
     /// # Example
     /// ```

@@ -42,7 +42,7 @@ use crate::observer::{Observer, Silent};
 use crate::sequencer::{Run, Sequencer};
 use crate::spread::Spread;
 use crate::sync::{AtomicU64, Ordering, Padded};
-use crate::{Stall, Window, WindowError, contention};
+use crate::{Stall, Timebase, Window, WindowError, contention};
 
 /// How often a generator reads the clock itself: once in this many positions. A reading takes about
 /// 100 ns.
@@ -55,6 +55,9 @@ pub(crate) const IDS_PER_CLOCK_READ: u64 = 1_024;
 
 /// A reservation of at least this many positions counts as a batch.
 const BATCH: u64 = 64;
+
+/// Generating an id with a clock reading takes about this long, so shorter ticks rarely get two ids.
+const SHORT_TICK_NANOS: u64 = 100;
 
 /// The counter behind a generator. It issues each position (tick and sequence as one number) at
 /// most once, to any number of threads.
@@ -261,6 +264,24 @@ impl<T: Ticks, O: Observer> Line<T, O> {
             Ok(position) => Ok(position),
             Err(missed) => self.take_slowly(missed),
         }
+    }
+
+    /// Claims the next position for a scheme with this timebase, which should be a constant.
+    ///
+    /// While no ticker thread runs, each call reads the clock. If ticks are very short, each call
+    /// then also finds a new tick, and the position that `take` claims first would be wasted.
+    #[inline(always)]
+    pub(crate) fn take_for(&self, timebase: Option<Timebase>) -> Result<u64, Stall> {
+        let has_short_ticks = timebase.is_some_and(|base| base.tick_nanos() <= SHORT_TICK_NANOS);
+        if has_short_ticks && unlikely(self.ticks.is_kept() && self.ticks.peek() == u64::MAX) {
+            return self.take_without_ticker();
+        }
+        self.take()
+    }
+
+    #[inline(never)]
+    fn take_without_ticker(&self) -> Result<u64, Stall> {
+        self.take_of_new_tick()
     }
 
     /// The fast path of `take`. The caller must pass an error to `take_slowly`.

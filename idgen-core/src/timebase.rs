@@ -107,7 +107,11 @@ impl Timebase {
             if likely(self.tick_nanos == 1_000_000) {
                 return Ok(nanos / 1_000_000);
             }
-            return Ok(if self.tick_nanos == 1 { nanos } else { self.ticks_by_division(nanos) });
+            return Ok(match self.tick_nanos {
+                1 => nanos,
+                100 => nanos / 100,
+                _ => self.ticks_by_division(nanos),
+            });
         }
         cold_path();
         // Rounded down, so that instants just before the epoch do not belong to tick 0.

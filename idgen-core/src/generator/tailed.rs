@@ -145,7 +145,7 @@ impl<S: IdScheme, T: Ticks, O: Observer, R: RandomSource> Generator for Tailed<S
 
     #[inline(always)]
     fn try_generate(&self) -> Result<Id<S>, Stall> {
-        match self.engine.line.take() {
+        match self.engine.line.take_for(S::TIMEBASE) {
             Ok(position) => Ok(self.id_at(position)),
             Err(stall) => self.try_again(stall),
         }
@@ -156,7 +156,7 @@ impl<S: IdScheme, T: Ticks, O: Observer, R: RandomSource> Generator for Tailed<S
         &self,
         otherwise: impl FnOnce(Stall) -> Result<Id<S>, E>,
     ) -> Result<Id<S>, E> {
-        match self.engine.line.take() {
+        match self.engine.line.take_for(S::TIMEBASE) {
             Ok(position) => Ok(self.id_at(position)),
             Err(stall) => self.try_again(stall).or_else(otherwise),
         }
@@ -164,7 +164,7 @@ impl<S: IdScheme, T: Ticks, O: Observer, R: RandomSource> Generator for Tailed<S
 
     #[inline(always)]
     fn generate(&self) -> Result<Id<S>, GenerateError> {
-        match self.engine.line.take() {
+        match self.engine.line.take_for(S::TIMEBASE) {
             Ok(position) => Ok(self.id_at(position)),
             Err(stall) => self.generate_again(stall),
         }

@@ -9,7 +9,9 @@ use super::{DefaultTicks, ErasedGenerator, Generator};
 use crate::clock::Ticks;
 use crate::layout::{Dressing, Layout};
 use crate::observer::{Observer, Silent};
-use crate::{FillError, GenerateError, Id, IdScheme, Line, Scheme, Stall, Windowed, Word};
+use crate::{
+    FillError, GenerateError, Id, IdScheme, Line, Scheme, Stall, Timebase, Windowed, Word,
+};
 
 /// A generator that starts a new tick for each call. A single id takes one tick and has the
 /// sequence 0. A batch uses the whole sequence of each tick that it takes.
@@ -75,7 +77,7 @@ impl<S: IdScheme, T: Ticks, O: Observer> Generator for Ticked<S, T, O> {
 
     #[inline(always)]
     fn try_generate(&self) -> Result<Id<S>, Stall> {
-        match take(self.line()) {
+        match take(self.line(), S::TIMEBASE) {
             Ok(position) => {
                 Ok(Id::from_word_unchecked(self.engine.pack::<TickShifts<S>>(position)))
             }
@@ -85,7 +87,7 @@ impl<S: IdScheme, T: Ticks, O: Observer> Generator for Ticked<S, T, O> {
 
     #[inline(always)]
     fn generate(&self) -> Result<Id<S>, GenerateError> {
-        match take(self.line()) {
+        match take(self.line(), S::TIMEBASE) {
             Ok(position) => {
                 Ok(Id::from_word_unchecked(self.engine.pack::<TickShifts<S>>(position)))
             }
@@ -190,7 +192,7 @@ impl<T: Ticks, O: Observer> ErasedGenerator for CustomTicked<T, O> {
 
     #[inline]
     fn try_generate_word(&self) -> Result<u128, Stall> {
-        take(&self.engine.line).map(|tick| self.engine.packer.dress(tick))
+        take(&self.engine.line, None).map(|tick| self.engine.packer.dress(tick))
     }
 
     fn generate_word(&self) -> Result<u128, GenerateError> {
@@ -219,8 +221,11 @@ pub(super) const fn ids_per_tick_of(layout: &Layout) -> usize {
 /// If the clock is read for every id, it has usually advanced since the previous id, and
 /// `take_of_new_tick` is optimised for that case. If the tick is cached, plain `take` is used.
 #[inline(always)]
-fn take<T: Ticks, O: Observer>(line: &Line<T, O>) -> Result<u64, Stall> {
-    if line.ticks().is_kept() { line.take() } else { line.take_of_new_tick() }
+fn take<T: Ticks, O: Observer>(
+    line: &Line<T, O>,
+    timebase: Option<Timebase>,
+) -> Result<u64, Stall> {
+    if line.ticks().is_kept() { line.take_for(timebase) } else { line.take_of_new_tick() }
 }
 
 /// Fills the front of `out` from one reservation of whole ticks.

@@ -8,8 +8,10 @@ use std::sync::{Arc, Mutex};
 use idgen_core::UnixTime;
 use idgen_core::clock::{Clock, ClockHealth, ClockObserver, Disciplined, NtpState};
 use idgen_lease::PerProcess;
+use idgen_ntp::Counter;
 
-use crate::histogram::Histogram;
+use crate::counter_rate::CounterRate;
+use crate::histogram::{Histogram, nanos};
 use crate::lock::lock;
 
 /// The state of the clock that ids take their time from.
@@ -55,11 +57,75 @@ pub(crate) struct SampledClock {
     /// enough, because the samples have their own lock.
     due: AtomicU64,
     skews: PerProcess<Mutex<Histogram>>,
+    /// The CPU's timestamp counter, if calls are timed with it.
+    counter: Option<Counter>,
+    rate: CounterRate,
+}
+
+/// When a call began.
+#[derive(Clone, Copy)]
+pub(crate) enum CallStart {
+    /// A reading of the CPU's timestamp counter.
+    Count(u64),
+    /// Monotonic time in nanoseconds.
+    Nanos(u64),
+}
+
+/// When a call ended, and how long it took.
+#[derive(Clone, Copy)]
+pub(crate) struct CallTime {
+    /// The second of monotonic time in which the call ended.
+    pub(crate) second: u64,
+    /// The call's duration.
+    pub(crate) nanos: u64,
 }
 
 impl SampledClock {
-    pub(crate) fn new(clock: Box<dyn ReportingClock>) -> Self {
-        Self { clock, due: AtomicU64::new(0), skews: PerProcess::new() }
+    /// Pass a counter only if `clock` runs in real time.
+    pub(crate) fn new(clock: Box<dyn ReportingClock>, counter: Option<Counter>) -> Self {
+        Self {
+            clock,
+            due: AtomicU64::new(0),
+            skews: PerProcess::new(),
+            counter,
+            rate: CounterRate::default(),
+        }
+    }
+
+    /// Starts timing a call.
+    #[inline]
+    pub(crate) fn start(&self) -> CallStart {
+        match self.counter {
+            Some(counter) if self.rate.is_known() => CallStart::Count(counter.read()),
+            _ => CallStart::Nanos(nanos(self.monotonic())),
+        }
+    }
+
+    /// Stops timing a call.
+    #[inline]
+    pub(crate) fn stop(&self, start: CallStart) -> CallTime {
+        let count = self.counter.map_or(0, Counter::read);
+        let (now, took) = match start {
+            CallStart::Count(began) => {
+                let now = self.rate.recent_nanos(count).unwrap_or_else(|| self.read_at(count));
+                (now, self.rate.nanos_in(count.saturating_sub(began)))
+            }
+            CallStart::Nanos(began) => {
+                let now = self.read_at(count);
+                (now, now.saturating_sub(began))
+            }
+        };
+        CallTime { second: now / 1_000_000_000, nanos: took }
+    }
+
+    /// Reads monotonic time in nanoseconds, just after the counter has shown `count`.
+    #[cold]
+    fn read_at(&self, count: u64) -> u64 {
+        let now = nanos(self.monotonic());
+        if self.counter.is_some() && self.rate.recent_nanos(count).is_none() {
+            self.rate.observe(count, now);
+        }
+        now
     }
 
     pub(crate) fn monotonic(&self) -> Duration {

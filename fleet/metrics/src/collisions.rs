@@ -44,6 +44,7 @@ impl Default for Detector {
 
 impl Detector {
     /// Remembers the ids, and calls `repeated` with each id that was remembered before.
+    #[inline(always)]
     pub(crate) fn check<I: Copy + Into<u128>>(
         &mut self,
         ids: &[I],

@@ -50,8 +50,14 @@ impl Histogram {
     }
 
     pub(crate) fn record(&mut self, duration: Duration) {
-        let nanos = u64::try_from(duration.as_nanos()).unwrap_or(u64::MAX);
-        self.counts[BOUNDS_NANOS.partition_point(|&bound| bound < nanos)] += 1;
+        self.record_nanos(nanos(duration));
+    }
+
+    #[inline]
+    pub(crate) fn record_nanos(&mut self, nanos: u64) {
+        // Most calls fall into one of the first buckets, so this is faster than a binary search.
+        let bucket = BOUNDS_NANOS.iter().take_while(|&&bound| bound < nanos).count();
+        self.counts[bucket] += 1;
         self.sum_nanos += u128::from(nanos);
     }
 
@@ -74,4 +80,9 @@ impl Histogram {
         let bounds = BOUNDS_NANOS.iter().map(|&nanos| nanos as f64 / 1e9);
         bounds.chain([f64::INFINITY]).zip(self.counts)
     }
+}
+
+/// Converts a duration to nanoseconds, saturating at 584 years.
+pub(crate) fn nanos(duration: Duration) -> u64 {
+    u64::try_from(duration.as_nanos()).unwrap_or(u64::MAX)
 }

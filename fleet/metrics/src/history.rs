@@ -80,16 +80,28 @@ impl History {
     }
 
     /// Advances the history to the second `now`, and returns the activity of the current second.
-    /// The history never moves backwards.
+    #[inline]
     pub(crate) fn at(&mut self, now: u64) -> &mut Activity {
-        if now > self.now {
-            self.earlier.add(&self.current);
-            self.finished.push_back((self.now, core::mem::take(&mut self.current)));
-            self.now = now;
-            while self.finished.front().is_some_and(|(second, _)| now - second > Self::SECONDS) {
-                self.finished.pop_front();
-            }
-        }
+        self.advance_to(now);
         &mut self.current
+    }
+
+    /// Advances the history to the second `now`. The history never moves backwards.
+    #[inline]
+    pub(crate) fn advance_to(&mut self, now: u64) {
+        if now > self.now {
+            self.begin_second(now);
+        }
+    }
+
+    #[cold]
+    fn begin_second(&mut self, now: u64) {
+        self.earlier.add(&self.current);
+        self.finished.push_back((self.now, core::mem::take(&mut self.current)));
+        self.now = now;
+
+        while self.finished.front().is_some_and(|(second, _)| now - second > Self::SECONDS) {
+            self.finished.pop_front();
+        }
     }
 }

@@ -46,6 +46,7 @@ pub struct Readme;
 mod alerts;
 mod clock;
 mod collisions;
+mod counter_rate;
 mod exposition;
 mod gossip;
 mod histogram;

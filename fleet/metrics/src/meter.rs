@@ -10,8 +10,9 @@ use std::sync::{Arc, Mutex, MutexGuard, Weak};
 use idgen_core::{Name, Scheme, Stall, UnixTime};
 use idgen_lease::{Event, LeaseProbe, PerProcess, ReserveHealth, Watch};
 
-use crate::clock::SampledClock;
+use crate::clock::{CallStart, CallTime, SampledClock};
 use crate::collisions::{Detector, hash};
+use crate::histogram::nanos;
 use crate::history::History;
 use crate::inherited::Inherited;
 use crate::labels::Label;
@@ -107,6 +108,32 @@ struct State {
     overflowed: Option<u64>,
 }
 
+impl State {
+    /// Records one call, which returned at least one id.
+    ///
+    /// This is always inlined, so that the compiler removes the loops and divisions for a single id.
+    #[inline(always)]
+    fn record<I: Copy + Into<u128>>(&mut self, ids: &[I], time: CallTime) {
+        let count = ids.len() as u64;
+        let activity = self.history.at(time.second);
+        activity.count += count;
+        activity.latency.record_nanos(time.nanos / count);
+
+        self.detector.check(ids, |word| {
+            self.collisions += 1;
+            self.last_collision = Some(word);
+        });
+
+        for part in ids.chunks(ids.len().div_ceil(RECENT_PER_CALL)) {
+            // Keep one id from each chunk, at an index chosen by hash. A fixed index would sample
+            // at regular intervals, and all the kept ids could then have the same low bits.
+            let index = (hash(part[0].into()) >> 40) as usize % part.len();
+            self.recent.truncate(RECENT - 1);
+            self.recent.push_front(part[index].into());
+        }
+    }
+}
+
 impl Meter {
     fn new(
         label: Label,
@@ -133,7 +160,7 @@ impl Meter {
     /// Records the ids of one call and how long the call took, and checks the ids for collisions.
     /// Pass each id once: a second report counts as a collision.
     pub fn issued<I: Copy + Into<u128>>(&self, ids: &[I], took: Duration) {
-        self.issued_at(self.now(), ids, took);
+        self.record(ids, CallTime { second: self.0.clock.second(), nanos: nanos(took) });
     }
 
     /// Records an attempt that got no id.
@@ -197,7 +224,7 @@ impl Meter {
         if *counts_calls {
             let second = clock.second();
             let mut state = self.state();
-            state.history.at(second);
+            state.history.advance_to(second);
             snapshot.history = state.history.clone();
             snapshot.collisions = state.collisions;
             snapshot.last_collision = state.last_collision;
@@ -239,38 +266,42 @@ impl Meter {
     pub(crate) fn rate(&self) -> f64 {
         let second = self.0.clock.second();
         let history = &mut self.state().history;
-        history.at(second);
+        history.advance_to(second);
         history.rate()
     }
 
     /// Monotonic time, by the clock of the metrics.
-    pub(crate) fn now(&self) -> Duration {
+    fn now(&self) -> Duration {
         self.0.clock.monotonic()
     }
 
-    /// Like [`issued`](Self::issued), for a caller that has just read the clock.
-    pub(crate) fn issued_at<I: Copy + Into<u128>>(&self, now: Duration, ids: &[I], took: Duration) {
-        if ids.is_empty() {
-            return;
-        }
-        let each = took / u32::try_from(ids.len()).unwrap_or(u32::MAX);
-        let state = &mut *self.state();
-        let activity = state.history.at(now.as_secs());
-        activity.count += ids.len() as u64;
-        activity.latency.record(each);
-        state.detector.check(ids, |word| {
-            state.collisions += 1;
-            state.last_collision = Some(word);
-        });
-        for part in ids.chunks(ids.len().div_ceil(RECENT_PER_CALL)) {
-            // Keep one id from each chunk, at an index chosen by hash. A fixed index would sample
-            // at regular intervals, and all the kept ids could then have the same low bits.
-            let place = (hash(part[0].into()) >> 40) as usize % part.len();
-            state.recent.truncate(RECENT - 1);
-            state.recent.push_front(part[place].into());
+    /// Starts timing a call.
+    #[inline]
+    pub(crate) fn start(&self) -> CallStart {
+        self.0.clock.start()
+    }
+
+    /// Records the ids of a call that began at `start`, and has just ended.
+    pub(crate) fn issued_since<I: Copy + Into<u128>>(&self, ids: &[I], start: CallStart) {
+        let time = self.0.clock.stop(start);
+        self.record(ids, time);
+    }
+
+    /// Like [`issued_since`](Self::issued_since), for a call that returned one id.
+    pub(crate) fn issued_one_since(&self, id: u128, start: CallStart) {
+        let time = self.0.clock.stop(start);
+        self.state().record(&[id], time);
+    }
+
+    fn record<I: Copy + Into<u128>>(&self, ids: &[I], time: CallTime) {
+        match *ids {
+            [] => {}
+            [id] => self.state().record(&[id], time),
+            _ => self.state().record(ids, time),
         }
     }
 
+    #[inline]
     fn state(&self) -> MutexGuard<'_, State> {
         lock(self.0.state.here())
     }

@@ -2,17 +2,16 @@
 
 pub(crate) mod handle;
 
-use core::time::Duration;
-
 use idgen_core::generator::{BoxedGenerate, ErasedGenerator, Generator};
 use idgen_core::{FillError, GenerateError, Id, Scheme, Stall, Windowed};
 
+use crate::clock::CallStart;
 use crate::meter::Meter;
 
 /// Wraps a generator, and reports its ids, stalls and errors to a [`Meter`].
 ///
-/// Measuring adds two clock reads and a short lock to each call. If that cost matters, generate ids
-/// in batches.
+/// Measuring adds two readings of the time and a short lock to each call. If that cost matters,
+/// generate ids in batches.
 ///
 /// Around `Ids` or `AnyIds`, it has the same calls as the handle.
 #[derive(Clone, Debug)]
@@ -37,25 +36,23 @@ impl<G> Metered<G> {
         &self.meter
     }
 
-    fn record<I: Copy + Into<u128>>(&self, ids: &[I], start: Duration) {
-        let now = self.meter.now();
-        self.meter.issued_at(now, ids, now.saturating_sub(start));
-    }
-
+    #[inline]
     fn record_attempt<I: Copy + Into<u128>>(
         &self,
         made: Result<I, Stall>,
-        start: Duration,
+        start: CallStart,
     ) -> Result<I, Stall> {
-        made.inspect(|&id| self.record(&[id], start)).inspect_err(|stall| self.meter.stalled(stall))
+        made.inspect(|&id| self.meter.issued_one_since(id.into(), start))
+            .inspect_err(|stall| self.meter.stalled(stall))
     }
 
     fn record_one<I: Copy + Into<u128>>(
         &self,
         made: Result<I, GenerateError>,
-        start: Duration,
+        start: CallStart,
     ) -> Result<I, GenerateError> {
-        made.inspect(|&id| self.record(&[id], start)).inspect_err(|_| self.meter.failed())
+        made.inspect(|&id| self.meter.issued_one_since(id.into(), start))
+            .inspect_err(|_| self.meter.failed())
     }
 
     /// Records a batch that has got only `ids`, and returns its error.
@@ -64,9 +61,9 @@ impl<G> Metered<G> {
         ids: &[I],
         asked: usize,
         error: GenerateError,
-        start: Duration,
+        start: CallStart,
     ) -> FillError {
-        self.record(ids, start);
+        self.meter.issued_since(ids, start);
         self.meter.failed();
         FillError::new(ids.len(), asked, error)
     }
@@ -76,9 +73,9 @@ impl<G> Metered<G> {
         out: &mut [I],
         attempt: impl Fn(&G, &mut [I]) -> Result<usize, Stall>,
     ) -> Result<usize, Stall> {
-        let start = self.meter.now();
+        let start = self.meter.start();
         attempt(&self.generator, out)
-            .inspect(|&len| self.record(&out[..len], start))
+            .inspect(|&len| self.meter.issued_since(&out[..len], start))
             .inspect_err(|stall| self.meter.stalled(stall))
     }
 
@@ -96,7 +93,7 @@ impl<G> Metered<G> {
         attempt: impl Fn(&G, &mut [I]) -> Result<usize, Stall>,
         wait: impl Fn(&G, &mut [I]) -> Result<(), FillError>,
     ) -> Result<(), FillError> {
-        let start = self.meter.now();
+        let start = self.meter.start();
         let mut filled = 0;
         while filled < out.len() {
             let step = attempt(&self.generator, &mut out[filled..]).or_else(|stall| {
@@ -110,7 +107,7 @@ impl<G> Metered<G> {
                 }
             }
         }
-        self.record(out, start);
+        self.meter.issued_since(out, start);
         Ok(())
     }
 }
@@ -119,12 +116,12 @@ impl<G: Generator> Generator for Metered<G> {
     type Scheme = G::Scheme;
 
     fn try_generate(&self) -> Result<Id<G::Scheme>, Stall> {
-        let start = self.meter.now();
+        let start = self.meter.start();
         self.record_attempt(self.generator.try_generate(), start)
     }
 
     fn generate(&self) -> Result<Id<G::Scheme>, GenerateError> {
-        let start = self.meter.now();
+        let start = self.meter.start();
         let made = self.generator.generate_or(|stall| {
             self.meter.stalled(&stall);
             self.generator.generate()
@@ -134,7 +131,7 @@ impl<G: Generator> Generator for Metered<G> {
 
     fn generate_boxed(&self) -> BoxedGenerate<'_, G::Scheme> {
         Box::pin(async {
-            let start = self.meter.now();
+            let start = self.meter.start();
             if let Ok(id) = self.record_attempt(self.generator.try_generate(), start) {
                 return Ok(id);
             }

@@ -8,6 +8,7 @@ use idgen_core::Scheme;
 use idgen_core::clock::{Clock, ClockObserver, Disciplined, ProcessClock};
 use idgen_core::generator::ErasedGenerator;
 use idgen_lease::Realm;
+use idgen_ntp::Counter;
 use idgen_range::Sequences;
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::DescriptorEncoder;
@@ -50,18 +51,18 @@ impl Metrics {
     /// `ProcessClock::configure`, it must do so before calling this function.
     #[must_use]
     pub fn new() -> Self {
-        Self::on(Box::new(ProcessClock::global()))
+        Self::on(Box::new(ProcessClock::global()), Counter::if_trusted())
     }
 
     /// Creates metrics for generators that use `clock` instead of the default clock.
     pub fn with_clock<C: Clock + 'static, O: ClockObserver + 'static>(
         clock: Arc<Disciplined<C, O>>,
     ) -> Self {
-        Self::on(Box::new(clock))
+        Self::on(Box::new(clock), None)
     }
 
-    fn on(clock: Box<dyn ReportingClock>) -> Self {
-        Self::empty(Arc::new(SampledClock::new(clock)))
+    fn on(clock: Box<dyn ReportingClock>, counter: Option<Counter>) -> Self {
+        Self::empty(Arc::new(SampledClock::new(clock, counter)))
     }
 
     fn empty(clock: Arc<SampledClock>) -> Self {

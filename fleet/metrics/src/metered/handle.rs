@@ -1,12 +1,12 @@
 //! The calls of a `Metered` that wraps `Ids` or `AnyIds`.
 
 use core::ops::Deref;
-use core::time::Duration;
 
 use idgen_core::generator::{ErasedGenerator, Issuer};
 use idgen_core::{FieldError, FillError, GenerateError, Stall};
 
 use super::Metered;
+use crate::clock::CallStart;
 
 /// A batch is made in parts of at most this many ids, so that a stall wastes little memory.
 const PART: usize = 4_096;
@@ -53,7 +53,7 @@ impl<H: Handle> Metered<H> {
     /// # Errors
     /// If there is no id at the moment.
     pub fn try_generate(&self) -> Result<H::Id, Stall> {
-        self.try_since(self.meter.now())
+        self.try_since(self.meter.start())
     }
 
     /// Returns the next id.
@@ -61,7 +61,7 @@ impl<H: Handle> Metered<H> {
     /// # Errors
     /// If there was no id within the handle's `max_wait`.
     pub fn generate(&self) -> Result<H::Id, GenerateError> {
-        let start = self.meter.now();
+        let start = self.meter.start();
         self.try_since(start).or_else(|_| self.record_one(self.generator.issue(), start))
     }
 
@@ -70,7 +70,7 @@ impl<H: Handle> Metered<H> {
     /// # Errors
     /// As for [`generate`](Self::generate).
     pub async fn generate_async(&self) -> Result<H::Id, GenerateError> {
-        let start = self.meter.now();
+        let start = self.meter.start();
         if let Ok(id) = self.try_since(start) {
             return Ok(id);
         }
@@ -82,13 +82,13 @@ impl<H: Handle> Metered<H> {
     /// # Errors
     /// If the handle had no id for its `max_wait`.
     pub fn generate_batch(&self, count: usize) -> Result<Vec<H::Id>, FillError> {
-        let start = self.meter.now();
+        let start = self.meter.start();
         let mut ids = Vec::with_capacity(count);
         while self.stalls_in_batch(&mut ids, count) {
             let id = self.generator.issue();
             ids.push(id.map_err(|error| self.failed_batch(&ids, count, error, start))?);
         }
-        self.record(&ids, start);
+        self.meter.issued_since(&ids, start);
         Ok(ids)
     }
 
@@ -97,13 +97,13 @@ impl<H: Handle> Metered<H> {
     /// # Errors
     /// As for [`generate_batch`](Self::generate_batch).
     pub async fn generate_batch_async(&self, count: usize) -> Result<Vec<H::Id>, FillError> {
-        let start = self.meter.now();
+        let start = self.meter.start();
         let mut ids = Vec::with_capacity(count);
         while self.stalls_in_batch(&mut ids, count) {
             let id = self.generator.issue_async().await;
             ids.push(id.map_err(|error| self.failed_batch(&ids, count, error, start))?);
         }
-        self.record(&ids, start);
+        self.meter.issued_since(&ids, start);
         Ok(ids)
     }
 
@@ -139,7 +139,7 @@ impl<H: Handle> Metered<H> {
         Ok(Self::new(self.generator.with_value(name, value)?, self.meter.clone()))
     }
 
-    fn try_since(&self, start: Duration) -> Result<H::Id, Stall> {
+    fn try_since(&self, start: CallStart) -> Result<H::Id, Stall> {
         self.record_attempt(self.generator.try_issue(), start)
     }
 
@@ -162,7 +162,7 @@ impl<H: Handle + ErasedGenerator> Metered<H> {
     /// # Errors
     /// As for [`generate_batch`](Self::generate_batch).
     pub async fn fill_words_async(&self, out: &mut [u128]) -> Result<(), FillError> {
-        let start = self.meter.now();
+        let start = self.meter.start();
         let mut filled = 0;
         while filled < out.len() {
             match self.generator.try_fill_words(&mut out[filled..]) {
@@ -176,7 +176,7 @@ impl<H: Handle + ErasedGenerator> Metered<H> {
                 }
             }
         }
-        self.record(out, start);
+        self.meter.issued_since(out, start);
         Ok(())
     }
 }

@@ -9,13 +9,14 @@ use std::sync::Arc;
 use aes::cipher::{KeyIvInit, StreamCipher};
 use idgen::generator::{Builder, Generator, Shared, Tailed};
 use idgen::layout::{Field, Kind, Layout};
+use idgen::metrics::Metrics;
 use idgen::text::Form;
 use idgen::uuid::{UuidV1, UuidV4, UuidV6, UuidV7};
 use idgen::{AnyIds, Id, IdScheme, Ids, Recipe, Scheme, Timebase};
-use idgen_bench::{Contender, timed};
+use idgen_bench::{Contender, look, on_threads, timed};
 use uuid::Uuid;
 
-use crate::case::{Case, Made, millis};
+use crate::case::{Case, Made, TOGETHER, millis, sample_on};
 
 const HANDLE: &str = "like `idgen`, through the handle `Ids`";
 const BATCH: usize = 1_024;
@@ -41,6 +42,7 @@ pub fn cases() -> Vec<Case> {
     cases.extend(v4_bulk());
     cases.extend(v7());
     cases.extend(v7_and_own_scheme());
+    cases.extend([1, 2, 8].into_iter().flat_map(v7_with_metrics));
     let v1 = UuidV1::with_node(NODE);
     // Version 1 begins with the lowest bits of the time, so its ids are not in the order of time.
     let made = Made::Timed(millis::<UuidV1>);
@@ -186,6 +188,36 @@ fn v7_and_own_scheme() -> [Case; 3] {
             |id| id,
         ),
     ]
+}
+
+/// A handle with and without metrics, shared by this many threads.
+fn v7_with_metrics(threads: u32) -> [Case; 2] {
+    let bare = Ids::<UuidV7>::from_env().expect("a handle");
+    let measured = bare.clone().measured(&Metrics::new(), "orders");
+    let carries = "like `idgen-ids`; each call is counted, timed and checked for collisions";
+    [
+        v7_shared(threads, "idgen-ids", "the handle `Ids`, without metrics", move || {
+            bare.generate().expect("an id").into()
+        }),
+        v7_shared(threads, "idgen-metered", carries, move || {
+            measured.generate().expect("an id").into()
+        }),
+    ]
+}
+
+fn v7_shared(
+    threads: u32,
+    maker: &str,
+    carries: &'static str,
+    make: impl Fn() -> u128 + Clone + Send + Sync + 'static,
+) -> Case {
+    let group = if threads == 1 { "1-thread".into() } else { format!("{threads}-threads") };
+    let sample = make.clone();
+    let run = move |calls| on_threads(threads, calls, &|| look(&make()));
+    let contender = Contender::timing(format!("uuid-v7/metrics/{group}/{maker}"), 1, run);
+
+    let made = Made::Timed(millis::<UuidV7>);
+    Case::of_ids(contender.at_least(TOGETHER), carries, made, move || sample_on(threads, &sample))
 }
 
 /// Versions 1 and 6, with a given node and with random nodes.

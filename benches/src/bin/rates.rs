@@ -19,6 +19,7 @@ use ferroid::generator::{AtomicSnowflakeGenerator, thread_local::cached::Ulid as
 use ferroid::time::{CachedClock, UNIX_EPOCH};
 use idgen::clock::{Clock, SystemClock};
 use idgen::generator::{Builder, Generator};
+use idgen::metrics::Metrics;
 use idgen::sonyflake::Sonyflake;
 use idgen::uuid::{UuidV4, UuidV6, UuidV7};
 use idgen::wide::{Nano128, Ulid};
@@ -31,13 +32,15 @@ use idgen_benches::snowflake::{FerroidWide, Wide};
 const RATES: [(u64, u64); 4] = [(10, 6_000), (1_000, 3_000), (100_000, 3_000), (10_000_000, 400)];
 
 /// Our goals: a rate, our subject, its peer, and the greatest acceptable ratio of their costs.
-const GOALS: [(u64, &str, &str, f64); 9] = [
+const GOALS: [(u64, &str, &str, f64); 11] = [
     (100_000, "uuid-v7/idgen-ids", "limit/time-and-atomic", 1.3),
     (100_000, "ulid/idgen-ids", "limit/time-and-atomic", 1.3),
     (100_000, "snowflake/idgen-ids", "limit/time-and-atomic", 1.3),
     (100_000, "uuid-v7/idgen-ids", "uuid-v7/fast-uuid-v7", 1.3),
     (100_000, "uuid-v7/idgen", "uuid-v7/fast-uuid-v7", 1.3),
     (100_000, "ulid/idgen-monotonic", "uuid-v7/fast-uuid-v7", 1.3),
+    (100_000, "uuid-v6/idgen-ids", "uuid-v6/uuid", 1.0),
+    (100_000, "nano128/idgen-ids", "nano128/nulid", 1.0),
     (1_000, "uuid-v7/idgen-ids", "uuid-v7/fast-uuid-v7", 1.2),
     (1_000, "ulid/idgen-ids", "ulid/ulid", 1.2),
     (1_000, "snowflake/idgen", "snowflake/snowflaked", 1.1),
@@ -82,6 +85,10 @@ const SUBJECTS: &[Subject] = &[
     ("uuid-v6/idgen-ids", u64::MAX, |pace| pace.measure_handle::<UuidV6>(V6)),
     ("uuid-v6/uuid", u64::MAX, |pace| pace.measure(V6, || uuid::Uuid::now_v6(&[1; 6]).as_u128())),
     ("uuid-v7/idgen-ids", u64::MAX, |pace| pace.measure_handle::<UuidV7>(V7)),
+    ("uuid-v7/idgen-metered", u64::MAX, |pace| {
+        let ids = Ids::<UuidV7>::from_env().expect("a handle").measured(&Metrics::new(), "orders");
+        pace.measure(V7, || ids.generate().expect("an id").into())
+    }),
     ("uuid-v7/idgen", u64::MAX, |pace| pace.measure(V7, || UuidV7::generate().into())),
     ("uuid-v7/uuid", u64::MAX, |pace| pace.measure(V7, || uuid::Uuid::now_v7().as_u128())),
     ("uuid-v7/fast-uuid-v7", u64::MAX, |pace| pace.measure(V7, fast_uuid_v7::gen_id_with_count)),

@@ -41,6 +41,7 @@ public class Compare {
     private static final int BATCH = 64;
 
     private final Ids snowflakes = Ids.open("bindings/roomy.toml");
+    private final Ids measured = Ids.builder("bindings/roomy.toml").measured(true).open();
     private final Ids ulids = Ids.open("ulid");
     private final Ids uuids = Ids.open("uuid-v7");
     private final Sequence numbers = Sequence.builder("bench").createAt(1).open();
@@ -91,6 +92,11 @@ public class Compare {
     @Benchmark
     public long snowflakeIdgen() {
         return snowflakes.nextLong();
+    }
+
+    @Benchmark
+    public long snowflakeMeasuredIdgen() {
+        return measured.nextLong();
     }
 
     @Benchmark

@@ -18,7 +18,7 @@ groups:
         expr: idgen_gossip_conflicts_total > 0
         labels: { severity: critical }
         annotations:
-          summary: Another member has had the same node id
+          summary: Another process has used the same node id
           description: >-
             Give each process its own node id, or one store for all. The log and the dashboard show
             the range of ids that may have repeated.
@@ -31,7 +31,7 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: Calls for ids failed in the last minute
+          summary: Calls to generate ids failed in the last minute
           description: >-
             Check the store and the clock. If both work, the load exceeds what one node id can
             issue.
@@ -60,8 +60,8 @@ groups:
         annotations:
           summary: A lease cannot be renewed
           description: >-
-            The log names the cause, often a store that is down or full. Ids stop when the window
-            and any reserve end, and resume without a restart.
+            The log names the cause, often a store that is down or full. Id generation stops when
+            the window and any reserve run out, and resumes without a restart.
 
       - alert: IdgenClockSkew
         expr: histogram_quantile(0.99, rate(idgen_clock_skew_seconds_bucket[2m])) > 1
@@ -91,14 +91,14 @@ groups:
           description: >-
             If the store is down, restore it before the buffers run dry. If the sequence is
             stopped, run idgen store recover. If it is exhausted, set a higher --limit.
-            Give each command the --store or --state of the program.
+            Pass the program's --store or --state to each command.
 
       - alert: IdgenConfigurationUnsettled
         expr: idgen_configuration_unsettled == 1
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: The process's own settings do not name the fleet's configuration
+          summary: The process's settings differ from the fleet's configuration
           description: >-
             Deploy the settings that idgen fleet status shows. Until then, ids can repeat if the
             store forgets the change.
@@ -120,8 +120,8 @@ groups:
         annotations:
           summary: Less than half of the reserve is left
           description: >-
-            If the store is down, restore it. If it has lost writes, the reserve returns by itself.
-            Otherwise look for a free node id of the reserve with idgen node list.
+            If the store is down, restore it. If it has lost writes, the reserve recovers by itself.
+            Otherwise use idgen node list to check that the reserve has a free node id.
 
       - alert: IdgenStoreClockOffset
         expr: abs(idgen_store_clock_offset_seconds) > 2
@@ -130,8 +130,8 @@ groups:
         annotations:
           summary: The system clock is over 2 s from the store's clock
           description: >-
-            Check the time service on both hosts. If the offset grows to the length of a window, ids
-            stop and processes cannot start.
+            Check the time service on both hosts. If the offset grows to the length of a window, id
+            generation stops and processes cannot start.
 
       - alert: IdgenFleetClockDrift
         expr: abs(idgen_gossip_clock_offset_seconds) - idgen_gossip_clock_uncertainty_seconds > 0.1
@@ -171,7 +171,7 @@ groups:
         for: 2m
         labels: { severity: warning }
         annotations:
-          summary: The sequence bits ran out in over 100 ticks a minute
+          summary: The sequence bits ran out in over 100 ticks per minute
           description: >-
             Callers are waiting for the next tick. Add replicas, lease a block of node ids, or
             choose a layout for this rate with `idgen plan`.
@@ -188,10 +188,9 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: Over 1% of calls take more than 10 µs for an id
+          summary: Over 1% of calls take more than 10 µs per id
           description: >-
-            Look for sequence overflows, a slow store or a throttled processor. Batches cost less
-            for each id.
+            Look for sequence overflows, a slow store or CPU throttling. Batches cost less per id.
 
       - alert: IdgenIdSpaceLow
         expr: idgen_id_space_used_ratio > 0.8
@@ -214,7 +213,7 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: The rate is above 10 million ids a second
+          summary: The rate is above 10 million ids per second
           description: >-
             Look for a client that is stuck in a loop or discards its batches, and limit its rate.
 
@@ -224,7 +223,7 @@ groups:
         for: 5m
         labels: { severity: info }
         annotations:
-          summary: The rate has fallen below 1,000 ids a second
+          summary: The rate has fallen below 1,000 ids per second
           description: >-
             If you did not expect less traffic, check the clients and the load balancer.
 

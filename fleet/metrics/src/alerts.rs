@@ -94,7 +94,7 @@ const RULES: &[Rule] = &[
     Rule {
         name: "IdgenNodeIdDoubled",
         severity: Severity::Critical,
-        summary: "Another member has had the same node id",
+        summary: "Another process has used the same node id",
         advice: "Give each process its own node id, or one store for all. The log and the \
                  dashboard show the range of ids that may have repeated.",
         check: |all| gossip(all, |gossip| gossip.conflicts > 0),
@@ -102,7 +102,7 @@ const RULES: &[Rule] = &[
     Rule {
         name: "IdgenGenerationFailing",
         severity: Severity::Critical,
-        summary: "Calls for ids failed in the last minute",
+        summary: "Calls to generate ids failed in the last minute",
         advice: "Check the store and the clock. If both work, the load exceeds what one node \
                  id can issue.",
         check: |all| generators(all, |generator| generator.history.last(MINUTE).errors > 0),
@@ -118,8 +118,8 @@ const RULES: &[Rule] = &[
         name: "IdgenLeaseFailing",
         severity: Severity::Critical,
         summary: "A lease cannot be renewed",
-        advice: "The log names the cause, often a store that is down or full. Ids stop when the \
-                 window and any reserve end, and resume without a restart.",
+        advice: "The log names the cause, often a store that is down or full. Id generation stops \
+                 when the window and any reserve run out, and resumes without a restart.",
         check: |all| {
             generators(all, |generator| {
                 generator.lease.as_ref().is_some_and(|lease| lease.error.is_some())
@@ -148,13 +148,13 @@ const RULES: &[Rule] = &[
         summary: "A sequence cannot reserve numbers",
         advice: "If the store is down, restore it before the buffers run dry. If the sequence is \
                  stopped, run idgen store recover. If it is exhausted, set a higher --limit. \
-                 Give each command the --store or --state of the program.",
+                 Pass the program's --store or --state to each command.",
         check: |all| sequences(all, |sequence| sequence.state != State::Ready),
     },
     Rule {
         name: "IdgenConfigurationUnsettled",
         severity: Severity::Warning,
-        summary: "The process's own settings do not name the fleet's configuration",
+        summary: "The process's settings differ from the fleet's configuration",
         advice: "Deploy the settings that idgen fleet status shows. Until then, ids can repeat if \
                  the store forgets the change.",
         check: |all| generators(all, |generator| generator.is_unsettled),
@@ -173,8 +173,9 @@ const RULES: &[Rule] = &[
         name: "IdgenReserveLow",
         severity: Severity::Warning,
         summary: "Less than half of the reserve is left",
-        advice: "If the store is down, restore it. If it has lost writes, the reserve returns by \
-                 itself. Otherwise look for a free node id of the reserve with idgen node list.",
+        advice: "If the store is down, restore it. If it has lost writes, the reserve recovers by \
+                 itself. Otherwise use idgen node list to check that the reserve has a free node \
+                 id.",
         check: |all| {
             generators(all, |generator| {
                 generator.reserve().is_some_and(|it| it.left < it.outage / 2)
@@ -186,7 +187,7 @@ const RULES: &[Rule] = &[
         severity: Severity::Warning,
         summary: "The system clock is over 2 s from the store's clock",
         advice: "Check the time service on both hosts. If the offset grows to the length of a \
-                 window, ids stop and processes cannot start.",
+                 window, id generation stops and processes cannot start.",
         check: |all| generators(all, differs_from_store_clock),
     },
     Rule {
@@ -215,7 +216,7 @@ const RULES: &[Rule] = &[
     Rule {
         name: "IdgenSequenceOverflows",
         severity: Severity::Warning,
-        summary: "The sequence bits ran out in over 100 ticks a minute",
+        summary: "The sequence bits ran out in over 100 ticks per minute",
         advice: "Callers are waiting for the next tick. Add replicas, lease a block of node ids, \
                  or choose a layout for this rate with `idgen plan`.",
         check: |all| generators(all, |generator| generator.history.last(MINUTE).overflows > 100),
@@ -223,9 +224,9 @@ const RULES: &[Rule] = &[
     Rule {
         name: "IdgenLatencyHigh",
         severity: Severity::Warning,
-        summary: "Over 1% of calls take more than 10 µs for an id",
-        advice: "Look for sequence overflows, a slow store or a throttled processor. Batches cost \
-                 less for each id.",
+        summary: "Over 1% of calls take more than 10 µs per id",
+        advice: "Look for sequence overflows, a slow store or CPU throttling. Batches cost less \
+                 per id.",
         check: |all| generators(all, is_slow),
     },
     Rule {
@@ -245,7 +246,7 @@ const RULES: &[Rule] = &[
     Rule {
         name: "IdgenRateHigh",
         severity: Severity::Warning,
-        summary: "The rate is above 10 million ids a second",
+        summary: "The rate is above 10 million ids per second",
         advice: "Look for a client that is stuck in a loop or discards its batches, and limit its \
                  rate.",
         check: |all| generators(all, |generator| rate(generator) > 1e7),
@@ -253,7 +254,7 @@ const RULES: &[Rule] = &[
     Rule {
         name: "IdgenRateLow",
         severity: Severity::Info,
-        summary: "The rate has fallen below 1,000 ids a second",
+        summary: "The rate has fallen below 1,000 ids per second",
         advice: "If you did not expect less traffic, check the clients and the load balancer.",
         check: |all| generators(all, has_slowed_down),
     },
@@ -287,7 +288,7 @@ fn rate(generator: &GeneratorSnapshot) -> f64 {
     generator.history.last(MINUTE).count as f64 / MINUTE as f64
 }
 
-/// Whether the rate has fallen below 1,000 ids a second after a sustained busy period.
+/// Whether the rate has fallen below 1,000 ids per second after a sustained busy period.
 ///
 /// The history must contain at least 60 busy seconds, each with 1,000 ids or more. Without this
 /// condition, the end of every short burst would raise an alert.
@@ -296,7 +297,7 @@ fn has_slowed_down(generator: &GeneratorSnapshot) -> bool {
     rate(generator) < 1e3 && busy_seconds.count() as u64 >= MINUTE
 }
 
-/// Whether over 1% of calls take more than 10 µs for an id.
+/// Whether over 1% of calls take more than 10 µs per id.
 ///
 /// Always false below 100 calls a second. Infrequent calls are expected to be slow, because caches
 /// are cold and an idle lease has to wake up.

@@ -63,12 +63,12 @@ const CALLS: &[Metric<GeneratorSnapshot>] = &[
     },
     Metric {
         name: "idgen_generation_rate",
-        help: "Ids a second, over the last five seconds.",
+        help: "Ids per second, over the last five seconds.",
         value: Value::Gauge(|generator| Some(generator.history.rate())),
     },
     Metric {
         name: "idgen_generation_latency_seconds",
-        help: "Duration of each call that made ids, divided by its number of ids.",
+        help: "Duration of each call that generated ids, divided by its number of ids.",
         value: Value::Histogram(|generator| generator.history.total().latency),
     },
     Metric {
@@ -78,12 +78,12 @@ const CALLS: &[Metric<GeneratorSnapshot>] = &[
     },
     Metric {
         name: "idgen_sequence_overflows_total",
-        help: "Ticks in which a caller found the sequence used up.",
+        help: "Ticks in which a caller found the sequence exhausted.",
         value: Value::Counter(|generator| generator.history.total().overflows),
     },
     Metric {
         name: "idgen_collisions_detected_total",
-        help: "Repeated ids that were found in a sample or reported, and doubled node ids.",
+        help: "Repeated ids that were found in a sample or reported, and duplicate node ids.",
         value: Value::Counter(|generator| generator.collisions),
     },
 ];
@@ -91,7 +91,7 @@ const CALLS: &[Metric<GeneratorSnapshot>] = &[
 const GENERATOR: &[Metric<GeneratorSnapshot>] = &[
     Metric {
         name: "idgen_id_space_used_ratio",
-        help: "Share of the layout's ticks that have passed.",
+        help: "Fraction of the layout's ticks that have passed.",
         value: Value::Gauge(|generator| generator.space_used),
     },
     Metric {
@@ -111,12 +111,12 @@ const GENERATOR: &[Metric<GeneratorSnapshot>] = &[
     },
     Metric {
         name: "idgen_store_clock_offset_seconds",
-        help: "How far the system clock is ahead of the store's clock, at least.",
+        help: "Lower bound on how far the system clock is ahead of the store's clock.",
         value: Value::Gauge(|generator| generator.lease.as_ref()?.store_clock_offset_seconds),
     },
     Metric {
         name: "idgen_reserve_outage_seconds",
-        help: "The outage of the store that the reserve is meant for, or 0 without a reserve.",
+        help: "Length of the store outage that the reserve is sized for, or 0 without a reserve.",
         value: Value::Gauge(|generator| of_reserve(generator, |it| it.outage.as_secs_f64())),
     },
     Metric {
@@ -131,7 +131,7 @@ const GENERATOR: &[Metric<GeneratorSnapshot>] = &[
     },
     Metric {
         name: "idgen_configuration_unsettled",
-        help: "1 while the process follows a change that its own settings do not name, otherwise 0.",
+        help: "1 while the process follows a change that is missing from its own settings, otherwise 0.",
         value: Value::Gauge(|generator| Some(generator.is_unsettled.into())),
     },
 ];
@@ -173,7 +173,7 @@ const SEQUENCE: &[Metric<Status>] = &[
 
 const PROTOCOL: &[Metric<RequestsSnapshot>] = &[Metric {
     name: "idgen_request_duration_seconds",
-    help: "Time to answer a request, without the network.",
+    help: "Request latency, excluding the network.",
     value: Value::Histogram(|requests| requests.history.total().latency),
 }];
 
@@ -185,7 +185,7 @@ const GOSSIP: &[Metric<GossipSnapshot>] = &[
     },
     Metric {
         name: "idgen_gossip_members_down",
-        help: "Members that stopped answering within the last hour, without a farewell.",
+        help: "Members that stopped answering within the last hour, without announcing that they leave.",
         value: Value::Gauge(|gossip| Some(gossip.members_down as f64)),
     },
     Metric {
@@ -195,7 +195,7 @@ const GOSSIP: &[Metric<GossipSnapshot>] = &[
     },
     Metric {
         name: "idgen_gossip_clock_uncertainty_seconds",
-        help: "The greatest error of the clock's offset.",
+        help: "Maximum error of the clock offset.",
         value: Value::Gauge(|gossip| Some(gossip.clock_uncertainty_seconds)),
     },
     Metric {
@@ -210,12 +210,12 @@ const GOSSIP: &[Metric<GossipSnapshot>] = &[
     },
     Metric {
         name: "idgen_gossip_sent_bytes_total",
-        help: "Bytes sent, without the headers of UDP and IP.",
+        help: "Bytes sent, excluding UDP and IP headers.",
         value: Value::Counter(|gossip| gossip.sent_bytes),
     },
     Metric {
         name: "idgen_gossip_received_bytes_total",
-        help: "Bytes received, without the headers of UDP and IP.",
+        help: "Bytes received, excluding UDP and IP headers.",
         value: Value::Counter(|gossip| gossip.received_bytes),
     },
 ];
@@ -280,7 +280,7 @@ fn encode_table<'a, T: 'a>(
 
 fn encode_clock(clock: &ClockSnapshot, out: &mut DescriptorEncoder<'_>) -> fmt::Result {
     let name = "idgen_clock_skew_seconds";
-    let help = "Distance of the system's clock from the time in ids or from the time service.";
+    let help = "Offset of the system clock from the time in ids or from the time service.";
     encode_histogram(&clock.skews, out.encode_descriptor(name, help, None, MetricType::Histogram)?)
 }
 

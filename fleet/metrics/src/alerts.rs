@@ -1,6 +1,6 @@
 //! Evaluates the alert rules inside the process, so that a dashboard needs no Prometheus.
 //!
-//! The names, texts and thresholds match Prometheus's rules in `alerts.yml`. But this module looks
+//! The names, messages and thresholds match Prometheus's rules in `alerts.yml`. But this module looks
 //! at the last minute and fires at once, whereas Prometheus waits before it notifies an operator.
 
 use core::time::Duration;
@@ -166,7 +166,9 @@ const RULES: &[Rule] = &[
         advice: "Restore the store before the reserve ends. Do not restart the process, because \
                  it cannot start without the store.",
         check: |all| {
-            generators(all, |generator| generator.reserve().is_some_and(|it| it.is_in_use))
+            generators(all, |generator| {
+                generator.reserve().is_some_and(|reserve| reserve.is_in_use)
+            })
         },
     },
     Rule {
@@ -178,7 +180,7 @@ const RULES: &[Rule] = &[
                  id.",
         check: |all| {
             generators(all, |generator| {
-                generator.reserve().is_some_and(|it| it.left < it.outage / 2)
+                generator.reserve().is_some_and(|reserve| reserve.left < reserve.outage / 2)
             })
         },
     },
@@ -261,11 +263,16 @@ const RULES: &[Rule] = &[
 ];
 
 fn generators(all: &Snapshot, fires: impl Fn(&GeneratorSnapshot) -> bool) -> Firing {
-    firing(all.generators.iter().filter(|each| fires(each)).map(|each| &*each.namespace))
+    firing(
+        all.generators
+            .iter()
+            .filter(|generator| fires(generator))
+            .map(|generator| &*generator.namespace),
+    )
 }
 
 fn sequences(all: &Snapshot, fires: fn(&Status) -> bool) -> Firing {
-    firing(all.sequences.iter().filter(|each| fires(each)).map(|each| &*each.name))
+    firing(all.sequences.iter().filter(|sequence| fires(sequence)).map(|sequence| &*sequence.name))
 }
 
 fn gossip(all: &Snapshot, fires: fn(&GossipSnapshot) -> bool) -> Firing {
@@ -299,7 +306,7 @@ fn has_slowed_down(generator: &GeneratorSnapshot) -> bool {
 
 /// Whether over 1% of calls take more than 10 µs per id.
 ///
-/// Always false below 100 calls a second. Infrequent calls are expected to be slow, because caches
+/// Always false below 100 calls per second. Infrequent calls are expected to be slow, because caches
 /// are cold and an idle lease has to wake up.
 fn is_slow(generator: &GeneratorSnapshot) -> bool {
     let latency = generator.history.last(MINUTE).latency;

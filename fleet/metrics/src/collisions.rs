@@ -1,6 +1,6 @@
 //! Detects repeated ids in fixed memory.
 //!
-//! Remembering every id would cost more than making it, so the detector remembers only a sample. An
+//! Remembering every id would cost more than generating it, so the detector remembers only a sample. An
 //! id's hash decides whether the id is sampled. If one copy of a repeated id is sampled, the other
 //! copy is therefore sampled too, whichever call or batch it is in.
 //!
@@ -21,7 +21,7 @@ const SAMPLE_BITS: u32 = 8;
 
 /// Each of the detector's two tables has 2^13 slots of 16 bytes. A new id overwrites the id in its
 /// slot, so a table remembers roughly the last 2^13 ids that were put into it. Only one id in 2^8
-/// is sampled, so the sample spans about the last 2^21 ids that were made.
+/// is sampled, so the sample spans about the last 2^21 generated ids.
 const SLOT_BITS: u32 = 13;
 
 /// If a call has at most this many ids, the detector checks all of them, not only the sample.
@@ -50,13 +50,14 @@ impl Detector {
         ids: &[I],
         mut repeated: impl FnMut(u128),
     ) {
-        let small = ids.len() <= SMALL_CALL;
+        let is_small = ids.len() <= SMALL_CALL;
         for &id in ids {
             let word = id.into();
+            // One hash in 2^SAMPLE_BITS gives an index within the `sample` table.
             let index = (hash(word) >> (64 - SAMPLE_BITS - SLOT_BITS)) as usize;
             let slot = match self.sample.get_mut(index) {
                 Some(slot) => slot,
-                None if small => &mut self.others[index % (1 << SLOT_BITS)],
+                None if is_small => &mut self.others[index % (1 << SLOT_BITS)],
                 None => continue,
             };
             if core::mem::replace(slot, !word) == !word && word != u128::MAX {

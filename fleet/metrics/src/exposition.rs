@@ -117,17 +117,21 @@ const GENERATOR: &[Metric<GeneratorSnapshot>] = &[
     Metric {
         name: "idgen_reserve_outage_seconds",
         help: "Length of the store outage that the reserve is sized for, or 0 without a reserve.",
-        value: Value::Gauge(|generator| of_reserve(generator, |it| it.outage.as_secs_f64())),
+        value: Value::Gauge(|generator| {
+            of_reserve(generator, |reserve| reserve.outage.as_secs_f64())
+        }),
     },
     Metric {
         name: "idgen_reserve_remaining_seconds",
         help: "How long ids can be issued from the reserve.",
-        value: Value::Gauge(|generator| of_reserve(generator, |it| it.left.as_secs_f64())),
+        value: Value::Gauge(|generator| {
+            of_reserve(generator, |reserve| reserve.left.as_secs_f64())
+        }),
     },
     Metric {
         name: "idgen_reserve_in_use",
         help: "1 while ids come from the reserve, otherwise 0.",
-        value: Value::Gauge(|generator| of_reserve(generator, |it| it.is_in_use.into())),
+        value: Value::Gauge(|generator| of_reserve(generator, |reserve| reserve.is_in_use.into())),
     },
     Metric {
         name: "idgen_configuration_unsettled",
@@ -220,9 +224,9 @@ const GOSSIP: &[Metric<GossipSnapshot>] = &[
     },
 ];
 
-/// A figure of a lease's reserve. It is 0 without a reserve, and absent without a lease.
-fn of_reserve(generator: &GeneratorSnapshot, figure: fn(&ReserveHealth) -> f64) -> Option<f64> {
-    Some(generator.lease.as_ref()?.reserve.as_ref().map_or(0.0, figure))
+/// Reads a value of a lease's reserve. Returns 0 without a reserve, and `None` without a lease.
+fn of_reserve(generator: &GeneratorSnapshot, read: fn(&ReserveHealth) -> f64) -> Option<f64> {
+    Some(generator.lease.as_ref()?.reserve.as_ref().map_or(0.0, read))
 }
 
 pub(crate) fn to_text(snapshot: Snapshot) -> String {
@@ -237,6 +241,7 @@ pub(crate) fn to_text(snapshot: Snapshot) -> String {
 
     let mut registry = Registry::default();
     registry.register_collector(Box::new(Scrape(snapshot)));
+
     let mut encoded = String::new();
     let written = text::encode(&mut encoded, &registry);
     debug_assert!(written.is_ok(), "writing to a string cannot fail");
@@ -302,10 +307,12 @@ fn encode_outcomes(protocols: &[RequestsSnapshot], out: &mut DescriptorEncoder<'
 
 fn encode_gossip(gossip: &GossipSnapshot, out: &mut DescriptorEncoder<'_>) -> fmt::Result {
     for Metric { name, help, value } in GOSSIP {
-        value
-            .encode(gossip, out.encode_descriptor(family_name(name), help, None, value.kind())?)?;
+        let series = out.encode_descriptor(family_name(name), help, None, value.kind())?;
+        value.encode(gossip, series)?;
     }
-    let (name, help) = (family_name("idgen_gossip_dropped_total"), "Datagrams that were dropped.");
+
+    let name = family_name("idgen_gossip_dropped_total");
+    let help = "Datagrams that were dropped.";
     let mut family = out.encode_descriptor(name, help, None, MetricType::Counter)?;
     for &(reason, count) in &gossip.dropped {
         encode_counter(count, family.encode_family(&[("reason", reason)])?)?;
@@ -324,6 +331,10 @@ fn encode_counter(count: u64, mut series: MetricEncoder<'_>) -> fmt::Result {
 
 fn encode_histogram(histogram: &Histogram, mut series: MetricEncoder<'_>) -> fmt::Result {
     let buckets: Vec<_> = histogram.buckets().collect();
-    let (sum, count) = (histogram.sum_seconds(), histogram.count());
-    series.encode_histogram::<NoLabelSet>(sum, count, &buckets, None)
+    series.encode_histogram::<NoLabelSet>(
+        histogram.sum_seconds(),
+        histogram.count(),
+        &buckets,
+        None,
+    )
 }

@@ -1,4 +1,4 @@
-//! The figures of a process that takes part in gossip. The crate `idgen-gossip` supplies them.
+//! Gossip metrics, which the `idgen-gossip` crate supplies.
 
 use core::fmt;
 use std::sync::Arc;
@@ -9,11 +9,11 @@ use std::sync::Arc;
 pub struct GossipSnapshot {
     /// The members that answer, including this process.
     pub members_up: usize,
-    /// The members that stopped answering within the last hour, without a farewell.
+    /// The members that stopped answering within the last hour, without announcing that they leave.
     pub members_down: usize,
     /// How far this machine's clock is ahead of the median of the members' clocks.
     pub clock_offset_seconds: f64,
-    /// The greatest error of that offset.
+    /// The maximum error of that offset.
     pub clock_uncertainty_seconds: f64,
     /// How often this process has had the same node id as another member.
     pub conflicts: u64,
@@ -21,9 +21,9 @@ pub struct GossipSnapshot {
     pub mixed_namespaces: Vec<String>,
     /// The datagrams that were dropped, for each reason.
     pub dropped: Vec<(&'static str, u64)>,
-    /// The bytes sent, without the headers of UDP and IP.
+    /// The bytes sent, excluding UDP and IP headers.
     pub sent_bytes: u64,
-    /// The bytes received, without the headers of UDP and IP.
+    /// The bytes received, excluding UDP and IP headers.
     pub received_bytes: u64,
 }
 

@@ -15,6 +15,7 @@ use crate::lock::lock;
 pub(crate) struct Inherited<T>(PerProcess<Copies<T>>);
 
 struct Copies<T> {
+    /// Serialises all access within one process.
     turn: Mutex<()>,
     values: [RwLock<T>; 2],
 }
@@ -35,6 +36,7 @@ impl<T: Clone + Default> Inherited<T> {
         self.lock().read(T::clone)
     }
 
+    /// Creates this process's copies from its nearest ancestor's value, or from the default.
     fn inherit(&self) -> Copies<T> {
         let mut copies = self.0.of_ancestor().into_iter().flat_map(|copies| &copies.values);
         let value = copies.find_map(|copy| Some(copy.try_read().ok()?.clone())).unwrap_or_default();

@@ -6,7 +6,8 @@ use std::collections::BTreeMap;
 #[derive(Clone, Debug)]
 pub(crate) struct Labelled<T> {
     subjects: BTreeMap<String, T>,
-    /// For a name that is in use, a number below which no label is free. It keeps the search short.
+    /// For each name in use, the suffix at which the search for a free label starts. All lower
+    /// suffixes are taken.
     search_from: BTreeMap<String, usize>,
 }
 
@@ -41,7 +42,7 @@ impl<T> Labelled<T> {
         label
     }
 
-    /// Adds a subject. No lower label of its name may be free.
+    /// Adds a subject. `label` must be the lowest free label for its name.
     pub(crate) fn insert(&mut self, label: &Label, subject: T) {
         self.subjects.insert(label.text(), subject);
         self.search_from.insert(label.name.clone(), label.number);

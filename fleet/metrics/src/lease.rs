@@ -1,7 +1,7 @@
 //! What a meter knows about its lease.
 //!
 //! A scrape normally reads the lease through its probe. The meter falls back on events while the lease
-//! is starting, and if the program forwards them from a watch of its own.
+//! is starting, and if the program forwards events from its own `Watch`.
 
 use core::time::Duration;
 use std::sync::{Arc, Weak};
@@ -20,12 +20,12 @@ pub struct LeaseSnapshot {
     /// How long ids can still be issued if the lease is not renewed again. `None` if the ids
     /// contain no time.
     pub time_left: Option<Duration>,
-    /// Why renewals fail. `None` while they work.
+    /// Why renewals fail. `None` while they succeed.
     pub error: Option<Arc<StoreError>>,
     /// The reserve, once the lease has asked for one.
     pub reserve: Option<ReserveHealth>,
-    /// How far the system clock is ahead of the store's clock, at least. `None` unless a remote store
-    /// has answered within the last minute.
+    /// A lower bound on how far the system clock is ahead of the store's clock. `None` unless a
+    /// remote store has answered within the last minute.
     pub store_clock_offset_seconds: Option<f64>,
 }
 

@@ -56,14 +56,14 @@ pub struct GeneratorSnapshot {
     pub layout_end: Option<UnixTime>,
     /// The lease, if the meter watches one.
     pub lease: Option<LeaseSnapshot>,
-    /// Whether the lease follows a change of configuration that its own settings do not name.
+    /// Whether the lease follows a configuration change that is missing from the process's settings.
     pub is_unsettled: bool,
     /// Whether the series about calls are exported.
     pub(crate) counts_calls: bool,
 }
 
 impl GeneratorSnapshot {
-    /// The reserve of the lease, if it has one.
+    /// Returns the state of the lease's reserve, if it has one.
     #[must_use]
     pub fn reserve(&self) -> Option<&ReserveHealth> {
         self.lease.as_ref()?.reserve.as_ref()
@@ -192,8 +192,8 @@ impl Meter {
         state.last_collision = Some(id.into());
     }
 
-    /// Records as one collision that another process had the same node id in the same ticks. Ids
-    /// may have repeated, but it is not known which.
+    /// Records that another process used the same node id at the same time. This counts as one
+    /// collision, because it is not known which ids repeated.
     pub fn doubled(&self) {
         self.state().collisions += 1;
     }
@@ -241,8 +241,8 @@ impl Meter {
         self.0.unregister();
     }
 
-    /// Names the namespace of the lease, if the meter has another name. Gossip finds the meter by
-    /// it. A meter that watches the lease learns the namespace of a later configuration by itself.
+    /// Sets the lease's namespace, for a meter whose name is different. Gossip uses the namespace to
+    /// find the meter. If the meter watches the lease, it follows later changes automatically.
     pub fn set_leased_in(&self, namespace: Name) {
         self.0.setup.lock().update(|setup| setup.namespace = Some(namespace));
     }
@@ -252,7 +252,7 @@ impl Meter {
         &self.0.label.name
     }
 
-    /// The namespace in which the ids are made now.
+    /// Returns the namespace in which ids are currently generated.
     pub(crate) fn leased_in(&self) -> String {
         let setup = self.0.setup.get();
         // The meter of an opened generator gets no events.
@@ -316,6 +316,7 @@ impl Meter {
         LeaseView::of_report(report, self.now())
     }
 
+    /// Switches to the scheme that the fleet has voted for.
     fn follow_vote(&self, scheme: &Scheme, is_unsettled: bool) {
         let setup = self.0.setup.lock();
         let is_new = setup.read(|setup| setup.voted_scheme.as_deref() != Some(scheme));
@@ -324,7 +325,7 @@ impl Meter {
             setup.is_unsettled = is_unsettled;
         });
 
-        // Earlier ids and ticks would be read by the wrong layout.
+        // Earlier ids and ticks would be decoded with the wrong layout.
         if is_new && self.0.counts_calls {
             let mut state = self.state();
             state.recent.clear();

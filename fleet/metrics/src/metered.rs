@@ -13,7 +13,7 @@ use crate::meter::Meter;
 /// Measuring adds two readings of the time and a short lock to each call. If that cost matters,
 /// generate ids in batches.
 ///
-/// Around `Ids` or `AnyIds`, it has the same calls as the handle.
+/// A `Metered` that wraps `Ids` or `AnyIds` has the same methods as that handle.
 #[derive(Clone, Debug)]
 pub struct Metered<G> {
     generator: G,
@@ -26,12 +26,12 @@ impl<G> Metered<G> {
         Self { generator, meter }
     }
 
-    /// The wrapped generator. Ids that come directly from it are not measured.
+    /// Returns the wrapped generator. Ids that come directly from it are not measured.
     pub const fn generator(&self) -> &G {
         &self.generator
     }
 
-    /// The meter that receives the measurements.
+    /// Returns the meter that receives the measurements.
     pub const fn meter(&self) -> &Meter {
         &self.meter
     }
@@ -55,7 +55,7 @@ impl<G> Metered<G> {
             .inspect_err(|_| self.meter.failed())
     }
 
-    /// Records a batch that has got only `ids`, and returns its error.
+    /// Records a batch that failed after generating `ids`, and returns its error.
     fn failed_batch<I: Copy + Into<u128>>(
         &self,
         ids: &[I],

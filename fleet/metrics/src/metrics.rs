@@ -102,8 +102,8 @@ impl Metrics {
         self.meters.remove_closed();
     }
 
-    /// The recorder for the requests of a protocol, such as `"http"`. The first call makes the
-    /// recorder.
+    /// Returns the recorder for the requests of a protocol, such as `"http"`. The first call creates
+    /// the recorder.
     #[must_use]
     pub fn requests(&self, protocol: &'static str) -> Requests {
         let sources = self.sources.lock();
@@ -129,7 +129,7 @@ impl Metrics {
         self.sequence_handles.add(store, name, handle)
     }
 
-    /// Adds the figures of gossip to the metrics. `idgen_gossip::Settings::metrics` calls this for
+    /// Adds gossip metrics. `idgen_gossip::Settings::metrics` calls this for
     /// you. A later call replaces the source of an earlier call.
     pub fn watch_gossip(
         &self,
@@ -139,14 +139,14 @@ impl Metrics {
         self.sources.lock().update(|sources| sources.gossip = Some(source.clone()));
     }
 
-    /// Each namespace with its ids a second, over the last five seconds. This costs far less than a
-    /// [`snapshot`](Self::snapshot).
+    /// Returns each namespace with its rate in ids per second, over the last five seconds. This is
+    /// much cheaper than a [`snapshot`](Self::snapshot).
     #[must_use]
     pub fn rates(&self) -> Vec<(String, f64)> {
         self.meters.all().iter().map(|meter| (meter.leased_in(), meter.rate())).collect()
     }
 
-    /// The meter whose lease is in this realm's namespace now. If there is none, the call returns the
+    /// Returns the meter whose lease is currently in this realm's namespace. If there is none, returns the
     /// [`meter`](Self::meter) with the name of the namespace.
     #[must_use]
     pub fn meter_of(&self, realm: &Realm) -> Meter {

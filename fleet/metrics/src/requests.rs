@@ -29,7 +29,7 @@ const OUTCOMES: [Outcome; 5] =
     [Outcome::Ok, Outcome::Invalid, Outcome::Denied, Outcome::Limited, Outcome::Failed];
 
 impl Outcome {
-    /// The outcome that an HTTP status code stands for.
+    /// Returns the outcome for an HTTP status code.
     #[must_use]
     pub const fn of_status(status: u16) -> Self {
         match status {
@@ -41,7 +41,7 @@ impl Outcome {
         }
     }
 
-    /// The value of the label `outcome`.
+    /// Returns the value of the `outcome` label.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -97,9 +97,11 @@ impl Requests {
         if count == 0 {
             return;
         }
+
         let second = self.clock.second();
         let mut state = lock(self.state.here());
         state.outcomes[outcome as usize] += count;
+
         let activity = state.history.at(second);
         activity.count += count;
         activity.latency.record(took);
@@ -113,7 +115,7 @@ impl Requests {
     pub fn snapshot(&self) -> RequestsSnapshot {
         let second = self.clock.second();
         let mut state = lock(self.state.here());
-        state.history.at(second);
+        state.history.advance_to(second);
         RequestsSnapshot {
             protocol: self.protocol,
             history: state.history.clone(),

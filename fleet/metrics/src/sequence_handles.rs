@@ -40,17 +40,18 @@ struct Groups {
 #[derive(Clone, Debug)]
 struct Group {
     label: Label,
-    /// By serial number. Each has only this sequence open.
+    /// The open handles, by serial number. Each has only this sequence open.
     handles: BTreeMap<u64, Sequences>,
     counts: Arc<PerProcess<Mutex<Counts>>>,
 }
 
-/// Keeps a group's counter from falling. Prometheus would take that for a restart, and compute a
-/// rate that is far too high.
+/// Keeps a group's counter from decreasing. Prometheus would treat a decrease as a restart, and
+/// compute a rate that is far too high.
 #[derive(Default)]
 struct Counts {
     of_closed_handles: u64,
-    /// Java takes numbers in advance, and returns those that it has not used.
+    /// The highest count that a scrape has seen. The sum of the handles can drop below it, because
+    /// Java takes numbers in advance and returns those that it has not used.
     highest_exported: u64,
 }
 
@@ -119,7 +120,7 @@ impl Group {
     }
 }
 
-/// Adds up two handles. The result fails if either of them does.
+/// Adds up two handles. If either of them is failing, so is the result.
 fn merge(mut sum: Status, other: Status) -> Status {
     let in_store = |status: &Status| status.remaining.saturating_sub(status.buffered);
     let left_in_store = in_store(&sum).min(in_store(&other));

@@ -1,9 +1,12 @@
 //! Lets all class loaders of a JVM use one copy of this library.
 //!
-//! The JVM wants a file of its own for each loader, and unloads it with the loader. But our threads
-//! last as long as the process. So the first copy stays for ever, and a later copy only points its
-//! loader's methods to the first. It uses plain JNI, because the crate's wrappers leave thread-local
-//! values behind, and those would keep the copy loaded.
+//! The JVM requires a separate library file for each class loader, and unloads the file with the
+//! loader. But our threads run until the process exits, so their code must stay loaded. The first
+//! copy is therefore never unloaded, and each later copy only redirects its loader's native methods
+//! to the first.
+//!
+//! This module uses raw JNI. The `jni` crate's wrappers leave thread-local values behind, which would
+//! keep the later copy loaded.
 
 use std::ffi::{CStr, CString, c_void};
 use std::mem::ManuallyDrop;
@@ -11,7 +14,7 @@ use std::mem::ManuallyDrop;
 use jni::sys::{JNIEnv, JNINativeMethod, jboolean, jbyteArray, jclass};
 
 /// Points a method of `class` to the library with this path, which then stays loaded. Returns false
-/// if that library is not loaded. The three arrays have texts in UTF-8.
+/// if that library is not loaded. The three arrays contain UTF-8 strings.
 ///
 /// # Safety
 /// Only the JVM may call this, and the library must be a copy of this one.
@@ -34,21 +37,22 @@ unsafe extern "system" fn Java_idgen_Library_bind(
             (jni.GetByteArrayRegion)(env, array, 0, length, bytes.as_mut_ptr().cast());
             CString::new(bytes).unwrap_or_default()
         });
-        function(&path, &name).is_some_and(|address| {
-            let (name, signature) = (name.as_ptr().cast_mut(), signature.as_ptr().cast_mut());
-            (jni.RegisterNatives)(
-                env,
-                class,
-                &JNINativeMethod { name, signature, fnPtr: address },
-                1,
-            ) == 0
-        })
+
+        let Some(address) = find_function(&path, &name) else { return false };
+        let method = JNINativeMethod {
+            name: name.as_ptr().cast_mut(),
+            signature: signature.as_ptr().cast_mut(),
+            fnPtr: address,
+        };
+        (jni.RegisterNatives)(env, class, &method, 1) == 0
     }
 }
 
-fn function(path: &CStr, method: &CStr) -> Option<*mut c_void> {
-    let (path, name) =
-        (path.to_str().ok()?, format!("Java_idgen_Native_{}", method.to_str().ok()?));
+/// Returns the address of a native method in the library at `path`, if that library is loaded.
+fn find_function(path: &CStr, method: &CStr) -> Option<*mut c_void> {
+    let path = path.to_str().ok()?;
+    let name = format!("Java_idgen_Native_{}", method.to_str().ok()?);
+
     #[cfg(unix)]
     // SAFETY: with this flag nothing is loaded, so no code runs.
     let library = unsafe {
@@ -56,6 +60,7 @@ fn function(path: &CStr, method: &CStr) -> Option<*mut c_void> {
     };
     #[cfg(windows)]
     let library = libloading::os::windows::Library::open_already_loaded(path);
+
     // SAFETY: any symbol can be read as an address.
     unsafe { ManuallyDrop::new(library.ok()?).get(name.as_str()).ok().map(|symbol| *symbol) }
 }

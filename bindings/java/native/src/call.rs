@@ -39,6 +39,7 @@ pub(crate) fn run<'local, T: Default>(
             let former = env.new_string(error.former.unwrap_or(error.kind).name())?;
             let message = env.new_string(error.message_in(Language::Java))?;
             let arguments = [(&kind).into(), (&former).into(), (&message).into()];
+
             let class = own_class(env)?;
             let signature = jni_sig!((JString, JString, JString) -> void);
             env.call_static_method(class, jni_str!("fail"), signature, &arguments)?;
@@ -58,7 +59,9 @@ pub(crate) fn wait<T: Send + 'static>(
         if let Some(result) = call.wait(SLICE) {
             return Ok(result?);
         }
-        let (class, name) = (own_class(env)?, jni_str!("isInterrupted"));
+
+        let class = own_class(env)?;
+        let name = jni_str!("isInterrupted");
         let is_interrupted =
             env.call_static_method(&class, name, jni_sig!(() -> bool), &[])?.z()?;
         env.delete_local_ref(class);
@@ -69,7 +72,8 @@ pub(crate) fn wait<T: Send + 'static>(
     }
 }
 
-/// The class whose native method is running. The thread's context loader may have another, or none.
+/// Returns the class whose native method is running. The thread's context class loader cannot be
+/// used for this, because it may have a different `Native` class, or none.
 fn own_class<'local>(env: &mut Env<'local>) -> jni::errors::Result<JClass<'local>> {
     env.find_class(jni_str!("idgen/Native"))
 }
@@ -85,7 +89,7 @@ pub(crate) fn optional_text(
     (!string.is_null()).then(|| text(env, string)).transpose()
 }
 
-/// Makes a `String[]`, in which `None` is `null`.
+/// Creates a `String[]`, with `null` for each `None`.
 pub(crate) fn strings<'local>(
     env: &mut Env<'local>,
     texts: Vec<Option<String>>,

@@ -19,13 +19,16 @@ const PAUSE: Duration = Duration::from_secs(1);
 
 type Owners = Option<Vec<(Weak<JObject<'static>>, Address)>>;
 
-/// `None` until the thread runs.
+/// Each Java object with the native handle that it owns. `None` until the watching thread starts.
 static OWNERS: Mutex<Owners> = Mutex::new(None);
 
 #[jni_mangle("idgen.Native")]
 pub fn free_with(env: EnvUnowned<'_>, _: JClass<'_>, owner: JObject<'_>, address: Address) {
     run(env, |env| {
-        let (owner, jvm, mut owners) = (env.new_weak_ref(owner)?, JavaVM::singleton()?, owners());
+        let owner = env.new_weak_ref(owner)?;
+        let jvm = JavaVM::singleton()?;
+
+        let mut owners = owners();
         if owners.is_none() {
             let thread = thread::Builder::new().name("idgen-free".into());
             let started = idgen_binding::without_signals(|| thread.spawn(move || watch(&jvm)));
@@ -36,15 +39,23 @@ pub fn free_with(env: EnvUnowned<'_>, _: JClass<'_>, owner: JObject<'_>, address
     });
 }
 
+/// Frees the handles of collected objects once per second, until the process exits.
 fn watch(jvm: &JavaVM) {
-    let (raw, mut env, name) = (jvm.get_raw(), ptr::null_mut(), c"idgen-free".as_ptr().cast_mut());
-    let mut how =
-        sys::JavaVMAttachArgs { version: sys::JNI_VERSION_1_4, name, group: ptr::null_mut() };
+    // A daemon thread does not keep the JVM from exiting.
+    let raw = jvm.get_raw();
+    let mut env = ptr::null_mut();
+    let mut how = sys::JavaVMAttachArgs {
+        version: sys::JNI_VERSION_1_4,
+        name: c"idgen-free".as_ptr().cast_mut(),
+        group: ptr::null_mut(),
+    };
     // SAFETY: the pointers are valid. Once the JVM has ended, it blocks the calls of a daemon.
     unsafe { ((**raw).v1_4.AttachCurrentThreadAsDaemon)(raw, &raw mut env, (&raw mut how).cast()) };
+
     loop {
         #[allow(clippy::disallowed_methods, reason = "this is our own thread")]
         thread::park_timeout(PAUSE);
+
         let gone: jni::errors::Result<Vec<_>> = jvm.attach_current_thread_for_scope(|env| {
             let mut owners = owners();
             let all = owners.get_or_insert_default();

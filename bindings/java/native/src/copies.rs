@@ -1,4 +1,4 @@
-//! The methods with which a handle travels to another process.
+//! The native methods that serialise a handle, so that another process can reopen it.
 
 use idgen_binding::Sequence;
 use jni::objects::{JClass, JString};

@@ -81,7 +81,9 @@ impl Address {
 pub fn close(env: EnvUnowned<'_>, _: JClass<'_>, address: Address) {
     run(env, |_| match address.handle() {
         Handle::Ids(ids) => Ok(ids.take().map_or(Ok(()), |ids| ids.close())?),
-        Handle::Sequence(sequence) => Ok(sequence.take().map_or(Ok(()), |it| it.close())?),
+        Handle::Sequence(sequence) => {
+            Ok(sequence.take().map_or(Ok(()), |sequence| sequence.close())?)
+        }
         Handle::Public(_) | Handle::Scheme(_) => Ok(()),
     });
 }

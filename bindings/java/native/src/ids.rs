@@ -129,9 +129,12 @@ pub fn fill(env: EnvUnowned<'_>, _: JClass<'_>, ids: Address, out: JLongArray<'_
     if count > 0 && filled == count {
         return;
     }
+
     run(env, |env| {
         let count = usize::try_from(count - filled).map_err(Error::invalid)?;
-        let (env, mut chunk) = (RefCell::new(env), Vec::new());
+        // Both closures need the environment, but they never run at the same time.
+        let env = RefCell::new(env);
+        let mut chunk = Vec::new();
         let write = |words: &[u128]| -> Result<(), Failure> {
             chunk.clear();
             chunk.extend(words.iter().map(|&id| halves(id)[1]));
@@ -150,9 +153,12 @@ fn fill_at_once(
     out: &JLongArray<'_>,
     count: jint,
 ) -> Option<jint> {
-    let (ids, env, mut words) = (ids.pinned_ids()?, env.as_raw(), [0; 128]);
+    let ids = ids.pinned_ids()?;
+    let mut words = [0; 128];
     let wanted = words.get_mut(..usize::try_from(count).ok()?)?;
     let made = catch_unwind(AssertUnwindSafe(|| ids.try_fill(wanted))).ok()?.try_into().ok()?;
+
+    let env = env.as_raw();
     let longs = words.map(|id| halves(id)[1]);
     // SAFETY: the JVM has passed `env` and `out`, and checks the array's bounds. `longs` has `made` ids.
     unsafe { ((**env).v1_1.SetLongArrayRegion)(env, out.as_raw(), 0, made, longs.as_ptr()) };
@@ -183,7 +189,7 @@ fn next_for(env: &mut Env<'_>, ids: Address, shard: jlong) -> Result<u128, Failu
     let ids = ids.ids()?.get()?;
     let unsigned = shard.cast_unsigned();
     let Some(id) = ids.try_generate_for(unsigned) else {
-        return wait(env, ids.generate_for(unsigned)).map_err(|it| with_sign(it, shard));
+        return wait(env, ids.generate_for(unsigned)).map_err(|failure| with_sign(failure, shard));
     };
     Ok(id)
 }
@@ -203,7 +209,7 @@ pub fn with_field(
     })
 }
 
-/// Shows a refused value as the caller wrote it. Only a field of 64 bits takes a negative `long`.
+/// Rewrites an error so that it shows a rejected `long` with its sign, as the caller wrote it.
 fn with_sign(mut failure: Failure, value: jlong) -> Failure {
     // Parsed text: the message must show the value in plain decimal digits.
     if let Failure::Idgen(error) = &mut failure {
@@ -250,13 +256,15 @@ pub fn clock_gap_millis(env: EnvUnowned<'_>, _: JClass<'_>, ids: Address) -> jlo
     run(env, |_| Ok(ids.ids()?.get()?.clock_gap_millis()?))
 }
 
+/// Generates an id and converts it. A pinned handle that has an id available takes no lock.
 #[inline(always)]
 fn next<T: Default>(
     env: EnvUnowned<'_>,
     ids: Address,
     convert: impl Fn(&Ids, u128) -> T + Copy,
 ) -> T {
-    // An `Error` would pass through memory. After a panic, the second attempt reports it.
+    // This attempt returns no `Error`, because that would be passed through memory. If it fails or
+    // panics, `next_with_lock` tries again and reports the cause.
     let at_once = catch_unwind(AssertUnwindSafe(|| {
         let ids = ids.pinned_ids()?;
         Some(convert(ids, ids.try_generate()?))
@@ -274,7 +282,8 @@ fn next_with_lock<T: Default>(
     convert: impl Fn(&Ids, u128) -> T,
 ) -> T {
     let at_once = guard(|| {
-        let (ids, mut id) = (ids.ids()?.get()?, [0]);
+        let ids = ids.ids()?.get()?;
+        let mut id = [0];
         Ok::<_, Error>((ids.try_fill(&mut id) == 1).then(|| convert(&ids, id[0])).ok_or(ids))
     });
     match at_once {

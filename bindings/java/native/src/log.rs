@@ -9,8 +9,8 @@ use jni::{EnvUnowned, JavaVM, jni_mangle, jni_sig, jni_str};
 
 use crate::call::run;
 
-/// The class `Native` of each loader, the newest last. A thread that Java did not start cannot find
-/// it by its name.
+/// The `Native` class of each class loader, newest last. We keep references to them, because a
+/// thread that Java did not start cannot look the class up by name.
 static CLASSES: Mutex<Vec<Weak<JClass<'static>>>> = Mutex::new(Vec::new());
 
 #[jni_mangle("idgen.Native")]
@@ -42,15 +42,18 @@ fn deliver(level: Level, message: &str) {
         Level::Error => "ERROR",
     };
     let Ok(jvm) = JavaVM::singleton() else { return };
+
     // If the logger throws, only this event is lost.
     let _: jni::errors::Result<()> = jvm.attach_current_thread_for_scope(|env| {
         let classes = CLASSES.lock().unwrap_or_else(PoisonError::into_inner);
         let newest = classes.iter().rev().find_map(|class| class.upgrade_local(env).ok()?);
         drop(classes);
         let Some(class) = newest else { return Ok(()) };
-        let (level, message) = (env.new_string(level)?, env.new_string(message)?);
-        let (signature, arguments) =
-            (jni_sig!((JString, JString) -> void), [(&level).into(), (&message).into()]);
+
+        let level = env.new_string(level)?;
+        let message = env.new_string(message)?;
+        let signature = jni_sig!((JString, JString) -> void);
+        let arguments = [(&level).into(), (&message).into()];
         env.call_static_method(class, jni_str!("log"), signature, &arguments).map(drop)
     });
 }

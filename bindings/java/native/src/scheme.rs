@@ -37,7 +37,7 @@ pub fn parse<'local>(
     form: JString<'local>,
 ) -> JLongArray<'local> {
     run(env, |env| {
-        let id = of.scheme()?.parse(&text(env, &id)?, named(env, &form)?)?;
+        let id = of.scheme()?.parse(&text(env, &id)?, form_named(env, &form)?)?;
         longs(env, &halves(id))
     })
 }
@@ -52,7 +52,7 @@ pub fn format<'local>(
     form: JString<'local>,
 ) -> JString<'local> {
     run(env, |env| {
-        let text = of.scheme()?.format(whole(high, low), named(env, &form)?)?;
+        let text = of.scheme()?.format(whole(high, low), form_named(env, &form)?)?;
         Ok(env.new_string(text.as_str())?)
     })
 }
@@ -71,7 +71,8 @@ pub fn inspect<'local>(
         let found = of.scheme()?.inspect(whole(high, low))?;
         let mut parts = vec![Some(found.scheme), Some(found.text)];
         parts.push(found.time.map(|nanos| nanos.to_string()));
-        parts.extend([found.node, found.sequence].map(|it| it.map(|number| number.to_string())));
+        parts
+            .extend([found.node, found.sequence].map(|part| part.map(|number| number.to_string())));
         for (name, value) in found.fields {
             parts.extend([Some(name), Some(value.to_string())]);
         }
@@ -113,11 +114,10 @@ pub fn uuid_of_name<'local>(
     name: JByteArray<'local>,
 ) -> JLongArray<'local> {
     run(env, |env| {
-        let (namespace, name) = (text(env, &namespace)?, env.convert_byte_array(&name)?);
-        longs(
-            env,
-            &halves(idgen_binding::uuid_of_name(version.cast_unsigned(), &namespace, &name)?),
-        )
+        let namespace = text(env, &namespace)?;
+        let name = env.convert_byte_array(&name)?;
+        let uuid = idgen_binding::uuid_of_name(version.cast_unsigned(), &namespace, &name)?;
+        longs(env, &halves(uuid))
     })
 }
 
@@ -160,6 +160,6 @@ pub fn decode<'local>(
     })
 }
 
-fn named(env: &Env<'_>, form: &JString<'_>) -> Result<Option<Form>, Failure> {
+fn form_named(env: &Env<'_>, form: &JString<'_>) -> Result<Option<Form>, Failure> {
     Ok(optional_text(env, form)?.as_deref().map(idgen_binding::form).transpose()?)
 }

@@ -16,8 +16,9 @@ use crate::call::{Failure, Strings, longs, optional_text, run, strings, text, wa
 use crate::handle::{Address, Handle};
 use crate::slot::Slot;
 
-/// Java may issue the numbers of a run while this number stays the same. It grows a millisecond after
-/// a run was taken, so that a restored snapshot is noticed as soon as it is for ids.
+/// Java takes a *run* of numbers, and may issue them without a native call until this value changes.
+/// It is incremented a millisecond after a run was taken. Java then calls the library again, so a
+/// restored snapshot is noticed as quickly for numbers as for ids.
 static EPOCH: AtomicI64 = AtomicI64::new(0);
 
 /// If `create_at` is negative, a missing sequence is an error.
@@ -30,7 +31,8 @@ pub fn open_sequence(
     create_at: jlong,
 ) -> Address {
     run(env, |env| {
-        let (name, store) = (text(env, &name)?, optional_text(env, &store)?);
+        let name = text(env, &name)?;
+        let store = optional_text(env, &store)?;
         let call = Sequence::open(name, store, create_at.try_into().ok());
         Ok(Address::of(Handle::Sequence(Slot::new(wait(env, call)?))))
     })
@@ -88,7 +90,9 @@ pub fn exchange<'local>(
     run(env, |env| {
         let epoch = EPOCH.load(SeqCst).cast_unsigned();
         let count = if count > 0 && end_epoch_soon() { count.cast_unsigned() } else { 0 };
-        let lent = sequence.sequence()?.with(|it| it.exchange(unused.cast_unsigned(), count));
+
+        let lent =
+            sequence.sequence()?.with(|sequence| sequence.exchange(unused.cast_unsigned(), count));
         let parts =
             lent.ok().flatten().into_iter().flat_map(|run| [run.first, run.count, run.step, epoch]);
         longs(env, &parts.map(u64::cast_signed).collect::<Vec<_>>())
@@ -104,26 +108,31 @@ pub fn after_restore(env: EnvUnowned<'_>, _: JClass<'_>) {
     });
 }
 
-/// Returns false if no thread starts.
+/// Asks a background thread to increment [`EPOCH`] in a millisecond. Returns `false` if the thread
+/// cannot be started.
 fn end_epoch_soon() -> bool {
     static IS_DUE: AtomicBool = AtomicBool::new(false);
     static THREAD: OnceBox<Option<Thread>> = OnceBox::new();
-    let count = || loop {
+
+    let end_epochs = || loop {
         #[allow(clippy::disallowed_methods, reason = "this is our own thread")]
         thread::park();
         SystemClock.wait(Duration::from_millis(1));
-        // In this order, a caller that has seen the flag has read an epoch that ends here.
+        // Clear the flag first. A caller that still found it set did not wake this thread, but it
+        // read the epoch before the increment below.
         IS_DUE.store(false, SeqCst);
         EPOCH.fetch_add(1, SeqCst);
     };
     let start = || {
         let thread = thread::Builder::new().name("idgen-epoch".into());
-        idgen_binding::without_signals(|| thread.spawn::<_, ()>(count)).ok()
+        idgen_binding::without_signals(|| thread.spawn::<_, ()>(end_epochs)).ok()
     };
-    let Some(thread) = THREAD.get_or_init(|| Box::new(start().map(|it| it.thread().clone())))
+    let Some(thread) =
+        THREAD.get_or_init(|| Box::new(start().map(|handle| handle.thread().clone())))
     else {
         return false;
     };
+
     if !IS_DUE.swap(true, SeqCst) {
         thread.unpark();
     }

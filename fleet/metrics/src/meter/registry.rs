@@ -64,8 +64,8 @@ impl Meters {
         self.0.lock().read(|entries| entries.subjects().filter_map(Entry::meter).collect())
     }
 
-    /// Removes the meters of generators whose lease was closed. A handle does not know its meter, and
-    /// so cannot tell it.
+    /// Removes the meters of generators whose lease was closed. A handle has no reference to its
+    /// meter, so closing the handle cannot close the meter directly.
     pub(crate) fn remove_closed(&self) {
         for meter in self.all() {
             let setup = meter.0.setup.get();

@@ -8,21 +8,22 @@ use idgen_core::{FieldError, FillError, GenerateError, Stall};
 use super::Metered;
 use crate::clock::CallStart;
 
-/// A batch is made in parts of at most this many ids, so that a stall wastes little memory.
+/// A batch is generated in parts of at most this many ids, so that a stall wastes little memory.
 const PART: usize = 4_096;
 
-/// `Ids` and `AnyIds`, which this crate cannot name. The trait may change in any release.
+/// The interface of `Ids` and `AnyIds`, which are defined in a higher layer. This trait may change
+/// in any release.
 pub trait Handle: Issuer + Sized {
     /// The handle's `for_shard`.
     ///
     /// # Errors
-    /// If the scheme has no such shard.
+    /// Returns an error if the scheme has no such shard.
     fn in_shard(&self, shard: u64) -> Result<Self, GenerateError>;
 
     /// The handle's `with_field`. By default, only the field `shard` takes a value.
     ///
     /// # Errors
-    /// If the layout has no such data field, or the value does not fit it.
+    /// Returns an error if the layout has no such data field, or the value does not fit it.
     fn with_value(&self, field: &str, value: u64) -> Result<Self, GenerateError> {
         match field {
             "shard" => self.in_shard(value),
@@ -33,7 +34,7 @@ pub trait Handle: Issuer + Sized {
     /// The handle's `try_generate`.
     ///
     /// # Errors
-    /// If there is no id at the moment.
+    /// Returns an error if no id is available right now.
     fn try_issue(&self) -> Result<Self::Id, Stall>;
 
     /// The handle's `generate_async`.
@@ -42,16 +43,16 @@ pub trait Handle: Issuer + Sized {
     /// Appends 1 to `most` ids, without waiting.
     ///
     /// # Errors
-    /// If there is no id at the moment.
+    /// Returns an error if no id is available right now.
     fn try_issue_into(&self, ids: &mut Vec<Self::Id>, most: usize) -> Result<(), Stall>;
 }
 
-/// The handle's calls that make ids, measured.
+/// Measured versions of the handle's methods that generate ids.
 impl<H: Handle> Metered<H> {
     /// Returns the next id, without waiting.
     ///
     /// # Errors
-    /// If there is no id at the moment.
+    /// Returns an error if no id is available right now.
     pub fn try_generate(&self) -> Result<H::Id, Stall> {
         self.try_since(self.meter.start())
     }
@@ -59,16 +60,16 @@ impl<H: Handle> Metered<H> {
     /// Returns the next id.
     ///
     /// # Errors
-    /// If there was no id within the handle's `max_wait`.
+    /// Returns an error if no id becomes available within the handle's `max_wait`.
     pub fn generate(&self) -> Result<H::Id, GenerateError> {
         let start = self.meter.start();
         self.try_since(start).or_else(|_| self.record_one(self.generator.issue(), start))
     }
 
-    /// [`generate`](Self::generate) without blocking, on any runtime.
+    /// The async version of [`generate`](Self::generate). It works on any runtime.
     ///
     /// # Errors
-    /// As for [`generate`](Self::generate).
+    /// The same as for [`generate`](Self::generate).
     pub async fn generate_async(&self) -> Result<H::Id, GenerateError> {
         let start = self.meter.start();
         if let Ok(id) = self.try_since(start) {
@@ -80,7 +81,7 @@ impl<H: Handle> Metered<H> {
     /// Returns `count` ids.
     ///
     /// # Errors
-    /// If the handle had no id for its `max_wait`.
+    /// Returns an error if a wait for the next id exceeds the handle's `max_wait`.
     pub fn generate_batch(&self, count: usize) -> Result<Vec<H::Id>, FillError> {
         let start = self.meter.start();
         let mut ids = Vec::with_capacity(count);
@@ -92,10 +93,10 @@ impl<H: Handle> Metered<H> {
         Ok(ids)
     }
 
-    /// [`generate_batch`](Self::generate_batch) without blocking, on any runtime.
+    /// The async version of [`generate_batch`](Self::generate_batch). It works on any runtime.
     ///
     /// # Errors
-    /// As for [`generate_batch`](Self::generate_batch).
+    /// The same as for [`generate_batch`](Self::generate_batch).
     pub async fn generate_batch_async(&self, count: usize) -> Result<Vec<H::Id>, FillError> {
         let start = self.meter.start();
         let mut ids = Vec::with_capacity(count);
@@ -110,31 +111,31 @@ impl<H: Handle> Metered<H> {
     /// Returns the next id for this shard.
     ///
     /// # Errors
-    /// If the scheme has no such shard, or as for [`generate`](Self::generate).
+    /// Returns an error if the scheme has no such shard, or if [`generate`](Self::generate) fails.
     pub fn generate_for(&self, shard: u64) -> Result<H::Id, GenerateError> {
         self.for_shard(shard)?.generate()
     }
 
-    /// [`generate_for`](Self::generate_for) without blocking, on any runtime.
+    /// The async version of [`generate_for`](Self::generate_for). It works on any runtime.
     ///
     /// # Errors
-    /// As for [`generate_for`](Self::generate_for).
+    /// The same as for [`generate_for`](Self::generate_for).
     pub async fn generate_for_async(&self, shard: u64) -> Result<H::Id, GenerateError> {
         self.for_shard(shard)?.generate_async().await
     }
 
-    /// A clone whose calls all make ids for this shard. It reports to the same meter.
+    /// Returns a clone that generates ids for this shard. It reports to the same meter.
     ///
     /// # Errors
-    /// If the scheme has no such shard.
+    /// Returns an error if the scheme has no such shard.
     pub fn for_shard(&self, shard: u64) -> Result<Self, GenerateError> {
         Ok(Self::new(self.generator.in_shard(shard)?, self.meter.clone()))
     }
 
-    /// A clone whose ids all have this value in a data field. It reports to the same meter.
+    /// Returns a clone whose ids all have this value in a data field. It reports to the same meter.
     ///
     /// # Errors
-    /// If the layout has no such data field, or the value does not fit it.
+    /// Returns an error if the layout has no such data field, or the value does not fit it.
     pub fn with_field(&self, name: &str, value: u64) -> Result<Self, GenerateError> {
         Ok(Self::new(self.generator.with_value(name, value)?, self.meter.clone()))
     }
@@ -155,12 +156,12 @@ impl<H: Handle> Metered<H> {
     }
 }
 
-/// The call that only `AnyIds` has.
+/// A measured version of the method that only `AnyIds` has.
 impl<H: Handle + ErasedGenerator> Metered<H> {
-    /// [`fill_words`](ErasedGenerator::fill_words) without blocking, on any runtime.
+    /// The async version of [`fill_words`](ErasedGenerator::fill_words). It works on any runtime.
     ///
     /// # Errors
-    /// As for [`generate_batch`](Self::generate_batch).
+    /// The same as for [`generate_batch`](Self::generate_batch).
     pub async fn fill_words_async(&self, out: &mut [u128]) -> Result<(), FillError> {
         let start = self.meter.start();
         let mut filled = 0;
@@ -181,7 +182,7 @@ impl<H: Handle + ErasedGenerator> Metered<H> {
     }
 }
 
-/// Gives access to the handle's other calls, such as `health`, `observe` and `close`.
+/// Gives access to the handle's other methods, such as `health`, `observe` and `close`.
 impl<H: Handle> Deref for Metered<H> {
     type Target = H;
 

@@ -72,10 +72,12 @@ pub(crate) enum CallStart {
 }
 
 /// When a call ended, and how long it took.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, Debug)]
 pub(crate) struct CallTime {
     /// The second of monotonic time in which the call ended.
     pub(crate) second: u64,
+    /// A later call has a greater or equal value.
+    pub(crate) order: u64,
     /// The call's duration.
     pub(crate) nanos: u64,
 }
@@ -115,7 +117,20 @@ impl SampledClock {
                 (now, now.saturating_sub(began))
             }
         };
-        CallTime { second: now / 1_000_000_000, nanos: took }
+        self.call_time(count, now, took)
+    }
+
+    /// Returns the time of a call that the caller has timed, and that has just ended.
+    pub(crate) fn ended_now(&self, took: Duration) -> CallTime {
+        let count = self.counter.map_or(0, Counter::read);
+        self.call_time(count, nanos(self.monotonic()), nanos(took))
+    }
+
+    #[inline]
+    fn call_time(&self, count: u64, now: u64, took: u64) -> CallTime {
+        // With a counter, `now` may be a reused reading, which is too coarse for ordering calls.
+        let order = if self.counter.is_some() { count } else { now };
+        CallTime { second: now / 1_000_000_000, order, nanos: took }
     }
 
     /// Reads monotonic time in nanoseconds, just after the counter has shown `count`.

@@ -1,6 +1,9 @@
-//! Measures the generators of one namespace. A call updates all measurements under one lock, which
-//! is cheaper than an atomic operation for each.
+//! Measures the generators of one namespace.
+//!
+//! One lock guards all measurements, which is cheaper than an atomic operation for each. Calls that
+//! return a single id are [buffered](pending) first.
 
+mod pending;
 mod registry;
 
 use core::time::Duration;
@@ -12,13 +15,13 @@ use idgen_lease::{Event, LeaseProbe, PerProcess, ReserveHealth, Watch};
 
 use crate::clock::{CallStart, CallTime, SampledClock};
 use crate::collisions::{Detector, hash};
-use crate::histogram::nanos;
 use crate::history::History;
 use crate::inherited::Inherited;
 use crate::labels::Label;
 use crate::lease::{LeaseSetup, LeaseSnapshot, LeaseView};
 use crate::lock::lock;
 
+use pending::{Call, PendingCalls};
 pub(crate) use registry::Meters;
 
 /// A meter remembers up to `RECENT` recent ids, and takes at most `RECENT_PER_CALL` of them from
@@ -91,12 +94,19 @@ struct Inner {
     counts_calls: bool,
     /// If the meter belongs to one generator, the registry that it leaves when that is closed.
     registry: Option<Weak<Meters>>,
-    state: PerProcess<Mutex<State>>,
+    calls: PerProcess<Calls>,
     setup: Inherited<LeaseSetup>,
     events: PerProcess<Mutex<LeaseView>>,
 }
 
 /// The calls of one process.
+#[derive(Default)]
+struct Calls {
+    pending: PendingCalls,
+    state: Mutex<State>,
+}
+
+/// The measurements of the calls that are no longer pending.
 #[derive(Debug, Default)]
 struct State {
     history: History,
@@ -106,6 +116,8 @@ struct State {
     recent: VecDeque<u128>,
     /// The latest tick that was counted as an overflow.
     overflowed: Option<u64>,
+    /// Space for sorting the pending calls. It is kept to save an allocation.
+    drained: Vec<Call>,
 }
 
 impl State {
@@ -147,7 +159,7 @@ impl Meter {
             clock,
             counts_calls: generator.counts_calls,
             registry,
-            state: PerProcess::new(),
+            calls: PerProcess::new(),
             setup: Inherited::default(),
             events: PerProcess::new(),
         }));
@@ -160,7 +172,7 @@ impl Meter {
     /// Records the ids of one call and how long the call took, and checks the ids for collisions.
     /// Pass each id once: a second report counts as a collision.
     pub fn issued<I: Copy + Into<u128>>(&self, ids: &[I], took: Duration) {
-        self.record(ids, CallTime { second: self.0.clock.second(), nanos: nanos(took) });
+        self.record(ids, self.0.clock.ended_now(took));
     }
 
     /// Records an attempt that got no id.
@@ -289,21 +301,37 @@ impl Meter {
 
     /// Like [`issued_since`](Self::issued_since), for a call that returned one id.
     pub(crate) fn issued_one_since(&self, id: u128, start: CallStart) {
-        let time = self.0.clock.stop(start);
-        self.state().record(&[id], time);
+        self.record_one(id, self.0.clock.stop(start));
     }
 
     fn record<I: Copy + Into<u128>>(&self, ids: &[I], time: CallTime) {
         match *ids {
             [] => {}
-            [id] => self.state().record(&[id], time),
+            [id] => self.record_one(id.into(), time),
             _ => self.state().record(ids, time),
         }
     }
 
     #[inline]
+    fn record_one(&self, id: u128, time: CallTime) {
+        let is_full = self.0.calls.here().pending.push((id, time));
+        if is_full {
+            drop(self.state());
+        }
+    }
+
+    /// Locks the state, and records the pending calls in it.
     fn state(&self) -> MutexGuard<'_, State> {
-        lock(self.0.state.here())
+        let calls = self.0.calls.here();
+        let mut state = lock(&calls.state);
+
+        let mut drained = core::mem::take(&mut state.drained);
+        calls.pending.drain_into(&mut drained);
+        for (id, time) in drained.drain(..) {
+            state.record(&[id], time);
+        }
+        state.drained = drained;
+        state
     }
 
     fn read_lease(&self) -> LeaseView {

@@ -82,7 +82,7 @@ impl Metrics {
 
     /// Returns the meter of a namespace. The first call creates the meter and sets its scheme.
     ///
-    /// A meter uses up to 400 KiB of memory and is never removed, so do not let clients choose
+    /// A meter uses up to 450 KiB of memory and is never removed, so do not let clients choose
     /// namespaces freely.
     #[must_use]
     pub fn meter(&self, namespace: &str, scheme: &Scheme) -> Meter {

@@ -6,9 +6,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use idgen_core::clock::{Clock, ClockTicks, Disciplined, NtpState, ScriptedClock};
+use idgen_core::clock::{Clock, ClockTicks, Disciplined, NtpState, ScriptedClock, SystemClock};
 use idgen_core::generator::{Builder, Generator, Shared};
-use idgen_core::{Scheme, UnixTime};
+use idgen_core::{FillError, GenerateError, Id, Scheme, Stall, UnixTime};
 use idgen_lease::{FileStore, Lease, SystemDisk};
 use idgen_metrics::{Meter, Metered, Metrics, Outcome};
 use idgen_range::{FileSequences, Options, Sequences};
@@ -93,6 +93,68 @@ fn threads_lose_no_count_and_cause_no_collision() {
     });
     assert_eq!(process.scrape("ids_total"), 4_000.0);
     assert_eq!(process.scrape("collisions"), 0.0);
+}
+
+#[test]
+fn single_calls_of_several_threads_keep_their_order_and_their_second() {
+    let process = Process::new();
+    let ids = process.generator(1);
+
+    // This thread's calls alternate with those of new threads, one second apart.
+    let mut generated = Vec::new();
+    for _ in 0..10 {
+        generated.push(u128::from(ids.generate().unwrap()));
+        process.clock.advance(SECOND);
+        let id = std::thread::scope(|scope| scope.spawn(|| ids.generate()).join());
+        generated.push(id.unwrap().unwrap().into());
+        process.clock.advance(SECOND);
+    }
+
+    let snapshot = process.meter.snapshot();
+    generated.reverse();
+    assert_eq!(snapshot.recent, generated);
+    let counts = snapshot.history.by_age().take(20).map(|(_, second)| second.count);
+    assert_eq!(counts.collect::<Vec<_>>(), [1; 20]);
+}
+
+/// With the system clock, calls are timed by the CPU's counter if the kernel trusts it.
+#[test]
+fn latency_on_the_system_clock_is_real_time() {
+    /// A generator that takes at least two milliseconds for each id.
+    struct Slow(Shared<Snowflake>);
+
+    impl Generator for Slow {
+        type Scheme = Snowflake;
+
+        fn try_generate(&self) -> Result<Id<Snowflake>, Stall> {
+            SystemClock.wait(Duration::from_millis(2));
+            self.0.try_generate()
+        }
+
+        fn generate(&self) -> Result<Id<Snowflake>, GenerateError> {
+            self.0.generate()
+        }
+
+        fn try_fill(&self, out: &mut [Id<Snowflake>]) -> Result<usize, Stall> {
+            self.0.try_fill(out)
+        }
+
+        fn fill(&self, out: &mut [Id<Snowflake>]) -> Result<(), FillError> {
+            self.0.fill(out)
+        }
+    }
+
+    let generator = Slow(Builder::new().node(1).shared().unwrap());
+    let ids = Metered::new(generator, Metrics::new().meter("orders", &SCHEME));
+    let began = SystemClock.monotonic();
+    for _ in 0..50 {
+        ids.generate().unwrap();
+    }
+    let elapsed = (SystemClock.monotonic() - began).as_secs_f64();
+
+    // On a loaded machine, the counter's measured rate can be a few percent off.
+    let measured = ids.meter().snapshot().history.total().latency.sum_seconds();
+    assert!((0.08..1.2 * elapsed).contains(&measured), "{measured} s of {elapsed} s");
 }
 
 #[test]

@@ -62,6 +62,7 @@ impl<S: IdScheme> Handle for Ids<S> {
         self.with_field(field, value)
     }
 
+    #[inline]
     fn try_issue(&self) -> Result<Id<S>, Stall> {
         self.try_generate()
     }
@@ -87,6 +88,7 @@ impl Handle for AnyIds {
         self.with_field(field, value)
     }
 
+    #[inline]
     fn try_issue(&self) -> Result<AnyId, Stall> {
         self.try_generate()
     }

@@ -53,6 +53,7 @@ impl<H: Handle> Metered<H> {
     ///
     /// # Errors
     /// Returns an error if no id is available right now.
+    #[inline]
     pub fn try_generate(&self) -> Result<H::Id, Stall> {
         self.try_since(self.meter.start())
     }
@@ -61,6 +62,7 @@ impl<H: Handle> Metered<H> {
     ///
     /// # Errors
     /// Returns an error if no id becomes available within the handle's `max_wait`.
+    #[inline]
     pub fn generate(&self) -> Result<H::Id, GenerateError> {
         let start = self.meter.start();
         self.try_since(start).or_else(|_| self.record_one(self.generator.issue(), start))
@@ -140,6 +142,7 @@ impl<H: Handle> Metered<H> {
         Ok(Self::new(self.generator.with_value(name, value)?, self.meter.clone()))
     }
 
+    #[inline]
     fn try_since(&self, start: CallStart) -> Result<H::Id, Stall> {
         self.record_attempt(self.generator.try_issue(), start)
     }

@@ -142,7 +142,7 @@ in_a_pod() {
         exec "$@"' "$account")
     run "${kubectl[@]}" create serviceaccount default
     "${kubectl[@]}" create token default >"$account/token"
-    [[ $("${pod[@]}" "$idgen" generate 2>&1) == *"give the user the rights"* ]] ||
+    [[ $("${pod[@]}" "$idgen" generate 2>&1) == *"grant the user the privileges"* ]] ||
         fail "a pod without a Role was not told about its rights"
 
     "${kubectl[@]}" create token "$(deployed "$spec.serviceAccountName" shop)" >"$account/token"

@@ -385,7 +385,7 @@ def full_disk() -> None:
     for user in (User(f"{disk}/state"), sqlite):
         with suppress(OSError):
             (disk / "other").write_bytes(bytes(1 << 20))
-        with mistake("a full disk", user, "is full.*make room"):
+        with mistake("a full disk", user, "is full.*free some space"):
             (disk / "other").unlink()
 
 

@@ -195,7 +195,7 @@ def locks() -> None:
     folder = Path("state").absolute()
     folder.mkdir()
     granting_every_lock = ["strace", "--output=/dev/null", "--trace=flock", "--inject=flock:retval=0", "idgen"]
-    User(str(folder), granting_every_lock).finding("fault", "exclude nobody")
+    User(str(folder), granting_every_lock).finding("fault", "do not work")
 
     assert not User(str(folder)).at("fault")
     assert not os.listdir(folder)

@@ -64,7 +64,7 @@ impl FromStr for Period {
         let periods = [Self::Day, Self::Month, Self::Year];
         let found = periods.into_iter().find(|period| period.to_string() == text);
         found.ok_or_else(|| Error::BadValue {
-            why: format!("the period '{}' is not day, month or year", text.escape_debug()),
+            why: format!("unknown period '{}'; use day, month or year", text.escape_debug()),
         })
     }
 }
@@ -134,8 +134,8 @@ impl Zones {
         _: u64,
     ) -> Result<CurrentPeriod, Error> {
         let why = format!(
-            "this program cannot look up the time zone '{}'; build it with the feature zones of \
-             idgen-range, or sequence-zones of idgen",
+            "this program cannot look up the time zone '{}'; enable the `zones` feature of \
+             idgen-range, or the `sequence-zones` feature of idgen",
             zone.escape_debug()
         );
         Err(Error::BadValue { why })

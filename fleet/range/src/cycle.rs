@@ -53,7 +53,7 @@ impl Cycle {
     pub(crate) fn new(low: u64, high: u64, reuse_after: Duration) -> Result<Self, Error> {
         if high > MAX_NUMBER || high < low || high - low >= MAX_SIZE {
             let why = format!(
-                "the cycle {low}..{high} must have 1 to {MAX_SIZE} numbers in 0..={MAX_NUMBER}"
+                "the cycle {low}..{high} must have 1 to {MAX_SIZE} numbers, all from 0 to {MAX_NUMBER}"
             );
             return Err(Error::BadValue { why });
         }

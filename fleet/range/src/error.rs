@@ -172,7 +172,10 @@ impl Error {
                 format!("there is no sequence '{name}'; create it with {}", create(name, ""))
             }
             Self::Exists { name } => {
-                format!("the sequence '{name}' exists already; move it with {}", set(name, ""))
+                format!(
+                    "the sequence '{name}' already exists; to change its next number, use {}",
+                    set(name, "")
+                )
             }
             Self::Stopped { name, loss: loss @ Loss::Reported } => format!(
                 "the sequence '{name}' is stopped, because {loss}; run {} on the server's own store",

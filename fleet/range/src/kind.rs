@@ -141,8 +141,9 @@ impl Kind {
     pub(crate) fn check_has_numbers(&self, name: &str) -> Result<(), Error> {
         let Self::Dated { period, .. } = self else { return Ok(()) };
         let why = format!(
-            "the numbers of the sequence '{name}' repeat each {period}, and only its texts are \
-             unique; take them with the subcommand `sequence next`, /v1/sequences/NAME/next or take_texts"
+            "the numbers of the sequence '{name}' repeat each {period}, and only its formatted \
+             strings are unique; get those with `idgen sequence next`, /v1/sequences/NAME/next or \
+             take_texts"
         );
         Err(Error::BadValue { why })
     }
@@ -193,7 +194,7 @@ impl FromStr for Kind {
             Some(kind) if kind.check().is_ok() => Ok(kind),
             _ => {
                 let text = text.escape_debug();
-                let why = format!("'{text}' is no kind of sequence that this program knows");
+                let why = format!("'{text}' is not a kind of sequence that this program knows");
                 Err(Error::BadValue { why })
             }
         }

@@ -44,7 +44,8 @@ impl Options {
     /// If `smallest` is not in `1..=largest`.
     pub fn sizes(self, smallest: u64, largest: u64) -> Result<Self, Error> {
         if !(1..=largest).contains(&smallest) {
-            let why = format!("the smallest size of a range, {smallest}, is not in 1..={largest}");
+            let why =
+                format!("the smallest range size must be from 1 to {largest}, but is {smallest}");
             return Err(Error::BadValue { why });
         }
         Ok(Self { smallest, largest, ..self })
@@ -100,9 +101,9 @@ impl Stride {
     /// If `step` is not in `1..=1_000_000`, or `offset` is not in `1..=step`.
     pub fn new(offset: u64, step: u64) -> Result<Self, Error> {
         let why = if !(1..=MAX_STEP).contains(&step) {
-            format!("the step {step} is not in 1..={MAX_STEP}")
+            format!("the step must be from 1 to {MAX_STEP}, but is {step}")
         } else if !(1..=step).contains(&offset) {
-            format!("the offset {offset} is not in 1..={step}")
+            format!("the offset must be from 1 to {step}, but is {offset}")
         } else {
             return Ok(Self { offset, step });
         };
@@ -119,7 +120,7 @@ impl FromStr for Stride {
             ("even", _) => Ok(Self::EVEN),
             (_, Some((Ok(offset), Ok(step)))) => Self::new(offset, step),
             _ => Err(Error::BadValue {
-                why: "a stride is odd, even or OFFSET/STEP, such as 2/3 for 2, 5, 8".into(),
+                why: "expected odd, even or OFFSET/STEP, such as 2/3 for 2, 5, 8".into(),
             }),
         }
     }

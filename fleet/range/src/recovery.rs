@@ -162,7 +162,7 @@ impl Recovery {
     /// If an answer is missing or cannot be true, or the store is unavailable.
     pub fn rehearse(&self, answers: &Answers) -> Result<Vec<Status>, Error> {
         if answers.nothing_was_lost && !self.may_be_intact() {
-            let why = "the store shows that it has lost writes; give the greatest issued numbers";
+            let why = "the store shows that it has lost writes; pass the greatest issued numbers";
             return Err(Error::BadValue { why: why.into() });
         }
         if let Some(Status { name, .. }) = self.unanswered(answers).first() {

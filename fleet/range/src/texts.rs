@@ -84,24 +84,31 @@ impl<'a> Format<'a> {
         };
         if text.len() > MAX_FORMAT_BYTES || text.contains(char::is_control) {
             let rule =
-                format!("may have {MAX_FORMAT_BYTES} bytes at most, and no control character");
+                format!("can have at most {MAX_FORMAT_BYTES} bytes, and no control characters");
             return Err(refusal(&rule));
         }
 
         let format = Self::split_at_count(text, period).ok_or_else(|| {
-            refusal("needs a count: {n}, or {n:05} for at least five digits, up to {n:019}")
+            refusal(
+                "needs a counter: {n}, or {n:05} for at least five digits, up \
+                 to {n:019}",
+            )
         })?;
 
         // The fields that identify a period, such as `{year}` and `{month}` for a month. Only the
         // number of parts matters here, so any date will do.
         let needed = &PARTS[..period.parts(0).len()];
         let fields = needed.concat();
-        if !has_only_fields(format.before, needed) || !has_only_fields(format.after, needed) {
-            let rule = format!(
-                "has braces that a count per {period} cannot fill; use one count, and {{date}} or \
-                 {fields}"
-            );
-            return Err(refusal(&rule));
+        let mut pieces = [format.before, format.after].into_iter();
+        if let Some(field) = pieces.find_map(|piece| unfillable_field(piece, needed)) {
+            let problem = if PARTS.contains(&field) {
+                format!("has {field}, but the sequence counts per {period}")
+            } else if field.starts_with("{n}") || field.starts_with("{n:") {
+                "has more than one counter".into()
+            } else {
+                format!("has the unknown placeholder {}", field.escape_debug())
+            };
+            return Err(refusal(&format!("{problem}; use one {{n}}, and {{date}} or {fields}")));
         }
 
         let has_whole_date =
@@ -113,7 +120,8 @@ impl<'a> Format<'a> {
                 _ => "",
             };
             let rule = format!(
-                "would repeat its texts in a later {period}; {longer_period}add {{date}} or {fields}"
+                "would repeat its strings in a later {period}; {longer_period}add \
+                 {{date}} or {fields}"
             );
             return Err(refusal(&rule));
         }
@@ -187,13 +195,11 @@ impl<'a> Format<'a> {
     }
 }
 
-/// Whether every brace in `text` belongs to `{date}` or to one of the `allowed` fields.
-fn has_only_fields(text: &str, allowed: &[&str]) -> bool {
-    text.split_inclusive('}').all(|piece| {
-        let Some(first_brace) = piece.find(['{', '}']) else { return true };
-        let field = &piece[first_brace..];
-        field == "{date}" || allowed.contains(&field)
-    })
+/// Returns the first placeholder or stray brace in `text` that is neither `{date}` nor `allowed`.
+fn unfillable_field<'a>(text: &'a str, allowed: &[&str]) -> Option<&'a str> {
+    text.split_inclusive('}')
+        .filter_map(|piece| Some(&piece[piece.find(['{', '}'])?..]))
+        .find(|field| *field != "{date}" && !allowed.contains(field))
 }
 
 #[cfg(test)]

@@ -41,17 +41,17 @@ const ADVICE: &[(&[&str], Advice)] = &[
     (
         &["causedasendentity"],
         Text(
-            "the server's certificate is an authority itself; issue one with \
+            "the server's certificate is itself a CA certificate; issue one with \
              basicConstraints=CA:FALSE, or on PostgreSQL name it in sslrootcert",
         ),
     ),
-    (&["which cannot be read"], Text("correct the path, or the rights on that file")),
+    (&["which cannot be read"], Text("correct the path, or the permissions of that file")),
     (
         &["commonname of client sending a request against gateway"],
         Text(
-            "if etcd has authentication enabled, its gateway takes only a client's certificate \
-             without a common name; issue one with a subject such as /O=shop, and put a user and a \
-             password into the address",
+            "if etcd has authentication enabled, its gateway accepts only a client certificate \
+             without a common name; issue one with a subject such as /O=shop, and put a user and \
+             a password in the address",
         ),
     ),
     (
@@ -76,7 +76,7 @@ const ADVICE: &[(&[&str], Advice)] = &[
         ),
     ),
     (&["'select' command"], Text("allow the user +select, which every database but 0 needs")),
-    (&["db index is out of range"], Text("correct the number of the database in the address")),
+    (&["db index is out of range"], Text("correct the database number in the address")),
     (&["row-level security"], RowSecurity),
     (
         &["no available hosts"],
@@ -88,23 +88,23 @@ const ADVICE: &[(&[&str], Advice)] = &[
     (
         &["max number of clients"],
         Text(
-            "the server has reached its limit on connections; raise maxclients, or end other \
+            "the server has reached its connection limit; raise maxclients, or disconnect other \
              clients",
         ),
     ),
     (
         &["too many connections for"],
-        Text("raise the CONNECTION LIMIT of that role or database, or end other clients"),
+        Text("raise the CONNECTION LIMIT of that role or database, or disconnect other clients"),
     ),
     (
         &["max_user_connections"],
-        Text("raise the user's max_user_connections, or end other clients"),
+        Text("raise the user's max_user_connections, or disconnect other clients"),
     ),
     (
         &["too many connections", "too many clients", "remaining connection slots"],
         Text(
-            "the server has reached its limit on connections; raise max_connections, or end other \
-             clients",
+            "the server has reached its connection limit; raise max_connections, or disconnect \
+             other clients",
         ),
     ),
     (&["noreplicas"], Text(NO_REPLICAS)),
@@ -161,15 +161,15 @@ const ADVICE: &[(&[&str], Advice)] = &[
         &["not valid for name"],
         Text(
             "use one of the certificate's names as the host, also with VERIFY_CA, or on a SQL \
-             server encrypt without any check: sslmode=require or ssl-mode=REQUIRED, and no \
-             authority",
+             server encrypt without any check: sslmode=require or ssl-mode=REQUIRED, without a CA \
+             certificate",
         ),
     ),
     (
         &["unknownissuer", "certificate", "badsignature"],
         Text(
-            "check the certificates: ssl-ca names a private authority, and ssl-cert and ssl-key \
-             are the client's own",
+            "check the certificates: ssl-ca is for a private certificate authority, and ssl-cert \
+             and ssl-key are the client's own",
         ),
     ),
     (&["does not exist", "unknown database"], Text("correct the name in the address")),
@@ -218,10 +218,10 @@ impl Advice {
     const fn in_error(self) -> &'static str {
         match self {
             Unreached => "check the server and the network",
-            MissingRights => "give the user the rights that `idgen store check` lists",
+            MissingRights => "grant the user the privileges that `idgen store check` lists",
             RowSecurity => {
-                "row security keeps this role from idgen's tables; `idgen store check` names the \
-                 remedy"
+                "row security blocks this role's access to idgen's tables; `idgen store check` \
+                 shows how to fix that"
             }
             Refused => "the server has refused the request; see `idgen store check`",
             Text(text) => text,
@@ -233,7 +233,7 @@ impl Advice {
         match self {
             MissingRights => rights(address),
             RowSecurity => "permit every row of idgen's tables, or disable row security".into(),
-            Refused => "remove the cause that the server names; its log may say more".into(),
+            Refused => "fix the cause that the server reports; its log may say more".into(),
             Unreached | Text(_) => self.in_error().into(),
         }
     }
@@ -262,7 +262,7 @@ pub(crate) fn rights(address: &Address) -> String {
         Some(Kind::Etcd) => format!("grant the user's role readwrite on the prefix {prefix}/"),
         Some(Kind::ZooKeeper) => format!(
             "use the login that created the nodes {prefix}, {prefix}.fleet.d and \
-             {prefix}.sequences.d, or give this one all rights on them with `setAcl -R`"
+             {prefix}.sequences.d, or give this one all permissions on them with `setAcl -R`"
         ),
         Some(Kind::Kubernetes) => {
             "if the namespace is the right one, bind a Role there that allows \

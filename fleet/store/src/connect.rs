@@ -106,7 +106,7 @@ impl RemoteStore {
             }
             _ => {
                 let feature = kind.name();
-                let way = format!("build the program with `store-{feature}` of idgen");
+                let way = format!("build the program with idgen's `store-{feature}` feature");
                 Err(format!("it needs the feature `{feature}` of idgen-store; {way}").into())
             }
         }

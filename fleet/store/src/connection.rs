@@ -134,7 +134,7 @@ impl Connection {
     /// Fails if two separate servers of the address accept writes.
     pub(crate) fn refuse_separate_hosts(&self) -> Result<(), StoreError> {
         let Some(separation) = self.hosts()?.separation() else { return Ok(()) };
-        Err(Remedy::Redeploy.error(&self.place, format!("is no single store: {separation}")))
+        Err(Remedy::Redeploy.error(&self.place, format!("is not a single store: {separation}")))
     }
 
     /// Closes the connection if its server has become a replica, and returns whether it has. Asks

@@ -16,7 +16,7 @@ use idgen_range::{Options, Sequences};
 use crate::RemoteStore;
 use crate::client::SecondSet;
 
-pub(crate) const NO_SCHEMAS: &str = "only PostgreSQL has schemas; leave the schema out";
+pub(crate) const NO_SCHEMAS: &str = "only PostgreSQL has schemas; omit the schema";
 
 /// What [`RemoteStore::set_up`] has done.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -87,13 +87,13 @@ impl RemoteStore {
         let address = match address.search_path() {
             Some(_) if address.schema().as_deref() == Some(name) => address.clone(),
             Some(path) => {
-                return refused(format!("the address has the search_path {path} already"));
+                return refused(format!("the address already has the search_path {path}"));
             }
             None if is_plain_schema(name) => address.with_schema(name),
             None => {
                 return refused(format!(
                     "'{name}' is not a valid name; use 1 to 63 lower-case ASCII letters, digits \
-                     and _, and begin with neither a digit nor pg_"
+                     and _, and do not start with a digit or pg_"
                 ));
             }
         };

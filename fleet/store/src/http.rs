@@ -140,7 +140,7 @@ impl Http {
                 Err(error) => return Err(with_causes(error)),
             }
         }
-        Err(unreached.unwrap_or_else(|| "the address names no server".into()))
+        Err(unreached.unwrap_or_else(|| "the address has no host".into()))
     }
 }
 
@@ -198,12 +198,12 @@ impl Drop for FailoverGuard<'_> {
 async fn read(response: reqwest::Response) -> Result<Reply, Fault> {
     let status = response.status();
     if status.is_redirection() {
-        let why = "the server redirects, and idgen follows no redirects but a few of status 307 or \
-                   308 that keep the host and the encryption; correct the address";
+        let why = "the server redirects, and idgen follows only a few redirects, with status 307 \
+                   or 308, that keep the host and the encryption; correct the address";
         return Err(format!("{status}: {why}").into());
     }
 
-    let now = server_time(response.headers()).ok_or("the answer has no date")?;
+    let now = server_time(response.headers()).ok_or("the response has no Date header")?;
     let retry_after = match status {
         StatusCode::TOO_MANY_REQUESTS => requested_pause(response.headers()),
         _ => None,

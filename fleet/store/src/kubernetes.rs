@@ -324,7 +324,7 @@ impl Kubernetes {
 /// A client of the API server of the cluster in which this process runs.
 fn api_server_of_pod(address: &Address) -> Result<Http, Fault> {
     let Some(host) = address.environment.text("KUBERNETES_SERVICE_HOST") else {
-        return Err("this process is not in a pod; give the API server's address".into());
+        return Err("this process is not in a pod; pass the API server's address".into());
     };
     let port = address.environment.text("KUBERNETES_SERVICE_PORT").unwrap_or_else(|| "443".into());
     let is_ipv6 = host.contains(':');

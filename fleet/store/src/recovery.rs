@@ -216,9 +216,10 @@ fn assume_role(server: &mut RemoteStore, role: Role) -> Result<Fleet, StoreError
 
     let can_be_copy = !is_at_printed_place && fleet.id.is_some();
     if role == Role::NewFleet && !can_be_copy {
-        let why = "is no copy of another fleet's store; correct the address, or for a new fleet, \
-                   run `idgen store setup` without fleet= and place=; if you have edited fleet= \
-                   after a refresh of staging, remove place= from the address, and run this again";
+        let why = "is not a copy of another fleet's store; correct the address, or for a new \
+                   fleet, run `idgen store setup` without fleet= and place=; if you have edited \
+                   fleet= after a refresh of staging, remove place= from the address, and run \
+                   this again";
         return Err(Remedy::Redeploy.error(&server.client.place(), why));
     }
     Ok(fleet)

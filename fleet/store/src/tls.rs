@@ -47,7 +47,7 @@ impl Certificates {
             key = certificate.clone().filter(|pem| contains(pem, b"PRIVATE KEY"));
         }
         if certificate.is_some() != key.is_some() {
-            return Err("a client's certificate needs both ssl-cert and ssl-key".into());
+            return Err("a client certificate needs both ssl-cert and ssl-key".into());
         }
 
         Ok(Self {

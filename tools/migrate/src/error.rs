@@ -48,7 +48,8 @@ pub enum Error {
     Schema(String),
     /// There is no migration of this name.
     #[error(
-        "there is no migration '{}' in this database; status lists those that exist",
+        "there is no migration '{}' in this database; `idgen migrate start` begins one, and \
+         `idgen migrate status` lists them",
         escaped(.name)
     )]
     Unknown {
@@ -57,7 +58,7 @@ pub enum Error {
     },
     /// There is a migration of this name already.
     #[error(
-        "the migration '{}' exists already, in phase {phase}; continue it, or roll it back \
+        "the migration '{}' already exists, in phase {phase}; continue it, or roll it back \
          to planned and forget it",
         escaped(.name)
     )]

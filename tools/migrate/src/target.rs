@@ -370,17 +370,15 @@ fn scattered(position: u64) -> u128 {
 #[non_exhaustive]
 pub enum TargetError {
     /// The scheme's ids hold no time.
-    #[error(
-        "ids of the {scheme} scheme contain no time; use a time-based scheme such as snowflake"
-    )]
+    #[error("{scheme} ids have no timestamp; use a time-based scheme such as snowflake")]
     NoTime {
         /// The scheme.
         scheme: Name,
     },
     /// The layout does not consist of tick, node and sequence.
     #[error(
-        "the {scheme} layout is not 64 bits of tick, node (2 bits or more) and sequence; use \
-         snowflake or uuid-v7"
+        "cannot migrate to {scheme}: the layout must have 64 bits of tick, node (2 bits or more) \
+         and sequence; use snowflake or uuid-v7"
     )]
     Layout {
         /// The scheme.

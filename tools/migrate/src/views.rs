@@ -88,7 +88,7 @@ impl Views {
                 Some(_) => {
                     return Err(Error::Schema(format!(
                         "the schema {schema} shows the ids of an earlier migration {name}, and an \
-                         app may rely on that; name another with --schema"
+                         app may rely on that; choose another with --schema"
                     )));
                 }
             }
@@ -256,7 +256,7 @@ fn viewing(session: &Session, schema: &str) -> Result<&'static dyn Viewing, Erro
     // The server would cut a longer name short.
     if !(1..=63).contains(&schema.len()) {
         return Err(Error::Schema(format!(
-            "the name of a schema has 1 to 63 bytes, not '{schema}'"
+            "invalid schema name '{schema}'; it must have 1 to 63 bytes"
         )));
     }
 
@@ -305,12 +305,12 @@ fn existing_or_new_contents(
     match present {
         Some(present) if asked.is_empty() || asked == present.migrations => Ok(present),
         Some(present) => Err(Error::Schema(format!(
-            "the schema {schema} shows the new ids of {}, and an app may rely on that; name another \
-             with --schema",
+            "the schema {schema} shows the new ids of {}, and an app may rely on that; choose \
+             another with --schema",
             present.migrations.join(", ")
         ))),
         None if asked.is_empty() => Err(Error::Schema(format!(
-            "there is no schema {schema} to refresh; name the migrations whose new ids it is to show"
+            "there is no schema {schema} to refresh; pass the migrations whose new ids it should show"
         ))),
         None => Ok(Contents { migrations: asked, ..Contents::default() }),
     }

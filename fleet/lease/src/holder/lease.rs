@@ -296,11 +296,11 @@ impl Lease {
 
         // `succession` is set only if the lease had to leave the layout with which it was started.
         if self.succession.is_some() {
-            Err("its own settings name an earlier layout".into())
+            Err("its own settings still have an earlier layout".into())
         } else if configured_window.is_some_and(|configured_window| configured_window < window) {
-            Err(format!("its own settings name a window shorter than {window:?}"))
+            Err(format!("its own settings have a window shorter than {window:?}"))
         } else {
-            Ok("its own settings name this configuration".into())
+            Ok("its own settings match this configuration".into())
         }
     }
 

@@ -61,7 +61,8 @@ impl FromStr for FleetId {
         match u64::from_str_radix(text, 16) {
             Ok(number) if has_right_form => Ok(Self(number)),
             _ => {
-                Err("a fleet's id has 16 hexadecimal digits; `idgen store setup` prints it".into())
+                Err("a fleet id must have 16 hexadecimal digits; `idgen store setup` prints it"
+                    .into())
             }
         }
     }

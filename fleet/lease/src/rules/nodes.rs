@@ -66,7 +66,7 @@ fn datacenter_nodes(layout: &Layout, number: u64) -> Result<RangeInclusive<u64>,
     // A datacenter is a range only if its field has the highest bits of the node id.
     let first_of_datacenter_1 = layout.unpack(1 << field.offset()).node;
     if first_of_datacenter_1 != 1 << lower_bits {
-        return Err("the field `datacenter` does not lead the layout's node id".into());
+        return Err("the field `datacenter` is not the first field of the layout's node id".into());
     }
     if number > field.max() {
         return Err(format!("the layout's datacenters end at {}", field.max()));
@@ -95,7 +95,7 @@ impl FromStr for Nodes {
     fn from_str(text: &str) -> Result<Self, String> {
         // This helps more than the error of a number's parser.
         const USAGE: &str =
-            "a range of node ids is FIRST-LAST, such as 32-511, or datacenter=NUMBER, or all";
+            "expected FIRST-LAST in ascending order, such as 32-511, or datacenter=NUMBER, or all";
 
         if let Some(number) = text.strip_prefix("datacenter=") {
             return number.parse().map(Self::Datacenter).map_err(|_| USAGE.into());

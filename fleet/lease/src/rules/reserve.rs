@@ -47,7 +47,10 @@ impl Reserve {
             Ok(seconds @ 1..=MAX_OUTAGE_SECONDS) if outage.subsec_nanos() == 0 => {
                 Ok(Self { seconds, percent: HALF })
             }
-            _ => Err("an outage is a whole number of seconds from 1s to 168h, such as 1h".into()),
+            _ => {
+                Err("the outage must be a whole number of seconds from 1s to 168h, such as 1h"
+                    .into())
+            }
         }
     }
 
@@ -58,7 +61,7 @@ impl Reserve {
     pub fn with_percent(self, percent: u8) -> Result<Self, String> {
         match percent {
             1..=HALF => Ok(Self { percent, ..self }),
-            _ => Err("a reserve has 1 to 50 percent of the node ids".into()),
+            _ => Err("the reserve must be 1 to 50 percent of the node ids".into()),
         }
     }
 

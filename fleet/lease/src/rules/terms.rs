@@ -90,7 +90,7 @@ impl FleetTerms {
                 None => Difference {
                     term,
                     is_conflict: false,
-                    fact: format!("has {stored} but the address does not name it"),
+                    fact: format!("has {stored} but the address does not include it"),
                     advice: format!("add {stored} to the address of every process"),
                     remedy: Remedy::Redeploy,
                 },

@@ -21,7 +21,8 @@ pub fn read(path: impl AsRef<Path>) -> io::Result<Vec<u8>> {
 /// # Errors
 /// If the file cannot be read, or is neither in UTF-8 nor in UTF-16 with a byte-order mark.
 pub fn read_text(path: impl AsRef<Path>) -> io::Result<String> {
-    let unknown = |_| io::Error::new(io::ErrorKind::InvalidData, "it is no text; save it as UTF-8");
+    let unknown =
+        |_| io::Error::new(io::ErrorKind::InvalidData, "it is not a text file; save it as UTF-8");
     String::from_utf8(read(path)?).map_err(unknown)
 }
 

@@ -199,7 +199,7 @@ fn an_abort_works_until_a_holder_has_followed() {
 
     fleet.pass(&fleet.commit(&wider(), &[&ids]), &[&ids]);
     let refused = abort(&fleet.store(), &realm()).unwrap_err().to_string();
-    assert!(refused.contains("grants windows already"), "{refused}");
+    assert!(refused.contains("is already in use"), "{refused}");
 }
 
 #[test]

@@ -70,7 +70,7 @@ fn a_full_or_read_only_disk_stops_new_processes_only() {
     // The lease was dropped above, because a file system with an open lock file cannot be made
     // read-only.
     remount(&disk, "ro");
-    for (folder, what) in [("state", "cannot lock"), ("other", "cannot make the folder")] {
+    for (folder, what) in [("state", "cannot lock"), ("other", "cannot create the folder")] {
         let error = lease(&disk.join(folder)).unwrap_err();
         assert!(error.to_string().contains(what), "{error}");
         let LeaseError::Store(error) = error else { panic!("{error}") };

@@ -129,29 +129,40 @@ impl Ledger {
             (Kind::Plain, ..) => return Ok(()),
             // JSON doubles these characters, and the record needs the room for its kind.
             _ if name.len() + name.matches(['"', '\\']).count() > MAX_NAME_BYTES => format!(
-                "the name of a sequence that is not plain may have {MAX_NAME_BYTES} bytes at most, \
-                 and each quote and backslash counts twice; choose a shorter name"
+                "the name of a cyclic, dated or ordered sequence can have at most \
+                 {MAX_NAME_BYTES} bytes, and each quote and backslash counts twice; choose a \
+                 shorter name"
             ),
             (Kind::Cycle { .. }, Some(stride), _) => format!(
                 "a cycle cannot have the stride {stride}; give each site a cycle with other numbers"
             ),
             (Kind::Cycle { high, .. }, _, Some(limit)) => {
                 format!(
-                    "a cycle cannot have the limit {limit}; leave it out, since it ends at {high}"
+                    "a cycle cannot have the limit {limit}; omit the limit, since the cycle ends \
+                     at {high}"
                 )
             }
             (Kind::Cycle { low, high, .. }, ..) if !(low..=high).contains(&next) => {
-                format!("the number {next} is not in {low}..={high} for the sequence '{name}'")
+                format!(
+                    "the number {next} is out of range for the sequence '{name}'; choose one from \
+                     {low} to {high}"
+                )
             }
             (Kind::Dated { .. }, Some(stride), _) => format!(
                 "a dated sequence cannot have the stride {stride}; give each site a format with \
                  another prefix"
             ),
             (Kind::Dated { .. }, _, Some(limit)) if limit > MAX_COUNT => {
-                format!("the limit {limit} is not in 1..={MAX_COUNT} for a dated sequence")
+                format!(
+                    "the limit {limit} is out of range for a dated sequence; choose one from 1 to \
+                     {MAX_COUNT}"
+                )
             }
             (Kind::Dated { .. }, ..) if !(1..=MAX_COUNT).contains(next) => {
-                format!("the number {next} is not in 1..={MAX_COUNT} for the sequence '{name}'")
+                format!(
+                    "the number {next} is out of range for the sequence '{name}'; choose one from \
+                     1 to {MAX_COUNT}"
+                )
             }
             _ => return Ok(()),
         };
@@ -253,7 +264,7 @@ fn check_fits(record: &Record, needed: u64, most: u64) -> Result<(), Error> {
     }
 
     let name = &record.name;
-    let why = format!("cannot take {needed} numbers of '{name}' at once; take {most} at most");
+    let why = format!("cannot take {needed} numbers of '{name}' at once; the maximum is {most}");
     Err(Error::BadValue { why })
 }
 

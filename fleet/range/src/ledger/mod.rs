@@ -275,7 +275,7 @@ impl Ledger {
         let next = stride.round_up(next);
 
         if limit > MAX_NUMBER {
-            let why = format!("the limit {limit} is not in 0..={MAX_NUMBER}");
+            let why = format!("the limit {limit} is too large; the maximum is {MAX_NUMBER}");
             return Err(Error::BadValue { why });
         }
 
@@ -323,7 +323,9 @@ impl Ledger {
 /// Fails if a new plain record has no number to issue.
 fn check_within_limit(Record { name, next, limit, .. }: &Record) -> Result<(), Error> {
     if next > limit {
-        let why = format!("the number {next} is not in 0..={limit} for the sequence '{name}'");
+        let why = format!(
+            "the number {next} is above the limit of the sequence '{name}', which is {limit}"
+        );
         return Err(Error::BadValue { why });
     }
     Ok(())

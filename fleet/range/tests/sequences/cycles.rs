@@ -243,8 +243,8 @@ fn settings_that_make_no_sense_are_refused() {
     let (usual, odd) = (Options::new(), Options::new().stride(Stride::ODD));
     for (message, words) in [
         (create(odd, "a", &kind(9), None), "give each site a cycle"),
-        (create(usual.limit(5), "a", &kind(9), None), "it ends at 9"),
-        (create(usual, "a", &kind(9), Some(10)), "not in 1..=9"),
+        (create(usual.limit(5), "a", &kind(9), None), "the cycle ends at 9"),
+        (create(usual, "a", &kind(9), Some(10)), "choose one from 1 to 9"),
         (create(usual, "a", &kind(0), None), "must have 1 to"),
         (create(usual, &"\"".repeat(101), &kind(9), None), "counts twice"),
         (Kind::cycle("1..9", Duration::ZERO).unwrap_err().to_string(), "whole seconds"),

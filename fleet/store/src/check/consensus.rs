@@ -45,7 +45,7 @@ impl Cluster {
         };
 
         let rights = match denied.map(|denied| denied.join(", ")) {
-            None => Finding::unknown("rights", "the server does not tell", rights_remedy),
+            None => Finding::unknown("rights", "the server does not report it", rights_remedy),
             Some(denied) if denied.is_empty() && inaccessible.is_some() => Finding::warning(
                 "rights",
                 "the user may use only some of the records",
@@ -67,7 +67,7 @@ impl Cluster {
         let durability = Finding::unknown(
             "durability",
             "the server does not show whether it syncs each write to disk",
-            "keep its default, which does",
+            "keep its default, which syncs them",
         );
 
         let all = [server, rights, Finding::ok("replicas", replicas), durability, losses];

@@ -31,8 +31,9 @@ pub(super) fn folder_findings(folder: &Path) -> Vec<Finding> {
 }
 
 fn check_subfolder(subfolder: &Path) -> Option<Finding> {
-    const REMEDY: &str = "let its owner give a group of all users the right to write: \
-        `chgrp -R GROUP` and `chmod -R g+rwX` on the state folder, and `chmod g+s` on each folder";
+    const REMEDY: &str = "have its owner give write permission to a group that contains all \
+        users: `chgrp -R GROUP` and `chmod -R g+rwX` on the state folder, and `chmod g+s` on each \
+        folder";
     let fact = format!("this user may not use {}", first_inaccessible(subfolder)?.display());
 
     // Nothing shows whether an empty folder, such as `backup`, is meant for idgen.
@@ -64,7 +65,7 @@ fn check_locking(folder: &Path) -> Option<Finding> {
         return None;
     }
     let folder = folder.display();
-    let fact = format!("file locks in {folder} exclude nobody, so ids and numbers can repeat");
+    let fact = format!("file locks in {folder} do not work, so ids and numbers can repeat");
     let remedy = "stop all processes, and move the folder to a local disk or a named volume";
     Some(Finding::fault("server", fact, remedy))
 }
@@ -80,7 +81,11 @@ pub(crate) fn of_database(file: &Path) -> Vec<Finding> {
     let lacks_journal = !may_use(folder) && !Path::new(&log).exists();
     let rights = if may_use(file) && lacks_journal {
         let fact = format!("this user may not create SQLite's journal in {}", folder.display());
-        Finding::fault(TOPIC, fact, "change the folder's owner or its mode, or name another place")
+        Finding::fault(
+            TOPIC,
+            fact,
+            "change the folder's owner or its mode, or choose a different location",
+        )
     } else {
         rights_in(file)
     };
@@ -93,11 +98,11 @@ fn rights_in(path: &Path) -> Finding {
     let shown = existing.display();
     if !may_use(existing) {
         let fact = format!("this user may not write to {shown}");
-        Finding::fault(TOPIC, fact, "change its owner or its mode, or name another place")
+        Finding::fault(TOPIC, fact, "change its owner or its mode, or choose a different location")
     } else if existing == path {
         Finding::ok(TOPIC, "this user may write")
     } else {
-        Finding::ok(TOPIC, format!("missing; this user may write to {shown}"))
+        Finding::ok(TOPIC, format!("not created yet; this user may write to {shown}"))
     }
 }
 
@@ -178,7 +183,7 @@ fn check_disk_space(path: &Path) -> Option<Finding> {
     }
 
     let fact = format!("the disk of {} is full", existing.display());
-    Some(Finding::fault("server", fact, "make room (df -h; df -i for inodes)"))
+    Some(Finding::fault("server", fact, "free some space (df -h; df -i for inodes)"))
 }
 
 #[cfg(not(unix))]

@@ -125,9 +125,10 @@ fn compare_terms(
         // The difference replaces the plain finding about this term.
         findings.retain(|finding| finding.topic != topic);
         findings.push(match term {
-            Term::Nodes | Term::Reserve if is_unused && fleet.nodes.is_none() => {
-                Finding::ok(topic, "none yet; the first process records the one of the address")
-            }
+            Term::Nodes | Term::Reserve if is_unused && fleet.nodes.is_none() => Finding::ok(
+                topic,
+                "none yet; the first process records the identity in the address",
+            ),
             // The fleet can vote for a longer window. Processes then use it whatever their address
             // says, so the difference stops none of them.
             Term::Window => Finding::warning(topic, fact, advice),
@@ -158,7 +159,7 @@ pub(crate) fn failure(topic: &'static str, error: &StoreError) -> Finding {
 /// neither the topic nor the level of the finding.
 fn fault_from_message(topic: &'static str, message: &str) -> Finding {
     // Parsed text: the first "; " in a store's error must come before its remedy.
-    let (fact, remedy) = message.split_once("; ").unwrap_or((message, "remove that cause"));
+    let (fact, remedy) = message.split_once("; ").unwrap_or((message, "fix that cause"));
     Finding::fault(topic, fact, remedy)
 }
 
@@ -173,7 +174,7 @@ fn identity(fleet: &Fleet, is_unused: bool) -> Finding {
         }
         None => "deploy the address from one run of",
     };
-    let fact = "none; a mistyped address would begin a second fleet";
+    let fact = "none; a mistyped address would start a second fleet";
     Finding::warning("identity", fact, remedy).with_command("store setup")
 }
 
@@ -187,7 +188,10 @@ fn range(nodes: Option<Nodes>) -> Finding {
 fn reserve(fleet: &Fleet) -> Finding {
     const TOPIC: &str = "reserve";
     let Some(reserve) = fleet.reserve() else {
-        return Finding::ok(TOPIC, "none, so ids stop within a window if the server is away");
+        return Finding::ok(
+            TOPIC,
+            "none, so ids stop within a window if the server is unreachable",
+        );
     };
 
     if let Some(end) = fleet.end_of_reserve() {
@@ -339,7 +343,7 @@ impl NamespaceReport {
         }
 
         let fact = format!(
-            "{name} has other margins than this client; after a loss, the wait could be too short"
+            "{name} has different margins from this client; after a loss, the wait could be too short"
         );
         let remedy = "give every program that uses this namespace the same margins";
         self.problems.push(Finding::warning(NAMESPACES, fact, remedy));

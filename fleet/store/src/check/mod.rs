@@ -87,8 +87,8 @@ pub(crate) fn connections(setting: &str, limit: Option<&str>, open: Option<&str>
 
     let open = open.map(|open| format!(" (open now: {open})")).unwrap_or_default();
     let fact = format!(
-        "{setting} allows {limit} processes with one connection each, less the connections of other \
-         programs{open}"
+        "{setting} allows {limit} processes with one connection each, minus the connections of \
+         other programs{open}"
     );
     Finding::ok(TOPIC, fact)
 }

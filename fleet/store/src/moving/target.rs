@@ -89,7 +89,7 @@ fn check_replication(
         may_be_copy = may_hold_copy(source, target)?;
         if may_be_copy && !is_filtered && write_probe_and_watch(source, target)? {
             let why = format!(
-                "it is the same store as {place}, or replicates it; name another target, or \
+                "it is the same store as {place}, or replicates it; choose a different target, or \
                  {DETACH}"
             );
             return Err(refusal(target, &why));

@@ -156,10 +156,10 @@ async fn obstacle_to_writes(connection: &mut Link, prefix: &str) -> Option<Conce
         "OOM" => {
             Some(Concern::new("it has reached maxmemory", "raise maxmemory, or delete other keys"))
         }
-        "NOREPLICAS" => Some(Concern::new("too few replicas are in step", advice::NO_REPLICAS)),
+        "NOREPLICAS" => Some(Concern::new("too few replicas are in sync", advice::NO_REPLICAS)),
         "MISCONF" => Some(Concern::new(
             "it could not save its snapshot or its append-only file",
-            "mend the cause that the server's log names, such as a full disk, and run BGSAVE",
+            "fix the cause shown in the server's log, such as a full disk, and run BGSAVE",
         )),
         _ => None,
     }
@@ -180,7 +180,11 @@ async fn rights(connection: &mut Link, prefix: &str, remedy: &str) -> Finding {
         }
         // The script fails before Redis 7.
         Err(_) => {
-            return Finding::unknown("rights", "the server cannot list the user's rights", remedy);
+            return Finding::unknown(
+                "rights",
+                "the server cannot list the user's permissions",
+                remedy,
+            );
         }
     };
 

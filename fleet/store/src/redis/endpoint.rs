@@ -74,7 +74,7 @@ impl Endpoint {
             Some(rest) => format!("redis{rest}"),
             None => address.url().to_owned(),
         };
-        let (scheme, rest) = url.split_once("://").ok_or("write :// after the kind of server")?;
+        let (scheme, rest) = url.split_once("://").ok_or("add :// after the URL scheme")?;
         let (protocol, mode) = scheme.split_once(['+', '-']).unwrap_or((scheme, ""));
         let is_encrypted = protocol == "rediss";
         let dialer = Dialer::new(address, is_encrypted, &[])?;
@@ -84,7 +84,7 @@ impl Endpoint {
                 let list = HostList::parse(protocol, rest);
                 let (name, database) = list.path.split_once('/').unwrap_or((list.path, ""));
                 if name.is_empty() {
-                    return Err("name the primary: redis+sentinel://HOST,HOST/NAME".into());
+                    return Err("add the primary's name: redis+sentinel://HOST,HOST/NAME".into());
                 }
 
                 let hosts = list.connection_infos(&dialer, SENTINEL_PORT, database)?;
@@ -151,7 +151,7 @@ impl Endpoint {
                 Err(fault) => failure = Some(fault),
             }
         }
-        Err(failure.unwrap_or_else(|| "the address names no server".into()))
+        Err(failure.unwrap_or_else(|| "the address has no host".into()))
     }
 
     /// Whether a Sentinel names another primary than the server of this link.

@@ -131,7 +131,7 @@ impl Sentinels {
                 Err(fault) => last_failure = Some(fault),
             }
         }
-        Err(last_failure.unwrap_or_else(|| "the address names no server".into()))
+        Err(last_failure.unwrap_or_else(|| "the address has no host".into()))
     }
 
     /// The server that the Sentinel with this index names.

@@ -19,9 +19,9 @@ const KEYS: [(&str, &str); 4] = [
 ];
 
 /// Neither of two duplicate rows is known to be the later one, so no remedy keeps one of them.
-const REMEDY: &str = "if a restore is running, wait for it; otherwise keep all processes away, \
-    note the issued numbers and jumps of all sequences, and restore only idgen's tables, or drop \
-    them if you have no dump; then recover twice with";
+const REMEDY: &str = "if a restore is running, wait for it; otherwise keep all processes from \
+    connecting, note the issued numbers and jumps of all sequences, and restore only idgen's \
+    tables, or drop them if you have no dump; then recover twice with";
 
 /// A table without a unique index on its key.
 struct Keyless {

@@ -115,8 +115,8 @@ impl<DB: Engine> Location<DB> {
 
         let fact = format!(
             "the address names the schema {named}, but uses the tables {prefix}_* in the schema \
-             {used}, because a pooler drops that option or a # cuts it off; without that, it could \
-             begin a second set"
+             {used}, because a pooler drops that option or a # cuts it off; without that, it \
+             could create a second set"
         );
         Some(Concern::new(fact, "remove the schema from the address"))
     }

@@ -21,7 +21,7 @@ pub(super) async fn inspect_or_stop(
 ) -> Result<Report, Fault> {
     let is_letter = |c: char| c.is_ascii_alphanumeric() || c == '_';
     if !(1..=LONGEST_NAME).contains(&table.len()) || !table.chars().all(is_letter) {
-        let rule = format!("the table's name must have 1 to {LONGEST_NAME} letters, digits and _");
+        let rule = format!("the table name must have 1 to {LONGEST_NAME} letters, digits and _");
         return Err(rule.into());
     }
 

@@ -107,7 +107,7 @@ impl Source {
     fn parse_address(&self) -> Result<Address, String> {
         match kind_of(&self.address) {
             Some(_) => Address::of_app(&self.address),
-            None => Err("give a URL that begins with postgres://, mysql:// or redis://".into()),
+            None => Err("pass a URL that begins with postgres://, mysql:// or redis://".into()),
         }
     }
 

@@ -39,7 +39,8 @@ impl Counter {
     pub(super) fn after(name: &str, last: i128, step: u64) -> Result<Self, Fault> {
         let Ok(next @ ..=MAX_NUMBER) = u64::try_from(last + i128::from(step)) else {
             let why = format!(
-                "'{name}' ends at {last}, and the number after that is not in 0..={MAX_NUMBER}"
+                "'{name}' ends at {last}, and the next number would be outside the range 0 to \
+                 {MAX_NUMBER}"
             );
             return Err(why.into());
         };

@@ -76,7 +76,7 @@ fn a_failure_on_postgres_says_what_to_check() {
         &format!("CREATE ROLE {role} LOGIN; REVOKE CREATE ON SCHEMA public FROM PUBLIC"),
     );
     for (address, advice) in [
-        (database.replace("idgen@", &format!("{role}@")), "give the user the rights"),
+        (database.replace("idgen@", &format!("{role}@")), "grant the user the privileges"),
         (database.replace("idgen@", "unknown@"), "check the user and the password"),
         (format!("{database}_missing"), "correct the name"),
         (
@@ -126,7 +126,7 @@ fn postgres_with_a_private_authority_and_client_certificates() {
     works(&format!("{}&sslmode=require&idgen=encrypted", own.replace("127.0.0.1", "[::1]")));
 
     let system = format!("{own}&sslrootcert=system");
-    assert!(failure(&system).contains("private authority"), "{}", failure(&system));
+    assert!(failure(&system).contains("private certificate authority"), "{}", failure(&system));
     let (ours, theirs) =
         (format!("{folder}/ca.pem"), format!("{}/ca.pem", stranger.path().display()));
     for (address, variable, is_accepted) in [
@@ -144,7 +144,7 @@ fn postgres_with_a_private_authority_and_client_certificates() {
             .output()
             .unwrap();
         let output = String::from_utf8([again.stdout, again.stderr].concat()).unwrap();
-        let expected = if is_accepted { "ok. 1 passed" } else { "private authority" };
+        let expected = if is_accepted { "ok. 1 passed" } else { "private certificate authority" };
         assert!(output.contains(expected), "{address}: {output}");
     }
 }

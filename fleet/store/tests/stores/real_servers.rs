@@ -32,7 +32,11 @@ pub(crate) fn certificates() -> TempDir {
 /// Checks that the server at `address` needs both the authority and the client's certificate.
 fn needs_certificates(address: &str, folder: &Path) {
     let folder = folder.display();
-    assert!(failure(address).contains("ssl-ca names a private authority"), "{}", failure(address));
+    assert!(
+        failure(address).contains("ssl-ca is for a private certificate authority"),
+        "{}",
+        failure(address)
+    );
     let trusting = format!("{address}?ssl-ca={folder}/ca.pem");
     failure(&trusting);
     assert!(failure(&format!("{trusting}&ssl-cert={folder}/own.pem")).contains("needs both"));
@@ -253,7 +257,8 @@ fn redis_with_a_socket_logins_and_eviction() {
     assert!(failure(&redis.address()).contains("check the user and the password"));
     let mut admin = redis::Client::open(login("default:secret")).unwrap().get_connection().unwrap();
     redis::cmd("ACL").arg(&["SETUSER", "default", "nopass"]).exec(&mut admin).unwrap();
-    for (denied, advice) in [("-evalsha", "give the user the rights"), ("-info", "INFO shows")] {
+    for (denied, advice) in [("-evalsha", "grant the user the privileges"), ("-info", "INFO shows")]
+    {
         redis.ask(&["ACL", "SETUSER", "app", "+@all", denied]);
         assert!(failure(&address).contains(advice), "{}", failure(&address));
     }

@@ -44,7 +44,8 @@ fn a_redirected_write_fails_and_is_not_followed() {
             let store = RemoteStore::connect(&format!("{kind}://{server}")).unwrap();
             let missing = Entry::new("orders", None, "any").with_version("0".into());
             let written = store.replace(&missing, "record").map_err(|error| error.to_string());
-            let is_refused = written.as_ref().is_err_and(|it| it.contains("follows no redirects"));
+            let is_refused =
+                written.as_ref().is_err_and(|it| it.contains("follows only a few redirects"));
             assert!(is_refused, "{kind}, {status}: {written:?}");
             assert_eq!(requests.try_iter().count(), 1, "{kind}, {status}");
         }

@@ -54,8 +54,8 @@ pub(super) fn earliest_position(
             let text = row.text(OLD_ID)?;
             let made = source.made_millis(&text).ok_or_else(|| {
                 Error::Schema(format!(
-                    "{text} is not a {} id; leave out the scheme of old ids, and name a column \
-                     with the time of creation",
+                    "{text} is not a {} id; omit the scheme of the old ids, and choose a column \
+                     with the creation time",
                     source.scheme().name
                 ))
             })?;

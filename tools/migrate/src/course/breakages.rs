@@ -79,7 +79,7 @@ impl Plan {
                 from: Phase::Contracted,
                 what: format!(
                     "an INSERT into {} without a key fails, because this database cannot generate \
-                     the new ids: let the app make them",
+                     the new ids: have the app generate them",
                     self.root().name
                 ),
             });

@@ -50,9 +50,10 @@ pub(super) async fn sequence_numbers_as_new_ids(
     }
 
     let found = format!(
-        "{rows} of {table} {have} a number of the old sequence as the new id, so a client calls that sequence \
-         itself, and will fail when the last phase drops it: let the database make the key \
-         (GenerationType.IDENTITY in Hibernate), and then accept this check; the rows keep their numbers",
+        "{rows} of {table} {have} a number of the old sequence as the new id, so a client calls \
+         that sequence itself, and will fail when the last phase drops it: let the database \
+         generate the key (GenerationType.IDENTITY in Hibernate), and then accept this check; the \
+         rows keep their numbers",
         rows = plural::rows(count),
         table = plan.root().name,
         have = plural::form(count, "has", "have")

@@ -418,7 +418,8 @@ async fn rows_have_new_ids(
     let lacks_keys = missing > 0 && backfill::generates_ids(&state.plan, number);
     if lacks_keys && survey::has_backfilled_ids(session, &state.plan).await? {
         let found = format!(
-            "{lacking}: such rows bypassed the triggers; give them ids of the present time with {adopt}, or {fill_again}",
+            "{lacking}: such rows bypassed the triggers; give them ids for the current time with \
+             {adopt}, or {fill_again}",
             lacking = backfill::describe_unfilled(&state.plan, number, missing),
             adopt = schema::adopt_command(&state.plan),
             fill_again = backfill::FILL_AGAIN
@@ -438,7 +439,7 @@ async fn shadow_reads(session: &mut Session, state: &State) -> Result<Check, Err
     let mismatches: i64 = all.iter().map(|instance| instance.mismatches).sum();
     if compared == 0 {
         let found =
-            "no shadow read was compared: have the app make shadow reads, or accept this check";
+            "no shadow read was compared: have the app perform shadow reads, or accept this check";
         return Ok(Check::new(SHADOW, false, found));
     }
 
@@ -512,7 +513,7 @@ async fn key_default(session: &mut Session, plan: &Plan) -> Result<Option<Check>
         return Ok(None);
     }
     if dialect(plan.engine).generates_keys(plan) {
-        let found = format!("{} of {table} gets a default that makes new ids", key.new);
+        let found = format!("{} of {table} gets a default that generates new ids", key.new);
         return Ok(Some(Check::new(KEY_DEFAULT, true, found)));
     }
 

@@ -11,8 +11,8 @@ use crate::engine::dialect;
 use crate::schema::{self, Catalog, Plan, full_name};
 use crate::store::State;
 
-const RECREATE_ADVICE: &str = "create it again as it was, or give it its name back; if a table is no \
-    longer needed, an empty one is enough until the migration ends";
+const RECREATE_ADVICE: &str = "create it again as it was, or give it its name back; if a table is \
+    no longer needed, an empty one is enough until the migration ends";
 
 /// Lists what is missing on the way to the phase `to`, and returns the advice for it.
 pub(super) fn dropped_objects(

@@ -61,7 +61,7 @@ pub(super) async fn check_for_rollback(
     // rollback leaves the app's tables alone. If adding or removing the new columns was
     // interrupted, missing columns are not the app's doing.
     if state.plan.table_copies().is_some() || !state.has_new_ids() {
-        return Ok(Check::new(SCHEMA, true, "no change of the schema hinders the rollback"));
+        return Ok(Check::new(SCHEMA, true, "no schema change blocks the rollback"));
     }
 
     let mut differences = survey::differences(session, state, &catalog).await?;
@@ -179,7 +179,10 @@ fn advice(state: &State, difference: &Difference) -> Option<String> {
         Remedy::Adopt if can_adopt => {
             let drops =
                 difference.drops.as_ref().map(|original| format!(", which drops {original} too"));
-            format!("{first}take it in with {adopt}{}, or undo it", drops.unwrap_or_default())
+            format!(
+                "{first}add it to the migration with {adopt}{}, or undo it",
+                drops.unwrap_or_default()
+            )
         }
         Remedy::Reconcile if can_adopt => {
             "make the same change on the old and on the new columns, or undo one of the changes"

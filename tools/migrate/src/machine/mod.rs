@@ -299,7 +299,7 @@ impl Migration {
     /// If the new columns do not exist, or the database refuses.
     pub async fn verify(&mut self) -> Result<Report, Error> {
         if !self.state.plan.has_phase(Phase::Verified) {
-            let what = "a widening makes no ids to verify; `check` compares the columns";
+            let what = "a widening generates no ids to verify; `check` compares the columns";
             return Err(Error::Schema(what.into()));
         }
         verify::verify(&mut self.session, &self.state.plan).await

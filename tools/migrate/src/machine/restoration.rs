@@ -369,7 +369,7 @@ fn cannot_extend_plan(plan: &Plan, advice_of_gate: Option<String>) -> Error {
     let advice = advice_of_gate
         .unwrap_or_else(|| format!("undo the change, or {}", plan.goal().starting_again));
     Error::Schema(format!(
-        "{} can take nothing in, because it is a widening or runs on SQLite: {advice}",
+        "{} cannot adopt changes, because it is a widening or runs on SQLite: {advice}",
         plan.name
     ))
 }

@@ -236,8 +236,9 @@ impl Rehearsal {
                 "{object} has more than {MOST_ROWS} rows: only their number was compared"
             ));
         } else if !varying.is_empty() {
-            self.unchecked
-                .push(format!("{object} varies by itself: only its steady columns were compared"));
+            self.unchecked.push(format!(
+                "{object} changes between runs: only its stable columns were compared"
+            ));
         }
 
         match before.compare(after, &varying) {

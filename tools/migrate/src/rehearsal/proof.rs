@@ -22,14 +22,17 @@ pub(super) async fn check_apart(real: &str, copy: &str) -> Result<(), Error> {
         let mut real = Session::connect(real).await?;
         let mut copy = Session::connect(copy).await?;
         if real.engine() != copy.engine() {
-            return refuse("the copy has another engine than the real database; make a copy of it");
+            return refuse(
+                "the copy uses a different engine from the real database; rehearse on a copy of \
+                 that database",
+            );
         }
 
         let is_replica = dialect(real.engine()).facts().rehearsing.is_replica;
         if real.number(is_replica, &[]).await? + copy.number(is_replica, &[]).await? > 0 {
             return refuse(
-                "one of the databases is read-only, so it may be a replica of the other; name the \
-                 real database's primary, and a copy that follows no server",
+                "one of the databases is read-only, so it may be a replica of the other; pass the \
+                 real database's primary, and a copy that does not replicate from any server",
             );
         }
         is_same_on_servers(&mut real, &mut copy).await?

@@ -72,7 +72,9 @@ impl Change {
     ) -> Result<Self, Error> {
         crate::schema::check_name(name)?;
         if !(1..=1_000_000).contains(&size) {
-            return Err(Error::Schema(format!("the segment size {size} is not in 1..=1000000")));
+            return Err(Error::Schema(format!(
+                "the segment size must be from 1 to 1000000, but is {size}"
+            )));
         }
         gate::check_accepted_names(&options)?;
 

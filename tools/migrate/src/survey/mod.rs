@@ -130,7 +130,7 @@ pub async fn survey_with(
     clock: &dyn Clock,
 ) -> Result<Plan, Error> {
     let catalog = session.sql().catalog(session).await?;
-    let root = find_table(&catalog, &wish.table)?;
+    let root = find_table(session, &catalog, &wish.table).await?;
     let key = find_key(&catalog, root, wish.key.as_deref())?;
     if matches!(key.kind, Kind::Time | Kind::Other) {
         return Err(Error::Schema(format!(
@@ -246,7 +246,7 @@ pub(crate) async fn locate(
     key: Option<&str>,
 ) -> Result<(Table, Column), Error> {
     let catalog = session.sql().catalog(session).await?;
-    let root = find_table(&catalog, table)?;
+    let root = find_table(session, &catalog, table).await?;
     if catalog.is_partitioned(root) {
         let what = "is partitioned, and segments do not support that; keep its sequence";
         return Err(Error::Schema(format!("{table} {what}")));
@@ -254,7 +254,7 @@ pub(crate) async fn locate(
     Ok((catalog.tables[root].clone(), find_key(&catalog, root, key)?))
 }
 
-fn find_table(catalog: &Catalog, name: &str) -> Result<usize, Error> {
+async fn find_table(session: &mut Session, catalog: &Catalog, name: &str) -> Result<usize, Error> {
     let fits = |table: &Table, (schema, bare): &(Option<String>, String)| {
         table.name == *bare && (schema.is_none() || table.schema == *schema)
     };
@@ -270,11 +270,34 @@ fn find_table(catalog: &Catalog, name: &str) -> Result<usize, Error> {
         Some(_) => Err(Error::Schema(format!(
             "there are several tables named {name}; choose one by writing schema.{name}"
         ))),
-        None => Err(Error::Schema(format!(
-            "there is no table {name} that can be migrated; views and system-versioned tables are \
-             not supported, and partitioned tables only on PostgreSQL"
-        ))),
+        None => Err(Error::Schema(why_not_found(session, catalog, name).await)),
     }
+}
+
+/// Explains why the catalog has no table with this name.
+async fn why_not_found(session: &mut Session, catalog: &Catalog, name: &str) -> String {
+    let readings = interpretations(name);
+    let differs_in_case = |table: &&Table| {
+        let is_near = |bare: &String| table.name != *bare && table.name.eq_ignore_ascii_case(bare);
+        readings.iter().any(|(_, bare)| is_near(bare))
+    };
+    if let Some(table) = catalog.tables.iter().find(differs_in_case) {
+        return format!("there is no table {name}; did you mean {}?", table.name);
+    }
+
+    // The catalog omits what cannot be migrated, so ask whether anything has this name.
+    for (schema, bare) in &readings {
+        let quoted: Vec<_> =
+            schema.iter().chain([bare]).map(|part| session.sql().quote(part)).collect();
+        let probe = format!("SELECT 1 FROM {} WHERE 1 = 0", quoted.join("."));
+        if session.rows(&probe, &[]).await.is_ok() {
+            return format!(
+                "{name} is not a table that can be migrated; views and system-versioned tables are \
+                 not supported, and partitioned tables only on PostgreSQL"
+            );
+        }
+    }
+    format!("there is no table {name}; check its spelling, and the database in the address")
 }
 
 /// Lists the ways to read `name` as `(schema, table)`, in the order in which they should be tried:

@@ -27,8 +27,7 @@ pub(super) async fn check(session: &mut Session, plan: &Plan, wish: &Wish) -> Re
     }
 
     if wish.keep_key || wish.source.is_some() || wish.created.is_some() {
-        let what =
-            "--to bigint keeps every id; leave out --keep-key, --from, --created and --key-order";
+        let what = "--to bigint keeps every id; --keep-key, --from, --created and --key-order do not apply to it";
         return Err(Error::Schema(what.into()));
     }
     Ok(())
@@ -38,7 +37,7 @@ pub(super) async fn check(session: &mut Session, plan: &Plan, wish: &Wish) -> Re
 async fn describe_wide_key(session: &mut Session, plan: &Plan) -> Result<String, Error> {
     let sql = dialect(plan.engine);
     let mut fault =
-        format!("the key of {} and its references have 64 bits already", plan.root().name);
+        format!("the key of {} and its references already have 64 bits", plan.root().name);
 
     let counted = sql.counted(session, plan.root(), &plan.key().column).await?;
     if let Some((_, greatest)) = counted

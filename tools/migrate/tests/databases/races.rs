@@ -131,7 +131,7 @@ async fn a_row_without_its_id_closes_the_gate(engine: Engine) {
     run_past_triggers(&mut session, "customers", 0, &lost).await;
     let error = migration.advance().await.unwrap_err();
     let expected = "1 row of customers lacks id_new: such rows bypassed the triggers; give them \
-        ids of the present time with `idgen migrate adopt customers`, or roll back to planned, and \
+        ids for the current time with `idgen migrate adopt customers`, or roll back to planned, and \
         advance again, which destroys all new ids";
     assert!(
         matches!(&error, Error::Gate { into: "constrained", reasons } if reasons.starts_with(expected)),

@@ -192,8 +192,8 @@ async fn a_key_that_cannot_be_widened_is_refused(engine: Engine) {
     trial.wish.keep_key = true;
     let error = survey(&mut trial.session, &trial.wish, &SystemClock).await.unwrap_err();
     let expected = match engine {
-        Engine::Postgres | Engine::MariaDb => "leave out --keep-key",
-        Engine::Sqlite => "64 bits already",
+        Engine::Postgres | Engine::MariaDb => "--key-order do not apply",
+        Engine::Sqlite => "already have 64 bits",
     };
     assert!(error.to_string().contains(expected), "{error}");
 }

@@ -28,14 +28,14 @@ const TRIES: u32 = 4;
 
 /// The reason given for a stall while a renewal is still waiting for the store.
 const STORE_HANGS: &str =
-    "the disk or server that stores the lease does not answer; ids will resume when it does";
+    "the disk or server that stores the lease does not answer; id generation resumes when it does";
 
 /// The reason given for a stall while the lease waits for the end of a dropped window.
-const RESTORED: &str = "the process may be a restored snapshot, so it dropped its window; ids will \
-    resume when that window has ended";
+const RESTORED: &str = "the process may be a restored snapshot, so it dropped its window; id \
+    generation resumes when that window has ended";
 
 /// The reason given for a stall after the lease has ended.
-const CLOSED: &str = "the lease was closed; start a new lease for more ids";
+const CLOSED: &str = "the lease was closed; start a new lease to generate more ids";
 
 impl<G: ErasedGenerator + 'static> Leased<G> {
     /// Handles a stall by trying the switch's current generator, which later calls then try first. If

@@ -53,7 +53,7 @@ fn try_start(
     settings.start = Start::Nothing;
     let builder = Builder::of(*new).clock(ScriptedClock::at(at)).settings(&settings);
     let generator = builder.erased().map_err(|error| {
-        format!("{error}, so the new configuration needs another value for that setting")
+        format!("{error}, so the new configuration needs a different value for that setting")
     })?;
 
     let drift = generator.windowed().map_or(0, |line| line.max_drift());

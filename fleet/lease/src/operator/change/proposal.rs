@@ -105,7 +105,7 @@ impl Proposal {
     /// If it is shorter than 1 s or longer than 1 h.
     pub fn check_window(window: Duration) -> Result<Duration, String> {
         if !(MIN_WINDOW..=MAX_WINDOW).contains(&window) {
-            return Err("a window lasts from 1s to 1h".into());
+            return Err("the window must be from 1s to 1h".into());
         }
         Ok(window)
     }
@@ -117,7 +117,9 @@ impl Proposal {
     ) -> Result<Configuration, String> {
         let realm = current.realm;
         let old = current.realm.scheme();
-        let base = old.timebase.ok_or("its ids contain no time, so no fence can separate them")?;
+        let base = old
+            .timebase
+            .ok_or("its ids have no timestamp, so old and new ids cannot be separated by time")?;
 
         let window = round_up_to_milli(match self.window {
             Some(window) => Self::check_window(window)?,
@@ -130,7 +132,7 @@ impl Proposal {
 
         // A layout is either 64 or 128 bits wide, and a successor must have 64.
         if self.layout.is_some_and(|new| new.width() != 64) {
-            return Err("the new layout has more than 64 bits; give its fields fewer".into());
+            return Err("the new layout has more than 64 bits; make its fields narrower".into());
         }
         let timebase = Timebase::try_new(base.epoch(), tick).map_err(|error| error.to_string())?;
         let wanted = Scheme { layout, timebase: Some(timebase), ..*old };
@@ -154,7 +156,8 @@ impl Proposal {
         let changes_nothing = ids.is_none() && window == current.window() && nodes == current_nodes;
         if changes_nothing {
             return Err(
-                "it has this configuration; name another layout, tick, range or window".into()
+                "it already has this configuration; pass a different layout, tick, range or window"
+                    .into(),
             );
         }
 
@@ -191,8 +194,8 @@ impl Proposal {
 
         if at < after(current.now, lead) {
             return Err(format!(
-                "the change must lie at least {seconds} s after the vote, so that all earlier windows \
-                 have ended; {default} leaves time for the vote too, and is the default",
+                "the change must be at least {seconds} s after the vote, so that all earlier \
+                 windows have ended; {default} leaves time for the vote too, and is the default",
                 seconds = lead.as_secs(),
                 default = round_up_to_second(default_time)
             ));
@@ -213,8 +216,8 @@ impl Proposal {
     ) -> Result<NewIds, String> {
         // The epoch depends on the time. Stores that share the ids must compute the same one.
         if self.at.is_none() && current.fleet.nodes.is_some_and(|nodes| nodes != Nodes::All) {
-            return Err("the store has a range, so other stores may make these ids too; name a \
-                 time, and make the same change with the same time on each of them"
+            return Err("the store has a range, so other stores may generate these ids too; \
+                 specify a time, and make the same change with the same time on each of them"
                 .into());
         }
 
@@ -234,7 +237,7 @@ impl Proposal {
             Ok(_) | Err(SuccessionError::NoRoom) => {
                 return Err(
                     "the old ids leave no room above them for this layout and tick; `idgen \
-                     plan --successor-of` designs one that fits, also below them"
+                     plan --successor-of` designs one that fits, if necessary below them"
                         .into(),
                 );
             }
@@ -259,7 +262,7 @@ fn check_nodes(new: &Configuration, current: &CurrentState<'_>) -> Result<(), St
     let check_part = |name: &str, GrantedNodes { nodes, .. }| {
         if new.kept_nodes(&nodes).is_empty() {
             return Err(format!(
-                "the range has none of the store's {name}, {nodes:?}; include some"
+                "the range includes none of the store's {name}, {nodes:?}; widen it to include some"
             ));
         }
         Ok(())

@@ -54,7 +54,7 @@ impl Vote {
             refuse("it has no records; check the scheme and the store, or start a process first")
         })?;
         if !is_same_space(&contents.realm, &realm.describe()) {
-            return Err(refuse(&format!("it has {}; name that scheme", contents.realm)));
+            return Err(refuse(&format!("it has {}; pass that scheme", contents.realm)));
         }
 
         // A namespace has one change at a time. Only an aborted one may be replaced.
@@ -314,7 +314,7 @@ pub fn abort(store: &dyn Records, realm: &Realm) -> Result<Change, StoreError> {
                 store,
                 "abort the change of",
                 namespace,
-                "the new configuration grants windows already; propose another change instead",
+                "the new configuration is already in use; propose another change instead",
             )),
             Some(_) => Ok(Stage::Aborted),
         })?;

@@ -241,13 +241,13 @@ impl Pair {
             true => ("lease the same node ids", format!("use only one (--namespace {first})")),
             false => (
                 "differ in layout or epoch",
-                "keep to the layout and epoch of the first ids".into(),
+                "keep using the layout and epoch of the first ids".into(),
             ),
         };
         [
             format!("the namespaces {first} and {second} {cause}, so their ids can be equal"),
             format!(
-                "if the ids meet, as in one table, {remedy}; if they never meet, you can ignore this"
+                "if they are stored together, as in one table, {remedy}; otherwise you can ignore this"
             ),
         ]
     }

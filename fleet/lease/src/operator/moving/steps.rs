@@ -386,7 +386,7 @@ fn check_copyable(from: &dyn Records, to: &Client) -> Result<(), StoreError> {
     let probe = to.server().random()?.to_string();
     put_note(to, PROBE, &probe)?;
     if from.note(PROBE)? == Some(probe) {
-        let why = format!("is the same store as {}; name another target", to.place());
+        let why = format!("is the same store as {}; choose a different target", to.place());
         return Err(StoreError::fleet(&from.place(), why));
     }
 

@@ -40,55 +40,56 @@ impl StoreError {
         match self {
             Self::Io { source, .. } => match source.kind() {
                 io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded => {
-                    "the disk with the state folder is full; make room (df -h; df -i for inodes), \
-                     and ids will resume"
+                    "the disk with the state folder is full; free some space (df -h; df -i for \
+                     inodes), and id generation will resume"
                 }
                 io::ErrorKind::ReadOnlyFilesystem => {
-                    "the state folder is read-only; make it writable, and ids will resume"
+                    "the state folder is read-only; make it writable, and id generation will resume"
                 }
                 io::ErrorKind::PermissionDenied => {
-                    "this user may not write to the state folder; make it writable, and ids will \
-                     resume"
+                    "this user may not write to the state folder; make it writable, and id \
+                     generation will resume"
                 }
                 _ if self.is_limit_on_files() => {
                     "windows cannot be recorded, because too many files are open; raise the limit \
-                     (ulimit -n), and ids will resume"
+                     (ulimit -n), and id generation will resume"
                 }
-                _ => "windows cannot be recorded; see the health of the lease for the error",
+                _ => "windows cannot be recorded; the lease's health has the details",
             },
             Self::Server { place, source, .. } => interned(&format!(
                 "{place} grants no window: {}; a retry may help, or else check the server and the \
                  network",
                 redacted(source)
             ))
-            .unwrap_or("the server grants no window; see the health of the lease"),
+            .unwrap_or("the server grants no window; the lease's health has the details"),
             Self::Damaged { .. } => {
-                "the record of this node id is damaged; see the health of the lease"
+                "the record of this node id is damaged; the lease's health has the details"
             }
             Self::CreatedAhead { .. } => {
-                "the clock is far behind the time at which the folder was created; see the health of \
-                 the lease"
+                "the clock is far behind the time at which the folder was created; the lease's \
+                 health has the details"
             }
             Self::Refused { .. } | Self::Ahead { .. } => {
                 "the clock is far behind the last window of this node id; correct the clock"
             }
             Self::NotStarted { .. } => {
-                "nothing can be issued yet with another node id; see the health of the lease"
+                "nothing can be issued yet with another node id; the lease's health has the details"
             }
             Self::Lost { .. } => {
                 "the node id was lost to another process, or its folder was removed"
             }
             Self::Held { .. } | Self::NoneFree { .. } => "no node id is free for this process",
             Self::Moved { .. } | Self::Replaced { .. } => interned(&self.to_string())
-                .unwrap_or("the fleet has changed; see the health of the lease"),
+                .unwrap_or("the fleet has changed; the lease's health has the details"),
             Self::Fleet { .. } => {
-                "the store is in a move, or does not match this fleet; see the health of the lease"
+                "the store is being moved, or does not match this fleet; the lease's health has \
+                 the details"
             }
             Self::Reassigned { .. } => "the process is changing to another node id",
-            Self::Forked => "the store has not yet given this forked child a node id of its own",
+            Self::Forked => "the store has not yet given this forked child its own node id",
             Self::Declined { in_short, .. } => interned(&redacted(self)).unwrap_or(in_short),
             Self::Unsupported { why } => interned(&redacted(why)).unwrap_or(
-                "the store refuses this process's settings; see the health of the lease",
+                "the store refuses this process's settings; the lease's health has the details",
             ),
             Self::Foreign { .. } => "the namespace belongs to another scheme",
             Self::SameFolder { .. } => "the second folder is the same as the first",

@@ -116,7 +116,7 @@ pub enum StoreError {
     #[error(
         "{what}: {refusal}{}; {}",
         .times
-            .map(|(starts, now)| format!(": it starts at {starts}, and now is {now}"))
+            .map(|(starts, now)| format!(": it starts at {starts}, and the time is now {now}"))
             .unwrap_or_default(),
         .refusal.advice()
     )]
@@ -157,9 +157,9 @@ pub enum StoreError {
     /// The folder's recorded creation time is far in the future. A folder never grants ticks that
     /// lie before its creation time, so no ids can be issued.
     #[error(
-        "the folder {} was created at {created}, and now is {now}; if the clock is wrong now, \
-         correct it (date -u); if it was wrong when the folder was created, repair the folder \
-         with `idgen node release {release} --yes --forget`",
+        "the folder {} was created at {created}, but the clock shows {now}; if the clock is wrong \
+         now, correct it (date -u); if it was wrong when the folder was created, repair the \
+         folder with `idgen node release {release} --yes --forget`",
         .path.display()
     )]
     CreatedAhead {
@@ -236,7 +236,7 @@ pub enum StoreError {
 
 impl StoreError {
     /// The `doing` of an [`Io`](Self::Io) error for a folder that could not be created.
-    pub const MAKING_FOLDER: &str = "make the folder";
+    pub const MAKING_FOLDER: &str = "create the folder";
 
     pub(crate) fn fleet(place: &str, why: impl Into<String>) -> Self {
         Self::Fleet { place: place.into(), why: why.into() }
@@ -247,8 +247,8 @@ impl StoreError {
     #[must_use]
     pub fn needs_real_store(place: &str) -> Self {
         let why = format!(
-            "{place} is a lender, but this needs the real store; give the address that the \
-             lender's `idgen serve` has"
+            "{place} is a lender, but this needs the real store; use the address that was passed \
+             to the lender's `idgen serve`"
         );
         Self::Unsupported { why }
     }
@@ -321,12 +321,12 @@ impl StoreError {
         let Self::Io { source, .. } = self else { return None };
         Some(match source.kind() {
             io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded => {
-                "make room (df -h; df -i for inodes)"
+                "free some space (df -h; df -i for inodes)"
             }
             io::ErrorKind::ReadOnlyFilesystem => "make it writable",
             io::ErrorKind::PermissionDenied => "make it writable for this user",
             _ if self.is_limit_on_files() => RAISE_LIMIT,
-            _ => "check the disk for faults",
+            _ => "check the disk for errors",
         })
     }
 
@@ -380,7 +380,7 @@ fn remedy_for_damage(path: &Path) -> &'static str {
 /// number.
 fn advice_if_own(process: Option<u32>) -> &'static str {
     if process == Some(std::process::id()) {
-        ". This process has that number, so it may have a handle already that you can share"
+        ". That is this process, so it may already have a handle that you can share"
     } else {
         ""
     }
@@ -398,7 +398,7 @@ mod tests {
             (Errno::MFILE, "(ulimit -n)", "too many files are open"),
             (Errno::NOSPC, "df -i for inodes", "df -i for inodes"),
             (Errno::ACCESS, "make it writable for this user", "this user may not write"),
-            (Errno::IO, "check the disk for faults", "see the health of the lease"),
+            (Errno::IO, "check the disk for errors", "the lease's health has the details"),
         ] {
             let error = StoreError::io("write", "node-7.json")(errno.into());
             assert!(error.remedy().unwrap().contains(remedy), "{error}: {:?}", error.remedy());

@@ -29,7 +29,7 @@ pub enum LeaseError {
     #[error(transparent)]
     Window(#[from] WindowError),
     /// The scheme has no node ids to lease.
-    #[error("{scheme} ids are kept apart by random bits; they need no lease")]
+    #[error("{scheme} ids are unique because of their random bits; they need no lease")]
     NoLine {
         /// The scheme.
         scheme: Name,

@@ -124,8 +124,8 @@ impl<D: Disk> FileStore<D> {
         let roots = roots.join(" ");
         let why = format!(
             "has other users in {namespace}, and this user's new files would stop their ids; run \
-             the command as the owner of their files (sudo -u OWNER); if several users make ids, \
-             use umask 002, and first give the folder to a group that has all of them: \
+             the command as the owner of their files (sudo -u OWNER); if several users generate \
+             ids, use umask 002, and first give the folder to a group that has all of them: \
              `chgrp GROUP {roots} && chmod g+rwxs {roots}`"
         );
         StoreError::fleet(&self.place(), why)

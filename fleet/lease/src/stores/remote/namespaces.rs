@@ -192,8 +192,9 @@ impl Namespaces {
 
         let seconds = (now.as_nanos() - own_time.as_nanos()).abs() / nanos(Duration::from_secs(1));
         let why = format!(
-            "the server is new or may have lost writes, and its clock is {seconds} s {direction} this \
-             machine's; correct the clock that is wrong (date -u), and ids will begin"
+            "the server is new or may have lost writes, and its clock is {seconds} s {direction} \
+             this machine's; correct the clock that is wrong (date -u), and id generation will \
+             start"
         );
         Err(self.server_error("begin granting node ids", why))
     }

@@ -96,8 +96,8 @@ impl Client {
         let arguments = realm.release_arguments(held.block(), &flag(self));
 
         let why = format!(
-            "{holder} holds the node ids {first}..={last} as one block; name exactly that block: \
-             `idgen node release {arguments} --yes`"
+            "{holder} holds the node ids {first}..={last} as one block; release exactly that \
+             block: `idgen node release {arguments} --yes`"
         );
         self.namespaces.server_error("release a node id", why)
     }

@@ -130,7 +130,10 @@ fn a_full_disk_stalls_ids_at_the_windows_end_and_the_error_says_why() {
     ids.generate().unwrap(); // to the end of the window
     clock.advance(Duration::from_millis(600));
     let error = ids.generate().unwrap_err();
-    assert!(error.is_window_ended() && error.to_string().contains("is full; make room"), "{error}");
+    assert!(
+        error.is_window_ended() && error.to_string().contains("is full; free some space"),
+        "{error}"
+    );
     let source = std::error::Error::source(&error).and_then(|it| it.downcast_ref());
     assert!(matches!(source, Some(idgen_lease::StoreError::Io { .. })), "{source:?}");
     assert_eq!(error.kind(), idgen_lease::ErrorKind::Unavailable);

@@ -31,7 +31,7 @@ impl<DB: Engine> Database<'_, DB> {
         }
 
         let change = match self.try_select(RESET).await {
-            Some(statement) => format!("let an administrator run `{statement}`"),
+            Some(statement) => format!("have an administrator run `{statement}`"),
             None => "turn that off in the server's configuration, or in the address".into(),
         };
         read_only(&product, "default_transaction_read_only", &change)

@@ -108,7 +108,7 @@ impl<DB: Engine> Database<'_, DB> {
         };
 
         let fact = format!("missing tables: {}", missing.join(", "));
-        let remedy = "let an administrator run the output of";
+        let remedy = "have an administrator run the output of";
         let finding = match creation {
             Creation::Allowed => Finding::ok(TOPIC, format!("{fact}; the user may create them")),
             Creation::Denied => {
@@ -208,8 +208,10 @@ pub(super) fn row_security(secured: &[Row]) -> Option<Finding> {
     }
 
     if !inaccessible.is_empty() {
-        let fact =
-            format!("row security keeps this role from the rows of {}", inaccessible.join(", "));
+        let fact = format!(
+            "row security blocks this role's access to the rows of {}",
+            inaccessible.join(", ")
+        );
         let remedy = "on each of these tables, run `CREATE POLICY idgen ON … TO ROLE USING (true)` \
             or `ALTER TABLE … DISABLE ROW LEVEL SECURITY`";
         return Some(Finding::fault(TOPIC, fact, remedy));

@@ -87,7 +87,7 @@ fn a_cycle_is_served_only_where_clients_use_numbers_at_once() {
     for _ in 0..2 {
         assert_eq!(put("cycle=1..3&reuse_after=1h").json()["kind"], "cycle 1..3, reuse after 1h");
     }
-    put("cycle=1..4&reuse_after=1h").assert_refused(409, "exists already");
+    put("cycle=1..4&reuse_after=1h").assert_refused(409, "already exists");
     put("cycle=1..3&reuse_after=1h&ordered=true").assert_refused(400, "name no kind");
     server.get("/v1/sequences/codes/numbers").assert_refused(400, "/v1/sequences/NAME/next");
     assert!(server.get("/tinyid/id/nextId?bizType=codes").text().contains("is a cycle"));
@@ -118,7 +118,9 @@ fn a_dated_sequence_gives_texts_and_never_a_bare_count() {
     assert_eq!(text.text(), format!("<b>\"\\{year}-03\n"));
     assert!(!server.get("/metrics").text().contains("<b>"));
 
-    server.get("/v1/sequences/bills/numbers").assert_refused(400, "only its texts are unique");
+    server
+        .get("/v1/sequences/bills/numbers")
+        .assert_refused(400, "only its formatted strings are unique");
     let mut redis = Peer::connect(&server.redis);
     for command in ["INCR bills", "GET bills"] {
         assert!(redis.command(command).contains("/v1/sequences/NAME/next"));

@@ -88,7 +88,7 @@ pub enum LendError {
     #[error("the fleet has changed its layout, which a borrower cannot follow: {0}")]
     Replaced(Box<StoreError>),
     /// The scheme's windows do not expire, so a borrower would not know when to ask again.
-    #[error("only node ids of a scheme with a time can be lent")]
+    #[error("only node ids of a scheme with a timestamp can be lent")]
     NoTime,
     /// The store refuses, or does not answer.
     #[error(transparent)]

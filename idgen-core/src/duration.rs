@@ -18,13 +18,13 @@ pub const YEAR_SECONDS: f64 = 31_557_600.0;
 pub fn parse(text: &str) -> Result<Duration, String> {
     if let Ok(signed) = text.parse::<jiff::SignedDuration>() {
         return Duration::try_from(signed)
-            .map_err(|_| format!("'{text}' is negative; write a positive duration"));
+            .map_err(|_| format!("'{text}' is negative; use a positive duration"));
     }
     seconds(text)
         .filter(|&seconds| seconds <= 1e3 * YEAR_SECONDS)
         .and_then(|seconds| Duration::try_from_secs_f64(seconds).ok())
         .ok_or_else(|| {
-            format!("'{text}' is not a duration; write a number and a unit, such as 10ms or 1s")
+            format!("'{text}' is not a duration; use a number and a unit, such as 10ms or 1s")
         })
 }
 

@@ -75,8 +75,9 @@ impl fmt::Display for ClockSkewError {
         write!(
             f,
             "{scheme}: clock regressed or is behind by {} (now {now}, last {last}) and did not \
-             catch up in {waited:?}; check the time service (chronyc tracking, timedatectl \
-             timesync-status): it should slew, not step; or allow a longer wait or drift",
+             catch up in {waited:?}; check that the time service slews the clock instead of \
+             stepping it (chronyc tracking, timedatectl timesync-status), or allow a longer wait \
+             or drift",
             TickCount(last - now)
         )
     }
@@ -104,9 +105,8 @@ impl fmt::Display for SequenceOverflowError {
         write!(
             f,
             "{scheme}: sequence exhausted up to tick {last} (now {now}), and waiting {waited:?} \
-             was not enough; spread the load over more node ids, take a block of them, allow a \
-             longer wait, or resize the sequence: more bits help while tick and sequence have at \
-             most 64 together, and beyond that each call takes a whole tick"
+             was not enough; allow a longer wait, use more node ids or a block of them, or resize \
+             the sequence (more bits only help while tick and sequence total at most 64)"
         )
     }
 }
@@ -250,8 +250,8 @@ impl fmt::Display for NoShardError {
             }
             (Some(shard), None) => write!(
                 f,
-                "{scheme} ids have no field for the caller's shard {shard}; use the scheme sharded, \
-                 or if their shard is the node id, open a handle with that node id"
+                "{scheme} ids have no field for the caller's shard {shard}; use the sharded \
+                 scheme, or open a handle with that node id if the node id is the shard"
             ),
         }
     }

@@ -67,8 +67,8 @@ impl fmt::Display for FieldError {
             Mistake::Missing => write!(f, "{scheme}: {}", MissingDataAdvice(self.field)),
             Mistake::Unknown => write!(
                 f,
-                "{scheme} ids take no value for a field '{field}'; name a field of the kind data, \
-                 in a layout with a time and a node id"
+                "{scheme} ids take no value for a field '{field}'; only data fields can be set, \
+                 and only in a layout with a timestamp and a node id"
             ),
             Mistake::InvalidName(text) => {
                 write!(f, "{scheme} ids take no value for a field '{text}'; {NameError}")

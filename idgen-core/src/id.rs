@@ -229,12 +229,12 @@ impl<S: IdScheme<Word = u128>> Id<S> {
 ///
 /// The trait provides [`Id::generate`] and [`TypedId::generate`](crate::typed::TypedId::generate).
 #[diagnostic::on_unimplemented(
-    message = "`{Self}` ids cannot be made without set-up",
+    message = "`{Self}` ids cannot be generated without a generator",
     note = "open a generator once with `let ids = Ids::<{Self}>::from_env()?`, and call `ids.generate()?`"
 )]
 pub trait ReadyScheme: IdScheme + Sized {
     /// Returns a new id from the process's generator of this scheme.
-    #[must_use = "an id that is thrown away is lost"]
+    #[must_use = "generating an id has no effect unless you use it"]
     fn generate() -> Id<Self>;
 }
 
@@ -247,7 +247,7 @@ impl<S: ReadyScheme> Id<S> {
     /// # Panics
     /// If that function panics: the operating system has no random bits, or its clock is outside
     /// the scheme's range.
-    #[must_use = "an id that is thrown away is lost"]
+    #[must_use = "generating an id has no effect unless you use it"]
     #[inline]
     pub fn generate() -> Self {
         S::generate()

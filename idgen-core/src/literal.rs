@@ -123,7 +123,7 @@ const fn typed<S: IdScheme>(prefix: Prefix<'_>, text: &str) -> u128 {
         } else {
             assert!(
                 !matches!(bytes[i], b'A'..=b'Z' | b'i' | b'l' | b'o' | b'u'),
-                "after its prefix, a typed id has only 0-9 and a-z without i, l, o, u"
+                "after its prefix, a typed id may only contain 0-9 and a-z, except i, l, o and u"
             );
         }
         i += 1;
@@ -137,7 +137,7 @@ const fn checked<S: IdScheme>(form: Form, text: &str) -> u128 {
     };
     assert!(
         Scheme::of::<S>().layout.check(word).is_ok(),
-        "the literal is not an id of the scheme: it has another version, or an unused bit is set"
+        "the literal is not an id of the scheme: it has the wrong version, or an unused bit is set"
     );
     word
 }

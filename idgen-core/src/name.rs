@@ -28,7 +28,10 @@ pub struct NameError;
 
 impl fmt::Display for NameError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("a name has 1 to 23 bytes of a-z, 0-9, '-' and '_', and starts with a letter")
+        f.write_str(
+            "a name must start with a letter and have 1 to 23 characters from a-z, 0-9, '-' and \
+             '_'",
+        )
     }
 }
 
@@ -44,7 +47,8 @@ impl Name {
         match Self::try_new(name) {
             Ok(name) => name,
             Err(_) => panic!(
-                "a name has 1 to 23 bytes of a-z, 0-9, '-' and '_', and starts with a letter"
+                "a name must start with a letter and have 1 to 23 characters from a-z, 0-9, '-' \
+                 and '_'"
             ),
         }
     }

@@ -238,24 +238,24 @@ impl fmt::Display for TimeRangeError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Timeless { scheme } => {
-                write!(f, "{scheme} ids keep no time, so they cannot be selected by time")
+                write!(f, "{scheme} ids have no timestamp, so they cannot be selected by time")
             }
             Self::Unordered { scheme } => write!(
                 f,
-                "{scheme} ids are not in the order of their time, so a period does not map to a \
-                 range of ids; store the time in a separate column"
+                "{scheme} ids do not sort by time, so a period does not map to a range of ids; \
+                 store the time in a separate column"
             ),
             Self::Reversed { from, to } => {
                 write!(f, "the range ends at {to}, before it begins at {from}; swap the two times")
             }
             Self::Outside { scheme, time, first, last } => write!(
                 f,
-                "there are no {scheme} ids for {time}: their time runs from {first} to {last}"
+                "there are no {scheme} ids for {time}; choose a time from {first} to {last}"
             ),
             Self::NotRandom { scheme } => write!(
                 f,
-                "ids of {scheme} cannot be made for a given time; use uuid-v7 or ulid, or `idgen \
-                 migrate`"
+                "{scheme} ids cannot be generated for a given time; use uuid-v7 or ulid, or \
+                 `idgen migrate`"
             ),
         }
     }

@@ -217,8 +217,8 @@ impl fmt::Display for ParseIdError {
             Self::Text(error) => error.fmt(f),
             Self::Word(error) => error.fmt(f),
             Self::NoScheme => f.write_str(
-                "the scheme of an AnyId is unknown; call AnyIds::install at the start, or read the \
-                 text with AnyIds::parse",
+                "cannot parse an AnyId without knowing its scheme; call AnyIds::install at \
+                 startup, or use AnyIds::parse",
             ),
         }
     }

@@ -15,7 +15,7 @@ use crate::{ErrorKind, Name};
 /// assert_eq!(
 ///     stall.to_string(),
 ///     "clock regressed or is behind by 3 ticks (now 100, last 103); retry at tick 102, \
-///      and check that the clock is right, and that the time service slews rather than steps",
+///      and check that the time service slews the clock instead of stepping it",
 /// );
 /// ```
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -91,8 +91,7 @@ impl fmt::Display for Stall {
             Self::ClockRegressed { now, last, retry } => write!(
                 f,
                 "clock regressed or is behind by {} (now {now}, last {last}); retry at tick \
-                 {retry}, and check that the clock is right, and that the time service slews \
-                 rather than steps",
+                 {retry}, and check that the time service slews the clock instead of stepping it",
                 TickCount(last - now)
             ),
             Self::WindowEnded { now, end } => NoWindow { now: *now, end: *end }.fmt(f),
@@ -135,8 +134,9 @@ impl fmt::Display for NoWindow {
             );
         }
         f.write_str(
-            "this generator has no window: none was granted yet, it was revoked, or the process is \
-             the child of a fork or a restored snapshot; grant it a new one, or lease the node id",
+            "this generator has no window, because none was granted, it was revoked, or the \
+             process is a forked child or a restored snapshot; grant it a new one, or lease the \
+             node id",
         )
     }
 }

@@ -50,9 +50,11 @@ impl Timebase {
     pub const fn new(epoch: UnixTime, tick: Duration) -> Self {
         match Self::try_new(epoch, tick) {
             Ok(timebase) => timebase,
-            Err(TimebaseError::Tick { .. }) => panic!("a tick is 1 ns to 1 day long"),
+            Err(TimebaseError::Tick { .. }) => {
+                panic!("the tick length must be between 1 ns and 1 day")
+            }
             Err(TimebaseError::Epoch { .. }) => {
-                panic!("an epoch lies within 2^63 seconds of 1970")
+                panic!("the epoch must be within 2^63 seconds of 1970")
             }
         }
     }
@@ -189,10 +191,11 @@ pub struct TickError {
 impl fmt::Display for TickError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { time, epoch } = self;
-        let why = if time < epoch { "which is later" } else { "and a tick has 64 bits" };
+        let why = if time < epoch { "before" } else { "too long after" };
         write!(
             f,
-            "{time} has no tick: the epoch is {epoch}, {why}; check the clock or choose another epoch"
+            "{time} has no tick, because it is {why} the epoch {epoch}; check the clock or choose \
+             another epoch"
         )
     }
 }
@@ -225,7 +228,7 @@ mod tests {
         assert_eq!(format!("{error}"), "tick length 0ns is not in 1ns..=1day");
         let error = MILLIS.tick_at(UnixTime::EPOCH).unwrap_err();
         assert!(format!("{error}").starts_with("1970-01-01T00:00:00Z has no tick"));
-        assert!(format!("{error}").contains("which is later"));
+        assert!(format!("{error}").contains("it is before the epoch"));
         let far = UnixTime::from_nanos(i128::MAX);
         assert!(Timebase::try_new(far, Duration::from_secs(1)).is_err());
     }

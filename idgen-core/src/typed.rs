@@ -165,7 +165,7 @@ impl<E: Entity, S: ReadyScheme> TypedId<E, S> {
     ///
     /// # Panics
     /// As [`Id::generate`].
-    #[must_use = "an id that is thrown away is lost"]
+    #[must_use = "generating an id has no effect unless you use it"]
     #[inline]
     pub fn generate() -> Self {
         Self::new(S::generate())

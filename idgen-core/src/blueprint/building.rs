@@ -121,7 +121,7 @@ impl Blueprint {
             }
             #[cfg(not(feature = "random"))]
             (_, Some(random)) => {
-                let why = "needs a source of random bits; enable idgen's Cargo feature `lease`";
+                let why = "needs a random number generator; enable idgen's `lease` feature";
                 Err(super::method::refusal(&self.scheme, random, why))
             }
             (_, None) => self.counter(builder, shared),

@@ -37,8 +37,8 @@ impl Method {
             (true, true) if layout.node_bits() > 0 => Ok(Self::WithPayload),
             (true, true) => Ok(Self::Tailed),
             (false, true) => {
-                let why = "must hold a time in a layout with random bits or data; give the scheme \
-                           an epoch and a tick length";
+                let why = "must hold a time in a layout with random bits or data; set an epoch \
+                           and a tick length for the scheme";
                 Err(refusal(scheme, tick, why))
             }
         }
@@ -53,12 +53,13 @@ impl Method {
     const fn without_tick(scheme: &Scheme) -> Result<Self, BuildError> {
         let layout = &scheme.layout;
         if let Some(data) = layout.first_of(&[Kind::Data]) {
-            let why = "holds data, which needs a tick and a node id beside it; add what is \
-                       missing, or make the field random";
+            let why = "holds data, which needs a tick and a node id in the same layout; add the \
+                       missing fields, or make this field random";
             return Err(refusal(scheme, data, why));
         }
         if let Some(field) = layout.first_of(&[Kind::Node, Kind::Shard, Kind::Sequence]) {
-            let why = "needs a tick beside it; add one, or make the field random";
+            let why = "needs a tick in the same layout; add a tick field, or make this field \
+                       random";
             return Err(refusal(scheme, field, why));
         }
         if layout.payload_bits() == 0 {

@@ -48,8 +48,8 @@ impl Blueprint {
         if let Some(data) = scheme.layout.first_of(&[Kind::Data])
             && !method.needs_lease()
         {
-            let why = "holds data, which needs a node id beside it; add one, or give the field \
-                       the kind random or shard";
+            let why = "holds data, which needs a node id in the same layout; add a node field, or \
+                       change this field's kind to random or shard";
             return Err(refusal(&scheme, data, why));
         }
         uuid::check_time(&scheme)?;

@@ -35,7 +35,7 @@ pub(super) fn check_time(scheme: &Scheme) -> Result<(), BuildError> {
     if scheme.timebase == standard || is_exempt {
         return Ok(());
     }
-    let why = "names a UUID version that does not have this epoch and tick length; keep those of \
-               the standard, or write a layout with version 8";
+    let why = "names a UUID version that does not have this epoch and tick length; use the \
+               standard ones, or define a version 8 layout";
     Err(refusal(scheme, version, why))
 }

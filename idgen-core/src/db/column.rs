@@ -51,13 +51,13 @@ impl fmt::Display for ColumnError {
         match self {
             Self::Negative { number, scheme } => write!(
                 f,
-                "the column holds {number}, but a {scheme} id is never negative; perhaps another \
-                 program wrapped a number of 2^63 or more"
+                "the column holds {number}, but a {scheme} id is never negative; check whether \
+                 another program stored an id of 2^63 or more as a signed integer"
             ),
             Self::Length { bytes, scheme } => write!(
                 f,
-                "the column holds {bytes} byte{}, but a {scheme} id has 16; make it BINARY(16), or \
-                 a BLOB that nothing else writes to",
+                "the column holds {bytes} byte{}, but a {scheme} id has 16; use a BINARY(16) \
+                 column, or a BLOB column that only holds these ids",
                 plural_suffix(*bytes)
             ),
             Self::Kind { found, expected, scheme } => write!(

@@ -199,7 +199,7 @@ mod sqlite {
     fn in_words(class: SqliteType) -> &'static str {
         match class {
             SqliteType::Binary => "a blob",
-            SqliteType::Text => "a text",
+            SqliteType::Text => "text",
             SqliteType::Float | SqliteType::Double => "a real number",
             _ => "an integer",
         }

@@ -47,7 +47,7 @@ impl<S: IdScheme> FromSql for Id<S> {
             ValueRef::Blob(bytes) if !is_integer => column::from_bytes(bytes),
             ValueRef::Integer(_) => refuse("an integer"),
             ValueRef::Blob(_) => refuse("a blob"),
-            ValueRef::Text(_) => refuse("a text"),
+            ValueRef::Text(_) => refuse("text"),
             ValueRef::Real(_) => refuse("a real number"),
             ValueRef::Null => return Err(FromSqlError::InvalidType),
         };

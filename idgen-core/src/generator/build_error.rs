@@ -123,7 +123,8 @@ impl fmt::Display for BuildError {
                  layout; start after that time, or check the clock"
             ),
             Self::NoSpread { scheme, why } => {
-                let advice = "unless the id holds its shard, choose the shard by a hash of the id";
+                let advice = "choose the shard by a hash of the id, unless the id contains its \
+                              shard";
                 write!(f, "cannot spread {scheme} ids: {why}; {advice}")
             }
             Self::NoShard { scheme } => write!(f, "{scheme}: {MISSING_SHARD_ADVICE}"),
@@ -134,25 +135,25 @@ impl fmt::Display for BuildError {
                 write!(f, "the field '{field}' of the {scheme} layout {why}")
             }
             Self::NoSetting { scheme, setting } => {
-                write!(f, "{scheme} generators have no {setting}; leave it out")
+                write!(f, "{scheme} generators have no {setting}; omit this setting")
             }
             Self::NodeMissing { scheme, max } => {
-                write!(f, "the {scheme} layout has a node field; give a node id in 0..={max}")
+                write!(f, "the {scheme} layout needs a node id; choose one from 0 to {max}")
             }
             Self::NoTimebase { scheme } => write!(
                 f,
-                "the {scheme} scheme keeps no time, so it cannot use a clock; give the builder a \
-                 source of ticks instead"
+                "the {scheme} scheme has no timestamp, so it cannot use a clock; pass a tick \
+                 source to the builder instead"
             ),
             Self::WindowMissing { scheme } => write!(
                 f,
-                "the {scheme} scheme keeps no time, so its generator needs a window to know where \
-                 to continue; give it one"
+                "the {scheme} scheme has no timestamp, so its generator needs a window to know \
+                 where to continue; pass one to the builder"
             ),
             Self::NotFiner { scheme } => write!(
                 f,
-                "the given layout does not refine the {scheme} layout: constants and ticks must be \
-                 the same"
+                "the given layout does not refine the {scheme} layout; keep its constant fields \
+                 and its tick the same"
             ),
             Self::NotPositional { scheme } => write!(
                 f,
@@ -161,9 +162,8 @@ impl fmt::Display for BuildError {
             ),
             Self::Ticker { scheme } => write!(
                 f,
-                "could not start the ticker thread for {scheme}; raise the limit on threads \
-                 (ulimit -u, or pids.max of a container), or give the builder a clock to read \
-                 instead"
+                "could not start the ticker thread for {scheme}; raise the thread limit (ulimit \
+                 -u, or a container's pids.max), or pass a clock to the builder"
             ),
         }
     }

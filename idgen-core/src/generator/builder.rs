@@ -81,7 +81,7 @@ use crate::{IdScheme, Scheme, UnixTime, Window};
 /// # Ok::<(), Box<dyn core::error::Error>>(())
 /// ```
 #[derive(Debug)]
-#[must_use = "settings make no generator before `shared`, `laned` or `erased` is called"]
+#[must_use = "a builder does nothing until you call `shared`, `laned` or `erased`"]
 pub struct Builder<S, T = DefaultTicks, O = Silent> {
     scheme: Scheme,
     settings: Settings,

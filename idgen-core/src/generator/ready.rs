@@ -91,7 +91,7 @@ impl<S: IdScheme> Ready<S> {
     /// If the operating system provides no random bits, if the clock is before the scheme's epoch
     /// at the first call, or if the scheme's time has ended.
     #[inline(always)]
-    #[must_use = "an id that is thrown away is lost"]
+    #[must_use = "generating an id has no effect unless you use it"]
     pub fn generate(&self) -> Id<S> {
         match self.ids.generate() {
             Ok(id) => id,

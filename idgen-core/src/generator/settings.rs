@@ -111,7 +111,7 @@ impl Settings {
     /// let random = Name::new("uuid-v4");
     /// assert!(Settings::default().refuse(random, &[Setting::Node, Setting::MaxWait]).is_ok());
     /// let error = Settings::with_node(7).refuse(random, &[Setting::Node]).unwrap_err();
-    /// assert_eq!(error.to_string(), "uuid-v4 generators have no node id; leave it out");
+    /// assert_eq!(error.to_string(), "uuid-v4 generators have no node id; omit this setting");
     /// ```
     pub fn refuse(&self, scheme: Name, settings: &[Setting]) -> Result<(), BuildError> {
         let set = |setting: &&Setting| match setting {

@@ -114,7 +114,9 @@ pub enum IntegerError {
 impl fmt::Display for IntegerError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Negative { number } => write!(f, "{number} is negative; an id is at least 0"),
+            Self::Negative { number } => {
+                write!(f, "{number} is negative, but ids are never negative")
+            }
             Self::TooLarge { word } => write!(
                 f,
                 "id {word} does not fit a signed 64-bit integer; store it as text or as 8 bytes"

@@ -359,8 +359,12 @@ mod tests {
     fn a_block_must_be_aligned_and_fit_the_node_field() {
         let layout: Layout = "41:10:12".parse().unwrap();
         let error = Dressing::<u64>::new(&layout, 33, 5).unwrap_err();
-        assert!(format!("{error}").contains("node id 33 does not start one"), "{error}");
-        assert!(Dressing::<u64>::new(&layout, 0, 11).is_err());
+        assert!(format!("{error}").contains("cannot start at node id 33"), "{error}");
+        let error = Dressing::<u64>::new(&layout, 0, 11).unwrap_err();
+        assert!(
+            format!("{error}").contains("does not fit in the layout's 10 node bits"),
+            "{error}"
+        );
         assert!(Dressing::<u64>::new(&layout, 1024, 0).is_err());
         assert!(Dressing::<u128>::new(&layout, 0, 0).is_err());
     }

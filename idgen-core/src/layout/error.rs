@@ -97,15 +97,17 @@ pub enum LayoutError {
 impl fmt::Display for LayoutError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Width { width } => write!(f, "an id is 64 or 128 bits wide, not {width}"),
-            Self::FieldCount { count } => write!(f, "a layout has 1 to 12 fields, not {count}"),
+            Self::Width { width } => {
+                write!(f, "invalid id width of {width} bits; choose 64 or 128")
+            }
+            Self::FieldCount { count } => write!(f, "the layout has {count} fields; use 1 to 12"),
             Self::FieldBits { name, bits: 0 } => {
-                write!(f, "field '{name}' has 0 bits; a field has 1 to 64")
+                write!(f, "field '{name}' has 0 bits; use 1 to 64")
             }
             Self::FieldBits { name, bits } => write!(
                 f,
-                "field '{name}' has {bits} bits; a field has 1 to 64, so shorten it, or split it \
-                 as in 'high(random)=16:low(random)=64'"
+                "field '{name}' has {bits} bits, but the limit is 64; shorten it, or split it as \
+                 in 'high(random)=16:low(random)=64'"
             ),
             Self::Sum { sum, width } => write!(
                 f,
@@ -113,7 +115,7 @@ impl fmt::Display for LayoutError {
                  the remaining bits in an unused field"
             ),
             Self::DuplicateName { name } => {
-                write!(f, "two fields are named '{name}'; give each its own name")
+                write!(f, "two fields are named '{name}'; rename one of them")
             }
             Self::Version { name, value, bits } => {
                 write!(f, "version {value} does not fit in the {bits}-bit field '{name}'")
@@ -128,27 +130,36 @@ impl fmt::Display for LayoutError {
             }
             Self::PositionBits { bits } => write!(
                 f,
-                "tick, sequence and block have {bits} bits together; the limit is 64, so shorten \
+                "tick, sequence and block have {bits} bits together, but the limit is 64; shorten \
                  one of them, or in Rust use Ids or the builder's ticked()"
             ),
             Self::SequenceBits { bits } => write!(
                 f,
-                "sequence and block have {bits} bits together; even without a tick, the limit is \
-                 63"
+                "sequence and block have {bits} bits together, but the limit is 63; shorten one \
+                 of them"
             ),
             Self::Scattered => f.write_str(
                 "tick and sequence are split into more than four groups of bits; put fields of the \
                  same kind next to each other",
             ),
-            Self::Block { node, bits, node_bits } => write!(
+            Self::Block { bits, node_bits, .. } if bits > node_bits => write!(
                 f,
-                "a block of 2^{bits} node ids starts at a multiple of its size and has at most the \
-                 layout's {node_bits} node bits; node id {node} does not start one"
+                "a block of 2^{bits} node ids does not fit in the layout's {node_bits} node bits; \
+                 choose a smaller block"
+            ),
+            Self::Block { bits: bits @ 64.., .. } => {
+                write!(f, "a block of 2^{bits} node ids is too large; choose a smaller block")
+            }
+            Self::Block { node, bits, .. } => write!(
+                f,
+                "a block of 2^{bits} node ids cannot start at node id {node}; choose a multiple \
+                 of {}",
+                1_u64 << bits
             ),
             Self::Text { at, expected } => write!(
                 f,
-                "layout text at {at}: {expected}; write bits as '41:5:5:12' (tick, datacenter, \
-                 worker, sequence) or '41:10:12', or fields as \
+                "invalid layout at offset {at}: {expected}; use bit counts such as '41:10:12' \
+                 (tick, node, sequence), or named fields such as \
                  'tick=41:worker(node)=10:sequence=12'"
             ),
         }
@@ -161,9 +172,9 @@ impl LayoutError {
     /// Returns a fixed message without the values. A panic in a `const fn` cannot format values.
     pub(super) const fn summary(&self) -> &'static str {
         match self {
-            Self::Width { .. } => "an id is 64 or 128 bits wide",
-            Self::FieldCount { .. } => "a layout has 1 to 12 fields",
-            Self::FieldBits { .. } => "a field has 1 to 64 bits; split a wider one in two",
+            Self::Width { .. } => "an id must be 64 or 128 bits wide",
+            Self::FieldCount { .. } => "a layout must have 1 to 12 fields",
+            Self::FieldBits { .. } => "a field must have 1 to 64 bits; split a wider one in two",
             Self::Sum { .. } => "the fields do not fill the id exactly",
             Self::DuplicateName { .. } => "two fields have the same name",
             Self::Version { .. } => "a version does not fit its field",
@@ -242,9 +253,9 @@ impl fmt::Display for RangeError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.what {
             What::Part(label) if self.max == 0 => {
-                write!(f, "{label} {} is given, but the ", self.value)?;
+                write!(f, "{label} {} was given, but the ", self.value)?;
                 self.scheme.map_or(Ok(()), |scheme| write!(f, "{scheme} "))?;
-                return write!(f, "layout has no {label}; leave it out");
+                return write!(f, "layout has no {label}; omit it");
             }
             What::Part(label) => f.write_str(label)?,
             What::Field(name) => write!(f, "field '{name}'")?,
@@ -282,8 +293,8 @@ impl fmt::Display for WordError {
             Self::Width { width } => write!(f, "the id has more than {width} bits"),
             Self::Constant { field, found, expected } => write!(
                 f,
-                "field '{field}' holds {found}, but must hold {expected}; the id is of another \
-                 scheme, or damaged"
+                "field '{field}' holds {found}, but must hold {expected}; the id is damaged or \
+                 belongs to another scheme"
             ),
         }
     }

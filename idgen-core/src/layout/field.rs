@@ -101,7 +101,7 @@ pub struct UnknownKind;
 
 impl fmt::Display for UnknownKind {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("a kind is one of unused, tick, node, shard, sequence, random, data")
+        f.write_str("unknown field kind; use unused, tick, node, shard, sequence, random or data")
     }
 }
 

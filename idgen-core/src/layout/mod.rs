@@ -333,7 +333,11 @@ impl Layout {
     /// # Panics
     /// If the number of values is not the number of fields.
     pub fn assemble(&self, values: &[u64]) -> Result<u128, RangeError> {
-        assert_eq!(values.len(), self.fields().len(), "one value for each field of {self}");
+        assert_eq!(
+            values.len(),
+            self.fields().len(),
+            "expected one value for each field of {self}"
+        );
         let mut word = 0;
         for (field, &value) in self.fields().iter().zip(values) {
             let (min, max) = match field.kind {

@@ -178,17 +178,23 @@ mod tests {
     fn an_error_names_its_place() {
         let message = |text: &str| text.parse::<Layout>().unwrap_err().to_string();
         for (text, start) in [
-            ("", "layout text at 0: expected name=bits"),
-            ("41", "layout text at 0: expected 3 or 4 numbers"),
-            ("41:0:12", "layout text at 3: expected a number of bits"),
-            ("41:+5:12", "layout text at 3: expected name=bits"),
-            ("41:256:12", "layout text at 3: expected a number of bits"),
-            ("tick=41:region=5:sequence=12", "layout text at 8: expected a kind in brackets"),
-            ("tick=41:region(place)=5", "layout text at 8: expected a kind:"),
-            ("tick=41:region(node=5", "layout text at 8: expected a closing bracket"),
-            ("tick=41:v(=x)=5", "layout text at 8: expected a constant"),
+            ("", "invalid layout at offset 0: expected name=bits"),
+            ("41", "invalid layout at offset 0: expected 3 or 4 numbers"),
+            ("41:0:12", "invalid layout at offset 3: expected a number of bits"),
+            ("41:+5:12", "invalid layout at offset 3: expected name=bits"),
+            ("41:256:12", "invalid layout at offset 3: expected a number of bits"),
+            (
+                "tick=41:region=5:sequence=12",
+                "invalid layout at offset 8: expected a kind in brackets",
+            ),
+            ("tick=41:region(place)=5", "invalid layout at offset 8: expected a kind:"),
+            ("tick=41:region(node=5", "invalid layout at offset 8: expected a closing bracket"),
+            ("tick=41:v(=x)=5", "invalid layout at offset 8: expected a constant"),
             ("tick=41:v(=32)=5", "version 32 does not fit in the 5-bit field 'v'"),
-            ("tick=48:random=80", "layout text at 8: expected a number of bits, 1 to 64; split"),
+            (
+                "tick=48:random=80",
+                "invalid layout at offset 8: expected a number of bits, 1 to 64; split",
+            ),
             ("tick=41:tick=5", "two fields are named 'tick'"),
             ("64:64:64", "the fields have 192 bits, but the id has 128"),
             ("a(tick)=40:b(tick)=40", "the tick has 80 bits in all its fields"),

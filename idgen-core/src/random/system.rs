@@ -332,7 +332,7 @@ impl Keys {
     #[expect(clippy::expect_used, reason = "ids must not be made of bits that are not random")]
     fn seed(&mut self) {
         let mut seed = [0; 16];
-        getrandom::fill(&mut seed).expect("the operating system provides no random bits");
+        getrandom::fill(&mut seed).expect("failed to get random bits from the operating system");
         // In a restored snapshot, the kernel's generator may be a copy too. The time still differs.
         seed = (i128::from_ne_bytes(seed) ^ wall_nanos()).to_ne_bytes();
         self.key.mix(&seed);

@@ -41,25 +41,25 @@ impl fmt::Display for SuccessionError {
         match self {
             Self::Unordered { scheme } => write!(
                 f,
-                "{scheme} ids are not 64-bit ids that begin with their time; only such a layout \
-                 can have a successor, or be one"
+                "{scheme} ids are not 64-bit ids that begin with their time, which both a \
+                 successor and its predecessor must be"
             ),
             Self::Foreign { scheme, id } => {
                 write!(f, "{id} is not a {scheme} id; check the id and the layout")
             }
             Self::Late { id, end } => write!(
                 f,
-                "the first id {id} is not from before {end}, when the old ids end; check the id \
-                 and the epoch"
+                "the first id {id} has a timestamp at or after {end}, when the old ids end; check \
+                 the id and the epoch"
             ),
             Self::NoRoom => f.write_str(
-                "the old ids leave no room for this layout; give node and sequence fewer bits, or \
+                "the old ids leave no room for this layout; use fewer node or sequence bits, or \
                  migrate to wider ids",
             ),
             Self::Overlap { change } => write!(
                 f,
                 "the new layout has no tick at {change}, or its ids from then on can equal old \
-                 ids; restore the planned layout, epoch and time of the change"
+                 ids; restore the planned layout, epoch and changeover time"
             ),
         }
     }

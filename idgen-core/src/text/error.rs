@@ -96,7 +96,7 @@ impl ParseError {
     ///
     /// let error = Form::Base32.decode::<u64>("1ASD13XH1F80").unwrap_err();
     /// assert!(error.is_length());
-    /// assert_eq!(error.to_string(), "base32 of 64 bits has 13 characters, found 12");
+    /// assert_eq!(error.to_string(), "expected 13 characters for a 64-bit id in base32, found 12");
     /// ```
     #[must_use]
     pub const fn is_length(&self) -> bool {
@@ -165,7 +165,8 @@ impl fmt::Display for ParseError {
             let least = if *form == Form::Decimal { "1 to " } else { "" };
             return write!(
                 f,
-                "{form} of {bits} bits has {least}{width} characters, found {characters}"
+                "expected {least}{width} characters for a {bits}-bit id in {form}, found \
+                 {characters}"
             );
         }
         // The debug form shows control characters as escapes.
@@ -177,7 +178,7 @@ impl fmt::Display for ParseError {
             Fault::LeadingZero => f.write_str("is a leading zero; remove it"),
             Fault::Overflow => {
                 let greatest = greatest_text(*form, self.wide);
-                write!(f, "makes it more than {bits} bits; the greatest {form} is ")?;
+                write!(f, "makes the number exceed {bits} bits; the maximum in {form} is ")?;
                 let cased = |c: char| if self.lower { c.to_ascii_lowercase() } else { c };
                 greatest.chars().try_for_each(|c| f.write_char(cased(c)))
             }
@@ -254,16 +255,27 @@ mod tests {
     #[test]
     fn a_wrong_length_is_counted_in_characters() {
         for (form, text, expected) in [
-            (Form::Decimal, "", "decimal of 64 bits has 1 to 20 characters, found 0"),
-            (Form::Hex, "", "hex of 64 bits has 16 characters, found 0"),
-            (Form::Base32, "0123456789AB", "base32 of 64 bits has 13 characters, found 12"),
-            (Form::Base58, "111111111111é", "base58 of 64 bits has 11 characters, found 13"),
+            (Form::Decimal, "", "expected 1 to 20 characters for a 64-bit id in decimal, found 0"),
+            (Form::Hex, "", "expected 16 characters for a 64-bit id in hex, found 0"),
+            (
+                Form::Base32,
+                "0123456789AB",
+                "expected 13 characters for a 64-bit id in base32, found 12",
+            ),
+            (
+                Form::Base58,
+                "111111111111é",
+                "expected 11 characters for a 64-bit id in base58, found 13",
+            ),
         ] {
             assert_eq!(message(form, text), expected);
             assert!(form.decode::<u64>(text).unwrap_err().is_length());
         }
         let error = Form::Base32.decode::<u128>("01ARZ3NDEKTSV").unwrap_err();
-        assert_eq!(error.to_string(), "base32 of 128 bits has 26 characters, found 13");
+        assert_eq!(
+            error.to_string(),
+            "expected 26 characters for a 128-bit id in base32, found 13"
+        );
         assert_eq!((error.form(), error.at(), error.found()), (Form::Base32, 13, None));
     }
 
@@ -272,16 +284,16 @@ mod tests {
         let error = Form::Decimal.decode::<u64>("18446744073709551616").unwrap_err();
         assert_eq!(
             error.to_string(),
-            "character '6' at 19 makes it more than 64 bits; \
-             the greatest decimal is 18446744073709551615",
+            "character '6' at 19 makes the number exceed 64 bits; the maximum in decimal is \
+             18446744073709551615",
         );
         assert!(error.is_overflow() && !error.is_length() && !error.is_character());
 
         let error = Form::Base32.decode::<u128>("80000000000000000000000000").unwrap_err();
         assert_eq!(
             error.to_string(),
-            "character '8' at 0 makes it more than 128 bits; \
-             the greatest base32 is 7ZZZZZZZZZZZZZZZZZZZZZZZZZ",
+            "character '8' at 0 makes the number exceed 128 bits; the maximum in base32 is \
+             7ZZZZZZZZZZZZZZZZZZZZZZZZZ",
         );
     }
 }

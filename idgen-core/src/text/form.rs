@@ -329,7 +329,7 @@ impl FromStr for Form {
 ///
 /// assert_eq!(
 ///     "base64".parse::<Form>().unwrap_err().to_string(),
-///     "unknown text form; write one of decimal, hex, base32, base58, base62, uuid",
+///     "unknown text form; use one of decimal, hex, base32, base58, base62, uuid",
 /// );
 /// ```
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -337,7 +337,7 @@ pub struct UnknownForm(());
 
 impl fmt::Display for UnknownForm {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("unknown text form; write one of ")?;
+        f.write_str("unknown text form; use one of ")?;
         for (index, form) in Form::ALL.into_iter().enumerate() {
             let comma = if index == 0 { "" } else { ", " };
             write!(f, "{comma}{form}")?;
@@ -397,7 +397,7 @@ mod tests {
             let error = name.parse::<Form>().unwrap_err();
             assert_eq!(
                 error.to_string(),
-                "unknown text form; write one of decimal, hex, base32, base58, base62, uuid",
+                "unknown text form; use one of decimal, hex, base32, base58, base62, uuid",
             );
         }
     }

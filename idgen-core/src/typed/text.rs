@@ -39,7 +39,10 @@ impl<'a> Prefix<'a> {
         match Self::try_new(prefix) {
             Ok(prefix) => prefix,
             Err(_) => {
-                panic!("a prefix has 0 to 63 characters of a-z and '_', with a letter at both ends")
+                panic!(
+                    "a prefix must have at most 63 characters from a-z and '_', and must start \
+                     and end with a letter"
+                )
             }
         }
     }
@@ -203,7 +206,10 @@ pub struct PrefixError;
 
 impl fmt::Display for PrefixError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("a prefix has 0 to 63 characters of a-z and '_', with a letter at both ends")
+        f.write_str(
+            "a prefix must have at most 63 characters from a-z and '_', and must start and end \
+             with a letter",
+        )
     }
 }
 
@@ -242,14 +248,15 @@ impl fmt::Display for TypedIdError {
         match self {
             Self::Prefix(error) => error.fmt(f),
             Self::OtherPrefix { expected } => {
-                write!(f, "the text belongs to another entity: its prefix is not '{expected}'")
+                write!(f, "the id belongs to another entity; expected the prefix '{expected}'")
             }
             Self::LoneSeparator => {
-                f.write_str("the text begins with '_'; without a prefix there is no underscore")
+                f.write_str("the id starts with '_'; add a prefix or remove the underscore")
             }
             Self::Alphabet { at, found } => write!(
                 f,
-                "character '{found}' at {at} is not one of 0-9 and a-z without i, l, o, u"
+                "character '{found}' at {at} is not allowed in a typed id; expected 0-9 or a-z, \
+                 except i, l, o and u"
             ),
             Self::Suffix(error) => write!(f, "after the prefix: {error}"),
             Self::Word(error) => error.fmt(f),

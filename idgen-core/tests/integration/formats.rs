@@ -139,7 +139,7 @@ fn values_that_are_not_ids_are_errors() {
     let bytes = postcard::to_allocvec(&u64::MAX).unwrap();
     assert!(postcard::from_bytes::<Id<Narrow>>(&bytes).is_err());
     let error = toml::from_str::<Numbered>("id = -7").unwrap_err().to_string();
-    assert!(error.contains("-7 is negative; an id is at least 0"), "{error}");
+    assert!(error.contains("-7 is negative, but ids are never negative"), "{error}");
 }
 
 #[derive(Debug, PartialEq, serde::Serialize, serde::Deserialize)]

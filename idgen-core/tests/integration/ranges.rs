@@ -197,8 +197,8 @@ fn an_instant_outside_the_layout_is_an_error() {
     }
     assert_eq!(
         at(99).unwrap_err().to_string(),
-        "there are no tens ids for 1970-01-01T00:01:39Z: their time runs from \
-         1970-01-01T00:01:40Z to 1970-01-01T00:44:10Z",
+        "there are no tens ids for 1970-01-01T00:01:39Z; choose a time from 1970-01-01T00:01:40Z \
+         to 1970-01-01T00:44:10Z",
     );
 }
 

@@ -143,11 +143,11 @@ fn numbers_are_checked_like_texts() {
     assert_eq!(
         Id::<UuidV7>::try_from(number).unwrap_err().to_string(),
         "0x919108f752d143209bacf847db4148a8 is not a uuid-v7 id: field 'ver' holds 4, but must \
-         hold 7; the id is of another scheme, or damaged"
+         hold 7; the id is damaged or belongs to another scheme"
     );
     assert_eq!(
         Id::<Snowflake>::try_from(1_u128 << 63).unwrap_err().to_string(),
         "9223372036854775808 is not a snowflake id: field 'unused' holds 1, but must hold 0; the \
-         id is of another scheme, or damaged"
+         id is damaged or belongs to another scheme"
     );
 }

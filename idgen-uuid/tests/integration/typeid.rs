@@ -116,24 +116,25 @@ fn errors_say_where_and_why() {
         |text: &str| text.parse::<TypedId<PrefixEntity, UuidV7>>().unwrap_err().to_string();
     assert_eq!(
         message("prefix_0123456789ABCDEFGHJKMNPQRS"),
-        "character 'A' at 17 is not one of 0-9 and a-z without i, l, o, u",
+        "character 'A' at 17 is not allowed in a typed id; expected 0-9 or a-z, except i, l, o \
+         and u",
     );
     assert_eq!(
         message("user_01h455vb4pex5vsknk084sn02q"),
-        "the text belongs to another entity: its prefix is not 'prefix'",
+        "the id belongs to another entity; expected the prefix 'prefix'",
     );
     assert_eq!(
         message("_01h455vb4pex5vsknk084sn02q"),
-        "the text begins with '_'; without a prefix there is no underscore",
+        "the id starts with '_'; add a prefix or remove the underscore",
     );
     assert_eq!(
         message("prefix_01h455vb4pex"),
-        "after the prefix: base32 of 128 bits has 26 characters, found 12",
+        "after the prefix: expected 26 characters for a 128-bit id in base32, found 12",
     );
     assert_eq!(
         message("prefix_8zzzzzzzzzzzzzzzzzzzzzzzzz"),
-        "after the prefix: character '8' at 7 makes it more than 128 bits; \
-         the greatest base32 is 7zzzzzzzzzzzzzzzzzzzzzzzzz",
+        "after the prefix: character '8' at 7 makes the number exceed 128 bits; the maximum in \
+         base32 is 7zzzzzzzzzzzzzzzzzzzzzzzzz",
     );
     assert!(message("prefix_0123456789-bcdefghjkmnpqrs").contains("character '-' at 17 is not in"));
 }

@@ -153,7 +153,8 @@ impl fmt::Display for ClockEvent {
             }
             Self::Skewed { gap } => write!(
                 f,
-                "wall time is {gap}; slewing towards it: check the time service (chronyc tracking)"
+                "wall time is {gap}, so the clock is slewing towards it; check the time service \
+                 (chronyc tracking)"
             ),
             Self::Alerted { gap, policy } => write!(
                 f,

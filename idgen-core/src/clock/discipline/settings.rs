@@ -29,7 +29,7 @@ pub enum OnAlert {
 ///
 /// settings.slew_percent = 80;
 /// let error = settings.check().unwrap_err();
-/// assert_eq!(error.to_string(), "slewing at 80 % is not in 1..=50 %");
+/// assert_eq!(error.to_string(), "slew_percent 80 is out of range; choose 1 to 50");
 /// ```
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 #[non_exhaustive]
@@ -124,15 +124,17 @@ pub enum DisciplineError {
 impl fmt::Display for DisciplineError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Slew { percent } => write!(f, "slewing at {percent} % is not in 1..=50 %"),
+            Self::Slew { percent } => {
+                write!(f, "slew_percent {percent} is out of range; choose 1 to 50")
+            }
             Self::Order { regression, skew, alert } => write!(
                 f,
                 "the thresholds must be in the order regression <= skew <= alert, but they are \
                  {regression:?}, {skew:?} and {alert:?}"
             ),
             Self::InUse => f.write_str(
-                "the clock of the process is already in use; configure it before the first \
-                 generator is made",
+                "the process clock is already in use; configure it before creating the first \
+                 generator",
             ),
         }
     }

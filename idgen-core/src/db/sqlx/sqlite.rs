@@ -88,7 +88,7 @@ fn class(name: &str) -> &'static str {
     match name {
         "INTEGER" => "an integer",
         "BLOB" => "a blob",
-        "TEXT" => "a text",
+        "text" => "a text",
         "REAL" => "a real number",
         _ => "something else",
     }

@@ -93,7 +93,7 @@ impl Ulid {
     /// assert!(first < second && first.to_string() < second.to_string());
     /// ```
     #[inline]
-    #[must_use = "an id that is thrown away is lost"]
+    #[must_use = "generating an id has no effect unless you use it"]
     #[doc(alias("new", "now"))]
     pub fn generate() -> Id<Self> {
         static IDS: Ready<Ulid> = Ready::new();

@@ -307,12 +307,12 @@ impl fmt::Display for RouterError {
                 "server '{server}' still has pinned shards ({pinned}); move or unpin them first"
             ),
             Self::NotPinned { shard } => {
-                write!(f, "shard {shard} is not pinned; a shard becomes pinned when it is moved")
+                write!(f, "shard {shard} is not pinned, so it cannot be unpinned")
             }
             Self::Outdated { planned, version } => write!(
                 f,
                 "the plan was made for version {planned} of the router, but the router is at \
-                 version {version}; make a new plan"
+                 version {version}; create a new plan"
             ),
             Self::Stored { found, servers } => write!(
                 f,

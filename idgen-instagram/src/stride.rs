@@ -272,7 +272,7 @@ impl Retired {
 fn axis() -> Axis {
     match Dressing::<u64>::new(&ROUNDS, 0, 0) {
         Ok(dressing) => dressing.axis(),
-        Err(_) => unreachable!("a layout of rounds alone has a dressing"),
+        Err(_) => unreachable!("the layout of rounds is always valid for a packer"),
     }
 }
 
@@ -305,8 +305,8 @@ impl fmt::Display for StrideError {
         match self {
             Self::Offset { offset, count } => write!(
                 f,
-                "offset {offset} is not in 1..={}; offsets run from 1 to the count ({count}), and \
-                 must be below 2^63",
+                "offset {offset} is not in 1..={}; choose one from 1 to the count ({count}) that \
+                 is below 2^63",
                 count.min(&LAST)
             ),
             Self::Nothing => f.write_str(

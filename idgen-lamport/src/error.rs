@@ -84,8 +84,8 @@ impl fmt::Display for ObserveError {
             Self::Ahead { remote, now, max_drift } => write!(
                 f,
                 "the observed tick {remote} is {} ticks ahead of this clock (now {now}), but the \
-                 limit is {max_drift} ticks (a tick of hlc is 1 ms); check the time service of \
-                 both machines, or build the clock with a greater max_drift",
+                 limit is {max_drift} ticks (an hlc tick is 1 ms); check the time service on both \
+                 machines, or increase max_drift",
                 remote - now
             ),
             Self::Leap { remote, next, max_leap } => write!(
@@ -100,7 +100,7 @@ impl fmt::Display for ObserveError {
                 f,
                 "the observed counter {remote} is ahead of the store's clock, and no node id was \
                  granted it (counters end before {limit}); drop the message if it is corrupt, or \
-                 give its sender the same store and namespace"
+                 configure its sender with the same store and namespace"
             ),
             Self::Unchecked { remote, why } => write!(
                 f,
@@ -109,12 +109,13 @@ impl fmt::Display for ObserveError {
             ),
             Self::NoClock { scheme } => write!(
                 f,
-                "{scheme} ids come from no logical clock; use the scheme lamport or hlc, or a leased \
-                 layout of only tick, sequence and node id, in this order"
+                "the {scheme} scheme has no logical clock; use lamport or hlc, or a leased layout \
+                 with only a tick, a sequence and a node id, in that order"
             ),
             Self::OtherScheme { remote, scheme } => write!(
                 f,
-                "a {scheme} clock cannot observe a {remote} id; give both processes the same scheme"
+                "a {scheme} clock cannot observe a {remote} id; use the same scheme in both \
+                 processes"
             ),
         }
     }

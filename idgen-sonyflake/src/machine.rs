@@ -82,8 +82,8 @@ impl fmt::Display for PublicAddressError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(
             f,
-            "address {} is not private (10/8, 172.16/12, 192.168/16 or 169.254/16); give a \
-             machine id in 0..=65535 instead",
+            "address {} is not private (10/8, 172.16/12, 192.168/16 or 169.254/16); choose a \
+             machine id from 0 to 65535 instead",
             self.address
         )
     }
@@ -107,10 +107,10 @@ impl fmt::Display for PrivateIpError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Interfaces(error) => {
-                write!(f, "cannot list the network interfaces: {error}; give a machine id instead")
+                write!(f, "cannot list the network interfaces: {error}; set a machine id instead")
             }
             Self::None => f.write_str(
-                "no network interface has a private IPv4 address; give a machine id instead",
+                "no network interface has a private IPv4 address; set a machine id instead",
             ),
         }
     }
@@ -166,7 +166,7 @@ mod tests {
     fn the_hosts_address_is_private_or_there_is_an_error() {
         match private_ipv4() {
             Ok(address) => assert!(machine_id_from_private_ipv4(address).is_ok()),
-            Err(error) => assert!(error.to_string().ends_with("give a machine id instead")),
+            Err(error) => assert!(error.to_string().ends_with("set a machine id instead")),
         }
     }
 }

@@ -182,12 +182,12 @@ impl fmt::Display for SettingsError {
             }
             Self::TickBits { sequence_bits, machine_bits, tick_bits } => write!(
                 f,
-                "{sequence_bits} bits of sequence and {machine_bits} of machine id leave \
-                 {tick_bits} of 63 for the tick, which needs at least 32; choose at most 31 for \
-                 both together"
+                "{sequence_bits} sequence bits and {machine_bits} machine id bits leave only \
+                 {tick_bits} for the tick, which needs at least 32; use at most 31 for the two \
+                 together"
             ),
             Self::Tick { tick } => {
-                write!(f, "tick length {tick:?} is not in 1ms..=1day; choose 1ms or longer")
+                write!(f, "tick length {tick:?} is too short; choose 1ms or longer")
             }
             Self::Timebase(error) => error.fmt(f),
             Self::Layout(error) => error.fmt(f),
@@ -242,12 +242,12 @@ mod tests {
         );
         assert_eq!(
             message(Settings::new().sequence_bits(16)),
-            "16 bits of sequence and 16 of machine id leave 31 of 63 for the tick, which needs at \
-             least 32; choose at most 31 for both together"
+            "16 sequence bits and 16 machine id bits leave only 31 for the tick, which needs at \
+             least 32; use at most 31 for the two together"
         );
         assert_eq!(
             message(Settings::new().tick(Duration::from_micros(999))),
-            "tick length 999µs is not in 1ms..=1day; choose 1ms or longer"
+            "tick length 999µs is too short; choose 1ms or longer"
         );
     }
 

@@ -40,7 +40,7 @@ impl UuidV7 {
     /// # Panics
     /// If the operating system has no random bits, or the clock is after 2527, or the clock is
     /// before 1970 at the first call.
-    #[must_use = "an id that is thrown away is lost"]
+    #[must_use = "generating an id has no effect unless you use it"]
     pub fn generate() -> Id<Self> {
         v7()
     }
@@ -76,7 +76,7 @@ fn next_v7(last: &AtomicU64, millis: Option<u128>, bits: u128) -> Id<UuidV7> {
     };
     let before = last.fetch_update(Ordering::Relaxed, Ordering::Relaxed, step);
     let Some(position) = before.ok().and_then(step) else {
-        panic!("uuid-v7: the clock is after 2527, where the time of these ids ends; set the clock");
+        panic!("uuid-v7: the clock is after 2527, the last supported year; set the clock");
     };
     let parts = Parts {
         tick: position >> COUNTER_BITS,
@@ -93,7 +93,7 @@ fn next_v7(last: &AtomicU64, millis: Option<u128>, bits: u128) -> Id<UuidV7> {
 fn random_bits() -> u128 {
     let mut bytes = [0; 16];
     if let Err(error) = getrandom::fill(&mut bytes) {
-        panic!("the operating system has no random bits: {error}");
+        panic!("failed to get random bits from the operating system: {error}");
     }
     u128::from_ne_bytes(bytes)
 }

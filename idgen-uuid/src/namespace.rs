@@ -108,7 +108,7 @@ pub struct UnknownNamespace;
 
 impl fmt::Display for UnknownNamespace {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("unknown namespace; write dns, url, oid, x500, or a UUID")
+        f.write_str("unknown namespace; use dns, url, oid, x500, or a UUID")
     }
 }
 

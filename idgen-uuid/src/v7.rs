@@ -96,7 +96,7 @@ impl UuidV7 {
     /// assert!(first < second && first.to_string() < second.to_string());
     /// ```
     #[inline]
-    #[must_use = "an id that is thrown away is lost"]
+    #[must_use = "generating an id has no effect unless you use it"]
     #[doc(alias("now_v7", "new", "now"))]
     pub fn generate() -> Id<Self> {
         static IDS: Ready<UuidV7> = Ready::new();

@@ -304,8 +304,8 @@ fn strides_stay_within_their_windows() {
         assert_eq!(
             error.to_string(),
             format!(
-                "offset {offset} is not in 1..={greatest}; offsets run from 1 to the count \
-                 ({count}), and must be below 2^63"
+                "offset {offset} is not in 1..={greatest}; choose one from 1 to the count \
+                 ({count}) that is below 2^63"
             )
         );
     }

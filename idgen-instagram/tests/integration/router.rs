@@ -97,8 +97,8 @@ fn a_plan_changes_nothing_and_is_outdated_by_the_next_change() {
     let error = router.apply(&plan).unwrap_err();
     assert_eq!(
         error.to_string(),
-        "the plan was made for version 0 of the router, but the router is at version 1; make a new \
-         plan"
+        "the plan was made for version 0 of the router, but the router is at version 1; create a \
+         new plan"
     );
     let plan = router.plan(&Change::Add("db4".into())).unwrap();
     router.apply(&plan).unwrap();

@@ -89,7 +89,7 @@ pub(crate) fn drawn_erased(
 type Subject<'a> = Box<dyn Fn() -> Box<dyn Worker + Send + 'a> + 'a>;
 
 fn made<G>(generator: Result<G, impl fmt::Debug>) -> G {
-    generator.unwrap_or_else(|error| panic!("no generator was made: {error:?}"))
+    generator.unwrap_or_else(|error| panic!("could not build the generator: {error:?}"))
 }
 
 fn run<'a>(

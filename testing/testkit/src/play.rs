@@ -222,7 +222,7 @@ pub(crate) fn start<'a>(
         .map_err(|panic| Violation::of_panic("making the generator", &*panic))?
         .map_err(|error| {
             Violation::new(format!(
-                "no generator was made for node id {} and the window {}..{}: {error}\n  \
+                "could not build a generator for node id {} and the window {}..{}: {error}\n \
                  `idgen_testkit::any_scheme` chooses the generators that suit a layout",
                 schedule.node,
                 window.start(),

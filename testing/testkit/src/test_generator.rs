@@ -60,7 +60,7 @@ pub fn create_test_generator<S: IdScheme>(seed: u64, time: UnixTime) -> TestGene
         Builder::<S>::on(Arc::clone(&clock)).node(node).window(Window::from_start(start)).shared();
     match built {
         Ok(shared) => TestGenerator { shared, clock },
-        Err(error) => panic!("cannot make a test generator of {} at {time}: {error}", S::NAME),
+        Err(error) => panic!("cannot create a {} test generator at {time}: {error}", S::NAME),
     }
 }
 

@@ -11,13 +11,13 @@ use crate::{Id, IdScheme, Scheme, TimeRangeError, UnixTime, Word};
 const LEAST_RANDOM_BITS: u32 = 74;
 
 impl Scheme {
-    /// Returns a new id with this time, as [`Id::at`] does.
+    /// Generates an id with the given timestamp, like [`Id::at`].
     ///
     /// # Errors
-    /// As for [`Id::at`].
+    /// Returns the same errors as [`Id::at`].
     ///
     /// # Panics
-    /// If the operating system has no random bits.
+    /// Panics if the operating system has no random bits.
     pub fn at(&self, time: UnixTime) -> Result<u128, TimeRangeError> {
         let layout = &self.layout;
         let random_bits = layout.sequence_bits() + layout.payload_bits();
@@ -31,15 +31,29 @@ impl Scheme {
 }
 
 impl<S: IdScheme> Id<S> {
-    /// Returns a new UUIDv7 or ULID with this time, such as for a backfill. Its other bits are
-    /// random, so ids of one tick have no order.
+    /// Generates a UUIDv7 or ULID with the given timestamp, for example to backfill old rows.
+    ///
+    /// The remaining bits are random, so ids within the same tick are unordered.
     ///
     /// # Errors
-    /// If the layout has no tick for this time. Also if the scheme keeps no time, has a node id, or
-    /// has fewer than 74 random bits: snowflakes for a given time would repeat.
+    /// Returns an error if `time` is outside the scheme's range, or if the scheme has no timestamp,
+    /// has a node id, or has fewer than 74 random bits. Snowflakes are rejected because two for the
+    /// same time could be equal.
     ///
     /// # Panics
-    /// If the operating system has no random bits.
+    /// Panics if the operating system has no random bits.
+    ///
+    /// # Example
+    /// ```
+    /// # mod schemes { include!(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/doc/schemes.rs")); }
+    /// # use {idgen_core::Id, schemes::*};
+    /// use idgen_core::UnixTime;
+    ///
+    /// let created = UnixTime::from_seconds(1_645_557_742);
+    /// let id = Id::<UuidV7>::at(created)?;
+    /// assert_eq!(id.time(), Some(created));
+    /// # Ok::<(), Box<dyn core::error::Error>>(())
+    /// ```
     #[doc(alias("new_v7", "from_datetime"))]
     pub fn at(time: UnixTime) -> Result<Self, TimeRangeError> {
         let word = Scheme::of::<S>().at(time)?;

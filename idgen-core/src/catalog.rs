@@ -1,5 +1,4 @@
-//! A catalog entry describes a scheme, so that a program can list schemes or choose one at run
-//! time.
+//! Catalog entries, which let a program list schemes or choose one at run time.
 
 use alloc::boxed::Box;
 
@@ -12,24 +11,16 @@ use crate::{IdScheme, Scheme};
 pub use crate::generator::settings::Overrides;
 pub use crate::generator::settings::{Setting, Settings};
 
-/// A scheme with a description for people, and a way to generate its ids.
+/// A scheme with a human-readable description and, usually, a way to build its generator.
 ///
 /// Scheme crates define their entries as constants; the `idgen` crate gathers them in one list.
 ///
 /// # Example
+/// This example uses a fixed node id. Nothing stops a second generator from using the same one and
+/// issuing duplicate ids, so applications should use `idgen::Ids`, which leases its node id.
 /// ```
-/// # use idgen_core::{Id, IdScheme, Timebase, UnixTime, layout::{Field, Kind, Layout}, text::Form};
-/// # struct Snowflake;
-/// # impl IdScheme for Snowflake {
-/// #     type Word = u64;
-/// #     const NAME: &'static str = "snowflake";
-/// #     const LAYOUT: Layout = Layout::new(64, &[
-/// #         Field::new(Kind::Unused, 1), Field::new(Kind::Tick, 41),
-/// #         Field::new(Kind::Node, 10), Field::new(Kind::Sequence, 12)]);
-/// #     const TIMEBASE: Option<Timebase> =
-/// #         Some(Timebase::new(UnixTime::EPOCH, core::time::Duration::from_millis(1)));
-/// #     const TEXT: Form = Form::Decimal;
-/// # }
+/// # mod schemes { include!(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/doc/schemes.rs")); }
+/// # use {idgen_core::Id, schemes::*};
 /// use idgen_core::catalog::{Entry, Settings};
 ///
 /// const ENTRY: Entry = Entry::positional::<Snowflake>("an example", "this page", "the node id");
@@ -42,7 +33,7 @@ pub use crate::generator::settings::{Setting, Settings};
 pub struct Entry {
     /// The scheme.
     pub scheme: Scheme,
-    /// What the scheme is, in one line.
+    /// A one-line description of the scheme.
     pub about: &'static str,
     /// Where the scheme is specified.
     pub source: &'static str,
@@ -59,7 +50,7 @@ pub struct Entry {
 /// Builds a generator from settings.
 pub type Make = fn(&Settings) -> Result<Box<dyn ErasedGenerator>, BuildError>;
 
-/// Takes an id and returns the next id of the same tick, or `None` if the tick has no further id.
+/// Takes an id and returns the next id of the same tick, or `None` if it is the tick's last id.
 type Successor = fn(u128) -> Option<u128>;
 
 impl Entry {
@@ -86,7 +77,7 @@ impl Entry {
         }
     }
 
-    /// The entry of a scheme whose ids consist of tick, node and sequence only.
+    /// Creates the entry for a scheme whose ids consist only of a tick, a node id and a sequence.
     #[cfg(feature = "std")]
     #[must_use]
     pub const fn positional<S: IdScheme>(
@@ -122,7 +113,7 @@ impl Entry {
         self
     }
 
-    /// Whether generators that run at the same time need different node ids.
+    /// Returns `true` if generators that run at the same time need different node ids.
     ///
     /// If this is true but the layout has no node field, nothing can tell two generators apart. You
     /// must then run only one generator at a time.
@@ -131,13 +122,13 @@ impl Entry {
         self.needs_node
     }
 
-    /// The name of the scheme's Rust type, as [`core::any::type_name`] gives it.
+    /// Returns the name of the scheme's Rust type, as [`core::any::type_name`] reports it.
     #[must_use]
     pub fn type_name(&self) -> &'static str {
         (self.type_name)()
     }
 
-    /// Whether the entry can build a generator.
+    /// Returns `true` if the entry can build a generator.
     #[must_use]
     pub const fn generates(&self) -> bool {
         self.make.is_some()
@@ -151,7 +142,7 @@ impl Entry {
         self.generates() || self.scheme.layout.data_fields().next().is_some()
     }
 
-    /// A generator of the scheme, or `None` if the entry cannot build one.
+    /// Builds a generator for the scheme, or returns `None` if the entry has no generator.
     #[must_use]
     pub fn generator(
         &self,

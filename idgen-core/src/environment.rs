@@ -25,7 +25,7 @@ impl Environment {
         Self { given: Arc::new(given.into_iter().collect()), is_complete }
     }
 
-    /// The variables that apply on this thread.
+    /// Returns the variables that apply on this thread.
     #[must_use]
     pub fn current() -> Self {
         CURRENT.try_with(|current| current.borrow().clone()).unwrap_or_default()

@@ -9,7 +9,9 @@ use crate::stall::{MISSING_SHARD_ADVICE, TickCount};
 use crate::wraps::wraps;
 use crate::{ErrorKind, FieldError, Name, Stall, Timebase};
 
-/// The reason why a generator could not issue an id within the allowed wait.
+/// An error returned when a generator cannot issue an id within its `max_wait`.
+///
+/// Use [`kind`](Self::kind) to decide whether to retry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum GenerateError {
@@ -22,7 +24,7 @@ pub enum GenerateError {
     WindowEnded(WindowEndedError),
     /// The last tick that the layout can represent is over or used up.
     LayoutEnded(LayoutEndedError),
-    /// The call gave no shard, or a shard that the scheme does not have.
+    /// The scheme needs a shard, and the caller passed none or an invalid one.
     NoShard(NoShardError),
     /// The value of another data field is missing or wrong.
     Field(FieldError),
@@ -54,8 +56,8 @@ wraps!(GenerateError: ClockSkew(ClockSkewError), SequenceOverflow(SequenceOverfl
 wraps!(GenerateError: WindowEnded(WindowEndedError), LayoutEnded(LayoutEndedError));
 wraps!(GenerateError: NoShard(NoShardError), Field(FieldError));
 
-/// The clock regressed or is behind the window by more than the allowed drift, and did not catch up
-/// in the allowed wait.
+/// An error for a clock that went backwards, or is behind the generator's window, by more than the
+/// allowed drift, and did not catch up in time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct ClockSkewError {
@@ -85,7 +87,7 @@ impl fmt::Display for ClockSkewError {
 
 impl Error for ClockSkewError {}
 
-/// The sequence was exhausted for longer than the allowed wait.
+/// An error for a generator whose sequence numbers stayed exhausted for the whole wait.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct SequenceOverflowError {
@@ -113,8 +115,8 @@ impl fmt::Display for SequenceOverflowError {
 
 impl Error for SequenceOverflowError {}
 
-/// The generator's window (the range of ticks granted to it) ended, and no new window was granted
-/// within the allowed wait.
+/// An error for a generator whose window (the range of ticks granted to it) ended, and which was
+/// not granted a new one in time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct WindowEndedError {
@@ -174,7 +176,7 @@ impl Error for WindowEndedError {
 }
 
 impl WindowEndedError {
-    /// The same error with the reason from the store.
+    /// Attaches the store's reason to the error.
     #[must_use]
     pub const fn because(mut self, why: &'static str) -> Self {
         self.why = Some(why);
@@ -193,7 +195,7 @@ impl WindowEndedError {
     }
 }
 
-/// The layout's last tick is over.
+/// An error for a layout that has run out of ticks. Retrying does not help.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct LayoutEndedError {
@@ -218,16 +220,15 @@ impl fmt::Display for LayoutEndedError {
 
 impl Error for LayoutEndedError {}
 
-/// The call gave no [shard](crate::layout::Layout::shard_field), or a shard that the scheme does not
-/// have.
+/// An error for a missing or invalid [shard](crate::layout::Layout::shard_field).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct NoShardError {
     /// The scheme of the generator.
     pub scheme: Name,
-    /// The shard that the call gave, if any.
+    /// The shard that the call passed, if any.
     pub shard: Option<u64>,
-    /// The scheme's last shard, if the call gave a greater one.
+    /// The scheme's highest shard, if the caller's shard exceeded it.
     pub last: Option<u64>,
 }
 
@@ -290,12 +291,12 @@ impl GenerateError {
         }
     }
 
-    /// What the caller can do about the error.
+    /// Returns the kind of error, which tells the caller whether a retry can help.
     ///
     /// | cause | kind |
     /// |---|---|
-    /// | the layout's rate is used up, the clock is behind, or the store is away | `Unavailable` |
-    /// | the layout has ended, or the store refuses until an operator acts | `Refused` |
+    /// | the layout's maximum rate is exceeded, the clock is behind, or the store is unreachable | `Unavailable` |
+    /// | the layout has run out of ticks, or the store needs an operator's attention | `Refused` |
     /// | the handle is closed, or the shard or other data is missing or wrong | `Invalid` |
     ///
     /// If a store is the cause, [`source`](Error::source) is its error.
@@ -341,25 +342,27 @@ impl GenerateError {
         }
     }
 
-    /// Whether the clock regressed too far, or is too far behind the window.
+    /// Returns `true` if the clock regressed too far, or is too far behind the window.
     #[must_use]
     pub const fn is_clock_skew(&self) -> bool {
         matches!(self, Self::ClockSkew(_))
     }
 
-    /// Whether the caller asked for more ids than the layout can provide within the allowed wait.
+    /// Returns `true` if the caller asked for more ids than the layout can provide within the
+    /// allowed wait.
     #[must_use]
     pub const fn is_sequence_overflow(&self) -> bool {
         matches!(self, Self::SequenceOverflow(_))
     }
 
-    /// Whether the generator has no window, because its window has ended or none was granted.
+    /// Returns `true` if the generator has no window, because its window has ended or none was
+    /// granted.
     #[must_use]
     pub const fn is_window_ended(&self) -> bool {
         matches!(self, Self::WindowEnded(_))
     }
 
-    /// Whether the layout's last tick is over or used up. This error is permanent.
+    /// Returns `true` if the layout's last tick is over or used up. This error is permanent.
     #[must_use]
     pub const fn is_layout_ended(&self) -> bool {
         matches!(self, Self::LayoutEnded(_))
@@ -393,7 +396,7 @@ impl fmt::Display for DatedError {
     }
 }
 
-/// A batch that could not be completed. Its first `filled` ids are issued and unique.
+/// An error for a batch that was only partly filled. Its first `filled` ids are valid and unique.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct FillError {
@@ -401,7 +404,7 @@ pub struct FillError {
     pub filled: usize,
     /// Number of ids that the caller asked for.
     pub asked: usize,
-    /// The reason why there were no more ids.
+    /// The error that ended the batch.
     pub error: GenerateError,
 }
 
@@ -425,7 +428,7 @@ impl FillError {
         Self { filled, asked, error }
     }
 
-    /// What the caller can do about the error: see [`GenerateError::kind`].
+    /// Returns the kind of the underlying error: see [`GenerateError::kind`].
     #[must_use]
     pub const fn kind(&self) -> ErrorKind {
         self.error.kind()

@@ -1,13 +1,14 @@
 //! What a caller can do about an error.
 
-/// Whether an error calls for a retry, for an operator, or for another call. The command, the server
-/// and the packages for other languages all go by it.
+/// The category of an error, which tells the caller how to react.
+///
+/// The CLI, the server and the language packages all use these categories.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ErrorKind {
-    /// The call is wrong: an argument or a setting, or the handle is closed.
+    /// An argument or setting is invalid, or the handle is closed. Fix the call.
     Invalid,
-    /// A retry may help.
+    /// The failure may be temporary, so a retry can help.
     Unavailable,
-    /// An operator must act.
+    /// The failure will persist until an operator fixes its cause.
     Refused,
 }

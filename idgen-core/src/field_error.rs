@@ -6,7 +6,7 @@ use crate::layout::Field;
 use crate::stall::MissingDataAdvice;
 use crate::{Name, NameError};
 
-/// The call gave no value for a data field, or a value or a name that the layout does not have.
+/// An error for a data field whose value is missing or too large, or whose name is unknown.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct FieldError {

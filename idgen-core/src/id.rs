@@ -15,34 +15,33 @@ use crate::layout::{Parts, RangeError, Unpacker, WordError};
 use crate::text::{Form, TextBuf};
 use crate::{IdScheme, ParseIdError, Scheme, UnixTime, Word};
 
-/// An id of the scheme `S`. It wraps an integer (its *word*) that is known to be valid for the
-/// scheme.
+/// An id of the scheme `S`.
 ///
-/// Ids of one scheme compare as their numbers do. Ids of different schemes cannot be compared.
+/// An `Id` wraps a `u64` or `u128`, called its *word*, that is known to be valid for the scheme. It
+/// is `Copy`, and has the same size as that integer. `Display` and `FromStr` use the scheme's usual
+/// text form.
 ///
-/// There is no nil id, because a nil UUID has no version. For a missing id, use `Option<Id<S>>`.
+/// Ids of one scheme are ordered like their integers. Ids of different schemes are different types,
+/// and cannot be compared.
+///
+/// `Id<UuidV7>` only accepts version 7, so it rejects other UUIDs, including the nil UUID. Use
+/// `Option<Id<S>>` for a missing id. To hold any UUID, as `uuid::Uuid` does, use `Id<AnyUuid>`.
+///
+/// The examples on this page use `Twitter` and `UuidV7`, which the `idgen` crate exports as
+/// `idgen::snowflake::Twitter` and `idgen::uuid::UuidV7`.
 ///
 /// # Example
 /// ```
-/// # use idgen_core::{Id, IdScheme, Timebase, UnixTime, layout::{Field, Kind, Layout}, text::Form};
-/// # struct Short;
-/// # impl IdScheme for Short {
-/// #     type Word = u64;
-/// #     const NAME: &'static str = "short";
-/// #     const LAYOUT: Layout = Layout::new(64, &[
-/// #         Field::new(Kind::Unused, 1), Field::new(Kind::Tick, 41),
-/// #         Field::new(Kind::Node, 10), Field::new(Kind::Sequence, 12)]);
-/// #     const TIMEBASE: Option<Timebase> =
-/// #         Some(Timebase::new(UnixTime::EPOCH, core::time::Duration::from_millis(1)));
-/// #     const TEXT: Form = Form::Decimal;
-/// # }
-/// let id = Id::<Short>::from_word(7 << 22 | 3 << 12 | 1)?;
-/// assert_eq!((id.tick(), id.node(), id.sequence()), (7, 3, 1));
-/// assert_eq!(id.to_string(), "29372417");
-/// assert_eq!("29372417".parse(), Ok(id));
-/// assert_eq!(&*id.text(Form::Base62), "0000001zF6f");
-/// assert_eq!(id.to_bytes(), [0, 0, 0, 0, 0x01, 0xc0, 0x30, 0x01]);
-/// assert!(Id::<Short>::from_word(u64::MAX).is_err()); // the sign bit is set
+/// # mod schemes { include!(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/doc/schemes.rs")); }
+/// # use {idgen_core::Id, schemes::*};
+/// let id: Id<Twitter> = "1541815603606036480".parse()?;
+/// assert_eq!(id.word(), 1_541_815_603_606_036_480);
+/// assert_eq!(id.time().unwrap().to_string(), "2022-06-28T16:07:40.105Z");
+/// assert_eq!(id.to_string(), "1541815603606036480");
+///
+/// // Convert to and from the `i64` of a BIGINT column.
+/// let stored = i64::try_from(id)?;
+/// assert_eq!(Id::<Twitter>::try_from(stored)?, id);
 /// # Ok::<(), Box<dyn core::error::Error>>(())
 /// ```
 #[cfg_attr(feature = "std", derive(zerocopy::IntoBytes))]
@@ -67,11 +66,23 @@ impl<S: IdScheme> Id<S> {
     /// Splits ids of the scheme into their parts. It is computed at compile time.
     const UNPACKER: &'static Unpacker = &Unpacker::for_layout(&Self::SCHEME.layout);
 
-    /// Makes an id from its integer value.
+    /// Creates an id from its integer value.
     ///
     /// # Errors
-    /// If the integer is not an id of the scheme. That is the case if an unused bit is set, or if a
-    /// constant field does not have the value that the scheme requires.
+    /// Returns an error if the integer is not a valid id of the scheme, because an unused bit is
+    /// set or a constant field, such as a UUID's version, has the wrong value.
+    ///
+    /// # Example
+    /// ```
+    /// # mod schemes { include!(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/doc/schemes.rs")); }
+    /// # use {idgen_core::Id, schemes::*};
+    /// let id = Id::<Twitter>::from_word(1_541_815_603_606_036_480)?;
+    /// assert_eq!(id.to_string(), "1541815603606036480");
+    ///
+    /// // The sign bit must be 0.
+    /// assert!(Id::<Twitter>::from_word(u64::MAX).is_err());
+    /// # Ok::<(), Box<dyn core::error::Error>>(())
+    /// ```
     #[inline]
     #[doc(alias("from_u128", "from_raw"))]
     pub fn from_word(word: S::Word) -> Result<Self, WordError> {
@@ -92,10 +103,25 @@ impl<S: IdScheme> Id<S> {
         Self(S::Word::from_u128(Self::UNPACKER.stamp(bits)).unwrap_or_default())
     }
 
-    /// The id of these parts.
+    /// Creates an id from its tick, node id, sequence number and payload.
+    ///
+    /// This is meant for tests and conversions. It does not check that the id is unused.
     ///
     /// # Errors
-    /// If a part does not fit its field.
+    /// Returns an error if a part does not fit its field.
+    ///
+    /// # Example
+    /// ```
+    /// # mod schemes { include!(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/doc/schemes.rs")); }
+    /// # use {idgen_core::Id, schemes::*};
+    /// use idgen_core::layout::Parts;
+    ///
+    /// let parts = Parts { tick: 367_597_485_448, node: 378, ..Parts::default() };
+    /// let id = Id::<Twitter>::from_parts(parts)?;
+    /// assert_eq!(id.to_string(), "1541815603606036480");
+    /// assert_eq!(id.parts(), parts);
+    /// # Ok::<(), Box<dyn core::error::Error>>(())
+    /// ```
     #[inline]
     pub fn from_parts(parts: Parts) -> Result<Self, RangeError> {
         let word =
@@ -104,8 +130,16 @@ impl<S: IdScheme> Id<S> {
         Ok(Self(S::Word::from_u128(word).unwrap_or_default()))
     }
 
-    /// Makes an id from arbitrary bits, by overwriting the constant fields with the values that the
-    /// scheme requires. It is meant for schemes whose ids are hashes or random numbers.
+    /// Creates an id from arbitrary bits, by overwriting the constant fields with the values that
+    /// the scheme requires. It is meant for schemes whose ids are hashes or random numbers.
+    ///
+    /// # Example
+    /// ```
+    /// # mod schemes { include!(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/doc/schemes.rs")); }
+    /// # use {idgen_core::Id, schemes::*};
+    /// let id = Id::<UuidV7>::stamped(0);
+    /// assert_eq!(id.to_string(), "00000000-0000-7000-8000-000000000000");
+    /// ```
     #[must_use]
     #[inline]
     pub fn stamped(bits: S::Word) -> Self {
@@ -121,7 +155,16 @@ impl<S: IdScheme> Id<S> {
         Self(word)
     }
 
-    /// The id as a number.
+    /// Returns the id as an integer: a `u64` or a `u128`, depending on the scheme.
+    ///
+    /// # Example
+    /// ```
+    /// # mod schemes { include!(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/doc/schemes.rs")); }
+    /// # use {idgen_core::Id, schemes::*};
+    /// let id: Id<UuidV7> = "017f22e2-79b0-7cc3-98c4-dc0c0c07398f".parse()?;
+    /// assert_eq!(id.word(), 0x017f22e2_79b0_7cc3_98c4_dc0c0c07398f);
+    /// # Ok::<(), Box<dyn core::error::Error>>(())
+    /// ```
     #[must_use]
     #[inline]
     #[doc(alias("as_u128", "as_u64", "to_raw"))]
@@ -129,8 +172,18 @@ impl<S: IdScheme> Id<S> {
         self.0
     }
 
-    /// The id as 8 or 16 bytes in big-endian order, so that the bytes sort as the ids do. For a
-    /// UUID or a ULID these are the bytes of its standard.
+    /// Returns the id as 8 or 16 big-endian bytes, which sort in the same order as the ids.
+    ///
+    /// For UUIDs and ULIDs, this is the standard binary format.
+    ///
+    /// # Example
+    /// ```
+    /// # mod schemes { include!(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/doc/schemes.rs")); }
+    /// # use {idgen_core::Id, schemes::*};
+    /// let id: Id<Twitter> = "1541815603606036480".parse()?;
+    /// assert_eq!(id.to_bytes(), [0x15, 0x65, 0xa1, 0x1f, 0x62, 0x17, 0xa0, 0x00]);
+    /// # Ok::<(), Box<dyn core::error::Error>>(())
+    /// ```
     #[must_use]
     #[inline]
     #[doc(alias("as_bytes", "into_bytes"))]
@@ -138,31 +191,66 @@ impl<S: IdScheme> Id<S> {
         self.0.to_big_endian()
     }
 
-    /// Reads the bytes that [`to_bytes`](Self::to_bytes) returns. Convert a slice with `try_into`.
+    /// Creates an id from the big-endian bytes that [`to_bytes`](Self::to_bytes) returns.
     ///
     /// # Errors
-    /// If their number is not an id of the scheme.
+    /// Returns an error if the bytes are not a valid id of the scheme.
+    ///
+    /// # Example
+    /// ```
+    /// # mod schemes { include!(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/doc/schemes.rs")); }
+    /// # use {idgen_core::Id, schemes::*};
+    /// let slice: &[u8] = &[0x15, 0x65, 0xa1, 0x1f, 0x62, 0x17, 0xa0, 0x00];
+    /// let id = Id::<Twitter>::from_bytes(slice.try_into()?)?;
+    /// assert_eq!(id.to_string(), "1541815603606036480");
+    /// # Ok::<(), Box<dyn core::error::Error>>(())
+    /// ```
     #[inline]
     #[doc(alias = "from_slice")]
     pub fn from_bytes(bytes: <S::Word as Word>::Bytes) -> Result<Self, WordError> {
         Self::from_word(S::Word::from_big_endian(bytes))
     }
 
-    /// The parts that the id consists of.
+    /// Returns the id's tick, node id, sequence number and payload.
+    ///
+    /// See [`from_parts`](Self::from_parts) for an example.
     #[must_use]
     #[inline]
     pub fn parts(self) -> Parts {
         Self::UNPACKER.unpack(self.0.into())
     }
 
-    /// Ticks since the epoch.
+    /// Returns the id's raw timestamp, in ticks since the scheme's epoch, or 0 if it has none.
+    ///
+    /// Use [`time`](Self::time) to get a Unix time.
+    ///
+    /// # Example
+    /// ```
+    /// # mod schemes { include!(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/doc/schemes.rs")); }
+    /// # use {idgen_core::Id, schemes::*};
+    /// let id: Id<Twitter> = "1541815603606036480".parse()?;
+    /// assert_eq!(id.tick(), 367_597_485_448); // milliseconds since Twitter's epoch
+    /// # Ok::<(), Box<dyn core::error::Error>>(())
+    /// ```
     #[must_use]
     #[inline]
     pub fn tick(self) -> u64 {
         self.parts().tick
     }
 
-    /// The node id of the generator that made the id.
+    /// Returns the node id of the generator that issued this id, or 0 if the scheme has no node id.
+    ///
+    /// If the node id spans several fields, this is their combined value. Use
+    /// [`field`](Self::field) to read one of them.
+    ///
+    /// # Example
+    /// ```
+    /// # mod schemes { include!(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/doc/schemes.rs")); }
+    /// # use {idgen_core::Id, schemes::*};
+    /// let id: Id<Twitter> = "1541815603606036480".parse()?;
+    /// assert_eq!(id.node(), 378);
+    /// # Ok::<(), Box<dyn core::error::Error>>(())
+    /// ```
     #[must_use]
     #[inline]
     #[doc(alias = "machine_id")]
@@ -170,27 +258,75 @@ impl<S: IdScheme> Id<S> {
         self.parts().node
     }
 
-    /// Counter within the tick.
+    /// Returns the sequence number, which counts ids within a tick, or 0 if the scheme has no
+    /// sequence field.
+    ///
+    /// # Example
+    /// ```
+    /// # mod schemes { include!(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/doc/schemes.rs")); }
+    /// # use {idgen_core::Id, schemes::*};
+    /// let id: Id<Twitter> = "1541815603606036487".parse()?;
+    /// assert_eq!(id.sequence(), 7);
+    /// # Ok::<(), Box<dyn core::error::Error>>(())
+    /// ```
     #[must_use]
     #[inline]
     pub fn sequence(self) -> u64 {
         self.parts().sequence
     }
 
-    /// When the id's tick began, or `None` if the scheme keeps no time.
+    /// Returns the id's timestamp, or `None` if the scheme has none.
+    ///
+    /// The timestamp is the start of the id's tick, so its precision is the scheme's tick length.
+    ///
+    /// # Example
+    /// ```
+    /// # mod schemes { include!(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/doc/schemes.rs")); }
+    /// # use {idgen_core::Id, schemes::*};
+    /// let id: Id<UuidV7> = "017f22e2-79b0-7cc3-98c4-dc0c0c07398f".parse()?;
+    /// let time = id.time().unwrap();
+    /// assert_eq!(time.as_millis(), 1_645_557_742_000);
+    /// assert_eq!(time.to_string(), "2022-02-22T19:22:22Z");
+    /// # Ok::<(), Box<dyn core::error::Error>>(())
+    /// ```
     #[must_use]
     #[doc(alias("get_timestamp", "timestamp_ms", "datetime"))]
     pub fn time(self) -> Option<UnixTime> {
         S::TIMEBASE.map(|base| base.time_of(self.tick()))
     }
 
-    /// The value of the field with this name, or `None` if the layout has no such field.
+    /// Returns the value of the named field, or `None` if the layout has no such field.
+    ///
+    /// # Example
+    /// ```
+    /// # mod schemes { include!(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/doc/schemes.rs")); }
+    /// # use {idgen_core::Id, schemes::*};
+    /// let id: Id<Twitter> = "1541815603606036480".parse()?;
+    /// assert_eq!(id.field("datacenter"), Some(11));
+    /// assert_eq!(id.field("worker"), Some(26));
+    /// assert_eq!(id.field("region"), None);
+    /// # Ok::<(), Box<dyn core::error::Error>>(())
+    /// ```
     #[must_use]
     pub fn field(self, name: &str) -> Option<u64> {
         Self::SCHEME.layout.field(name).map(|field| field.of(self.0.into()))
     }
 
-    /// The id as text in this form. It needs no heap.
+    /// Formats the id in the given encoding, without allocating.
+    ///
+    /// For the scheme's usual encoding, you can also use `to_string`.
+    ///
+    /// # Example
+    /// ```
+    /// # mod schemes { include!(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/doc/schemes.rs")); }
+    /// # use {idgen_core::Id, schemes::*};
+    /// use idgen_core::text::Form;
+    ///
+    /// let id: Id<Twitter> = "1541815603606036480".parse()?;
+    /// assert_eq!(id.text(Form::Base62), "1ptWyK4WgZU");
+    /// assert_eq!(id.text(Form::Hex), "1565a11f6217a000");
+    /// # Ok::<(), Box<dyn core::error::Error>>(())
+    /// ```
     #[must_use]
     #[inline(always)]
     #[doc(alias("hyphenated", "as_hyphenated"))]
@@ -198,10 +334,24 @@ impl<S: IdScheme> Id<S> {
         form.encode(self.0)
     }
 
-    /// Reads an id from a text in this form. For the scheme's usual form, call `text.parse()`.
+    /// Parses an id from a string in the given encoding.
+    ///
+    /// For the scheme's usual encoding, use [`str::parse`].
     ///
     /// # Errors
-    /// If the text is not in this form, or its number is not an id of the scheme.
+    /// Returns an error if the string is not in this encoding, or its value is not a valid id of
+    /// the scheme.
+    ///
+    /// # Example
+    /// ```
+    /// # mod schemes { include!(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/doc/schemes.rs")); }
+    /// # use {idgen_core::Id, schemes::*};
+    /// use idgen_core::text::Form;
+    ///
+    /// let id = Id::<Twitter>::parse_as("1ptWyK4WgZU", Form::Base62)?;
+    /// assert_eq!(id.to_string(), "1541815603606036480");
+    /// # Ok::<(), Box<dyn core::error::Error>>(())
+    /// ```
     #[inline(always)]
     #[doc(alias("parse_str", "try_parse", "from_string"))]
     pub fn parse_as(text: &str, form: Form) -> Result<Self, ParseIdError> {
@@ -209,6 +359,17 @@ impl<S: IdScheme> Id<S> {
     }
 
     /// Returns a value that displays the id as a diagram of its fields.
+    ///
+    /// # Example
+    /// ```
+    /// # mod schemes { include!(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/doc/schemes.rs")); }
+    /// # use {idgen_core::Id, schemes::*};
+    /// let id: Id<Twitter> = "1541815603606036480".parse()?;
+    /// let diagram = id.inspect().to_string();
+    /// assert!(diagram.starts_with("twitter 1541815603606036480\n2022-06-28T16:07:40.105Z\n"));
+    /// assert!(diagram.contains("│ datacenter │ worker │ sequence │"));
+    /// # Ok::<(), Box<dyn core::error::Error>>(())
+    /// ```
     #[must_use]
     pub fn inspect(self) -> Inspection {
         Inspection { scheme: *Self::SCHEME, word: self.0.into() }
@@ -216,8 +377,18 @@ impl<S: IdScheme> Id<S> {
 }
 
 impl<S: IdScheme<Word = u128>> Id<S> {
-    /// The id as 32 hexadecimal digits: a UUID without hyphens. If the scheme's ids are written as
-    /// UUIDs, `parse` reads this text too.
+    /// Formats the id as 32 hexadecimal digits, like a UUID without hyphens.
+    ///
+    /// For UUID schemes, `parse` accepts this format too.
+    ///
+    /// # Example
+    /// ```
+    /// # mod schemes { include!(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/doc/schemes.rs")); }
+    /// # use {idgen_core::Id, schemes::*};
+    /// let id: Id<UuidV7> = "017f22e2-79b0-7cc3-98c4-dc0c0c07398f".parse()?;
+    /// assert_eq!(id.simple(), "017f22e279b07cc398c4dc0c0c07398f");
+    /// # Ok::<(), Box<dyn core::error::Error>>(())
+    /// ```
     #[must_use]
     #[inline]
     pub fn simple(self) -> TextBuf {
@@ -225,7 +396,7 @@ impl<S: IdScheme<Word = u128>> Id<S> {
     }
 }
 
-/// A scheme whose ids need no node id and no set-up: UUIDs of versions 1, 4, 6 and 7, and ULIDs.
+/// A scheme whose ids need no node id and no setup: UUIDs of versions 1, 4, 6 and 7, and ULIDs.
 ///
 /// The trait provides [`Id::generate`] and [`TypedId::generate`](crate::typed::TypedId::generate).
 #[diagnostic::on_unimplemented(
@@ -233,7 +404,7 @@ impl<S: IdScheme<Word = u128>> Id<S> {
     note = "open a generator once with `let ids = Ids::<{Self}>::from_env()?`, and call `ids.generate()?`"
 )]
 pub trait ReadyScheme: IdScheme + Sized {
-    /// Returns a new id from the process's generator of this scheme.
+    /// Generates an id with the scheme's process-wide generator.
     #[must_use = "generating an id has no effect unless you use it"]
     fn generate() -> Id<Self>;
 }
@@ -242,11 +413,25 @@ pub trait ReadyScheme: IdScheme + Sized {
 // would then hide a `generate` that a program's own trait gives to ids of other schemes. The
 // compiler quotes the line that declares the scheme, so such lines have the advice as a comment.
 impl<S: ReadyScheme> Id<S> {
-    /// Returns a new id, as the scheme's own function does, such as `UuidV7::generate()`.
+    /// Generates an id without any setup. This is the same as the scheme's own function, such as
+    /// `UuidV7::generate()`.
+    ///
+    /// Schemes with a node id, such as snowflakes, need a generator instead: see `idgen::Ids`.
     ///
     /// # Panics
-    /// If that function panics: the operating system has no random bits, or its clock is outside
-    /// the scheme's range.
+    /// Panics if the operating system provides no random bits, or if the clock is outside the
+    /// scheme's time range.
+    ///
+    /// # Example
+    /// ```
+    /// # mod schemes { include!(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/doc/schemes.rs")); }
+    /// # use {idgen_core::Id, schemes::*};
+    /// # #[cfg(feature = "random")] {
+    /// let first = Id::<UuidV7>::generate();
+    /// let second = Id::<UuidV7>::generate();
+    /// assert!(first < second);
+    /// # }
+    /// ```
     #[must_use = "generating an id has no effect unless you use it"]
     #[inline]
     pub fn generate() -> Self {
@@ -254,7 +439,7 @@ impl<S: ReadyScheme> Id<S> {
     }
 }
 
-/// Displays an id for people: its text, its time and a picture of its fields.
+/// A human-readable view of an id, showing its text, its timestamp and a diagram of its fields.
 ///
 /// # Example
 /// ```
@@ -285,16 +470,16 @@ impl fmt::Display for Inspection {
     }
 }
 
-/// Writes the scheme's default text form. With the flag `0`, as in `{id:020}`, a decimal id is padded
-/// with zeros in front.
+/// Formats the id in the scheme's default text form. With the `0` flag, as in `{id:020}`, a decimal
+/// id is padded with leading zeros.
 impl<S: IdScheme> fmt::Display for Id<S> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         S::TEXT.pad(&self.text(S::TEXT), f)
     }
 }
 
-/// Writes the id's number, as `{:x}` writes an integer. A UUID keeps its hyphens, as in the crate
-/// `uuid`, unless you give the flag `#` or `0`, as in `{id:032x}`.
+/// Formats the id in hexadecimal, like an integer. A UUID keeps its hyphens unless you use the `#`
+/// or `0` flag, as in `{id:032x}`.
 impl<S: IdScheme> fmt::LowerHex for Id<S> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         S::TEXT.write_hex(self.0.into(), false, f)
@@ -314,8 +499,8 @@ impl<S: IdScheme> fmt::Debug for Id<S> {
     }
 }
 
-/// Reads the scheme's default text form. A UUID may also come without its hyphens, in braces, or
-/// after `urn:uuid:`.
+/// Parses the scheme's default text form. A UUID may also be written without hyphens, in braces, or
+/// with a `urn:uuid:` prefix.
 impl<S: IdScheme> FromStr for Id<S> {
     type Err = ParseIdError;
 
@@ -329,7 +514,7 @@ impl<S: IdScheme> FromStr for Id<S> {
     }
 }
 
-/// Reads the same texts as `parse`.
+/// Parses a string, like `parse`.
 impl<S: IdScheme> TryFrom<&str> for Id<S> {
     type Error = ParseIdError;
 
@@ -339,7 +524,7 @@ impl<S: IdScheme> TryFrom<&str> for Id<S> {
     }
 }
 
-/// Writes the same text as `to_string`.
+/// Formats the id, like `to_string`.
 #[cfg(feature = "alloc")]
 impl<S: IdScheme> From<Id<S>> for String {
     fn from(id: Id<S>) -> Self {

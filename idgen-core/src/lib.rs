@@ -2,9 +2,12 @@
 //! the `idgen` crate, which re-exports this API. Depend on this crate directly to publish your own
 //! scheme, or for `no_std` targets.
 //!
+//! The generators in this crate trust the node id that you pass, and two generators with the same
+//! node id issue duplicate ids. Applications should use `idgen::Ids`, which leases its node id.
+//!
 //! An id starts as a *position*: its tick (time step) and sequence number, combined into one
-//! growing integer. A *layout* then combines the position with the node id into a *word*, the id as
-//! a `u64` or `u128`.
+//! increasing integer. A *layout* then combines the position with the node id into a *word*, the id
+//! as a `u64` or `u128`.
 //!
 //! A [`Line`] is the counter that issues positions, each at most once. It issues only positions
 //! between two bounds:
@@ -41,19 +44,19 @@
 //! |---|---|
 //! | `std` (default) | system clocks, a thread that caches the time, per-thread ranges of ids |
 //! | `alloc` | batches as vectors, generators as trait objects, catalog entries |
-//! | `counter` | a clock that reads the processor's time-stamp counter |
-//! | `js` | on `wasm32-unknown-unknown`, the time and random bits of JavaScript |
+//! | `counter` | a clock that reads the CPU's timestamp counter |
+//! | `js` | JavaScript's clock and random source, on `wasm32-unknown-unknown` |
 //! | `random` | random bits, and the generators of schemes with random bits |
-//! | `serde` | ids as values of serde 1 |
-//! | `jiff1`, `jiff` | conversions of instants for jiff 1, or for jiff 0.2 |
+//! | `serde` | `Serialize` and `Deserialize` for ids |
+//! | `jiff1`, `jiff` | conversions to and from `Timestamp` in jiff 1 or jiff 0.2 |
 //! | `schemars`, `utoipa` | schemas of ids, for JSON (schemars 1) and OpenAPI (utoipa 6) |
 //! | `arbitrary`, `proptest` | valid ids as input for fuzzers (arbitrary 1) and property tests (proptest 1) |
 //! | `uuid`, `ulid` | conversions of 128-bit ids to the types of uuid 1, or of ulid 3 |
-//! | `sqlx-postgres`, `sqlx-mysql`, `sqlx-sqlite` | ids as values of sqlx 0.8 |
-//! | `sqlx09-postgres`, `sqlx09-mysql`, `sqlx09-sqlite` | ids as values of sqlx 0.9 |
-//! | `diesel-postgres`, `diesel-mysql`, `diesel-sqlite` | ids as values of diesel 2.3 and 2.4 |
-//! | `tokio-postgres`, `sea-orm` | ids as values of tokio-postgres 0.7, or of sea-orm 2 |
-//! | `rusqlite`, `rusqlite044` | ids as values of rusqlite 0.32 to 0.43, or of rusqlite 0.44 |
+//! | `sqlx-postgres`, `sqlx-mysql`, `sqlx-sqlite` | support for sqlx 0.8 |
+//! | `sqlx09-postgres`, `sqlx09-mysql`, `sqlx09-sqlite` | support for sqlx 0.9 |
+//! | `diesel-postgres`, `diesel-mysql`, `diesel-sqlite` | support for diesel 2.3 and 2.4 |
+//! | `tokio-postgres`, `sea-orm` | support for tokio-postgres 0.7 or sea-orm 2 |
+//! | `rusqlite`, `rusqlite044` | support for rusqlite 0.32 to 0.43, or rusqlite 0.44 |
 //!
 //! Without any of them the crate is `no_std` and needs a target with 64-bit atomics.
 

@@ -152,7 +152,7 @@ pub(crate) struct LineState {
 }
 
 impl<T: Ticks> Line<T> {
-    /// Makes a `Line` without a window: nothing is issued before [`grant`](Self::grant).
+    /// Creates a `Line` without a window: nothing is issued before [`grant`](Self::grant).
     ///
     /// `max_drift` is how many ticks the issued positions may be ahead of the clock. With 0, only
     /// positions of the clock's current tick are issued.
@@ -162,7 +162,7 @@ impl<T: Ticks> Line<T> {
 }
 
 impl<T: Ticks, O: Observer> Line<T, O> {
-    /// Makes a `Line` without a window, with an observer that receives the `Line`'s events.
+    /// Creates a `Line` without a window, with an observer that receives the `Line`'s events.
     pub fn observed(axis: Axis, ticks: T, max_drift: u64, observer: O) -> Self {
         Self {
             sequencer: Sequencer::new(),
@@ -187,7 +187,7 @@ impl<T: Ticks, O: Observer> Line<T, O> {
     /// one.
     ///
     /// # Errors
-    /// If the window overlaps an earlier one, or lies past the layout's end.
+    /// Returns an error if the window overlaps an earlier one, or lies past the layout's end.
     pub fn grant(&self, window: Window) -> Result<(), WindowError> {
         let (start, end) = (window.start(), window.end());
         let first = self.axis.first_of(start);
@@ -216,7 +216,7 @@ impl<T: Ticks, O: Observer> Line<T, O> {
     /// stalls until it is granted a window that starts at `tick` or later.
     ///
     /// # Errors
-    /// If `tick` is not after all earlier windows, or lies past the layout's end.
+    /// Returns an error if `tick` is not after all earlier windows, or lies past the layout's end.
     pub fn resume_at(&self, tick: u64) -> Result<(), WindowError> {
         let Some(last) = tick.checked_sub(1) else { return Ok(()) };
         // Move the counter first, so that no thread gets a position of this window.
@@ -254,7 +254,7 @@ impl<T: Ticks, O: Observer> Line<T, O> {
     /// Claims the next position.
     ///
     /// # Errors
-    /// If there is no position at the moment. The error says why.
+    /// Returns a [`Stall`] if no position is available right now.
     #[inline(always)]
     pub fn take(&self) -> Result<u64, Stall> {
         match self.take_quickly() {
@@ -380,10 +380,10 @@ impl<T: Ticks, O: Observer> Line<T, O> {
         self.seen.store(now, Ordering::Release);
     }
 
-    /// Claims up to `want` neighbouring positions, at least one.
+    /// Claims up to `want` consecutive positions. On success, the range has at least one.
     ///
     /// # Errors
-    /// If there is no position at the moment. The error says why.
+    /// Returns a [`Stall`] if no position is available right now.
     #[inline]
     pub fn reserve(&self, want: u64) -> Result<Run, Stall> {
         // A batch makes ids about sixteen times as fast as single calls do. Allow it sixteen times
@@ -448,7 +448,7 @@ impl<T: Ticks, O: Observer> Line<T, O> {
     /// stalls until the clock catches up or a later window is granted.
     ///
     /// # Errors
-    /// If the position is past the layout's end.
+    /// Returns an error if the position is past the layout's end.
     pub fn observe(&self, position: u64) -> Result<(), WindowError> {
         if position >= self.axis.end() {
             let start = self.axis.tick_of(position);
@@ -480,17 +480,17 @@ impl<T: Ticks, O: Observer> Line<T, O> {
         self.reach - 1
     }
 
-    /// How ticks and sequence numbers form positions.
+    /// Returns the mapping from ticks and sequence numbers to positions.
     pub const fn axis(&self) -> Axis {
         self.axis
     }
 
-    /// The source of the `Line`'s ticks.
+    /// Returns the source of the `Line`'s ticks.
     pub const fn ticks(&self) -> &T {
         &self.ticks
     }
 
-    /// The observer of the `Line`.
+    /// Returns the observer of the `Line`.
     pub const fn observer(&self) -> &O {
         &self.observer
     }

@@ -8,32 +8,22 @@ use crate::text::Form;
 use crate::typed::{Entity, Prefix, TypedId};
 use crate::{Id, IdScheme, Scheme};
 
-/// An [`Id`] or a [`TypedId`] from its text, checked at compile time.
+/// Creates an [`Id`] or a [`TypedId`] from a string literal, which is checked at compile time.
 ///
-/// The macro takes the type from its context, and accepts the same texts as `parse`.
+/// The macro infers the id's type from its context, and accepts the same strings as `parse`.
 ///
 /// # Example
 /// ```
-/// # use idgen_core::{IdScheme, Timebase, layout::{Field, Kind, Layout}, text::Form};
-/// # struct Snowflake;
-/// # impl IdScheme for Snowflake {
-/// #     type Word = u64;
-/// #     const NAME: &'static str = "snowflake";
-/// #     const LAYOUT: Layout =
-/// #         Layout::new(64, &[Field::new(Kind::Unused, 1), Field::new(Kind::Data, 63)]);
-/// #     const TIMEBASE: Option<Timebase> = None;
-/// #     const TEXT: Form = Form::Decimal;
-/// # }
-/// # enum Order {}
-/// # impl idgen_core::typed::Entity for Order { const PREFIX: &'static str = "order"; }
-/// use idgen_core::{Id, id, typed::TypedId};
+/// # mod schemes { include!(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/doc/schemes.rs")); }
+/// # use {idgen_core::Id, schemes::*};
+/// use idgen_core::{id, typed::TypedId};
 ///
 /// const FIRST: Id<Snowflake> = id!("1541815603606036480");
 /// const ORDER: TypedId<Order, Snowflake> = id!("order_1asd13xh1f800");
 /// assert_eq!(ORDER.id(), FIRST);
 /// ```
 ///
-/// A text that is not an id does not compile. This number has the sign bit set:
+/// An invalid id is a compile error. For example, this number has its sign bit set:
 ///
 /// ```compile_fail,E0080
 /// # use idgen_core::{Id, IdScheme, Timebase, id, layout::{Field, Kind, Layout}, text::Form};

@@ -22,7 +22,7 @@ pub struct Name {
     len: u8,
 }
 
-/// A name that breaks the rules of [`Name`].
+/// An error for a string that is not a valid [`Name`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct NameError;
 
@@ -41,7 +41,7 @@ impl Name {
     /// Creates a name. Use this for constants, where an invalid name is a compile error.
     ///
     /// # Panics
-    /// If the name breaks the rules of [`Name`]. In a constant, this panic happens at compile time.
+    /// Panics if the name is invalid. In a constant, this is a compile error.
     #[must_use]
     pub const fn new(name: &str) -> Self {
         match Self::try_new(name) {
@@ -53,11 +53,11 @@ impl Name {
         }
     }
 
-    /// The name, for text read at run time.
+    /// Creates a name from a string that is only known at run time.
     ///
     /// # Errors
-    /// If the name is empty or longer than 23 bytes, does not start with a letter, or has a
-    /// character other than a-z, 0-9, `-` and `_`.
+    /// Returns an error if the name is empty or longer than 23 bytes, does not start with a letter,
+    /// or has a character other than a-z, 0-9, `-` and `_`.
     #[expect(clippy::cast_possible_truncation, reason = "the length is at most 23")]
     pub const fn try_new(name: &str) -> Result<Self, NameError> {
         let source = name.as_bytes();
@@ -76,7 +76,7 @@ impl Name {
         Ok(Self { bytes, len: source.len() as u8 })
     }
 
-    /// The name as text.
+    /// Returns the name as a string slice.
     #[must_use]
     pub const fn as_str(&self) -> &str {
         let (name, _) = self.bytes.split_at(self.len as usize);

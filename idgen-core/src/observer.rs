@@ -11,31 +11,30 @@ pub trait Observer: Send + Sync {
     /// Whether the generator should report anything.
     const ACTIVE: bool = true;
 
-    /// The generator reserved room for `count` ids. The count is 1 for a single id. It is greater
-    /// for a batch, or when a `Lane` reserves a range of ids to hand out later.
+    /// Called when the generator reserves `count` ids. The count is 1 for a single id. It is
+    /// greater for a batch, or when a `Lane` reserves a range of ids to issue later.
     fn issued(&self, count: u64) {
         let _ = count;
     }
 
-    /// An attempt to generate failed for this reason.
+    /// Called when an attempt to generate an id stalls.
     fn stalled(&self, stall: &Stall) {
         let _ = stall;
     }
 
-    /// The clock has moved back from the tick `last` to the tick `now`. Each such step is reported
-    /// once.
+    /// Called once each time the clock moves back, from tick `last` to tick `now`.
     fn regressed(&self, now: u64, last: u64) {
         let _ = (now, last);
     }
 
-    /// The generator issued an id whose tick is this many ticks ahead of the clock, because the
-    /// sequence was exhausted or the clock regressed.
+    /// Called when the generator issues an id that is `ticks` ticks ahead of the clock, because the
+    /// sequence was exhausted or the clock went backwards.
     fn borrowed(&self, ticks: u64) {
         let _ = ticks;
     }
 }
 
-/// Observes nothing, and costs nothing.
+/// An observer that ignores all events, and has no run-time cost.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Silent;
 

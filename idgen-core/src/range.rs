@@ -12,8 +12,8 @@ use crate::layout::Parts;
 use crate::{Id, IdScheme, Name, Scheme, Timebase, UnixTime, Word};
 
 impl Scheme {
-    /// The smallest and the greatest integer value of the ids whose [time](Self::time) is in
-    /// `from..to`: at or after `from`, and before `to`. `None` if there are no such ids.
+    /// Returns the range of integer values covering all ids whose [timestamp](Self::time) is in
+    /// `from..to`. `from` is inclusive and `to` is exclusive.
     ///
     /// The time of an id is the instant at which its tick began. Adjacent periods therefore give
     /// adjacent ranges, with no overlap and no gap, however long a tick is. If the period extends
@@ -24,8 +24,8 @@ impl Scheme {
     /// empty, lies between two ticks, or lies before the epoch or after the last tick.
     ///
     /// # Errors
-    /// If the scheme keeps no time, if its ids are not in the order of their ticks, or if `to` is
-    /// before `from`.
+    /// Returns an error if the scheme has no timestamp, if its ids do not sort by time, or if `to`
+    /// is before `from`.
     ///
     /// # Example
     /// ```
@@ -64,11 +64,11 @@ impl Scheme {
         Ok(ticks.filter(|(first, last)| first <= last).map(|(first, last)| self.words(first, last)))
     }
 
-    /// The smallest and the greatest integer value of the ids whose tick contains this instant.
+    /// Returns the range of integer values covering all ids whose tick contains `time`.
     ///
     /// # Errors
-    /// If the scheme keeps no time, if its ids are not in the order of their ticks, or if the
-    /// instant is before the epoch or after the layout's last tick.
+    /// Returns an error if the scheme has no timestamp, if its ids do not sort by time, or if
+    /// `time` is outside the scheme's range.
     pub fn words_at(&self, time: UnixTime) -> Result<RangeInclusive<u128>, TimeRangeError> {
         let tick = self.tick_containing(self.ordered_timebase()?, time)?;
         Ok(self.words(tick, tick))
@@ -131,32 +131,28 @@ impl Timebase {
 }
 
 impl<S: IdScheme> Id<S> {
-    /// The smallest and the greatest id whose [time](Self::time) is in `from..to`; `None` if there
-    /// are no such ids. [`Scheme::words_between`] describes the details.
+    /// Returns the range of ids whose [timestamp](Self::time) is in `from..to`, or `None` if there
+    /// are no such ids.
+    ///
+    /// Use this to query a time range through the primary key index. See [`Scheme::words_between`]
+    /// for details.
     ///
     /// # Errors
-    /// As for [`Scheme::words_between`].
+    /// Returns the same errors as [`Scheme::words_between`].
     ///
     /// # Example
     /// ```
-    /// # use idgen_core::{Id, IdScheme, Timebase, UnixTime};
-    /// # use idgen_core::{layout::{Field, Kind, Layout}, text::Form};
-    /// # struct Short;
-    /// # impl IdScheme for Short {
-    /// #     type Word = u64;
-    /// #     const NAME: &'static str = "short";
-    /// #     const LAYOUT: Layout = Layout::new(64, &[
-    /// #         Field::new(Kind::Unused, 1), Field::new(Kind::Tick, 41),
-    /// #         Field::new(Kind::Node, 10), Field::new(Kind::Sequence, 12)]);
-    /// #     const TIMEBASE: Option<Timebase> =
-    /// #         Some(Timebase::new(UnixTime::EPOCH, core::time::Duration::from_millis(1)));
-    /// #     const TEXT: Form = Form::Decimal;
-    /// # }
-    /// let (noon, one) = (UnixTime::from_seconds(43_200), UnixTime::from_seconds(46_800));
-    /// let range = Id::<Short>::between(noon, one)?.unwrap();
-    /// assert_eq!(range.start().to_string(), "181193932800000"); // WHERE id >= this
-    /// assert_eq!(range.end().to_string(), "196293427199999"); //   AND id <= this
-    /// assert!(range.contains(&Id::first_at(noon)?) && !range.contains(&Id::first_at(one)?));
+    /// # mod schemes { include!(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/doc/schemes.rs")); }
+    /// # use {idgen_core::Id, schemes::*};
+    /// use idgen_core::UnixTime;
+    ///
+    /// let from = UnixTime::from_seconds(1_645_557_742);
+    /// let to = UnixTime::from_seconds(1_645_557_743);
+    /// let range = Id::<UuidV7>::between(from, to)?.unwrap();
+    ///
+    /// // WHERE id BETWEEN start AND end
+    /// assert_eq!(range.start().to_string(), "017f22e2-79b0-7000-8000-000000000000");
+    /// assert_eq!(range.end().to_string(), "017f22e2-7d97-7fff-bfff-ffffffffffff");
     /// # Ok::<(), idgen_core::TimeRangeError>(())
     /// ```
     pub fn between(
@@ -166,22 +162,36 @@ impl<S: IdScheme> Id<S> {
         Ok(Scheme::of::<S>().words_between(from, to)?.map(Self::typed))
     }
 
-    /// Returns the smallest id whose tick contains this instant.
+    /// Returns the smallest id whose tick contains `time`.
     ///
     /// An id that is generated at this instant lies between this id and [`last_at`](Self::last_at),
     /// unless its generator is running ahead of the clock. The result is a bound for queries, and is
     /// the same in every call. For a new id with a given time, use `Id::at`.
     ///
     /// # Errors
-    /// As for [`Scheme::words_at`].
+    /// Returns the same errors as [`Scheme::words_at`].
+    ///
+    /// # Example
+    /// ```
+    /// # mod schemes { include!(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/doc/schemes.rs")); }
+    /// # use {idgen_core::Id, schemes::*};
+    /// use idgen_core::UnixTime;
+    ///
+    /// let time = UnixTime::from_seconds(1_645_557_742);
+    /// let id: Id<UuidV7> = "017f22e2-79b0-7cc3-98c4-dc0c0c07398f".parse()?;
+    /// assert!(Id::first_at(time)? <= id && id <= Id::last_at(time)?);
+    /// # Ok::<(), Box<dyn core::error::Error>>(())
+    /// ```
     pub fn first_at(time: UnixTime) -> Result<Self, TimeRangeError> {
         Scheme::of::<S>().words_at(time).map(|words| *Self::typed(words).start())
     }
 
-    /// The greatest id whose tick contains this instant.
+    /// Returns the greatest id whose tick contains `time`.
+    ///
+    /// See [`first_at`](Self::first_at) for an example.
     ///
     /// # Errors
-    /// As for [`Scheme::words_at`].
+    /// Returns the same errors as [`Scheme::words_at`].
     pub fn last_at(time: UnixTime) -> Result<Self, TimeRangeError> {
         Scheme::of::<S>().words_at(time).map(|words| *Self::typed(words).end())
     }
@@ -193,7 +203,7 @@ impl<S: IdScheme> Id<S> {
     }
 }
 
-/// The reason why there is no id, or no range of ids, for a time.
+/// An error returned when a time cannot be converted to an id or to a range of ids.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum TimeRangeError {
@@ -226,8 +236,8 @@ pub enum TimeRangeError {
         /// When the last tick begins.
         last: UnixTime,
     },
-    /// The scheme cannot make a new id for a given time. It keeps no time, or it has too few random
-    /// bits, so that its ids would repeat.
+    /// The scheme cannot generate an id for a given time. It has no timestamp, has a node id, or
+    /// has too few random bits to avoid duplicates.
     NotRandom {
         /// Name of the scheme.
         scheme: Name,

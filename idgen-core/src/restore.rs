@@ -1,13 +1,16 @@
-//! Notices that the process was restored from a snapshot, as serverless platforms make them.
+//! Detects that the process was restored from a snapshot, as happens on serverless platforms.
 //!
-//! A snapshot can be restored many times, and each copy has the same windows, buffered numbers and
-//! random bits. So each copy must drop them. There are two signs of a restore:
+//! A snapshot can be restored many times, and every copy has the same windows, buffered numbers and
+//! random state. Each copy must discard them to avoid duplicate ids. idgen detects a restore in two
+//! ways:
 //!
-//! - The platform calls a hook, and the hook calls [`after_restore`].
-//! - Wall time has jumped ahead of monotonic time, which stands still in a snapshot. [`era`] looks
-//!   for that. A corrected clock looks the same, so this sign drops only what idgen can replace.
+//! - The platform calls a restore hook, in which you call [`after_restore`].
+//! - Wall time jumps ahead of monotonic time, which stands still in a snapshot. [`era`] checks for
+//!   this. A clock correction looks the same, so idgen then only discards state that it can replace
+//!   automatically.
 //!
-//! `docs/guides/snapshots.md` says how soon each kind of generator notices a jump, and what remains.
+//! The guide `docs/guides/snapshots.md` explains how soon each generator detects a jump, and which
+//! risks remain.
 
 use idgen_fork::Restore;
 
@@ -16,18 +19,18 @@ use crate::clock::{Clock, ProcessClock, SystemClock};
 pub use crate::clock::jump::era;
 
 /// Tells idgen that this process was restored from a snapshot. Call it from the platform's restore
-/// hook, before the program makes ids again.
+/// hook, before the program generates ids again.
 ///
-/// A call for an id or a number that begins after this function has returned, on any thread, uses
-/// nothing from the snapshot. The function does not wait for a store.
+/// Once this function returns, no new call on any thread uses ids, numbers or random bits from the
+/// snapshot. The function does not wait for a store.
 ///
 /// | state in the snapshot | afterwards |
 /// |---|---|
 /// | random bits | each thread takes a new seed |
 /// | the window of a lease | the next id waits for a new window, usually of another node id |
 /// | buffered numbers, and ids from a server | the next call fetches new ones |
-/// | a generator with a static node id, or with a window that you granted | it stops, as in the child of a fork; build a new one |
-/// | the clock of the process | it moves forward to wall time |
+/// | a generator with a static node id, or with a window that you granted | it stops, as in a forked child; build a new one |
+/// | the process clock | it moves forward to wall time |
 ///
 /// # Example
 /// ```

@@ -8,9 +8,9 @@ use crate::text::{Form, ParseError, TextBuf};
 use crate::wraps::wraps;
 use crate::{Name, Timebase, UnixTime, Word};
 
-/// Defines a scheme. The trait has no methods, only a type and constants.
+/// An id format: its layout, epoch, tick length and text form.
 ///
-/// For example, this is all that your own crate needs to define a scheme:
+/// The trait has no methods. This is all that you need to define your own scheme:
 ///
 /// ```
 /// use core::time::Duration;
@@ -18,7 +18,7 @@ use crate::{Name, Timebase, UnixTime, Word};
 /// use idgen_core::text::Form;
 /// use idgen_core::{Id, IdScheme, Timebase, UnixTime};
 ///
-/// /// Order numbers: 10 ms ticks since 2024, 256 tills, 64 orders a tick.
+/// /// Order numbers: 10 ms ticks since 2024, 256 tills, 64 orders per tick.
 /// struct Order;
 ///
 /// impl IdScheme for Order {
@@ -47,7 +47,7 @@ pub trait IdScheme: 'static {
     type Word: Word;
     /// Name of the scheme. It must follow the rules of [`Name`].
     const NAME: &'static str;
-    /// How the bits are used.
+    /// The bit layout.
     const LAYOUT: Layout;
     /// The layout by which generators normally fill in an id. By default this is `LAYOUT`.
     ///
@@ -59,7 +59,7 @@ pub trait IdScheme: 'static {
     /// For most generators, this constant affects only the speed. But `Ready`, the generator
     /// without settings, takes its layout from here. So does `Ids`, if the layout has random bits.
     const LINE: Layout = Self::LAYOUT;
-    /// Epoch and tick length; `None` if the scheme keeps no time.
+    /// The epoch and tick length, or `None` if the scheme has no timestamp.
     const TIMEBASE: Option<Timebase>;
     /// The default text form of ids.
     const TEXT: Form;
@@ -90,20 +90,20 @@ pub trait IdScheme: 'static {
 pub struct Scheme {
     /// Name of the scheme.
     pub name: Name,
-    /// How the bits are used.
+    /// The bit layout.
     pub layout: Layout,
-    /// Epoch and tick length; `None` if the scheme keeps no time.
+    /// The epoch and tick length, or `None` if the scheme has no timestamp.
     pub timebase: Option<Timebase>,
     /// The default text form of ids.
     pub text: Form,
 }
 
 impl Scheme {
-    /// The scheme of a type.
+    /// Returns the run-time description of the scheme `S`.
     ///
     /// # Panics
-    /// If the scheme's integer type is not as wide as its layout, or its name breaks the rules of
-    /// [`Name`]. In a `const` context, the panic becomes a compile error.
+    /// Panics if the scheme's integer type is not as wide as its layout, or its name breaks the
+    /// rules of [`Name`]. In a `const` context, the panic becomes a compile error.
     #[must_use]
     pub const fn of<S: IdScheme>() -> Self {
         assert!(
@@ -116,47 +116,51 @@ impl Scheme {
     /// Packs tick, node id, sequence and payload into an id.
     ///
     /// # Errors
-    /// If a number does not fit its field.
+    /// Returns an error if a number does not fit its field.
     pub fn pack(&self, parts: Parts) -> Result<u128, RangeError> {
         self.layout.pack(parts).map_err(|error| error.in_scheme(self.name))
     }
 
-    /// Returns the time at which the id's tick began, or `None` if the scheme keeps no time.
+    /// Returns the id's timestamp (the start of its tick), or `None` if the scheme has no
+    /// timestamp.
     #[must_use]
     pub fn time(&self, word: u128) -> Option<UnixTime> {
         self.timebase.map(|base| base.time_of(self.layout.unpack(word).tick))
     }
 
-    /// The fields of an id with their values, from the highest bit down.
+    /// Returns the fields of an id with their values, from the highest bit down.
     pub fn fields(&self, word: u128) -> impl Iterator<Item = (&Field, u64)> {
         self.layout.fields().iter().map(move |field| (field, field.of(word)))
     }
 
-    /// An id in the scheme's default text form.
+    /// Formats an id in the scheme's default text form.
     #[must_use]
     pub fn format(&self, word: u128) -> TextBuf {
         self.format_as(word, self.text)
     }
 
-    /// An id in this form. Bits of `word` outside the layout are ignored.
+    /// Formats an id in the given encoding. For a 64-bit scheme, the upper half of `word` is
+    /// ignored.
     #[must_use]
     #[expect(clippy::cast_possible_truncation, reason = "a 64-bit layout has words of 64 bits")]
     pub fn format_as(&self, word: u128, form: Form) -> TextBuf {
         if self.layout.width() == 64 { form.encode(word as u64) } else { form.encode(word) }
     }
 
-    /// Reads an id from a text in the scheme's default text form.
+    /// Parses an id from a string in the scheme's default text form.
     ///
     /// # Errors
-    /// If the text is not in that form, or its number is not an id of the scheme.
+    /// Returns an error if the string is not in that form, or its value is not a valid id of the
+    /// scheme.
     pub fn parse(&self, text: &str) -> Result<u128, ParseIdError> {
         self.parse_as(text, self.text)
     }
 
-    /// Reads an id from a text in this form.
+    /// Parses an id from a string in the given encoding.
     ///
     /// # Errors
-    /// If the text is not in this form, or its number is not an id of the scheme.
+    /// Returns an error if the string is not in this encoding, or its value is not a valid id of
+    /// the scheme.
     pub fn parse_as(&self, text: &str, form: Form) -> Result<u128, ParseIdError> {
         let word = if self.layout.width() == 64 {
             form.decode::<u64>(text)?.into()
@@ -167,8 +171,8 @@ impl Scheme {
         Ok(word)
     }
 
-    /// Whether the layout's last tick is over at this instant, so that no more ids can be made.
-    /// Always false if the scheme keeps no time.
+    /// Returns `true` if `now` is after the layout's last tick, so that no more ids can be
+    /// generated. Always returns `false` if the scheme has no timestamp.
     ///
     /// # Example
     /// ```
@@ -192,18 +196,18 @@ impl Scheme {
         timebase.is_some_and(|base| base.nearest_tick(now) > last)
     }
 
-    /// The capacity of the layout.
+    /// Returns the capacity of the layout.
     #[must_use]
     pub fn capacity(&self) -> Capacity {
         Capacity::of(&self.layout, self.timebase.as_ref())
     }
 }
 
-/// A text that is not an id of a scheme.
+/// An error returned when a string cannot be parsed as an id.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum ParseIdError {
-    /// The text is not in the expected form.
+    /// The string is not in the expected encoding.
     Text(ParseError),
     /// The number is not an id of the scheme.
     Word(WordError),
@@ -225,7 +229,7 @@ impl fmt::Display for ParseIdError {
 }
 
 impl ParseIdError {
-    /// What the caller can do about the error: it is always `Invalid`.
+    /// Returns the kind of error, which is always `Invalid`.
     #[must_use]
     pub const fn kind(&self) -> crate::ErrorKind {
         crate::ErrorKind::Invalid

@@ -1,4 +1,4 @@
-//! Ids in serde's formats.
+//! Serde support, and adapters that change how an id is serialised.
 //!
 //! An [`Id`] is a string in human-readable formats and a number in binary formats. The string is
 //! needed because a JavaScript number keeps only 53 bits: `JSON.parse` would change most 64-bit ids
@@ -19,8 +19,8 @@
 //! such as bincode and postcard do not mark types. Without the adapter, they can read such data as
 //! other ids, and report no error.
 //!
-//! **In CSV, use [`text`] or no adapter.** With [`text_or_number`], the crate `csv` takes a hex id that
-//! has only digits for a decimal number, and so reads another id.
+//! **In CSV, use [`text`] or no adapter.** With [`text_or_number`], the `csv` crate mistakes a hex
+//! id that happens to contain only digits for a decimal number, and returns the wrong id.
 //!
 //! # Types that are generic over the scheme
 //! Serde's derive would require the scheme itself to be serialisable. Add `#[serde(bound = "")]` to a
@@ -151,17 +151,8 @@ fn read_bytes<S: IdScheme, E: Error>(bytes: &[u8], expected: &dyn Expected) -> R
 ///
 /// # Example
 /// ```
-/// # use idgen_core::{Id, IdScheme, Timebase, UnixTime, layout::{Field, Kind, Layout}, text::Form};
-/// # struct Snowflake;
-/// # impl IdScheme for Snowflake {
-/// #     type Word = u64;
-/// #     const NAME: &'static str = "snowflake";
-/// #     const LAYOUT: Layout = Layout::new(64, &[
-/// #         Field::new(Kind::Unused, 1), Field::new(Kind::Tick, 41),
-/// #         Field::new(Kind::Node, 10), Field::new(Kind::Sequence, 12)]);
-/// #     const TIMEBASE: Option<Timebase> = None;
-/// #     const TEXT: Form = Form::Decimal;
-/// # }
+/// # mod schemes { include!(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/doc/schemes.rs")); }
+/// # use {idgen_core::Id, schemes::*};
 /// #[derive(serde::Serialize, serde::Deserialize)]
 /// struct Order {
 ///     id: Id<Snowflake>,
@@ -183,7 +174,7 @@ pub mod number {
     /// Writes the id as a number.
     ///
     /// # Errors
-    /// If the serializer returns an error.
+    /// Returns an error if the serializer returns an error.
     pub fn serialize<S: IdScheme, Z: Serializer>(
         id: &Id<S>,
         serializer: Z,
@@ -198,7 +189,7 @@ pub mod number {
     /// Reads the id from a number.
     ///
     /// # Errors
-    /// If there is no number, or it is not an id of the scheme.
+    /// Returns an error if the value is not a number, or is not a valid id of the scheme.
     pub fn deserialize<'de, S: IdScheme, D: Deserializer<'de>>(
         deserializer: D,
     ) -> Result<Id<S>, D::Error> {

@@ -4,7 +4,7 @@ use core::fmt;
 
 use crate::{ErrorKind, Name};
 
-/// The reason why a generator has no id at the moment. All numbers are ticks.
+/// The reason why a generator cannot issue an id right now. All fields are in ticks.
 ///
 /// # Example
 /// ```
@@ -55,10 +55,10 @@ pub enum Stall {
         /// The layout's last tick.
         last: u64,
     },
-    /// Each id of the scheme needs [a shard](crate::layout::Layout::shard_field), and the call gave
-    /// none.
+    /// The scheme needs [a shard](crate::layout::Layout::shard_field) for each id, and the caller
+    /// passed none.
     NoShard,
-    /// Each id of the scheme needs other data from the caller, and the handle lacks some.
+    /// The scheme has data fields, and the handle has no value for at least one of them.
     NoData,
 }
 
@@ -142,8 +142,10 @@ impl fmt::Display for NoWindow {
 }
 
 impl Stall {
-    /// What the caller can do. A stall does not know why a window has ended; the error of a call that
-    /// waits does.
+    /// Returns the kind of error, which tells the caller whether a retry can help.
+    ///
+    /// A `Stall` does not know why a window ended. The [`GenerateError`](crate::GenerateError) from
+    /// a waiting call does.
     #[must_use]
     pub const fn kind(&self) -> ErrorKind {
         match self {
@@ -153,7 +155,8 @@ impl Stall {
         }
     }
 
-    /// The tick at which another attempt can succeed. `None` if waiting alone does not help.
+    /// Returns the tick at which another attempt can succeed, or `None` if waiting alone does not
+    /// help.
     #[must_use]
     pub const fn retry_tick(&self) -> Option<u64> {
         match *self {

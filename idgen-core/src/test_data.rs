@@ -12,7 +12,7 @@ mod fuzzer {
 
     use super::{Entity, Id, IdScheme, TypedId, Word};
 
-    /// Takes 8 or 16 bytes. Zeros stand in for missing bytes.
+    /// Consumes 8 or 16 bytes of input, padded with zeros if there are too few.
     impl<S: IdScheme> Arbitrary<'_> for Id<S> {
         fn arbitrary(input: &mut Unstructured<'_>) -> Result<Self> {
             let mut bytes = <S::Word as Word>::Bytes::default();
@@ -52,7 +52,7 @@ mod property {
         (0..=greatest).prop_map(|bits| Id::stamped(S::Word::of_halves(bits.halves())).into())
     }
 
-    /// Any id of the scheme. A failing id shrinks towards the least id.
+    /// Generates any valid id of the scheme. A failing id shrinks towards the smallest id.
     impl<S: IdScheme> Arbitrary for Id<S> {
         type Parameters = ();
         type Strategy = Ids<Self>;

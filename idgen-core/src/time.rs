@@ -9,7 +9,7 @@ const NANOS_PER_MILLI: i128 = 1_000_000;
 const NANOS_PER_SECOND: i128 = 1_000_000_000;
 const SECONDS_PER_DAY: i128 = 86_400;
 
-/// Nanoseconds since 1970-01-01T00:00:00Z without leap seconds, as a signed 128-bit number.
+/// A Unix timestamp: signed nanoseconds since 1970-01-01T00:00:00Z, ignoring leap seconds.
 ///
 /// The range is large enough for the last tick of every layout, even with 2^64 ticks that each last
 /// a day.
@@ -21,6 +21,7 @@ const SECONDS_PER_DAY: i128 = 86_400;
 /// let time = UnixTime::from_millis(1_656_432_460_105);
 /// assert_eq!(time.to_string(), "2022-06-28T16:07:40.105Z");
 /// ```
+#[doc(alias = "Timestamp")]
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct UnixTime(i128);
 
@@ -28,31 +29,31 @@ impl UnixTime {
     /// 1970-01-01T00:00:00Z.
     pub const EPOCH: Self = Self(0);
 
-    /// The time this many nanoseconds after 1970-01-01T00:00:00Z.
+    /// Creates a timestamp from nanoseconds since the Unix epoch.
     #[must_use]
     pub const fn from_nanos(nanos: i128) -> Self {
         Self(nanos)
     }
 
-    /// The time this many milliseconds after 1970-01-01T00:00:00Z.
+    /// Creates a timestamp from milliseconds since the Unix epoch.
     #[must_use]
     pub const fn from_millis(millis: i64) -> Self {
         Self(millis as i128 * NANOS_PER_MILLI)
     }
 
-    /// The time this many seconds after 1970-01-01T00:00:00Z.
+    /// Creates a timestamp from seconds since the Unix epoch.
     #[must_use]
     pub const fn from_seconds(seconds: i64) -> Self {
         Self(seconds as i128 * NANOS_PER_SECOND)
     }
 
-    /// Nanoseconds since 1970-01-01T00:00:00Z.
+    /// Returns the number of nanoseconds since the Unix epoch.
     #[must_use]
     pub const fn as_nanos(self) -> i128 {
         self.0
     }
 
-    /// Whole milliseconds since 1970-01-01T00:00:00Z, rounded down.
+    /// Returns the number of whole milliseconds since the Unix epoch, rounded down.
     #[must_use]
     pub const fn as_millis(self) -> i128 {
         self.0.div_euclid(NANOS_PER_MILLI)
@@ -60,8 +61,8 @@ impl UnixTime {
 }
 
 // Stored text: it is the epoch in the scheme description that stores compare.
-/// Writes RFC 3339 in UTC with 0, 3, 6 or 9 decimals, as few as represent the time exactly. Years
-/// outside 0 to 9999 have a sign (the expanded form of ISO 8601).
+/// Formats the time as RFC 3339 in UTC, with the fewest of 0, 3, 6 or 9 decimals that represent it
+/// exactly. Years outside 0 to 9999 have a sign, as in ISO 8601's expanded format.
 impl fmt::Display for UnixTime {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let seconds = self.0.div_euclid(NANOS_PER_SECOND);
@@ -102,7 +103,7 @@ fn civil_from_days(days: i128) -> (i128, i128, i128) {
     (era * 400 + year_of_era + i128::from(month <= 2), month, day)
 }
 
-/// A time outside the range of the target type.
+/// An error for a time that is outside the range of the target type.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct TimeConversionError {
     time: UnixTime,
@@ -124,11 +125,11 @@ mod system {
     use std::time::{Duration, SystemTime};
 
     impl UnixTime {
-        /// The same instant as a [`SystemTime`].
+        /// Converts the timestamp to a [`SystemTime`].
         ///
         /// # Errors
-        /// If the operating system's type cannot hold the time. On Linux it holds 292 billion years
-        /// on each side of 1970.
+        /// Returns an error if `SystemTime` cannot represent the time. On Linux, its range is 292
+        /// billion years on either side of 1970.
         ///
         /// # Example
         /// ```

@@ -12,8 +12,8 @@ const MAX_TICK_NANOS: u128 = 86_400 * 1_000_000_000;
 /// Largest distance of an epoch from 1970, in nanoseconds: 2^63 seconds.
 const MAX_EPOCH_NANOS: i128 = (1 << 63) * 1_000_000_000;
 
-/// Converts between instants and ticks. It consists of an epoch (the Unix time of tick 0) and a
-/// tick length from 1 ns to 1 day.
+/// An epoch (the Unix time of tick 0) and a tick length, which together convert between times and
+/// ticks. The tick length is between 1 ns and 1 day.
 ///
 /// # Example
 /// ```
@@ -45,7 +45,8 @@ impl Timebase {
     /// Creates a timebase from an epoch and a tick length. Use this for constants.
     ///
     /// # Panics
-    /// If [`try_new`](Self::try_new) returns an error; in a constant that is a compile error.
+    /// Panics if [`try_new`](Self::try_new) returns an error. In a constant, this is a compile
+    /// error.
     #[must_use]
     pub const fn new(epoch: UnixTime, tick: Duration) -> Self {
         match Self::try_new(epoch, tick) {
@@ -62,8 +63,8 @@ impl Timebase {
     /// Creates a timebase from an epoch and a tick length. Use this for values read at run time.
     ///
     /// # Errors
-    /// If the tick is shorter than 1 ns or longer than 1 day, or the epoch is more than 2^63
-    /// seconds away from 1970.
+    /// Returns an error if the tick is shorter than 1 ns or longer than 1 day, or the epoch is more
+    /// than 2^63 seconds away from 1970.
     #[expect(clippy::cast_possible_truncation, reason = "a day's nanoseconds fit 64 bits")]
     pub const fn try_new(epoch: UnixTime, tick: Duration) -> Result<Self, TimebaseError> {
         let tick_nanos = tick.as_nanos();
@@ -76,28 +77,29 @@ impl Timebase {
         Ok(Self { epoch, tick_nanos: tick_nanos as u64 })
     }
 
-    /// Unix time of tick 0.
+    /// Returns the Unix time of tick 0.
     #[must_use]
     pub const fn epoch(&self) -> UnixTime {
         self.epoch
     }
 
-    /// Length of one tick, 1 ns to 1 day.
+    /// Returns the tick length, from 1 ns to 1 day.
     #[must_use]
     pub const fn tick(&self) -> Duration {
         Duration::from_nanos(self.tick_nanos)
     }
 
-    /// Length of one tick in nanoseconds, 1 to 86,400,000,000,000.
+    /// Returns the tick length in nanoseconds, from 1 to 86,400,000,000,000.
     #[must_use]
     pub const fn tick_nanos(&self) -> u64 {
         self.tick_nanos
     }
 
-    /// The tick that contains this instant.
+    /// Returns the tick that contains this instant.
     ///
     /// # Errors
-    /// If the instant is before the epoch, or so late that its tick needs more than 64 bits.
+    /// Returns an error if the instant is before the epoch, or so late that its tick needs more
+    /// than 64 bits.
     #[inline]
     pub fn tick_at(&self, time: UnixTime) -> Result<u64, TickError> {
         let error = TickError { time, epoch: self.epoch };
@@ -137,7 +139,7 @@ impl Timebase {
         }
     }
 
-    /// The first instant of a tick. The result is in range for every tick.
+    /// Returns the time at which a tick starts. This never overflows.
     #[must_use]
     pub const fn time_of(&self, tick: u64) -> UnixTime {
         // This cannot overflow an `i128`: the tick is below 2^64, its length below 2^47 ns, and the
@@ -145,14 +147,14 @@ impl Timebase {
         UnixTime::from_nanos(self.epoch.as_nanos() + tick as i128 * self.tick_nanos as i128)
     }
 
-    /// The number of whole ticks in a duration, or `u64::MAX` if it does not fit 64 bits.
+    /// Returns the number of whole ticks in a duration, or `u64::MAX` if it does not fit 64 bits.
     #[must_use]
     pub fn ticks_in(&self, duration: Duration) -> u64 {
         u64::try_from(duration.as_nanos() / u128::from(self.tick_nanos)).unwrap_or(u64::MAX)
     }
 }
 
-/// An invalid epoch or tick length.
+/// An error for an invalid epoch or tick length.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum TimebaseError {
@@ -181,7 +183,7 @@ impl fmt::Display for TimebaseError {
 
 impl core::error::Error for TimebaseError {}
 
-/// An instant is before the epoch of a timebase, or so late that its tick does not fit in 64 bits.
+/// An error for a time that is before the epoch, or so late that its tick does not fit in 64 bits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct TickError {
     time: UnixTime,

@@ -1,11 +1,11 @@
-//! Typed ids: ids of one entity that cannot be mistaken for ids of another. Their texts start with
-//! a prefix that names the entity.
+//! Typed ids, which keep the ids of different entities, such as orders and users, from being mixed
+//! up.
 //!
-//! For every scheme the text has the form of the TypeID specification:
-//! `order_01h455vb4pex5vsknk084sn02q`. The part after the underscore is Crockford's base 32 in
-//! lower case. It has a fixed width, 13 characters for 64 bits and 26 for 128, so texts with the
-//! same prefix sort as the ids do. Parsing is strict: it accepts no upper case, and no i, l, o or
-//! u.
+//! In every scheme, a typed id is formatted as in the TypeID specification:
+//! `order_01h455vb4pex5vsknk084sn02q`. The prefix names the entity. The part after the underscore
+//! is lower-case Crockford base 32, with a fixed width of 13 characters for 64 bits or 26 for 128
+//! bits. Strings with the same prefix therefore sort like their ids. Parsing is strict: it rejects
+//! upper case and the letters i, l, o and u.
 //!
 //! # Source
 //! The TypeID specification, version 0.3.0, <https://github.com/jetify-com/typeid/tree/main/spec>.
@@ -35,7 +35,7 @@ use crate::{Id, IdScheme, ReadyScheme, UnixTime, Word};
 /// }
 /// ```
 pub trait Entity: 'static {
-    /// The prefix of the ids' texts. It must follow the rules of [`Prefix`]; otherwise the type
+    /// The prefix of this entity's ids. If it is not a valid [`Prefix`], code that formats the ids
     /// does not compile.
     const PREFIX: &'static str;
 }
@@ -43,21 +43,12 @@ pub trait Entity: 'static {
 /// An id of the entity `E` in the scheme `S`.
 ///
 /// Ids of different entities cannot be compared or converted into each other. Parsing fails if the
-/// text has another entity's prefix. Ids of the same entity compare like plain [`Id`]s.
+/// string has another entity's prefix. Ids of the same entity compare like plain [`Id`]s.
 ///
 /// # Example
 /// ```
-/// # use idgen_core::{Id, IdScheme, Timebase, UnixTime, layout::{Field, Kind, Layout}, text::Form};
-/// # struct Snowflake;
-/// # impl IdScheme for Snowflake {
-/// #     type Word = u64;
-/// #     const NAME: &'static str = "snowflake";
-/// #     const LAYOUT: Layout = Layout::new(64, &[
-/// #         Field::new(Kind::Unused, 1), Field::new(Kind::Tick, 41),
-/// #         Field::new(Kind::Node, 10), Field::new(Kind::Sequence, 12)]);
-/// #     const TIMEBASE: Option<Timebase> = None;
-/// #     const TEXT: Form = Form::Decimal;
-/// # }
+/// # mod schemes { include!(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/doc/schemes.rs")); }
+/// # use {idgen_core::Id, schemes::*};
 /// use idgen_core::typed::{Entity, TypedId};
 ///
 /// enum Order {}
@@ -73,7 +64,9 @@ pub trait Entity: 'static {
 /// # Ok::<(), Box<dyn core::error::Error>>(())
 /// ```
 ///
-/// A user's id is not accepted as an order's id:
+/// The examples for the methods below use `type OrderId = TypedId<Order, UuidV7>`.
+///
+/// Passing a user's id where an order's id is expected is a compile error:
 ///
 /// ```compile_fail,E0308
 /// # use idgen_core::{IdScheme, Timebase, layout::{Field, Kind, Layout}, text::Form};
@@ -114,34 +107,81 @@ pub struct TypedId<E: Entity, S: IdScheme> {
 impl<E: Entity, S: IdScheme> TypedId<E, S> {
     const PREFIX: Prefix<'static> = Prefix::new(E::PREFIX);
 
-    /// Marks the id as one of the entity `E`.
+    /// Wraps a plain id as an id of the entity `E`. You can also use `into()`.
+    ///
+    /// # Example
+    /// ```
+    /// # mod schemes { include!(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/doc/schemes.rs")); }
+    /// # use {idgen_core::Id, schemes::*};
+    /// let id: Id<UuidV7> = "01890a5d-ac96-774b-bcce-b302099a8057".parse()?;
+    /// let order = OrderId::new(id);
+    /// assert_eq!(order.to_string(), "order_01h455vb4pex5vsknk084sn02q");
+    /// # Ok::<(), Box<dyn core::error::Error>>(())
+    /// ```
     #[must_use]
     #[inline]
     pub const fn new(id: Id<S>) -> Self {
         Self { id, entity: PhantomData }
     }
 
-    /// The id without its entity.
+    /// Returns the plain id, without the entity.
+    ///
+    /// # Example
+    /// ```
+    /// # mod schemes { include!(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/doc/schemes.rs")); }
+    /// # use {idgen_core::Id, schemes::*};
+    /// let order: OrderId = "order_01h455vb4pex5vsknk084sn02q".parse()?;
+    /// assert_eq!(order.id().to_string(), "01890a5d-ac96-774b-bcce-b302099a8057");
+    /// # Ok::<(), Box<dyn core::error::Error>>(())
+    /// ```
     #[must_use]
     #[inline]
     pub const fn id(self) -> Id<S> {
         self.id
     }
 
-    /// Returns the id as text, with its prefix. This does not allocate.
+    /// Formats the id with its prefix, like `to_string`, but without allocating.
+    ///
+    /// # Example
+    /// ```
+    /// # mod schemes { include!(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/doc/schemes.rs")); }
+    /// # use {idgen_core::Id, schemes::*};
+    /// let order: OrderId = "order_01h455vb4pex5vsknk084sn02q".parse()?;
+    /// assert_eq!(&*order.text(), "order_01h455vb4pex5vsknk084sn02q");
+    /// # Ok::<(), Box<dyn core::error::Error>>(())
+    /// ```
     #[must_use]
     pub fn text(self) -> TypedText {
         encode(const { Self::PREFIX }, self.id.word())
     }
 
-    /// When the id's tick began, or `None` if the scheme keeps no time.
+    /// Returns the id's timestamp, or `None` if the scheme has none. See [`Id::time`].
+    ///
+    /// # Example
+    /// ```
+    /// # mod schemes { include!(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/doc/schemes.rs")); }
+    /// # use {idgen_core::Id, schemes::*};
+    /// let order: OrderId = "order_01h455vb4pex5vsknk084sn02q".parse()?;
+    /// assert_eq!(order.time().unwrap().to_string(), "2023-06-30T03:34:18.518Z");
+    /// # Ok::<(), Box<dyn core::error::Error>>(())
+    /// ```
     #[must_use]
     #[doc(alias("get_timestamp", "timestamp_ms", "datetime"))]
     pub fn time(self) -> Option<UnixTime> {
         self.id.time()
     }
 
-    /// The bytes of the id, without the prefix: see [`Id::to_bytes`].
+    /// Returns the id as big-endian bytes, without the prefix. See [`Id::to_bytes`].
+    ///
+    /// # Example
+    /// ```
+    /// # mod schemes { include!(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/doc/schemes.rs")); }
+    /// # use {idgen_core::Id, schemes::*};
+    /// let order: OrderId = "order_01h455vb4pex5vsknk084sn02q".parse()?;
+    /// let bytes: [u8; 16] = order.to_bytes();
+    /// assert_eq!(OrderId::from_bytes(bytes)?, order);
+    /// # Ok::<(), Box<dyn core::error::Error>>(())
+    /// ```
     #[must_use]
     #[inline]
     #[doc(alias = "as_bytes")]
@@ -149,10 +189,10 @@ impl<E: Entity, S: IdScheme> TypedId<E, S> {
         self.id.to_bytes()
     }
 
-    /// Reads the bytes that [`to_bytes`](Self::to_bytes) returns.
+    /// Creates a typed id from big-endian bytes. See [`to_bytes`](Self::to_bytes) for an example.
     ///
     /// # Errors
-    /// If their number is not an id of the scheme.
+    /// Returns an error if the bytes are not a valid id of the scheme.
     #[inline]
     pub fn from_bytes(bytes: <S::Word as Word>::Bytes) -> Result<Self, WordError> {
         Id::from_bytes(bytes).map(Self::new)
@@ -160,11 +200,23 @@ impl<E: Entity, S: IdScheme> TypedId<E, S> {
 }
 
 impl<E: Entity, S: ReadyScheme> TypedId<E, S> {
-    /// Returns a new id, for the schemes that need no generator: UUIDs and ULIDs. For the other
-    /// schemes, convert a generator's id with `into()`.
+    /// Generates an id without any setup, for UUIDs and ULIDs.
+    ///
+    /// For schemes with a node id, generate a plain id with `idgen::Ids` and convert it with
+    /// `into()`.
     ///
     /// # Panics
-    /// As [`Id::generate`].
+    /// Panics in the same cases as [`Id::generate`].
+    ///
+    /// # Example
+    /// ```
+    /// # mod schemes { include!(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/doc/schemes.rs")); }
+    /// # use {idgen_core::Id, schemes::*};
+    /// # #[cfg(feature = "random")] {
+    /// let order = OrderId::generate();
+    /// assert!(order.to_string().starts_with("order_"));
+    /// # }
+    /// ```
     #[must_use = "generating an id has no effect unless you use it"]
     #[inline]
     pub fn generate() -> Self {
@@ -172,7 +224,7 @@ impl<E: Entity, S: ReadyScheme> TypedId<E, S> {
     }
 }
 
-/// Writes the text with its prefix.
+/// Formats the id with its prefix.
 impl<E: Entity, S: IdScheme> fmt::Display for TypedId<E, S> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.pad(&self.text())
@@ -199,7 +251,7 @@ impl<E: Entity, S: IdScheme> fmt::Debug for TypedId<E, S> {
     }
 }
 
-/// Reads a text with the entity's prefix.
+/// Parses a string that starts with the entity's prefix.
 impl<E: Entity, S: IdScheme> FromStr for TypedId<E, S> {
     type Err = TypedIdError;
 

@@ -6,7 +6,7 @@ use crate::layout::WordError;
 use crate::typed::{Entity, TypedId};
 use crate::{Id, IdScheme};
 
-/// The ULID with the same bits, whatever the scheme.
+/// Converts a 128-bit id of any scheme to the ULID with the same bits.
 ///
 /// # Example
 /// ```
@@ -46,7 +46,7 @@ impl<S: IdScheme<Word = u128>> TryFrom<Ulid> for Id<S> {
     }
 }
 
-/// The ULID with the same bits. It has no prefix.
+/// Converts a typed id to the ULID with the same bits, dropping the prefix.
 impl<E: Entity, S: IdScheme<Word = u128>> From<TypedId<E, S>> for Ulid {
     fn from(typed: TypedId<E, S>) -> Self {
         typed.id().into()

@@ -48,7 +48,7 @@ impl<S: IdScheme<Word = u128>> TryFrom<Uuid> for Id<S> {
     }
 }
 
-/// The UUID with the same bits. It has no prefix.
+/// Converts a typed id to the UUID with the same bits, dropping the prefix.
 impl<E: Entity, S: IdScheme<Word = u128>> From<TypedId<E, S>> for Uuid {
     fn from(typed: TypedId<E, S>) -> Self {
         typed.id().into()

@@ -27,34 +27,34 @@ pub struct Window {
 }
 
 impl Window {
-    /// The window of the ticks from `start` to `end - 1`.
+    /// Creates a window that covers the ticks `start..end`.
     ///
     /// # Errors
-    /// If this range is empty.
+    /// Returns an error if this range is empty.
     pub const fn new(start: u64, end: u64) -> Result<Self, WindowError> {
         if start < end { Ok(Self { start, end }) } else { Err(WindowError::Empty { start, end }) }
     }
 
-    /// The window of all ticks from `start` to the layout's end.
+    /// Creates a window that covers all ticks from `start` to the end of the layout.
     #[must_use]
     pub const fn from_start(start: u64) -> Self {
         Self { start, end: u64::MAX }
     }
 
-    /// First tick of the window.
+    /// Returns the first tick of the window.
     #[must_use]
     pub const fn start(&self) -> u64 {
         self.start
     }
 
-    /// The first tick after the window.
+    /// Returns the first tick after the window.
     #[must_use]
     pub const fn end(&self) -> u64 {
         self.end
     }
 }
 
-/// A window that a generator cannot accept.
+/// An error for a window that a generator cannot accept.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum WindowError {

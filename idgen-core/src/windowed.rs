@@ -15,13 +15,13 @@ pub trait Windowed: Send + Sync {
     /// Grants a window, as [`Line::grant`] does.
     ///
     /// # Errors
-    /// The errors of [`Line::grant`].
+    /// Returns the same errors as [`Line::grant`].
     fn grant(&self, window: Window) -> Result<(), WindowError>;
 
     /// Revokes the window, as [`Line::revoke`] does.
     fn revoke(&self);
 
-    /// The current tick, read from the clock itself; 0 for generators without a clock.
+    /// Returns the current tick, read from the clock itself; 0 for generators without a clock.
     fn now(&self) -> u64;
 
     /// Returns the first unused tick: no id with this tick or a later one has been issued. If other
@@ -38,7 +38,7 @@ pub trait Windowed: Send + Sync {
         None
     }
 
-    /// Whether the window has ticks left. The default is `true`.
+    /// Returns `true` if the window has ticks left. The default is `true`.
     fn has_window(&self) -> bool {
         true
     }
@@ -63,13 +63,13 @@ pub trait Windowed: Send + Sync {
         0
     }
 
-    /// How many ticks ahead of the clock ids may run.
+    /// Returns how many ticks ids may run ahead of the clock.
     fn max_drift(&self) -> u64;
 
-    /// The base-2 logarithm of the number of ids in a tick.
+    /// Returns the base-2 logarithm of the number of ids in a tick.
     fn sequence_bits(&self) -> u32;
 
-    /// The layout's last tick. No later tick is ever issued.
+    /// Returns the layout's last tick. No later tick is ever issued.
     fn last_tick(&self) -> u64;
 
     /// Blocks until the tick begins, or about `at_most` has passed. Returns how long it blocked.
@@ -85,8 +85,8 @@ pub trait Windowed: Send + Sync {
         let _ = tick;
     }
 
-    /// From now on, a jump of wall time revokes the window, because the process may be a restored
-    /// snapshot. The caller must then grant a new window.
+    /// Makes any later jump of wall time revoke the window, because the process may have been
+    /// restored from a snapshot. The caller must then grant a new window.
     ///
     /// Each call also makes the next id look for such a jump. Call it again when the generator
     /// becomes idle.

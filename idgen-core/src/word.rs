@@ -37,41 +37,41 @@ pub trait Word:
     + Shr<u32, Output = Self>
     + 'static
 {
-    /// Bits in the word: 64 or 128.
+    /// The width of the integer in bits: 64 or 128.
     const BITS: u32;
 
     /// The bytes of the word: `[u8; 8]` or `[u8; 16]`.
     type Bytes: Copy + Debug + Default + Ord + AsRef<[u8]> + AsMut<[u8]> + Send + Sync + 'static;
 
-    /// The word as bytes, the most significant first.
+    /// Returns the integer as big-endian bytes.
     #[must_use]
     fn to_big_endian(self) -> Self::Bytes;
 
-    /// The word with these bytes, the most significant first.
+    /// Creates an integer from big-endian bytes.
     #[must_use]
     fn from_big_endian(bytes: Self::Bytes) -> Self;
 
-    /// Returns `bits << at` as a word. Bits that do not fit in the word are cut off.
+    /// Returns `bits << at` as a word. Bits that do not fit in the word are discarded.
     #[must_use]
     fn place(bits: u64, at: u32) -> Self;
 
-    /// The sum, modulo 2^[`BITS`](Self::BITS).
+    /// Returns the sum, modulo 2^[`BITS`](Self::BITS).
     #[must_use]
     fn plus(self, other: Self) -> Self;
 
-    /// The difference, modulo 2^[`BITS`](Self::BITS).
+    /// Returns the difference, modulo 2^[`BITS`](Self::BITS).
     #[must_use]
     fn minus(self, other: Self) -> Self;
 
-    /// The upper and the lower 64 bits. For a 64-bit word the upper half is 0.
+    /// Returns the upper and the lower 64 bits. For a 64-bit word the upper half is 0.
     #[must_use]
     fn halves(self) -> [u64; 2];
 
-    /// The word with these halves. A 64-bit word uses only the lower half.
+    /// Creates an integer from its upper and lower 64 bits. A `u64` uses only the lower half.
     #[must_use]
     fn of_halves(halves: [u64; 2]) -> Self;
 
-    /// The word with this value, or `None` if it does not fit.
+    /// Converts a `u128`, or returns `None` if it does not fit.
     fn from_u128(value: u128) -> Option<Self>;
 }
 

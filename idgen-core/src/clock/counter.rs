@@ -10,7 +10,7 @@ use crate::UnixTime;
 /// How long the counter is used before the clock reads wall time again.
 const TRUSTED_NANOS: u64 = 1_000_000;
 
-/// A fast clock that reads the processor's time-stamp counter.
+/// A fast clock that reads the CPU's time-stamp counter.
 ///
 /// A `CounterClock` takes about half as long to read as the operating system's clock. Use it if the
 /// generator reads the time for every id. Once a millisecond, it corrects itself against a
@@ -22,7 +22,7 @@ const TRUSTED_NANOS: u64 = 1_000_000;
 /// - If the counter stood still while the machine slept, the time is corrected within a
 ///   millisecond.
 /// - If the counter was reset while the machine slept, the time is corrected at once.
-/// - If the processor has no steady counter, the operating system's monotonic clock replaces it.
+/// - If the CPU has no steady counter, the operating system's monotonic clock replaces it.
 ///
 /// # Example
 /// ```

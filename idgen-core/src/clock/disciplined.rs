@@ -67,7 +67,7 @@ const TAKEN: u64 = 2;
 /// thread the latest time that any thread can have seen, and the update allows for it. So the
 /// extrapolation does not make time run backwards from one thread to another.
 ///
-/// In the child of a fork the clock starts anew, from wall time.
+/// In a forked child, the clock restarts from wall time.
 ///
 /// # Example
 /// ```
@@ -136,7 +136,7 @@ impl<C: Clock> Disciplined<C> {
     /// Wraps `clock` in a disciplined clock with the thresholds in `settings`.
     ///
     /// # Errors
-    /// If the thresholds are invalid: see [`DisciplineSettings::check`].
+    /// Returns an error if the thresholds are invalid: see [`DisciplineSettings::check`].
     pub fn with(clock: C, settings: DisciplineSettings) -> Result<Self, DisciplineError> {
         Self::observed(clock, settings, Silent)
     }
@@ -147,7 +147,7 @@ impl<C: Clock, O: ClockObserver> Disciplined<C, O> {
     /// clock's events to `observer`.
     ///
     /// # Errors
-    /// If the thresholds are invalid: see [`DisciplineSettings::check`].
+    /// Returns an error if the thresholds are invalid: see [`DisciplineSettings::check`].
     pub fn observed(
         clock: C,
         settings: DisciplineSettings,
@@ -194,13 +194,14 @@ impl<C: Clock, O: ClockObserver> Disciplined<C, O> {
     }
 
     /// Sets what the clock does when the gap to wall time exceeds the alert threshold. The operator
-    /// uses this method to resolve a degraded state. It turns [`DisciplineSettings::follow_forward`] off.
+    /// can use this method to resolve a degraded state. It turns
+    /// [`DisciplineSettings::follow_forward`] off.
     pub fn on_alert(&self, policy: OnAlert) {
         self.follow.store(u64::from(policy == OnAlert::Follow), Ordering::Relaxed);
         self.step();
     }
 
-    /// The health of the clock, as of at most ten milliseconds ago.
+    /// Returns the health of the clock, as of at most ten milliseconds ago.
     pub fn health(&self) -> ClockHealth {
         self.pace_at(nanos(self.clock.monotonic()));
         let Track { state, gap, drifting, .. } = self.track.load(self.base);
@@ -208,7 +209,7 @@ impl<C: Clock, O: ClockObserver> Disciplined<C, O> {
         ClockHealth { state, gap: Gap::of_nanos(gap), ntp, drifting }
     }
 
-    /// How often each kind of event has happened.
+    /// Returns how often each kind of event has happened.
     pub fn counts(&self) -> ClockCounts {
         let counts = &self.counts;
         let relaxed = Ordering::Relaxed;
@@ -222,7 +223,7 @@ impl<C: Clock, O: ClockObserver> Disciplined<C, O> {
         }
     }
 
-    /// The observer of the events.
+    /// Returns the observer of the events.
     pub const fn observer(&self) -> &O {
         &self.observer
     }
@@ -411,7 +412,7 @@ impl Drop for HeldGuard<'_> {
 }
 
 impl<C: Clock, O: ClockObserver> Clock for Disciplined<C, O> {
-    /// The disciplined time.
+    /// Returns the disciplined time.
     #[inline]
     fn wall(&self) -> UnixTime {
         let now = nanos(self.clock.monotonic());

@@ -23,11 +23,13 @@ static COMPARED_AT: AtomicU64 = AtomicU64::new(0);
 /// `COMPARED_AT`. The initial value makes the first comparison find no jump.
 static OFFSET: AtomicI64 = AtomicI64::new(i64::MAX);
 
-/// Looks for a jump of wall time, and returns the *era*: a number that changes after each restore
-/// and in the child of a fork. On Linux a call takes a few nanoseconds.
+/// Returns the current *era*, a number that changes in a forked child and after a snapshot is
+/// restored.
 ///
-/// Use it for your own buffer of ids or numbers. Read the era before you request them, and use them
-/// only while it is the same.
+/// Each call checks for a jump of wall time, which takes a few nanoseconds on Linux.
+///
+/// Use this to invalidate your own buffer of ids or numbers: read the era before filling the
+/// buffer, and discard the buffer when the era changes.
 #[inline]
 pub fn era() -> u64 {
     let now = coarse_wall_millis();

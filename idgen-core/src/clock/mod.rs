@@ -1,4 +1,4 @@
-//! Clocks. No other module reads time.
+//! Clocks and tick sources. No other module reads the time.
 //!
 //! A [`Clock`] provides two kinds of time: wall time (the date and time of day), and monotonic time
 //! (for measuring rates and waits). A generator sees a clock only through [`Ticks`], which returns
@@ -54,9 +54,9 @@ use core::time::Duration;
 
 use crate::UnixTime;
 
-/// Reads time, and waits.
+/// A source of wall time and monotonic time that can also sleep.
 pub trait Clock: Send + Sync {
-    /// Wall time, as people's clocks show it. It may jump in either direction.
+    /// Returns wall time, the current date and time. It may jump in either direction.
     fn wall(&self) -> UnixTime;
 
     /// Returns wall time, for a caller that reads the clock rarely.
@@ -69,11 +69,11 @@ pub trait Clock: Send + Sync {
         self.wall()
     }
 
-    /// Time since some fixed instant. It never goes back. Where the operating system supports it,
-    /// it includes the time that the machine was suspended.
+    /// Returns the time since an arbitrary fixed instant. It never decreases. Where the operating
+    /// system supports it, it includes time that the machine spent suspended.
     fn monotonic(&self) -> Duration;
 
-    /// Blocks the calling thread for about this long.
+    /// Blocks the calling thread for about the given duration.
     fn wait(&self, duration: Duration);
 
     /// Tells the clock that an earlier process has already issued ids with the time `issued`.

@@ -8,7 +8,7 @@ use once_cell::race::OnceBox;
 use super::discipline::{ClockEvent, ClockObserver, DisciplineError, DisciplineSettings};
 use super::{Disciplined, SystemClock};
 
-/// The clock of the process: the system's clock, with large jumps smoothed out by [`Disciplined`].
+/// The process-wide clock: the system clock, with large jumps smoothed out by [`Disciplined`].
 /// [`Ticker::global`](super::Ticker::global) follows it, and so does every generator without a
 /// clock of its own.
 ///
@@ -42,8 +42,8 @@ pub type ProcessClock = Disciplined<SystemClock, LateObserver>;
 static GLOBAL: OnceBox<ProcessClock> = OnceBox::new();
 
 impl ProcessClock {
-    /// The clock of the process. It has the default thresholds unless the program
-    /// [configured](Self::configure) others.
+    /// Returns the process clock. It uses the default thresholds unless you
+    /// [configure](Self::configure) it first.
     pub fn global() -> &'static Self {
         GLOBAL.get_or_init(|| {
             let settings = DisciplineSettings { follow_forward: true, ..Default::default() };
@@ -56,10 +56,10 @@ impl ProcessClock {
         GLOBAL.get()
     }
 
-    /// Sets the thresholds of the clock of the process.
+    /// Sets the thresholds of the process clock. Call this before creating any generator.
     ///
     /// # Errors
-    /// If the thresholds are invalid, or the clock is already in use.
+    /// Returns an error if the thresholds are invalid, or the clock is already in use.
     pub fn configure(settings: DisciplineSettings) -> Result<&'static Self, DisciplineError> {
         let clock = Self::observed(SystemClock, settings, LateObserver::default())?;
         GLOBAL.set(Box::new(clock)).map_err(|_| DisciplineError::InUse)?;
@@ -75,7 +75,7 @@ impl LateObserver {
     /// Sets the observer, which receives the events from now on.
     ///
     /// # Errors
-    /// If an observer is already set. The error gives `observer` back to the caller.
+    /// Returns `observer` back as the error if an observer is already set.
     pub fn set(&self, observer: Box<dyn ClockObserver>) -> Result<(), Box<dyn ClockObserver>> {
         self.0.set(Box::new(observer)).map_err(|observer| *observer)
     }

@@ -6,8 +6,8 @@ use core::time::Duration;
 use super::{Clock, NtpState};
 use crate::UnixTime;
 
-/// A clock that stands still until the test moves it. A wait on this clock also moves its time
-/// forward.
+/// A fake clock for tests, which only moves when the test moves it. Waiting on this clock advances
+/// it instead of blocking.
 ///
 /// It keeps wall time in 64 bits of nanoseconds, so it covers the years 1677 to 2262.
 ///
@@ -24,6 +24,7 @@ use crate::UnixTime;
 /// clock.set(UnixTime::from_seconds(1_600_000_000)); // a step back
 /// assert_eq!(clock.monotonic(), Duration::from_millis(5)); // monotonic time goes on
 /// ```
+#[doc(alias("MockClock", "FakeClock"))]
 #[derive(Debug)]
 pub struct ScriptedClock {
     /// Wall time in nanoseconds. The test writes it. Relaxed ordering is enough, as readers need
@@ -36,7 +37,7 @@ pub struct ScriptedClock {
 }
 
 impl ScriptedClock {
-    /// A clock that shows this time.
+    /// Creates a clock that shows the given time.
     #[must_use]
     pub const fn at(time: UnixTime) -> Self {
         Self {

@@ -8,9 +8,9 @@ use crate::UnixTime;
 /// The operating system's clocks.
 ///
 /// Monotonic time keeps counting while the machine sleeps. It is `CLOCK_BOOTTIME` on Linux,
-/// `CLOCK_MONOTONIC` on macOS, and the standard library's `Instant` on Windows. Other systems also get
-/// `Instant`, which may stop there. In WebAssembly with the feature `js`, the clocks are JavaScript's
-/// `Date.now` and `performance.now`.
+/// `CLOCK_MONOTONIC` on macOS, and the standard library's `Instant` on Windows. Other systems also
+/// use `Instant`, which may stop during sleep. In WebAssembly with the `js` feature, the clocks are
+/// JavaScript's `Date.now` and `performance.now`.
 ///
 /// [`Clock::ntp`] reports whether the clock is synchronised. This works on Linux and FreeBSD. On
 /// macOS it works only if a time service passes its state to the kernel.

@@ -57,25 +57,28 @@ const fn shortest_pause(tick: Duration) -> Duration {
     Duration::from_micros(if tick.as_millis() < 1 { 500 } else { 50 })
 }
 
-/// Keeps the current tick of each timebase in memory. A thread writes each tick just after it
-/// begins; for ticks shorter than a millisecond, it writes twice a millisecond.
+/// Caches the current tick of each timebase, so that generators need not read the clock for each
+/// id.
 ///
-/// The thread runs only where it saves processor time. At ordinary rates there is no thread, and
-/// callers read the clock themselves. The thread starts at about 500,000 calls a second. Where the
-/// kernel trusts the processor's counter, callers of the global ticker ask that first, and the thread
-/// starts at 1 to 2 million. Below that rate it sleeps again, after at most 256 updates. If the
-/// operating system cannot start the thread, callers keep reading the clock.
+/// A background thread updates the cached tick just after each tick begins, or twice per
+/// millisecond if ticks are shorter than a millisecond.
+///
+/// The thread only runs when it saves CPU time. At ordinary rates there is no thread, and callers
+/// read the clock themselves. The thread starts at about 500,000 calls per second, or at 1 to 2
+/// million if the global ticker can use the CPU's timestamp counter. When the rate drops, the
+/// thread goes back to sleep after at most 256 updates. If the thread cannot be started, callers
+/// keep reading the clock.
 ///
 /// Each timebase has its own thread, which ends when the last [`CachedTicks`] is dropped. It
 /// publishes whatever its clock shows, even if the clock jumps. The global ticker uses the
 /// disciplined clock, which has already smoothed out large jumps of wall time.
 ///
-/// If the thread gets no processor time or has died, new ids carry an old time, but they are still
+/// If the thread gets no CPU time or has died, new ids carry an old time, but they are still
 /// unique. [`CachedTicks::lag`] shows how old the time is. To limit this lag, a generator reads the
 /// clock itself after every 1,024 ids (16,384 in batches), and whenever it has no ids left for the
 /// cached tick.
 ///
-/// The child of a fork has no ticker thread at first. It starts its own by the same rule.
+/// A forked child has no ticker thread at first, and starts its own at the same rate.
 ///
 /// # Example
 /// ```
@@ -114,12 +117,12 @@ struct Cell {
 }
 
 impl Ticker {
-    /// A separate ticker on this clock.
+    /// Creates a separate ticker that reads the given clock.
     pub fn on(clock: impl Clock + 'static) -> Self {
         Self { clock: Arc::new(clock), is_global: false, counter: None, cells: Mutex::default() }
     }
 
-    /// The ticker of the process, on its [disciplined clock](ProcessClock).
+    /// Returns the process-wide ticker, which reads the [process clock](ProcessClock).
     pub fn global() -> &'static Self {
         Self::of(OnJump::Hold)
     }
@@ -138,7 +141,7 @@ impl Ticker {
     /// and one thread. If two calls happen at the same moment, each may get its own.
     ///
     /// # Errors
-    /// Never. The thread starts later, and the ticks work without it.
+    /// Never returns an error. The thread starts later, and the ticks work without it.
     pub fn ticks(&self, timebase: Timebase) -> io::Result<CachedTicks> {
         let cell = self.cell(timebase);
         // A reading now lets the next one notice a snapshot that is restored in between.
@@ -285,7 +288,8 @@ fn run(cell: &Weak<Cell>, clock: &dyn Clock) {
     }
 }
 
-/// Ticks that a [`Ticker`] keeps current. Reading one is a single load from memory.
+/// A tick source that a [`Ticker`] keeps up to date. While its thread runs, reading the tick is a
+/// single load.
 #[derive(Clone)]
 pub struct CachedTicks {
     /// A direct reference to the atomic in `cell.tick`. Despite the `'static`, it may only be used
@@ -297,10 +301,9 @@ pub struct CachedTicks {
 impl CachedTicks {
     /// Returns how many ticks the cached tick is behind the clock.
     ///
-    /// The lag is normally 0 or 1, and always 0 while no ticker thread runs. For ticks shorter
-    /// than a millisecond, a lag of up to half a millisecond is normal, because they are written
-    /// only twice a millisecond. Any greater lag means that the thread gets no processor time or
-    /// has died.
+    /// The lag is normally 0 or 1, and always 0 while no ticker thread runs. For ticks shorter than
+    /// a millisecond, a lag of up to half a millisecond is normal, because they are written only
+    /// twice a millisecond. Any greater lag means that the thread gets no CPU time or has died.
     #[must_use]
     pub fn lag(&self) -> u64 {
         match self.peek() {

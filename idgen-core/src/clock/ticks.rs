@@ -20,13 +20,13 @@ pub enum OnJump {
     AtOnce,
 }
 
-/// Tells a generator the current tick.
+/// A tick source, which tells a generator the current tick.
 ///
 /// A wrong tick never makes a generator repeat an id. If the tick is too low, ids carry an old
 /// time. If the tick moves back, the generator continues after its last id. It stalls if that would
 /// put its ids too far ahead of the clock.
 pub trait Ticks: Send + Sync {
-    /// The current tick, from the cheapest source. It may be slightly old.
+    /// Returns the current tick, from the cheapest source. It may be slightly old.
     fn now(&self) -> u64;
 
     /// Like [`now`](Self::now), but may return `u64::MAX` if the tick is not cached in memory.
@@ -38,21 +38,21 @@ pub trait Ticks: Send + Sync {
         self.now()
     }
 
-    /// The current tick, if it is not cached but known without reading a clock. A generator tries
-    /// this after [`peek`](Self::peek), and before [`now`](Self::now).
+    /// Returns the current tick, if it is not cached but known without reading a clock. A generator
+    /// tries this after [`peek`](Self::peek), and before [`now`](Self::now).
     #[doc(hidden)]
     #[inline(always)]
     fn unchanged_tick(&self) -> Option<u64> {
         None
     }
 
-    /// The current tick, read from the clock itself.
+    /// Returns the current tick, read from the clock itself.
     fn read(&self) -> u64 {
         self.now()
     }
 
-    /// Whether [`now`](Self::now) returns a tick that is cached in memory, instead of reading a
-    /// clock on each call.
+    /// Returns `true` if [`now`](Self::now) returns a tick that is cached in memory, instead of
+    /// reading a clock on each call.
     #[inline]
     fn is_kept(&self) -> bool {
         false
@@ -80,7 +80,7 @@ pub trait Ticks: Send + Sync {
         false
     }
 
-    /// Says what kind of generator gets these ticks. Only the clock of the process cares.
+    /// Tells the source which kind of generator uses it. Only the process clock depends on this.
     #[doc(hidden)]
     fn set_on_jump(&mut self, _: OnJump) {}
 
@@ -191,17 +191,17 @@ pub struct ClockTicks<C> {
 }
 
 impl<C: Clock> ClockTicks<C> {
-    /// Ticks of this timebase, read from this clock.
+    /// Creates a tick source that reads `clock` and converts its time with `timebase`.
     pub const fn new(clock: C, timebase: Timebase) -> Self {
         Self { clock, timebase }
     }
 
-    /// The clock.
+    /// Returns the clock.
     pub const fn clock(&self) -> &C {
         &self.clock
     }
 
-    /// Epoch and tick length.
+    /// Returns the epoch and tick length.
     pub const fn timebase(&self) -> &Timebase {
         &self.timebase
     }
@@ -248,7 +248,7 @@ pub struct Timeless<C> {
 }
 
 impl<C: Clock> Timeless<C> {
-    /// A source whose tick is always 0. Waits use this clock.
+    /// Creates a source whose tick is always 0, and which uses `clock` to wait.
     pub const fn new(clock: C) -> Self {
         Self { clock }
     }

@@ -8,7 +8,7 @@ use core::fmt;
 use crate::layout::WordError;
 use crate::{Id, IdScheme, IntegerError, Name, Word};
 
-/// The reason why a column's value is not an id of the scheme.
+/// An error for a column value that is not a valid id of the scheme.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum ColumnError {

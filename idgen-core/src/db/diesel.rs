@@ -62,7 +62,7 @@ mod postgres {
         }
     }
 
-    /// Returns an error if the column holds no id of the scheme.
+    /// Returns an error if the value is not a valid id of the scheme.
     impl<S: IdScheme<Word = u64>> FromSql<BigInt, Pg> for Id<S> {
         fn from_sql(value: PgValue<'_>) -> deserialize::Result<Self> {
             Ok(column::from_signed(FromSql::<BigInt, Pg>::from_sql(value)?)?)
@@ -76,7 +76,7 @@ mod postgres {
         }
     }
 
-    /// Returns an error if the column holds no id of the scheme.
+    /// Returns an error if the value is not a valid id of the scheme.
     impl<S: IdScheme<Word = u128>> FromSql<Uuid, Pg> for Id<S> {
         fn from_sql(value: PgValue<'_>) -> deserialize::Result<Self> {
             Ok(column::from_bytes(value.as_bytes())?)
@@ -102,7 +102,7 @@ mod mysql {
         }
     }
 
-    /// Returns an error if the column holds no id of the scheme.
+    /// Returns an error if the value is not a valid id of the scheme.
     impl<S: IdScheme<Word = u64>> FromSql<BigInt, Mysql> for Id<S> {
         fn from_sql(value: MysqlValue<'_>) -> deserialize::Result<Self> {
             Ok(column::from_signed(FromSql::<BigInt, Mysql>::from_sql(value)?)?)
@@ -116,7 +116,7 @@ mod mysql {
         }
     }
 
-    /// Returns an error if the column holds no id of the scheme.
+    /// Returns an error if the value is not a valid id of the scheme.
     impl<S: IdScheme<Word = u64>> FromSql<Unsigned<BigInt>, Mysql> for Id<S> {
         fn from_sql(value: MysqlValue<'_>) -> deserialize::Result<Self> {
             let number: u64 = FromSql::<Unsigned<BigInt>, Mysql>::from_sql(value)?;
@@ -131,7 +131,7 @@ mod mysql {
         }
     }
 
-    /// Returns an error if the column holds no id of the scheme.
+    /// Returns an error if the value is not a valid id of the scheme.
     impl<S: IdScheme<Word = u128>> FromSql<Binary, Mysql> for Id<S> {
         fn from_sql(value: MysqlValue<'_>) -> deserialize::Result<Self> {
             Ok(column::from_bytes(value.as_bytes())?)

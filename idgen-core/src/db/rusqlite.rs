@@ -36,7 +36,7 @@ fn signed<S: IdScheme>(id: Id<S>) -> rusqlite::Result<i64> {
     column::signed(id).map_err(|error| rusqlite::Error::ToSqlConversionFailure(error.into()))
 }
 
-/// Returns an error if the column holds no id of the scheme.
+/// Returns an error if the value is not a valid id of the scheme.
 impl<S: IdScheme> FromSql for Id<S> {
     fn column_result(value: ValueRef<'_>) -> FromSqlResult<Self> {
         let is_integer = column::is_integer::<S>();
@@ -68,7 +68,7 @@ impl<E: Entity, S: IdScheme> ToSql for TypedId<E, S> {
     }
 }
 
-/// Returns an error if the column holds no id of the scheme.
+/// Returns an error if the value is not a valid id of the scheme.
 impl<E: Entity, S: IdScheme> FromSql for TypedId<E, S> {
     fn column_result(value: ValueRef<'_>) -> FromSqlResult<Self> {
         Id::column_result(value).map(Self::new)

@@ -62,7 +62,7 @@ macro_rules! value_type {
             }
         }
 
-        /// Returns an error if the column holds no id of the scheme.
+        /// Returns an error if the value is not a valid id of the scheme.
         impl<$($E: Entity,)? S: IdScheme> TryGetable for $Id {
             fn try_get_by<I: ColIdx>(row: &QueryResult, index: I) -> Result<Self, TryGetError> {
                 read::<S>(row, index).map(Self::from)

@@ -33,7 +33,7 @@ impl<S: IdScheme> ToSql for Id<S> {
     to_sql_checked!();
 }
 
-/// Returns an error if the column holds no id of the scheme.
+/// Returns an error if the value is not a valid id of the scheme.
 impl<S: IdScheme> FromSql<'_> for Id<S> {
     fn from_sql(ty: &Type, raw: &[u8]) -> Result<Self, Failure> {
         if column::is_integer::<S>() {
@@ -61,7 +61,7 @@ impl<E: Entity, S: IdScheme> ToSql for TypedId<E, S> {
     to_sql_checked!();
 }
 
-/// Returns an error if the column holds no id of the scheme.
+/// Returns an error if the value is not a valid id of the scheme.
 impl<E: Entity, S: IdScheme> FromSql<'_> for TypedId<E, S> {
     fn from_sql(ty: &Type, raw: &[u8]) -> Result<Self, Failure> {
         Id::from_sql(ty, raw).map(Self::new)

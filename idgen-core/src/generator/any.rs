@@ -9,18 +9,22 @@ use crate::clock::CachedTicks;
 use crate::hint::cold_path;
 use crate::{FillError, GenerateError, Scheme, Stall, Windowed};
 
-/// A generator of a scheme that is chosen at run time. It is faster than a
-/// `Box<dyn ErasedGenerator>` for snowflakes and other 64-bit schemes of tick, node and sequence.
+/// A generator for a scheme that is chosen at run time.
+///
+/// It is faster than a `Box<dyn ErasedGenerator>` for snowflakes and other 64-bit schemes that
+/// consist of a tick, a node id and a sequence.
 ///
 /// A call through a trait object writes its return address and its result to memory, and the atomic
 /// addition for the next id waits for those writes. This type lets the compiler inline the call
 /// instead. For all other schemes it holds a trait object, and is about as fast as that.
 ///
 /// [`Builder::any`](super::Builder::any) and
-/// [`Entry::any_generator`](crate::catalog::Entry::any_generator) make this generator. `From` wraps
-/// a trait object, but does not make it faster.
+/// [`Entry::any_generator`](crate::catalog::Entry::any_generator) build this generator. `From`
+/// wraps a trait object, but does not make it faster.
 ///
 /// # Example
+/// This example uses a fixed node id. Nothing stops a second generator from using the same one and
+/// issuing duplicate ids, so applications should use `idgen::Ids`, which leases its node id.
 /// ```
 /// use core::time::Duration;
 /// use idgen_core::generator::{Builder, ErasedGenerator};

@@ -7,7 +7,7 @@ use crate::stall::{MISSING_SHARD_ADVICE, MissingDataAdvice};
 use crate::wraps::wraps;
 use crate::{Name, TickError, UnixTime, WindowError};
 
-/// An error in the settings of a generator.
+/// An error returned when a generator cannot be built from its settings.
 #[derive(Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum BuildError {
@@ -26,7 +26,7 @@ pub enum BuildError {
         /// When the layout's last tick began.
         last: UnixTime,
     },
-    /// A setting was given that generators of this scheme do not have.
+    /// The scheme's generators do not support a setting that was given.
     NoSetting {
         /// The scheme.
         scheme: Name,
@@ -62,45 +62,47 @@ pub enum BuildError {
         /// The scheme.
         scheme: Name,
     },
-    /// The ticker thread did not start. No generator returns this error any more, because they all
+    /// The ticker thread could not be started. This error is never returned, because generators
     /// work without the thread.
     Ticker {
         /// The scheme.
         scheme: Name,
     },
-    /// The clock shows a time before the earliest one that ids may have.
+    /// The clock is before the earliest allowed time: see
+    /// [`Builder::not_before`](super::Builder::not_before).
     NotBegun {
         /// The scheme.
         scheme: Name,
         /// The earliest time.
         first: UnixTime,
     },
-    /// The setting `spread` cannot make the lowest bits of these ids even.
+    /// The `spread` setting is not supported for this layout.
     NoSpread {
         /// The scheme.
         scheme: Name,
         /// The reason.
         why: &'static str,
     },
-    /// Each id needs [a shard](crate::layout::Layout::shard_field), which this generator cannot take.
+    /// Each id needs [a shard](crate::layout::Layout::shard_field), which this generator cannot
+    /// accept.
     NoShard {
         /// The scheme.
         scheme: Name,
     },
-    /// Each id needs data from the caller, which this generator cannot take.
+    /// Each id needs data from the caller, which this generator cannot accept.
     NoData {
         /// The scheme.
         scheme: Name,
         /// The first data field.
         field: Name,
     },
-    /// No generator can make ids of this layout.
+    /// No generator supports this layout.
     NoGenerator {
         /// The scheme.
         scheme: Name,
         /// The field that prevents it.
         field: Name,
-        /// What is wrong with the field, and a change that helps.
+        /// What is wrong with the field, and how to fix it.
         why: &'static str,
     },
 }

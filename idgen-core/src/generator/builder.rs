@@ -18,14 +18,17 @@ use crate::layout::Layout;
 use crate::observer::{Observer, Silent};
 use crate::{IdScheme, Scheme, UnixTime, Window};
 
-/// Configures and builds a generator for the scheme `S`. If the scheme is known only at run time,
+/// A builder for low-level generators of the scheme `S`. If the scheme is known only at run time,
 /// `S` is [`AtRunTime`].
+///
+/// These generators trust the node id that you pass. Most applications should use `idgen::Ids`
+/// instead, which leases a node id from a store.
 ///
 /// | setting | default |
 /// |---|---|
 /// | [`node`](Self::node) | none: required if the layout has a node field |
 /// | [`block`](Self::block) | 0: one node id |
-/// | [`max_drift`](Self::max_drift) | 10 ms; no limit if the scheme keeps no time |
+/// | [`max_drift`](Self::max_drift) | 10 ms; no limit if the scheme has no timestamp |
 /// | [`max_wait`](Self::max_wait) | 1 s, and at least two ticks |
 /// | [`not_before`](Self::not_before) | the epoch |
 /// | [`spread`](Self::spread) | off |
@@ -40,7 +43,7 @@ use crate::{IdScheme, Scheme, UnixTime, Window};
 ///
 /// # Static node ids
 ///
-/// If you give no window, uniqueness across restarts depends on the clock. An earlier process with
+/// If you set no window, uniqueness across restarts depends on the clock. An earlier process with
 /// the same node id might have run ahead of the clock, by up to the allowed drift. So the new
 /// generator starts at the tick `now + drift + 1`. The builder waits until that tick is within the
 /// allowed drift, which takes at most one tick.
@@ -91,13 +94,14 @@ pub struct Builder<S, T = DefaultTicks, O = Silent> {
     marker: PhantomData<fn() -> S>,
 }
 
-/// Stands in for the scheme's type if the scheme is known only at run time. See [`Builder::of`].
+/// A placeholder for the scheme type when the scheme is known only at run time. See
+/// [`Builder::of`].
 #[derive(Debug)]
 pub enum AtRunTime {}
 
 #[cfg(feature = "std")]
 impl<S: IdScheme> Shared<S> {
-    /// Settings of a generator that uses the operating system's clock.
+    /// Returns a builder for a generator that uses the system clock.
     pub fn builder() -> Builder<S> {
         Builder::new()
     }
@@ -105,7 +109,7 @@ impl<S: IdScheme> Shared<S> {
 
 #[cfg(feature = "std")]
 impl<S: IdScheme> Builder<S> {
-    /// Settings that use the operating system's clock, through the shared ticker thread.
+    /// Creates a builder that uses the system clock, through the shared ticker.
     pub fn new() -> Self {
         Self::with(Scheme::of::<S>(), system_ticks)
     }
@@ -120,20 +124,20 @@ impl<S: IdScheme> Default for Builder<S> {
 
 #[cfg(feature = "std")]
 impl Builder<AtRunTime> {
-    /// Settings for a scheme that is known only at run time, with the operating system's clock.
+    /// Creates a builder for a scheme that is known only at run time. It uses the system clock.
     pub fn of(scheme: Scheme) -> Self {
         Self::with(scheme, system_ticks)
     }
 }
 
 impl<S: IdScheme> Builder<S> {
-    /// Settings that use this clock. The generator reads it for each id.
+    /// Creates a builder for a generator that reads the given clock for each id.
     pub fn on<C: Clock>(clock: C) -> Builder<S, ClockTicks<C>> {
         Builder::with(Scheme::of::<S>(), |scheme| clock_ticks(scheme, clock))
     }
 
-    /// Settings that use this source of ticks. The ticks must count from the scheme's epoch; this
-    /// is not checked.
+    /// Creates a builder that uses the given tick source. Its ticks must count from the scheme's
+    /// epoch; this is not checked.
     pub fn over<T: Ticks>(ticks: T) -> Builder<S, T> {
         Builder::with(Scheme::of::<S>(), |_| Ok(ticks))
     }
@@ -153,14 +157,17 @@ impl<S, T: Ticks> Builder<S, T> {
 }
 
 impl<S, T: Ticks, O: Observer> Builder<S, T, O> {
-    /// The node id, which names this generator. No other generator may have the same node id at the
-    /// same time.
+    /// Sets the node id.
+    ///
+    /// The caller must ensure that no other generator of this scheme uses the same node id at the
+    /// same time. Otherwise both issue the same ids, and nothing reports it. `idgen::Ids` checks
+    /// this for you.
     pub fn node(mut self, node: u64) -> Self {
         self.settings.node = Some(node);
         self
     }
 
-    /// Makes the generator use a block of 2^`bits` neighbouring node ids, which gives it 2^`bits`
+    /// Makes the generator use a block of 2^`bits` consecutive node ids, which gives it 2^`bits`
     /// times as many ids per tick. The block starts at [`node`](Self::node), which must be a
     /// multiple of 2^`bits`.
     pub fn block(mut self, bits: u32) -> Self {
@@ -175,8 +182,8 @@ impl<S, T: Ticks, O: Observer> Builder<S, T, O> {
         self
     }
 
-    /// How long a call may wait for its next id. A batch can wait longer in total, because the
-    /// limit starts again whenever the batch gets more ids.
+    /// Sets how long a call may wait for its next id. A batch can wait longer in total, because the
+    /// limit restarts whenever the batch makes progress.
     pub fn max_wait(mut self, wait: Duration) -> Self {
         self.settings.max_wait = Some(wait);
         self
@@ -191,12 +198,14 @@ impl<S, T: Ticks, O: Observer> Builder<S, T, O> {
         self
     }
 
-    /// Makes `id % n` even for every n up to 64, at any rate. Without it, rare ids all have the
-    /// sequence number 0, and sharding by a remainder fills one table.
+    /// Distributes `id % n` evenly for every `n` up to 64, at any rate.
     ///
-    /// After a quiet tick, the sequence then begins at a varying number. Ids stay in order, and a busy
-    /// generator keeps its capacity. Building fails unless the ids end in random bits, or in a
-    /// sequence of at least 7 bits.
+    /// At low rates, every id normally has sequence number 0, so sharding by `id % n` can send all
+    /// rows to one shard.
+    ///
+    /// With this setting, the sequence starts at a varying offset unless the previous tick was
+    /// nearly full. Ids stay ordered, and a busy generator keeps its full capacity. Building fails
+    /// unless the ids end in random bits or in a sequence of at least 7 bits.
     pub fn spread(mut self, spread: bool) -> Self {
         self.settings.spread = spread;
         self
@@ -230,21 +239,20 @@ impl<S, T: Ticks, O: Observer> Builder<S, T, O> {
         self
     }
 
-    /// Applies all of these settings at once.
+    /// Applies several settings at once.
     #[cfg(feature = "alloc")]
     pub fn settings(mut self, settings: &Settings) -> Self {
         self.settings = settings.on_top_of(self.settings);
         self
     }
 
-    /// Uses this clock. The generator reads it for each id.
+    /// Sets the clock, which the generator then reads for each id.
     pub fn clock<C: Clock>(self, clock: C) -> Builder<S, ClockTicks<C>, O> {
         let ticks = clock_ticks(&self.scheme, clock);
         self.map_ticks(|_| ticks)
     }
 
-    /// Uses this source of ticks. The ticks must count from the scheme's epoch; this is not
-    /// checked.
+    /// Sets the tick source. Its ticks must count from the scheme's epoch; this is not checked.
     pub fn ticks<U: Ticks>(self, ticks: U) -> Builder<S, U, O> {
         self.map_ticks(|_| Ok(ticks))
     }
@@ -257,7 +265,7 @@ impl<S, T: Ticks, O: Observer> Builder<S, T, O> {
         Builder { scheme, settings, refined, ticks: map(ticks), observer, marker }
     }
 
-    /// Sets the observer, which is notified of what the generator does.
+    /// Sets an observer that is notified of the generator's events.
     pub fn observer<P: Observer>(self, observer: P) -> Builder<S, T, P> {
         let Self { scheme, settings, refined, ticks, marker, .. } = self;
         Builder { scheme, settings, refined, ticks, observer, marker }

@@ -6,12 +6,14 @@ use crate::clock::Ticks;
 use crate::observer::{Observer, Silent};
 use crate::{FillError, GenerateError, Line, Scheme, Stall, Windowed, Word};
 
-/// A shared generator of a scheme that the program read from a configuration. It has the same
-/// engine and guarantees as [`Shared`](super::Shared).
+/// A thread-safe generator for a scheme that is defined at run time, for example in a configuration
+/// file. It has the same guarantees as [`Shared`](super::Shared).
 ///
 /// `W` is `u64` or `u128`, depending on the width of the layout.
 ///
 /// # Example
+/// This example uses a fixed node id. Nothing stops a second generator from using the same one and
+/// issuing duplicate ids, so applications should use `idgen::Ids`, which leases its node id.
 /// ```
 /// use core::time::Duration;
 /// use idgen_core::generator::{Builder, ErasedGenerator};
@@ -36,8 +38,8 @@ pub struct Custom<W, T, O = Silent> {
 }
 
 impl<W: Word, T: Ticks, O: Observer> Custom<W, T, O> {
-    /// The counter behind this generator. Use it to grant or revoke windows, the ranges of ticks
-    /// that the generator may issue.
+    /// Returns the counter behind this generator. Use it to grant or revoke windows, the ranges of
+    /// ticks that the generator may issue.
     #[must_use]
     pub fn line(&self) -> &Line<T, O> {
         &self.engine.line

@@ -9,12 +9,14 @@ use super::{ErasedGenerator, Generator};
 use crate::random::{RandomSource, SystemRandom};
 use crate::{FillError, GenerateError, Id, IdScheme, Scheme, Stall};
 
-/// A generator of random ids: all their bits are random, apart from constant fields. The ids have
-/// no order. Any number of threads can share the generator, and no thread ever waits.
+/// A generator of purely random ids, such as UUIDv4s.
+///
+/// Every bit outside the constant fields is random, so the ids are unordered. Any number of threads
+/// can share the generator, and no call ever waits.
 ///
 /// Ids are unique only with high probability; see
-/// [`collision_probability`](crate::random::collision_probability). With [`SystemRandom`], the
-/// child of a fork does not repeat its parent's ids.
+/// [`collision_probability`](crate::random::collision_probability). With [`SystemRandom`], a forked
+/// child does not repeat its parent's ids.
 ///
 /// # Example
 /// ```
@@ -35,13 +37,14 @@ use crate::{FillError, GenerateError, Id, IdScheme, Scheme, Stall};
 /// assert!(ids.generate()?.to_string().starts_with('1'));
 /// # Ok::<(), idgen_core::GenerateError>(())
 /// ```
+#[doc(alias("Random", "RandomGenerator"))]
 pub struct Drawn<S, R = SystemRandom> {
     random: R,
     scheme: PhantomData<fn() -> S>,
 }
 
 impl<S: IdScheme> Drawn<S> {
-    /// A generator that draws from the cryptographically secure source.
+    /// Creates a generator that uses the cryptographically secure random source.
     #[must_use]
     pub const fn new() -> Self {
         Self::from(SystemRandom)

@@ -15,22 +15,14 @@ use super::{Generator, Laned};
 #[cfg(feature = "alloc")]
 use alloc::boxed::Box;
 
-/// A generator of any scheme as one trait object. It yields ids as `u128` integers.
+/// A type-erased generator, for schemes that are chosen at run time. It returns ids as `u128`.
 ///
 /// # Example
+/// This example uses a fixed node id. Nothing stops a second generator from using the same one and
+/// issuing duplicate ids, so applications should use `idgen::Ids`, which leases its node id.
 /// ```
-/// # use idgen_core::{Id, IdScheme, Timebase, UnixTime, layout::{Field, Kind, Layout}, text::Form};
-/// # struct Snowflake;
-/// # impl IdScheme for Snowflake {
-/// #     type Word = u64;
-/// #     const NAME: &'static str = "snowflake";
-/// #     const LAYOUT: Layout = Layout::new(64, &[
-/// #         Field::new(Kind::Unused, 1), Field::new(Kind::Tick, 41),
-/// #         Field::new(Kind::Node, 10), Field::new(Kind::Sequence, 12)]);
-/// #     const TIMEBASE: Option<Timebase> =
-/// #         Some(Timebase::new(UnixTime::EPOCH, core::time::Duration::from_millis(1)));
-/// #     const TEXT: Form = Form::Decimal;
-/// # }
+/// # mod schemes { include!(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/doc/schemes.rs")); }
+/// # use {idgen_core::Id, schemes::*};
 /// use idgen_core::generator::{ErasedGenerator, Shared};
 ///
 /// let ids: Box<dyn ErasedGenerator> = Box::new(Shared::<Snowflake>::builder().node(7).shared()?);
@@ -40,24 +32,24 @@ use alloc::boxed::Box;
 /// # Ok::<(), Box<dyn core::error::Error>>(())
 /// ```
 pub trait ErasedGenerator: Send + Sync {
-    /// The scheme of the ids.
+    /// Returns the scheme of the ids.
     fn scheme(&self) -> &Scheme;
 
     /// Fills the front of `out` with as many ids as the generator can reserve in one step. Returns
     /// the number of ids, which is at least one unless `out` is empty.
     ///
-    /// The call does not wait, except that a leased generator may wait once after an idle period:
-    /// see [`try_generate`](super::Generator::try_generate).
+    /// This call does not wait for the clock. For generators with a lease, see
+    /// [`try_generate`](super::Generator::try_generate).
     ///
     /// # Errors
-    /// If there is no id at the moment. The error says why.
+    /// Returns a [`Stall`] if no id is available right now.
     fn try_fill_words(&self, out: &mut [u128]) -> Result<usize, Stall>;
 
     /// Fills all of `out`. Whenever the generator runs out of ids, waits for up to its `max_wait`.
     ///
     /// # Errors
-    /// If `out` could not be filled within the allowed wait. The error says why, and how many ids
-    /// were written.
+    /// Returns an error if no further id becomes available within `max_wait`. The error reports how
+    /// many ids were written.
     fn fill_words(&self, out: &mut [u128]) -> Result<(), FillError>;
 
     /// Returns the handle for granting and revoking windows, the ranges of ticks that the generator
@@ -66,7 +58,8 @@ pub trait ErasedGenerator: Send + Sync {
         None
     }
 
-    /// The tick that an id would have now, apart from the allowed drift. `None` if it is unknown.
+    /// Returns the tick that an id generated now would have, ignoring any drift, or `None` if it is
+    /// unknown.
     fn present_tick(&self) -> Option<u64> {
         self.windowed().map(Windowed::now)
     }
@@ -98,11 +91,11 @@ pub trait ErasedGenerator: Send + Sync {
         None
     }
 
-    /// Returns the next id, as an integer. It waits no more than
-    /// [`try_fill_words`](Self::try_fill_words) does.
+    /// Returns the next id as an integer, without waiting. See
+    /// [`try_fill_words`](Self::try_fill_words).
     ///
     /// # Errors
-    /// If there is no id at the moment. The error says why.
+    /// Returns a [`Stall`] if no id is available right now.
     fn try_generate_word(&self) -> Result<u128, Stall> {
         let mut word = [0];
         self.try_fill_words(&mut word).map(|_| word[0])
@@ -119,7 +112,7 @@ pub trait ErasedGenerator: Send + Sync {
     /// generator's `max_wait`.
     ///
     /// # Errors
-    /// If no id became available within `max_wait`. The error says why.
+    /// Returns an error if no id becomes available within `max_wait`.
     fn generate_word(&self) -> Result<u128, GenerateError> {
         let mut word = [0];
         self.fill_words(&mut word).map_err(|failed| failed.error)?;

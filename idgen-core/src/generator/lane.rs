@@ -34,19 +34,11 @@ pub(super) fn run_length(axis: Axis) -> u64 {
 /// reference to move the lane to another thread.
 ///
 /// # Example
+/// This example uses a fixed node id. Nothing stops a second generator from using the same one and
+/// issuing duplicate ids, so applications should use `idgen::Ids`, which leases its node id.
 /// ```
-/// # use idgen_core::{Id, IdScheme, Timebase, UnixTime, layout::{Field, Kind, Layout}, text::Form};
-/// # struct Snowflake;
-/// # impl IdScheme for Snowflake {
-/// #     type Word = u64;
-/// #     const NAME: &'static str = "snowflake";
-/// #     const LAYOUT: Layout = Layout::new(64, &[
-/// #         Field::new(Kind::Unused, 1), Field::new(Kind::Tick, 41),
-/// #         Field::new(Kind::Node, 10), Field::new(Kind::Sequence, 12)]);
-/// #     const TIMEBASE: Option<Timebase> =
-/// #         Some(Timebase::new(UnixTime::EPOCH, core::time::Duration::from_millis(1)));
-/// #     const TEXT: Form = Form::Decimal;
-/// # }
+/// # mod schemes { include!(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/doc/schemes.rs")); }
+/// # use {idgen_core::Id, schemes::*};
 /// use idgen_core::generator::{Lane, Shared};
 /// use std::sync::Arc;
 ///
@@ -82,7 +74,7 @@ struct Cursor<W> {
 type Parameters<S, T, O> = fn() -> (S, T, O);
 
 impl<S: IdScheme, T: Ticks, O: Observer> Shared<S, T, O> {
-    /// Makes a lane: a handle for one owner that reserves short ranges of ids, and issues them
+    /// Creates a lane: a handle for one owner that reserves short ranges of ids, and issues them
     /// without atomic operations.
     #[must_use]
     pub fn lane(&self) -> Lane<&Self, S, T, O> {
@@ -104,10 +96,10 @@ where
         Self { shared, cursor, scheme: PhantomData }
     }
 
-    /// The next id, without waiting.
+    /// Returns the next id without waiting.
     ///
     /// # Errors
-    /// If there is no id at the moment. The error says why.
+    /// Returns a [`Stall`] if no id is available right now.
     #[inline(always)]
     pub fn try_generate(&mut self) -> Result<Id<S>, Stall> {
         self.take_or(Cursor::refill)
@@ -116,7 +108,7 @@ where
     /// Returns the next id. Waits for it if necessary, up to the generator's `max_wait`.
     ///
     /// # Errors
-    /// If there was no id within the limit. The error says why.
+    /// Returns an error if no id becomes available within `max_wait`.
     #[inline(always)]
     pub fn generate(&mut self) -> Result<Id<S>, GenerateError> {
         self.take_or(Cursor::refill_or_wait)
@@ -144,7 +136,7 @@ where
         refilled.map(Id::from_word_unchecked)
     }
 
-    /// The generator that the lane reserves from.
+    /// Returns the generator that the lane reserves from.
     pub fn shared(&self) -> &Shared<S, T, O> {
         &self.shared
     }

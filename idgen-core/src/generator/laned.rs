@@ -119,27 +119,19 @@ impl Slot {
     }
 }
 
-/// A generator for all threads, in which each thread reserves its own short range of ids (its
-/// *lane*). Ids are in order within a thread, and threads hardly ever contend.
+/// A thread-safe generator in which each thread reserves its own short range of ids, called a
+/// *lane*. Threads rarely contend, but ids are only ordered within each thread.
 ///
 /// An id is greater than every earlier id that the same thread got from this generator. Ids that
 /// different threads get within a tick are in no particular order. In all other respects the
 /// generator behaves as [`Shared`] does.
 ///
 /// # Example
+/// This example uses a fixed node id. Nothing stops a second generator from using the same one and
+/// issuing duplicate ids, so applications should use `idgen::Ids`, which leases its node id.
 /// ```
-/// # use idgen_core::{Id, IdScheme, Timebase, UnixTime, layout::{Field, Kind, Layout}, text::Form};
-/// # struct Snowflake;
-/// # impl IdScheme for Snowflake {
-/// #     type Word = u64;
-/// #     const NAME: &'static str = "snowflake";
-/// #     const LAYOUT: Layout = Layout::new(64, &[
-/// #         Field::new(Kind::Unused, 1), Field::new(Kind::Tick, 41),
-/// #         Field::new(Kind::Node, 10), Field::new(Kind::Sequence, 12)]);
-/// #     const TIMEBASE: Option<Timebase> =
-/// #         Some(Timebase::new(UnixTime::EPOCH, core::time::Duration::from_millis(1)));
-/// #     const TEXT: Form = Form::Decimal;
-/// # }
+/// # mod schemes { include!(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/doc/schemes.rs")); }
+/// # use {idgen_core::Id, schemes::*};
 /// use idgen_core::generator::{Builder, Generator};
 ///
 /// let ids = Builder::<Snowflake>::new().node(7).laned()?;
@@ -165,8 +157,8 @@ impl<S: IdScheme, T: Ticks, O: Observer> Laned<S, T, O> {
         Self { shared, number, length }
     }
 
-    /// The counter behind this generator. Use it to grant or revoke windows, the ranges of ticks
-    /// that the generator may issue.
+    /// Returns the counter behind this generator. Use it to grant or revoke windows, the ranges of
+    /// ticks that the generator may issue.
     #[must_use]
     pub fn line(&self) -> &Line<T, O> {
         self.shared.line()

@@ -6,7 +6,7 @@ use std::boxed::Box;
 
 use once_cell::race::OnceBox;
 
-/// A generator in a `static`, made when the program first uses it.
+/// A generator that can be stored in a `static` and is created on first use.
 ///
 /// `Lazy` dereferences to the generator, so any function of the program can ask for ids. In a
 /// forked child, the generator behaves just as it would without `Lazy`.
@@ -19,23 +19,15 @@ use once_cell::race::OnceBox;
 /// is kept for both threads, and the other is dropped before it issues an id.
 ///
 /// # Panics
-/// At its first use, if the function given to [`new`](Self::new) panics. The next use calls the
+/// Panics on first use if the function passed to [`new`](Self::new) panics. The next use calls the
 /// function again.
 ///
 /// # Example
+/// This example uses a fixed node id. Nothing stops a second generator from using the same one and
+/// issuing duplicate ids, so applications should use `idgen::Ids`, which leases its node id.
 /// ```
-/// # use idgen_core::{IdScheme, Timebase, UnixTime, layout::{Field, Kind, Layout}, text::Form};
-/// # struct Snowflake;
-/// # impl IdScheme for Snowflake {
-/// #     type Word = u64;
-/// #     const NAME: &'static str = "snowflake";
-/// #     const LAYOUT: Layout = Layout::new(64, &[
-/// #         Field::new(Kind::Unused, 1), Field::new(Kind::Tick, 41),
-/// #         Field::new(Kind::Node, 10), Field::new(Kind::Sequence, 12)]);
-/// #     const TIMEBASE: Option<Timebase> =
-/// #         Some(Timebase::new(UnixTime::EPOCH, core::time::Duration::from_millis(1)));
-/// #     const TEXT: Form = Form::Decimal;
-/// # }
+/// # mod schemes { include!(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/doc/schemes.rs")); }
+/// # use {idgen_core::Id, schemes::*};
 /// use idgen_core::generator::{Generator, Lazy, Shared};
 ///
 /// static IDS: Lazy<Shared<Snowflake>> =
@@ -53,7 +45,7 @@ pub struct Lazy<G> {
 }
 
 impl<G> Lazy<G> {
-    /// A generator that `make` builds at the first use.
+    /// Creates a `Lazy` that calls `make` on first use.
     #[must_use]
     pub const fn new(make: fn() -> G) -> Self {
         Self { made: OnceBox::new(), make }

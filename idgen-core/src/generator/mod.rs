@@ -1,4 +1,7 @@
-//! The id generators. They differ in the order of their ids, and in speed.
+//! Low-level id generators, which differ in ordering and speed.
+//!
+//! These generators do not coordinate node ids: two with the same node id issue duplicate ids. Most
+//! applications should use `idgen::Ids`, which leases a node id and picks the right generator.
 //!
 //! | generator | order | shared by | one id costs |
 //! |---|---|---|---|
@@ -11,10 +14,10 @@
 //! | `SharedMonotonic` | strict | `&self` | as for `Monotonic`, and a short lock on the last id |
 //! | `Drawn`, for random ids | none | `&self` | random bits |
 //!
-//! `Tailed`, `Monotonic`, `SharedMonotonic` and `Drawn` come with the feature `random`.
+//! `Tailed`, `Monotonic`, `SharedMonotonic` and `Drawn` need the `random` feature.
 //!
-//! [`Lazy`] holds any generator in a `static` and makes the generator at its first use. `Ready` is
-//! a `Tailed` without settings; `UuidV7::generate()` and similar functions use `Ready`.
+//! [`Lazy`] holds any generator in a `static` and creates it on first use. `Ready` is a `Tailed`
+//! without settings; `UuidV7::generate()` and similar functions use `Ready`.
 //!
 //! All generators except `Monotonic`, `SharedMonotonic` and `Drawn` are built on a
 //! [`Line`](crate::Line), an atomic counter over tick and sequence. Generators that share a `Line`
@@ -103,12 +106,11 @@ use alloc::{boxed::Box, vec::Vec};
 
 use crate::{FillError, GenerateError, Id, IdScheme, Stall};
 
-/// The source of ticks that a generator reads by default.
+/// The default tick source.
 #[cfg(feature = "std")]
 pub type DefaultTicks = crate::clock::CachedTicks;
 
-/// The source of ticks that a generator reads by default. Without std there is none, so the program
-/// must give a clock.
+/// The default tick source. Without `std` there is none, so you must pass a clock to the builder.
 #[cfg(not(feature = "std"))]
 #[derive(Clone, Copy, Debug)]
 pub enum DefaultTicks {}
@@ -130,9 +132,10 @@ impl crate::clock::Ticks for DefaultTicks {
 pub type BoxedGenerate<'a, S> =
     core::pin::Pin<Box<dyn Future<Output = Result<Id<S>, GenerateError>> + Send + 'a>>;
 
-/// Makes ids of one scheme, from any number of threads.
+/// A thread-safe generator for the ids of one scheme.
 ///
-/// Each id differs from all others that any method of the same generator yields.
+/// A generator does not return the same id twice, whichever methods are called. For purely random
+/// ids, this holds with overwhelming probability rather than by construction.
 #[diagnostic::on_unimplemented(
     message = "`{Self}` is not a generator of ids",
     note = "a scheme with a node id, such as `Snowflake`, has no `generate()` of its own",
@@ -142,21 +145,25 @@ pub trait Generator: Send + Sync {
     /// The scheme of the ids.
     type Scheme: IdScheme;
 
-    /// The next id, without waiting.
+    /// Returns the next id without waiting.
     ///
-    /// The exception is a generator with a leased node id, which can wait once. By default, it
-    /// stops reserving time in its store while it is idle, so the next call has to wait for the
-    /// store. After that first wait, it keeps reserving time even while idle. To rule out the wait,
-    /// see `idgen_lease::Idle`.
+    /// A generator with a leased node id may stop renewing its lease while it is idle. What the
+    /// next call does depends on the generator:
+    ///
+    /// - `idgen::Ids` with a state folder returns a [`Stall`] and starts the renewal, so retry the
+    ///   call. `Ids::never_rest` prevents this.
+    /// - A generator from `idgen-lease` by default waits for its store once, and then keeps
+    ///   renewing while idle. See `idgen_lease::Idle`.
     ///
     /// # Errors
-    /// If there is no id at the moment. The error says why.
+    /// Returns a [`Stall`] if no id is available right now.
     fn try_generate(&self) -> Result<Id<Self::Scheme>, Stall>;
 
     /// Returns the next id. If none is available yet, waits for up to the generator's `max_wait`.
     ///
     /// # Errors
-    /// If there was no id within the limit. The error says why.
+    /// Returns an error if no id becomes available within `max_wait`, for example because the clock
+    /// went backwards or the store is unreachable.
     #[doc(alias = "next_id")]
     fn generate(&self) -> Result<Id<Self::Scheme>, GenerateError>;
 
@@ -168,7 +175,7 @@ pub trait Generator: Send + Sync {
     /// That `Result` is passed through memory, which adds about a quarter to the time per id.
     ///
     /// # Errors
-    /// The errors of `otherwise`.
+    /// Returns any error from `otherwise`.
     #[inline(always)]
     fn generate_or<E>(
         &self,
@@ -183,31 +190,34 @@ pub trait Generator: Send + Sync {
         }
     }
 
-    /// Fills the front of `out`, in increasing order, with as many ids as the generator can reserve
-    /// in one step. Returns the number of ids, which is at least one unless `out` is empty.
+    /// Fills the front of `out` with as many ids as the generator can reserve in one step. Returns
+    /// the number of ids, which is at least one unless `out` is empty.
     ///
-    /// The call does not wait, except that a leased generator may wait once after an idle period:
-    /// see [`try_generate`](Self::try_generate).
+    /// The ids are ordered as for [`fill`](Self::fill). This call does not wait for the clock. For
+    /// generators with a lease, see [`try_generate`](Self::try_generate).
     ///
     /// # Errors
-    /// If there is no id at the moment. The error says why.
+    /// Returns a [`Stall`] if no id is available right now.
     fn try_fill(&self, out: &mut [Id<Self::Scheme>]) -> Result<usize, Stall>;
 
-    /// Fills all of `out` with ids in increasing order.
+    /// Fills all of `out` with new ids.
+    ///
+    /// The ids are in increasing order if the scheme's ids sort by time or by counter. Random ids,
+    /// such as UUIDv4s, are unordered.
     ///
     /// If enough ids are available, the generator reserves them all in one step. Otherwise it takes
     /// several steps, and waits for up to its `max_wait` whenever it runs out of ids.
     ///
     /// # Errors
-    /// If `out` could not be filled within the allowed wait. The error says why, and how many ids
-    /// were written.
+    /// Returns an error if no further id becomes available within `max_wait`. The error reports how
+    /// many ids were written.
     fn fill(&self, out: &mut [Id<Self::Scheme>]) -> Result<(), FillError>;
 
-    /// A batch of `count` ids, as [`fill`](Self::fill) makes them.
+    /// Returns a vector of `count` new ids. See [`fill`](Self::fill).
     ///
     /// # Errors
-    /// If the batch could not be completed. The ids made so far are then lost; use `fill` to keep
-    /// them.
+    /// Returns an error if the batch cannot be completed. The ids generated so far are then lost;
+    /// use `fill` to keep them.
     #[cfg(feature = "alloc")]
     fn generate_batch(&self, count: usize) -> Result<Vec<Id<Self::Scheme>>, FillError> {
         let mut batch = alloc::vec![Id::from_word_unchecked(Default::default()); count];

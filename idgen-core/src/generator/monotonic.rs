@@ -13,8 +13,8 @@ use crate::random::{RandomSource, SystemRandom, word_after};
 use crate::sync::{ForkCell, Ordering, Restore};
 use crate::{Id, IdScheme, Scheme, Stall};
 
-/// A generator for one owner. Its ids consist of a tick and random bits, and are strictly
-/// increasing.
+/// A single-owner generator of strictly increasing ids that consist of a tick and random bits, as
+/// in the ULID specification's monotonic mode.
 ///
 /// The first id of a tick has new random bits, and each further id is the previous id plus 1. There
 /// are three special cases:
@@ -22,8 +22,8 @@ use crate::{Id, IdScheme, Scheme, Stall};
 /// - If the clock steps back, ids keep the last tick.
 /// - If the random bits are all ones, adding 1 would overflow into the tick. The generator returns
 ///   [`Stall::SequenceExhausted`] instead.
-/// - In the child of a fork and in a restored snapshot, the generator continues in a later tick,
-///   with new random bits.
+/// - In a forked child and in a restored snapshot, the generator continues in a later tick, with
+///   new random bits.
 ///
 /// The random bits make collisions between independent generators unlikely. However, anyone with
 /// one id can guess the next ids of the same tick. If that matters, use [`Tailed`](super::Tailed),
@@ -68,10 +68,10 @@ pub(super) struct Last {
 }
 
 impl<S: IdScheme> Monotonic<S> {
-    /// A generator that uses the operating system's clock and random bits.
+    /// Creates a generator that uses the system clock and the secure random source.
     ///
     /// # Errors
-    /// If the clock is before the scheme's epoch or past its end.
+    /// Returns an error if the clock is before the scheme's epoch or past its end.
     pub fn new() -> Result<Self, BuildError> {
         let mut ticks = super::tick_source::system_ticks(const { &Scheme::of::<S>() })?;
         ticks.set_on_jump(crate::clock::OnJump::AtOnce);
@@ -80,10 +80,11 @@ impl<S: IdScheme> Monotonic<S> {
 }
 
 impl<S: IdScheme, C: Clock, R: RandomSource> Monotonic<S, ClockTicks<C>, R> {
-    /// A generator that reads this clock for each id.
+    /// Creates a generator that reads the given clock for each id, and takes its bits from
+    /// `random`.
     ///
     /// # Errors
-    /// If the clock is before the scheme's epoch or past its end.
+    /// Returns an error if the clock is before the scheme's epoch or past its end.
     pub fn on(clock: C, random: R) -> Result<Self, BuildError> {
         let ticks = super::tick_source::clock_ticks(const { &Scheme::of::<S>() }, clock)?;
         Ok(Self::from(ticks, random))
@@ -141,12 +142,12 @@ impl<S: IdScheme, T: Ticks, R: RandomSource> Monotonic<S, T, R> {
         Stepper::<S, T, R>::successor(id.word().into()).map(id_of)
     }
 
-    /// The next id, without waiting.
+    /// Returns the next id without waiting.
     ///
     /// # Errors
-    /// If the current tick has no ids left, because the random bits have counted up to their
-    /// maximum. The call then fails until the next tick. After the layout's last tick, it fails
-    /// permanently.
+    /// Returns a [`Stall`] if the random bits have counted up to their maximum, so that the current
+    /// tick has no ids left. Calls then fail until the next tick, or permanently after the layout's
+    /// last tick.
     #[inline]
     pub fn try_next(&mut self) -> Result<Id<S>, Stall> {
         match self.increment(self.ticks.peek()) {
@@ -185,7 +186,7 @@ impl<S: IdScheme, T: Ticks, R: RandomSource> Monotonic<S, T, R> {
     /// unless `out` is empty.
     ///
     /// # Errors
-    /// As [`try_next`](Self::try_next).
+    /// Returns the same errors as [`try_next`](Self::try_next).
     pub fn try_fill(&mut self, out: &mut [Id<S>]) -> Result<usize, Stall> {
         if out.is_empty() {
             return Ok(0);

@@ -12,11 +12,12 @@ const FEWEST_BITS: u8 = 7;
 const MOST_OFFSET_BITS: u8 = 12;
 
 impl Scheme {
-    /// Among how many sequence numbers [`spread`](crate::generator::Builder::spread) chooses the
-    /// first one of a tick. It is 1 if the ids end in random bits, and so are even already.
+    /// Returns the number of offsets at which [`spread`](crate::generator::Builder::spread) may
+    /// start a tick's sequence. It is 1 if the ids end in random bits, which are already evenly
+    /// distributed.
     ///
     /// # Errors
-    /// If the lowest bits of the ids cannot be spread. The error says why.
+    /// Returns an error if the layout does not support spreading.
     pub fn spread_offsets(&self) -> Result<u64, BuildError> {
         offsets(&self.layout).map_err(|why| BuildError::NoSpread { scheme: self.name, why })
     }

@@ -7,11 +7,11 @@ use super::wait::fill_in_parts;
 use crate::clock::Ticks;
 use crate::{FillError, GenerateError, Name, Stall};
 
-/// Waits and retries when a generator cannot issue an id at the moment.
+/// A retry loop with a timeout, for a generator that has no id available.
 ///
 /// Depending on the `Stall`, it waits until a later tick begins or until a window is granted, but
 /// no longer than a limit. The wait ends even if the clock stands still. The waiting thread holds
-/// no lock. `Patience` alone serves threads in no order; the generators of this crate add a queue.
+/// no lock. `Patience` is not fair among threads; this crate's generators add a queue for that.
 ///
 /// # Example
 /// ```
@@ -32,6 +32,7 @@ use crate::{FillError, GenerateError, Name, Stall};
 /// assert!(patience.until(far, || Err::<(), _>(far)).is_err());
 /// assert_eq!(clock.wall(), UnixTime::from_millis(1_008));
 /// ```
+#[doc(alias("Retry", "Timeout"))]
 #[derive(Debug)]
 pub struct Patience<'a, T> {
     ticks: &'a T,
@@ -50,8 +51,8 @@ impl<'a, T: Ticks> Patience<'a, T> {
     /// before the next call.
     ///
     /// # Errors
-    /// If `out` could not be filled within the allowed wait. The error says why, and how many ids
-    /// were written.
+    /// Returns an error if no further id becomes available within the time limit. The error reports
+    /// how many ids were written.
     #[inline]
     pub fn fill<I>(
         &self,
@@ -64,7 +65,8 @@ impl<'a, T: Ticks> Patience<'a, T> {
     /// Waits and retries until an attempt succeeds or the limit is reached.
     ///
     /// # Errors
-    /// If no attempt succeeded within the limit. If waiting cannot help, this returns immediately.
+    /// Returns an error if no attempt succeeds within the time limit, or immediately if waiting
+    /// cannot help.
     #[cold]
     pub fn until<R>(
         &self,

@@ -9,10 +9,9 @@ use crate::{Id, IdScheme};
 /// A generator that needs no settings and can be stored in a `static`. It works for schemes whose
 /// ids end in random bits, such as UUID version 7.
 ///
-/// It makes the same ids as [`Tailed`], the generator for random tails: they are strictly
-/// increasing across all threads, and the child of a fork continues with its own random bits.
-/// `generate` returns an id instead of a `Result`, because once the generator has started, it can
-/// fail only when the scheme runs out of ticks.
+/// It generates the same ids as [`Tailed`]: they are strictly increasing across all threads, and a
+/// forked child continues with its own random bits. `generate` returns an id instead of a `Result`,
+/// because once the generator has started, it can fail only when the scheme runs out of ticks.
 ///
 /// At ordinary rates the generator reads the clock for each id, and starts no thread: see
 /// [`Ticker`](crate::clock::Ticker).
@@ -85,11 +84,11 @@ impl<S: IdScheme> Ready<S> {
         Self { ids: Lazy::new(Self::make) }
     }
 
-    /// The next id.
+    /// Generates the next id.
     ///
     /// # Panics
-    /// If the operating system provides no random bits, if the clock is before the scheme's epoch
-    /// at the first call, or if the scheme's time has ended.
+    /// Panics if the operating system provides no random bits, if the clock is before the scheme's
+    /// epoch at the first call, or if the scheme's ticks have run out.
     #[inline(always)]
     #[must_use = "generating an id has no effect unless you use it"]
     pub fn generate(&self) -> Id<S> {

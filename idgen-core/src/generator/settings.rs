@@ -8,18 +8,18 @@ use core::time::Duration;
 use super::{BuildError, Start};
 use crate::{Name, UnixTime};
 
-/// The settings that a program can give to a generator of any scheme.
+/// Generator settings that apply to any scheme.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Settings {
-    /// The node id, which names this generator.
+    /// The node id. No two generators may use the same one at the same time.
     pub node: Option<u64>,
-    /// Makes the generator use a block of 2^`block_bits` neighbouring node ids, starting at `node`.
+    /// Makes the generator use a block of 2^`block_bits` consecutive node ids, starting at `node`.
     /// With 0, it uses a single node id.
     pub block_bits: u32,
-    /// How far ids may run ahead of the clock. `None` leaves the generator's default.
+    /// How far ids may run ahead of the clock. `None` keeps the generator's default.
     pub max_drift: Option<Duration>,
-    /// How long a call may wait for an id. `None` leaves the generator's default.
+    /// How long a call may wait for an id. `None` keeps the generator's default.
     pub max_wait: Option<Duration>,
     /// The first window of a new generator: the range of ticks in which it may issue ids. To grant
     /// later windows, use [`ErasedGenerator::windowed`](super::ErasedGenerator::windowed).
@@ -27,7 +27,8 @@ pub struct Settings {
     /// The earliest time that an id may have: see [`Builder::not_before`](super::Builder::not_before).
     /// Generators that need no [`Builder`](super::Builder), such as those of random ids, ignore it.
     pub not_before: Option<UnixTime>,
-    /// Makes `id % n` even at low rates: see [`Builder::spread`](super::Builder::spread).
+    /// Whether to distribute `id % n` evenly at low rates: see
+    /// [`Builder::spread`](super::Builder::spread).
     pub spread: bool,
     /// A lease sets this for its generators.
     #[doc(hidden)]
@@ -35,7 +36,7 @@ pub struct Settings {
 }
 
 impl Settings {
-    /// Settings with this node id, and defaults for the rest.
+    /// Creates settings with the given node id and default values for the rest.
     #[must_use]
     pub fn with_node(node: u64) -> Self {
         Self { node: Some(node), ..Self::default() }
@@ -101,7 +102,7 @@ impl Settings {
     /// error instead of having a setting silently ignored.
     ///
     /// # Errors
-    /// If one of the listed settings is set.
+    /// Returns an error if one of the listed settings is set.
     ///
     /// # Example
     /// ```

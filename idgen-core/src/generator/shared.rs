@@ -20,27 +20,19 @@ use crate::{FillError, GenerateError, Id, IdScheme, Line, Stall};
 /// After the layout's last tick, both methods always return an error.
 ///
 /// Under very heavy load, threads that compete for the generator slow each other down. So if they
-/// together ask for more than 60 million ids a second, the generator makes them take turns. At most
-/// one call in 1,024 then waits, for up to 64 µs.
+/// together ask for more than 60 million ids per second, the generator makes them take turns. At
+/// most one call in 1,024 then waits, for up to 64 µs.
 ///
 /// Two generators with the same node id must not run at the same time, because they could issue the
 /// same ids. For that reason a generator is neither `Clone` nor `Copy`. Share it by reference or in
 /// an `Arc`.
 ///
 /// # Example
+/// This example uses a fixed node id. Nothing stops a second generator from using the same one and
+/// issuing duplicate ids, so applications should use `idgen::Ids`, which leases its node id.
 /// ```
-/// # use idgen_core::{Id, IdScheme, Timebase, UnixTime, layout::{Field, Kind, Layout}, text::Form};
-/// # struct Snowflake;
-/// # impl IdScheme for Snowflake {
-/// #     type Word = u64;
-/// #     const NAME: &'static str = "snowflake";
-/// #     const LAYOUT: Layout = Layout::new(64, &[
-/// #         Field::new(Kind::Unused, 1), Field::new(Kind::Tick, 41),
-/// #         Field::new(Kind::Node, 10), Field::new(Kind::Sequence, 12)]);
-/// #     const TIMEBASE: Option<Timebase> =
-/// #         Some(Timebase::new(UnixTime::EPOCH, core::time::Duration::from_millis(1)));
-/// #     const TEXT: Form = Form::Decimal;
-/// # }
+/// # mod schemes { include!(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/doc/schemes.rs")); }
+/// # use {idgen_core::Id, schemes::*};
 /// use idgen_core::generator::{Generator, Shared};
 ///
 /// let ids = Shared::<Snowflake>::builder().node(7).shared()?;
@@ -54,8 +46,8 @@ pub struct Shared<S: IdScheme, T = DefaultTicks, O = Silent> {
 }
 
 impl<S: IdScheme, T: Ticks, O: Observer> Shared<S, T, O> {
-    /// The counter behind this generator. Use it to grant or revoke windows, the ranges of ticks
-    /// that the generator may issue.
+    /// Returns the counter behind this generator. Use it to grant or revoke windows, the ranges of
+    /// ticks that the generator may issue.
     #[must_use]
     pub fn line(&self) -> &Line<T, O> {
         &self.engine.line

@@ -23,11 +23,11 @@ const SPINS_BEFORE_YIELD: u32 = 100;
 /// A thread-safe version of [`Monotonic`]. Its ids are strictly increasing across
 /// all threads.
 ///
-/// A lock protects the last id. A thread holds it only for the few instructions that make the next
-/// id, and never while it waits for a tick. If the process forks while the lock is held, the lock
-/// is free in the child.
+/// A lock protects the last id. A thread holds it only for the few instructions that compute the
+/// next id, and never while it waits for a tick. If the process forks while the lock is held, the
+/// lock is free in the child.
 ///
-/// [`Monotonic::shared`] makes this generator.
+/// [`Monotonic::shared`] builds this generator.
 ///
 /// # Example
 /// ```
@@ -103,7 +103,7 @@ impl<S: IdScheme, T: Ticks, R: RandomSource> SharedMonotonic<S, T, R> {
         ids
     }
 
-    /// Sets how long a call waits for an id at most. The default is 1 s.
+    /// Sets how long a call may wait for an id. The default is 1 s.
     #[must_use]
     pub fn max_wait(mut self, wait: Duration) -> Self {
         self.max_wait = wait;

@@ -12,9 +12,11 @@ use crate::observer::{Observer, Silent};
 use crate::random::{RandomSource, Seeded, SystemRandom, word_after};
 use crate::{FillError, GenerateError, Id, IdScheme, Scheme, Stall, Word};
 
-/// A generator of ids with a random tail: each consists of a tick, a sequence and new random bits.
-/// The ids are in strict order, like the ids of [`Shared`](super::Shared), and any number of
-/// threads can make them without locks.
+/// A generator for ids with a random suffix, such as UUIDv7s. Each id consists of a tick, a
+/// sequence number and fresh random bits.
+///
+/// The generator is lock-free, and its ids are strictly increasing across all threads, like those
+/// of [`Shared`](super::Shared).
 ///
 /// Two things make collisions between independent generators unlikely. One is the random bits. The
 /// other is that in each tick the sequence starts at a random value.
@@ -25,9 +27,9 @@ use crate::{FillError, GenerateError, Id, IdScheme, Scheme, Stall, Word};
 /// its range.
 ///
 /// Because of the random bits, the generator needs no window and no node id. By default it starts
-/// at once, can run ahead of the clock without limit, and keeps working in the child of a fork.
+/// at once, can run ahead of the clock without limit, and keeps working in a forked child.
 ///
-/// [`Builder::tailed`](super::Builder::tailed) makes this generator.
+/// [`Builder::tailed`](super::Builder::tailed) builds this generator.
 ///
 /// # Example
 /// ```
@@ -51,6 +53,7 @@ use crate::{FillError, GenerateError, Id, IdScheme, Scheme, Stall, Word};
 /// assert!(ids.generate()? < ids.generate()?);
 /// # Ok::<(), Box<dyn core::error::Error>>(())
 /// ```
+#[doc(alias = "RandomSuffix")]
 pub struct Tailed<S: IdScheme, T = DefaultTicks, O = Silent, R = SystemRandom> {
     pub(super) engine: Engine<S::Word, Seeded<T>, O>,
     pub(super) random: R,

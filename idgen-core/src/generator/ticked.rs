@@ -11,18 +11,22 @@ use crate::layout::{Dressing, Layout};
 use crate::observer::{Observer, Silent};
 use crate::{FillError, GenerateError, Id, IdScheme, Line, Scheme, Stall, Windowed, Word};
 
-/// A generator that starts a new tick for each call. A single id takes one tick and has the
-/// sequence 0. A batch uses the whole sequence of each tick that it takes.
+/// A generator that uses one tick per call, for schemes with very short ticks.
 ///
-/// The ids are in strict order over all threads, with the same guarantees as those of
+/// A single id takes a whole tick and has sequence number 0. A batch uses the full sequence of each
+/// tick that it takes.
+///
+/// The ids are strictly increasing across all threads, with the same guarantees as those of
 /// [`Shared`](super::Shared).
 ///
 /// This generator suits schemes with very short ticks, such as nanoseconds. A call takes longer
 /// than such a tick, so using a whole tick for one id does not limit the rate.
 ///
-/// [`Builder::ticked`](super::Builder::ticked) makes this generator.
+/// [`Builder::ticked`](super::Builder::ticked) builds this generator.
 ///
 /// # Example
+/// This example uses a fixed node id. Nothing stops a second generator from using the same one and
+/// issuing duplicate ids, so applications should use `idgen::Ids`, which leases its node id.
 /// ```
 /// use idgen_core::generator::{Builder, Generator};
 /// # use idgen_core::{IdScheme, Timebase, UnixTime, layout::{Field, Kind, Layout}, text::Form};
@@ -45,6 +49,7 @@ use crate::{FillError, GenerateError, Id, IdScheme, Line, Scheme, Stall, Windowe
 /// assert_eq!((batch[0].tick(), batch[999].sequence()), (batch[999].tick(), 999));
 /// # Ok::<(), Box<dyn core::error::Error>>(())
 /// ```
+#[doc(alias = "TickPerCall")]
 pub struct Ticked<S: IdScheme, T = DefaultTicks, O = Silent> {
     pub(super) engine: Engine<S::Word, T, O>,
     /// Shifts a sequence number to its place in the layout. A batch makes each id by ORing the
@@ -56,8 +61,8 @@ impl<S: IdScheme, T: Ticks, O: Observer> Ticked<S, T, O> {
     /// Number of ids in a tick.
     const IDS_PER_TICK: usize = ids_per_tick_of(&S::LAYOUT);
 
-    /// The counter behind this generator. Use it to grant or revoke windows, the ranges of ticks
-    /// that the generator may issue.
+    /// Returns the counter behind this generator. Use it to grant or revoke windows, the ranges of
+    /// ticks that the generator may issue.
     #[must_use]
     pub fn line(&self) -> &Line<T, O> {
         &self.engine.line

@@ -7,7 +7,8 @@
 /// So the counter can go a little past the layout's end. Without this margin, it could wrap to 0.
 const MARGIN: u64 = 1 << 32;
 
-/// How ticks and sequence numbers form positions: `position = tick * 2^sequence_bits + sequence`.
+/// The mapping from ticks and sequence numbers to positions: `position = tick * 2^sequence_bits +
+/// sequence`.
 ///
 /// # Example
 /// ```
@@ -33,14 +34,14 @@ impl Axis {
         Self { sequence_bits, end_tick: end >> sequence_bits }
     }
 
-    /// The number of bits that count positions within a tick: the layout's sequence bits, plus `k`
-    /// if the generator has a block of 2^`k` node ids.
+    /// Returns the number of bits that count positions within a tick: the layout's sequence bits,
+    /// plus `k` if the generator has a block of 2^`k` node ids.
     #[must_use]
     pub const fn sequence_bits(&self) -> u32 {
         self.sequence_bits
     }
 
-    /// The tick after the layout's last tick.
+    /// Returns the tick after the layout's last tick.
     ///
     /// If tick and sequence together have 64 bits, the layout ends 2^32 positions early. This
     /// margin keeps a generator's 64-bit counter from wrapping.
@@ -49,14 +50,14 @@ impl Axis {
         self.end_tick
     }
 
-    /// The first position after the layout's last position.
+    /// Returns the first position after the layout's last position.
     #[must_use]
     pub const fn end(&self) -> u64 {
         self.end_tick << self.sequence_bits
     }
 
-    /// The first position of a tick. For a tick past the layout's end, returns the first position
-    /// after the layout.
+    /// Returns the first position of a tick. For a tick past the layout's end, returns the first
+    /// position after the layout.
     #[must_use]
     #[inline]
     pub const fn first_of(&self, tick: u64) -> u64 {
@@ -64,7 +65,7 @@ impl Axis {
         tick << self.sequence_bits
     }
 
-    /// The tick of a position.
+    /// Returns the tick of a position.
     #[must_use]
     #[inline]
     pub const fn tick_of(&self, position: u64) -> u64 {

@@ -6,7 +6,7 @@ use crate::{Timebase, UnixTime};
 /// A JavaScript number holds all integers below 2^53 exactly.
 const JAVASCRIPT_BITS: u32 = 53;
 
-/// Capacity figures of a layout, computed from its bits.
+/// The limits of a layout: its rate, number of nodes and lifetime.
 ///
 /// # Example
 /// ```
@@ -26,24 +26,24 @@ const JAVASCRIPT_BITS: u32 = 53;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Capacity {
-    /// Ids that one node can make in one tick, 1 to 2^64.
+    /// The number of ids that one node can generate per tick, from 1 to 2^64.
     pub ids_per_tick: u128,
-    /// How many ids one node can make per second without running ahead of the clock. `None` if the
-    /// scheme keeps no time.
+    /// The number of ids that one node can generate per second without running ahead of the clock,
+    /// or `None` if the scheme has no timestamp.
     pub ids_per_second: Option<u128>,
-    /// The same if each call makes one id. It is lower if tick and sequence have more than 64 bits
-    /// together: each call then takes a whole tick, and only a batch uses the sequence.
+    /// The rate when ids are generated one at a time. It is lower than `ids_per_second` if tick and
+    /// sequence exceed 64 bits together, because each call then uses a whole tick.
     pub single_ids_per_second: Option<u128>,
-    /// Nodes that can generate at the same time, 1 to 2^64.
+    /// The number of nodes that can generate ids at the same time, from 1 to 2^64.
     pub nodes: u128,
-    /// First instant that an id can have: the epoch.
+    /// The earliest timestamp that an id can have, which is the epoch.
     pub first: Option<UnixTime>,
-    /// Start of the last tick that an id can have.
+    /// The latest timestamp that an id can have.
     pub last: Option<UnixTime>,
     /// The start of the last tick whose ids are still non-negative when read as signed integers of
     /// the same width. This is earlier than `last` if the tick uses the id's highest bit.
     pub last_signed: Option<UnixTime>,
-    /// Random bits in an id, 0 to 128.
+    /// The number of random bits in an id, from 0 to 128.
     pub random_bits: u32,
     /// Whether every id fits a signed 64-bit integer: an SQL BIGINT, a Java long.
     pub fits_i64: bool,
@@ -52,7 +52,7 @@ pub struct Capacity {
 }
 
 impl Capacity {
-    /// Computes the figures of a layout. Without a timebase, the figures that involve time are
+    /// Computes the capacity of a layout. Without a timebase, the fields that involve time are
     /// `None`.
     #[must_use]
     pub fn of(layout: &Layout, timebase: Option<&Timebase>) -> Self {

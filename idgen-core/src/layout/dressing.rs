@@ -11,13 +11,13 @@ use crate::Word;
 use crate::word::Plain;
 use crate::wraps::wraps;
 
-/// A packer: it packs one node's positions (tick and sequence as one number) into ids. It shifts
+/// A packer, which turns one node's positions (tick and sequence as one number) into ids. It shifts
 /// the tick and the sequence into their fields, and adds the node id and the constant bits.
 ///
-/// A generator may own a block of 2^k node ids, to make more ids in each tick. Its positions then
-/// have k extra bits, which select a node id from the block. In the id, these bits become the low
-/// bits of the node field. A greater position still gives a greater id, as long as the layout is
-/// ordered by time.
+/// A generator may own a block of 2^k node ids, to generate more ids in each tick. Its positions
+/// then have k extra bits, which select a node id from the block. In the id, these bits become the
+/// low bits of the node field. A greater position still gives a greater id, as long as the layout
+/// is ordered by time.
 ///
 /// # Example
 /// ```
@@ -33,6 +33,7 @@ use crate::wraps::wraps;
 /// assert_eq!(block.dress(4096), 33 << 12);
 /// # Ok::<(), Box<dyn core::error::Error>>(())
 /// ```
+#[doc(alias("Packer", "Encoder"))]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Dressing<W> {
     /// Node id and constants.
@@ -41,10 +42,11 @@ pub struct Dressing<W> {
 }
 
 impl<W: Word> Dressing<W> {
-    /// Prepares the conversion for a node id, or for the block of 2^`block_bits` node ids that
-    /// starts with that node id.
+    /// Creates a packer for one node id, or for the block of 2^`block_bits` node ids that starts at
+    /// `node`.
     ///
     /// # Errors
+    /// Returns an error in any of these cases:
     /// - The node id is out of range.
     /// - `node` is not a multiple of the block's size, or the block is larger than the node field.
     /// - `W` is not as wide as the layout.
@@ -66,7 +68,7 @@ impl<W: Word> Dressing<W> {
         Ok(Self { base, shifts: Shifts::for_layout(layout, block_bits)? })
     }
 
-    /// How ticks and sequence numbers form positions.
+    /// Returns the mapping from ticks and sequence numbers to positions.
     #[must_use]
     #[inline]
     pub const fn axis(&self) -> Axis {
@@ -75,6 +77,7 @@ impl<W: Word> Dressing<W> {
 
     /// Packs a position into an id. The position must be below [`Axis::end`], as all positions that
     /// a generator issues are.
+    #[doc(alias = "pack")]
     #[must_use]
     #[inline]
     pub fn dress(&self, position: u64) -> W {
@@ -120,6 +123,7 @@ impl<W: Word> Dressing<W> {
     /// This is faster than calling `dress` for each position. In a snowflake, for example, each id
     /// within a tick is the previous id plus 1. Other layouts have a similar constant step, so most
     /// ids take a single addition, which compilers turn into vector instructions.
+    #[doc(alias = "pack_run")]
     #[inline]
     pub fn dress_run<T>(&self, start: u64, out: &mut [T], wrap: impl Fn(W) -> T) {
         self.stretches(start, out, |stretch, word| self.write(stretch, word, &wrap));
@@ -223,7 +227,7 @@ fn fill_counting<W: Word, T>(out: &mut [T], mut word: W, step: W, wrap: &impl Fn
     }
 }
 
-/// An invalid node id, block or layout for a `Dressing`.
+/// An error for an invalid node id, block or layout in [`Dressing::new`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum DressingError {
@@ -248,7 +252,8 @@ wraps!(DressingError: Range(RangeError), Layout(LayoutError));
 
 /// Checks whether a [`Dressing`] alone can produce complete ids of a layout.
 impl Layout {
-    /// Whether the layout has only tick, node, sequence and constants: no random bits and no data.
+    /// Returns `true` if the layout has only tick, node, sequence and constants: no random bits and
+    /// no data.
     #[must_use]
     pub fn is_positional(&self) -> bool {
         self.fields().iter().all(|field| !matches!(field.kind(), Kind::Random | Kind::Data))

@@ -5,7 +5,7 @@ use core::fmt;
 
 use crate::Name;
 
-/// Why a list of fields, or a text, does not describe a valid layout.
+/// An error for a list of fields, or a string, that does not describe a valid layout.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum LayoutError {
@@ -74,9 +74,9 @@ pub enum LayoutError {
     },
     /// Tick and sequence lie in more than four separate groups of bits.
     Scattered,
-    /// A generator was given an invalid block (a range of neighbouring node ids). The block must
-    /// fit in the node field, and must start at a multiple of its size. For example, a block of 4
-    /// node ids can start at node id 8, but not at 6.
+    /// A generator was given an invalid block (a range of consecutive node ids). The block must fit
+    /// in the node field, and must start at a multiple of its size. For example, a block of 4 node
+    /// ids can start at node id 8, but not at 6.
     Block {
         /// First node id of the block.
         node: u64,
@@ -85,7 +85,7 @@ pub enum LayoutError {
         /// Node bits of the layout.
         node_bits: u32,
     },
-    /// The text does not describe a layout.
+    /// The string is not a valid layout description.
     Text {
         /// Offset of the wrong item, in bytes.
         at: usize,
@@ -191,7 +191,7 @@ impl LayoutError {
     }
 }
 
-/// A number that does not fit its field.
+/// An error for a value that does not fit in its field.
 ///
 /// # Example
 /// ```
@@ -229,20 +229,20 @@ impl RangeError {
         Self { what: What::Field(name), value, min, max, scheme: None }
     }
 
-    /// The same error, with the name of the scheme that the layout belongs to.
+    /// Adds the scheme's name to the error message.
     #[must_use]
     pub const fn in_scheme(mut self, scheme: Name) -> Self {
         self.scheme = Some(scheme);
         self
     }
 
-    /// The value that does not fit.
+    /// Returns the value that does not fit.
     #[must_use]
     pub const fn value(&self) -> u128 {
         self.value
     }
 
-    /// The greatest value that fits.
+    /// Returns the greatest value that fits.
     #[must_use]
     pub const fn max(&self) -> u128 {
         self.max
@@ -267,7 +267,7 @@ impl fmt::Display for RangeError {
 
 impl core::error::Error for RangeError {}
 
-/// An integer that is not an id of the layout.
+/// An error for an integer that is not a valid id of the layout.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum WordError {

@@ -21,16 +21,16 @@ pub enum Kind {
     Sequence,
     /// Random bits.
     Random,
-    /// Bits whose meaning the scheme defines, such as a hash or an embedded id. Beside a time and
-    /// a node id, the caller gives their value.
+    /// Bits whose meaning the scheme defines, such as a hash or an embedded id. If the layout also
+    /// has a tick and a node id, the caller supplies the value.
     Data,
     /// A constant that marks the format, such as a UUID's version and variant.
     Version(u64),
 }
 
 impl Kind {
-    /// The name of the kind: `unused`, `tick`, `node`, `shard`, `sequence`, `random`, `data`
-    /// or `version`.
+    /// Returns the name of the kind: `unused`, `tick`, `node`, `shard`, `sequence`, `random`,
+    /// `data` or `version`.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -95,7 +95,7 @@ impl FromStr for Kind {
     }
 }
 
-/// A name that is not a kind.
+/// An error for a string that is not the name of a [`Kind`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct UnknownKind;
 
@@ -133,7 +133,7 @@ impl Role {
     }
 }
 
-/// A named group of 1 to 64 neighbouring bits.
+/// A named group of 1 to 64 contiguous bits.
 ///
 /// If a layout has several fields of one kind, they form a single number. For example, a datacenter
 /// field and a worker field make up the node id. The first field holds the highest bits, unless you
@@ -162,8 +162,9 @@ pub struct Field {
 pub(super) const UNSET: u8 = u8::MAX;
 
 impl Field {
-    /// A field named like its kind, with this many bits. The layout checks that there are 1 to 64
-    /// bits.
+    /// Creates a field with the given kind and width. The field is named after its kind.
+    ///
+    /// [`Layout::new`](super::Layout::new) checks that the width is between 1 and 64 bits.
     #[must_use]
     pub const fn new(kind: Kind, bits: u8) -> Self {
         Self { name: Name::new(kind.name()), kind, bits, offset: 0, low: UNSET }
@@ -172,13 +173,13 @@ impl Field {
     /// Returns this field with a custom name, such as `worker` instead of `node`.
     ///
     /// # Panics
-    /// If `name` is not a valid [`Name`]. In a constant, the panic becomes a compile error.
+    /// Panics if `name` is not a valid [`Name`]. In a constant, the panic becomes a compile error.
     #[must_use]
     pub const fn named(self, name: &str) -> Self {
         self.with_name(Name::new(name))
     }
 
-    /// The same field with a name that has already been checked.
+    /// Returns this field with a name that has already been validated.
     #[must_use]
     pub const fn with_name(mut self, name: Name) -> Self {
         self.name = name;
@@ -196,32 +197,32 @@ impl Field {
         self
     }
 
-    /// Name of the field.
+    /// Returns the name of the field.
     #[must_use]
     pub const fn name(&self) -> Name {
         self.name
     }
 
-    /// The purpose of the field.
+    /// Returns the purpose of the field.
     #[must_use]
     pub const fn kind(&self) -> Kind {
         self.kind
     }
 
-    /// Bits in the field, 1 to 64.
+    /// Returns the field's width, from 1 to 64 bits.
     #[must_use]
     pub const fn bits(&self) -> u8 {
         self.bits
     }
 
-    /// The position of this field's lowest bit within the id, 0 to 127. It is meaningful only for a
-    /// field of a layout.
+    /// Returns the position of this field's lowest bit within the id, 0 to 127. It is meaningful
+    /// only for a field of a layout.
     #[must_use]
     pub const fn offset(&self) -> u8 {
         self.offset
     }
 
-    /// Greatest value that the field can hold.
+    /// Returns the greatest value that the field can hold.
     #[must_use]
     pub const fn max(&self) -> u64 {
         u64::MAX >> (64 - self.bits)
@@ -242,7 +243,8 @@ impl fmt::Debug for Field {
     }
 }
 
-/// Writes the form that the parser reads: `worker(node)=5`, `tick=41`, `version(=7)=4`.
+/// Formats the field in the syntax that the layout parser accepts: `worker(node)=5`, `tick=41`,
+/// `version(=7)=4`.
 impl fmt::Display for Field {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(self.name.as_str())?;

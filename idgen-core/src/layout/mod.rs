@@ -1,4 +1,4 @@
-//! The bit layout that describes every scheme: named fields, from the highest bit down.
+//! Bit layouts, which divide an id into named fields from the highest bit down.
 //!
 //! A layout is a plain constant. It packs [`Parts`] into an id and takes ids apart. It also
 //! computes its capacity ([`Capacity`]) and draws itself ([`Layout::picture`]).
@@ -39,7 +39,7 @@ use core::fmt;
 
 use field::{Role, UNSET};
 
-/// Largest number of fields in a layout.
+/// The maximum number of fields in a layout.
 pub const MAX_FIELDS: usize = 12;
 
 /// How the bits of a 64-bit or 128-bit id are used: 1 to 12 fields that fill the id.
@@ -88,10 +88,12 @@ pub struct Parts {
 }
 
 impl Layout {
-    /// Makes a layout from these fields, listed from the highest bit down. Use this for constants.
+    /// Creates a layout from fields that are listed from the highest bit down. Use this for
+    /// constants.
     ///
     /// # Panics
-    /// If [`try_new`](Self::try_new) returns an error. In a constant, the panic is a compile error.
+    /// Panics if [`try_new`](Self::try_new) returns an error. In a constant, the panic is a compile
+    /// error.
     #[must_use]
     pub const fn new(width: u8, fields: &[Field]) -> Self {
         match Self::try_new(width, fields) {
@@ -100,10 +102,11 @@ impl Layout {
         }
     }
 
-    /// Makes a layout from these fields, listed from the highest bit down. Use this for fields that
-    /// are read at run time.
+    /// Creates a layout from fields that are listed from the highest bit down. Use this for fields
+    /// that are only known at run time.
     ///
     /// # Errors
+    /// Returns an error in any of these cases:
     /// - The id is neither 64 nor 128 bits wide, or the fields do not fill it exactly.
     /// - There are no fields, or more than 12.
     /// - A field does not have 1 to 64 bits, or two fields have the same name.
@@ -190,20 +193,21 @@ impl Layout {
         Ok(self)
     }
 
-    /// Bits in the id: 64 or 128.
+    /// Returns the width of an id in bits: 64 or 128.
     #[must_use]
     pub const fn width(&self) -> u8 {
         self.width
     }
 
-    /// The fields, from the highest bit down.
+    /// Returns the fields, from the highest bit down.
     #[must_use]
     pub const fn fields(&self) -> &[Field] {
         let (fields, _) = self.fields.split_at(self.len as usize);
         fields
     }
 
-    /// The fields whose values the caller gives, with `with_field` of `Ids` or `AnyIds`.
+    /// Returns the fields whose values the caller supplies, using `with_field` on `Ids` or
+    /// `AnyIds`.
     ///
     /// These are the fields of [`Kind::Data`], if the layout also has a tick and a node id.
     ///
@@ -220,38 +224,38 @@ impl Layout {
         self.fields().iter().filter(move |field| is_leased && field.kind == Kind::Data)
     }
 
-    /// The field of this name.
+    /// Returns the field with the given name, if there is one.
     #[must_use]
     pub fn field(&self, name: &str) -> Option<&Field> {
         self.fields().iter().find(|field| field.name.as_str() == name)
     }
 
-    /// Bits of the tick, 0 to 64.
+    /// Returns the width of the tick, from 0 to 64 bits.
     #[must_use]
     pub const fn tick_bits(&self) -> u32 {
         self.role_bits(Role::Tick)
     }
 
-    /// The width of the node id, 0 to 64 bits. A shard field counts as part of the node id.
+    /// Returns the width of the node id, 0 to 64 bits. A shard field counts as part of the node id.
     #[must_use]
     pub const fn node_bits(&self) -> u32 {
         self.role_bits(Role::Node)
     }
 
-    /// Bits of the sequence, 0 to 64.
+    /// Returns the width of the sequence, from 0 to 64 bits.
     #[must_use]
     pub const fn sequence_bits(&self) -> u32 {
         self.role_bits(Role::Sequence)
     }
 
-    /// Bits of the payload, 0 to 128.
+    /// Returns the width of the payload (random bits and data), from 0 to 128 bits.
     #[must_use]
     pub const fn payload_bits(&self) -> u32 {
         self.role_bits(Role::Payload)
     }
 
-    /// The width of an id without the leading bits that are always zero. For example, it is 63 for
-    /// a snowflake, whose top bit is unused.
+    /// Returns the width of an id without the leading bits that are always zero. For example, it is
+    /// 63 for a snowflake, whose top bit is unused.
     #[must_use]
     pub const fn significant_bits(&self) -> u32 {
         let mut i = 0;
@@ -266,7 +270,7 @@ impl Layout {
         0
     }
 
-    /// Whether an id with a later tick is always the greater number.
+    /// Returns `true` if an id with a later tick is always the greater number.
     ///
     /// This is true if only constant bits lie above the tick. If the tick is split across several
     /// fields, its highest bits must also come first.
@@ -291,7 +295,7 @@ impl Layout {
     /// Packs tick, node id, sequence and payload into an id.
     ///
     /// # Errors
-    /// If a number does not fit its field. No number is ever cut off.
+    /// Returns an error if a value does not fit in its field. Values are never truncated.
     #[inline]
     pub const fn pack(&self, parts: Parts) -> Result<u128, RangeError> {
         let mut word = 0;
@@ -325,13 +329,14 @@ impl Layout {
         }
     }
 
-    /// The id whose fields have these values, one for each field from the highest bit down.
+    /// Builds an id from one value per field, listed from the highest bit down.
     ///
     /// # Errors
-    /// If a value does not fit its field, or differs from a constant field's value.
+    /// Returns an error if a value does not fit its field, or differs from a constant field's
+    /// value.
     ///
     /// # Panics
-    /// If the number of values is not the number of fields.
+    /// Panics if the number of values is not the number of fields.
     pub fn assemble(&self, values: &[u64]) -> Result<u128, RangeError> {
         assert_eq!(
             values.len(),
@@ -356,7 +361,8 @@ impl Layout {
     /// Checks that an integer can be an id of this layout.
     ///
     /// # Errors
-    /// If the integer is too wide, an unused bit is set, or a constant field has a wrong value.
+    /// Returns an error if the integer is too wide, an unused bit is set, or a constant field has a
+    /// wrong value.
     #[inline]
     pub const fn check(&self, word: u128) -> Result<(), WordError> {
         if word & !mask(self.width as u32) != 0 {
@@ -467,7 +473,7 @@ const fn mask(bits: u32) -> u128 {
 }
 
 // Stored text: it is part of the scheme description that stores compare.
-/// Writes the form that the parser reads:
+/// Formats the layout in the syntax that `parse` accepts:
 /// `unused=1:tick=41:datacenter(node)=5:worker(node)=5:sequence=12`.
 impl fmt::Display for Layout {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

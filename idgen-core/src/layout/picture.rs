@@ -4,8 +4,8 @@ use core::fmt::{self, Write};
 
 use super::{Field, Layout};
 
-/// Draws a layout as a row of boxes, one for each field. Given an id, it also shows the fields'
-/// values.
+/// A text diagram of a layout, with one box per field. For a specific id, it also shows each
+/// field's value.
 ///
 /// # Example
 /// ```

@@ -5,7 +5,7 @@ use super::{Field, Kind, Layout, Parts, mask};
 use crate::Name;
 
 impl Layout {
-    /// Whether this layout is a finer version of `coarse`.
+    /// Returns `true` if this layout is a finer version of `coarse`.
     ///
     /// It is if every id of this layout is also a valid id of `coarse`, and both layouts read the
     /// same tick from it. The other bits may be divided differently. For example, a finer layout
@@ -49,7 +49,7 @@ impl Layout {
         bits
     }
 
-    /// The mask of the payload's bits in the id.
+    /// Returns the mask of the payload's bits in the id.
     #[must_use]
     pub const fn payload_mask(&self) -> u128 {
         let mut bits = 0;
@@ -90,9 +90,11 @@ impl Layout {
         word
     }
 
-    /// The fields that a generator's counter covers: this is the layout to give to a
-    /// [`Dressing`](super::Dressing). If tick and sequence have more than 64 bits together, the
-    /// counter holds only the tick, so the sequence is marked as unused.
+    /// Returns the part of the layout that a generator's counter covers, for use with
+    /// [`Dressing`](super::Dressing).
+    ///
+    /// If tick and sequence exceed 64 bits together, the counter holds only the tick, so the
+    /// sequence is marked as unused.
     #[must_use]
     pub fn counted(&self) -> Self {
         let sequence = self.sequence_bits();
@@ -102,10 +104,11 @@ impl Layout {
         if is_too_wide && self.field("ver").is_none() { self.without_sequence() } else { *self }
     }
 
-    /// The field for a shard, if that is all that the caller gives with each id.
+    /// Returns the shard field, if the shard is the only data that the caller supplies with each
+    /// id.
     ///
-    /// That is a [`Kind::Data`] named `shard`, in a layout with a tick, a node id and no other
-    /// payload. A [`Kind::Shard`] is a part of the node id instead.
+    /// This is a [`Kind::Data`] field named `shard`, in a layout with a tick, a node id and no
+    /// other payload. A [`Kind::Shard`] is a part of the node id instead.
     ///
     /// # Example
     /// ```

@@ -5,8 +5,8 @@ use super::unpacker::{Piece, Pieces, Unpacker};
 use super::{Layout, LayoutError, MAX_FIELDS, WordError, mask};
 use crate::Word;
 
-/// An unpacker: it reads tick, node id and sequence from the ids of one layout, with shifts and
-/// masks that are computed once.
+/// An unpacker, which reads the tick, node id and sequence from ids of one layout using precomputed
+/// shifts and masks.
 ///
 /// # Example
 /// ```
@@ -21,6 +21,7 @@ use crate::Word;
 /// assert!(!undressing.is_id(1 << 63)); // the unused bit
 /// # Ok::<(), Box<dyn core::error::Error>>(())
 /// ```
+#[doc(alias("Unpacker", "Decoder"))]
 #[derive(Clone, Copy, Debug)]
 pub struct Undressing<W> {
     layout: Layout,
@@ -56,7 +57,7 @@ impl<W: Word> Undressing<W> {
     /// Computes the shifts and masks for a layout.
     ///
     /// # Errors
-    /// If `W` is not as wide as the layout.
+    /// Returns an error if `W` is not as wide as the layout.
     pub fn new(layout: &Layout) -> Result<Self, LayoutError> {
         let narrow = |bits: u128| {
             W::from_u128(bits)
@@ -75,7 +76,7 @@ impl<W: Word> Undressing<W> {
         })
     }
 
-    /// Whether the unused bits are zero and the constant fields have the right values.
+    /// Returns `true` if the unused bits are zero and the constant fields have the right values.
     #[must_use]
     #[inline]
     pub fn is_id(&self, word: W) -> bool {
@@ -85,26 +86,26 @@ impl<W: Word> Undressing<W> {
     /// Like [`is_id`](Self::is_id), but returns an error that says what is wrong.
     ///
     /// # Errors
-    /// If a constant bit has the wrong value.
+    /// Returns an error if a constant bit has the wrong value.
     pub fn check(&self, word: W) -> Result<(), WordError> {
         self.layout.check(word.into())
     }
 
-    /// Ticks since the epoch.
+    /// Returns the id's tick, counted from the epoch.
     #[must_use]
     #[inline]
     pub fn tick(&self, word: W) -> u64 {
         self.tick.read(word)
     }
 
-    /// The node id of the generator.
+    /// Returns the id's node id.
     #[must_use]
     #[inline]
     pub fn node(&self, word: W) -> u64 {
         self.node.read(word)
     }
 
-    /// Counter within the tick.
+    /// Returns the id's sequence number.
     #[must_use]
     #[inline]
     pub fn sequence(&self, word: W) -> u64 {

@@ -20,7 +20,7 @@ pub use system::SystemRandom;
 #[cfg(feature = "random")]
 use crate::{Id, IdScheme};
 
-/// Yields random bits, from any number of threads.
+/// A thread-safe source of random bits.
 pub trait RandomSource: Send + Sync {
     /// Fills `words` with random bits.
     fn fill(&self, words: &mut [u128]);
@@ -64,7 +64,7 @@ pub trait RandomSource: Send + Sync {
         self.word_after_look()
     }
 
-    /// 128 random bits.
+    /// Returns 128 random bits.
     #[inline]
     fn word(&self) -> u128 {
         let mut word = [0];

@@ -26,7 +26,7 @@ pub struct ScriptedRandom {
 }
 
 impl ScriptedRandom {
-    /// A source that yields the numbers for this seed.
+    /// Creates a source with the given seed.
     #[must_use]
     pub const fn new(seed: u64) -> Self {
         Self { state: AtomicU64::new(seed) }

@@ -8,7 +8,7 @@ use crate::spread::mix;
 use crate::sync::{AtomicU64, Ordering};
 
 /// Wraps a source of ticks, and makes the generator start each tick at a random sequence number.
-/// The start differs for each tick and each generator. Independent generators that make few ids
+/// The start differs for each tick and each generator. Independent generators that generate few ids
 /// therefore seldom use the same sequence number in the same tick.
 ///
 /// The starting number is a hash of the tick and a per-generator secret. The hash need not be

@@ -78,16 +78,16 @@ const BUSY_MILLIS: u64 = 10;
 /// The cryptographically secure source of random bits for ids: AES-128 in counter mode. Each thread
 /// has its own key, which is replaced each time the thread refills its buffer.
 ///
-/// It is safe after a fork: the child starts from its own seed. So does a
-/// [restored snapshot](crate::restore). If nothing signals the restore, the copy may yield the same
-/// bits as the original until the current seed is used up: up to 2 MiB for each thread.
+/// It is fork-safe: a forked child gets its own seed, and so does a [restored
+/// snapshot](crate::restore). If nothing signals the restore, the copy may produce the same bits as
+/// the original until the current seed is used up, which takes up to 2 MiB per thread.
 ///
 /// Do not use this source in a signal handler. The signal could arrive while the thread is in the
 /// middle of updating its buffer.
 ///
 /// # Panics
-/// If the operating system provides no random bits. A thread asks for them at its first use, after
-/// a fork or a restore, and every 2 MiB.
+/// Panics if the operating system provides no random bits. A thread asks for them at its first use,
+/// after a fork or a restore, and every 2 MiB.
 ///
 /// # Example
 /// ```

@@ -15,17 +15,8 @@ use crate::{Id, IdScheme};
 ///
 /// # Example
 /// ```
-/// # use idgen_core::{Id, IdScheme, Timebase, UnixTime, layout::{Field, Kind, Layout}, text::Form};
-/// # struct Snowflake;
-/// # impl IdScheme for Snowflake {
-/// #     type Word = u64;
-/// #     const NAME: &'static str = "snowflake";
-/// #     const LAYOUT: Layout = Layout::new(64, &[
-/// #         Field::new(Kind::Unused, 1), Field::new(Kind::Tick, 41),
-/// #         Field::new(Kind::Node, 10), Field::new(Kind::Sequence, 12)]);
-/// #     const TIMEBASE: Option<Timebase> = None;
-/// #     const TEXT: Form = Form::Decimal;
-/// # }
+/// # mod schemes { include!(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/doc/schemes.rs")); }
+/// # use {idgen_core::Id, schemes::*};
 /// let schema = schemars::SchemaGenerator::default().into_root_schema_for::<Id<Snowflake>>();
 /// assert_eq!(schema.get("title").unwrap(), "snowflake id");
 /// assert_eq!(schema.get("pattern").unwrap(), "^(0|[1-9][0-9]{0,19})$");

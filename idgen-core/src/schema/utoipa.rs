@@ -18,8 +18,8 @@ impl<S: IdScheme> PartialSchema for Id<S> {
     }
 }
 
-/// In a struct that derives `ToSchema`, name the id by a type alias. The derive would take the
-/// scheme in `Id<UuidV7>` for a value with a schema of its own.
+/// In a struct that derives `ToSchema`, refer to the id through a type alias. Otherwise the derive
+/// macro treats the scheme in `Id<UuidV7>` as a type that needs its own schema.
 impl<S: IdScheme> ToSchema for Id<S> {
     fn name() -> Cow<'static, str> {
         Description::of_id::<S>().name.into()
@@ -33,7 +33,7 @@ impl<E: Entity, S: IdScheme> PartialSchema for TypedId<E, S> {
     }
 }
 
-/// In a struct that derives `ToSchema`, name the id by a type alias.
+/// In a struct that derives `ToSchema`, refer to the id through a type alias.
 impl<E: Entity, S: IdScheme> ToSchema for TypedId<E, S> {
     fn name() -> Cow<'static, str> {
         Description::of_typed_id::<E, S>().name.into()

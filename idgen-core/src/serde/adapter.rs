@@ -18,13 +18,13 @@ use sealed::Sealed;
 /// A field that [`text`], [`bytes`], [`signed`] and [`text_or_number`] accept: an [`Id`], a
 /// [`TypedId`], or an `Option` or a `Vec` of these.
 ///
-/// Serde requires a field that has an adapter. If an `Option` may be missing, add
-/// `#[serde(default)]`.
+/// Serde treats a field with an adapter as required, even if it is an `Option`. Add
+/// `#[serde(default)]` if it may be missing.
 pub trait Adaptable: Sealed {}
 
 impl<T: Sealed> Adaptable for T {}
 
-/// Serialises ids as strings in every format, as the crate `ulid` does.
+/// Serialises ids as strings in every format, as the `ulid` crate does.
 ///
 /// To use it, add `#[serde(with = "idgen::serde::text")]` to a field.
 pub mod text {
@@ -33,7 +33,7 @@ pub mod text {
     /// Writes each id of the field as a string.
     ///
     /// # Errors
-    /// If the serializer returns an error.
+    /// Returns an error if the serializer returns an error.
     pub fn serialize<T: Adaptable, Z: Serializer>(
         field: &T,
         serializer: Z,
@@ -44,7 +44,7 @@ pub mod text {
     /// Reads what [`serialize`] writes.
     ///
     /// # Errors
-    /// If a value is not an id of the scheme.
+    /// Returns an error if a value is not an id of the scheme.
     pub fn deserialize<'de, T: Adaptable, D: Deserializer<'de>>(
         deserializer: D,
     ) -> Result<T, D::Error> {
@@ -52,7 +52,7 @@ pub mod text {
     }
 }
 
-/// Serialises ids as byte strings in binary formats, as the crate `uuid` does. In human-readable
+/// Serialises ids as byte strings in binary formats, as the `uuid` crate does. In human-readable
 /// formats they stay strings.
 ///
 /// To use it, add `#[serde(with = "idgen::serde::bytes")]` to a field. The bytes are those of
@@ -63,7 +63,7 @@ pub mod bytes {
     /// Writes each id of the field as bytes, or as a string if the format is human-readable.
     ///
     /// # Errors
-    /// If the serializer returns an error.
+    /// Returns an error if the serializer returns an error.
     pub fn serialize<T: Adaptable, Z: Serializer>(
         field: &T,
         serializer: Z,
@@ -74,7 +74,7 @@ pub mod bytes {
     /// Reads what [`serialize`] writes.
     ///
     /// # Errors
-    /// If a value is not an id of the scheme.
+    /// Returns an error if a value is not an id of the scheme.
     pub fn deserialize<'de, T: Adaptable, D: Deserializer<'de>>(
         deserializer: D,
     ) -> Result<T, D::Error> {
@@ -93,7 +93,7 @@ pub mod signed {
     /// Writes each id of the field as an `i64`.
     ///
     /// # Errors
-    /// If an id is 2^63 or greater, or the serializer returns an error.
+    /// Returns an error if an id is 2^63 or greater, or the serializer returns an error.
     pub fn serialize<T: Adaptable, Z: Serializer>(
         field: &T,
         serializer: Z,
@@ -104,7 +104,7 @@ pub mod signed {
     /// Reads each id of the field from an `i64`.
     ///
     /// # Errors
-    /// If a value is negative, or is not an id of the scheme.
+    /// Returns an error if a value is negative, or is not an id of the scheme.
     pub fn deserialize<'de, T: Adaptable, D: Deserializer<'de>>(
         deserializer: D,
     ) -> Result<T, D::Error> {
@@ -121,17 +121,18 @@ pub mod signed {
 /// **JavaScript rounds numbers above 2^53**, and nearly all snowflakes are that large. A rounded id is
 /// another valid id, so this adapter cannot notice the change. Clients in JavaScript must send strings.
 ///
-/// **Do not use it with a format that guesses types from the text**, such as the crate `csv`, unless the
-/// scheme's form is decimal. An id in hex or another base can consist of digits alone. The format then
-/// offers `0583405129001000` as a decimal number, which is another valid id. The same holds for YAML
-/// without quotes. In such formats use [`text`](super::text), or no adapter: both ask for a string.
+/// **Do not use it with a format that guesses types from the text**, such as the `csv` crate or
+/// unquoted YAML, unless the scheme's ids are decimal. An id in hex or another base can happen to
+/// contain only digits, like `0583405129001000`. The format then reads it as a decimal number,
+/// which is a different valid id. In such formats, use [`text`](super::text) or no adapter: both
+/// ask for a string.
 pub mod text_or_number {
     use super::{Adaptable, Deserializer, Serializer, TEXT_OR_NUMBER};
 
     /// Writes each id of the field as a string, or as a number if the format is binary.
     ///
     /// # Errors
-    /// If the serializer returns an error.
+    /// Returns an error if the serializer returns an error.
     pub fn serialize<T: Adaptable, Z: Serializer>(
         field: &T,
         serializer: Z,
@@ -142,7 +143,7 @@ pub mod text_or_number {
     /// Reads each id of the field from a string or an integer.
     ///
     /// # Errors
-    /// If a value is neither, or is not an id of the scheme.
+    /// Returns an error if a value is neither, or is not an id of the scheme.
     pub fn deserialize<'de, T: Adaptable, D: Deserializer<'de>>(
         deserializer: D,
     ) -> Result<T, D::Error> {

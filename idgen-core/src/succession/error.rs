@@ -4,7 +4,7 @@ use core::fmt;
 
 use crate::{Name, UnixTime};
 
-/// The reason why one layout cannot follow another.
+/// An error returned when one layout cannot succeed another.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum SuccessionError {
@@ -20,7 +20,7 @@ pub enum SuccessionError {
         /// The number.
         id: u64,
     },
-    /// The first old id is not from before the end of the old ids.
+    /// The first old id has a timestamp at or after the end of the old ids.
     Late {
         /// The first id.
         id: u64,

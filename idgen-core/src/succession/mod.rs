@@ -1,9 +1,9 @@
-//! A layout that follows another, with ids that the old one cannot have issued.
+//! Successor layouts, which replace a layout without colliding with the ids that it has issued.
 //!
-//! **Invariant:** in a [`Succession`], no id of the successor, from the change to its layout's last
-//! tick, lies in the predecessor's range. [`Succession::new`] checks this, and is the only way to
-//! make one. A successor below the old ids gets a layout that is too small to reach them, so every
-//! generator stops in time without knowing of the predecessor.
+//! **Invariant:** in a [`Succession`], the successor's ids from the changeover to its last tick are
+//! all outside the predecessor's range. Every constructor goes through [`Succession::new`], which
+//! checks this. A successor below the old ids gets a layout that is too small to reach them, so its
+//! generators stop in time without knowing about the predecessor.
 
 mod error;
 mod predecessor;
@@ -16,7 +16,7 @@ use core::ops::RangeInclusive;
 use crate::layout::{Field, Kind, Layout, MAX_FIELDS};
 use crate::{Scheme, Timebase, UnixTime};
 
-/// An old scheme, its successor, and the time of the change. Both have 64-bit ids.
+/// An old scheme, its successor, and the changeover time. Both schemes have 64-bit ids.
 ///
 /// The ids of the two are disjoint under two conditions:
 ///
@@ -56,10 +56,12 @@ pub struct Succession {
 }
 
 impl Succession {
-    /// Checks that the successor's ids from `change` on cannot equal an old id.
+    /// Creates a succession, after checking that the successor's ids from `change` on cannot
+    /// collide with an old id.
     ///
     /// # Errors
-    /// If they can, or if a scheme does not have 64-bit ids in the order of their time.
+    /// Returns an error if the ids can collide, or if either scheme does not have time-ordered
+    /// 64-bit ids.
     pub fn new(
         predecessor: Predecessor,
         successor: Scheme,
@@ -78,11 +80,12 @@ impl Succession {
         if wrapped || meets(predecessor.before_wrap()) { Err(overlap) } else { Ok(both) }
     }
 
-    /// Computes the successor whose ids begin just above the old ones at `change`. It is `wanted`
-    /// with another epoch.
+    /// Computes a successor whose ids start just above the old ones at `change`. The successor is
+    /// `wanted` with an adjusted epoch.
     ///
     /// # Errors
-    /// If the wanted layout has no greater ids, or as for [`new`](Self::new).
+    /// Returns an error if `wanted` has no ids above the old ones, and in the same cases as
+    /// [`new`](Self::new).
     pub fn above(
         predecessor: Predecessor,
         wanted: Scheme,
@@ -92,14 +95,15 @@ impl Succession {
         Self::starting_at(predecessor, wanted, change, predecessor.before_wrap().end() + 1)
     }
 
-    /// Computes a successor whose ids are all less than the first old id. It is `wanted` with
-    /// another epoch, and with only as many tick bits as fit there.
+    /// Computes a successor whose ids are all less than the first old id. The successor is `wanted`
+    /// with an adjusted epoch, and with only as many tick bits as fit there.
     ///
     /// If the old tick has wrapped, the successor lies above the wrapped ids. Its layout may then
     /// begin with a constant field, `mark`.
     ///
     /// # Errors
-    /// If there is no room for two ticks, or as for [`new`](Self::new).
+    /// Returns an error if there is no room for two ticks, and in the same cases as
+    /// [`new`](Self::new).
     pub fn below(
         predecessor: Predecessor,
         wanted: Scheme,
@@ -132,45 +136,45 @@ impl Succession {
         self
     }
 
-    /// The old scheme, and the range of its ids.
+    /// Returns the old scheme, and the range of its ids.
     #[must_use]
     pub const fn predecessor(&self) -> &Predecessor {
         &self.predecessor
     }
 
-    /// The new scheme.
+    /// Returns the new scheme.
     #[must_use]
     pub const fn successor(&self) -> &Scheme {
         &self.successor
     }
 
-    /// The instant from which the successor may issue ids.
+    /// Returns the instant from which the successor may issue ids.
     #[must_use]
     pub const fn change(&self) -> UnixTime {
         self.change
     }
 
-    /// The least and the greatest id that the successor may issue.
+    /// Returns the range of ids that the successor may issue.
     #[must_use]
     pub fn successor_ids(&self) -> RangeInclusive<u128> {
         self.successor.words(self.first_tick, self.successor.greatest().tick)
     }
 
-    /// Whether every new id is greater than every old id, as unsigned numbers.
+    /// Returns `true` if every new id is greater than every old id, as unsigned numbers.
     #[must_use]
     pub fn keeps_order(&self) -> bool {
         self.successor_ids().start() > self.predecessor.before_wrap().end()
     }
 
-    /// The disjoint ranges of ids, each with the scheme that decodes it: the old ids, the old ids
-    /// after a wrap if there are any, and the new ids.
+    /// Returns the disjoint ranges of ids, each with the scheme that decodes it: the old ids, the
+    /// old ids after a wrap if there are any, and the new ids.
     pub fn parts(&self) -> impl Iterator<Item = (Scheme, RangeInclusive<u128>)> + use<> {
         let old = &self.predecessor;
         let new = (self.successor, self.successor_ids());
         [Some((old.scheme, old.before_wrap())), old.after_wrap(), Some(new)].into_iter().flatten()
     }
 
-    /// The scheme that decodes this id. `None` if neither scheme may have issued it.
+    /// Returns the scheme that decodes this id, or `None` if neither scheme may have issued it.
     #[must_use]
     pub fn scheme_of(&self, word: u128) -> Option<Scheme> {
         let fits = |scheme: &Scheme| {
@@ -179,14 +183,14 @@ impl Succession {
         self.parts().find(|(_, ids)| ids.contains(&word)).map(|(scheme, _)| scheme).filter(fits)
     }
 
-    /// The time of an id of either scheme. `None` if neither scheme may have issued it.
+    /// Returns the time of an id of either scheme, or `None` if neither scheme may have issued it.
     #[must_use]
     pub fn time(&self, word: u128) -> Option<UnixTime> {
         self.scheme_of(word)?.time(word)
     }
 
-    /// A scheme that accepts every 64-bit word, in the successor's text form. Use it to parse a
-    /// text before you know which scheme the id has.
+    /// Returns a scheme that accepts every 64-bit value in the successor's text form. Use it to
+    /// parse a string before you know which scheme the id belongs to.
     #[must_use]
     pub const fn any_word(&self) -> Scheme {
         const WORD: Layout = Layout::new(64, &[Field::new(Kind::Data, 64)]);

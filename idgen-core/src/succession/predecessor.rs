@@ -10,7 +10,7 @@ use crate::{Scheme, Timebase, UnixTime};
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum AfterEnd {
-    /// They refuse to make ids, as idgen's generators do.
+    /// They stop issuing ids, as idgen's generators do.
     Stop,
     /// The tick grows into the unused bits. Ids become negative when it reaches the sign bit, and
     /// wrap when all 64 bits are used up.
@@ -32,23 +32,24 @@ pub struct Predecessor {
     pub last_id: u64,
     /// Whether programs store ids from 2^63 on as negative numbers.
     pub is_signed: bool,
-    /// When the scheme replaced a still older one, if it did. The range then includes the ids of that
-    /// one, which this scheme cannot decode.
+    /// The time at which this scheme replaced an even older one, if it did. The range then includes
+    /// that older scheme's ids, which this scheme cannot decode.
     pub since: Option<UnixTime>,
 }
 
 impl Predecessor {
-    /// The ids from `first_id` to `last_id`, both included.
+    /// Creates a predecessor that covers the ids in `first_id..=last_id`.
     #[must_use]
     pub const fn new(scheme: Scheme, first_id: u64, last_id: u64) -> Self {
         Self { scheme, first_id, last_id, is_signed: false, since: None }
     }
 
-    /// All ids from the tick of `first_id` on whose tick begins before `end`, of any node.
+    /// Creates a predecessor that covers every node's ids from the tick of `first_id` up to the
+    /// time `end`, exclusive.
     ///
     /// # Errors
-    /// If the scheme does not have 64-bit ids in the order of their time, if `first_id` is not an
-    /// id of the scheme, or if its tick does not begin before `end`.
+    /// Returns an error if the scheme does not have time-ordered 64-bit ids, if `first_id` is not a
+    /// valid id of the scheme, or if its timestamp is not before `end`.
     pub fn until(
         mut scheme: Scheme,
         first_id: u64,
@@ -79,7 +80,7 @@ impl Predecessor {
         Ok(Self { scheme, first_id, last_id, is_signed: overflows && has_top_bit, since: None })
     }
 
-    /// Whether the tick has wrapped.
+    /// Returns `true` if the tick has wrapped.
     #[must_use]
     pub const fn has_wrapped(&self) -> bool {
         self.last_id < self.first_id

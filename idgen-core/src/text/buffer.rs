@@ -6,11 +6,11 @@
 use core::fmt;
 use core::ops::Deref;
 
-/// The text of an id: 1 to 39 ASCII characters in a buffer on the stack, which derefs to [`str`].
+/// An encoded id: 1 to 39 ASCII characters in a stack buffer that dereferences to [`str`].
 ///
-/// Buffers are ordered as their texts, byte by byte. [`as_bytes`](Self::as_bytes) costs nothing.
-/// [`as_str`](Self::as_str) and the methods that use it check that the bytes are ASCII, which
-/// takes a few instructions.
+/// Buffers are ordered like their strings, byte by byte. [`as_bytes`](Self::as_bytes) costs
+/// nothing. [`as_str`](Self::as_str) and the methods that use it check that the bytes are ASCII,
+/// which takes a few instructions.
 ///
 /// # Example
 /// ```
@@ -73,7 +73,7 @@ impl TextBuf {
         Self(bytes)
     }
 
-    /// The text as ASCII bytes. This is the fastest access.
+    /// Returns the string as ASCII bytes. This is the fastest way to access it.
     ///
     /// # Example
     /// ```
@@ -89,7 +89,7 @@ impl TextBuf {
         text.get(..usize::from(*len)).unwrap_or_default()
     }
 
-    /// The text.
+    /// Returns the contents as a string slice.
     ///
     /// # Example
     /// ```

@@ -4,12 +4,12 @@ use super::{Form, ParseError, base32, base58, base62, decimal, diagnosis, hex, u
 use crate::Word;
 
 impl Form {
-    /// Reads `text` as an integer in this form.
+    /// Parses an integer from a string in this encoding.
     ///
     /// # Errors
-    /// Fails if the text has the wrong width, a character outside the alphabet, or a leading zero
-    /// (decimal only), or if the number is too large for the integer type. The [`ParseError`] names
-    /// the first wrong character.
+    /// Returns an error if the string has the wrong width, a character outside the alphabet, or a
+    /// leading zero (decimal only), or if the number is too large for the integer type. The
+    /// [`ParseError`] names the first wrong character.
     ///
     /// # Example
     /// ```

@@ -4,9 +4,9 @@ use core::fmt::{self, Write};
 
 use super::{Form, TextBuf};
 
-/// A text that is not an integer in the expected form.
+/// An error returned when a string is not a valid integer in the expected encoding.
 ///
-/// The error names the first place where the text is wrong.
+/// The error reports the first position at which the string is invalid.
 ///
 /// # Example
 /// ```
@@ -46,7 +46,7 @@ pub(super) enum Fault {
 }
 
 impl ParseError {
-    /// The form that the text should have.
+    /// Returns the encoding that was expected.
     ///
     /// # Example
     /// ```
@@ -59,8 +59,8 @@ impl ParseError {
         self.form
     }
 
-    /// The place of the error: the byte offset of the wrong character, or the text's length in
-    /// bytes if it is too short.
+    /// Returns the byte offset of the invalid character, or the string's length in bytes if it is
+    /// too short.
     ///
     /// # Example
     /// ```
@@ -74,7 +74,7 @@ impl ParseError {
         self.at
     }
 
-    /// The wrong character, or `None` if the text is too short.
+    /// Returns the invalid character, or `None` if the string is too short.
     ///
     /// # Example
     /// ```
@@ -88,7 +88,7 @@ impl ParseError {
         self.found
     }
 
-    /// Whether the text has too few or too many characters.
+    /// Returns `true` if the string is too short or too long.
     ///
     /// # Example
     /// ```
@@ -103,8 +103,8 @@ impl ParseError {
         matches!(self.fault, Fault::Length(_))
     }
 
-    /// Whether a character is wrong: it is not in the alphabet, or it is a leading zero of a
-    /// decimal.
+    /// Returns `true` if a character is not in the alphabet, or is a leading zero in a decimal
+    /// number.
     ///
     /// # Example
     /// ```
@@ -118,7 +118,7 @@ impl ParseError {
         matches!(self.fault, Fault::Character | Fault::LeadingZero)
     }
 
-    /// Whether the number has more bits than the integer type.
+    /// Returns `true` if the number is too large for the integer type.
     ///
     /// # Example
     /// ```

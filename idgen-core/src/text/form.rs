@@ -8,7 +8,7 @@ use core::str::FromStr;
 use super::{TextBuf, base32, base58, base62, decimal, hex, uuid};
 use crate::Word;
 
-/// A text form of an integer: an alphabet and a rule for the width.
+/// A string encoding for ids, such as decimal or base 32.
 ///
 /// # Example
 /// ```
@@ -23,22 +23,22 @@ use crate::Word;
 /// assert_eq!(texts[4], "1ptWyK4WgZU");
 /// assert_eq!(texts[5], "00000000-0000-0000-1565-a11f6217a000");
 /// ```
+#[doc(alias = "Encoding")]
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 #[non_exhaustive]
 pub enum Form {
     /// Decimal digits without leading zeros, so the width varies.
     Decimal,
-    /// Hexadecimal digits of fixed width. Written in lower case, read in either case.
+    /// Fixed-width hexadecimal. Output is lower case, and input may be in either case.
     Hex,
-    /// Base 32 of fixed width in Crockford's alphabet. Written in upper case, read in either case,
-    /// with i and l as 1 and o as 0. For 128 bits this is the text of a ULID.
+    /// Fixed-width base 32 in Crockford's alphabet, which is the ULID format for 128 bits. Output
+    /// is upper case. Input may be in either case, with `i` and `l` read as 1 and `o` as 0.
     Base32,
-    /// Base 58 of fixed width in Bitcoin's alphabet, which leaves out 0, I, O and l.
+    /// Fixed-width base 58 in Bitcoin's alphabet, which omits `0`, `I`, `O` and `l`.
     Base58,
-    /// Base 62 of fixed width: 0-9, A-Z, a-z, in the order of ASCII.
+    /// Fixed-width base 62, with the digits 0-9, A-Z and a-z in ASCII order.
     Base62,
-    /// The text of a UUID: hexadecimal digits of 128 bits with hyphens. Written in lower case, read
-    /// in either case.
+    /// The hyphenated UUID format. Output is lower case, and input may be in either case.
     Uuid,
 }
 
@@ -47,8 +47,8 @@ impl Form {
     pub const ALL: [Self; 6] =
         [Self::Decimal, Self::Hex, Self::Base32, Self::Base58, Self::Base62, Self::Uuid];
 
-    /// The name of the form, which [`FromStr`] reads: `decimal`, `hex`, `base32`, `base58`,
-    /// `base62` or `uuid`.
+    /// Returns the name that [`FromStr`] accepts for this form: `decimal`, `hex`, `base32`,
+    /// `base58`, `base62` or `uuid`.
     ///
     /// # Example
     /// ```
@@ -69,9 +69,8 @@ impl Form {
         }
     }
 
-    /// The fixed number of characters in the text of an integer of type `W`. The result is between
-    /// 11 and 36, or `None` for decimal, whose width depends on the value. Each character is one
-    /// byte.
+    /// Returns the length of an encoded integer of type `W`, from 11 to 36 bytes, or `None` for
+    /// decimal, whose length depends on the value.
     ///
     /// # Example
     /// ```
@@ -90,8 +89,7 @@ impl Form {
         }
     }
 
-    /// The number of characters in the longest text of an integer of type `W`. The result is
-    /// between 11 and 39. Each character is one byte.
+    /// Returns the maximum length of an encoded integer of type `W`, from 11 to 39 bytes.
     ///
     /// # Example
     /// ```
@@ -113,11 +111,11 @@ impl Form {
         }
     }
 
-    /// A regular expression for the texts that [`decode`](Self::decode) can read as an integer of
-    /// type `W`. It is anchored at both ends, and uses only syntax that ECMA-262 and all other
-    /// dialects share.
+    /// Returns a regular expression for the strings that [`decode`](Self::decode) accepts as an
+    /// integer of type `W`. It is anchored at both ends, and uses only syntax that ECMA-262 and
+    /// other common dialects share.
     ///
-    /// It matches every text that can be decoded. That includes both letter cases where the form
+    /// It matches every string that can be decoded. That includes both letter cases where the form
     /// accepts them, and i, l and o in base 32. In decimal, base 58 and base 62 it also matches
     /// some numbers that are too large for `W`, because excluding them would need a much longer
     /// expression.
@@ -142,10 +140,10 @@ impl Form {
         if W::BITS == u64::BITS { narrow } else { wide }
     }
 
-    /// Whether texts sort byte by byte as their integers do. This is true for all forms of fixed
-    /// width, and false for decimal, where "10" sorts before "9".
+    /// Returns `true` if encoded strings sort bytewise in the same order as their integers. This
+    /// holds for all fixed-width forms, but not for decimal, where "10" sorts before "9".
     ///
-    /// It applies to texts as [`encode`](Self::encode) writes them, not to a mix of letter cases.
+    /// It applies to the output of [`encode`](Self::encode), not to strings in mixed case.
     ///
     /// # Example
     /// ```
@@ -160,7 +158,7 @@ impl Form {
         !matches!(self, Self::Decimal)
     }
 
-    /// Writes `word`. Every integer has a text in every form.
+    /// Encodes an integer as a string, without allocating.
     ///
     /// # Example
     /// ```
@@ -312,16 +310,16 @@ impl fmt::Display for Form {
 impl FromStr for Form {
     type Err = UnknownForm;
 
-    /// Reads the [`name`](Form::name) of a form, which is in lower case.
+    /// Parses the lower-case [`name`](Form::name) of a form.
     ///
     /// # Errors
-    /// [`UnknownForm`] for any other text. Its message lists the names.
+    /// Returns [`UnknownForm`] for any other string. Its message lists the valid names.
     fn from_str(name: &str) -> Result<Self, UnknownForm> {
         Self::ALL.into_iter().find(|form| form.name() == name).ok_or(UnknownForm(()))
     }
 }
 
-/// A name that is not the name of a text form.
+/// An error for a string that is not the name of a [`Form`].
 ///
 /// # Example
 /// ```

@@ -1,4 +1,4 @@
-//! Text forms: how the integer value of an id is written and read.
+//! String encodings for ids, called *text forms*.
 //!
 //! ```
 //! use idgen_core::text::Form;
@@ -21,16 +21,15 @@
 //! | [`Base62`](Form::Base62) | 0-9, A-Z, a-z | 11 | 22 | yes |
 //! | [`Uuid`](Form::Uuid) | 0-9, a-f, hyphens | 36 | 36 | yes |
 //!
-//! Architecture invariant: in each form an integer has exactly one text, with two exceptions. Hex,
-//! UUIDs and base 32 are read in either letter case. Base 32 also reads `I` and `L` as 1, and `O`
-//! as 0, as Crockford specifies.
+//! Each integer has exactly one string in each form, with two exceptions. Hex, UUIDs and base 32
+//! are accepted in either case. Base 32 also reads `I` and `L` as 1, and `O` as 0, as Crockford
+//! specifies.
 //!
-//! Reading is strict: no sign, no white space, no separators except those of a UUID, and no other
-//! width. A number that is too large for the integer type is an error; it is never cut off. No text
-//! makes the code panic, whatever its length.
+//! Parsing is strict: it rejects signs, whitespace, separators other than a UUID's hyphens, and
+//! strings of the wrong length. A number that is too large for the integer type is an error, and is
+//! never truncated. No input causes a panic.
 //!
-//! Architecture invariant: this module allocates nothing, and does not know what the bits of an
-//! integer mean.
+//! This module never allocates, and does not interpret the bits of an integer.
 //!
 //! # Source
 //! - Hex: RFC 9562, section 4, for the lower case.
@@ -47,11 +46,11 @@
 //! Base 32, 58 and 62 use one algorithm (`radix.rs`) with three alphabets. The text of a UUID is
 //! hex with hyphens.
 //!
-//! The decoders only detect that a text is wrong. `diagnosis.rs` then finds the reason, off the
+//! The decoders only detect that a string is invalid. `diagnosis.rs` then finds the reason, off the
 //! fast path.
 //!
-//! Hex, UUIDs, ULIDs and decimal use the vector instructions of `idgen-stream` if the processor has
-//! them. Otherwise they use the portable code in each form's file.
+//! Hex, UUIDs, ULIDs and decimal use the vector instructions of `idgen-stream` if the CPU has them.
+//! Otherwise they use the portable code in each form's file.
 
 mod base32;
 mod base58;

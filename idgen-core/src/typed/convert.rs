@@ -68,7 +68,7 @@ impl<E: Entity, S: IdScheme<Word = u64>> TryFrom<i64> for TypedId<E, S> {
     }
 }
 
-/// Reads the same texts as `parse`.
+/// Parses a string, like `parse`.
 impl<E: Entity, S: IdScheme> TryFrom<&str> for TypedId<E, S> {
     type Error = TypedIdError;
 
@@ -77,7 +77,7 @@ impl<E: Entity, S: IdScheme> TryFrom<&str> for TypedId<E, S> {
     }
 }
 
-/// Writes the same text as `to_string`.
+/// Formats the id, like `to_string`.
 #[cfg(feature = "alloc")]
 impl<E: Entity, S: IdScheme> From<TypedId<E, S>> for String {
     fn from(typed: TypedId<E, S>) -> Self {

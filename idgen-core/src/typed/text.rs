@@ -14,8 +14,8 @@ const MAX_PREFIX: usize = 63;
 /// Longest text: a prefix, the underscore, and the digits of 128 bits.
 const MAX_TEXT: usize = MAX_PREFIX + 1 + 26;
 
-/// The part of the text before the underscore: 0 to 63 characters of `a-z` and `_`, with a letter
-/// at both ends.
+/// The prefix of a typed id: up to 63 characters from `a-z` and `_`, starting and ending with a
+/// letter. It may be empty.
 ///
 /// # Example
 /// ```
@@ -29,11 +29,11 @@ const MAX_TEXT: usize = MAX_PREFIX + 1 + 26;
 pub struct Prefix<'a>(&'a str);
 
 impl<'a> Prefix<'a> {
-    /// Makes a prefix in a constant, where an invalid prefix is a compile error. For text that is
-    /// read at run time, use [`try_new`](Self::try_new).
+    /// Creates a prefix. Use this for constants, and [`try_new`](Self::try_new) for strings that
+    /// are only known at run time.
     ///
     /// # Panics
-    /// If the prefix breaks the rules; in a constant that is a compile error.
+    /// Panics if the prefix is invalid. In a constant, this is a compile error.
     #[must_use]
     pub const fn new(prefix: &'a str) -> Self {
         match Self::try_new(prefix) {
@@ -47,11 +47,11 @@ impl<'a> Prefix<'a> {
         }
     }
 
-    /// The prefix, for text read at run time.
+    /// Creates a prefix from a string that is only known at run time.
     ///
     /// # Errors
-    /// If the prefix is longer than 63 bytes, has a character other than `a-z` and `_`, or starts
-    /// or ends with an underscore.
+    /// Returns an error if the prefix is longer than 63 bytes, has a character other than `a-z` and
+    /// `_`, or starts or ends with an underscore.
     pub const fn try_new(prefix: &'a str) -> Result<Self, PrefixError> {
         let bytes = prefix.as_bytes();
         if bytes.len() > MAX_PREFIX {
@@ -70,15 +70,15 @@ impl<'a> Prefix<'a> {
         Ok(Self(prefix))
     }
 
-    /// The prefix as text.
+    /// Returns the prefix as a string slice.
     #[must_use]
     pub const fn as_str(self) -> &'a str {
         self.0
     }
 }
 
-/// Writes a prefix, an underscore and the digits of an id of any scheme. If the prefix is empty,
-/// there is no underscore.
+/// Formats an id of any scheme as a prefix, an underscore and base 32 digits. If the prefix is
+/// empty, there is no underscore.
 ///
 /// # Example
 /// ```
@@ -105,7 +105,7 @@ pub fn encode<W: Word>(prefix: Prefix<'_>, word: W) -> TypedText {
 }
 
 impl Scheme {
-    /// An id with a prefix, as [`typed::encode`](encode) writes it.
+    /// Formats an id with a prefix, like [`typed::encode`](encode).
     #[must_use]
     #[expect(clippy::cast_possible_truncation, reason = "a 64-bit layout has words of 64 bits")]
     pub fn typed(&self, prefix: Prefix<'_>, word: u128) -> TypedText {
@@ -113,10 +113,10 @@ impl Scheme {
     }
 }
 
-/// Parses a text into its prefix and the id's integer value.
+/// Parses a string into its prefix and the id's integer value.
 ///
 /// # Errors
-/// If the text is not a valid prefix followed by the digits of an integer of type `W`.
+/// Returns an error if the string is not a valid prefix followed by a base 32 integer of type `W`.
 ///
 /// # Example
 /// ```
@@ -158,7 +158,7 @@ fn is_lower_case_of(text: &[u8], upper: &[u8]) -> bool {
     text.iter().zip(upper).fold(0, |differs, (text, upper)| differs | text ^ (upper | 0x20)) == 0
 }
 
-/// The text of a typed id: 13 to 90 ASCII characters on the stack, which deref to [`str`].
+/// A formatted typed id: 13 to 90 ASCII characters in a stack buffer that dereferences to [`str`].
 #[derive(Clone, Copy)]
 pub struct TypedText {
     bytes: [u8; MAX_TEXT],
@@ -172,7 +172,7 @@ impl TypedText {
         self.len += text.len();
     }
 
-    /// The text as ASCII bytes.
+    /// Returns the string as ASCII bytes.
     #[must_use]
     pub fn as_bytes(&self) -> &[u8] {
         &self.bytes[..self.len]
@@ -200,7 +200,7 @@ impl fmt::Display for TypedText {
     }
 }
 
-/// A prefix that breaks the rules of [`Prefix`].
+/// An error for a string that is not a valid [`Prefix`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct PrefixError;
 
@@ -215,18 +215,18 @@ impl fmt::Display for PrefixError {
 
 impl core::error::Error for PrefixError {}
 
-/// A text that is not a typed id.
+/// An error returned when a string cannot be parsed as a typed id.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum TypedIdError {
-    /// The prefix breaks the rules.
+    /// The prefix is invalid.
     Prefix(PrefixError),
     /// The prefix belongs to another entity.
     OtherPrefix {
         /// The prefix of the expected entity.
         expected: &'static str,
     },
-    /// The text starts with an underscore, so its prefix is empty.
+    /// The string starts with an underscore, but an empty prefix must not be followed by one.
     LoneSeparator,
     /// The part after the prefix has an upper-case letter, or one of i, l, o and u. Typed ids do
     /// not allow these.

@@ -8,7 +8,7 @@ use super::super::NtpState;
 use super::OnAlert;
 use crate::observer::Silent;
 
-/// What the disciplined clock is doing at the moment.
+/// The current state of a disciplined clock.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 #[non_exhaustive]
 pub enum ClockState {
@@ -72,7 +72,7 @@ impl Gap {
         if nanos > 0 { Self::Ahead(size) } else { Self::Behind(size) }
     }
 
-    /// The gap in seconds. It is positive if wall time is ahead.
+    /// Returns the gap in seconds. It is positive if wall time is ahead.
     #[must_use]
     pub const fn seconds(self) -> f64 {
         match self {
@@ -81,7 +81,7 @@ impl Gap {
         }
     }
 
-    /// The distance, without its direction.
+    /// Returns the size of the gap, without its direction.
     #[must_use]
     pub const fn size(self) -> Duration {
         match self {
@@ -99,8 +99,8 @@ impl fmt::Display for Gap {
     }
 }
 
-/// An event of a disciplined clock. Its text says what the clock does now, and what the operator
-/// can do.
+/// An event reported by a disciplined clock. Its `Display` output says how the clock reacted and
+/// what the operator can do.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum ClockEvent {
@@ -213,7 +213,7 @@ impl ClockEvents {
         }
     }
 
-    /// Whether there is no event.
+    /// Returns `true` if there is no event.
     #[must_use]
     pub const fn is_empty(&self) -> bool {
         self.0[0].is_none()
@@ -273,7 +273,7 @@ pub struct ClockCounts {
 
 /// The health of a disciplined clock.
 ///
-/// It prints as one line, for people or for the page of a health check.
+/// It prints as one line, suitable for a log or a health check endpoint.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct ClockHealth {
@@ -289,14 +289,14 @@ pub struct ClockHealth {
 }
 
 impl ClockHealth {
-    /// Whether the clock is in the alert state, which needs a decision from the operator.
+    /// Returns `true` if the clock is in the alert state, which needs a decision from the operator.
     /// Generators keep issuing ids in this state, but the time in those ids may be wrong.
     #[must_use]
     pub fn is_degraded(&self) -> bool {
         self.state == ClockState::Alert
     }
 
-    /// Whether the clock follows wall time and the system's clock is right.
+    /// Returns `true` if the clock follows wall time and the system's clock is right.
     #[must_use]
     pub fn is_good(&self) -> bool {
         self.state == ClockState::Following && !self.drifting

@@ -142,19 +142,19 @@ impl Discipline {
         self.track
     }
 
-    /// What the clock is doing at the moment.
+    /// Returns what the clock is doing at the moment.
     #[must_use]
     pub const fn state(&self) -> ClockState {
         self.track.state
     }
 
-    /// How far wall time was from the clock at the last step.
+    /// Returns how far wall time was from the clock at the last step.
     #[must_use]
     pub fn gap(&self) -> Gap {
         Gap::of_nanos(self.track.gap)
     }
 
-    /// The time to show at this monotonic time.
+    /// Returns the time to show at the given monotonic time.
     #[must_use]
     pub fn time(&self, monotonic: Duration) -> UnixTime {
         UnixTime::from_nanos(self.time_at(nanos(monotonic)))

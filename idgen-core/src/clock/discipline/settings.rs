@@ -15,7 +15,7 @@ pub enum OnAlert {
     Follow,
 }
 
-/// Thresholds of a disciplined clock.
+/// The thresholds and policies of a disciplined clock.
 ///
 /// # Example
 /// ```
@@ -53,9 +53,11 @@ pub struct DisciplineSettings {
     /// What the clock does if the gap to wall time exceeds `alert`. The default is
     /// [`OnAlert::Hold`].
     pub on_alert: OnAlert,
-    /// Whether generators with random bits, and leases in a folder, follow a jump forwards while the
-    /// clock of the process holds. An `hlc` handle does so if an observed id confirms the jump. It
-    /// is off here, and on in a process that does not configure its clock.
+    /// Whether some generators may follow a large forward jump while the process clock ignores it.
+    ///
+    /// This applies to generators with random bits and to leases in a state folder. An `hlc`
+    /// generator follows the jump if an observed id confirms it. The default is `false`, but the
+    /// process clock uses `true` unless you configure it.
     pub follow_forward: bool,
     /// The largest acceptable error of the system's clock, as the time service (such as NTP)
     /// measures it. Above this limit, the disciplined clock reports that the system's time is
@@ -85,8 +87,8 @@ impl DisciplineSettings {
     /// Checks the thresholds.
     ///
     /// # Errors
-    /// If the thresholds do not rise in the order `regression`, `skew`, `alert`, or `slew_percent`
-    /// is not in 1 to 50.
+    /// Returns an error unless `regression <= skew <= alert` and `slew_percent` is between 1 and
+    /// 50.
     pub fn check(&self) -> Result<(), DisciplineError> {
         let Self { regression, skew, alert, slew_percent: percent, .. } = *self;
         if !(1..=50).contains(&percent) {
@@ -99,7 +101,7 @@ impl DisciplineSettings {
     }
 }
 
-/// Invalid thresholds.
+/// An error for invalid [`DisciplineSettings`], or for settings that were applied too late.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum DisciplineError {
@@ -117,7 +119,7 @@ pub enum DisciplineError {
         /// Threshold past which the operator decides.
         alert: Duration,
     },
-    /// The clock of the process already runs with other thresholds.
+    /// The process clock is already running, so it can no longer be configured.
     InUse,
 }
 

@@ -55,7 +55,7 @@ impl<S: IdScheme> Encode<'_, MySql> for Id<S> {
     }
 }
 
-/// Returns an error if the column holds no id of the scheme.
+/// Returns an error if the value is not a valid id of the scheme.
 impl<'r, S: IdScheme> Decode<'r, MySql> for Id<S> {
     fn decode(value: MySqlValueRef<'r>) -> Result<Self, BoxDynError> {
         if !column::is_integer::<S>() {
@@ -86,7 +86,7 @@ impl<E: Entity, S: IdScheme> Encode<'_, MySql> for TypedId<E, S> {
     }
 }
 
-/// Returns an error if the column holds no id of the scheme.
+/// Returns an error if the value is not a valid id of the scheme.
 impl<'r, E: Entity, S: IdScheme> Decode<'r, MySql> for TypedId<E, S> {
     fn decode(value: MySqlValueRef<'r>) -> Result<Self, BoxDynError> {
         <Id<S> as Decode<MySql>>::decode(value).map(Self::new)

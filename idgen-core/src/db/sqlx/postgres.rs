@@ -43,7 +43,7 @@ impl<S: IdScheme> Encode<'_, Postgres> for Id<S> {
     }
 }
 
-/// Returns an error if the column holds no id of the scheme.
+/// Returns an error if the value is not a valid id of the scheme.
 impl<'r, S: IdScheme> Decode<'r, Postgres> for Id<S> {
     fn decode(value: PgValueRef<'r>) -> Result<Self, BoxDynError> {
         if column::is_integer::<S>() {
@@ -75,7 +75,7 @@ impl<E: Entity, S: IdScheme> Encode<'_, Postgres> for TypedId<E, S> {
     }
 }
 
-/// Returns an error if the column holds no id of the scheme.
+/// Returns an error if the value is not a valid id of the scheme.
 impl<'r, E: Entity, S: IdScheme> Decode<'r, Postgres> for TypedId<E, S> {
     fn decode(value: PgValueRef<'r>) -> Result<Self, BoxDynError> {
         <Id<S> as Decode<Postgres>>::decode(value).map(Self::new)

@@ -42,7 +42,7 @@ impl<'q, S: IdScheme> Encode<'q, Sqlite> for Id<S> {
     }
 }
 
-/// Returns an error if the column holds no id of the scheme.
+/// Returns an error if the value is not a valid id of the scheme.
 impl<'r, S: IdScheme> Decode<'r, Sqlite> for Id<S> {
     fn decode(value: SqliteValueRef<'r>) -> Result<Self, BoxDynError> {
         let found = class(value.type_info().name());
@@ -76,7 +76,7 @@ impl<'q, E: Entity, S: IdScheme> Encode<'q, Sqlite> for TypedId<E, S> {
     }
 }
 
-/// Returns an error if the column holds no id of the scheme.
+/// Returns an error if the value is not a valid id of the scheme.
 impl<'r, E: Entity, S: IdScheme> Decode<'r, Sqlite> for TypedId<E, S> {
     fn decode(value: SqliteValueRef<'r>) -> Result<Self, BoxDynError> {
         <Id<S> as Decode<Sqlite>>::decode(value).map(Self::new)

@@ -21,7 +21,7 @@ impl Builder<AtRunTime> {
     /// Builds the same generator as [`erased`](Self::erased), as a type that is faster to call.
     ///
     /// # Errors
-    /// The same errors as [`shared`](Self::shared).
+    /// Returns the same errors as [`shared`](Self::shared).
     pub fn any(self) -> Result<AnyGenerator, BuildError> {
         let scheme = self.scheme;
         if scheme.layout.width() == 64 {
@@ -38,7 +38,7 @@ impl<T: Ticks + 'static, O: Observer + 'static> Builder<AtRunTime, T, O> {
     /// [`ticked`](Self::ticked).
     ///
     /// # Errors
-    /// The same errors as [`shared`](Self::shared).
+    /// Returns the same errors as [`shared`](Self::shared).
     pub fn erased(self) -> Result<Box<dyn ErasedGenerator>, BuildError> {
         let scheme = self.scheme;
         let layout = self.layout()?;

@@ -20,39 +20,43 @@ use crate::{
 };
 
 impl<S: IdScheme, T: Ticks, O: Observer> Builder<S, T, O> {
-    /// Builds a generator whose ids are in strict order over all threads.
+    /// Builds a thread-safe generator whose ids are strictly increasing across all threads.
     ///
     /// # Errors
-    /// If a setting is missing or out of range, or the clock is before the scheme's epoch or past
-    /// its end.
+    /// Returns an error if a setting is missing or out of range, or if the clock is outside the
+    /// scheme's time range.
     pub fn shared(self) -> Result<Shared<S, T, O>, BuildError> {
         Ok(Shared { engine: self.engine()?.with_const_shifts::<LineShifts<S>>() })
     }
 
-    /// Builds a generator for a scheme whose tick and sequence have more than 64 bits together,
-    /// such as a scheme with nanosecond ticks. Each call starts a new tick. A single id has the
-    /// sequence 0, and only a batch counts through the sequence.
+    /// Builds a generator that uses one tick per call, for schemes whose tick and sequence exceed
+    /// 64 bits together, such as those with nanosecond ticks.
+    ///
+    /// A single id always has sequence number 0. Only batches use the sequence.
     ///
     /// # Errors
-    /// The same errors as [`shared`](Self::shared).
+    /// Returns the same errors as [`shared`](Self::shared).
+    #[doc(alias = "tick_per_call")]
     pub fn ticked(self) -> Result<Ticked<S, T, O>, BuildError> {
         let (engine, sequence) = self.engine_of_ticks()?;
         Ok(Ticked { engine: engine.with_const_shifts::<TickShifts<S>>(), sequence })
     }
 
-    /// Builds a generator of ids that end in random bits from the cryptographically secure source.
+    /// Builds a generator for ids with a random suffix, which comes from the cryptographically
+    /// secure source.
     ///
     /// # Errors
-    /// The same errors as [`shared`](Self::shared).
+    /// Returns the same errors as [`shared`](Self::shared).
+    #[doc(alias = "random_suffix")]
     #[cfg(feature = "random")]
     pub fn tailed(self) -> Result<Tailed<S, T, O>, BuildError> {
         self.tailed_from(crate::random::SystemRandom)
     }
 
-    /// Builds a generator of ids that end in random bits from this source.
+    /// Builds a generator for ids with a random suffix, which comes from the given source.
     ///
     /// # Errors
-    /// The same errors as [`shared`](Self::shared).
+    /// Returns the same errors as [`shared`](Self::shared).
     #[cfg(feature = "random")]
     pub fn tailed_from<R: RandomSource>(self, random: R) -> Result<Tailed<S, T, O, R>, BuildError> {
         let layout = self.layout()?;
@@ -71,7 +75,7 @@ impl<S: IdScheme, T: Ticks, O: Observer> Builder<S, T, O> {
     /// faster than `shared`, but ids are in order only within a thread.
     ///
     /// # Errors
-    /// The same errors as [`shared`](Self::shared).
+    /// Returns the same errors as [`shared`](Self::shared).
     #[cfg(feature = "std")]
     pub fn laned(self) -> Result<Laned<S, T, O>, BuildError> {
         Ok(Laned::over(self.shared()?))

@@ -1,10 +1,15 @@
 //! ULIDs, and 128-bit ids with nanosecond timestamps.
-//! Most programs use this crate through the `wide` feature of `idgen`.
 //!
-//! | scheme | made of | needs |
+//! Most programs use this crate through the `wide` feature of `idgen`. ULIDs need no setup.
+//! Generate [`Nano128`] ids with `idgen::Ids`, which leases a node id from a store.
+//!
+//! | scheme | contents | needs |
 //! |---|---|---|
 //! | [`Nano128`] | 64-bit nanosecond timestamp, 48-bit node id, 16-bit sequence | a node id, time windows |
 //! | [`Ulid`] | 48-bit millisecond timestamp, 80 random bits | nothing |
+//!
+//! This example gives `Nano128` a fixed node id. Nothing guards that node id: if a second generator
+//! uses it, the two can issue duplicate ids.
 //!
 //! ```
 //! # #[cfg(feature = "std")] {
@@ -56,7 +61,7 @@ use idgen_core::generator::{Builder, Monotonic};
 #[cfg(feature = "std")]
 use idgen_core::{Id, IdScheme, Name};
 
-/// The schemes of this crate, for the catalog.
+/// The catalog entries for this crate's schemes.
 #[cfg(feature = "std")]
 pub const CATALOG: &[Entry] = &[
     Entry::new::<Nano128>(

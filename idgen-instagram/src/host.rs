@@ -13,13 +13,15 @@ use idgen_core::{GenerateError, Id, IdScheme, Window};
 
 use crate::{Instagram, Shard};
 
-/// The generators of one server, one for each logical shard that lives there.
+/// The generators of one server, one for each logical shard that it hosts.
 ///
-/// Each shard is started only once, and can then move between servers. On the old server,
-/// [`release`](Self::release) stops the shard's generator and returns a [`Handover`]. On the new
-/// server (which may be the same one), [`accept`](Self::accept) starts the next generator at the
-/// first tick that the old generator did not use. A moved shard therefore repeats no id, whatever
-/// the clocks of the two servers show.
+/// Start each shard on exactly one server. Nothing checks this across servers, and two hosts that
+/// start the same shard issue duplicate ids.
+///
+/// After that, a shard can move between servers. On the old server, [`release`](Self::release)
+/// stops the shard's generator and returns a [`Handover`]. On the new server (which may be the same
+/// one), [`accept`](Self::accept) starts the next generator at the first tick that the old one did
+/// not use. A moved shard therefore never repeats an id, even if the servers' clocks disagree.
 ///
 /// # Example
 /// ```
@@ -47,7 +49,7 @@ impl Host {
     /// Creates a host that uses the operating system's clock and has no shards yet.
     ///
     /// # Errors
-    /// Never. The host works without a ticker thread.
+    /// Never returns an error, because the host works without a ticker thread.
     pub fn new() -> Result<Self, BuildError> {
         let ticker = BuildError::Ticker { scheme: idgen_core::Name::new(Instagram::NAME) };
         let base = Instagram::TIMEBASE.ok_or(ticker)?;
@@ -75,8 +77,8 @@ impl<T: Ticks + Clone> Host<T> {
     ///   [`start_in`](Self::start_in).
     ///
     /// # Errors
-    /// If the shard is already on this server, or the clock is before the epoch or after the
-    /// layout's last tick.
+    /// Returns an error if the shard is already on this server, or the clock is after the layout's
+    /// last tick.
     pub fn start(&mut self, shard: Shard) -> Result<(), HostError> {
         self.begin(shard, |settings| settings)
     }
@@ -88,7 +90,8 @@ impl<T: Ticks + Clone> Host<T> {
     /// windows, call `line().grant` on the shard's [generator](Self::generator), as in the example.
     ///
     /// # Errors
-    /// If the shard is already here, or the layout ends before the window begins.
+    /// Returns an error if the shard is already on this server, or the layout ends before the
+    /// window begins.
     ///
     /// # Example
     /// ```
@@ -119,14 +122,14 @@ impl<T: Ticks + Clone> Host<T> {
         Ok(())
     }
 
-    /// Ends a shard's generator on this server. The result is the handover for its next server.
+    /// Stops a shard's generator on this server, and returns the handover for its next server.
     ///
     /// No other caller can be using the generator, because this method borrows the host
     /// exclusively. A caller may still write a row with an id that it got earlier, so wait for such
     /// writes before you make the last copy of the shard's rows.
     ///
     /// # Errors
-    /// If the shard is not here.
+    /// Returns an error if the shard is not on this server.
     pub fn release(&mut self, shard: Shard) -> Result<Handover, HostError> {
         let generator = self.generators.remove(&shard).ok_or(HostError::NotHere { shard })?;
         let line = generator.line();
@@ -149,8 +152,8 @@ impl<T: Ticks + Clone> Host<T> {
     /// that window. Grant it further windows as before.
     ///
     /// # Errors
-    /// If the shard is already here, or the layout has run out of ticks. The error contains the
-    /// handover.
+    /// Returns an error if the shard is already on this server, or the layout has run out of ticks.
+    /// The error contains the handover, so that you can try again.
     pub fn accept(&mut self, handover: Handover) -> Result<(), AcceptError> {
         let Handover { shard, first_tick, end_tick } = handover;
         match Window::new(first_tick, end_tick.unwrap_or(u64::MAX)) {
@@ -173,20 +176,21 @@ impl<T: Ticks + Clone> Host<T> {
     /// Returns the next id of a shard, and waits up to a second for it if necessary.
     ///
     /// # Errors
-    /// If the shard is not here, or no id became available within a second.
+    /// Returns an error if the shard is not on this server, or no id becomes available within a
+    /// second.
     pub fn generate(&self, shard: Shard) -> Result<Id<Instagram>, HostError> {
         let generator = self.generator(shard).ok_or(HostError::NotHere { shard })?;
         Ok(generator.generate()?)
     }
 
-    /// The generator of a shard, to make batches or a per-thread `Lane`. `None` if the shard is not
-    /// here.
+    /// Returns a shard's generator, for example to generate batches or create a `Lane`. Returns
+    /// `None` if the shard is not on this server.
     #[must_use]
     pub fn generator(&self, shard: Shard) -> Option<&Shared<Instagram, T>> {
         self.generators.get(&shard)
     }
 
-    /// The shards that are here, in ascending order.
+    /// Returns the shards on this server, in ascending order.
     pub fn shards(&self) -> impl Iterator<Item = Shard> {
         self.generators.keys().copied()
     }
@@ -205,10 +209,12 @@ impl<T> fmt::Debug for Host<T> {
 /// The right to generate a shard's ids, starting at a given tick. Only one server at a time has
 /// this right.
 ///
-/// A handover cannot be cloned. With the feature `serde` it can be sent to another server. Then the
-/// sender must make sure that the handover is accepted only once: two servers that both accept it
-/// would repeat each other's ids. Send a shard that uses windows in a human-readable format such as
-/// JSON, because compact formats leave out the end of the window.
+/// A handover cannot be cloned. With the `serde` feature, it can be sent to another server. The
+/// sender must then ensure that it is accepted only once, because two servers that both accept it
+/// would issue duplicate ids.
+///
+/// If the shard uses windows, send its handover in a human-readable format such as JSON. Compact
+/// formats omit the end of the window.
 #[derive(Debug, PartialEq, Eq)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 #[must_use = "a shard that is released and not accepted has no generator"]
@@ -243,36 +249,36 @@ mod if_readable {
 }
 
 impl Handover {
-    /// The shard.
+    /// Returns the shard that is being handed over.
     #[must_use]
     pub fn shard(&self) -> Shard {
         self.shard
     }
 
-    /// First tick that the old generator did not use.
+    /// Returns the first tick that the old generator did not use.
     #[must_use]
     pub fn first_tick(&self) -> u64 {
         self.first_tick
     }
 }
 
-/// The reason why a host could not start, release or use a shard.
+/// An error returned when a [`Host`] cannot start, release or use a shard.
 #[derive(Debug)]
 #[non_exhaustive]
 pub enum HostError {
-    /// The shard is already here.
+    /// The shard is already on this server.
     Here {
         /// The shard.
         shard: Shard,
     },
-    /// The shard is not here.
+    /// The shard is not on this server.
     NotHere {
         /// The shard.
         shard: Shard,
     },
-    /// The settings of the generator are wrong.
+    /// The shard's generator could not be built.
     Build(BuildError),
-    /// There was no id within the allowed wait.
+    /// No id became available in time.
     Generate(GenerateError),
 }
 
@@ -313,7 +319,7 @@ impl From<GenerateError> for HostError {
     }
 }
 
-/// A shard that could not be accepted. It includes the handover, so that the caller can try again.
+/// An error from [`Host::accept`]. It contains the handover, so that the caller can try again.
 #[derive(Debug)]
 pub struct AcceptError {
     /// The handover.

@@ -6,8 +6,11 @@ use idgen_core::layout::{Field, Kind, Layout};
 use idgen_core::text::Form;
 use idgen_core::{IdScheme, Timebase, UnixTime};
 
-/// 41 bits of milliseconds since 2011-08-24T21:07:01.721Z, 13 of logical shard and 10 of sequence.
-/// They use all 64 bits.
+/// Instagram's id layout.
+///
+/// An id has 41 bits of milliseconds since 2011-08-24T21:07:01.721Z, a 13-bit logical shard and a
+/// 10-bit sequence, which use all 64 bits. The shard serves as the node id, so each shard may have
+/// only one generator at a time.
 ///
 /// There are 8,192 shards, and each can issue 1,024 ids per millisecond. The ids last until
 /// 2081-04-30. As unsigned numbers, the ids of one generator increase. In a signed BIGINT they

@@ -1,5 +1,8 @@
 //! Ids that embed a shard number: Instagram's layout, and a variant for apps with several replicas.
-//! Most programs use this crate through the `instagram` feature of `idgen`.
+//!
+//! Most programs should use this crate through the `instagram` feature of `idgen`, and generate ids
+//! with `idgen::Ids`. It leases each node id from a store, so processes that share the store cannot
+//! issue the same ids.
 //!
 //! | to | see |
 //! |---|---|
@@ -8,6 +11,9 @@
 //! | find the server of a key, a shard or an id; add servers; move shards | `Router`, `Plan` |
 //! | run one generator for each shard of a server, and hand shards over | `Host` |
 //! | generate plain numbers that interleave: odd and even, or every N-th | [`Stride`] |
+//!
+//! Without `idgen`, you can build a generator for a fixed shard. Nothing guards that shard: if a
+//! second generator uses it, in this process or another, the two issue duplicate ids.
 //!
 //! ```
 //! use idgen_core::generator::{Generator, Shared};
@@ -69,8 +75,8 @@ mod stride;
 
 #[cfg(feature = "router")]
 pub use host::{AcceptError, Handover, Host, HostError};
-/// The generators and the ids, for a program that depends on this crate alone.
-#[doc(no_inline)]
+/// A re-export of the generators and id types, for programs that depend only on this crate.
+#[doc(hidden)]
 pub use idgen_core;
 pub use instagram::Instagram;
 #[cfg(feature = "router")]
@@ -87,8 +93,8 @@ pub use stride::{Retired, Stride, StrideError};
 #[cfg(feature = "std")]
 use idgen_core::catalog::Entry;
 
-/// The schemes of this crate, for the catalog. The entry of [`Sharded`] builds no generator, because its
-/// ids need a shard from the caller.
+/// The catalog entries for this crate's schemes. The entry for [`Sharded`] has no generator,
+/// because each of its ids needs a shard from the caller.
 #[cfg(feature = "std")]
 pub const CATALOG: &[Entry] = &[
     Entry::positional::<Instagram>(

@@ -9,9 +9,9 @@ use crate::Shard;
 /// A change to a router: to its list of servers, or to where one shard is placed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Change {
-    /// A server joins.
+    /// Adds a server.
     Add(String),
-    /// A server leaves. This is refused if any shard is pinned to the server.
+    /// Removes a server. This fails if any shard is pinned to it.
     Remove(String),
     /// Assigns the shard to this server, overriding the hash ring.
     Pin(Shard, String),
@@ -19,13 +19,13 @@ pub enum Change {
     Unpin(Shard),
 }
 
-/// The shards that a change moves. Move each of them, and then apply the plan.
+/// The shard moves that a [`Change`] requires. Move each shard, and then apply the plan.
 ///
 /// Make the last copy of a shard's rows after its writes have stopped. A row that is written after
 /// the last copy stays on the old server, where the router no longer looks for it.
 ///
-/// `Router::plan` makes a plan, and `Router::apply` applies it. `apply` refuses a plan if the
-/// router has changed since the plan was made.
+/// `Router::plan` creates a plan, and `Router::apply` applies it. `apply` fails if the router has
+/// changed since the plan was created.
 ///
 /// # Example
 /// ```
@@ -53,7 +53,7 @@ pub struct Plan {
 }
 
 impl Plan {
-    /// The shards that move, in ascending order.
+    /// Returns the shards that move, in ascending order.
     #[must_use]
     pub fn moves(&self) -> &[Move] {
         &self.moves
@@ -69,19 +69,19 @@ pub struct Move {
 }
 
 impl Move {
-    /// The shard.
+    /// Returns the shard that moves.
     #[must_use]
     pub fn shard(&self) -> Shard {
         self.shard
     }
 
-    /// The server that the shard leaves.
+    /// Returns the server that the shard leaves.
     #[must_use]
     pub fn from(&self) -> &str {
         &self.from
     }
 
-    /// The server that the shard goes to.
+    /// Returns the server that the shard moves to.
     #[must_use]
     pub fn to(&self) -> &str {
         &self.to

@@ -33,8 +33,10 @@ pub(crate) fn shard_of(key: &[u8]) -> Shard {
     Shard::of_hash(hash_of_key(key))
 }
 
-/// The SipHash-2-4 of these bytes, with a key of zeros. It is the same on every platform and in every
-/// version, so its remainder can choose the shard in a scheme of your own.
+/// Hashes `key` with SipHash-2-4 and an all-zero hash key.
+///
+/// The result is the same on every platform and in every release, so you can use it to choose
+/// shards in your own scheme.
 #[must_use]
 pub fn hash_of_key(key: impl AsRef<[u8]>) -> u64 {
     let mut hasher = DefaultHashBuilder.build_hasher();

@@ -12,7 +12,7 @@ use idgen_core::Id;
 use crate::plan::{Change, Move, Plan};
 use crate::{Instagram, Shard, ring};
 
-/// Maps the 8,192 logical shards to physical servers.
+/// A map from the 8,192 logical shards to physical servers, based on consistent hashing.
 ///
 /// A new server takes its share of the shards evenly from all the others. For example, a fifth
 /// server takes about a fifth of each old server's shards. No shard moves between two old servers.
@@ -45,10 +45,10 @@ pub struct Router {
 }
 
 impl Router {
-    /// A router for these servers, with no shard pinned. There must be at least one server.
+    /// Creates a router for the given servers, with no pinned shards.
     ///
     /// # Errors
-    /// If there is no server, a name is empty, or a name is given twice.
+    /// Returns an error if `servers` is empty, or a name is empty or repeated.
     pub fn new<N: Into<String>>(servers: impl IntoIterator<Item = N>) -> Result<Self, RouterError> {
         let mut set = BTreeSet::new();
         for name in servers {
@@ -61,42 +61,42 @@ impl Router {
         Ok(Self { version: 0, servers: set, pins: BTreeMap::new(), places })
     }
 
-    /// The shard of a key. For example, use a user's id as the key to keep the user's rows
+    /// Returns the shard of a key. For example, use a user's id as the key to keep the user's rows
     /// together. The result does not depend on the servers and never changes.
     #[must_use]
     pub fn shard_of(key: impl AsRef<[u8]>) -> Shard {
         ring::shard_of(key.as_ref())
     }
 
-    /// The server that holds an id's rows.
+    /// Returns the server that holds an id's rows.
     #[must_use]
     pub fn physical_of(&self, id: Id<Instagram>) -> &str {
         self.physical_of_shard(Shard::of_id(id))
     }
 
-    /// The server that a shard lives on.
+    /// Returns the server that a shard lives on.
     #[must_use]
     pub fn physical_of_shard(&self, shard: Shard) -> &str {
         &self.places[usize::from(shard.number())]
     }
 
-    /// The shards that live on a server, in ascending order.
+    /// Returns the shards that live on a server, in ascending order.
     pub fn shards_on(&self, server: &str) -> impl Iterator<Item = Shard> {
         Shard::all().filter(move |&shard| self.physical_of_shard(shard) == server)
     }
 
-    /// The servers, in the order of their names.
+    /// Returns the servers, in the order of their names.
     pub fn servers(&self) -> impl Iterator<Item = &str> {
         self.servers.iter().map(AsRef::as_ref)
     }
 
-    /// The pinned shards and their servers.
+    /// Returns the pinned shards and their servers.
     pub fn pins(&self) -> impl Iterator<Item = (Shard, &str)> {
         self.pins.iter().map(|(shard, server)| (*shard, server.as_ref()))
     }
 
-    /// The number of changes that were applied. Use it to tell which of two copies of a router is
-    /// newer.
+    /// Returns the number of changes that were applied. Use it to tell which of two copies of a
+    /// router is newer.
     #[must_use]
     pub fn version(&self) -> u64 {
         self.version
@@ -105,9 +105,10 @@ impl Router {
     /// Computes which shards a change would move, without changing the router.
     ///
     /// # Errors
-    /// - If the change names an unknown server, or adds an existing one.
-    /// - If the change removes the last server, or a server that shards are pinned to.
-    /// - If the change unpins a shard that is not pinned.
+    /// Returns an error if the change:
+    /// - names an unknown server, or adds an existing one;
+    /// - removes the last server, or a server that has pinned shards;
+    /// - unpins a shard that is not pinned.
     pub fn plan(&self, change: &Change) -> Result<Plan, RouterError> {
         let mut servers = self.servers.clone();
         let mut pins = self.pins.clone();
@@ -139,7 +140,7 @@ impl Router {
     /// Applies a planned change.
     ///
     /// # Errors
-    /// If the router has changed since the plan was made.
+    /// Returns an error if the router has changed since the plan was made.
     pub fn apply(&mut self, plan: &Plan) -> Result<(), RouterError> {
         if plan.base != self.version || plan.moves != self.moves_to(&plan.places) {
             return Err(RouterError::Outdated { planned: plan.base, version: self.version });
@@ -155,7 +156,7 @@ impl Router {
     /// first, use [`plan`](Self::plan) instead.
     ///
     /// # Errors
-    /// As [`plan`](Self::plan).
+    /// Returns the same errors as [`plan`](Self::plan).
     pub fn add(&mut self, server: impl Into<String>) -> Result<Plan, RouterError> {
         self.change(&Change::Add(server.into()))
     }
@@ -163,7 +164,7 @@ impl Router {
     /// Removes a server immediately and returns the moves.
     ///
     /// # Errors
-    /// As [`plan`](Self::plan).
+    /// Returns the same errors as [`plan`](Self::plan).
     pub fn remove(&mut self, server: impl Into<String>) -> Result<Plan, RouterError> {
         self.change(&Change::Remove(server.into()))
     }
@@ -172,7 +173,7 @@ impl Router {
     /// says, until you move or unpin it.
     ///
     /// # Errors
-    /// As [`plan`](Self::plan).
+    /// Returns the same errors as [`plan`](Self::plan).
     pub fn move_shard(
         &mut self,
         shard: Shard,
@@ -184,7 +185,7 @@ impl Router {
     /// Unpins a shard immediately. It then lives on the server that the ring assigns.
     ///
     /// # Errors
-    /// As [`plan`](Self::plan).
+    /// Returns the same errors as [`plan`](Self::plan).
     pub fn unpin(&mut self, shard: Shard) -> Result<Plan, RouterError> {
         self.change(&Change::Unpin(shard))
     }
@@ -230,7 +231,7 @@ fn insert(servers: &mut BTreeSet<Arc<str>>, name: &str) -> Result<(), RouterErro
     }
 }
 
-/// A change that a router cannot make, or an invalid stored mapping.
+/// An error for a change that a [`Router`] cannot apply, or for an invalid stored mapping.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum RouterError {
@@ -269,7 +270,7 @@ pub enum RouterError {
     Outdated {
         /// The version that the plan was made for.
         planned: u64,
-        /// The router's present version.
+        /// The router's current version.
         version: u64,
     },
     /// A stored mapping contradicts itself.

@@ -28,15 +28,15 @@ impl Shard {
     /// The number of shards: 8,192.
     pub const COUNT: u16 = 8_192;
 
-    /// The shard with this number, 0 to 8,191.
+    /// Returns the shard with this number, 0 to 8,191.
     ///
     /// # Errors
-    /// If the number is greater than 8,191.
+    /// Returns an error if the number is greater than 8,191.
     pub const fn new(number: u16) -> Result<Self, ShardError> {
         if number < Self::COUNT { Ok(Self(number)) } else { Err(ShardError { number }) }
     }
 
-    /// The shard that generated an id.
+    /// Returns the shard that generated an id.
     #[must_use]
     #[expect(clippy::cast_possible_truncation, reason = "the field has 13 bits")]
     pub fn of_id(id: Id<Instagram>) -> Self {
@@ -50,13 +50,13 @@ impl Shard {
         Self((hash % Self::COUNT as u64) as u16)
     }
 
-    /// The number of the shard, 0 to 8,191. It is also the node id of its generator.
+    /// Returns the number of the shard, 0 to 8,191. It is also the node id of its generator.
     #[must_use]
     pub const fn number(self) -> u16 {
         self.0
     }
 
-    /// Every shard, in ascending order.
+    /// Returns every shard, in ascending order.
     pub fn all() -> impl DoubleEndedIterator<Item = Self> + ExactSizeIterator {
         (0..Self::COUNT).map(Self)
     }
@@ -82,7 +82,7 @@ impl fmt::Display for Shard {
     }
 }
 
-/// A number that is too large for a shard.
+/// An error for a shard number that is greater than 8,191.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ShardError {
     number: u16,

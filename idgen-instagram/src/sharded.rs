@@ -6,14 +6,18 @@ use idgen_core::layout::{Field, Kind, Layout};
 use idgen_core::text::Form;
 use idgen_core::{Id, IdScheme, Timebase, UnixTime};
 
-/// A sign bit that is 0, 41 bits of milliseconds since 2020, 6 of node id, 6 of sequence and 10 of shard.
+/// A 64-bit scheme in which any process can generate ids for any shard.
 ///
-/// The caller gives the shard with each id, in `Ids::<Sharded>::generate_for`. The node id and the
-/// sequence keep ids apart, so a process needs one lease for all 1,024 shards, and its ids ascend. There
-/// are 64 node ids, each with 64 ids a millisecond, until 2089-09-06.
+/// An id has a zero sign bit, 41 bits of milliseconds since 2020, a 6-bit node id, a 6-bit sequence
+/// and a 10-bit shard.
 ///
-/// For other widths, define a scheme of your own with
-/// [such a field](idgen_core::layout::Layout::shard_field).
+/// Pass the shard with each call to `idgen::Ids::<Sharded>::generate_for`. The node id and the
+/// sequence make ids unique, so a process needs only one lease for all 1,024 shards, and its ids
+/// increase. There are 64 node ids, and each can generate 64 ids per millisecond. The layout lasts
+/// until 2089-09-06.
+///
+/// For other field widths, define your own scheme with a [shard
+/// field](idgen_core::layout::Layout::shard_field).
 ///
 /// # Example
 /// ```
@@ -50,14 +54,14 @@ impl Sharded {
     /// The number of shards: 1,024.
     pub const SHARDS: u64 = 1_024;
 
-    /// The shard in an id, 0 to 1,023. It equals `id % 1024`.
+    /// Returns the id's shard, from 0 to 1,023. It equals `id % 1024`.
     #[must_use]
     pub const fn shard_of_id(id: Id<Self>) -> u64 {
         id.word() % Self::SHARDS
     }
 
-    /// The shard of a key, 0 to 1,023: [`hash_of_key`](crate::hash_of_key) modulo 1,024. It is the same on
-    /// every platform and in every version.
+    /// Returns the shard for a key: [`hash_of_key`](crate::hash_of_key) modulo 1,024. The result is
+    /// the same on every platform and in every release.
     ///
     /// # Example
     /// ```

@@ -52,7 +52,7 @@ pub struct Stride {
 }
 
 impl Stride {
-    /// Makes the stride with this `offset`, as one of `count` strides that interleave. The offset
+    /// Creates the stride with this `offset`, as one of `count` strides that interleave. The offset
     /// must be in `1..=count`. The stride may use the rounds in the window `rounds`.
     /// `Window::from_start(0)` contains all rounds.
     ///
@@ -60,8 +60,8 @@ impl Stride {
     /// start the next window at or after its end.
     ///
     /// # Errors
-    /// If the offset is not in 1 to `count`, or is 2^63 or more, or the window begins past the last
-    /// round.
+    /// Returns an error if the offset is not between 1 and `count`, if it is 2^63 or more, or if
+    /// the window begins after the last round.
     pub fn new(offset: u64, count: u64, rounds: Window) -> Result<Self, StrideError> {
         let stride = Self::without_window(offset, count)?;
         stride.grant(rounds)?;
@@ -77,18 +77,18 @@ impl Stride {
         Ok(Self { line, offset, count })
     }
 
-    /// Odd numbers: offset 1 of 2.
+    /// Creates a stride that issues the odd numbers: offset 1 of 2.
     ///
     /// # Errors
-    /// As [`new`](Self::new).
+    /// Returns the same errors as [`new`](Self::new).
     pub fn odd(rounds: Window) -> Result<Self, StrideError> {
         Self::new(1, 2, rounds)
     }
 
-    /// Even numbers: offset 2 of 2.
+    /// Creates a stride that issues the even numbers: offset 2 of 2.
     ///
     /// # Errors
-    /// As [`new`](Self::new).
+    /// Returns the same errors as [`new`](Self::new).
     pub fn even(rounds: Window) -> Result<Self, StrideError> {
         Self::new(2, 2, rounds)
     }
@@ -96,7 +96,7 @@ impl Stride {
     /// Allows the stride to use a further range of rounds. It issues one number in each round.
     ///
     /// # Errors
-    /// If the window overlaps an earlier window, or begins past the last round.
+    /// Returns an error if the window overlaps an earlier window, or begins past the last round.
     pub fn grant(&self, rounds: Window) -> Result<(), StrideError> {
         let last = self.last_round();
         let end = rounds.end().min(last + 1);
@@ -108,11 +108,11 @@ impl Stride {
         Ok(self.line.grant(window)?)
     }
 
-    /// The next number.
+    /// Returns the next number.
     ///
     /// # Errors
-    /// If the stride has used all the rounds that it was granted. Call [`grant`](Self::grant) to
-    /// give it more.
+    /// Returns an error if the stride has used all the rounds that it was granted. Call
+    /// [`grant`](Self::grant) to give it more.
     pub fn try_next(&self) -> Result<u64, Stall> {
         self.line.take().map(|round| self.number(round))
     }
@@ -122,7 +122,7 @@ impl Stride {
     /// least one number, unless `out` is empty.
     ///
     /// # Errors
-    /// If the window is used up.
+    /// Returns an error if the window is used up.
     pub fn try_fill(&self, out: &mut [u64]) -> Result<usize, Stall> {
         if out.is_empty() {
             return Ok(0);
@@ -136,26 +136,27 @@ impl Stride {
         Ok(filled)
     }
 
-    /// The position of this stride among those that interleave, 1 to [`count`](Self::count).
+    /// Returns this stride's offset, from 1 to [`count`](Self::count).
     #[must_use]
     pub fn offset(&self) -> u64 {
         self.offset
     }
 
-    /// The number of strides that interleave. It is also the distance from one number to the next.
+    /// Returns the number of strides that interleave. It is also the distance from one number to
+    /// the next.
     #[must_use]
     pub fn count(&self) -> u64 {
         self.count
     }
 
-    /// The round of the next number. After [`regroup`](Self::regroup), the first window must start
-    /// at this round or later.
+    /// Returns the round of the next number. After [`regroup`](Self::regroup), the first window
+    /// must start at this round or later.
     #[must_use]
     pub fn next_round(&self) -> u64 {
         self.line.next()
     }
 
-    /// Stops the stride for good and returns where it stopped. No other caller can be using it,
+    /// Stops the stride permanently and returns where it stopped. No other caller can be using it,
     /// because this method takes ownership.
     pub fn retire(self) -> Retired {
         let is_endless = self.line.window_end() > self.last_round();
@@ -172,12 +173,12 @@ impl Stride {
     /// skipped.
     ///
     /// The old windows do not apply to the new count, so the new strides have no window. Record one
-    /// that starts at [`next_round`](Self::next_round) or later, and [`grant`](Self::grant) it.
-    /// Only if every old stride had a window without an end do the new strides get such a window.
+    /// that starts at [`next_round`](Self::next_round) or later, and [`grant`](Self::grant) it. The
+    /// exception is if every old stride had an open-ended window: the new strides then get one too.
     ///
     /// # Errors
-    /// If `count` is 0, an old stride is missing or given twice, or no number is left above the
-    /// highest old number.
+    /// Returns an error if `count` is 0, an old stride is missing or given twice, or no number is
+    /// left above the highest old number.
     pub fn regroup(retired: Vec<Retired>, count: u64) -> Result<Vec<Self>, StrideError> {
         let Some(first) = retired.first() else { return Err(StrideError::Nothing) };
         let old = first.count;
@@ -232,9 +233,11 @@ impl fmt::Debug for Stride {
     }
 }
 
-/// A record of where a stride stopped, for `Stride::regroup`. It cannot be cloned, because two
-/// calls of `regroup` with the same records would make two sets of strides that repeat each other's
-/// numbers. The strides that are made from deserialized records always need a grant.
+/// A record of where a stride stopped, for use with [`Stride::regroup`].
+///
+/// It cannot be cloned, because two calls to `regroup` with the same records would create two sets
+/// of strides that issue the same numbers. Strides created from deserialised records always need a
+/// grant.
 #[derive(Debug, Eq)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 #[must_use = "the next strides must begin above its mark"]
@@ -256,8 +259,8 @@ impl PartialEq for Retired {
 }
 
 impl Retired {
-    /// The high-water mark: the stride issued no number above it. It is 0 if the stride issued
-    /// none.
+    /// Returns the high-water mark: the stride issued no number above it. It is 0 if the stride
+    /// issued none.
     #[must_use]
     pub fn mark(&self) -> u64 {
         match self.next_round.checked_sub(1) {

@@ -7,8 +7,8 @@ use idgen_core::{GenerateError, Id, IdScheme};
 
 use crate::{ObserveError, Observed};
 
-/// A generator with ids in causal order: an id is greater than the ids of all events that happened
-/// before it, on any machine.
+/// A generator whose ids are in causal order: an id is greater than the ids of all events that
+/// happened before it, on any machine.
 ///
 /// Each event takes its id from [`tick`](Self::tick). A message carries the id of its send event.
 /// The receiver [observes](Self::observe) that id, and then takes its own id from `tick`.
@@ -36,23 +36,23 @@ pub trait LogicalClock: Generator {
     /// `max_wait`.
     ///
     /// # Errors
-    /// If no id became available in that time. The error says why.
+    /// Returns an error if no id becomes available within `max_wait`.
     fn tick(&self) -> Result<Id<Self::Scheme>, GenerateError> {
         self.generate()
     }
 
     /// Tells the clock about a remote id. Every later `tick` returns a greater id.
     ///
-    /// This promise survives a restart only if `tick` has returned an id since the call to
+    /// This guarantee survives a restart only if `tick` has returned an id since the call to
     /// `observe`.
     ///
     /// A clock can only issue ids within its current *window*, the range that it has been granted.
-    /// If the remote id lies beyond that window, `tick` needs a new one. `Ids` asks its store for it.
-    /// To a [`Shared`] clock, grant a window that begins at or after the clock's next value,
+    /// If the remote id lies beyond that window, `tick` needs a new one. `Ids` asks its store for
+    /// it. For a [`Shared`] clock, grant a window that begins at or after the clock's next value,
     /// [`Line::next`](idgen_core::Line::next).
     ///
     /// # Errors
-    /// If the id is so far ahead that it cannot be right. Then the clock does not change.
+    /// Returns an error if the id is implausibly far ahead. The clock is then unchanged.
     fn observe(&self, remote: Id<Self::Scheme>) -> Result<(), ObserveError>;
 }
 

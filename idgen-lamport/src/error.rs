@@ -4,7 +4,7 @@ use core::fmt;
 
 use idgen_core::{ErrorKind, Name, WindowError};
 
-/// Why a clock has refused a remote id. The clock has not changed.
+/// An error returned when a logical clock rejects a remote id. The clock is unchanged.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum ObserveError {
@@ -24,16 +24,17 @@ pub enum ObserveError {
         remote: u64,
         /// This clock's next counter value.
         next: u64,
-        /// Greatest leap that is allowed.
+        /// The largest jump that the clock accepts.
         max_leap: u64,
     },
     /// The id is past the end of the layout.
     PastEnd(WindowError),
-    /// The id's counter is ahead of the store's clock, and the store has granted it to no node id.
+    /// The id's counter is ahead of the store's clock, and the store has not granted it to any
+    /// node.
     NotGranted {
         /// Counter of the id.
         remote: u64,
-        /// The first counter that is refused at the moment.
+        /// The lowest counter that is currently rejected.
         limit: u64,
     },
     /// The id's counter is ahead of the store's clock, and the store could not tell whether it has
@@ -44,12 +45,12 @@ pub enum ObserveError {
         /// A short reason from the store.
         why: &'static str,
     },
-    /// The handle's scheme is no logical clock.
+    /// The handle's scheme is not a logical clock.
     NoClock {
         /// The scheme of the handle.
         scheme: Name,
     },
-    /// The id has another scheme than the handle.
+    /// The id belongs to a different scheme than the handle.
     OtherScheme {
         /// The scheme of the id.
         remote: Name,
@@ -59,11 +60,11 @@ pub enum ObserveError {
 }
 
 impl ObserveError {
-    /// What the caller can do about the error.
+    /// Returns the kind of error, which tells the caller whether a retry can help.
     ///
     /// | cause | kind |
     /// |---|---|
-    /// | the store is away | `Unavailable` |
+    /// | the store is unreachable | `Unavailable` |
     /// | the id is too far ahead, so it is corrupt or a machine's clock is wrong | `Refused` |
     /// | the id or the handle has the wrong scheme | `Invalid` |
     #[must_use]

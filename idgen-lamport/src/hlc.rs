@@ -19,10 +19,11 @@ use idgen_core::observer::Observer;
 #[cfg(feature = "std")]
 use idgen_core::random::{RandomSource, SystemRandom};
 
-/// 48 bits of milliseconds since 1970, 16 of logical count and 64 of node.
+/// A hybrid logical clock id: a 48-bit Unix timestamp in milliseconds, a 16-bit logical counter and
+/// a 64-bit node id.
 ///
-/// An `Hlc` is a hybrid logical clock, as described in the paper cited below. Its ids are in causal
-/// order like Lamport's, and also contain the time:
+/// These ids are in causal order, like those of a Lamport clock, but also contain the time. They
+/// follow the paper cited below:
 ///
 /// - The milliseconds (*l* in the paper) are the time of this machine's clock, or the latest time
 ///   seen in any id if that is later.
@@ -76,8 +77,8 @@ impl Hlc {
 
 #[cfg(feature = "std")]
 impl Hlc {
-    /// Makes a hybrid clock with a random node id and the operating system's time. It needs no
-    /// coordination with others, and starts immediately.
+    /// Creates a hybrid clock with a random node id and the operating system's time. It needs no
+    /// coordination, and starts immediately.
     ///
     /// Among a million clocks, the probability that two have the same node id is 2.7e-8. Even two
     /// such clocks repeat an id only if they use the same millisecond.
@@ -87,18 +88,18 @@ impl Hlc {
     /// ids can be smaller than those old ids.
     ///
     /// # Errors
-    /// If the operating system's clock is before 1970.
+    /// Returns an error if the operating system's clock is before 1970.
     pub fn clock() -> Result<Shared<Self>, BuildError> {
         Self::builder().node(random_node()).window(Window::from_start(0)).shared()
     }
 
     /// Returns a builder for a clock with a node id that you choose. Finish it with
-    /// [`Builder::shared`].
+    /// [`Builder::shared`]. Nothing guards that node id, so two clocks that share one can issue
+    /// duplicate ids.
     ///
-    /// If you give the builder no window, the clock starts just over
-    /// [`MAX_OFFSET`](Self::MAX_OFFSET) in the future. Its ids are then greater than any that this
-    /// node id issued before a restart. Call [`settle`](Self::settle) to wait until real time has
-    /// caught up.
+    /// If you set no window, the clock starts just over [`MAX_OFFSET`](Self::MAX_OFFSET) in the
+    /// future. Its ids are then greater than any that this node id issued before a restart. Call
+    /// [`settle`](Self::settle) to wait until real time has caught up.
     pub fn builder() -> Builder<Self> {
         Builder::new().max_drift(Self::MAX_OFFSET)
     }
@@ -107,6 +108,9 @@ impl Hlc {
     /// with a correct time accepts this clock's ids.
     ///
     /// # Example
+    /// This example uses a fixed node id. Nothing stops a second generator from using the same one
+    /// and issuing duplicate ids, so applications should use `idgen::Ids`, which leases its node
+    /// id.
     /// ```
     /// use core::time::Duration;
     /// use idgen_lamport::{Hlc, LogicalClock};

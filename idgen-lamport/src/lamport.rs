@@ -13,12 +13,12 @@ use idgen_core::clock::{SystemClock, Timeless};
 #[cfg(feature = "std")]
 use idgen_core::generator::{BuildError, Builder, ErasedGenerator, Start};
 
-/// An id of a Lamport clock has a sign bit that is 0, a 53-bit counter and a 10-bit node id.
-/// Comparing the ids as integers gives Lamport's total order of events.
+/// A Lamport clock id: a zero sign bit, a 53-bit counter and a 10-bit node id. Comparing ids as
+/// integers gives Lamport's total order of events.
 ///
 /// The counter of an event is greater than the counters of all events before it. Events that are
 /// independent of each other may have the same counter, and then sort by node. At a million events
-/// a second the counter lasts 285 years. The counter fits a JavaScript number, and the id fits a
+/// per second, the counter lasts 285 years. The counter fits a JavaScript number, and the id fits a
 /// signed 64-bit integer.
 ///
 /// After a restart, a clock must not count from 0 again. Each node id is therefore granted its
@@ -59,8 +59,12 @@ impl IdScheme for Lamport {
 
 #[cfg(feature = "std")]
 impl Lamport {
-    /// Returns a builder for a clock. Give it a node id and a window, and finish it with
+    /// Returns a builder for a clock. Set a node id and a window, and finish with
     /// [`Builder::shared`].
+    ///
+    /// Nothing guards the node id or records the window. Two clocks with the same node id and
+    /// overlapping windows issue duplicate ids, even if one runs after the other. `idgen::Ids`
+    /// manages both for you.
     ///
     /// # Example
     /// ```

@@ -1,15 +1,21 @@
 //! Ids from logical clocks: if one event happened before another, its id is smaller.
-//! Most programs use this crate through the `lamport` feature of `idgen`.
+//!
+//! Most programs should use this crate through the `lamport` feature of `idgen`, and generate ids
+//! with `idgen::Ids`. It leases a node id, and records the clock's progress so that a restart
+//! repeats no ids.
 //!
 //! | scheme | contents | needs |
 //! |---|---|---|
 //! | [`Lamport`] | a sign bit, a 53-bit counter, a 10-bit node id | a node id, and windows |
 //! | [`Hlc`] | a 48-bit millisecond timestamp, a 16-bit counter, a 64-bit node id | nothing, or a node id |
 //!
-//! Like most generators, both schemes take their ids from a counter that only grows (`Line`). When
-//! a [`LogicalClock`] receives a message with an id, it raises its counter above that id, and
-//! continues from there. A hybrid clock ([`Hlc`]) also raises its counter as time passes, and
-//! refuses received ids that are too far in the future. A Lamport clock ignores time.
+//! Like most generators, both schemes take their ids from a counter that only grows. When a
+//! [`LogicalClock`] observes the id in a message, it raises its counter above that id. A hybrid
+//! clock ([`Hlc`]) also raises its counter as time passes, and rejects ids that are too far in the
+//! future. A Lamport clock ignores time.
+//!
+//! This example uses fixed node ids and always counts from 0. It would repeat its ids after a
+//! restart, or if another process used the same node ids.
 //!
 //! ```
 //! # #[cfg(feature = "std")] {
@@ -21,8 +27,8 @@
 //!
 //! let (_, sent) = (here.tick()?, here.tick()?);
 //! there.observe(sent)?; // the message arrives
-//! let heard = there.tick()?;
-//! assert!(sent < heard && heard.tick() == sent.tick() + 1);
+//! let received = there.tick()?;
+//! assert!(sent < received && received.tick() == sent.tick() + 1);
 //! # }
 //! # Ok::<(), Box<dyn core::error::Error>>(())
 //! ```
@@ -67,7 +73,7 @@ pub use observed::Observed;
 #[cfg(feature = "std")]
 use idgen_core::catalog::Entry;
 
-/// The schemes of this crate, for the catalog.
+/// The catalog entries for this crate's schemes.
 ///
 /// [`Lamport::builder`] needs a *window*, a range of counter values that you have recorded durably.
 /// The catalog's generator also works without one. Its counter then follows the system's time, in

@@ -1,9 +1,15 @@
 //! Snowflake ids: a timestamp (tick), a node id (worker ID) and a sequence number in 64 bits.
-//! Most programs use this crate through the `snowflake` feature of `idgen`.
 //!
-//! [`Snowflake`] is idgen's default layout. The presets read and write the ids of existing
-//! systems: [`Twitter`], [`Discord`], [`Mastodon`], [`Leaf`] and [`Baidu`]. [`Js53`] ids have at
-//! most 53 bits, which a JavaScript number holds exactly.
+//! Most programs should use this crate through the `snowflake` feature of `idgen`, and generate ids
+//! with `idgen::Ids::<Snowflake>::from_env()`. `Ids` leases a node id from a store, so processes
+//! that share the store cannot issue the same ids.
+//!
+//! [`Snowflake`] is idgen's default layout. The presets match the ids of existing systems:
+//! [`Twitter`], [`Discord`], [`Mastodon`], [`Leaf`] and [`Baidu`]. [`Js53`] ids have at most 53
+//! bits, so a JavaScript number holds them exactly.
+//!
+//! Without `idgen`, you can build a generator with a fixed node id. Nothing guards that node id: if
+//! a second generator uses it, in this process or another, the two issue duplicate ids.
 //!
 //! ```
 //! use idgen_core::generator::{Generator, Shared};
@@ -26,8 +32,8 @@
 //! conditions: no two generators use the node id at the same time, and the clock is not set back
 //! across a restart.
 //!
-//! Nothing protects against assigning one node id to two generators, or against
-//! cloning a virtual machine in the middle of a window.
+//! A fixed node id does not protect against assigning one node id to two generators, or against
+//! cloning a running virtual machine.
 
 #![cfg_attr(docsrs, feature(doc_cfg))]
 #![cfg_attr(not(any(feature = "std", test)), no_std)]
@@ -41,8 +47,8 @@ pub mod others;
 mod presets;
 mod snowflake;
 
-/// The generators and the ids, for a program that depends on this crate alone.
-#[doc(no_inline)]
+/// A re-export of the generators and id types, for programs that depend only on this crate.
+#[doc(hidden)]
 pub use idgen_core;
 pub use presets::{Baidu, Discord, Js53, Leaf, Mastodon, Twitter};
 pub use snowflake::Snowflake;
@@ -50,7 +56,7 @@ pub use snowflake::Snowflake;
 #[cfg(feature = "std")]
 use idgen_core::catalog::Entry;
 
-/// The schemes of this crate, for the catalog.
+/// The catalog entries for this crate's schemes.
 #[cfg(feature = "std")]
 pub const CATALOG: &[Entry] = &[
     Entry::positional::<Snowflake>(

@@ -1,5 +1,5 @@
-//! Snowflake layouts of further generators. They work wherever a scheme is named, but tables of
-//! all schemes leave them out.
+//! The layouts of less common snowflake generators. They can be selected by name like any other
+//! scheme, but are omitted from scheme listings.
 
 use core::time::Duration;
 
@@ -30,7 +30,7 @@ macro_rules! schemes {
 
             #[cfg(feature = "std")]
             impl $scheme {
-                /// The scheme's description, and how to make its generator.
+                /// The scheme's catalog entry.
                 pub const ENTRY: Entry = Entry::new::<Self>($about, $source, crate::NODE_AND_WINDOW)
                     .made_by(|settings| {
                         let scheme = idgen_core::Scheme::of::<Self>();
@@ -39,7 +39,7 @@ macro_rules! schemes {
             }
         )*
 
-        /// The entries of this module's schemes.
+        /// The catalog entries for this module's schemes.
         #[cfg(feature = "std")]
         pub const ENTRIES: &[Entry] = &[$($scheme::ENTRY),*];
     };

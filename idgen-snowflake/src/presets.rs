@@ -8,8 +8,10 @@ use idgen_core::{IdScheme, Timebase, UnixTime};
 
 use crate::snowflake::{CLASSIC, millis_since};
 
-/// Twitter's and X's ids: 41 bits of milliseconds since 2010-11-04T01:42:54.657Z, 5 of datacenter,
-/// 5 of worker, 12 of sequence. They last until 2080-07-10.
+/// The snowflake layout of Twitter and X.
+///
+/// An id has 41 bits of milliseconds since 2010-11-04T01:42:54.657Z, a 5-bit datacenter, a 5-bit
+/// worker and a 12-bit sequence. The layout lasts until 2080-07-10.
 ///
 /// # Example
 /// ```
@@ -34,8 +36,11 @@ impl IdScheme for Twitter {
     const TEXT: Form = Form::Decimal;
 }
 
-/// Discord's ids: 42 bits of milliseconds since 2015-01-01, 5 of worker, 5 of process, 12 of
-/// increment. They use all 64 bits, so they are negative as signed integers from 2084-09-06 on.
+/// Discord's snowflake layout.
+///
+/// An id has 42 bits of milliseconds since 2015-01-01, a 5-bit worker, a 5-bit process and a 12-bit
+/// sequence (Discord's *increment*). The layout uses all 64 bits, so ids from 2084-09-06 on are
+/// negative as signed integers.
 ///
 /// # Example
 /// ```
@@ -69,7 +74,8 @@ impl IdScheme for Discord {
     const TEXT: Form = Form::Decimal;
 }
 
-/// Mastodon's ids: 48 bits of Unix milliseconds and 16 of sequence, and no node id.
+/// Mastodon's id layout: a 48-bit Unix timestamp in milliseconds and a 16-bit sequence, with no
+/// node id.
 ///
 /// Mastodon itself computes the 16 bits as a hash of the table name, a secret and the time, plus
 /// the value of a database sequence. This hides the number of posts. This crate simply counts from
@@ -99,8 +105,10 @@ impl IdScheme for Mastodon {
     const TEXT: Form = Form::Decimal;
 }
 
-/// Ids of Meituan's Leaf in snowflake mode: 41 bits of milliseconds since
-/// 2010-11-04T01:42:54.657Z, 10 of worker, 12 of sequence.
+/// The layout of Meituan's Leaf in snowflake mode.
+///
+/// An id has 41 bits of milliseconds since 2010-11-04T01:42:54.657Z, a 10-bit worker and a 12-bit
+/// sequence.
 ///
 /// # Source
 /// `SnowflakeIDGenImpl.java` in github.com/Meituan-Dianping/Leaf. Leaf uses Twitter's epoch by
@@ -124,8 +132,10 @@ impl IdScheme for Leaf {
     const TEXT: Form = Form::Decimal;
 }
 
-/// Ids of Baidu's UidGenerator with its default settings: 28 bits of seconds since 2016-05-20
-/// (Beijing time), 22 of worker, 13 of sequence.
+/// The default layout of Baidu's UidGenerator.
+///
+/// An id has 28 bits of seconds since 2016-05-20 (Beijing time), a 22-bit worker and a 13-bit
+/// sequence.
 ///
 /// 28 bits of seconds last 8.5 years: the last tick was 2024-11-20T13:24:15Z. Ids can still be
 /// decoded, but building a generator fails. To generate ids, use this layout with your own epoch.
@@ -152,10 +162,11 @@ impl IdScheme for Baidu {
     const TEXT: Form = Form::Decimal;
 }
 
-/// Ids that a JavaScript number holds exactly: 41 bits of milliseconds since 2020-01-01, 6 of
-/// worker and 6 of sequence, 53 in all.
+/// A 53-bit snowflake layout, whose ids a JavaScript number holds exactly.
 ///
-/// There can be 64 workers, and each can make 64 ids per millisecond. The ids last until
+/// An id has 41 bits of milliseconds since 2020-01-01, a 6-bit worker and a 6-bit sequence.
+///
+/// There can be 64 workers, and each can generate 64 ids per millisecond. The ids last until
 /// 2089-09-06.
 ///
 /// # Source

@@ -6,12 +6,15 @@ use idgen_core::layout::{Field, Kind, Layout};
 use idgen_core::text::Form;
 use idgen_core::{IdScheme, Timebase, UnixTime};
 
-/// A 64-bit id. It has a sign bit that is 0, 41 bits of milliseconds since 2020-01-01, a 5-bit
-/// datacenter, a 5-bit worker and a 12-bit sequence.
+/// idgen's default 64-bit id scheme.
+///
+/// An id has a zero sign bit, 41 bits of milliseconds since 2020-01-01, a 5-bit datacenter, a 5-bit
+/// worker and a 12-bit sequence. Datacenter and worker together form the node id, which must be
+/// unique among running generators. Generate ids with `idgen::Ids`, which leases one.
 ///
 /// Ids last until 2089-09-06 and fit a signed 64-bit integer. There can be 1,024 nodes, and each
-/// can make 4,096 ids per millisecond. The ids of one generator increase. Across generators with
-/// synchronised clocks, ids of a later millisecond are greater.
+/// can generate 4,096 ids per millisecond. The ids of one generator increase. Across generators
+/// with synchronised clocks, ids of a later millisecond are greater.
 ///
 /// # Example
 /// ```

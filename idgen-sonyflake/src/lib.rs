@@ -1,9 +1,15 @@
 //! Sonyflake ids: a timestamp in 10 ms ticks, a sequence number and a machine id in 63 bits.
-//! Most programs use this crate through the `sonyflake` feature of `idgen`.
 //!
-//! [`Sonyflake`] has the layout and epoch of version 1 of Sony's library. [`SonyflakeV2`] has the
-//! defaults of its version 2. [`Settings`] let you choose the field widths, the tick length and the
-//! start time, as version 2 does.
+//! Most programs should use this crate through the `sonyflake` feature of `idgen`, and generate ids
+//! with `idgen::Ids::<Sonyflake>::from_env()`. `Ids` leases a machine id from a store, so processes
+//! that share the store cannot issue the same ids.
+//!
+//! [`Sonyflake`] has the layout and epoch of version 1 of Sony's library, and [`SonyflakeV2`] has
+//! the defaults of version 2. [`Settings`] lets you choose the field widths, the tick length and
+//! the start time, as version 2 does.
+//!
+//! Without `idgen`, you can build a generator with a fixed machine id. Nothing guards that machine
+//! id: if a second generator uses it, in this process or another, the two issue duplicate ids.
 //!
 //! ```
 //! use idgen_core::generator::{Generator, Shared};
@@ -43,8 +49,8 @@ mod machine;
 mod settings;
 mod sonyflake;
 
-/// The generators and the ids, for a program that depends on this crate alone.
-#[doc(no_inline)]
+/// A re-export of the generators and id types, for programs that depend only on this crate.
+#[doc(hidden)]
 pub use idgen_core;
 #[cfg(feature = "private-ip")]
 pub use machine::{PrivateIpError, private_ipv4};
@@ -55,7 +61,7 @@ pub use sonyflake::{Sonyflake, SonyflakeV2};
 #[cfg(feature = "std")]
 use idgen_core::catalog::Entry;
 
-/// The schemes of this crate, for the catalog.
+/// The catalog entries for this crate's schemes.
 #[cfg(feature = "std")]
 pub const CATALOG: &[Entry] = &[
     Entry::positional::<Sonyflake>(

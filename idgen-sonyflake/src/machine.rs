@@ -5,8 +5,8 @@
 use core::fmt;
 use core::net::Ipv4Addr;
 
-/// The low 16 bits of a private IPv4 address. Sony's library uses them as the machine id if none is
-/// set.
+/// Derives a machine id from the low 16 bits of a private IPv4 address, as Sony's library does by
+/// default.
 ///
 /// This is a convention, not a guarantee. Two machines get the same machine id if the last 16 bits
 /// of their addresses are equal. That can happen across two /16 networks (10.1.0.7 and 10.2.0.7),
@@ -15,8 +15,8 @@ use core::net::Ipv4Addr;
 /// them.
 ///
 /// # Errors
-/// If the address is neither private (RFC 1918: 10/8, 172.16/12, 192.168/16) nor link-local (RFC
-/// 3927: 169.254/16). Sony's library refuses such an address too.
+/// Returns an error if the address is neither private (RFC 1918: 10/8, 172.16/12, 192.168/16) nor
+/// link-local (RFC 3927: 169.254/16). Sony's library rejects such an address too.
 ///
 /// # Example
 /// ```
@@ -35,14 +35,14 @@ pub fn machine_id_from_private_ipv4(address: Ipv4Addr) -> Result<u16, PublicAddr
     }
 }
 
-/// The host's first private IPv4 address, in the order of the operating system's list of
+/// Returns the host's first private IPv4 address, in the order of the operating system's list of
 /// interfaces.
 ///
 /// If a host has several private addresses, the choice is arbitrary, and a restart may change their
 /// order. See [`machine_id_from_private_ipv4`] for the other limits.
 ///
 /// # Errors
-/// If the interfaces cannot be listed, or none has a private IPv4 address.
+/// Returns an error if the interfaces cannot be listed, or none has a private IPv4 address.
 ///
 /// # Example
 /// ```
@@ -72,7 +72,7 @@ fn is_private(address: Ipv4Addr) -> bool {
     address.is_private() || address.is_link_local()
 }
 
-/// The error for an address that is not private, and so may not have unique low bits.
+/// An error for an address that is not private, and so cannot be used to derive a machine id.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct PublicAddressError {
     address: Ipv4Addr,
@@ -91,12 +91,12 @@ impl fmt::Display for PublicAddressError {
 
 impl core::error::Error for PublicAddressError {}
 
-/// The reason why no private IPv4 address was found.
+/// An error returned when the host's private IPv4 address cannot be found.
 #[cfg(feature = "private-ip")]
 #[derive(Debug)]
 #[non_exhaustive]
 pub enum PrivateIpError {
-    /// The operating system did not list its interfaces.
+    /// The network interfaces could not be listed.
     Interfaces(std::io::Error),
     /// No interface has a private IPv4 address.
     None,

@@ -21,8 +21,9 @@ const MIN_TICK_BITS: u8 = 32;
 /// The maximum width of the sequence field and of the machine id field, in bits.
 const MAX_BITS: u8 = 30;
 
-/// The settings of Sonyflake's version 2. Turn them into a [`Scheme`], and pass that to
-/// `Builder::of`.
+/// A custom Sonyflake layout, with the same settings as version 2 of Sony's library.
+///
+/// Call [`scheme`](Self::scheme) to get a [`Scheme`] from which you can build a generator.
 ///
 /// | setting | range | default |
 /// |---|---|---|
@@ -37,6 +38,8 @@ const MAX_BITS: u8 = 30;
 /// A setting of 0 is an error, although Sony's library takes it to mean "use the default".
 ///
 /// # Example
+/// This example uses a fixed machine id. Nothing stops a second generator from using the same one
+/// and issuing duplicate ids, so applications should lease it through `idgen::AnyIds`.
 /// ```
 /// # #[cfg(feature = "std")] {
 /// use core::time::Duration;
@@ -65,30 +68,30 @@ pub struct Settings {
 }
 
 impl Settings {
-    /// Version 2's defaults.
+    /// Creates settings with the defaults of version 2.
     pub const fn new() -> Self {
         Self { sequence_bits: 8, machine_bits: 16, tick: DEFAULT_TICK, start: V2_START }
     }
 
-    /// Bits of the sequence, 1 to 30.
+    /// Sets the width of the sequence, from 1 to 30 bits.
     pub const fn sequence_bits(mut self, bits: u8) -> Self {
         self.sequence_bits = bits;
         self
     }
 
-    /// Bits of the machine id, 1 to 30.
+    /// Sets the width of the machine id, from 1 to 30 bits.
     pub const fn machine_bits(mut self, bits: u8) -> Self {
         self.machine_bits = bits;
         self
     }
 
-    /// Length of a tick, which Sony's library calls the time unit: 1 ms to 1 day.
+    /// Sets the tick length (Sony's *time unit*), from 1 ms to 1 day.
     pub const fn tick(mut self, tick: Duration) -> Self {
         self.tick = tick;
         self
     }
 
-    /// The start time, from which ticks are counted.
+    /// Sets the start time, from which ticks are counted.
     ///
     /// As in Sony's library, ticks begin at whole multiples of their length since 1970. Tick 0 is
     /// the tick that contains the start time, and the scheme's epoch is the beginning of tick 0.
@@ -97,11 +100,11 @@ impl Settings {
         self
     }
 
-    /// The scheme of these settings, named `sonyflake-custom`.
+    /// Builds a scheme named `sonyflake-custom` from these settings.
     ///
     /// # Errors
-    /// If a setting is out of its range, or fewer than 32 bits remain for the tick. A start time in
-    /// the future is refused later, when a generator is built.
+    /// Returns an error if a setting is out of its range, or fewer than 32 bits remain for the
+    /// tick. A start time in the future is rejected later, when a generator is built.
     pub fn scheme(self) -> Result<Scheme, SettingsError> {
         let Self { sequence_bits, machine_bits, tick, start } = self;
         for (what, bits) in [("sequence", sequence_bits), ("machine id", machine_bits)] {
@@ -143,7 +146,7 @@ fn beginning_of_tick(time: UnixTime, tick: Duration) -> UnixTime {
     UnixTime::from_nanos(time.as_nanos() - past)
 }
 
-/// An error in the settings of a scheme.
+/// An error for invalid [`Settings`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum SettingsError {
@@ -151,7 +154,7 @@ pub enum SettingsError {
     Bits {
         /// `sequence` or `machine id`.
         what: &'static str,
-        /// Bits given.
+        /// The requested width in bits.
         bits: u8,
     },
     /// Sequence and machine id leave too few bits for the tick.
@@ -165,12 +168,12 @@ pub enum SettingsError {
     },
     /// The tick is too short.
     Tick {
-        /// The length given.
+        /// The requested tick length.
         tick: Duration,
     },
     /// The tick is too long, or the start time is out of range.
     Timebase(TimebaseError),
-    /// The fields form no valid layout.
+    /// The fields do not form a valid layout.
     Layout(LayoutError),
 }
 

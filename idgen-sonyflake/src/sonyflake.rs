@@ -6,11 +6,14 @@ use idgen_core::layout::{Field, Kind, Layout};
 use idgen_core::text::Form;
 use idgen_core::{IdScheme, Timebase, UnixTime};
 
-/// Sony's original id: a sign bit that is 0, 39 bits of time, 8 bits of sequence and 16 bits of
-/// machine id. Time counts in ticks of 10 ms since 2014-09-01.
+/// The original Sonyflake layout.
+///
+/// An id has a zero sign bit, a 39-bit timestamp in 10 ms ticks since 2014-09-01, an 8-bit sequence
+/// and a 16-bit machine id. The machine id must be unique among running generators. Generate ids
+/// with `idgen::Ids`, which leases one.
 ///
 /// Ids last 174 years, until 2188-11-16, and fit a signed 64-bit integer. There can be 65,536
-/// machines, and each can make 256 ids per 10 ms. The ids of one generator increase. Across
+/// machines, and each can generate 256 ids per 10 ms. The ids of one generator increase. Across
 /// generators with synchronised clocks, ids of a later tick are greater. The machine id is in the
 /// lowest bits, so ids of the same tick sort by their sequence first.
 ///
@@ -39,8 +42,8 @@ impl IdScheme for Sonyflake {
     const TEXT: Form = Form::Decimal;
 }
 
-/// The ids that version 2 of Sony's library makes with its default settings. They have the same
-/// layout as [`Sonyflake`] but a later epoch, and last from 2025-01-01 until 2199-03-19.
+/// The default layout of Sonyflake version 2. It has the same fields as [`Sonyflake`] but a later
+/// epoch, and lasts from 2025-01-01 until 2199-03-19.
 ///
 /// # Example
 /// ```

@@ -8,12 +8,12 @@ use sha2::{Digest, Sha256};
 
 use crate::UuidV8;
 
-/// Embeds 64-bit ids in UUIDs of version 8 and extracts them again, for systems that accept only
-/// UUIDs. Each `Carrier` serves one namespace.
+/// A converter that embeds 64-bit ids in version 8 UUIDs, for systems that only accept UUIDs. Each
+/// `Carrier` serves one namespace.
 ///
 /// The UUIDs sort in the same order as the ids. Besides the id, version and variant, a UUID has
 /// room for 58 bits, and these hold a hash of the namespace. [`unwrap`](Self::unwrap) checks the
-/// hash, and so refuses a UUID from another namespace or another source. The chance that it accepts
+/// hash, and so rejects a UUID from another namespace or another source. The chance that it accepts
 /// such a UUID by accident is 2^-58.
 ///
 /// | bits of the UUID | content |
@@ -65,8 +65,8 @@ const TAG_BITS: u8 = 58;
 const _: () = assert!(CARRIED.is_time_ordered() && CARRIED.tick_bits() == 64);
 
 impl Carrier {
-    /// Makes a converter for the ids of this namespace. The namespace can be any text, such as the
-    /// table that the ids belong to.
+    /// Creates a converter for the given namespace, which can be any string, such as the name of
+    /// the table that the ids belong to.
     #[must_use]
     pub fn of(namespace: &str) -> Self {
         let hash = Sha256::digest(namespace);
@@ -74,7 +74,7 @@ impl Carrier {
         Self { tag: first >> (64 - TAG_BITS) }
     }
 
-    /// Puts an id of any 64-bit scheme into a UUID.
+    /// Embeds an id of any 64-bit scheme in a UUID.
     #[must_use]
     pub fn wrap(self, id: impl Into<u64>) -> Id<UuidV8> {
         let parts = Parts { tick: id.into(), payload: self.tag.into(), ..Parts::default() };
@@ -84,10 +84,10 @@ impl Carrier {
         }
     }
 
-    /// Takes the id out of a UUID, as a number.
+    /// Extracts the embedded id from a UUID, as an integer.
     ///
     /// # Errors
-    /// If the UUID does not have this namespace's tag.
+    /// Returns an error if the UUID was not created for this namespace.
     pub fn unwrap(self, uuid: Id<UuidV8>) -> Result<u64, CarrierError> {
         let Parts { tick: word, payload: found, .. } = CARRIED.unpack(uuid.word());
         if found == u128::from(self.tag) {
@@ -104,7 +104,7 @@ impl fmt::Debug for Carrier {
     }
 }
 
-/// A UUID of version 8 that does not carry an id of the namespace.
+/// An error for a version 8 UUID that does not contain an id from the expected namespace.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct CarrierError {
     found: u128,

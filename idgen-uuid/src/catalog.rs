@@ -8,9 +8,9 @@ use idgen_core::{IdScheme, Name, Scheme};
 
 use crate::{UuidV1, UuidV3, UuidV4, UuidV5, UuidV6, UuidV7, UuidV8, gregorian};
 
-/// The schemes of this crate, for the catalog.
+/// The catalog entries for this crate's schemes.
 ///
-/// By default, generators of versions 1 and 6 fill the node field with random bits. If you give a
+/// By default, generators of versions 1 and 6 fill the node field with random bits. If you pass a
 /// node id instead, the ids are unique only if no two generators use that node id for the same
 /// range of time.
 pub const CATALOG: &[Entry] = &[

@@ -1,5 +1,8 @@
-//! RFC 9562 UUIDs. Each version has its own source file.
-//! Most programs use this crate through the `uuid` feature of `idgen`.
+//! UUIDs as specified by RFC 9562.
+//!
+//! Most programs use this crate through the `uuid` feature of `idgen`. UUIDs need no node id, so
+//! `UuidV7::generate()` is safe to call from any process without setup. `idgen::Ids` also supports
+//! them, with the same interface as for other schemes.
 //!
 //! | version | contents | order |
 //! |---|---|---|
@@ -10,7 +13,8 @@
 //! | [`UuidV7`] | Unix milliseconds, a counter, random bits | strictly increasing per generator |
 //! | [`UuidV8`] | a SHA-256 of a name, or a 64-bit id | 64-bit ids keep their order |
 //!
-//! [`AnyUuid`] parses any UUID version. If in doubt, use version 7.
+//! If in doubt, use version 7. Each type only accepts its own version. To hold any UUID, as
+//! `uuid::Uuid` does, use [`Id<AnyUuid>`](AnyUuid).
 //!
 //! ```
 //! # #[cfg(feature = "std")] {

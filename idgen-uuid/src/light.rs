@@ -20,10 +20,10 @@ const RANDOM_BITS: u32 = UuidV7::COUNTED.payload_bits();
 
 #[cfg(not(feature = "std"))]
 impl UuidV4 {
-    /// Returns a random id without any set-up. After a fork, parent and child get different ids.
+    /// Generates a random UUID without any setup. After a fork, parent and child get different ids.
     ///
     /// # Panics
-    /// If the operating system has no random bits.
+    /// Panics if the operating system provides no random bits.
     #[must_use]
     pub fn generate() -> Id<Self> {
         v4()
@@ -32,14 +32,14 @@ impl UuidV4 {
 
 #[cfg(not(feature = "std"))]
 impl UuidV7 {
-    /// Returns a new id without any set-up.
+    /// Generates a UUIDv7 without any setup.
     ///
-    /// Each id is greater than all earlier ids of the process, whichever thread calls. The child of
-    /// a fork continues with its own random bits.
+    /// Each id is greater than all earlier ids from this process, on any thread. A forked child
+    /// continues with its own random bits.
     ///
     /// # Panics
-    /// If the operating system has no random bits, or the clock is after 2527, or the clock is
-    /// before 1970 at the first call.
+    /// Panics if the operating system provides no random bits, if the clock is after 2527, or if it
+    /// is before 1970 on the first call.
     #[must_use = "generating an id has no effect unless you use it"]
     pub fn generate() -> Id<Self> {
         v7()

@@ -34,22 +34,22 @@ const KNOWN: [(&str, Namespace); 4] = [
 ];
 
 impl Namespace {
-    /// Fully qualified domain names.
+    /// The namespace for fully qualified domain names.
     pub const DNS: Self = Self(0x6ba7_b810_9dad_11d1_80b4_00c0_4fd4_30c8);
-    /// URLs.
+    /// The namespace for URLs.
     pub const URL: Self = Self(0x6ba7_b811_9dad_11d1_80b4_00c0_4fd4_30c8);
-    /// Object identifiers of ISO, in decimal with dots.
+    /// The namespace for ISO object identifiers in dotted decimal notation.
     pub const OID: Self = Self(0x6ba7_b812_9dad_11d1_80b4_00c0_4fd4_30c8);
-    /// Distinguished names of X.500, as text or DER.
+    /// The namespace for X.500 distinguished names, as text or DER.
     pub const X500: Self = Self(0x6ba7_b814_9dad_11d1_80b4_00c0_4fd4_30c8);
 
-    /// The namespace of this UUID.
+    /// Creates a namespace from a UUID's integer value.
     #[must_use]
     pub const fn new(uuid: u128) -> Self {
         Self(uuid)
     }
 
-    /// The UUID as a number.
+    /// Returns the namespace's UUID as an integer.
     #[must_use]
     pub const fn word(self) -> u128 {
         self.0
@@ -74,7 +74,7 @@ impl<S: IdScheme<Word = u128>> From<Id<S>> for Namespace {
     }
 }
 
-/// Reads `dns`, `url`, `oid`, `x500`, or a UUID.
+/// Parses `dns`, `url`, `oid`, `x500`, or a hyphenated UUID.
 impl FromStr for Namespace {
     type Err = UnknownNamespace;
 
@@ -86,7 +86,7 @@ impl FromStr for Namespace {
     }
 }
 
-/// Writes the short name if there is one, and otherwise the UUID.
+/// Formats the namespace as its short name if it has one, and otherwise as a UUID.
 impl fmt::Display for Namespace {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match KNOWN.iter().find(|(_, namespace)| namespace == self) {
@@ -102,7 +102,7 @@ impl fmt::Debug for Namespace {
     }
 }
 
-/// A text that is not a namespace.
+/// An error for a string that is neither a known namespace nor a UUID.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct UnknownNamespace;
 

@@ -9,10 +9,10 @@ use crate::Namespace;
 #[cfg(feature = "names")]
 use idgen_core::Id;
 
-/// 122 bits of the MD5 of a name in a namespace. The same name always gives the same id.
+/// UUID version 3: the MD5 hash of a namespace and a name. The same name always gives the same id.
 ///
-/// Use version 3 only for compatibility with existing ids, because collisions of MD5 are easy to
-/// make. For new ids, choose [`UuidV5`](crate::UuidV5). If a collision would help an attacker,
+/// Use version 3 only for compatibility with existing ids, because MD5 collisions are easy to
+/// construct. For new ids, choose [`UuidV5`](crate::UuidV5). If a collision would help an attacker,
 /// choose [`UuidV8::of_name`](crate::UuidV8::of_name).
 ///
 /// # Source
@@ -39,7 +39,7 @@ impl IdScheme for UuidV3 {
 
 #[cfg(feature = "names")]
 impl UuidV3 {
-    /// The UUID of a name.
+    /// Computes the UUID of `name` in `namespace`.
     ///
     /// # Example
     /// ```

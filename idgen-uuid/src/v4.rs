@@ -9,7 +9,7 @@ use idgen_core::Id;
 #[cfg(feature = "std")]
 use idgen_core::generator::{Drawn, Generator};
 
-/// 122 random bits, in no order.
+/// UUID version 4: 122 random bits. The ids are unordered.
 ///
 /// Among a billion ids, the probability that two are equal is 9.4e-20. See
 /// [`collision_probability`](idgen_core::random::collision_probability).
@@ -49,12 +49,12 @@ impl IdScheme for UuidV4 {
 
 #[cfg(feature = "std")]
 impl UuidV4 {
-    /// Returns a random id without any set-up, like `Uuid::new_v4()` of the `uuid` crate.
+    /// Generates a random UUID without any setup, like `Uuid::new_v4()` in the `uuid` crate.
     ///
     /// After a fork, parent and child get different ids.
     ///
     /// # Panics
-    /// If the operating system has no random bits.
+    /// Panics if the operating system provides no random bits.
     ///
     /// # Example
     /// ```
@@ -72,7 +72,7 @@ impl UuidV4 {
         }
     }
 
-    /// A generator that uses the operating system's random bits.
+    /// Returns a generator that uses the cryptographically secure random source.
     ///
     /// # Example
     /// ```

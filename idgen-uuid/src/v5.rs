@@ -9,7 +9,8 @@ use crate::Namespace;
 #[cfg(feature = "names")]
 use idgen_core::Id;
 
-/// 122 bits of the SHA-1 of a name in a namespace. The same name always gives the same id.
+/// UUID version 5: the SHA-1 hash of a namespace and a name. The same name always gives the same
+/// id.
 ///
 /// Two different names get the same UUID with a probability of 2^-122, unless they were constructed
 /// to collide. Since 2020 such names can be computed for a moderate price. If a collision would
@@ -39,7 +40,7 @@ impl IdScheme for UuidV5 {
 
 #[cfg(feature = "names")]
 impl UuidV5 {
-    /// The UUID of a name.
+    /// Computes the UUID of `name` in `namespace`.
     ///
     /// # Example
     /// ```

@@ -11,12 +11,15 @@ use idgen_core::Id;
 #[cfg(feature = "std")]
 use idgen_core::generator::{BuildError, Builder, Ready, Tailed};
 
-/// 48 bits of milliseconds since 1970 and 74 other bits. Generators use 20 of the 74 bits as a
-/// counter and draw 54 at random.
+/// UUID version 7: a 48-bit Unix timestamp in milliseconds, followed by a 20-bit counter and 54
+/// random bits.
 ///
-/// Ids sort by time, as numbers and as texts. The ids of one generator strictly increase across all
-/// threads, even when the clock steps back. At least 524,288 ids fit in a millisecond. If the
-/// counter is exhausted, the generator moves on to the next millisecond, ahead of the clock.
+/// `Id<UuidV7>` only accepts version 7. If your data also has other versions or the nil UUID, use
+/// [`Id<AnyUuid>`](crate::AnyUuid).
+///
+/// Ids sort by time, both as integers and as strings. The ids of one generator strictly increase
+/// across all threads, even when the clock steps back. At least 524,288 ids fit in a millisecond.
+/// If the counter is exhausted, the generator moves on to the next millisecond, ahead of the clock.
 ///
 /// The layout lasts until the year 10889. This crate's generators use only 44 of the 48 bits of
 /// time, so they work until 2527.
@@ -79,14 +82,14 @@ impl UuidV7 {
 
 #[cfg(feature = "std")]
 impl UuidV7 {
-    /// Returns a new id without any set-up, like `Uuid::now_v7()` of the `uuid` crate.
+    /// Generates a UUIDv7 without any setup, like `Uuid::now_v7()` in the `uuid` crate.
     ///
-    /// Each id is greater than all earlier ids of the process, whichever thread calls. The child of
-    /// a fork continues with its own random bits.
+    /// Each id is greater than all earlier ids from this function, on any thread. A forked child
+    /// continues with its own random bits.
     ///
     /// # Panics
-    /// If the operating system has no random bits, or the clock is before 1970 or after
-    /// 2527.
+    /// Panics if the operating system provides no random bits, if the clock is after 2527, or if it
+    /// is before 1970 on the first call.
     ///
     /// # Example
     /// ```
@@ -103,10 +106,10 @@ impl UuidV7 {
         IDS.generate()
     }
 
-    /// A generator that uses the operating system's clock and random bits.
+    /// Creates a generator that uses the system clock and the secure random source.
     ///
     /// # Errors
-    /// If the clock is before 1970 or after 2527.
+    /// Returns an error if the clock is before 1970 or after 2527.
     pub fn generator() -> Result<Tailed<Self>, BuildError> {
         Self::builder().tailed()
     }

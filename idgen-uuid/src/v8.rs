@@ -9,8 +9,8 @@ use crate::Namespace;
 #[cfg(feature = "names")]
 use idgen_core::Id;
 
-/// A UUID of version 8, which has 122 bits for custom use. This crate fills them either from the
-/// SHA-256 of a name, or with a 64-bit id that a [`Carrier`](crate::Carrier) embeds.
+/// UUID version 8: 122 bits for custom use. This crate fills them with either the SHA-256 hash of a
+/// name, or a 64-bit id that a [`Carrier`](crate::Carrier) embeds.
 ///
 /// # Source
 /// RFC 9562, section 5.8.
@@ -36,7 +36,8 @@ impl IdScheme for UuidV8 {
 
 #[cfg(feature = "names")]
 impl UuidV8 {
-    /// The UUID of a name, from its SHA-256. The same name always gives the same id.
+    /// Computes the UUID of `name` in `namespace` using SHA-256. The same name always gives the
+    /// same id.
     ///
     /// # Example
     /// ```

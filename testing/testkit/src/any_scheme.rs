@@ -13,7 +13,7 @@ use crate::scheme::check_without_type;
 use crate::views::WithoutPayload;
 use crate::{Promise, drawn, erased, generator, lane, scheme};
 
-/// Checks a scheme, and the generators that idgen makes for its layout.
+/// Checks a scheme, and the generators that idgen builds for its layout.
 ///
 /// | the layout has | the checks, after those of [`scheme`] |
 /// |---|---|
@@ -23,8 +23,8 @@ use crate::{Promise, drawn, erased, generator, lane, scheme};
 /// | only random bits | [`drawn`] |
 ///
 /// # Panics
-/// If no generator suits the layout, or as [`generator`]. If the ids rely on too few random bits, the
-/// check can find a repeated id.
+/// Panics if no generator supports the layout, and in the same cases as [`generator`]. If the ids
+/// rely on too few random bits, the check may also find a duplicate.
 ///
 /// # Example
 /// ```
@@ -64,10 +64,10 @@ pub fn any_layout(scheme: Scheme) {
     erased_generator(scheme, &blueprint);
 }
 
-/// Another name for [`any_scheme`].
+/// An alias for [`any_scheme`].
 ///
 /// # Panics
-/// As that function.
+/// Panics in the same cases as [`any_scheme`].
 pub fn positional<S: IdScheme>() {
     any_scheme::<S>();
 }

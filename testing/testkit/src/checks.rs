@@ -17,19 +17,21 @@ const SEEDS: u64 = 32;
 const WIDE_SEEDS: u64 = 8;
 
 impl Suite<'_> {
-    /// Runs [all checks](Self::check), and prints what they showed.
+    /// Runs [all checks](Self::check), and prints a report.
     ///
     /// # Panics
-    /// If a promise is broken. The message has the violation and the way to reproduce it.
+    /// Panics if the generator breaks a promise. The message describes the violation and how to
+    /// reproduce it.
     pub fn run(&self) {
         self.expect_kept(self.check()).print();
     }
 
-    /// Runs all checks: invalid node ids, the fixed schedules, the schedules and paused calls of a
-    /// series of seeds, and threads that interrupt each other.
+    /// Runs all checks: invalid node ids, the fixed schedules, random schedules and paused calls
+    /// for a series of seeds, and threads that interrupt each other.
     ///
     /// # Errors
-    /// If a promise is broken. The message has the violation and the way to reproduce it.
+    /// Returns an error if the generator breaks a promise. The message describes the violation and
+    /// how to reproduce it.
     pub fn check(&self) -> Result<Report, Violation> {
         let mut report = Report::new(self.scheme.name);
         self.refuses_invalid_nodes().map_err(within("'node ids out of range'"))?;
@@ -68,7 +70,7 @@ impl Suite<'_> {
     /// Plays the schedule of a seed, and pauses the calls that this seed chooses.
     ///
     /// # Panics
-    /// If a promise is broken.
+    /// Panics if the generator breaks a promise.
     pub fn replay(&self, seed: u64) {
         self.expect_kept(self.try_replay(seed, &mut Report::new(self.scheme.name)));
     }
@@ -76,7 +78,8 @@ impl Suite<'_> {
     /// Plays a schedule.
     ///
     /// # Panics
-    /// If a promise is broken. The message has the violation, and the schedule up to that point.
+    /// Panics if the generator breaks a promise. The message shows the violation and the schedule
+    /// up to that point.
     pub fn play(&self, schedule: &Schedule) {
         self.expect_kept(self.try_play(schedule));
     }

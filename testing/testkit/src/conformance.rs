@@ -9,17 +9,19 @@ use idgen_core::{Id, IdScheme, Scheme, Stall};
 use crate::{Promise, Setup, Suite};
 
 /// Checks a generator by playing fixed and random schedules against it, and by calling it from many
-/// threads. A schedule is a list of calls, clock faults and restarts. To provoke races, the threads
-/// are paused in their readings of the clock, and interrupt each other's calls.
+/// threads.
 ///
-/// A pass prints a [`Report`](crate::Report) of what it showed.
+/// A schedule is a list of calls, clock faults and restarts. To provoke races, the check pauses
+/// threads while they read the clock, and makes them interrupt each other's calls.
 ///
-/// `make` makes a generator from a [`Setup`]. It is called at the start of each schedule and after
+/// If the generator passes, the check prints a [`Report`](crate::Report) of what it covered.
+///
+/// `make` builds a generator from a [`Setup`]. It is called at the start of each schedule and after
 /// each restart in it.
 ///
 /// # Panics
-/// If a promise is broken. The message has the violation, its values, and the schedule up to that
-/// point.
+/// Panics if the generator breaks a promise. The message shows the violation, the values involved,
+/// and the schedule up to that point.
 ///
 /// # Example
 /// ```
@@ -55,7 +57,7 @@ where
 /// own thread.
 ///
 /// # Panics
-/// As [`generator`].
+/// Panics in the same cases as [`generator`].
 ///
 /// # Example
 /// ```
@@ -97,7 +99,7 @@ where
 /// Checks a type-erased generator of a scheme, as [`generator`] checks a typed one.
 ///
 /// # Panics
-/// As [`generator`].
+/// Panics in the same cases as [`generator`].
 ///
 /// # Example
 /// ```
@@ -126,7 +128,7 @@ where
 /// Plays the schedule and the paused calls of one seed again, to reproduce a reported violation.
 ///
 /// # Panics
-/// As [`generator`].
+/// Panics in the same cases as [`generator`].
 pub fn replay<'a, G, E, F>(seed: u64, promise: Promise, make: F)
 where
     G: Generator + 'a,

@@ -10,7 +10,7 @@ const LIMIT: Duration = Duration::from_secs(120);
 /// Polls until the condition holds.
 ///
 /// # Panics
-/// After two minutes.
+/// Panics if the condition does not hold within two minutes.
 ///
 /// # Example
 /// ```
@@ -28,21 +28,22 @@ pub fn eventually(mut holds: impl FnMut() -> bool) {
     }
 }
 
-/// The limit of [`eventually`], for a loop that works or awaits between its tries.
+/// A two-minute timeout, like that of [`eventually`], for loops that do other work or await between
+/// attempts.
 #[derive(Clone, Copy, Debug)]
 pub struct Deadline(Duration);
 
 impl Deadline {
-    /// A deadline two minutes from now.
+    /// Creates a deadline two minutes from now.
     #[must_use]
     pub fn start() -> Self {
         Self(SystemClock.monotonic() + LIMIT)
     }
 
-    /// Call this in each round of the loop.
+    /// Checks the deadline. Call this in each iteration of the loop.
     ///
     /// # Panics
-    /// If the deadline has passed.
+    /// Panics if the deadline has passed.
     #[track_caller]
     pub fn check(self) {
         assert!(SystemClock.monotonic() < self.0, "still waiting after {LIMIT:?}");

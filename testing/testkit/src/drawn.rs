@@ -32,12 +32,12 @@ const CALLS: usize = 2_000;
 /// The most rounds in which threads interrupt each other's calls.
 const INTERRUPTED_ROUNDS: usize = 10;
 
-/// Checks a generator that relies on random bits for distinct ids, and has no node id and no
+/// Checks a random generator: one that relies on random bits for uniqueness, and has no node id or
 /// windows.
 ///
 /// The check runs several independent generators on one clock, which jumps ahead, steps back and
 /// stands still. It also restarts some of the generators, and shares a generator between many
-/// threads. A pass prints a [`Report`].
+/// threads. If the generator passes, the check prints a [`Report`].
 ///
 /// If each generator promises to issue its ids in order, pass that promise as `order`.
 ///
@@ -45,7 +45,8 @@ const INTERRUPTED_ROUNDS: usize = 10;
 /// with [`collision_probability`](idgen_core::random::collision_probability).
 ///
 /// # Panics
-/// If a generator fails, or if an id is repeated, is out of order or does not fit the scheme.
+/// Panics if a generator fails, or if an id is repeated, is out of order or does not fit the
+/// scheme.
 ///
 /// # Example
 /// ```
@@ -63,6 +64,7 @@ const INTERRUPTED_ROUNDS: usize = 10;
 /// # }
 /// idgen_testkit::drawn(None, |_ticks| Ok::<_, core::convert::Infallible>(Drawn::<Token>::new()));
 /// ```
+#[doc(alias = "random")]
 pub fn drawn<G, E>(order: Option<Order>, make: impl Fn(Arc<ScriptedTicks>) -> Result<G, E>)
 where
     G: Generator,

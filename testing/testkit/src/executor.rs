@@ -5,7 +5,8 @@ use std::sync::Arc;
 use std::task::{Context, Poll, Wake, Waker};
 use std::thread::{self, Thread};
 
-/// Runs a future on this thread, and polls it again only after it was woken.
+/// Runs a future to completion on this thread. The future is only polled again after it has been
+/// woken.
 ///
 /// # Example
 /// ```

@@ -13,7 +13,7 @@ use fork::{Fork, fork, waitpid};
 /// test. It runs no exit handlers. As after any fork, only the calling thread exists in the child.
 ///
 /// # Panics
-/// If `child` panics in the forked process, or the operating system cannot fork.
+/// Panics if `child` panics in the forked process, or the operating system cannot fork.
 ///
 /// # Example
 /// ```
@@ -50,8 +50,9 @@ pub fn in_child(child: impl FnOnce() -> Vec<u128>) -> Vec<u128> {
     }
 }
 
-/// Ends a forked child at once, with the status 0 or 1. [`std::process::exit`] would hang if another
-/// test's thread was starting or ending during the fork.
+/// Exits a forked child immediately, with status 0 if `has_passed` is set and 1 otherwise.
+/// [`std::process::exit`] would hang if another test's thread was starting or exiting during the
+/// fork.
 pub fn end_child(has_passed: bool) -> ! {
     signal_hook::low_level::exit((!has_passed).into())
 }
@@ -60,7 +61,7 @@ pub fn end_child(has_passed: bool) -> ! {
 /// forked child would otherwise inherit the locks that those tests hold.
 ///
 /// # Panics
-/// If the test fails in that process.
+/// Panics if the test fails in that process.
 #[track_caller]
 pub fn alone(test: impl FnOnce()) {
     const VARIABLE: &str = "IDGEN_TEST_ALONE";

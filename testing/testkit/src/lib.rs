@@ -32,9 +32,9 @@
 //! | ids in the child of a real fork (feature `fork`) | `in_child` |
 //! | a dual-write backfill store (feature `dual`) | `backfill_store` |
 //!
-//! If a generator breaks a promise, the suite panics. The message shows the values, and the
-//! schedule of events that led there. [`replay`] runs the schedule of a given seed again. If the
-//! generator passes, the suite prints a [`Report`] of what it could and could not test.
+//! If a generator breaks a promise, the suite panics. The message shows the values, and the events
+//! that led to the failure. [`replay`] runs the schedule of a given seed again. If the generator
+//! passes, the suite prints a [`Report`] of what it could and could not test.
 //!
 //! To test an application, use [`create_test_generator`], which is deterministic.
 

@@ -5,10 +5,10 @@ use std::collections::hash_map::Entry;
 
 use crate::Violation;
 
-/// Remembers all ids, and reports those that are repeated or out of order.
+/// A checker that remembers every id it is shown, and reports duplicates and ordering violations.
 ///
-/// It takes ids as plain integers. So one oracle can watch all generators of a simulated world, of
-/// any scheme and in any process.
+/// It takes ids as plain integers, so one oracle can watch all generators in a simulation, whatever
+/// their scheme.
 ///
 /// # Example
 /// ```
@@ -32,14 +32,14 @@ pub struct Oracle {
 }
 
 impl Oracle {
-    /// An oracle that requires distinct ids, and increasing ids from each generator.
+    /// Creates an oracle that requires distinct ids, and increasing ids from each generator.
     #[must_use]
     pub fn new() -> Self {
         Self::default()
     }
 
-    /// An oracle that requires distinct ids, in any order. Use this oracle for layouts with ids
-    /// that do not grow with time, and for random ids.
+    /// Creates an oracle that requires distinct ids, in any order. Use this oracle for layouts with
+    /// ids that do not grow with time, and for random ids.
     #[must_use]
     pub fn unordered() -> Self {
         Self { unordered: true, ..Self::default() }
@@ -48,7 +48,7 @@ impl Oracle {
     /// Records an id that this generator issued.
     ///
     /// # Panics
-    /// If the id was recorded before, or is not greater than the generator's last id.
+    /// Panics if the id was recorded before, or is not greater than the generator's last id.
     pub fn see(&mut self, generator: u64, word: u128) {
         if let Err(violation) = self.try_see(generator, word) {
             panic!("{violation}");
@@ -58,7 +58,8 @@ impl Oracle {
     /// Records an id that this generator issued.
     ///
     /// # Errors
-    /// If the id was recorded before, or is not greater than the generator's last id.
+    /// Returns an error if the id was recorded before, or is not greater than the generator's last
+    /// id.
     pub fn try_see(&mut self, generator: u64, word: u128) -> Result<(), Violation> {
         match self.makers.entry(word) {
             Entry::Occupied(first) => {
@@ -79,13 +80,13 @@ impl Oracle {
         }
     }
 
-    /// Number of ids recorded.
+    /// Returns the number of ids recorded.
     #[must_use]
     pub fn len(&self) -> usize {
         self.makers.len()
     }
 
-    /// Whether no id was recorded.
+    /// Returns `true` if no id was recorded.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.makers.is_empty()

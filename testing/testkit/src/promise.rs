@@ -22,7 +22,7 @@ use crate::ScriptedTicks;
 /// ```
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Promise {
-    /// The order of ids that several threads obtain.
+    /// The order of ids across threads.
     pub order: Order,
     /// How many possible ids (positions) the generator may skip between two ids that it issues.
     /// Skips that the clock or the window causes do not count.
@@ -49,7 +49,7 @@ impl Promise {
     pub const PER_THREAD: Self = Self { order: Order::PerThread, max_skip: 1_024, ..Self::STRICT };
 }
 
-/// Order of ids that several threads obtain from one generator.
+/// The ordering that a generator guarantees when several threads use it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Order {
     /// If one call returns before another begins, the later call gets the greater id.
@@ -65,7 +65,7 @@ pub enum Order {
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct Setup {
-    /// The time. The generator must not read any other clock.
+    /// The tick source. The generator must not read any other clock.
     pub ticks: Arc<ScriptedTicks>,
     /// The range of ticks that the generator may use. Ticks outside it could belong to other
     /// generators.
@@ -123,7 +123,7 @@ impl Setup {
             .window(self.window)
     }
 
-    /// How far ids may run ahead of the clock.
+    /// Returns how far ids may run ahead of the clock.
     #[must_use]
     pub fn max_drift(&self) -> Duration {
         let nanos = u128::from(self.max_drift_ticks) * self.ticks.tick_length().as_nanos();

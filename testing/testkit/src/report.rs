@@ -5,11 +5,12 @@ use std::io::{Write, stderr};
 
 use crate::crowd::FEW_INTERRUPTIONS;
 
-/// What a test that passed has shown, and what it has not. [`Suite::check`](crate::Suite::check)
-/// returns it, and the other checks of generators print it.
+/// A summary of what a passing check covered, and what it could not.
 ///
-/// `cargo test` hides the output of a test that passes. So a report with a [gap](Self::gaps) is
-/// written directly to the standard error stream, where it is always seen.
+/// [`Suite::check`](crate::Suite::check) returns it, and the other generator checks print it.
+///
+/// `cargo test` hides the output of passing tests, so a report with [gaps](Self::gaps) is written
+/// directly to standard error, where it is always visible.
 #[derive(Clone, Debug)]
 pub struct Report {
     subject: String,
@@ -36,8 +37,8 @@ impl Report {
         }
     }
 
-    /// What the test could not show, each with the reason. For example, a tick may have too many
-    /// ids to use them up.
+    /// Returns what the check could not cover, each with its reason. For example, a tick may have
+    /// too many ids to exhaust.
     #[must_use]
     pub fn gaps(&self) -> Vec<String> {
         let mut gaps = self.gaps.clone();

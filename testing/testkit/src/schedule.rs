@@ -60,7 +60,7 @@ impl Call {
     pub const ALL: [Self; 5] =
         [Self::TryGenerate, Self::Generate, Self::TryFill, Self::Fill, Self::Batch];
 
-    /// Whether a call can return several ids.
+    /// Returns `true` if a call can return several ids.
     #[must_use]
     pub const fn is_batch(self) -> bool {
         matches!(self, Self::TryFill | Self::Fill | Self::Batch)
@@ -69,7 +69,8 @@ impl Call {
 
 /// A sequence of events, with the settings of the generators.
 ///
-/// A schedule prints as the Rust code that makes it, so you can keep a failing schedule as a test.
+/// A schedule prints as the Rust code that constructs it, so you can keep a failing schedule as a
+/// test.
 ///
 /// # Example
 /// ```

@@ -13,11 +13,11 @@ const SAMPLES: usize = 1_000;
 ///
 /// - Packed fields unpack to the same values.
 /// - A value that does not fit is an error, and is never masked.
-/// - Every text form can be read back, and sorts like the ids if the form promises that.
+/// - Every text form can be parsed back, and sorts like the ids if the form promises that.
 /// - Ticks and times agree.
 ///
 /// # Panics
-/// If one of these checks fails. The message names the values.
+/// Panics if one of these checks fails. The message names the values.
 ///
 /// # Example
 /// See the [crate's page](crate).

@@ -24,7 +24,7 @@ pub struct Suite<'a> {
 }
 
 impl<'a> Suite<'a> {
-    /// The suite for a typed generator.
+    /// Creates a suite for a typed generator.
     pub fn of_generator<G, E, F>(promise: Promise, make: F) -> Self
     where
         G: Generator + 'a,
@@ -38,7 +38,7 @@ impl<'a> Suite<'a> {
         Self { scheme: Scheme::of::<G::Scheme>(), promise, make: Box::new(make) }
     }
 
-    /// The suite for one or several per-thread handles (lanes) of the same generator.
+    /// Creates a suite for one or more per-thread handles (lanes) of the same generator.
     pub fn of_lanes<S, L, E, F>(promise: Promise, make: F) -> Self
     where
         S: IdScheme,
@@ -53,7 +53,7 @@ impl<'a> Suite<'a> {
         Self { scheme: Scheme::of::<S>(), promise, make: Box::new(make) }
     }
 
-    /// The suite for a type-erased generator.
+    /// Creates a suite for a type-erased generator.
     ///
     /// `scheme` is normally the generator's own scheme. You can also pass a copy whose layout
     /// splits the fields further. For example, if the generator keeps a counter in bits that its
@@ -78,7 +78,7 @@ impl<'a> Suite<'a> {
         Self { scheme, promise, make: Box::new(make) }
     }
 
-    /// The schedule of a seed.
+    /// Returns the random schedule for a seed.
     #[must_use]
     pub fn schedule(&self, seed: u64) -> Schedule {
         Schedule::of_seed(seed, &self.scheme, self.promise.block_bits)

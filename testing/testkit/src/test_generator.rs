@@ -8,7 +8,7 @@ use idgen_core::{FillError, GenerateError, Id, IdScheme, Stall, UnixTime, Window
 
 use crate::SplitMix64;
 
-/// A generator with ids that depend only on a seed and a time.
+/// A deterministic generator, whose ids depend only on a seed and a start time.
 ///
 /// The seed determines the node id. Time stands still unless you move the [`clock`](Self::clock).
 /// The one exception is when the ids of a tick are used up: [`generate`](Generator::generate) then
@@ -19,10 +19,11 @@ pub struct TestGenerator<S: IdScheme> {
     clock: Arc<ScriptedClock>,
 }
 
-/// Makes a deterministic generator of a scheme, from a seed and a time between 1677 and 2262.
+/// Creates a deterministic generator from a seed and a start time between the years 1677 and 2262.
 ///
 /// # Panics
-/// If the time is before the scheme's epoch or past its end, or the scheme has random bits.
+/// Panics if the time is outside the scheme's range, or if the scheme has no timestamp, or has
+/// random bits or data fields.
 ///
 /// # Example
 /// ```
@@ -65,7 +66,7 @@ pub fn create_test_generator<S: IdScheme>(seed: u64, time: UnixTime) -> TestGene
 }
 
 impl<S: IdScheme> TestGenerator<S> {
-    /// The clock, so that a test can move it.
+    /// Returns the generator's clock, so that a test can move it.
     #[must_use]
     pub fn clock(&self) -> &ScriptedClock {
         &self.clock

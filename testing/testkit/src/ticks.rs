@@ -60,20 +60,20 @@ struct Trap {
     pause: Pause,
 }
 
-/// A wait of a generator.
+/// A record of one wait by a generator.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Wait {
     /// The tick that was waited for.
     pub tick: u64,
-    /// The bound on the wait.
+    /// The wait's time limit.
     pub at_most: Duration,
     /// The simulated length of the wait.
     pub waited: Duration,
 }
 
 impl ScriptedTicks {
-    /// Ticks of this length, starting at tick `now`.
+    /// Creates a fake clock that starts at tick `now`, with the given tick length.
     #[must_use]
     pub fn new(now: u64, tick_length: Duration) -> Self {
         Self {
@@ -85,7 +85,7 @@ impl ScriptedTicks {
         }
     }
 
-    /// Lets `count` ticks pass.
+    /// Advances the clock by `count` ticks.
     pub fn advance(&self, count: u64) {
         self.change(|now| now.saturating_add(count));
     }
@@ -100,29 +100,29 @@ impl ScriptedTicks {
         self.change(|_| tick);
     }
 
-    /// Freezes the ticks: waits no longer move them.
+    /// Freezes the clock, so that waits no longer advance it.
     pub fn freeze(&self) {
         self.script().frozen = true;
     }
 
-    /// Lets waits move the ticks again.
+    /// Unfreezes the clock, so that waits advance it again.
     pub fn thaw(&self) {
         self.script().frozen = false;
     }
 
-    /// The highest tick so far.
+    /// Returns the highest tick that the clock has shown.
     #[must_use]
     pub fn highest(&self) -> u64 {
         self.highest.load(Ordering::Relaxed)
     }
 
-    /// Length of a tick.
+    /// Returns the tick length.
     #[must_use]
     pub const fn tick_length(&self) -> Duration {
         self.tick_length
     }
 
-    /// The waits since the last call of this method.
+    /// Returns the waits that were recorded since the last call, and clears them.
     pub fn take_waits(&self) -> Vec<Wait> {
         core::mem::take(&mut self.script().waits)
     }
@@ -184,8 +184,8 @@ impl Ticks for ScriptedTicks {
     /// Returns immediately. See [`ScriptedTicks`] for how it moves the ticks.
     ///
     /// # Panics
-    /// After a million waits without a call of `take_waits`. That many waits mean that a generator
-    /// is waiting forever.
+    /// Panics after a million waits without a call to `take_waits`, because the generator is then
+    /// assumed to be stuck.
     fn wait_for(&self, tick: u64, at_most: Duration) -> Duration {
         let mut script = self.script();
         let allowed = at_most.as_nanos().div_ceil(self.tick_length.as_nanos());

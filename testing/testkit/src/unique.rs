@@ -18,18 +18,20 @@ const TIME: Duration = Duration::from_secs(1);
 /// The calls end after this time in any case.
 const MAX_TIME: Duration = Duration::from_secs(10);
 
-/// Checks that a function returns no id twice, while four threads interrupt each other's calls for
-/// up to a second, or up to ten if interruptions are rare. The ids can have any sortable type.
+/// Checks that a function never returns the same id twice when four threads call it concurrently.
+///
+/// The threads interrupt each other's calls for about a second, or up to ten if interruptions are
+/// rare. The ids can have any sortable type.
 ///
 /// The function keeps its own clock, so this check cannot step the clock back, restart the
 /// generator, or make sure that a tick fills up. It does not check the order of the ids or their
 /// fields either. [`generator`](crate::generator) does all that.
 ///
-/// A pass prints a [`Report`].
+/// If the function passes, the check prints a [`Report`].
 ///
 /// # Panics
-/// If an id is repeated, or the function panics. The message names the two calls. Also if two ids have
-/// no order, such as `AnyId`s of two schemes.
+/// Panics if an id is repeated, with a message that names the two calls. Also panics if the
+/// function does, or if two ids cannot be compared, such as `AnyId`s of different schemes.
 ///
 /// # Example
 /// ```

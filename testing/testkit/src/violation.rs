@@ -3,7 +3,7 @@
 use core::any::Any;
 use core::fmt;
 
-/// A broken promise. The message says which one, with the values.
+/// An error that describes which promise a generator broke, and the values involved.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Violation(String);
 

@@ -27,7 +27,7 @@ pub struct Sample<O, N> {
 }
 
 impl<O: Clone, N: Clone> Sample<O, N> {
-    /// The record's own ids.
+    /// Returns the record's own ids.
     #[must_use]
     pub fn ids(&self) -> Known<O, N> {
         Known { old: Some(Old(self.old.clone())), new: self.new.clone().map(New) }

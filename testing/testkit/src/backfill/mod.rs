@@ -19,7 +19,7 @@ use trial::Trial;
 
 use crate::{Violation, block_on};
 
-/// Checks that a [`BackfillStore`] keeps the rules of its trait.
+/// Checks that a [`BackfillStore`] follows the rules of its trait.
 ///
 /// - `open` connects to a store, which must be empty at first. The check opens two connections.
 /// - `mint` returns an old and a new id that it has not returned before.
@@ -27,19 +27,20 @@ use crate::{Violation, block_on};
 ///   has the same old id.
 /// - `delete` removes that record.
 ///
-/// The check finds a `replace` that is unconditional, compares only one field, inserts or loses a
-/// race, a `find` that misses records, and pages that skip records. It writes until a pass has
-/// several pages, but at most 8,192 records at a time, so use small pages. If the store passes, it
-/// is empty again.
+/// The check detects a `replace` that is unconditional, compares only one field, inserts records or
+/// loses a race. It also detects a `find` that misses records, and pagination that skips them. It
+/// adds records until a pass has several pages, up to 8,192 at a time, so use a small page size. If
+/// the check passes, the store is left empty.
 ///
-/// It holds `replace_many` and `find_many` to the same rules, also in batches whose entries repeat,
-/// have changed or are deleted. It finds a `new_id_for` that repeats ids or works only for pages.
+/// It applies the same rules to `replace_many` and `find_many`, including batches with repeated,
+/// changed or deleted entries. It also detects a `new_id_for` that repeats ids, or that only works
+/// for records from a page.
 ///
 /// The check runs each kind of race 100 times. It can miss a gap between a read and a write that is
 /// much shorter than a request to a server.
 ///
 /// # Panics
-/// If the store breaks a rule or returns an error. The message names the rule.
+/// Panics if the store breaks a rule or returns an error. The message names the rule.
 ///
 /// # Example
 /// `examples/dual_redis/check.rs` in the repository checks a store on Redis.
@@ -64,7 +65,7 @@ pub fn backfill_store<S, O, N>(
 /// Like [`backfill_store`], for an [`AsyncBackfillStore`] on any runtime.
 ///
 /// # Panics
-/// If the store breaks a rule or returns an error. The message names the rule.
+/// Panics if the store breaks a rule or returns an error. The message names the rule.
 pub async fn backfill_store_async<S, O, N>(
     mut open: impl AsyncFnMut() -> S,
     mint: impl FnMut() -> (O, N),

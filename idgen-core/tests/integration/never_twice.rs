@@ -192,45 +192,111 @@ fn ask(ids: &impl Generator<Scheme = Tiny>, call: Call, count: usize) -> Vec<Id<
     }
 }
 
+/// Plays the steps, and checks every id that they yield. Returns how many ids each `Ask` got.
+///
+/// A call that gets no id is no failure here, because many steps rightly stall a generator.
+fn play(steps: Vec<Step>) -> Result<Vec<usize>, TestCaseError> {
+    let script = Script::default();
+    let mut holders: Vec<_> = (0..HOLDERS).map(|number| Holder::new(number, &script)).collect();
+    let mut high_water_mark = [0; 2];
+    let mut seen = HashSet::new();
+    let mut counts = Vec::new();
+
+    for step in steps {
+        match step {
+            Step::Clock(tick) => script.0.store(tick, Ordering::Relaxed),
+            Step::Grant { holder, length } => {
+                let mark = &mut high_water_mark[holder % 2];
+                let start = script.now().max(*mark);
+                if start <= LAST_TICK {
+                    *mark = start + length;
+                    holders[holder].grant(Window::new(start, start + length).unwrap());
+                }
+            }
+            Step::Revoke { holder } => holders[holder].revoke(),
+            Step::Crash { holder } => holders[holder] = Holder::new(holder, &script),
+            Step::Ask { holder, call, count } => {
+                let holder = &mut holders[holder];
+                let (ids, order) = holder.ask(call, count);
+                counts.push(ids.len());
+
+                for id in ids {
+                    prop_assert!(seen.insert(id), "{id:?} was issued twice");
+                    prop_assert_eq!(id.node(), holder.node);
+                    prop_assert!(id.tick() <= script.now() + DRIFT, "{id:?} is past the drift");
+
+                    let in_window =
+                        |window: &Window| (window.start()..window.end()).contains(&id.tick());
+                    prop_assert!(holder.windows.iter().any(in_window), "{id:?} has no window");
+
+                    let last = holder.last.insert(order, id);
+                    prop_assert!(last < Some(id), "{id:?} came after {last:?}");
+                }
+            }
+        }
+    }
+    Ok(counts)
+}
+
+/// The property below would also hold for a generator that never issues an id. In this fixed
+/// schedule, each call must get all of its ids while its holder has a window, and none otherwise.
+#[test]
+fn every_call_gets_ids_exactly_while_its_holder_has_a_window() {
+    const COUNT: usize = 10;
+    const CALLS: [Call; 5] = [Call::Try, Call::Wait, Call::TryFill, Call::Batch, Call::Lane(0)];
+
+    for holder in 0..HOLDERS {
+        let grant = Step::Grant { holder, length: 2 };
+        let stages = [
+            (Step::Clock(10), 0),
+            (grant, COUNT),
+            (Step::Clock(9), COUNT), // back, but within the drift
+            (Step::Clock(12), 0),    // past the window
+            (grant, COUNT),
+            (Step::Revoke { holder }, 0),
+            (grant, COUNT),
+            (Step::Crash { holder }, 0),
+            (grant, COUNT), // starts at tick 16, the last one within the drift
+        ];
+
+        let mut steps = Vec::new();
+        let mut expected = Vec::new();
+        for (step, count) in stages {
+            steps.push(step);
+            steps.extend(CALLS.map(|call| Step::Ask { holder, call, count: COUNT }));
+            expected.extend([count; CALLS.len()]);
+        }
+
+        assert_eq!(play(steps).unwrap(), expected, "holder {holder}");
+    }
+}
+
+/// Likewise, the property of static node ids would hold if no restarted generator issued an id.
+#[test]
+fn a_restarted_static_node_issues_ids_above_its_earlier_ones() {
+    let script = Script::default();
+    let mut last = None;
+    for start in [10, 11, 12] {
+        script.0.store(start, Ordering::Relaxed);
+        let builder = Builder::<Tiny>::over(script.clone()).node(1);
+        let ids = builder.max_drift(Duration::from_millis(DRIFT)).shared().unwrap();
+
+        // The builder has waited for the next tick, but waiting does not move this clock.
+        script.0.store(start + 1, Ordering::Relaxed);
+        for _ in 0..IDS_PER_TICK {
+            let id = Some(ids.try_generate().unwrap());
+            assert!(last < id, "{id:?} came after {last:?}");
+            last = id;
+        }
+    }
+}
+
 proptest! {
     #![proptest_config(ProptestConfig { cases: 1_000, ..ProptestConfig::default() })]
 
     #[test]
     fn prop_no_id_repeats_and_each_order_holds(steps in steps()) {
-        let script = Script::default();
-        let mut holders: Vec<_> = (0..HOLDERS).map(|number| Holder::new(number, &script)).collect();
-        let mut high_water_mark = [0; 2];
-        let mut seen = HashSet::new();
-        for step in steps {
-            match step {
-                Step::Clock(tick) => script.0.store(tick, Ordering::Relaxed),
-                Step::Grant { holder, length } => {
-                    let mark = &mut high_water_mark[holder % 2];
-                    let start = script.now().max(*mark);
-                    if start <= LAST_TICK {
-                        *mark = start + length;
-                        holders[holder].grant(Window::new(start, start + length).unwrap());
-                    }
-                }
-                Step::Revoke { holder } => holders[holder].revoke(),
-                Step::Crash { holder } => holders[holder] = Holder::new(holder, &script),
-                Step::Ask { holder, call, count } => {
-                    let holder = &mut holders[holder];
-                    let (ids, order) = holder.ask(call, count);
-                    for id in ids {
-                        prop_assert!(seen.insert(id), "{id:?} was issued twice");
-                        prop_assert_eq!(id.node(), holder.node);
-                        prop_assert!(id.tick() <= script.now() + DRIFT, "{id:?} is past the drift");
-                        let in_window = |window: &Window| {
-                            (window.start()..window.end()).contains(&id.tick())
-                        };
-                        prop_assert!(holder.windows.iter().any(in_window), "{id:?} has no window");
-                        let last = holder.last.insert(order, id);
-                        prop_assert!(last < Some(id), "{id:?} came after {last:?}");
-                    }
-                }
-            }
-        }
+        play(steps)?;
     }
 
     /// Runs several generators with the same static node id in turn, and checks that no id repeats.

@@ -56,6 +56,26 @@ const NEVER: u64 = u64::MAX;
 const FREE: u64 = 1;
 const TAKEN: u64 = 2;
 
+/// What the clock does about a gap beyond the alert threshold. `Disciplined::policy` stores it.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Policy {
+    /// [`OnAlert::Hold`].
+    Hold,
+    /// [`OnAlert::Follow`].
+    Follow,
+    /// This clock holds, but some generators follow a forward jump on their own: see
+    /// [`DisciplineSettings::follow_forward`].
+    HoldButLetGeneratorsFollow,
+}
+
+/// Wall time and monotonic time, read at nearly the same instant.
+struct Sample {
+    monotonic: Duration,
+    wall: UnixTime,
+    /// How much monotonic time passed while wall time was being read.
+    uncertainty_nanos: u64,
+}
+
 /// A clock that follows another clock's wall time, but smooths out large jumps. By default it never
 /// jumps back by more than one second, nor ahead by more than five. [`Discipline`] has the rules.
 ///
@@ -101,18 +121,17 @@ pub struct Disciplined<C, O = Silent> {
     /// previous holder wrote. In the child of a fork, the value is reset to 0.
     guard: ForkCell,
     track: AtomicTrack,
-    /// `ntp` is the last report of the time service, and `asked` is the monotonic time at which it
+    /// `ntp` is the time service's last report, and `ntp_read_at` is the monotonic time at which it
     /// was read. Only the holder of `guard` writes them. Relaxed ordering is enough, because they
     /// publish no other data.
     ntp: AtomicU64,
-    asked: AtomicU64,
+    ntp_read_at: AtomicU64,
     /// The latest time that is known to appear in issued ids, in nanoseconds from `base`, or 0 if
     /// none is known. Any thread may raise it, and the holder of `guard` reads it. Relaxed ordering
     /// is enough, because it publishes no other data.
     issued: AtomicU64,
-    /// The policy: `OnAlert::Hold` (0), `OnAlert::Follow` (1), or holding while some generators
-    /// follow (2). Relaxed, like `issued`.
-    follow: AtomicU64,
+    /// A [`Policy`], as an integer. Relaxed ordering is enough, as for `issued`.
+    policy: AtomicU64,
     counts: Counts,
 }
 
@@ -159,7 +178,13 @@ impl<C: Clock, O: ClockObserver> Disciplined<C, O> {
 
     pub(super) fn new_unchecked(clock: C, settings: DisciplineSettings, observer: O) -> Self {
         let base = clock.wall().as_nanos() - i128::from(nanos(clock.monotonic()));
-        let made = Self {
+        let policy = match settings.on_alert {
+            OnAlert::Hold if settings.follow_forward => Policy::HoldButLetGeneratorsFollow,
+            OnAlert::Hold => Policy::Hold,
+            OnAlert::Follow => Policy::Follow,
+        };
+
+        let disciplined = Self {
             clock,
             observer,
             settings,
@@ -167,16 +192,13 @@ impl<C: Clock, O: ClockObserver> Disciplined<C, O> {
             guard: ForkCell::new(0),
             track: AtomicTrack::default(),
             ntp: AtomicU64::new(NtpState::Unknown.word()),
-            asked: AtomicU64::new(NEVER),
+            ntp_read_at: AtomicU64::new(NEVER),
             issued: AtomicU64::new(0),
-            follow: AtomicU64::new(match settings.on_alert {
-                OnAlert::Hold => 2 * u64::from(settings.follow_forward),
-                OnAlert::Follow => 1,
-            }),
+            policy: AtomicU64::new(policy as u64),
             counts: Counts::default(),
         };
-        made.step();
-        made
+        disciplined.step();
+        disciplined
     }
 
     /// Tells the clock that another process has already issued ids with the time `issued`. If wall
@@ -197,12 +219,17 @@ impl<C: Clock, O: ClockObserver> Disciplined<C, O> {
     /// can use this method to resolve a degraded state. It turns
     /// [`DisciplineSettings::follow_forward`] off.
     pub fn on_alert(&self, policy: OnAlert) {
-        self.follow.store(u64::from(policy == OnAlert::Follow), Ordering::Relaxed);
+        let policy = match policy {
+            OnAlert::Hold => Policy::Hold,
+            OnAlert::Follow => Policy::Follow,
+        };
+        self.policy.store(policy as u64, Ordering::Relaxed);
         self.step();
     }
 
     /// Returns the health of the clock, as of at most ten milliseconds ago.
     pub fn health(&self) -> ClockHealth {
+        // Update the clock first, if its last update has expired.
         self.pace_at(nanos(self.clock.monotonic()));
         let Track { state, gap, drifting, .. } = self.track.load(self.base);
         let ntp = NtpState::of_word(self.ntp.load(Ordering::Relaxed));
@@ -228,6 +255,10 @@ impl<C: Clock, O: ClockObserver> Disciplined<C, O> {
         &self.observer
     }
 
+    fn has_policy(&self, policy: Policy) -> bool {
+        self.policy.load(Ordering::Relaxed) == policy as u64
+    }
+
     /// Returns the [`Pace`] that turns the monotonic time `now` into the clock's time, and the
     /// monotonic time from which that pace is valid. If the stored pace has expired, this method
     /// first tries to update the clock.
@@ -245,15 +276,17 @@ impl<C: Clock, O: ClockObserver> Disciplined<C, O> {
         if !self.keep_following(now) {
             self.step();
         }
-        let mut entry = self.track.packed_pace();
+
+        // Another thread may be updating the clock. Give it a moment, but never block on it.
+        let (mut pace, mut valid_from) = self.track.packed_pace();
         for _ in 0..UPDATE_CHECKS {
-            if now.saturating_sub(entry.1) < PACE_VALID_NANOS {
+            if now.saturating_sub(valid_from) < PACE_VALID_NANOS {
                 break;
             }
             core::hint::spin_loop();
-            entry = self.track.packed_pace();
+            (pace, valid_from) = self.track.packed_pace();
         }
-        entry
+        (pace, valid_from)
     }
 
     /// Renews the pace if the clock follows wall time and nothing has happened. Returns `false` if
@@ -267,6 +300,7 @@ impl<C: Clock, O: ClockObserver> Disciplined<C, O> {
         if state != ClockState::Following || now < at || self.is_ntp_due(now) {
             return false;
         }
+
         let wall = self.clock.wall().as_nanos();
         let issued = self.base + i128::from(self.issued.load(Ordering::Relaxed));
         let agrees = wall.abs_diff(pace.at(now, 0)) <= SAME_INSTANT_NANOS.into() && issued <= wall;
@@ -281,9 +315,11 @@ impl<C: Clock, O: ClockObserver> Disciplined<C, O> {
     fn step(&self) {
         let Some(held) = HeldGuard::try_take(&self.guard) else { return };
         let reading = self.read();
+
         let mut settings = self.settings;
-        let follow = self.follow.load(Ordering::Relaxed) == 1;
-        settings.on_alert = if follow { OnAlert::Follow } else { OnAlert::Hold };
+        let follows = self.has_policy(Policy::Follow);
+        settings.on_alert = if follows { OnAlert::Follow } else { OnAlert::Hold };
+
         let (clock, events) = if held.must_restart {
             Discipline::start(settings, &reading)
         } else {
@@ -291,10 +327,13 @@ impl<C: Clock, O: ClockObserver> Disciplined<C, O> {
             let events = clock.step(&reading);
             (clock, events)
         };
+
         self.track.store(self.base, &clock.track());
         for event in events {
             self.count(&event);
         }
+
+        // The observer may read this clock or block, so release the guard before calling it.
         drop(held);
         for event in events {
             self.observer.happened(event);
@@ -304,37 +343,48 @@ impl<C: Clock, O: ClockObserver> Disciplined<C, O> {
     /// Reads wall and monotonic time as of one instant. At intervals it also reads the report of
     /// the time service.
     fn read(&self) -> Reading {
-        let mut best = (u64::MAX, Duration::ZERO, UnixTime::EPOCH);
-        for _ in 0..3 {
-            let before = self.clock.monotonic();
-            let wall = self.clock.wall();
-            let apart = nanos(self.clock.monotonic().saturating_sub(before));
-            if apart <= best.0 {
-                best = (apart, before + Duration::from_nanos(apart / 2), wall);
-            }
-            if apart <= SAME_INSTANT_NANOS {
+        // If the thread is preempted between two readings, they describe different instants, which
+        // looks like a jump of wall time. Try up to three times, and keep the tightest sample.
+        let mut best = self.sample();
+        for _ in 1..3 {
+            if best.uncertainty_nanos <= SAME_INSTANT_NANOS {
                 break;
             }
+            let sample = self.sample();
+            if sample.uncertainty_nanos <= best.uncertainty_nanos {
+                best = sample;
+            }
         }
-        let (_, monotonic, wall) = best;
+        let Sample { monotonic, wall, .. } = best;
+
         let issued = self.issued.load(Ordering::Relaxed);
         let issued = (issued > 0).then(|| UnixTime::from_nanos(self.base + i128::from(issued)));
         Reading { monotonic, wall, issued, ntp: self.poll_ntp(nanos(monotonic)) }
+    }
+
+    /// Reads wall time between two readings of monotonic time, and pairs it with their midpoint.
+    fn sample(&self) -> Sample {
+        let before = self.clock.monotonic();
+        let wall = self.clock.wall();
+        let uncertainty_nanos = nanos(self.clock.monotonic().saturating_sub(before));
+        let monotonic = before + Duration::from_nanos(uncertainty_nanos / 2);
+        Sample { monotonic, wall, uncertainty_nanos }
     }
 
     fn poll_ntp(&self, at: u64) -> Option<NtpState> {
         if !self.is_ntp_due(at) {
             return None;
         }
+
         let state = self.clock.ntp();
-        self.asked.store(at.min(NEVER - 1), Ordering::Relaxed);
+        self.ntp_read_at.store(at.min(NEVER - 1), Ordering::Relaxed);
         self.ntp.store(state.word(), Ordering::Relaxed);
         Some(state)
     }
 
     fn is_ntp_due(&self, at: u64) -> bool {
-        let asked = self.asked.load(Ordering::Relaxed);
-        asked == NEVER || at.saturating_sub(asked) >= nanos(self.settings.ntp_interval)
+        let ntp_read_at = self.ntp_read_at.load(Ordering::Relaxed);
+        ntp_read_at == NEVER || at.saturating_sub(ntp_read_at) >= nanos(self.settings.ntp_interval)
     }
 
     fn count(&self, event: &ClockEvent) {
@@ -354,22 +404,23 @@ impl<C: Clock, O: ClockObserver> Disciplined<C, O> {
 
 #[cfg(feature = "std")]
 impl<C: Clock + Copy, O: ClockObserver + Default> Disciplined<C, O> {
-    /// A second clock that begins at this one's time, and can be moved alone.
+    /// Creates an independent clock that starts at this clock's current time.
     pub(super) fn separate_copy(&self) -> Self {
         let copy = Self::new_unchecked(self.clock, self.settings, O::default());
         let reading = Reading { wall: self.wall_or_estimate(), ..copy.read() };
-        copy.track.store(copy.base, &Discipline::start(self.settings, &reading).0.track());
+        let (discipline, _) = Discipline::start(self.settings, &reading);
+        copy.track.store(copy.base, &discipline.track());
         copy
     }
 
     pub(super) fn copy_policy(&self, from: &Self) {
-        self.follow.store(from.follow.load(Ordering::Relaxed), Ordering::Relaxed);
+        self.policy.store(from.policy.load(Ordering::Relaxed), Ordering::Relaxed);
     }
 
     /// See [`DisciplineSettings::follow_forward`].
     #[doc(hidden)]
     pub fn lets_follow(&self) -> bool {
-        self.follow.load(Ordering::Relaxed) == 2
+        self.has_policy(Policy::HoldButLetGeneratorsFollow)
     }
 
     pub(super) const fn skew(&self) -> Duration {
@@ -426,6 +477,7 @@ impl<C: Clock, O: ClockObserver> Clock for Disciplined<C, O> {
         let (pace, at) = self.pace_at(now);
         let now = now.max(at);
         let percent = self.settings.slew_percent;
+
         // If the pace has expired, we do not know whether the clock is still slewing (running fast
         // or slow to meet wall time). Compute the time for both cases; `steady` is the case in
         // which the slew ended when the pace expired. Return the earlier of the two, because after
@@ -435,6 +487,7 @@ impl<C: Clock, O: ClockObserver> Clock for Disciplined<C, O> {
         if now == shown {
             return UnixTime::from_nanos(last);
         }
+
         let steady = last + i128::from(now - shown);
         // Wall time may have been set back since the last update, which can be hours ago. The next
         // update would then continue from wall time or from `last`.
@@ -458,7 +511,9 @@ impl<C: Clock, O: ClockObserver> Clock for Disciplined<C, O> {
         let wall = self.clock.wall().as_nanos();
         let skew = self.settings.skew.as_nanos();
         let own = self.wall().as_nanos();
-        // A smaller lead closes by slewing, which keeps ids in order.
+
+        // Only step back if the clock is far ahead. Slewing closes a smaller lead, and keeps ids in
+        // order.
         let is_far_ahead = own > wall && own.abs_diff(wall) > self.settings.alert.as_nanos();
         if is_far_ahead && wall.abs_diff(confirmed.as_nanos()) <= skew {
             self.issued.store(0, Ordering::Relaxed);

@@ -1,7 +1,7 @@
-//! Makes a new id for a given time, for example for a row that existed before it had an id.
+//! Generates an id for a given time, for example to backfill a row that has no id yet.
 //!
-//! No generator is involved, so only chance keeps these ids apart. A scheme qualifies if it has no
-//! node id and at least as many random bits as a UUIDv7.
+//! No generator is involved, so uniqueness depends on random bits alone. A scheme qualifies if it
+//! has no node id and at least as many random bits as a UUIDv7.
 
 use crate::layout::Parts;
 use crate::random::{RandomSource, SystemRandom};
@@ -22,8 +22,11 @@ impl Scheme {
         let layout = &self.layout;
         let random_bits = layout.sequence_bits() + layout.payload_bits();
         let is_random = layout.node_bits() == 0 && random_bits >= LEAST_RANDOM_BITS;
-        let base = self.timebase.filter(|_| is_random);
-        let base = base.ok_or(TimeRangeError::NotRandom { scheme: self.name })?;
+        let base = match self.timebase {
+            Some(base) if is_random => base,
+            _ => return Err(TimeRangeError::NotRandom { scheme: self.name }),
+        };
+
         let tick = self.tick_containing(base, time)?;
         // The tick was checked, and the other parts come from the layout itself, so all of them fit.
         Ok(layout.pack(Parts { tick, ..layout.unpack(SystemRandom.word()) }).unwrap_or_default())

@@ -134,8 +134,8 @@ impl Entry {
         self.make.is_some()
     }
 
-    /// Whether a handle can make the scheme's ids. That includes ids that need data from the caller,
-    /// for which the entry itself has no generator.
+    /// Returns `true` if `Ids` can generate this scheme. That includes schemes that need data from
+    /// the caller, for which the entry itself has no generator.
     #[doc(hidden)]
     #[must_use]
     pub fn makes_ids(&self) -> bool {

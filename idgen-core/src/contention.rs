@@ -2,7 +2,7 @@
 //!
 //! For each id, a thread claims a *position*: the next value of the generator's atomic counter.
 //! This moves the counter's cache line to that thread's core, and the move takes several times as
-//! long as the claim itself. So one thread alone makes more ids than two threads that compete.
+//! long as the claim itself. So one thread alone generates more ids than two threads that compete.
 //!
 //! The waits here are bounded and hold no lock, so the generator stays lock-free.
 
@@ -41,6 +41,7 @@ pub(crate) fn give_way(clock: &impl crate::clock::Clock, claimed: u64, next: imp
     if last <= claimed + 1 {
         return;
     }
+
     let mut now = clock.monotonic();
     let end = now + LONGEST;
     while now < end {
@@ -53,6 +54,7 @@ pub(crate) fn give_way(clock: &impl crate::clock::Clock, claimed: u64, next: imp
                 break;
             }
         }
+
         let reached = next();
         if now < check || reached.saturating_sub(last) < BUSY {
             return;

@@ -93,9 +93,9 @@ impl CurrentWindow {
         self.granted.fetch_update(Ordering::AcqRel, Ordering::Acquire, |granted| {
             (granted <= first).then_some(past)
         })?;
-        let prolonged =
+        let is_extension =
             self.end.compare_exchange(first, past, Ordering::AcqRel, Ordering::Relaxed).is_ok();
-        if !prolonged {
+        if !is_extension {
             self.begin_at(first, sequencer);
             // If two threads grant windows at once, `fetch_max` keeps the later window, whichever
             // thread gets here first.
@@ -104,7 +104,7 @@ impl CurrentWindow {
         Ok(())
     }
 
-    /// Cuts the positions before `first` off this window and all later ones.
+    /// Excludes all positions before `first` from this window and from all later ones.
     pub(crate) fn begin_at(&self, first: u64, sequencer: &Sequencer) {
         sequencer.raise(first);
         self.start.fetch_max(first, Ordering::Relaxed);
@@ -116,7 +116,8 @@ impl CurrentWindow {
         self.end.store(0, Ordering::Release);
     }
 
-    /// Revokes the window, and returns a position from which on no thread issues any part of it.
+    /// Revokes the window, and returns a position such that no thread will issue it or any later
+    /// position of the window.
     ///
     /// Revoking alone is not enough: a thread may have read the window, and claim a position later.
     /// So the sequencer skips the rest of the window. Each claim comes either before that step and

@@ -1,4 +1,4 @@
-//! The one parser of durations, for flags, files and addresses. This serves idgen's own crates.
+//! Parses durations in flags, files and addresses. This module is internal to idgen.
 //!
 //! jiff reads `10ms`, `1h 30m` and `PT1S`. It gives days and longer units no fixed length, so this
 //! module adds them, together with numbers as people write them: `90d`, `1.5 years`, `10_000 s`.
@@ -11,15 +11,16 @@ use core::time::Duration;
 /// The length of a year: 365.25 days.
 pub const YEAR_SECONDS: f64 = 31_557_600.0;
 
-/// Parses a duration with its unit. One in days or longer units has at most 1,000 years.
+/// Parses a duration with a unit. A duration in days or longer units may be at most 1,000 years.
 ///
 /// # Errors
-/// If the text is no duration, or is negative. The error contains the text.
+/// Returns an error that quotes the input if it is not a duration or is negative.
 pub fn parse(text: &str) -> Result<Duration, String> {
     if let Ok(signed) = text.parse::<jiff::SignedDuration>() {
         return Duration::try_from(signed)
             .map_err(|_| format!("'{text}' is negative; use a positive duration"));
     }
+
     seconds(text)
         .filter(|&seconds| seconds <= 1e3 * YEAR_SECONDS)
         .and_then(|seconds| Duration::try_from_secs_f64(seconds).ok())
@@ -28,8 +29,8 @@ pub fn parse(text: &str) -> Result<Duration, String> {
         })
 }
 
-/// Reads one number of any size and one unit. Here a comma groups digits, and `m` is no unit,
-/// because it could mean months.
+/// Parses one number and one unit into seconds. Here a comma separates groups of digits, and `m` is
+/// not accepted as a unit, because it could mean months.
 #[must_use]
 pub fn seconds(text: &str) -> Option<f64> {
     let text = text.trim().to_lowercase();
@@ -58,6 +59,7 @@ pub fn number(digits: &str, exponent: i32) -> Option<f64> {
     if !is_grouped_by_three || whole.starts_with("0,") || fraction.contains(',') {
         return None;
     }
+
     let digits = digits.replace(SEPARATORS, "");
     let text = if exponent == 0 { digits } else { format!("{digits}e{exponent}") };
     text.parse().ok().filter(|number: &f64| number.is_finite() && number.is_sign_positive())
@@ -80,7 +82,7 @@ mod tests {
     }
 
     #[test]
-    fn a_doubtful_duration_is_refused() {
+    fn an_ambiguous_or_invalid_duration_is_rejected() {
         for text in "|10|s|-1s|-1d|1,5d|nan s|inf d|1e999s|1001y|5 fortnights|５s".split('|') {
             assert!(parse(text).is_err(), "{text}");
         }

@@ -1,7 +1,7 @@
-//! The variables from which idgen takes its settings. This module serves our own crates.
+//! The environment variables that configure idgen. This module is internal to idgen.
 //!
-//! Some runtimes keep variables that the process does not have: Bun loads `.env`, and Jest copies
-//! `process.env`. A package passes its language's view while it opens a handle.
+//! Some runtimes keep their own copy of the environment: Bun loads `.env`, and Jest copies
+//! `process.env`. A language package passes that copy to idgen while it opens a generator.
 
 use core::cell::RefCell;
 use std::collections::BTreeMap;
@@ -11,7 +11,7 @@ use std::sync::Arc;
 
 std::thread_local!(static CURRENT: RefCell<Environment> = RefCell::default());
 
-/// A set of variables. The default is that of the process.
+/// A set of environment variables. The default is the process's environment.
 #[derive(Clone, Default, PartialEq, Eq)]
 #[expect(missing_debug_implementations, reason = "variables hold passwords")]
 pub struct Environment {
@@ -20,7 +20,8 @@ pub struct Environment {
 }
 
 impl Environment {
-    /// These variables. Unless they are complete, the process supplies the others.
+    /// Creates an environment from `given`. Unless `is_complete` is set, other variables are read
+    /// from the process's environment.
     pub fn new(given: impl IntoIterator<Item = (String, String)>, is_complete: bool) -> Self {
         Self { given: Arc::new(given.into_iter().collect()), is_complete }
     }
@@ -31,27 +32,32 @@ impl Environment {
         CURRENT.try_with(|current| current.borrow().clone()).unwrap_or_default()
     }
 
-    /// Makes these variables apply on this thread during the call.
+    /// Runs `call` with this environment as the current one on this thread.
     pub fn apply<T>(&self, call: impl FnOnce() -> T) -> T {
         struct Restore(Environment);
+
         impl Drop for Restore {
             fn drop(&mut self) {
                 CURRENT.set(self.0.clone());
             }
         }
+
         let _restore = Restore(CURRENT.replace(self.clone()));
         call()
     }
 
-    /// A variable's value, if it is set and is Unicode.
+    /// Returns a variable's value if it is set and is valid Unicode.
     #[must_use]
     pub fn text(&self, name: &str) -> Option<String> {
         self.get(name)?.into_string().ok()
     }
 
     fn get(&self, name: &str) -> Option<OsString> {
-        let of_process = || std::env::var_os(name).filter(|_| !self.is_complete);
-        self.given.get(name).map(OsString::from).or_else(of_process)
+        match self.given.get(name) {
+            Some(value) => Some(value.into()),
+            None if self.is_complete => None,
+            None => std::env::var_os(name),
+        }
     }
 }
 

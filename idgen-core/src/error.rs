@@ -183,7 +183,7 @@ impl WindowEndedError {
         self
     }
 
-    /// The same error with the kind and the source that its lease knows.
+    /// Attaches the error kind and the source error that the lease reported.
     #[doc(hidden)]
     #[must_use]
     pub const fn caused_by(
@@ -274,16 +274,8 @@ impl GenerateError {
             }
             Stall::WindowEnded { now, end } => {
                 let kind = stall.kind();
-                WindowEndedError {
-                    scheme,
-                    now,
-                    end,
-                    waited,
-                    why: None,
-                    kind,
-                    source: StoreCause(None),
-                }
-                .into()
+                let source = StoreCause(None);
+                WindowEndedError { scheme, now, end, waited, why: None, kind, source }.into()
             }
             Stall::LayoutEnded { now, last } => LayoutEndedError { scheme, now, last }.into(),
             Stall::NoShard => NoShardError::new(scheme, None, None).into(),

@@ -25,10 +25,10 @@ enum Mistake {
     TooGreat { value: u64, last: u64 },
 }
 
-/// The start of a text. An error is `Copy`, so it cannot own a `String`.
+/// The first bytes of a string. The error is `Copy`, so it cannot own a `String`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Excerpt {
-    /// With more bytes, the error would grow.
+    /// A longer array would make the error type larger.
     start: [u8; 22],
     /// The length of the whole text in bytes, up to 255.
     len: u8,

@@ -1,9 +1,10 @@
 //! Tells the compiler which way a branch usually goes, so that the usual path has no jumps.
 //!
-//! A `#[cold]` slow path is not enough if several conditions lead to it: the compiler then takes each
-//! of them as even. A jump costs a cycle or two in a tight loop, and far more with cold caches.
+//! A `#[cold]` slow path is not enough if several conditions lead to it, because the compiler then
+//! treats each condition as equally likely to be true or false. A jump costs a cycle or two in a
+//! tight loop, and far more with cold caches.
 //!
-//! This serves idgen's own crates, and may change in any release.
+//! This module is internal to idgen, and may change in any release.
 
 /// Returns `condition`, which is usually true.
 #[inline(always)]

@@ -86,12 +86,12 @@ impl<S: IdScheme> Id<S> {
     #[inline]
     #[doc(alias("from_u128", "from_raw"))]
     pub fn from_word(word: S::Word) -> Result<Self, WordError> {
-        if Self::UNPACKER.fits(word.into()) { Ok(Self(word)) } else { Self::refuse(word) }
+        if Self::UNPACKER.fits(word.into()) { Ok(Self(word)) } else { Self::check_slowly(word) }
     }
 
-    /// Returns the error for an invalid integer.
+    /// Repeats the check field by field, to find the error for an invalid integer.
     #[cold]
-    fn refuse(word: S::Word) -> Result<Self, WordError> {
+    fn check_slowly(word: S::Word) -> Result<Self, WordError> {
         Self::SCHEME.layout.check(word.into()).map(|()| Self(word))
     }
 
@@ -410,8 +410,9 @@ pub trait ReadyScheme: IdScheme + Sized {
 }
 
 // The bound must stay on the `impl`. On the function it would give a better error, but the function
-// would then hide a `generate` that a program's own trait gives to ids of other schemes. The
-// compiler quotes the line that declares the scheme, so such lines have the advice as a comment.
+// would then shadow any `generate` method that a user's own trait adds to ids of other schemes. The
+// compiler's error quotes the line that declares the scheme, so those lines carry the advice in a
+// comment.
 impl<S: ReadyScheme> Id<S> {
     /// Generates an id without any setup. This is the same as the scheme's own function, such as
     /// `UuidV7::generate()`.

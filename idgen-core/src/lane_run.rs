@@ -110,12 +110,14 @@ impl LaneRun {
         if let Some(position) = self.take(seen) {
             return Ok(position);
         }
+
         line.read_clock_if_due(want);
         // A range from an old window must never be tagged with a newer window, so read the `Line`'s
         // state before reserving. If a new window is granted between the two steps, the range is
         // tagged with the old window. That is safe: the rest of the range is just discarded.
         let seen = line.seen();
         let run = line.reserve_slowly(seen.now, want)?;
+
         self.start = run.start + 1;
         self.end = run.end;
         self.update_limit(line, line.seen(), seen.end);

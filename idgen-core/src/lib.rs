@@ -170,8 +170,9 @@ pub use window::{Window, WindowError};
 pub use windowed::Windowed;
 pub use word::Word;
 
-/// The modules that `idgen` has whenever any crate of the program enables their features here. A
-/// `cfg` in `idgen` cannot see that, so it imports this list with `*`. Add nothing to it.
+/// Modules that `idgen` must export whenever any crate in the build enables their features here. A
+/// `cfg` in `idgen` cannot see this crate's features, so it glob-imports this module. Do not add to
+/// it.
 #[doc(hidden)]
 pub mod released_by_feature {
     #[cfg(any(

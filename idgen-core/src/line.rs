@@ -18,7 +18,7 @@
 //!   several threads reach the horizon at the same instant, each may waste one position.
 //! - *The usual path returns early and shares no variables with the slow path.* If both paths
 //!   return through one result variable, the compiler may write it with instructions of one width
-//!   and read it back with another. The processor then loses as much time as it needs for ten ids.
+//!   and read it back with another. The CPU then loses as much time as it needs for ten ids.
 //! - *Each comparison has its own branch.* An id then takes 1.0 to 1.2 times as long as a bare
 //!   atomic addition. With one condition, it takes 1.4 to 1.6 times as long.
 //! - *The window's end and the drift limit are two separate comparisons.* Storing only the smaller
@@ -189,12 +189,14 @@ impl<T: Ticks, O: Observer> Line<T, O> {
     /// # Errors
     /// Returns an error if the window overlaps an earlier one, or lies past the layout's end.
     pub fn grant(&self, window: Window) -> Result<(), WindowError> {
-        let (start, end) = (window.start(), window.end());
+        let start = window.start();
+        let end = window.end();
         let first = self.axis.first_of(start);
         let past = self.axis.first_of(end);
         if first >= past {
             return Err(WindowError::PastEnd { start, end, last: self.axis.end_tick() - 1 });
         }
+
         self.current_window.grant(first, past, &self.sequencer).map_err(|granted| {
             let granted = self.axis.tick_of(granted);
             WindowError::Overlap { start, end, granted }
@@ -284,7 +286,7 @@ impl<T: Ticks, O: Observer> Line<T, O> {
     /// takes longer than a tick, so nearly every id is the first of a new tick.
     ///
     /// # Errors
-    /// If there is no position at the moment. The error says why.
+    /// Returns a [`Stall`] if no position is available right now.
     #[inline(always)]
     pub(crate) fn take_of_new_tick(&self) -> Result<u64, Stall> {
         let now = self.ticks.now();
@@ -303,9 +305,9 @@ impl<T: Ticks, O: Observer> Line<T, O> {
     /// not older than the current tick.
     ///
     /// Keep the four comparisons joined by `&&`, which makes each one a separate branch on a
-    /// precomputed value. The processor predicts these branches and continues without waiting for
-    /// their results. If the comparisons were merged into one computed value, they would have to
-    /// wait for each other.
+    /// precomputed value. The CPU predicts these branches and continues without waiting for their
+    /// results. If the comparisons were merged into one computed value, they would have to wait for
+    /// each other.
     #[inline(always)]
     fn permits(&self, position: u64, now: impl FnOnce() -> u64) -> bool {
         likely(position < self.current_window.end())
@@ -345,7 +347,8 @@ impl<T: Ticks, O: Observer> Line<T, O> {
             self.read_clock();
         }
         let now = self.ticks.now();
-        // Without the processor's counter, only the clock can show that the tick has not changed.
+
+        // Without the CPU's counter, only the clock can show that the tick has not changed.
         if let Some(position) = claimed
             && !is_clock_read_due
             && self.permits(position, || now)
@@ -353,6 +356,7 @@ impl<T: Ticks, O: Observer> Line<T, O> {
             self.notify_issued(now, Run { start: position, end: position + 1 });
             return Ok(position);
         }
+
         let bounds = self.bounds(now);
         match self.sequencer.settle(claimed, bounds.floor, bounds.horizon) {
             Some(position) => {
@@ -417,11 +421,13 @@ impl<T: Ticks, O: Observer> Line<T, O> {
             self.notify_issued(now, run);
             return Ok(run);
         }
+
         // If there is no window, as in the child of a fork, reading the clock cannot help. Return
         // at once and save that cost.
         if bounds.end == 0 {
             return Err(self.stalled(&bounds));
         }
+
         let now = self.ticks.read();
         self.record_latest_tick(now);
         let bounds = self.bounds(now);
@@ -455,6 +461,7 @@ impl<T: Ticks, O: Observer> Line<T, O> {
             let last = self.axis.end_tick() - 1;
             return Err(WindowError::PastEnd { start, end: start.saturating_add(1), last });
         }
+
         if position >= self.floor() {
             // Raising the counter is not enough, because a stalled thread may take its claim back.
             // A floor at the counter lets later calls with older positions return without a write.
@@ -463,7 +470,7 @@ impl<T: Ticks, O: Observer> Line<T, O> {
         Ok(())
     }
 
-    /// No later call of this thread gets a position below this one.
+    /// Returns a lower bound for the positions that this thread's later calls will get.
     #[inline]
     pub(crate) fn floor(&self) -> u64 {
         self.current_window.start().min(self.current_window.floor())
@@ -532,17 +539,20 @@ impl<T: Ticks, O: Observer> Line<T, O> {
         let now = bounds.now;
         let latest = self.latest.0.load(Ordering::Relaxed);
         let next = self.sequencer.next().max(bounds.floor);
+
         if next >= self.axis.end() {
             return Stall::LayoutEnded { now, last: self.axis.end_tick() - 1 };
         }
         if next >= bounds.end {
             return Stall::WindowEnded { now, end: self.axis.tick_of(bounds.end) };
         }
+
         // The earliest tick of the clock at which `next` is within the allowed drift.
         let retry = self.axis.tick_of(next).saturating_sub(self.max_drift());
         // If the window's previous holder used up its drift, its clock showed this tick. A clock
         // that is earlier still cannot be explained by load.
         let implied = self.axis.tick_of(self.current_window.start()).saturating_sub(self.reach);
+
         if now < latest {
             Stall::ClockRegressed { now, last: latest, retry }
         } else if now < implied {
@@ -553,8 +563,8 @@ impl<T: Ticks, O: Observer> Line<T, O> {
         }
     }
 
-    /// Reads the clock itself. This keeps ids fresh if the ticker thread gets no processor time, as
-    /// on an overloaded machine.
+    /// Reads the clock itself. This keeps ids fresh if the ticker thread gets no CPU time, as on an
+    /// overloaded machine.
     #[cold]
     #[inline(never)]
     fn read_clock(&self) {

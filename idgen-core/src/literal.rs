@@ -105,6 +105,7 @@ const fn typed<S: IdScheme>(prefix: Prefix<'_>, text: &str) -> u128 {
     let bytes = text.as_bytes();
     let digits_at = if prefix.is_empty() { 0 } else { prefix.len() + 1 };
     assert!(bytes.len() > digits_at, "the literal is too short for a typed id");
+
     let mut i = 0;
     while i < bytes.len() {
         if i < digits_at {
@@ -118,6 +119,7 @@ const fn typed<S: IdScheme>(prefix: Prefix<'_>, text: &str) -> u128 {
         }
         i += 1;
     }
+
     checked::<S>(Form::Base32, text.split_at(digits_at).1)
 }
 

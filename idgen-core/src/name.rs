@@ -64,6 +64,7 @@ impl Name {
         if source.is_empty() || source.len() > MAX_LEN || !source[0].is_ascii_lowercase() {
             return Err(NameError);
         }
+
         let mut bytes = [0; MAX_LEN];
         let mut i = 0;
         while i < source.len() {
@@ -73,6 +74,7 @@ impl Name {
             }
             i += 1;
         }
+
         Ok(Self { bytes, len: source.len() as u8 })
     }
 

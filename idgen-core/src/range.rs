@@ -55,13 +55,19 @@ impl Scheme {
         if to < from {
             return Err(TimeRangeError::Reversed { from, to });
         }
-        let last = self.greatest().tick;
-        let ticks = base.tick_from(from).zip(base.tick_from(to).map_or(Some(last), |end| {
-            // `end` is the first tick that begins at or after `to`, so the range stops at
-            // `end - 1`.
-            Some(end.checked_sub(1)?.min(last))
-        }));
-        Ok(ticks.filter(|(first, last)| first <= last).map(|(first, last)| self.words(first, last)))
+
+        let layouts_last = self.greatest().tick;
+        let last = match base.tick_from(to) {
+            // `end` is the first tick that begins at or after `to`, so the range stops before it.
+            Some(0) => return Ok(None),
+            Some(end) => (end - 1).min(layouts_last),
+            None => layouts_last,
+        };
+
+        match base.tick_from(from) {
+            Some(first) if first <= last => Ok(Some(self.words(first, last))),
+            _ => Ok(None),
+        }
     }
 
     /// Returns the range of integer values covering all ids whose tick contains `time`.

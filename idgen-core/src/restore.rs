@@ -39,7 +39,8 @@ pub use crate::clock::jump::era;
 /// assert_ne!(idgen_core::restore::era(), before);
 /// ```
 pub fn after_restore() {
-    // Handle a jump now. Otherwise it would drop the new windows a moment later.
+    // Handle any pending clock jump now. If it were detected later, it would revoke the windows
+    // that were granted after this call.
     era();
     if let Some(clock) = ProcessClock::if_started() {
         clock.go_on_from(SystemClock.wall());

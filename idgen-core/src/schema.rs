@@ -1,4 +1,4 @@
-//! Describes the text that serde writes for an id, for the libraries that make schemas.
+//! Describes the string that serde writes for an id, for JSON Schema and OpenAPI libraries.
 
 #[cfg(feature = "schemars")]
 mod schemars;
@@ -46,9 +46,11 @@ impl Description {
         let scheme = S::NAME;
         let bits = S::LAYOUT.width();
         let before = if prefix.is_empty() { String::new() } else { format!("{prefix}_") };
+
         // Each base32 digit holds five bits, except the first, which holds the remainder: 4 bits of
         // a 64-bit id, or 3 bits of a 128-bit id.
         let (first, digits) = if S::Word::BITS == u64::BITS { ("0-9a-f", 13) } else { ("0-7", 26) };
+
         Self {
             name: format!("TypedId_for_{prefix}_and_{scheme}"),
             title: format!("{} id", if prefix.is_empty() { scheme } else { prefix }),

@@ -192,8 +192,8 @@ impl Scheme {
     #[must_use]
     pub fn has_ended(&self, now: UnixTime) -> bool {
         let last = self.layout.unpack(u128::MAX).tick;
-        let timebase = self.timebase.filter(|_| self.layout.tick_bits() > 0);
-        timebase.is_some_and(|base| base.nearest_tick(now) > last)
+        let has_tick = self.layout.tick_bits() > 0;
+        has_tick && self.timebase.is_some_and(|base| base.nearest_tick(now) > last)
     }
 
     /// Returns the capacity of the layout.

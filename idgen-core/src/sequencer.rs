@@ -131,6 +131,7 @@ impl Sequencer {
         {
             return Some(claimed);
         }
+
         // If the claimed position is below the floor, usually a new tick has begun. Discard that
         // position, and reserve one at or above the floor. If the counter was stalled, nothing has
         // been claimed yet, so try to reserve a position in that case too.
@@ -142,6 +143,7 @@ impl Sequencer {
             }
             return Some(run.start);
         }
+
         if let Some(claimed) = claimed {
             self.stalled.store(1, Ordering::Relaxed);
             // Gives the claimed position back to the counter, unless another thread has claimed a
@@ -154,7 +156,7 @@ impl Sequencer {
         None
     }
 
-    /// Claims up to `want` neighbouring positions in `floor..horizon`. `None` if there is not even
+    /// Claims up to `want` consecutive positions in `floor..horizon`. `None` if there is not even
     /// one.
     #[inline]
     pub fn reserve(&self, floor: u64, horizon: u64, want: u64) -> Option<Run> {
@@ -184,6 +186,7 @@ impl Sequencer {
                 Ok(_) => return Some(run),
                 Err(changed) => next = changed,
             }
+
             // `on_conflict` may wait, so `next` may be stale afterwards. There is no need to reload
             // it: a failed compare-exchange returns the current value. Unlike a load, the
             // compare-exchange also fetches the cache line for writing.

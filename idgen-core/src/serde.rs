@@ -121,8 +121,9 @@ impl<S: IdScheme> Visitor<'_> for TextVisitor<S> {
     }
 }
 
-/// Reads a `u128` that MessagePack stored as 16 bytes, and that serde's buffer offers in place of a
-/// text. No format stores a `u64` as bytes, so 8 bytes are refused: they could be a decimal text.
+/// Reads a `u128` that MessagePack stored as 16 bytes, which serde's buffer passes on instead of a
+/// string. No format stores a `u64` as bytes, so 8 bytes are rejected: they could be a decimal
+/// string.
 fn read_buffered_number<S: IdScheme, E: Error>(
     bytes: &[u8],
     expected: &dyn Expected,

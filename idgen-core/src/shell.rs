@@ -1,9 +1,9 @@
-//! Quotes the arguments of the commands that messages advise. This module serves our own crates.
+//! Quotes arguments for the shell commands that messages suggest. This module is internal to idgen.
 
 use alloc::format;
 use alloc::string::String;
 
-/// Formats a text as one shell argument, quoted if necessary.
+/// Formats a string as one shell argument, quoted if necessary.
 #[must_use]
 pub fn quoted(text: &str) -> String {
     let is_plain = |letter: char| letter.is_alphanumeric() || "/._-+=:,@%".contains(letter);

@@ -1,5 +1,5 @@
-//! Begins each quiet tick at another sequence number, so that `id % n` is evenly distributed at low
-//! rates. A tick is *quiet* if the one before it was far from full.
+//! Starts each quiet tick at a varying sequence number, so that `id % n` is evenly distributed at
+//! low rates. A tick is *quiet* if the previous tick was far from full.
 
 use crate::layout::Axis;
 
@@ -13,8 +13,9 @@ pub(crate) struct Spread {
 }
 
 impl Spread {
-    /// The least position for the tick `now`, in a window from `start` on, with the counter at `next`.
-    /// After a tick that was nearly full there is no offset, so a busy generator loses no capacity.
+    /// Returns the lowest position to issue in tick `now`, given the window's `start` and the
+    /// counter's `next` position. After a nearly full tick there is no offset, so a busy generator
+    /// loses no capacity.
     #[inline(never)]
     pub(crate) fn floor(self, axis: Axis, now: u64, start: u64, next: u64) -> u64 {
         let first = axis.first_of(now).max(start);

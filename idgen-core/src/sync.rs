@@ -13,7 +13,7 @@ pub(crate) use core::hint::spin_loop;
 pub(crate) use loom::hint::spin_loop;
 
 /// A value with cache lines of its own, so that writing it does not slow down readers of its
-/// neighbours. The value is aligned to 128 bytes, because processors fetch cache lines in pairs.
+/// neighbours. The value is aligned to 128 bytes, because CPUs fetch cache lines in pairs.
 #[derive(Debug, Default)]
 #[repr(align(128))]
 pub(crate) struct Padded<T>(pub(crate) T);

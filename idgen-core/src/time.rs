@@ -69,15 +69,18 @@ impl fmt::Display for UnixTime {
         let nanos = self.0.rem_euclid(NANOS_PER_SECOND);
         let (year, month, day) = civil_from_days(seconds.div_euclid(SECONDS_PER_DAY));
         let of_day = seconds.rem_euclid(SECONDS_PER_DAY);
+
         if (0..=9999).contains(&year) {
             write!(f, "{year:04}")?;
         } else {
             write!(f, "{year:+07}")?;
         }
+
         let hour = of_day / 3600;
         let minute = of_day / 60 % 60;
         let second = of_day % 60;
         write!(f, "-{month:02}-{day:02}T{hour:02}:{minute:02}:{second:02}")?;
+
         if nanos == 0 {
             f.write_str("Z")
         } else if nanos % 1_000_000 == 0 {

@@ -104,6 +104,7 @@ impl Timebase {
     pub fn tick_at(&self, time: UnixTime) -> Result<u64, TickError> {
         let error = TickError { time, epoch: self.epoch };
         let since = time.as_nanos().checked_sub(self.epoch.as_nanos()).ok_or(error)?;
+
         if let Ok(nanos) = u64::try_from(since) {
             // The fast path: up to 584 years after the epoch, the nanoseconds fit in 64 bits, and
             // one hardware division is enough. The usual lengths of a tick need none, because the
@@ -113,12 +114,14 @@ impl Timebase {
             }
             return Ok(if self.tick_nanos == 1 { nanos } else { self.ticks_by_division(nanos) });
         }
+
         cold_path();
         // Rounded down, so that instants just before the epoch do not belong to tick 0.
         u64::try_from(since.div_euclid(self.tick_nanos.into())).map_err(|_| error)
     }
 
-    /// If this were inlined, the compiler would merge the usual lengths into its division.
+    /// Kept out of line, because the compiler would otherwise merge the special cases in `tick_at`
+    /// back into one general division.
     #[inline(never)]
     fn ticks_by_division(&self, nanos: u64) -> u64 {
         nanos / self.tick_nanos

@@ -57,7 +57,7 @@ pub trait Windowed: Send + Sync {
         Ok(())
     }
 
-    /// A position below which the generator issues nothing more, and so need not observe anything.
+    /// Returns a lower bound for future positions. Observing a position below it has no effect.
     #[doc(hidden)]
     fn floor(&self) -> u64 {
         0

@@ -155,12 +155,14 @@ impl Word for u128 {
     #[inline]
     fn place(bits: u64, at: u32) -> Self {
         // Shift the two halves separately, because a general 128-bit shift takes as long as all the
-        // other work for an id. The branch is cheap: `at` is constant for a layout, so the
-        // processor predicts it.
+        // other work for an id. The branch is cheap: `at` is constant for a layout, so the CPU
+        // predicts it.
         if at >= 64 {
             return Self::from(bits << (at - 64)) << 64;
         }
-        let (low, high) = (bits << at, (bits >> 1) >> (63 - at));
+
+        let low = bits << at;
+        let high = (bits >> 1) >> (63 - at);
         Self::from(high) << 64 | Self::from(low)
     }
 

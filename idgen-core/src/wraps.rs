@@ -1,7 +1,7 @@
 //! Conversions into errors that wrap other errors.
 //!
 //! This crate implements its errors without `thiserror`. That crate and the parser that it needs
-//! take longer to compile than all of the feature `light` of `idgen-uuid`.
+//! take longer to compile than all of `idgen-uuid` with its `light` feature.
 
 /// Implements `From` for each listed variant of an enum: `wraps!(Outer: Variant(Inner))`.
 macro_rules! wraps {

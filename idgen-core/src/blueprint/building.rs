@@ -1,4 +1,4 @@
-//! Builds the generator of each method. Fields for the caller's data stay 0.
+//! Builds the generator for each `Method`. Data fields, which the caller fills, are left at 0.
 //!
 //! `self.line` is the layout as the generator fills it. It can have a sequence where the scheme has
 //! random bits.
@@ -19,16 +19,19 @@ type Built = Result<AnyGenerator, BuildError>;
 const RANDOM: &[Kind] = &[Kind::Random];
 
 impl Blueprint {
-    /// Builds the generator, on the system's clock.
+    /// Builds a generator that uses the system clock.
     ///
     /// # Errors
-    /// If a setting does not fit the scheme, or the clock is outside of the scheme's time.
+    /// Returns an error if a setting is invalid for the scheme, or the clock is outside the
+    /// scheme's time range.
     pub fn generator(&self, settings: &Settings) -> Built {
         self.refuse_unused(settings)?;
         let mut settings = *settings;
+
         // `spread` evens out `id % n`. Ids that end in random bits do not need that.
         let line = Scheme { layout: self.line, ..self.scheme };
         settings.spread = settings.spread && line.spread_offsets()? > 1;
+
         (self.build)(self, &settings)
     }
 
@@ -40,7 +43,7 @@ impl Blueprint {
         self.finish(builder, |builder| builder.erased().map(Into::into))
     }
 
-    /// Checks that the generator has a use for each setting.
+    /// Checks that the generator supports every setting that was given.
     ///
     /// # Errors
     /// [`BuildError::NoSetting`].
@@ -62,8 +65,8 @@ impl Blueprint {
         self.finish(builder, Builder::any)
     }
 
-    /// Builds the same generator as `build_erased`, as a type that has the layout compiled in. The
-    /// conditions are constants, so that a program carries only the generator of its own scheme.
+    /// Builds the same generator as `build_erased`, with the layout compiled in. The conditions are
+    /// constants, so a program only links the generator that its scheme needs.
     pub(super) fn build_typed<S: IdScheme>(&self, settings: &Settings) -> Built {
         let builder = Builder::<S>::new().settings(settings);
         #[cfg(feature = "random")]
@@ -72,9 +75,11 @@ impl Blueprint {
         } else if const { matches!(Method::of(&Scheme::of::<S>()), Ok(Method::Tailed)) } {
             return builder.refined(self.line).tailed().map(boxed);
         }
-        // `Ticked` counts through the sequence of the type's layout, and would miss a wider one.
+
+        // `Ticked` uses the sequence field of `S::LAYOUT`, so it cannot fill a wider sequence.
         let has_wider_sequence = is_wide(&self.line) && self.line != S::LAYOUT;
         let lacks_random_source = !cfg!(feature = "random") && self.line.first_of(RANDOM).is_some();
+
         if has_wider_sequence || lacks_random_source {
             self.build_erased(settings)
         } else if const { S::TIMEBASE.is_none() } {
@@ -84,7 +89,7 @@ impl Blueprint {
         }
     }
 
-    /// Like `counter`, for a type, and with the layout's random bits.
+    /// Like `counter`, but for a compile-time scheme. It also fills the layout's random bits.
     fn typed_counter<S: IdScheme, T: Ticks + 'static>(&self, builder: Builder<S, T>) -> Built {
         let builder = builder.refined(self.line.without_payload());
         if const { is_wide(&S::LAYOUT) } {
@@ -103,7 +108,8 @@ impl Blueprint {
         boxed(ids)
     }
 
-    /// `shared` builds a generator with one counter, in the fastest type for these ticks.
+    /// Builds the generator for this blueprint's method. `shared` builds a single-counter
+    /// generator, using the fastest type available for the tick source `T`.
     fn finish<T: Ticks + 'static>(
         &self,
         builder: Builder<AtRunTime, T>,
@@ -122,13 +128,13 @@ impl Blueprint {
             #[cfg(not(feature = "random"))]
             (_, Some(random)) => {
                 let why = "needs a random number generator; enable idgen's `lease` feature";
-                Err(super::method::refusal(&self.scheme, random, why))
+                Err(super::method::unsupported_field(&self.scheme, random, why))
             }
             (_, None) => self.counter(builder, shared),
         }
     }
 
-    /// The generator of the tick, the node id and the sequence. It leaves the other fields 0.
+    /// Builds a generator that fills the tick, node id and sequence, and leaves other fields at 0.
     fn counter<T: Ticks + 'static>(
         &self,
         builder: Builder<AtRunTime, T>,

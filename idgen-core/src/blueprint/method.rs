@@ -1,19 +1,19 @@
-//! The function that decides how the ids of a layout are made.
+//! Chooses the generation method for a layout.
 
 use crate::Scheme;
 use crate::generator::BuildError;
 use crate::layout::{Field, Kind, Layout};
 
-/// How the ids of a layout are made. The first four methods need a leased node id for unique ids.
+/// The way a layout's ids are generated. The first four methods need a leased node id.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Method {
-    /// Time, and neither random bits nor data. One counter holds the tick and the sequence.
+    /// A timestamp, without random bits or data. One counter holds the tick and the sequence.
     Shared,
-    /// The same, but tick and sequence have more than 64 bits, so each call takes a tick.
+    /// Like `Shared`, but tick and sequence exceed 64 bits, so each call uses a whole tick.
     Ticked,
-    /// Ticks that count events, and neither random bits nor data.
+    /// A logical counter instead of a timestamp, without random bits or data.
     Timeless,
-    /// Time, a node id, and random bits or data. The ids are unique without the last two.
+    /// A timestamp and a node id, plus random bits or data that uniqueness does not depend on.
     WithPayload,
     /// Time and random bits, without a node id.
     Tailed,
@@ -25,11 +25,12 @@ impl Method {
     /// Chooses the method for a scheme.
     ///
     /// # Errors
-    /// If no method suits the layout. The error names a field, and a change that helps.
+    /// Returns an error if no method suits the layout. It names the field at fault and a fix.
     pub const fn of(scheme: &Scheme) -> Result<Self, BuildError> {
         let layout = &scheme.layout;
         let has_payload = layout.payload_bits() > 0;
         let Some(tick) = layout.first_of(&[Kind::Tick]) else { return Self::without_tick(scheme) };
+
         match (scheme.timebase.is_some(), has_payload) {
             (true, false) if is_wide(layout) => Ok(Self::Ticked),
             (true, false) => Ok(Self::Shared),
@@ -39,12 +40,12 @@ impl Method {
             (false, true) => {
                 let why = "must hold a time in a layout with random bits or data; set an epoch \
                            and a tick length for the scheme";
-                Err(refusal(scheme, tick, why))
+                Err(unsupported_field(scheme, tick, why))
             }
         }
     }
 
-    /// Whether a lease keeps the ids apart. Otherwise chance does.
+    /// Returns `true` if uniqueness depends on a lease rather than on random bits.
     #[must_use]
     pub const fn needs_lease(self) -> bool {
         !matches!(self, Self::Tailed | Self::Drawn)
@@ -55,17 +56,20 @@ impl Method {
         if let Some(data) = layout.first_of(&[Kind::Data]) {
             let why = "holds data, which needs a tick and a node id in the same layout; add the \
                        missing fields, or make this field random";
-            return Err(refusal(scheme, data, why));
+            return Err(unsupported_field(scheme, data, why));
         }
+
         if let Some(field) = layout.first_of(&[Kind::Node, Kind::Shard, Kind::Sequence]) {
             let why = "needs a tick in the same layout; add a tick field, or make this field \
                        random";
-            return Err(refusal(scheme, field, why));
+            return Err(unsupported_field(scheme, field, why));
         }
+
         if layout.payload_bits() == 0 {
             let why = "is constant, and no other field varies; add a tick or random bits";
-            return Err(refusal(scheme, &layout.fields()[0], why));
+            return Err(unsupported_field(scheme, &layout.fields()[0], why));
         }
+
         Ok(Self::Drawn)
     }
 }
@@ -75,6 +79,10 @@ pub(super) const fn is_wide(layout: &Layout) -> bool {
     layout.tick_bits() + layout.sequence_bits() > u64::BITS
 }
 
-pub(super) const fn refusal(scheme: &Scheme, field: &Field, why: &'static str) -> BuildError {
+pub(super) const fn unsupported_field(
+    scheme: &Scheme,
+    field: &Field,
+    why: &'static str,
+) -> BuildError {
     BuildError::NoGenerator { scheme: scheme.name, field: field.name(), why }
 }

@@ -12,16 +12,16 @@ mod uuid;
 
 pub use method::Method;
 
-use self::method::{is_wide, refusal};
+use self::method::{is_wide, unsupported_field};
 use crate::catalog::Settings;
 use crate::generator::{AnyGenerator, BuildError};
 use crate::layout::{Kind, Layout, Shifts};
 use crate::{IdScheme, Scheme};
 
-/// The widest counter that is taken from random bits. UUIDv7 has the same.
+/// The most random bits that may be turned into a counter. UUIDv7 uses the same number.
 const MOST_COUNTER_BITS: u32 = 20;
 
-/// Ids with a time should have at least this many random bits, so a counter leaves that many.
+/// The recommended minimum of random bits in an id with a timestamp. A counter leaves this many.
 const RANDOM_BITS_WITH_TIME: u32 = 48;
 
 /// A scheme, and how its generator is built.
@@ -38,11 +38,12 @@ pub struct Blueprint {
 }
 
 impl Blueprint {
-    /// The blueprint of a scheme from a file or from flags.
+    /// Creates the blueprint for a scheme that was configured by a file or by flags.
     ///
     /// # Errors
-    /// As for [`of`](Self::of). Also if the layout has data but no node id, or is that of a UUID with
-    /// another time. Types may have both, because released programs do.
+    /// Returns the same errors as [`of`](Self::of). Also fails if the layout has data but no node
+    /// id, or is a UUID layout with a non-standard epoch or tick. `of` accepts both, because
+    /// existing programs define such types.
     pub fn new(scheme: Scheme) -> Result<Self, BuildError> {
         let method = Method::of(&scheme)?;
         if let Some(data) = scheme.layout.first_of(&[Kind::Data])
@@ -50,13 +51,14 @@ impl Blueprint {
         {
             let why = "holds data, which needs a node id in the same layout; add a node field, or \
                        change this field's kind to random or shard";
-            return Err(refusal(&scheme, data, why));
+            return Err(unsupported_field(&scheme, data, why));
         }
+
         uuid::check_time(&scheme)?;
         Self::with_line(scheme, method, scheme.layout)
     }
 
-    /// The blueprint of a type.
+    /// Creates the blueprint for a compile-time scheme.
     ///
     /// # Errors
     /// If no method suits the layout, or its tick and sequence do not fit a counter.
@@ -66,7 +68,7 @@ impl Blueprint {
         Ok(Self { build: Self::build_typed::<S>, ..blueprint })
     }
 
-    /// How the ids are made.
+    /// Returns the generation method.
     #[must_use]
     pub const fn method(&self) -> Method {
         self.method
@@ -78,12 +80,13 @@ impl Blueprint {
         &self.line
     }
 
-    /// The layout to give to a [`Dressing`](crate::layout::Dressing): the line, without a sequence
-    /// that the generator counts apart from the tick.
+    /// Returns the layout to pass to a [`Dressing`](crate::layout::Dressing). This is
+    /// [`line`](Self::line), minus the sequence if the generator counts it separately from the
+    /// tick.
     #[must_use]
     pub const fn counted(&self) -> Layout {
-        let is_apart = self.method.needs_lease() && is_wide(&self.line);
-        if is_apart { self.line.without_sequence() } else { self.line }
+        let has_separate_sequence = self.method.needs_lease() && is_wide(&self.line);
+        if has_separate_sequence { self.line.without_sequence() } else { self.line }
     }
 
     /// Decides which layout the generator fills. `own` is the one that the scheme suggests: a
@@ -97,6 +100,7 @@ impl Blueprint {
             Method::WithPayload if own.divides_only_random_bits_of(&layout) => own,
             _ => layout,
         };
+
         let blueprint = Self { scheme, method, line, has_own_sequence, build: Self::build_erased };
         Shifts::for_layout(&blueprint.counted(), 0)?;
         Shifts::for_layout(&line.sequence_alone(), 0)?;
@@ -105,7 +109,7 @@ impl Blueprint {
 }
 
 impl Scheme {
-    /// For a caller that cannot give data with each id.
+    /// Rejects schemes with data fields, for callers that cannot pass data with each id.
     ///
     /// # Errors
     /// If the layout has [such fields](Layout::data_fields).
@@ -125,7 +129,7 @@ impl Scheme {
 /// Without a counter, each id would take a tick, and time would run ahead.
 fn with_widest_counter(layout: &Layout) -> Option<Layout> {
     let spare = layout.mask_of(Kind::Random).count_ones().saturating_sub(RANDOM_BITS_WITH_TIME);
-    let mut lines =
-        (1..=spare.min(MOST_COUNTER_BITS)).rev().filter_map(|bits| layout.with_counter(bits));
+    let widths = (1..=spare.min(MOST_COUNTER_BITS)).rev();
+    let mut lines = widths.filter_map(|bits| layout.with_counter(bits));
     lines.find(|line| Shifts::for_layout(line, 0).is_ok())
 }

@@ -1,10 +1,10 @@
-//! Refuses a configured scheme whose ids claim a UUID version, but have another epoch or tick.
+//! Rejects a configured scheme that claims a UUID version but has a non-standard epoch or tick.
 //!
 //! Source: RFC 9562, sections 4.1, 4.2 and 5.
 
 use core::time::Duration;
 
-use super::method::{is_wide, refusal};
+use super::method::{is_wide, unsupported_field};
 use crate::generator::BuildError;
 use crate::layout::Kind;
 use crate::{Scheme, Timebase, UnixTime};
@@ -19,23 +19,27 @@ const GREGORIAN: Timebase =
 
 const UNIX_MILLIS: Timebase = Timebase::new(UnixTime::EPOCH, Duration::from_millis(1));
 
-/// Refuses a UUID whose epoch or tick is not that of its version.
+/// Checks that a UUID layout has the epoch and tick length that its version prescribes.
 pub(super) fn check_time(scheme: &Scheme) -> Result<(), BuildError> {
     let layout = &scheme.layout;
-    let field_at = |place| layout.fields().iter().find(|it| (it.offset(), it.bits()) == place);
+    let field_at =
+        |span| layout.fields().iter().find(|field| (field.offset(), field.bits()) == span);
     let Some((version, variant)) = field_at(VERSION).zip(field_at(VARIANT)) else { return Ok(()) };
+
     let standard = match (version.kind(), variant.kind()) {
         (Kind::Version(1 | 6), Kind::Version(2)) => Some(GREGORIAN),
         (Kind::Version(4), Kind::Version(2)) => None,
         (Kind::Version(7), Kind::Version(2)) => Some(UNIX_MILLIS),
         _ => return Ok(()),
     };
-    // Released versions open these layouts with any epoch.
+
+    // Existing configurations use these layouts with other epochs, and must keep working.
     let is_exempt = layout.without_shard().is_positional() && !is_wide(&layout.counted());
     if scheme.timebase == standard || is_exempt {
         return Ok(());
     }
+
     let why = "names a UUID version that does not have this epoch and tick length; use the \
                standard ones, or define a version 8 layout";
-    Err(refusal(scheme, version, why))
+    Err(unsupported_field(scheme, version, why))
 }

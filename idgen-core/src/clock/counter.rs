@@ -1,4 +1,4 @@
-//! A clock that reads the processor's time-stamp counter.
+//! A clock that reads the CPU's time-stamp counter.
 
 use core::time::Duration;
 use std::fmt;
@@ -82,6 +82,7 @@ impl<C: Clock> CounterClock<C> {
     fn read_wall(&self) -> UnixTime {
         let nanos = self.nanos();
         let wall = self.wall.wall();
+
         // Nanoseconds in an `i64` reach only 292 years before and after 1970. A time outside that
         // range is not stored, so the next call reads the reference clock again.
         if let Ok(since_1970) = i64::try_from(wall.as_nanos()) {
@@ -129,13 +130,14 @@ mod tests {
     fn a_counter_that_was_reset_does_not_set_the_clock_back() {
         let ten_days = Duration::from_secs(10 * 86_400);
         let script = ScriptedClock::at(UnixTime::from_seconds(1_000_000));
-        let (counter, processor) = quanta::Clock::mock();
+        let (counter, cpu_counter) = quanta::Clock::mock();
         let clock = CounterClock { counter, ..CounterClock::against(&script) };
-        processor.increment(ten_days);
+
+        cpu_counter.increment(ten_days);
         assert_eq!(clock.wall(), script.wall());
-        processor.decrement(ten_days);
+        cpu_counter.decrement(ten_days);
         assert_eq!(clock.wall(), script.wall());
-        processor.increment(Duration::from_nanos(5));
+        cpu_counter.increment(Duration::from_nanos(5));
         assert_eq!(clock.wall().as_nanos(), script.wall().as_nanos() + 5);
     }
 

@@ -39,8 +39,9 @@ pub fn era() -> u64 {
     idgen_fork::era()
 }
 
-/// Drops the state if wall time has jumped. Several threads may each handle the same jump. That
-/// wastes a little, but no thread continues before the state is dropped, and none needs a lock.
+/// Discards state that a snapshot could share if wall time has jumped. Several threads may handle
+/// the same jump. That wastes a little work, but needs no lock, and no thread continues with the
+/// old state.
 #[cold]
 #[inline(never)]
 fn compare_clocks(now: u64) {
@@ -52,8 +53,8 @@ fn compare_clocks(now: u64) {
     COMPARED_AT.store(now, Ordering::Release);
 }
 
-/// Returns wall time minus monotonic time, in milliseconds. A pause between the two readings would
-/// look like a jump, so they are repeated after one.
+/// Returns wall time minus monotonic time, in milliseconds. If the thread is paused between the two
+/// readings, the result would look like a jump, so it reads them again.
 fn read_offset() -> i64 {
     let monotonic = || i64::try_from(SystemClock.monotonic().as_millis()).unwrap_or(i64::MAX);
     loop {

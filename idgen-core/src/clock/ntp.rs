@@ -79,8 +79,7 @@ impl fmt::Display for NtpState {
             Self::OffsetUnknown => f.write_str("synchronised, offset unknown"),
             Self::Synchronised { offset_nanos } => {
                 let nanos = offset_nanos.unsigned_abs();
-                let side = offset_nanos >= 0;
-                let side = if side { "behind" } else { "ahead" };
+                let side = if offset_nanos >= 0 { "behind" } else { "ahead" };
                 write!(f, "synchronised, {:?} {side}", Duration::from_nanos(nanos))
             }
         }

@@ -1,4 +1,4 @@
-//! The clock of the process.
+//! The process-wide clock.
 
 use core::fmt;
 use std::boxed::Box;
@@ -51,7 +51,7 @@ impl ProcessClock {
         })
     }
 
-    /// The clock of the process, if it is in use.
+    /// Returns the process clock if it has been created.
     pub(crate) fn if_started() -> Option<&'static Self> {
         GLOBAL.get()
     }

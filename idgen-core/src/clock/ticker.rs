@@ -3,8 +3,8 @@
 //! - *While no ticker thread is awake, the cached tick is `u64::MAX`.* This value matches no real
 //!   tick, so each call takes the slow path and reads the clock itself. The slow path also counts
 //!   these readings, and starts or wakes the ticker. The usual path therefore needs no code to tell
-//!   the ticker that ids are being made.
-//! - *The thread falls asleep after 16 ticks*, to find out whether it is still needed. Each time
+//!   the ticker that ids are being generated.
+//! - *The thread goes to sleep after 16 ticks*, to find out whether it is still needed. Each time
 //!   that it is woken again at once, it doubles that span, up to 256 ticks. Waking a thread for
 //!   each tick costs as much as several hundred readings of the clock.
 //! - *One ticker serves all generators of a process*, so that their times agree. It follows the
@@ -144,23 +144,25 @@ impl Ticker {
     /// Never returns an error. The thread starts later, and the ticks work without it.
     pub fn ticks(&self, timebase: Timebase) -> io::Result<CachedTicks> {
         let cell = self.cell(timebase);
-        // A reading now lets the next one notice a snapshot that is restored in between.
+        // Read the clock now, so that the next reading can detect a snapshot restored in between.
         cell.refresh();
         Ok(CachedTicks { tick: cell.tick.word(), cell })
     }
 
     fn cell(&self, timebase: Timebase) -> Arc<Cell> {
+        let ticks_are_long = timebase.tick_nanos() >= countdown::LONGEST_NANOS;
         let make = || {
             Arc::new(Cell {
                 tick: ForkCell::new(word::ASLEEP),
                 alarm: Alarm::default(),
-                counter: self.counter.filter(|_| timebase.tick_nanos() >= countdown::LONGEST_NANOS),
+                counter: if ticks_are_long { self.counter } else { None },
                 countdown: Countdown::default(),
                 shortcut: self.is_global.then(Shortcut::default),
                 timebase,
                 clock: Arc::clone(&self.clock),
             })
         };
+
         let Ok(mut cells) = self.cells.try_lock() else { return make() };
         cells.retain(|cell| cell.strong_count() > 0);
         let known = cells.iter().filter_map(Weak::upgrade).find(|cell| cell.timebase == timebase);
@@ -192,12 +194,13 @@ impl Cell {
         tick
     }
 
-    /// Finds the tick in place of the thread, and wakes the thread if such calls are frequent.
+    /// Reads the tick while the thread is asleep, and wakes the thread if such calls are frequent.
     #[inline(always)]
     #[expect(clippy::cast_possible_truncation, reason = "only the low bits of these times matter")]
     fn read_asleep(self: &Arc<Self>) -> u64 {
         let count = self.counter.map(Counter::read);
-        let (tick, at) = match count.and_then(|it| self.countdown.tick_at(it).zip(count)) {
+        let (tick, at) = match count.and_then(|reading| self.countdown.tick_at(reading).zip(count))
+        {
             Some(known) => known,
             None => {
                 let now = self.wall();
@@ -210,6 +213,7 @@ impl Cell {
                 (tick, count.unwrap_or(now.as_nanos().cast_unsigned() as u64))
             }
         };
+
         if self.alarm.count(at) {
             self.wake(tick);
         }
@@ -224,6 +228,7 @@ impl Cell {
         if !word::wake(&self.tick, tick) || self.alarm.ring() {
             return;
         }
+
         let cell = Arc::downgrade(self);
         let clock = Arc::clone(&self.clock);
         if idgen_fork::spawn("idgen-ticker", move || run(&cell, &*clock)).is_err() {
@@ -262,8 +267,8 @@ impl Clock for Cell {
 
 /// Writes ticks until no reader is left.
 ///
-/// This thread cannot see whether the tick is being read. To find out, it falls asleep at intervals.
-/// If ids are still being made quickly, readers soon wake it again.
+/// This thread cannot see whether the tick is being read. To find out, it falls asleep at
+/// intervals. If ids are still being generated quickly, readers soon wake it again.
 fn run(cell: &Weak<Cell>, clock: &dyn Clock) {
     let mut ticks_awake = FEWEST_TICKS_AWAKE;
     loop {
@@ -273,6 +278,7 @@ fn run(cell: &Weak<Cell>, clock: &dyn Clock) {
             };
             clock.wait(pause);
         }
+
         let asleep_since = clock.monotonic();
         if let Some(cell) = cell.upgrade() {
             cell.alarm.register();
@@ -282,6 +288,7 @@ fn run(cell: &Weak<Cell>, clock: &dyn Clock) {
             #[allow(clippy::disallowed_methods, reason = "this is our own thread")]
             std::thread::park();
         }
+
         let is_soon = clock.monotonic().saturating_sub(asleep_since) <= SOON;
         ticks_awake =
             if is_soon { MOST_TICKS_AWAKE.min(2 * ticks_awake) } else { FEWEST_TICKS_AWAKE };

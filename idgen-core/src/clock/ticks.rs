@@ -257,7 +257,8 @@ impl<C: Clock> Timeless<C> {
 impl<C: Clock> Ticks for Timeless<C> {
     #[inline]
     fn now(&self) -> u64 {
-        // Only slow paths get here. They look for a restored snapshot in place of a ticker thread.
+        // Only slow paths call this. There is no ticker thread to check for a restored snapshot, so
+        // check here.
         #[cfg(all(feature = "std", not(loom)))]
         super::jump::era();
         0
@@ -286,6 +287,7 @@ pub(super) fn wait_for(
 ) -> Duration {
     let until = timebase.time_of(tick).as_nanos() - clock.wall().as_nanos();
     let until = Duration::from_nanos(u64::try_from(until.max(0)).unwrap_or(u64::MAX));
+
     let before = clock.monotonic();
     let wait = until.min(at_most);
     clock.wait(wait);

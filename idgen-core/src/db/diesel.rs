@@ -4,8 +4,9 @@
 //! and `Unsigned` only for MySQL, SQLite needs a C library, and each database encodes values
 //! differently.
 //!
-//! diesel's derives stand on the definitions of `Id` and `TypedId`. Its `foreign_derive` cannot put
-//! them here: since diesel 2.4 it also writes impls for `Rc` and `Arc`, which only diesel may have.
+//! diesel's derives are applied where `Id` and `TypedId` are defined. They cannot be here with
+//! `foreign_derive`, because since diesel 2.4 that also implements traits for `Rc` and `Arc`, which
+//! the orphan rule forbids outside diesel.
 
 use diesel::backend::Backend;
 use diesel::deserialize::{self, FromSql};
@@ -188,7 +189,8 @@ mod sqlite {
     /// For example, reading the text `abc` as an integer gives 0, and any text can be read as a
     /// blob.
     fn check_class<S: IdScheme>(value: &Value<'_>, class: SqliteType) -> Result<(), ColumnError> {
-        let (found, expected) = (value.value_type().map_or("NULL", in_words), in_words(class));
+        let found = value.value_type().map_or("NULL", in_words);
+        let expected = in_words(class);
         if found == expected {
             return Ok(());
         }

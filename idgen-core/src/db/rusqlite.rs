@@ -1,6 +1,6 @@
 //! Lets rusqlite read and write ids, as an INTEGER or a BLOB of 16 bytes.
 //!
-//! rusqlite 0.44 changed the signature of `to_sql`. The feature `rusqlite` rules that version out,
+//! rusqlite 0.44 changed the signature of `to_sql`. The `rusqlite` feature rules that version out,
 //! so it selects the older signature. With `rusqlite044` alone, the newer one applies.
 
 #[cfg(not(feature = "rusqlite"))]
@@ -41,14 +41,16 @@ impl<S: IdScheme> FromSql for Id<S> {
     fn column_result(value: ValueRef<'_>) -> FromSqlResult<Self> {
         let is_integer = column::is_integer::<S>();
         let expected = if is_integer { "an integer" } else { "a blob" };
-        let refuse = |found| Err(ColumnError::Kind { found, expected, scheme: Name::new(S::NAME) });
+        let wrong_kind =
+            |found| Err(ColumnError::Kind { found, expected, scheme: Name::new(S::NAME) });
+
         let id = match value {
             ValueRef::Integer(number) if is_integer => column::from_signed(number),
             ValueRef::Blob(bytes) if !is_integer => column::from_bytes(bytes),
-            ValueRef::Integer(_) => refuse("an integer"),
-            ValueRef::Blob(_) => refuse("a blob"),
-            ValueRef::Text(_) => refuse("text"),
-            ValueRef::Real(_) => refuse("a real number"),
+            ValueRef::Integer(_) => wrong_kind("an integer"),
+            ValueRef::Blob(_) => wrong_kind("a blob"),
+            ValueRef::Text(_) => wrong_kind("text"),
+            ValueRef::Real(_) => wrong_kind("a real number"),
             ValueRef::Null => return Err(FromSqlError::InvalidType),
         };
         id.map_err(|error| FromSqlError::Other(error.into()))

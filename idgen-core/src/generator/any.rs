@@ -55,7 +55,7 @@ impl AnyGenerator {
     #[expect(clippy::result_large_err, reason = "a handle calls this once for each generator")]
     pub fn downcast<G: ErasedGenerator + 'static>(self) -> Result<G, Self> {
         match self.0 {
-            // A box is a generator too, and would give its own type.
+            // Dereference the box first: it is a generator too, and would report its own type.
             Inner::Other(ids) if (*ids).generator_type() == TypeId::of::<G>() => {
                 match ids.into_castable().map(|ids| ids.downcast()) {
                     Some(Ok(ids)) => Ok(*ids),
@@ -83,7 +83,8 @@ impl AnyGenerator {
         }
     }
 
-    /// This is marked as cold so that the inlined path does not share its result in memory.
+    /// Marked cold so that the compiler keeps the inlined path's result in registers, instead of
+    /// sharing a stack slot with this call.
     #[cold]
     #[inline(never)]
     fn generate_erased(&self) -> Result<u128, GenerateError> {
@@ -137,7 +138,8 @@ impl ErasedGenerator for AnyGenerator {
                 engine.line.take().ok().map(|position| engine.packer.dress(position).into())
             }
             Inner::Other(ids) => {
-                // A jump costs little beside the call.
+                // Keep this branch out of line. The extra jump costs little next to the virtual
+                // call.
                 cold_path();
                 ids.try_generate_word().ok()
             }

@@ -16,8 +16,8 @@ pub(super) struct CustomRandomTail<W: Word, T, O> {
     pub(super) scheme: Scheme,
 }
 
-/// The scheme in which every `W` is an id. A generator takes its layout and its time from its
-/// builder, so this type only gives it the width.
+/// A placeholder scheme in which every `W` is a valid id. The generator gets its real layout and
+/// timebase from the builder, so this type only supplies the width.
 pub(super) struct AnyWord<W>(PhantomData<W>);
 
 impl<W: Word> IdScheme for AnyWord<W> {

@@ -50,7 +50,8 @@ impl<S: IdScheme> Drawn<S> {
         Self::from(SystemRandom)
     }
 
-    /// Like `new`, for generic code that must also compile for other schemes, and never runs for them.
+    /// Like `new`, but without the compile-time layout check. Generic code needs this in branches
+    /// that are compiled for every scheme, but only run for random ones.
     pub(crate) const fn unchecked() -> Self {
         Self { random: SystemRandom, scheme: PhantomData }
     }

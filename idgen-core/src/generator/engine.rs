@@ -123,8 +123,8 @@ impl<W: Word, T: Ticks, O: Observer> Engine<W, T, O> {
 
     /// Returns the next id for an `ErasedGenerator`, without waiting.
     ///
-    /// The whole slow path is one call in the last place. The fast path then saves no registers on
-    /// the stack, which the atomic addition would have to wait for.
+    /// The slow path is a single tail call, so the fast path saves no registers on the stack. The
+    /// atomic addition would have to wait for those stores.
     #[inline(always)]
     pub(super) fn try_erased<F: ConstShifts>(&self) -> Result<u128, Stall> {
         match self.line.take_quickly() {
@@ -168,9 +168,11 @@ impl<W: Word, T: Ticks, O: Observer> Engine<W, T, O> {
         if out.is_empty() {
             return Ok(0);
         }
+
         let run = self.line.reserve(out.len() as u64)?;
         // The reserved range is never longer than requested, so its length fits `out`.
         let len = usize::try_from(run.len()).map_or(out.len(), |len| len.min(out.len()));
+
         #[cfg(feature = "std")]
         if size_of_val(out) > CACHE_BYPASS_BYTES {
             self.packer.pack_run_past_caches(run.start, &mut out[..len], wrap);
@@ -205,7 +207,7 @@ impl<W: Word, T: Ticks, O: Observer> Engine<W, T, O> {
         self.fill(&attempt, out, |word| word, &attempt)
     }
 
-    /// Waits in turn for the next part of a batch, and returns its length.
+    /// Waits in the queue for the next part of a batch, and returns its length.
     #[cold]
     #[inline(never)]
     #[cfg_attr(not(feature = "std"), expect(unused_variables, reason = "there is no queue"))]
@@ -224,8 +226,8 @@ impl<W: Word, T: Ticks, O: Observer> Engine<W, T, O> {
             .map(|served| served.fill(out, given))
     }
 
-    /// Waits in turn for one id. `words` makes the ids of other callers, and `given` converts an id
-    /// that another caller has made.
+    /// Waits in the queue for one id. `words` generates ids for other waiting callers, and `given`
+    /// converts an id that another caller generated for this one.
     #[cold]
     #[inline(never)]
     #[cfg_attr(not(feature = "std"), expect(unused_variables, reason = "there is no queue"))]

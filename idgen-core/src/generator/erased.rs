@@ -64,8 +64,9 @@ pub trait ErasedGenerator: Send + Sync {
         self.windowed().map(Windowed::now)
     }
 
-    /// The queue of the threads that wait in this generator, so that tasks can join it. Its callers
-    /// get the ids of [`try_fill_words`](Self::try_fill_words).
+    /// Returns the queue of threads that are waiting for this generator, so that async tasks can
+    /// join it. Callers in the queue are served with ids from
+    /// [`try_fill_words`](Self::try_fill_words).
     #[cfg(feature = "std")]
     #[doc(hidden)]
     fn waiting_callers(&self) -> Option<&super::queue::Queue> {
@@ -101,7 +102,7 @@ pub trait ErasedGenerator: Send + Sync {
         self.try_fill_words(&mut word).map(|_| word[0])
     }
 
-    /// The same without the reason, so that the result can stay in registers.
+    /// Like `try_generate_word`, but without the error, so that the result can stay in registers.
     #[doc(hidden)]
     #[inline(always)]
     fn try_word(&self) -> Option<u128> {

@@ -3,8 +3,8 @@
 use super::{ErasedGenerator, Generator};
 use crate::{GenerateError, Id, Scheme};
 
-/// Makes ids of a scheme that is known at compile time or at run time. It lets one function, such as
-/// that of the benchmark harness, take both a [`Generator`] and `AnyIds`.
+/// A generator whose scheme is known either at compile time or at run time. It lets one function,
+/// such as the benchmark harness, accept both a [`Generator`] and `AnyIds`.
 #[diagnostic::on_unimplemented(
     message = "`{Self}` is not a generator of ids",
     note = "use a `Generator` such as `Ids`, an `AnyIds`, or a `&dyn ErasedGenerator`"
@@ -19,7 +19,7 @@ pub trait Issuer {
     /// Returns the next id, as [`Generator::generate`] does.
     ///
     /// # Errors
-    /// If there was no id within the generator's `max_wait`.
+    /// Returns an error if no id becomes available within the generator's `max_wait`.
     fn issue(&self) -> Result<Self::Id, GenerateError>;
 }
 

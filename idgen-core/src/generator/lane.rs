@@ -127,6 +127,7 @@ where
             self.cursor.word = word.plus(step);
             return Ok(Id::from_word_unchecked(word));
         }
+
         // Pass a copy of the cursor to the slow path. Passing a reference into `self` would keep
         // the compiler from holding the next id in a register, and each id would have to wait until
         // the previous one was stored to memory.
@@ -156,6 +157,7 @@ impl<W: Word> Cursor<W> {
 
         let position = self.run.refill(line, run_length(packer.axis()))?;
         self.run.stop_at(packer.stretch_end(position));
+
         let word = packer.dress(position);
         self.word = word.plus(self.step);
         self.stop = self.word.plus(W::place(self.run.take_all(), shift));
@@ -172,7 +174,8 @@ impl<W: Word> Cursor<W> {
             let own = || self.refill(engine).map(|word| (word, false));
             let (word, is_given) = engine.wait_for_packed(stall, own, |word| (word, true))?;
             if is_given {
-                // The ids that are left in the range are lower than the given one.
+                // Another thread generated this id. The ids left in the lane's range are lower, so
+                // discard them to keep the lane's ids in order.
                 self.run = LaneRun::EMPTY;
             }
             Ok(word)

@@ -151,6 +151,7 @@ impl<S: IdScheme, T: Ticks, O: Observer> Laned<S, T, O> {
         /// The number of the most recently created generator. The numbers only have to be unique,
         /// so relaxed ordering is enough.
         static LAST: AtomicU64 = AtomicU64::new(0);
+
         let number = LAST.fetch_add(1, Ordering::Relaxed) + 1;
         // The axis tells how many positions a tick has.
         let length = run_length(shared.engine.packer.axis());
@@ -182,6 +183,7 @@ impl<S: IdScheme, T: Ticks, O: Observer> Laned<S, T, O> {
         let taken = LANES.try_with(|lanes| lanes.take_out(self.number));
         // `try_with` fails if the thread is exiting and its thread-locals are already destroyed.
         let mut run = taken.unwrap_or(LaneRun::EMPTY);
+
         let Engine { line, packer, .. } = &self.shared.engine;
         let refilled = run.refill(line, self.length);
         let mut word = S::Word::default();
@@ -195,6 +197,7 @@ impl<S: IdScheme, T: Ticks, O: Observer> Laned<S, T, O> {
             }
             Err(_) => run.stop_at(0),
         }
+
         let _ = LANES.try_with(|lanes| lanes.put_back(self.number, run, offset));
         refilled.map(|_| Id::from_word_unchecked(word))
     }
@@ -250,11 +253,11 @@ impl<S: IdScheme, T: Ticks, O: Observer> Generator for Laned<S, T, O> {
 }
 
 impl<S: IdScheme, T: Ticks, O: Observer> Laned<S, T, O> {
-    /// Discards this thread's reserved range. Call this before making a batch of ids, and after
-    /// another thread has made an id for this one.
+    /// Discards this thread's reserved range. Call this before generating a batch of ids, and after
+    /// another thread has generated an id for this one.
     ///
-    /// Those ids come from the shared counter, so they are greater than those left in the
-    /// range. If the thread went on with the range afterwards, its ids would be out of order.
+    /// Those ids come from the shared counter, so they are greater than those left in the range. If
+    /// the thread kept using the range afterwards, its ids would be out of order.
     pub(super) fn forget_lane(&self) {
         let _ = LANES.try_with(|lanes| lanes.take_out(self.number));
     }

@@ -233,8 +233,8 @@ pub trait Generator: Send + Sync {
     }
 }
 
-/// Lets a pointer to a generator stand in for the generator. `generate_or` keeps its default,
-/// because a trait object lacks that method.
+/// Implements `Generator` for a pointer to a generator. `generate_or` keeps its default
+/// implementation, because it cannot be called on a trait object.
 macro_rules! forward {
     ($Pointer:ty) => {
         impl<G: Generator + ?Sized> Generator for $Pointer {

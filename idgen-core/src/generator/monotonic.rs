@@ -156,7 +156,8 @@ impl<S: IdScheme, T: Ticks, R: RandomSource> Monotonic<S, T, R> {
         }
     }
 
-    /// While no ticker thread runs, every id gets here. Usually the tick has not changed.
+    /// The slow path. While no ticker thread runs, every call comes here, usually in an unchanged
+    /// tick.
     #[inline(never)]
     fn next_slowly(&mut self) -> Result<Id<S>, Stall> {
         match self.ticks.unchanged_tick().and_then(|now| self.increment(now)) {
@@ -168,7 +169,7 @@ impl<S: IdScheme, T: Ticks, R: RandomSource> Monotonic<S, T, R> {
     /// The fast path: returns the last id plus 1, or `None` if the slow path is needed.
     ///
     /// For speed, this updates `self.last` in place instead of copying it. A copy would use wide
-    /// loads to read memory that was just written with narrower stores, and processors handle that
+    /// loads to read memory that was just written with narrower stores, and CPUs handle that
     /// slowly.
     #[inline]
     fn increment(&mut self, now: u64) -> Option<u128> {
@@ -191,6 +192,7 @@ impl<S: IdScheme, T: Ticks, R: RandomSource> Monotonic<S, T, R> {
         if out.is_empty() {
             return Ok(0);
         }
+
         let (first, len) = self.reserve(out.len())?;
         for (slot, word) in out[..len].iter_mut().zip(first..) {
             *slot = id_of(word);
@@ -230,7 +232,8 @@ impl<'a, S: IdScheme, T: Ticks, R: RandomSource> Stepper<'a, S, T, R> {
     /// The greatest values of the tick and of the random bits.
     const MAX_PARTS: Parts = S::LAYOUT.unpack(u128::MAX);
 
-    /// Checks the layout. Only constructors do so, because `Ids<S>` names the generator for any scheme.
+    /// Checks the layout at compile time. Only constructors evaluate it, because `Ids<S>` mentions
+    /// this generator's type for every scheme.
     const IS_TICK_AND_RANDOM: () = {
         let layout = S::LAYOUT;
         let random = S::LAYOUT.payload_mask();
@@ -258,6 +261,7 @@ impl<'a, S: IdScheme, T: Ticks, R: RandomSource> Stepper<'a, S, T, R> {
             Some(last) if is_clock_read_due(last.word, want) => self.ticks.read(),
             _ => self.ticks.now(),
         };
+
         // Read the flag after the clock, because reading the clock can notice a restore.
         let is_own = owns_last.load(Ordering::Relaxed) == 1;
         let Last { tick, word: first } = match last {
@@ -269,6 +273,7 @@ impl<'a, S: IdScheme, T: Ticks, R: RandomSource> Stepper<'a, S, T, R> {
                 self.begin(now, last).inspect_err(|_| owns_last.store(0, Ordering::Relaxed))?
             }
         };
+
         let left = Self::MAX_PARTS.payload - (first & Self::MAX_PARTS.payload);
         let len = usize::try_from(left).map_or(want, |left| want.min(left.saturating_add(1)));
         Ok((first, len, Last { tick, word: first + (len as u128 - 1) }))
@@ -277,8 +282,9 @@ impl<'a, S: IdScheme, T: Ticks, R: RandomSource> Stepper<'a, S, T, R> {
     /// Whether a fast path may add 1 to this id: its tick has room, and no clock reading is due.
     #[inline(always)]
     pub(super) const fn has_plain_successor(word: u128) -> bool {
-        // If the random bits are all ones, the next id is a multiple of their range. So with many of
-        // them, a clock reading is due then too.
+        // If the random bits are all ones, the next id is a multiple of their range. If that range
+        // is at least `IDS_PER_CLOCK_READ`, a clock reading is due at that id anyway, so no
+        // separate overflow check is needed.
         let most = Self::MAX_PARTS.payload;
         let has_room = most >= IDS_PER_CLOCK_READ as u128 || word & most != most;
         has_room & !is_clock_read_due(word, 1)
@@ -295,12 +301,14 @@ impl<'a, S: IdScheme, T: Ticks, R: RandomSource> Stepper<'a, S, T, R> {
         if let Some(word) = Self::successor(last.word) {
             return Ok(Last { word, ..last });
         }
+
         // This tick has no ids left. The cached tick may be old, so read the clock to see whether a
         // new tick has begun.
         let now = self.ticks.read().max(now);
         if now > last.tick {
             return self.begin(now, Some(last));
         }
+
         let retry = last.tick.saturating_add(1);
         Err(Stall::SequenceExhausted { now, last: last.tick, retry })
     }
@@ -318,6 +326,7 @@ impl<'a, S: IdScheme, T: Ticks, R: RandomSource> Stepper<'a, S, T, R> {
         if tick > end || last.is_some_and(|last| last.tick >= end) {
             return Err(Stall::LayoutEnded { now, last: end });
         }
+
         let payload = word_after(self.ticks, self.random) & Self::MAX_PARTS.payload;
 
         // `Layout::pack` walks over the fields, which is slow with cold caches. A shift is enough,

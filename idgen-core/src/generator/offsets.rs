@@ -1,5 +1,5 @@
-//! Decides which layouts allow the setting `spread`. It begins the sequence of a tick at a varying
-//! *offset*, so that `id % n` is evenly distributed.
+//! Decides which layouts support the `spread` setting. That setting starts each tick's sequence at
+//! a varying *offset*, so that `id % n` is evenly distributed.
 
 use super::BuildError;
 use crate::Scheme;

@@ -1,12 +1,13 @@
-//! The order in which waiting callers get ids.
+//! The queue that decides in which order waiting callers get ids.
 //!
-//! A call that need not wait never looks at the queue. So a thread that has just been served can
-//! take the rest of a tick before the next caller has woken up, and waking callers one by one would
-//! serve one for each tick. Instead, only the first caller waits for the clock. When ids are
-//! available again, it also makes those of the next callers.
+//! Calls that do not have to wait bypass the queue. So a thread that has just been served can use
+//! up the rest of a tick before the next caller wakes, and waking callers one by one would serve
+//! only one per tick. Instead, only the first caller waits for the clock. When ids are available
+//! again, it generates ids for the callers behind it too.
 //!
-//! The first caller also gets most of the tick, and stalls before the others have run. It would be
-//! the first again in each tick. So it leaves the last caller in the queue, to take that part next.
+//! The first caller also gets most of the tick, and stalls again before the others have run. If it
+//! emptied the queue, it would be first again in every tick. So it leaves the last caller unserved,
+//! and that caller takes over as the first.
 //!
 //! **Invariant:** the queue decides only the order. Every id comes from the generator, after its
 //! caller has joined.
@@ -28,25 +29,27 @@ use loom::sync::{Mutex, MutexGuard};
 
 use crate::Stall;
 
-/// A caller serves this many others, or an eighth of the queue if that is more, and all urgent ones.
-/// Each one costs a wake-up, so serving all in every tick would keep the processors busy.
+/// The minimum number of others that a caller serves. It serves an eighth of the queue if that is
+/// more, plus all urgent callers. Each one costs a wake-up, so serving everyone in every tick would
+/// waste CPU time.
 const LEAST_SERVED: usize = 16;
 
 /// The most ids that a caller gets from another one.
 const MOST_GIVEN_IDS: usize = 16;
 
-/// Makes ids for other callers. It is a trait object, so that only this crate compiles the queue's maps.
+/// Generates ids for other callers. It is a trait object, so that the queue's code is compiled only
+/// in this crate.
 type Words<'a> = dyn Fn(&mut [u128]) -> Result<usize, Stall> + 'a;
 
 /// The callers that wait for one generator. A forked child begins with an empty queue.
 ///
-/// This serves idgen's own crates, and may change in any release.
+/// This type is internal to idgen, and may change in any release.
 #[derive(Debug, Default)]
 pub struct Queue(PerProcess<Mutex<Waiting>>);
 
 #[derive(Default)]
 struct Waiting {
-    /// The callers by their tickets, which count upwards.
+    /// The waiting callers, keyed by ticket. Tickets increase in order of arrival.
     callers: BTreeMap<u64, Caller>,
     /// The ids for callers that have not woken up yet, with the era in which they were made. The
     /// era changes in a fork and in a restored snapshot.
@@ -85,7 +88,8 @@ pub enum Served<R> {
 pub struct Place<'a> {
     queue: &'a Queue,
     wants: Wants,
-    /// The process that gave the ticket. A forked child can inherit a waiting future.
+    /// The fork generation in which the ticket was issued. A forked child can inherit a waiting
+    /// future, whose ticket is then invalid.
     generation: u64,
     ticket: u64,
     /// The first ticket of the queue when the caller last looked.
@@ -124,7 +128,7 @@ impl Queue {
 }
 
 impl Wants {
-    /// What a caller wants that still lacks this many ids.
+    /// Returns the request of a caller that still needs `count` ids.
     #[must_use]
     pub const fn of(count: usize) -> Self {
         match count {
@@ -155,7 +159,8 @@ impl<R> Served<R> {
 }
 
 impl Served<usize> {
-    /// How many ids the front of `out` has now. `given` converts an id that another caller has made.
+    /// Copies any given ids to the front of `out`, and returns how many ids `out` now starts with.
+    /// `given` converts an id that another caller generated.
     pub fn fill<I>(self, out: &mut [I], given: impl Fn(u128) -> I) -> usize {
         match self {
             Self::Own(count) => count,
@@ -188,15 +193,15 @@ impl Waiting {
 }
 
 impl Place<'_> {
-    /// Whether the caller must wait for the generator. Otherwise it waits for
-    /// [news](Self::has_news).
+    /// Returns `true` if this caller is first in the queue, and so must wait for the generator.
+    /// Other callers wait for [`has_news`](Self::has_news).
     #[must_use]
     pub const fn is_first(&self) -> bool {
         self.first == self.ticket
     }
 
-    /// Whether another caller has served this one, or has made it the first. If not, `waker` is
-    /// called when that happens.
+    /// Returns `true` if this caller has been served or has become the first. Otherwise it
+    /// registers `waker`, which is woken when that happens.
     #[must_use]
     pub fn has_news(&self, waker: &Waker) -> bool {
         let mut waiting = self.queue.lock();
@@ -210,20 +215,24 @@ impl Place<'_> {
         }
     }
 
-    /// An urgent caller is served as soon as there are ids. The others learn of it in `attempt`.
+    /// Marks the caller as urgent, so that it is served as soon as there are ids. Other callers see
+    /// the mark after its next `attempt`.
     pub(super) const fn set_urgent(&mut self, is_urgent: bool) {
         self.is_urgent = is_urgent;
     }
 
-    /// Call this after each sleep. Returns `None` if the callers ahead are moving, unless this attempt
-    /// `is_last`. `own` makes what the caller wants, and `words` makes ids for the others.
+    /// Tries to get the caller's ids. Call this after each sleep.
+    ///
+    /// Returns `None` if the callers ahead are making progress, unless `is_last` is set. `own`
+    /// generates this caller's ids, and `words` generates ids for the others.
     pub fn attempt<R>(
         &mut self,
         is_last: bool,
         words: impl Fn(&mut [u128]) -> Result<usize, Stall>,
         own: impl FnOnce() -> Result<R, Stall>,
     ) -> Option<Result<Served<R>, Stall>> {
-        // A caller that is woken at once could take the ids of those that are not served yet.
+        // Wake callers only at the end. One that ran earlier could use up the ids meant for those
+        // that have not been served yet.
         let mut woken = Vec::new();
         let result = self.attempt_without_waking(is_last, words, own, &mut woken);
         woken.into_iter().for_each(Waker::wake);
@@ -239,14 +248,17 @@ impl Place<'_> {
     ) -> Option<Result<Served<R>, Stall>> {
         let first_before = self.first;
         if let Some(given) = self.take_given() {
-            // This caller may go on to take the rest of the tick, so urgent ones come first.
-            if self.queue.lock().callers.values().next().is_some_and(|it| it.is_urgent) {
+            // This caller may now use up the rest of the tick, so serve urgent callers first.
+            if self.queue.lock().callers.values().next().is_some_and(|caller| caller.is_urgent) {
                 self.serve(0..u64::MAX, true, &words, woken);
             }
-            // An empty batch ends this thread's lane, whose ids could be lower than the given ones.
+
+            // Requesting an empty batch discards this thread's lane, whose remaining ids could be
+            // lower than the given ones.
             _ = words(&mut []);
             return Some(Ok(Served::Given(given)));
         }
+
         let behind = self.ticket + 1..u64::MAX;
         if !self.is_first() {
             if self.first != first_before && !is_last {
@@ -258,6 +270,7 @@ impl Place<'_> {
             self.has_let_others_pass = self.serve(behind, false, &words, woken);
             return Some(own().map(Served::Own));
         }
+
         let made = own();
         if made.is_ok() {
             self.serve(behind, true, &words, woken);
@@ -272,7 +285,8 @@ impl Place<'_> {
             self.generation = generation();
             self.ticket = waiting.new_ticket();
         }
-        // Each copy of a restored snapshot would have the same ids.
+
+        // Discard ids from before a restore, because every copy of the snapshot has the same ones.
         let given = waiting.given.remove(&self.ticket).filter(|(_, made_in)| *made_in == era());
         if given.is_none() {
             waiting.caller(self.ticket, self.wants).is_urgent = self.is_urgent;
@@ -281,8 +295,9 @@ impl Place<'_> {
         given.map(|(words, _)| words)
     }
 
-    /// Makes ids for the next callers with these tickets, until the generator stalls. If `leaves_last`,
-    /// the last caller of the queue stays unless it is urgent. Returns whether it has made any ids.
+    /// Generates ids for the callers in `tickets`, in order, until the generator stalls. If
+    /// `leaves_last` is set, the last caller in the queue is only served if it is urgent. Returns
+    /// `true` if any ids were generated.
     fn serve(
         &self,
         mut tickets: Range<u64>,
@@ -294,12 +309,15 @@ impl Place<'_> {
         let others = waiting.callers.len().saturating_sub(1 + usize::from(leaves_last));
         let most = LEAST_SERVED.max(waiting.callers.len() / 8).min(others);
         tickets.end = tickets.end.min(waiting.next_ticket + 1);
+
         let mut served = 0;
-        while let Some((&ticket, caller)) =
-            waiting.callers.range(tickets.clone()).find(|(_, it)| served < most || it.is_urgent)
+        while let Some((&ticket, caller)) = waiting
+            .callers
+            .range(tickets.clone())
+            .find(|(_, caller)| served < most || caller.is_urgent)
         {
             let mut made = std::vec![0; caller.wants.share()];
-            // The generator may run any code, so the lock is not held for it.
+            // The generator may run arbitrary code, so release the lock before calling it.
             drop(waiting);
             let made_in = era();
             let count = words(&mut made).unwrap_or(0);
@@ -308,7 +326,8 @@ impl Place<'_> {
             if made.is_empty() {
                 break;
             }
-            // If the caller has left meanwhile, its ids are a gap.
+
+            // If the caller has left in the meantime, its ids are discarded.
             if let Some(caller) = waiting.callers.remove(&ticket) {
                 waiting.given.insert(ticket, (made, made_in));
                 woken.extend(caller.waker);
@@ -316,6 +335,7 @@ impl Place<'_> {
             served += 1;
             tickets.start = ticket + 1;
         }
+
         if served > 0 && waiting.first() != Some(self.ticket) {
             woken.extend(waiting.waker_of_first());
         }
@@ -328,11 +348,13 @@ impl Drop for Place<'_> {
         if self.generation != generation() {
             return;
         }
+
         let mut waiting = self.queue.lock();
         let was_first = waiting.first() == Some(self.ticket);
         let removed = waiting.callers.remove(&self.ticket);
         waiting.given.remove(&self.ticket);
         let next = if was_first { waiting.waker_of_first() } else { None };
+
         drop(waiting);
         drop(removed);
         next.into_iter().for_each(Waker::wake);

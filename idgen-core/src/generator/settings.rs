@@ -1,7 +1,7 @@
 //! The settings that generators of all schemes have in common.
 //!
-//! **Invariant:** only this file merges two sets of settings. Each such function names every field,
-//! so a new setting does not compile until each has a rule for it.
+//! **Invariant:** only this file merges two sets of settings. Each merging function names every
+//! field, so adding a setting is a compile error until each function handles it.
 
 use core::time::Duration;
 
@@ -42,7 +42,7 @@ impl Settings {
         Self { node: Some(node), ..Self::default() }
     }
 
-    /// These settings, with each value that the user has chosen in its place.
+    /// Returns these settings with the user's overrides applied.
     #[doc(hidden)]
     #[must_use]
     pub fn overridden_by(self, chosen: Overrides) -> Self {
@@ -60,8 +60,8 @@ impl Settings {
         }
     }
 
-    /// These settings, which come from a lease, with what `other` demands of the ids themselves.
-    /// The lease alone decides the node id, the windows and the waits.
+    /// Adds `other`'s constraints on the ids, `not_before` and `spread`, to these settings from a
+    /// lease. The lease alone decides the node id, the windows and the waits.
     #[doc(hidden)]
     #[must_use]
     pub fn with_demands_of(self, other: Self) -> Self {
@@ -78,7 +78,7 @@ impl Settings {
         Self { not_before: self.not_before.max(not_before), spread: self.spread || spread, ..self }
     }
 
-    /// These settings on top of those that a builder has already.
+    /// Merges these settings over those that a builder already has.
     #[cfg(feature = "alloc")]
     pub(super) fn on_top_of(self, earlier: Self) -> Self {
         let Self { node, block_bits, max_drift, max_wait, start, not_before, spread, on_jump } =
@@ -115,21 +115,20 @@ impl Settings {
     /// assert_eq!(error.to_string(), "uuid-v4 generators have no node id; omit this setting");
     /// ```
     pub fn refuse(&self, scheme: Name, settings: &[Setting]) -> Result<(), BuildError> {
-        let set = |setting: &&Setting| match setting {
+        let is_set = |setting: &&Setting| match setting {
             Setting::Node => self.node.is_some(),
             Setting::Block => self.block_bits > 0,
             Setting::MaxDrift => self.max_drift.is_some(),
             Setting::MaxWait => self.max_wait.is_some(),
         };
-        match settings.iter().find(set) {
+        match settings.iter().find(is_set) {
             Some(setting) => Err(BuildError::NoSetting { scheme, setting: setting.label() }),
             None => Ok(()),
         }
     }
 }
 
-/// The settings that a user has given in flags or arguments. Each one replaces that of a
-/// configuration file, and `None` leaves it.
+/// Settings from flags or arguments. Each `Some` value overrides the configuration file.
 #[doc(hidden)]
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Overrides {

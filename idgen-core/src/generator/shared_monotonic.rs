@@ -125,6 +125,7 @@ impl<S: IdScheme, T: Ticks, R: RandomSource> SharedMonotonic<S, T, R> {
         if !is_plain {
             return None;
         }
+
         // A clock reading is due before the low half overflows, so the high half stays as it is.
         low.store(last + 1, Ordering::Relaxed);
         Some(id_of(u128::from(high.load(Ordering::Relaxed)) << 64 | u128::from(last + 1)))
@@ -137,7 +138,7 @@ impl<S: IdScheme, T: Ticks, R: RandomSource> SharedMonotonic<S, T, R> {
         self.reserve(locked, 1).map(|(first, _)| id_of(first))
     }
 
-    /// Reserves up to `want` neighbouring ids. Returns the first id and the number of ids.
+    /// Reserves up to `want` consecutive ids. Returns the first id and the number of ids.
     #[inline(always)]
     fn reserve(&self, _locked: SpinGuard<'_>, want: usize) -> Result<(u128, usize), Stall> {
         let stepper = Stepper::<S, _, _>::new(&self.ticks, &self.random);
@@ -165,6 +166,7 @@ impl<S: IdScheme, T: Ticks, R: RandomSource> SharedMonotonic<S, T, R> {
         if out.is_empty() {
             return Ok(0);
         }
+
         let (first, len) = self.reserve(SpinGuard::lock(&self.lock), out.len())?;
         for (slot, word) in out[..len].iter_mut().zip(first..) {
             *slot = wrap(id_of(word));
@@ -174,13 +176,14 @@ impl<S: IdScheme, T: Ticks, R: RandomSource> SharedMonotonic<S, T, R> {
 
     fn fill_as<I>(&self, out: &mut [I], wrap: impl Fn(Id<S>) -> I) -> Result<(), FillError> {
         let attempt = |rest: &mut [I]| self.try_fill_as(rest, &wrap);
+
         fill_in_parts(out, attempt, |stall, rest| {
             let served = self.wait(Wants::of(rest.len()), stall, || attempt(rest))?;
             Ok(served.fill(rest, |word| wrap(id_of(word))))
         })
     }
 
-    /// Waits for one id. This is a function of its own, so that callers inline `generate`.
+    /// Waits for one id. This is a separate function to keep `generate` small enough to inline.
     #[cold]
     #[inline(never)]
     fn wait_for_one(&self, stall: Stall) -> Result<Id<S>, GenerateError> {

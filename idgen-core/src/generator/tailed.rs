@@ -131,10 +131,12 @@ impl<S: IdScheme, T: Ticks, O: Observer, R: RandomSource> Tailed<S, T, O, R> {
         let mut bits = [0; 64];
         let most = out.len().min(words.len());
         let words = &mut words[..most];
+
         let len = match self.engine.try_fill(words, |word| word) {
             Ok(len) => len,
             Err(stall) => self.after_fork(stall, || self.engine.try_fill(words, |word| word))?,
         };
+
         self.random.fill(&mut bits[..len]);
         for ((slot, word), bits) in out.iter_mut().zip(&words[..len]).zip(bits) {
             *slot = wrap(self.with_random_bits(*word, bits));

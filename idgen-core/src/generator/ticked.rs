@@ -240,6 +240,7 @@ fn try_fill<W: Word, T: Ticks, O: Observer, I>(
     if out.is_empty() {
         return Ok(0);
     }
+
     let run = engine.line.reserve(out.len().div_ceil(ids_per_tick) as u64)?;
     let mut filled = 0;
     for (tick, ids) in (run.start..run.end).zip(out.chunks_mut(ids_per_tick)) {

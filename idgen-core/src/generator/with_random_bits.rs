@@ -9,11 +9,13 @@ use super::{ErasedGenerator, Generator};
 use crate::random::{RandomSource, SystemRandom};
 use crate::{FillError, GenerateError, Id, Scheme, Stall, Windowed};
 
-/// Unlike [`Tailed`](super::Tailed), this generator keeps all limits of the one that it wraps: its
-/// start, its drift, its windows, and its stop in a forked child.
+/// Wraps a generator and fills the random bits of its ids.
+///
+/// Unlike [`Tailed`](super::Tailed), it keeps all limits of the wrapped generator: its start, drift
+/// and windows, and that it stops in a forked child.
 #[derive(Debug)]
 pub struct WithRandomBits<G> {
-    /// Leaves the bits of `mask` 0.
+    /// The wrapped generator, which leaves the bits of `mask` at 0.
     ids: G,
     mask: u128,
 }

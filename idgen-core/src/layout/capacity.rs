@@ -57,12 +57,13 @@ impl Capacity {
     #[must_use]
     pub fn of(layout: &Layout, timebase: Option<&Timebase>) -> Self {
         let ids_per_tick = 1 << layout.sequence_bits();
-        let timebase = timebase.filter(|_| layout.tick_bits() > 0);
+        let timebase = if layout.tick_bits() > 0 { timebase } else { None };
         let last_tick = highest(layout.tick_bits());
         let is_wide = layout.tick_bits() + layout.sequence_bits() > u64::BITS;
         let per_second = |per_tick: u128| {
             timebase.map(|base| per_tick * 1_000_000_000 / u128::from(base.tick_nanos()))
         };
+
         Self {
             ids_per_tick,
             ids_per_second: per_second(ids_per_tick),

@@ -55,9 +55,12 @@ impl<W: Word> Dressing<W> {
     pub fn new(layout: &Layout, node: u64, block_bits: u32) -> Result<Self, DressingError> {
         let parts = Parts { node, ..Parts::default() };
         let base = layout.pack(parts).map_err(DressingError::Range)?;
-        let base = W::from_u128(base)
-            .filter(|_| u32::from(layout.width()) == W::BITS)
-            .ok_or(LayoutError::Width { width: layout.width() })?;
+        let has_layouts_width = u32::from(layout.width()) == W::BITS;
+        let base = match W::from_u128(base) {
+            Some(base) if has_layouts_width => base,
+            _ => return Err(LayoutError::Width { width: layout.width() }.into()),
+        };
+
         if block_bits > layout.node_bits()
             || block_bits >= 64
             || !node.is_multiple_of(1 << block_bits)
@@ -65,6 +68,7 @@ impl<W: Word> Dressing<W> {
             let node_bits = layout.node_bits();
             return Err(LayoutError::Block { node, bits: block_bits, node_bits }.into());
         }
+
         Ok(Self { base, shifts: Shifts::for_layout(layout, block_bits)? })
     }
 
@@ -193,7 +197,7 @@ const WORTH_STREAMING: usize = 256;
 #[cfg(feature = "std")]
 const WORTH_WIDE_STORES: usize = 128;
 
-/// Like `fill_counting` with a step of 1, but writes 32 bytes at a time if the processor can.
+/// Like `fill_counting` with a step of 1, but writes 32 bytes at a time if the CPU can.
 #[cfg(feature = "std")]
 #[inline]
 fn fill_counting_wide<W: Word, T>(out: &mut [T], word: W, wrap: &impl Fn(W) -> T) {
@@ -291,6 +295,7 @@ mod tests {
                         _ => format!("s{i}(sequence)={sequence}"),
                     })
                     .collect();
+
                 let layout: Layout = fields.join(":").parse().unwrap();
                 let block = block.min(layout.node_bits());
                 let node = (id & ((1 << layout.node_bits()) - 1)) >> block << block;

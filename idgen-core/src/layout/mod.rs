@@ -124,6 +124,7 @@ impl Layout {
         if let Err(error) = check_each(fields) {
             return Err(error);
         }
+
         let mut sum: u32 = 0;
         let mut placed = [Field::new(Kind::Unused, 1); MAX_FIELDS];
         let mut i = fields.len();
@@ -139,9 +140,11 @@ impl Layout {
             }
             sum += fields[i].bits as u32;
         }
+
         if sum != width as u32 {
             return Err(LayoutError::Sum { sum, width });
         }
+
         #[expect(clippy::cast_possible_truncation, reason = "at most MAX_FIELDS")]
         let layout = Self { fields: placed, len: fields.len() as u8, width };
         layout.with_roles()
@@ -155,40 +158,43 @@ impl Layout {
     /// of each number is in exactly one field.
     const fn with_roles(mut self) -> Result<Self, LayoutError> {
         let roles = [Role::Tick, Role::Node, Role::Sequence, Role::Payload];
-        let mut r = 0;
-        while r < roles.len() {
+        let mut role_index = 0;
+        while role_index < roles.len() {
             let mut sum: u32 = 0;
             let mut seen: u128 = 0;
             let mut i = self.len as usize;
             while i > 0 {
                 i -= 1;
                 let field = &mut self.fields[i];
-                if !field.kind.role().equals(roles[r]) {
+                if !field.kind.role().equals(roles[role_index]) {
                     continue;
                 }
+
                 if field.low == UNSET {
                     #[expect(clippy::cast_possible_truncation, reason = "the word has 128 bits")]
                     {
                         field.low = sum as u8;
                     }
                 }
+
                 if field.low as u32 + field.bits as u32 > 128 {
-                    return Err(LayoutError::Tiling { what: roles[r].label() });
+                    return Err(LayoutError::Tiling { what: roles[role_index].label() });
                 }
                 let bits = (field.max() as u128) << field.low;
                 if seen & bits != 0 {
-                    return Err(LayoutError::Tiling { what: roles[r].label() });
+                    return Err(LayoutError::Tiling { what: roles[role_index].label() });
                 }
                 seen |= bits;
                 sum += field.bits as u32;
             }
+
             if seen != mask(sum) {
-                return Err(LayoutError::Tiling { what: roles[r].label() });
+                return Err(LayoutError::Tiling { what: roles[role_index].label() });
             }
-            if sum > 64 && !roles[r].equals(Role::Payload) {
-                return Err(LayoutError::TooWide { what: roles[r].label(), bits: sum });
+            if sum > 64 && !roles[role_index].equals(Role::Payload) {
+                return Err(LayoutError::TooWide { what: roles[role_index].label(), bits: sum });
             }
-            r += 1;
+            role_index += 1;
         }
         Ok(self)
     }
@@ -309,6 +315,7 @@ impl Layout {
             word |= (value & field.max() as u128) << field.offset;
             i += 1;
         }
+
         match self.check_parts(parts) {
             Ok(()) => Ok(word),
             Err(error) => Err(error),
@@ -343,6 +350,7 @@ impl Layout {
             self.fields().len(),
             "expected one value for each field of {self}"
         );
+
         let mut word = 0;
         for (field, &value) in self.fields().iter().zip(values) {
             let (min, max) = match field.kind {
@@ -368,6 +376,7 @@ impl Layout {
         if word & !mask(self.width as u32) != 0 {
             return Err(WordError::Width { width: self.width });
         }
+
         let mut i = 0;
         while i < self.len as usize {
             let field = &self.fields[i];
@@ -379,6 +388,7 @@ impl Layout {
                     continue;
                 }
             };
+
             let found = field.of(word);
             if found != expected {
                 return Err(WordError::Constant { field: field.name, found, expected });
@@ -391,14 +401,14 @@ impl Layout {
     /// Checks that each number fits its fields.
     const fn check_parts(&self, parts: Parts) -> Result<(), RangeError> {
         let roles = [Role::Tick, Role::Node, Role::Sequence, Role::Payload];
-        let mut r = 0;
-        while r < roles.len() {
-            let value = parts.value_of(roles[r]);
-            let max = mask(self.role_bits(roles[r]));
+        let mut role_index = 0;
+        while role_index < roles.len() {
+            let value = parts.value_of(roles[role_index]);
+            let max = mask(self.role_bits(roles[role_index]));
             if value > max {
-                return Err(RangeError::of_part(roles[r].label(), value, max));
+                return Err(RangeError::of_part(roles[role_index].label(), value, max));
             }
-            r += 1;
+            role_index += 1;
         }
         Ok(())
     }
@@ -455,6 +465,7 @@ const fn check_each(fields: &[Field]) -> Result<(), LayoutError> {
         {
             return Err(LayoutError::Version { name, value, bits });
         }
+
         let mut j = 0;
         while j < i {
             if name.equals(&fields[j].name) {

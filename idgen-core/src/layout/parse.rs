@@ -29,9 +29,11 @@ impl FromStr for Layout {
         if items > MAX_FIELDS {
             return Err(LayoutError::FieldCount { count: items });
         }
+
         if let Some(layout) = below_sign_bit(text) {
             return Ok(layout);
         }
+
         let bare = bare_fields(items);
         let mut at = 0;
         for (i, item) in text.split(':').enumerate() {
@@ -47,16 +49,20 @@ impl FromStr for Layout {
             };
             at += item.len() + 1;
         }
+
         complete(&mut fields, items)
     }
 }
 
-/// Reads a layout as articles write it, such as `1:41:10:12`. The first number is the sign bit, because
-/// a tick of one bit would end at once.
+/// Parses a layout that starts with its sign bit, such as `1:41:10:12`, as articles often write it.
+/// The leading 1 cannot be meant as the tick, which would run out immediately.
 fn below_sign_bit(text: &str) -> Option<Layout> {
     let rest = text.strip_prefix("1:")?;
-    let is_bare = rest.split(':').all(|item| number(item).is_some());
-    let layout: Layout = is_bare.then(|| rest.parse().ok())??;
+    if !rest.split(':').all(|item| number(item).is_some()) {
+        return None;
+    }
+
+    let layout: Layout = rest.parse().ok()?;
     let top = layout.fields()[0];
     (top.kind == Kind::Unused && top.bits == 1).then_some(layout)
 }
@@ -104,8 +110,10 @@ fn named_field(item: &str, at: usize) -> Result<Field, LayoutError> {
             (name, Some(rest.strip_suffix(')').ok_or(error("expected a closing bracket"))?))
         }
     };
+
     let name =
         Name::try_new(name).map_err(|_| error("expected a field name of a-z, 0-9, - and _"))?;
+
     let kind = match kind {
         None => name.as_str().parse().map_err(|_| {
             error(
@@ -124,6 +132,7 @@ fn named_field(item: &str, at: usize) -> Result<Field, LayoutError> {
             })?,
         },
     };
+
     Ok(Field::new(kind, bits(count, at)?).with_name(name))
 }
 

@@ -17,7 +17,7 @@ impl Layout {
     #[must_use]
     pub fn without_payload(&self) -> Self {
         let mut layout = *self;
-        let payload = layout.fields.iter_mut().filter(|it| it.kind.role() == Role::Payload);
+        let payload = layout.fields.iter_mut().filter(|field| field.kind.role() == Role::Payload);
         payload.for_each(|field| *field = as_unused(*field));
         layout
     }
@@ -56,8 +56,8 @@ impl Layout {
             && (0..self.width).all(has_same_node)
     }
 
-    /// For a layout without a sequence: the same layout with its highest random bits as one. `None`
-    /// if that takes too many fields.
+    /// Returns this layout with its highest `bits` random bits turned into a sequence, or `None` if
+    /// that needs too many fields. The layout must not have a sequence yet.
     pub(crate) fn with_counter(&self, bits: u32) -> Option<Self> {
         let mut left = u8::try_from(bits).ok()?;
         let mut fields = Vec::new();
@@ -65,6 +65,7 @@ impl Layout {
             if field.kind.role() == Role::Payload {
                 field.low = UNSET;
             }
+
             let taken = if field.kind == Kind::Random { left.min(field.bits) } else { 0 };
             if taken == field.bits {
                 field.kind = Kind::Sequence;
@@ -75,6 +76,7 @@ impl Layout {
             fields.push(field);
             left -= taken;
         }
+
         Self::try_new(self.width, &fields).ok()
     }
 }

@@ -67,6 +67,7 @@ impl Picture<'_> {
             content(&mut cell, field)?;
             write!(f, "{:^width$}", cell.as_str(), width = self.width(field))?;
         }
+
         writeln!(f, "{right}")
     }
 
@@ -78,6 +79,7 @@ impl Picture<'_> {
             }
             (0..self.width(field)).try_for_each(|_| f.write_char('─'))?;
         }
+
         f.write_char(right)?;
         if left == '┌' { f.write_char('\n') } else { Ok(()) }
     }
@@ -92,6 +94,7 @@ impl Picture<'_> {
         if let Some(word) = self.word {
             let _ = write!(value, "{}", field.of(word));
         }
+
         let name = field.name();
         name.as_str().len().max(bit_range.as_str().len()).max(value.as_str().len()) + 2
     }

@@ -26,6 +26,7 @@ impl Layout {
             let packed = self.pack(Parts { tick, ..Parts::default() });
             packed.is_ok_and(|word| coarse.check(word).is_ok() && coarse.unpack(word).tick == tick)
         };
+
         // There is no need to try every tick, because packing moves each bit independently. So try
         // tick 0 and each tick with a single bit set. Then check the fields for node, sequence and
         // payload: they must not overlap the tick or a constant field of `coarse`.
@@ -139,7 +140,9 @@ impl Layout {
     pub fn without_shard(&self) -> Self {
         let mut layout = *self;
         if let Some(shard) = self.shard_field() {
-            layout.fields.iter_mut().filter(|it| *it == shard).for_each(|it| *it = as_unused(*it));
+            for field in layout.fields.iter_mut().filter(|field| *field == shard) {
+                *field = as_unused(*field);
+            }
         }
         layout
     }

@@ -1,9 +1,9 @@
 //! Computes the shifts and masks that move the bits of a position (tick and sequence as one number)
 //! to their places in the id. A *run* is a group of adjacent bits that move together.
 //!
-//! For a scheme's own layout, `Shifts` is computed at compile
-//! time, because constant shifts take half as long as shifts whose distances are loaded from
-//! memory. For any other layout, it is computed once, when the generator is made.
+//! For a scheme's own layout, `Shifts` is computed at compile time, because constant shifts take
+//! half as long as shifts whose distances are loaded from memory. For any other layout, it is
+//! computed once, when the generator is built.
 
 use super::axis::Axis;
 use super::field::Role;
@@ -57,6 +57,7 @@ impl Shifts {
             Err(error) => return Err(error),
         };
         let Some((runs, len)) = map.runs() else { return Err(LayoutError::Scattered) };
+
         let [low, high, third, fourth] = runs;
         Ok(Self {
             axis: Axis::new(layout.tick_bits(), layout.sequence_bits() + block_bits),
@@ -117,6 +118,7 @@ impl BitMap {
         if below > 63 {
             return Err(LayoutError::SequenceBits { bits: below });
         }
+
         let mut map = Self { place: [0; 64], len: 0, below };
         map.push(layout, Role::Sequence, layout.sequence_bits());
         map.push(layout, Role::Node, block_bits);
@@ -175,22 +177,28 @@ impl BitMap {
             while to < self.len && self.place[to] == self.place[to - 1] + 1 {
                 to += 1;
             }
+
             if len == 0 && to == self.len {
                 // The whole position would fit in one run, but `Shifts::pack` always works with
                 // two. So end the first run at the bit where the tick begins.
                 to = clamp(self.below as usize, 1, 63);
                 to = clamp(to, 1, self.len);
             }
+
             if len == 4 {
                 return None;
             }
+
             #[expect(clippy::cast_possible_truncation, reason = "a position has 64 bits")]
-            let (start, bits) = (from as u32, (to - from) as u32);
+            let start = from as u32;
+            #[expect(clippy::cast_possible_truncation, reason = "a position has 64 bits")]
+            let bits = (to - from) as u32;
             let mask = u64::MAX >> (64 - bits);
             runs[len as usize] = BitRun { from: start, mask, to: self.place[from] as u32 };
             len += 1;
             from = to;
         }
+
         if len < 2 {
             // The position could not be split in two, but `Shifts` needs two runs. Add an empty
             // second run that starts just above the position's bits.

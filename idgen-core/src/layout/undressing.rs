@@ -59,11 +59,12 @@ impl<W: Word> Undressing<W> {
     /// # Errors
     /// Returns an error if `W` is not as wide as the layout.
     pub fn new(layout: &Layout) -> Result<Self, LayoutError> {
-        let narrow = |bits: u128| {
-            W::from_u128(bits)
-                .filter(|_| u32::from(layout.width()) == W::BITS)
-                .ok_or(LayoutError::Width { width: layout.width() })
-        };
+        let width_error = LayoutError::Width { width: layout.width() };
+        if u32::from(layout.width()) != W::BITS {
+            return Err(width_error);
+        }
+
+        let narrow = |bits: u128| W::from_u128(bits).ok_or(width_error);
         let unpacker = Unpacker::for_layout(layout);
         let number = |pieces: &Pieces| Number::new(pieces, narrow);
         Ok(Self {

@@ -53,6 +53,7 @@ impl Unpacker {
             }
             i += 1;
         }
+
         Self {
             constant,
             expected,
@@ -109,6 +110,7 @@ impl Pieces {
         let from = field.offset() as u32;
         let bits = field.bits() as u32;
         let to = field.low as u32;
+
         if let Some(last) = self.len.checked_sub(1) {
             let above = &mut self.pieces[last];
             if above.from == from + bits && above.to == to + bits {
@@ -178,14 +180,14 @@ mod tests {
     proptest! {
         #[test]
         fn prop_it_agrees_with_the_layout(layout in layouts(), word in any::<u128>()) {
-            let undressing = Unpacker::for_layout(&layout);
+            let unpacker = Unpacker::for_layout(&layout);
             for word in [word, layout.stamp(word)] {
-                prop_assert_eq!(undressing.fits(word), layout.check(word).is_ok(), "{:x}", word);
-                prop_assert_eq!(undressing.unpack(word), layout.unpack(word));
+                prop_assert_eq!(unpacker.fits(word), layout.check(word).is_ok(), "{:x}", word);
+                prop_assert_eq!(unpacker.unpack(word), layout.unpack(word));
                 #[cfg(feature = "random")]
-                prop_assert_eq!(undressing.stamp(word), layout.stamp(word));
+                prop_assert_eq!(unpacker.stamp(word), layout.stamp(word));
             }
-            prop_assert!(undressing.fits(layout.stamp(word)));
+            prop_assert!(unpacker.fits(layout.stamp(word)));
         }
     }
 }

@@ -50,7 +50,7 @@ pub trait RandomSource: Send + Sync {
         });
     }
 
-    /// Like `word`, for a caller that has just looked for a restored snapshot.
+    /// Like `word`, for a caller that has just checked for a restored snapshot.
     #[doc(hidden)]
     #[inline(always)]
     fn word_after_look(&self) -> u128 {

@@ -56,8 +56,8 @@ use crate::clock::{coarse_wall_millis, wall_nanos};
 use crate::hint::likely;
 use crate::{Id, IdScheme, Word, restore};
 
-/// The number of 128-bit words in a thread's buffer. They take 4 KiB, a small part of the
-/// processor's cache.
+/// The number of 128-bit words in a thread's buffer. They take 4 KiB, a small part of the CPU
+/// cache.
 const WORDS: usize = 256;
 
 /// The most 128-bit words (16 KiB) that one key generates. A larger request is split into pieces,
@@ -145,10 +145,10 @@ struct Buffer {
     /// The random words. The struct's alignment keeps SIMD accesses to them from crossing a cache
     /// line.
     words: [Cell<u128>; WORDS],
-    /// Padding that avoids a slowdown on Intel processors.
+    /// Padding that avoids a slowdown on Intel CPUs.
     ///
-    /// On these processors, a load waits for an earlier atomic addition if both addresses have the
-    /// same offset within their pages, even if the pages differ. Our generators keep their atomic
+    /// On these CPUs, a load waits for an earlier atomic addition if both addresses have the same
+    /// offset within their pages, even if the pages differ. Our generators keep their atomic
     /// counters at multiples of 128. Without the padding, `left` would be at a multiple of 128 too,
     /// so reading it could have to wait.
     _gap: [u8; 64],
@@ -252,10 +252,12 @@ impl Buffer {
         for piece in direct.chunks(MAX_WORDS_PER_KEY) {
             self.encrypt(piece, stamp, wrap);
         }
+
         while !rest.is_empty() {
             if self.left.get() == 0 || self.era.get() != restore::era() {
                 self.refill();
             }
+
             let left = self.left.get();
             let (now, later) = rest.split_at(rest.len().min(left));
             let from = left - now.len();
@@ -271,15 +273,19 @@ impl Buffer {
     fn refill(&self) {
         self.left.set(0);
         self.spare.set(0);
+
         // The era is read before the words are made. If the process is copied in between, the copy
         // discards the words.
         let era = idgen_fork::era();
         self.encrypt(&self.words, Stamp::NONE, identity);
+
         let now = coarse_wall_millis();
-        let (last, quick) = self.refills.get();
-        let quick = if now.wrapping_sub(last) <= BUSY_MILLIS { quick + 1 } else { 0 };
-        self.refills.set((now, quick.min(BUSY_BUFFERS)));
-        self.busy_era.set(if quick >= BUSY_BUFFERS { era } else { 0 });
+        let (last, quick_refills) = self.refills.get();
+        let quick_refills =
+            if now.wrapping_sub(last) <= BUSY_MILLIS { quick_refills + 1 } else { 0 };
+        self.refills.set((now, quick_refills.min(BUSY_BUFFERS)));
+        self.busy_era.set(if quick_refills >= BUSY_BUFFERS { era } else { 0 });
+
         self.era.set(era);
         self.left.set(WORDS);
     }
@@ -288,6 +294,7 @@ impl Buffer {
     fn encrypt<T>(&self, out: &[Cell<T>], stamp: Stamp, wrap: impl Fn(u128) -> T) {
         let (groups, rest) = out.as_chunks();
         assert!(rest.is_empty(), "the cipher makes only whole groups of words");
+
         // `try_borrow_mut` fails only if this function is re-entered on the same thread. That can
         // happen if a custom memory allocator generates ids. The inner call then uses a temporary,
         // freshly seeded key.
@@ -320,9 +327,11 @@ impl Keys {
             self.words_until_reseed = 0;
             self.era = era;
         }
+
         if self.words_until_reseed < words {
             self.seed();
         }
+
         self.words_until_reseed = self.words_until_reseed.saturating_sub(words);
         &mut self.key
     }
@@ -333,9 +342,11 @@ impl Keys {
     fn seed(&mut self) {
         let mut seed = [0; 16];
         getrandom::fill(&mut seed).expect("failed to get random bits from the operating system");
+
         // In a restored snapshot, the kernel's generator may be a copy too. The time still differs.
         seed = (i128::from_ne_bytes(seed) ^ wall_nanos()).to_ne_bytes();
         self.key.mix(&seed);
+
         // Erase the seed from the stack, because it can reveal the key. A thread's key starts as
         // zero, so after the first `mix` the key equals the seed.
         seed.fill(0);

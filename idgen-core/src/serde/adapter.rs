@@ -249,8 +249,8 @@ impl<'de, T: Sealed, const ADAPTER: u8> Deserialize<'de> for Element<T, ADAPTER>
     }
 }
 
-/// Reads a plain or typed id `T`. It takes bytes and texts in every format, because serde's buffer
-/// hides whether the format is human-readable.
+/// Reads a plain or typed id `T`. It takes bytes and strings in every format, because serde's
+/// buffer hides whether the format is human-readable.
 struct BytesVisitor<T, S>(PhantomData<fn() -> (T, S)>);
 
 impl<T: From<Id<S>> + FromStr<Err: fmt::Display>, S: IdScheme> BytesVisitor<T, S> {

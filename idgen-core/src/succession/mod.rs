@@ -68,16 +68,24 @@ impl Succession {
         change: UnixTime,
     ) -> Result<Self, SuccessionError> {
         predecessor.check()?;
-        let overlap = SuccessionError::Overlap { change };
         let base = timebase_of(&successor)?;
-        let first_tick = base.tick_from(change).filter(|&tick| tick <= successor.greatest().tick);
-        let first_tick = first_tick.filter(|_| base.epoch() <= change).ok_or(overlap)?;
-        let both = Self { predecessor, successor, change, first_tick };
-        let new = both.successor_ids();
-        let meets =
+
+        let overlap = SuccessionError::Overlap { change };
+        let first_tick = base.tick_from(change).ok_or(overlap)?;
+        if change < base.epoch() || first_tick > successor.greatest().tick {
+            return Err(overlap);
+        }
+
+        let succession = Self { predecessor, successor, change, first_tick };
+        let new = succession.successor_ids();
+        let overlaps =
             |old: RangeInclusive<u128>| old.start() <= new.end() && new.start() <= old.end();
-        let wrapped = predecessor.after_wrap().is_some_and(|(_, old)| meets(old));
-        if wrapped || meets(predecessor.before_wrap()) { Err(overlap) } else { Ok(both) }
+        let overlaps_wrapped_ids = predecessor.after_wrap().is_some_and(|(_, old)| overlaps(old));
+        if overlaps_wrapped_ids || overlaps(predecessor.before_wrap()) {
+            return Err(overlap);
+        }
+
+        Ok(succession)
     }
 
     /// Computes a successor whose ids start just above the old ones at `change`. The successor is
@@ -112,6 +120,7 @@ impl Succession {
         predecessor.check()?;
         let (fields, low_bits) = fields_below_tick(&wanted)?;
         let least = predecessor.after_wrap().map_or(0, |(_, ids)| ids.end() + 1);
+
         // A layout covers an aligned block of 2^bits ids. For each size, try the last block that
         // ends before the first old id.
         let block = |bits: u8| {
@@ -122,10 +131,13 @@ impl Succession {
             };
             let layout = joined(&wanted, &[top, Field::new(Kind::Tick, bits - low_bits)], fields);
             let scheme = Scheme { layout: layout.ok()?, ..wanted };
-            let both = Self::starting_at(predecessor, scheme, change, least).ok()?;
-            (both.successor_ids().end().ilog2() < wanted.layout.significant_bits()).then_some(both)
+            let succession = Self::starting_at(predecessor, scheme, change, least).ok()?;
+            (succession.successor_ids().end().ilog2() < wanted.layout.significant_bits())
+                .then_some(succession)
         };
-        let ticks = |both: &Self| both.successor.greatest().tick - both.first_tick;
+
+        let ticks =
+            |succession: &Self| succession.successor.greatest().tick - succession.first_tick;
         (low_bits + 1..64).filter_map(block).max_by_key(ticks).ok_or(SuccessionError::NoRoom)
     }
 
@@ -197,8 +209,8 @@ impl Succession {
         Scheme { layout: WORD, timebase: None, ..self.successor }
     }
 
-    /// Gives the scheme the epoch at which its first tick without ids below `least` begins at
-    /// `change`.
+    /// Moves the scheme's epoch so that `change` is the start of its first tick whose ids are all
+    /// at least `least`.
     fn starting_at(
         predecessor: Predecessor,
         scheme: Scheme,
@@ -206,9 +218,11 @@ impl Succession {
         least: u128,
     ) -> Result<Self, SuccessionError> {
         let base = timebase_of(&scheme)?;
+
         let [origin, second] = [0, 1].map(|tick| *scheme.words(tick, tick).start());
         let tick = least.saturating_sub(origin).div_ceil(second - origin);
         let tick = u64::try_from(tick).ok().filter(|&tick| tick <= scheme.greatest().tick);
+
         let age = i128::from(tick.ok_or(SuccessionError::NoRoom)?) * i128::from(base.tick_nanos());
         let epoch = UnixTime::from_nanos(change.as_nanos().saturating_sub(age));
         let base = Timebase::try_new(epoch, base.tick()).map_err(|_| SuccessionError::NoRoom)?;
@@ -219,7 +233,10 @@ impl Succession {
 /// Returns the timebase, if the scheme has 64-bit ids in the order of their time.
 fn timebase_of(scheme: &Scheme) -> Result<Timebase, SuccessionError> {
     let fits = scheme.layout.width() == 64 && scheme.layout.is_time_ordered();
-    scheme.timebase.filter(|_| fits).ok_or(SuccessionError::Unordered { scheme: scheme.name })
+    match scheme.timebase {
+        Some(base) if fits => Ok(base),
+        _ => Err(SuccessionError::Unordered { scheme: scheme.name }),
+    }
 }
 
 /// Returns the fields below the tick and the sum of their bits, if the layout has one tick field
@@ -242,6 +259,8 @@ fn fields_below_tick(scheme: &Scheme) -> Result<(&[Field], u8), SuccessionError>
 fn joined(scheme: &Scheme, top: &[Field], below: &[Field]) -> Result<Layout, SuccessionError> {
     let mut fields = [Field::new(Kind::Unused, 1); MAX_FIELDS];
     fields.iter_mut().zip(top.iter().chain(below)).for_each(|(slot, field)| *slot = *field);
-    let layout = fields.get(..top.len() + below.len()).and_then(|it| Layout::try_new(64, it).ok());
+
+    let layout =
+        fields.get(..top.len() + below.len()).and_then(|used| Layout::try_new(64, used).ok());
     layout.ok_or(SuccessionError::Unordered { scheme: scheme.name })
 }

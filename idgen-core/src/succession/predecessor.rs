@@ -58,21 +58,28 @@ impl Predecessor {
     ) -> Result<Self, SuccessionError> {
         let base = timebase_of(&scheme)?;
         check_id(&scheme, first_id)?;
+
         let first = scheme.layout.unpack(first_id.into()).tick;
-        let last = base.tick_from(end).unwrap_or(u64::MAX).checked_sub(1);
-        let last = last.filter(|&last| last >= first);
-        let last = last.ok_or(SuccessionError::Late { id: first_id, end })?;
+        let last = match base.tick_from(end).unwrap_or(u64::MAX).checked_sub(1) {
+            Some(last) if last >= first => last,
+            _ => return Err(SuccessionError::Late { id: first_id, end }),
+        };
+
         let overflows = after_end == AfterEnd::Overflow && last > scheme.greatest().tick;
         if overflows {
             scheme.layout = widened(&scheme)?;
         }
+
         let max = scheme.greatest().tick;
-        let (first, last) = match last.checked_sub(max).and_then(|past| past.checked_sub(1)) {
+        // If `last` is past the layout's end, this is the tick that it wraps around to.
+        let wrapped_last = last.checked_sub(max).and_then(|past| past.checked_sub(1));
+        let (first, last) = match wrapped_last {
             Some(_) if after_end == AfterEnd::Stop => (first, max),
             Some(wrapped) if wrapped < first => (first, wrapped),
             Some(_) => (0, max),
             None => (first, last),
         };
+
         let id = |word: &u128| u64::try_from(*word).unwrap_or(u64::MAX);
         let first_id = id(scheme.words(first, first).start());
         let last_id = id(scheme.words(last, last).end());
@@ -101,7 +108,11 @@ impl Predecessor {
 
     /// The ids after the wrap, with a scheme whose epoch is the instant of the wrap.
     pub(super) fn after_wrap(&self) -> Option<(Scheme, RangeInclusive<u128>)> {
-        let base = self.scheme.timebase.filter(|_| self.has_wrapped())?;
+        if !self.has_wrapped() {
+            return None;
+        }
+
+        let base = self.scheme.timebase?;
         let wrap = base.time_of(self.scheme.greatest().tick.saturating_add(1));
         let timebase = Timebase::try_new(wrap, base.tick()).ok();
         let least = self.scheme.layout.pack(Parts::default()).unwrap_or(0);

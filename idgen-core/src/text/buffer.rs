@@ -1,4 +1,4 @@
-//! A short text on the stack.
+//! A short string on the stack.
 //!
 //! Architecture invariant: the buffer holds the ASCII text, then zeros, and the length in its last
 //! byte. So the derived traits can compare and hash the whole buffer in place of the text.
@@ -33,8 +33,8 @@ impl TextBuf {
     /// Builds a text of `len` characters from `words`. Each `u64` packs eight characters, with the
     /// first one in its lowest byte.
     ///
-    /// The buffer is written eight bytes at a time for speed. A processor stalls if it has to load
-    /// a whole word from bytes that it has just stored one by one.
+    /// The buffer is written eight bytes at a time for speed. A CPU stalls if it has to load a
+    /// whole word from bytes that it has just stored one by one.
     ///
     /// All bytes after the first `len` must be zero.
     #[inline]
@@ -45,6 +45,7 @@ impl TextBuf {
         for (slot, word) in slots.iter_mut().zip(words) {
             *slot = word.to_le_bytes();
         }
+
         debug_assert!(bytes.iter().skip(usize::from(len)).all(|&byte| byte == 0));
         bytes[Self::CAPACITY] = len;
         Self(bytes)

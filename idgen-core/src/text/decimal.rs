@@ -1,8 +1,8 @@
 //! Writes and reads integers in decimal, without padding.
 //!
-//! A 64-bit integer is written with vector instructions if the processor has them. Otherwise `itoa`
-//! is used. The parser takes eight digits at a time. It accepts no sign and no leading zero, so
-//! that each integer has only one text.
+//! A 64-bit integer is written with vector instructions if the CPU has them. Otherwise `itoa` is
+//! used. The parser takes eight digits at a time. It accepts no sign and no leading zero, so that
+//! each integer has only one text.
 //!
 //! Source for reading eight digits in three multiplications: Daniel Lemire, "Quickly parsing eight
 //! digits" (2018), <https://lemire.me/blog/2018/10/03/quickly-parsing-eight-digits/>.
@@ -83,6 +83,7 @@ fn read_safe(digits: &[u8]) -> Option<u64> {
     for &group in groups {
         value = value * 100_000_000 + read_eight(group)?;
     }
+
     for &byte in rest {
         let digit = byte.wrapping_sub(b'0');
         if digit > 9 {
@@ -105,10 +106,13 @@ fn read_eight(digits: [u8; 8]) -> Option<u64> {
     {
         return None;
     }
+
     let ones = text - 0x30 * EACH_BYTE;
+
     // Combine the digits in pairs: each even byte becomes 10 * first digit + second digit. The odd
     // bytes then hold garbage, which the mask below removes.
     let pairs = ones.wrapping_mul(10).wrapping_add(ones >> 8);
+
     // Each multiplication weights two of the four pairs (by 1,000,000 and 100, or by 10,000 and 1),
     // and leaves their sum in the upper 32 bits.
     let mask = 0x0000_00FF_0000_00FF;

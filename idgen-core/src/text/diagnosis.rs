@@ -1,6 +1,6 @@
-//! Explains why a text could not be read.
+//! Explains why a string could not be parsed.
 //!
-//! The decoders only detect that a text is wrong. This module reads the text again, character by
+//! The decoders only detect that a string is invalid. This module scans it again, character by
 //! character, to find the reason. Speed does not matter here.
 
 use super::error::{Fault, greatest_text};
@@ -15,6 +15,7 @@ pub(super) fn diagnose<W: Word>(form: Form, text: &str) -> ParseError {
         Form::Decimal => first_error_in_decimal::<W>(text),
         _ => first_error_in_fixed_width::<W>(form, text),
     };
+
     let (at, fault) = first_error.unwrap_or((text.len(), Fault::Overflow));
     let found = text.get(at..).and_then(|rest| rest.chars().next());
     ParseError { form, wide: is_wide::<W>(), at, found, fault, lower: false }
@@ -35,10 +36,12 @@ fn first_error_in_fixed_width<W: Word>(form: Form, text: &str) -> Option<(usize,
             return Some((at, Fault::Character));
         }
     }
+
     // Every character passed the check above and is ASCII, so bytes and characters count the same.
     if text.len() < width {
         return Some((text.len(), length()));
     }
+
     // The characters and the length are valid, so the number must be too large. Report the first
     // digit that exceeds the corresponding digit of the greatest integer.
     let greatest = greatest_text(form, is_wide::<W>());
@@ -58,6 +61,7 @@ fn first_error_in_decimal<W: Word>(text: &str) -> Option<(usize, Fault)> {
         let Some(digit) = character.to_digit(10) else {
             return Some((at, Fault::Character));
         };
+
         if at == 1 && value == 0 {
             return Some((0, Fault::LeadingZero));
         }

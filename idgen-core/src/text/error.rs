@@ -1,4 +1,4 @@
-//! Errors of reading a text, and their messages.
+//! Parse errors and their messages.
 
 use core::fmt::{self, Write};
 
@@ -169,11 +169,13 @@ impl fmt::Display for ParseError {
                  {characters}"
             );
         }
+
         // The debug form shows control characters as escapes.
         match self.found {
             Some(character) => write!(f, "character {character:?} at {at} ")?,
             None => write!(f, "the text up to {at} ")?,
         }
+
         match fault {
             Fault::LeadingZero => f.write_str("is a leading zero; remove it"),
             Fault::Overflow => {

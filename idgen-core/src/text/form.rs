@@ -206,6 +206,7 @@ impl Form {
             Some(width) => text.len() == width,
             None => matches!(text, [_] | [b'1'..=b'9', ..]),
         };
+
         let base = match self {
             Self::Decimal => 10,
             Self::Hex | Self::Uuid => 16,
@@ -213,6 +214,7 @@ impl Form {
             Self::Base58 => 58,
             Self::Base62 => 62,
         };
+
         let mut number = 0_u128;
         let mut index = 0;
         while index < text.len() {
@@ -224,6 +226,7 @@ impl Form {
             }
             index += 1;
         }
+
         if has_width && number <= u128::MAX >> (u128::BITS - W::BITS) { Some(number) } else { None }
     }
 
@@ -280,8 +283,8 @@ impl Form {
         }
     }
 
-    /// Writes an id for `{:x}`, or for `{:X}` if `is_upper`. That is its number, with an integer's flags.
-    /// But a UUID keeps its hyphens, as in the crate `uuid`, unless the flag `#` or `0` asks for a number.
+    /// Formats an id for `{:x}`, or for `{:X}` if `is_upper` is set. The id is formatted like an
+    /// integer, except that a UUID keeps its hyphens unless the `#` or `0` flag is set.
     #[doc(hidden)]
     pub fn write_hex(self, word: u128, is_upper: bool, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let wants_number = self != Self::Uuid || f.alternate() || f.sign_aware_zero_pad();
@@ -292,6 +295,7 @@ impl Form {
                 fmt::LowerHex::fmt(&word, f)
             };
         }
+
         let mut bytes = [0; 36];
         bytes.copy_from_slice(self.encode(word).as_bytes());
         if is_upper {

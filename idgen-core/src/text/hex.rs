@@ -32,6 +32,7 @@ pub(super) fn decode<W: Word>(text: &[u8]) -> Option<W> {
     if text.len() != width::<W>() {
         return None;
     }
+
     let mut digits = [b'0'; 32];
     digits[32 - text.len()..].copy_from_slice(text);
     W::from_u128(match Vectors::detect() {
@@ -82,6 +83,7 @@ fn read_eight(text: [u8; 8]) -> Option<u64> {
             & !text.wrapping_add(u64::from(0x7F - last) * EACH_BYTE)
     };
     let digits = within(text, b'0', b'9') | within(text | (0x20 * EACH_BYTE), b'a', b'f');
+
     let values = (text & (15 * EACH_BYTE)) + 9 * (text >> 6 & EACH_BYTE);
     let twos = (values >> 4 | values) & 0x00FF_00FF_00FF_00FF;
     let fours = (twos >> 8 | twos) & 0x0000_FFFF_0000_FFFF;

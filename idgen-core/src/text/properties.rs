@@ -53,8 +53,10 @@ fn check_error<W: Word>(form: Form, text: &str, error: ParseError) -> Result<(),
     prop_assert!(text.is_char_boundary(error.at()));
     prop_assert_eq!(error.found(), text[error.at()..].chars().next());
     prop_assert!(!error.to_string().contains("the text up to"), "no character in the message");
+
     let kinds = [error.is_length(), error.is_character(), error.is_overflow()];
     prop_assert_eq!(kinds.into_iter().filter(|&kind| kind).count(), 1);
+
     if error.is_overflow() {
         let digits = text.replace('-', ""); // only a UUID has hyphens
         prop_assert!(digits.chars().all(|character| form.digit(character).is_some()));
@@ -182,7 +184,9 @@ proptest! {
         for form in Form::ALL.into_iter().filter(|form| form.sorts()) {
             let order = form.encode(one).as_str().cmp(form.encode(other).as_str());
             prop_assert_eq!(order, one.cmp(&other));
-            let (one, other) = (low(one), low(other));
+
+            let one = low(one);
+            let other = low(other);
             let order = form.encode(one).as_bytes().cmp(form.encode(other).as_bytes());
             prop_assert_eq!(order, one.cmp(&other));
         }

@@ -64,6 +64,7 @@ impl<const BASE: usize, const PAIRS: usize> Radix<BASE, PAIRS> {
         // adds the tail. So the tail must not be empty: otherwise the last whole group could
         // overflow unnoticed.
         assert!(Self::WIDTH_64 % GROUP > 0 && Self::WIDTH_128 % GROUP > 0);
+
         let mut radix = Self { pairs: [0; PAIRS], values: [[NOT_A_DIGIT; 256]; 4] };
         let mut first = 0;
         while first < BASE {
@@ -183,6 +184,7 @@ impl<const BASE: usize, const PAIRS: usize> Radix<BASE, PAIRS> {
         if text.len() != Self::WIDTH_64 {
             return None;
         }
+
         let (groups, tail) = text.as_chunks::<GROUP>();
         let mut word = 0_u64;
         for group in groups {
@@ -196,6 +198,7 @@ impl<const BASE: usize, const PAIRS: usize> Radix<BASE, PAIRS> {
         if text.len() != Self::WIDTH_128 {
             return None;
         }
+
         let (groups, tail) = text.as_chunks::<GROUP>();
         let mut word = 0_u128;
         for group in groups {
@@ -203,6 +206,7 @@ impl<const BASE: usize, const PAIRS: usize> Radix<BASE, PAIRS> {
                 .wrapping_mul(u128::from(Self::EIGHT))
                 .wrapping_add(u128::from(self.read_group(group)?));
         }
+
         // Check that the multiplication below cannot overflow. Comparing with a constant is cheaper
         // than a 128-bit `checked_mul`, which would take about a dozen operations.
         if word > u128::MAX / u128::from(Self::TAIL_128) {

@@ -4,7 +4,7 @@
 //! integer of the same value.
 //!
 //! The form itself requires the hyphens, and accepts nothing around the digits. An id's `parse`
-//! also reads a UUID without hyphens, in braces, or after `urn:uuid:`, as the crate `uuid` does.
+//! also reads a UUID without hyphens, in braces, or after `urn:uuid:`, as the `uuid` crate does.
 //!
 //! # Source
 //! RFC 9562, section 4.
@@ -44,6 +44,7 @@ pub(super) const fn unwrapped(text: &str) -> Option<(usize, &str)> {
         }
         _ => return None,
     };
+
     // Both cuts are next to an ASCII character or at the end, so they split no character.
     Some((start, text.split_at(start).1.split_at(WIDTH).0))
 }
@@ -81,6 +82,7 @@ pub(super) fn read_portably(text: &[u8; WIDTH]) -> Option<u128> {
     if [text[8], text[13], text[18], text[23]] != *b"----" {
         return None;
     }
+
     let mut digits = [0; 32];
     for (four, start) in digits.as_chunks_mut::<4>().0.iter_mut().zip(FOURS) {
         four.copy_from_slice(&text[start..start + 4]);

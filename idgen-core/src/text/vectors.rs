@@ -1,6 +1,6 @@
 //! Provides `Vectors`, the SIMD routines for encoding and decoding.
 //!
-//! They exist for x86-64 and little-endian aarch64, and they need `std` to detect the processor's
+//! They exist for x86-64 and little-endian aarch64, and they need `std` to detect the CPU's
 //! features. All other builds get a stub.
 
 #[cfg(all(

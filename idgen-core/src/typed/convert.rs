@@ -1,5 +1,5 @@
-//! Converts between typed ids, plain ids, integers and texts. A typed id converts as its plain id
-//! does, but its text has the prefix.
+//! Converts between typed ids, plain ids, integers and strings. A typed id converts as its plain id
+//! does, but its string has the prefix.
 
 #[cfg(feature = "alloc")]
 use alloc::string::String;

@@ -57,6 +57,7 @@ impl<'a> Prefix<'a> {
         if bytes.len() > MAX_PREFIX {
             return Err(PrefixError);
         }
+
         let mut i = 0;
         while i < bytes.len() {
             let is_end = i == 0 || i + 1 == bytes.len();
@@ -92,10 +93,12 @@ impl<'a> Prefix<'a> {
 pub fn encode<W: Word>(prefix: Prefix<'_>, word: W) -> TypedText {
     let digits = Form::Base32.encode(word);
     let mut text = TypedText { bytes: [0; MAX_TEXT], len: 0 };
+
     text.push(prefix.0.as_bytes());
     if !prefix.0.is_empty() {
         text.push(b"_");
     }
+
     let digits_at = text.len;
     text.push(digits.as_bytes());
     // Setting the bit 0x20 turns an ASCII letter into lower case, and leaves the digits 0 to 9
@@ -137,16 +140,19 @@ pub fn decode<W: Word>(text: &str) -> Result<(Prefix<'_>, W), TypedIdError> {
     {
         return Ok((Prefix::try_new(prefix)?, word));
     }
+
     let (prefix, digits) = match text.rsplit_once('_') {
         Some(("", _)) => return Err(TypedIdError::LoneSeparator),
         Some((prefix, digits)) => (Prefix::try_new(prefix)?, digits),
         None => (Prefix(""), text),
     };
+
     let is_forbidden = |c: char| c.is_ascii_uppercase() || matches!(c, 'i' | 'l' | 'o' | 'u');
     let digits_at = text.len() - digits.len();
     if let Some((at, found)) = digits.char_indices().find(|&(_, c)| is_forbidden(c)) {
         return Err(TypedIdError::Alphabet { at: digits_at + at, found });
     }
+
     let word = Form::Base32.decode(digits);
     Ok((prefix, word.map_err(|error| TypedIdError::Suffix(error.in_typed_id(digits_at)))?))
 }

@@ -306,11 +306,13 @@ impl ClockHealth {
 impl fmt::Display for ClockHealth {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { state, gap, ntp, .. } = self;
-        let word = match () {
-            () if self.is_degraded() => "degraded",
-            () if self.is_good() => "good",
-            () => "warning",
+        let verdict = if self.is_degraded() {
+            "degraded"
+        } else if self.is_good() {
+            "good"
+        } else {
+            "warning"
         };
-        write!(f, "{word}: clock {state}, wall time {gap}, time service {ntp}")
+        write!(f, "{verdict}: clock {state}, wall time {gap}, time service {ntp}")
     }
 }

@@ -129,6 +129,7 @@ impl Discipline {
             gap: 0,
             drifting: false,
         };
+
         let mut clock = Self { settings, track };
         let events = clock.step(reading);
         (clock, events)
@@ -171,6 +172,7 @@ impl Discipline {
         let at = nanos(reading.monotonic).max(before.at);
         let wall = reading.wall.as_nanos();
         let issued = reading.issued.map_or(i128::MIN, UnixTime::as_nanos);
+
         // Find the latest time that the clock can have shown. Between calls of `step`, threads
         // compute the time themselves from the last `Pace`, which expires at `before.at +
         // PACE_VALID_NANOS`. A time computed from an expired pace is only an estimate, and does not
@@ -180,14 +182,17 @@ impl Discipline {
 
         self.end_finished_slew(at);
         let (state, pace) = self.next_state(at, wall, high, issued);
+
         let mut events = ClockEvents::default();
         let fell = (high - wall).max(0);
-        let apart = if fell > 0 { -fell } else { wall - self.time_at(at) };
-        self.push_state_events(&mut events, state, fell, Gap::of_nanos(apart), at);
+        let signed_gap = if fell > 0 { -fell } else { wall - self.time_at(at) };
+        self.push_state_events(&mut events, state, fell, Gap::of_nanos(signed_gap), at);
+
         let gap = wall - pace.at(at, self.settings.slew_percent);
-        let following = before.state == ClockState::Following;
-        let since = if following { at } else { before.since };
+        let was_following = before.state == ClockState::Following;
+        let since = if was_following { at } else { before.since };
         self.track = Track { pace, at, high, state, since, gap, ..before };
+
         self.record_ntp(&mut events, reading.ntp);
         events
     }
@@ -204,6 +209,7 @@ impl Discipline {
             Slew::Forward => self.time_at(at) - expected_wall,
             Slew::Back => expected_wall - self.time_at(at),
         };
+
         if overshoot > TOLERANCE && at - before > PACE_VALID_NANOS {
             // Set the clock slightly behind wall time. Otherwise jitter could make wall time appear
             // to be behind the clock, which would start a new slew.
@@ -218,39 +224,46 @@ impl Discipline {
     /// Decides the state and the pace from this instant on, by the table of [`Discipline`].
     fn next_state(&self, at: u64, wall: i128, high: i128, issued: i128) -> (ClockState, Pace) {
         use ClockState::{Alert, Following, LargeRegression, Skew, SmallRegression};
-        let s = &self.settings;
-        let [regression, skew, alert] = [s.regression, s.skew, s.alert].map(|limit| {
-            // Cannot fail: a duration has at most 2^64 seconds, so its nanoseconds fit in an
-            // `i128`.
-            i128::try_from(limit.as_nanos()).unwrap_or(i128::MAX)
-        });
+        let settings = &self.settings;
+        let [regression, skew, alert] =
+            [settings.regression, settings.skew, settings.alert].map(|limit| {
+                // Cannot fail: a duration has at most 2^64 seconds, so its nanoseconds fit in an
+                // `i128`.
+                i128::try_from(limit.as_nanos()).unwrap_or(i128::MAX)
+            });
+
         let running = self.time_at(at);
         let state = self.track.state;
-        let apart = matches!(state, LargeRegression | Skew | Alert);
+        let is_off_wall_time = matches!(state, LargeRegression | Skew | Alert);
         let follow = self.pace(at, wall, Slew::None);
 
         // `own` is the time that the clock would show if it ignored wall time. It is never earlier
         // than `high`, the latest time that was shown or that appears in an id.
-        let own = if apart { running.max(high) } else { high };
+        let own = if is_off_wall_time { running.max(high) } else { high };
         let behind = own - wall;
-        if behind > if apart { 0 } else { TOLERANCE } {
+
+        let tolerance = if is_off_wall_time { 0 } else { TOLERANCE };
+        if behind > tolerance {
             let back = self.pace(at, own, Slew::Back);
             return match behind {
-                _ if behind > alert && s.on_alert == OnAlert::Hold => {
+                _ if behind > alert && settings.on_alert == OnAlert::Hold => {
                     (Alert, self.pace(at, own, Slew::None))
                 }
                 _ if behind > alert => (Alert, back),
                 _ if behind > skew || matches!(state, Skew | Alert) => (Skew, back),
-                _ if behind > regression || apart => (LargeRegression, back),
+                _ if behind > regression || is_off_wall_time => (LargeRegression, back),
                 _ => (SmallRegression, follow),
             };
         }
-        // A jump ahead is plausible as far as another process has issued ids.
+
+        // Wall time is level or ahead. If another process has already issued ids with a later time,
+        // a forward jump up to that time is plausible, so it does not count towards the gap.
         let running = running.max(issued.min(wall));
         let ahead = wall - running;
         let slewing = self.track.pace.slew() == Slew::Forward && ahead > TOLERANCE;
+
         match ahead {
-            _ if ahead > alert && s.on_alert == OnAlert::Hold => {
+            _ if ahead > alert && settings.on_alert == OnAlert::Hold => {
                 (Alert, self.pace(at, running, Slew::None))
             }
             _ if ahead > alert => (Alert, follow),
@@ -283,10 +296,12 @@ impl Discipline {
         if from == to {
             return;
         }
+
         if matches!(from, Following | SmallRegression) && fell > TOLERANCE {
             let large = to != SmallRegression;
             events.push(ClockEvent::Regressed { by: Gap::of_nanos(fell).size(), large });
         }
+
         match to {
             Skew => events.push(ClockEvent::Skewed { gap }),
             Alert => events.push(ClockEvent::Alerted { gap, policy: self.settings.on_alert }),

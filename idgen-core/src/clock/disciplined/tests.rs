@@ -15,6 +15,7 @@ fn a_child_of_fork_starts_anew() {
     let pace = Pace::of_word(u64::MAX / 3, clock.base);
     let high = i128::MAX / 2;
     clock.track.store(clock.base, &Track { pace, high, ..clock.track.load(clock.base) });
+
     clock.guard.store(0, Ordering::Relaxed);
     system.advance(Duration::from_secs(1));
     assert_eq!(clock.wall(), system.wall());
@@ -25,6 +26,7 @@ fn a_child_of_fork_starts_anew() {
 fn the_estimate_is_fresh_while_another_thread_steps_the_clock() {
     let system = ScriptedClock::at(UnixTime::from_seconds(1_000_000));
     let clock = Disciplined::new(&system);
+
     system.advance(Duration::from_secs(20));
     let _stepping = HeldGuard::try_take(&clock.guard);
     assert_eq!(clock.wall(), UnixTime::from_millis(1_000_000_010));
@@ -58,6 +60,7 @@ fn a_panic_in_the_clock_releases_the_guard() {
 
     let system = ScriptedClock::at(UnixTime::from_seconds(1_000_000));
     let clock = Disciplined::new(Fragile(system, AtomicU64::new(0)));
+
     let look = || {
         clock.clock.0.advance(Duration::from_secs(1));
         let look = std::panic::AssertUnwindSafe(|| clock.wall());

@@ -7,12 +7,12 @@ use idgen_fork::generation;
 use once_cell::race::OnceBox;
 
 /// How many clock readings within one period (see `PERIOD_BITS`) wake the ticker thread. This
-/// equals about 490,000 readings a second. Below that rate, reading the clock for each id costs less
-/// than waking the thread for each tick.
+/// equals about 490,000 readings per second. Below that rate, reading the clock for each id costs
+/// less than waking the thread for each tick.
 pub(super) const READINGS: u64 = 8_192;
 
-/// A period has 2^24 ns, about 17 ms. If the clock reads the processor's cycle counter, which is
-/// cheaper, a period has 2^24 cycles instead. The thread then wakes at 1 to 2 million readings a second.
+/// A period has 2^24 ns, about 17 ms. If the clock reads the CPU's cycle counter, which is cheaper,
+/// a period has 2^24 cycles instead. The thread then wakes at 1 to 2 million readings per second.
 pub(super) const PERIOD_BITS: u32 = 24;
 
 #[derive(Default)]
@@ -58,8 +58,8 @@ impl Alarm {
 
     /// Counts a reading as if the period had not changed since the previous reading.
     ///
-    /// If the reading could wake the thread, returns `false` instead. The caller
-    /// must use [`count`](Self::count).
+    /// If this reading could wake the thread, returns `false` without counting it. The caller must
+    /// then use [`count`](Self::count).
     #[inline(always)]
     pub(super) fn count_unless_due(&self) -> bool {
         let after = self.readings.load(Ordering::Relaxed) + 1;

@@ -1,6 +1,6 @@
-//! Uses the processor's counter to tell that the tick cannot have changed.
+//! Uses the CPU's timestamp counter to prove that the tick cannot have changed.
 //!
-//! A *count* is a reading of that time-stamp counter, which is cheaper than a reading of the clock.
+//! A *count* is a reading of that counter, which is cheaper than a reading of the clock.
 //!
 //! The counter only decides when to read the clock. If it is wrong, an id can get an old time, but
 //! it is still unique.
@@ -10,17 +10,17 @@
 use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::Relaxed;
 
-/// The clock is read again after this many nanoseconds, also if ticks are longer.
+/// The clock is read again after this many nanoseconds, even if ticks are longer.
 pub(super) const LONGEST_NANOS: u64 = 1_000_000;
 
-/// A tick, and the counts for which it holds. The fields guard no other memory.
+/// A tick, and the range of counts during which it is current. The fields guard no other memory.
 #[derive(Debug, Default)]
 pub struct Countdown {
     tick: AtomicU64,
     /// The last count that was seen. A counter that stands still or goes back does not pass it.
     after: AtomicU64,
     before: AtomicU64,
-    /// Shows that `tick` and `before` come from the same call of `start`.
+    /// A checksum, which shows that `tick` and `before` come from the same call of `start`.
     check: AtomicU64,
 }
 
@@ -38,7 +38,7 @@ impl Countdown {
         self.check.store(before ^ tick.rotate_left(32), Relaxed);
     }
 
-    /// The tick, unless the clock must be read.
+    /// Returns the tick at this count, or `None` if the caller must read the clock.
     #[inline(always)]
     pub fn tick_at(&self, count: u64) -> Option<u64> {
         let tick = self.tick.load(Relaxed);

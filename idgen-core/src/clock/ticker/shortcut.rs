@@ -1,8 +1,8 @@
 //! Lets callers use wall time directly while the disciplined clock agrees with it.
 //!
-//! A full reading looks for a restored snapshot, and updates the disciplined clock. With cold caches
-//! that takes microseconds. The shortcut takes only wall time, and at intervals monotonic time. A jump
-//! of wall time that matters closes it, so the next reading is a full one.
+//! A *full reading* checks for a restored snapshot and updates the disciplined clock, which takes
+//! microseconds with cold caches. The shortcut reads only wall time, and occasionally monotonic
+//! time. Any significant jump of wall time closes the shortcut, so the next reading is a full one.
 
 use core::time::Duration;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -20,7 +20,7 @@ const FULL_NANOS: u64 = 10_000_000_000;
 /// The clocks agree if two readings in a row differ by at most this many nanoseconds.
 const AGREE_NANOS: u64 = 100_000;
 
-/// Times are wall times, in nanoseconds since 1970.
+/// The state of the shortcut. All times are wall times, in nanoseconds since 1970.
 #[derive(Default)]
 pub(super) struct Shortcut {
     /// When the shortcut closes, or 0 if the clocks disagreed.
@@ -30,7 +30,8 @@ pub(super) struct Shortcut {
     closes_at: AtomicU64,
     /// The last time that the shortcut has returned. It guards no other memory.
     shown: AtomicU64,
-    /// When monotonic time is read again, and how far it was behind. Synchronised like `closes_at`.
+    /// When to read monotonic time again, and how far it was behind wall time at the last reading.
+    /// Both are synchronised like `closes_at`.
     compare_at: AtomicU64,
     offset: AtomicU64,
 }
@@ -44,6 +45,7 @@ impl Shortcut {
         if unlikely(wall < shown) || unlikely(wall >= self.closes_at.load(Ordering::Acquire)) {
             return None;
         }
+
         if unlikely(wall >= self.compare_at.load(Ordering::Acquire)) {
             let offset = wall.wrapping_sub(discipline::nanos(system.monotonic()));
             if offset.abs_diff(self.offset.load(Ordering::Acquire)) > AGREE_NANOS {
@@ -51,11 +53,12 @@ impl Shortcut {
             }
             self.compare_at.store(wall.saturating_add(OPEN_NANOS), Ordering::Release);
         }
+
         self.shown.store(wall, Ordering::Relaxed);
         Some(UnixTime::from_nanos(wall.into()))
     }
 
-    /// Makes a full reading with `read`. `skew` is the least jump that `clock` does not follow.
+    /// Makes a full reading with `read`. `skew` is the smallest jump that `clock` does not follow.
     ///
     /// Returns wall time if the clocks agree. Otherwise a caller could see the time move back by
     /// their small difference when it next takes the shortcut.
@@ -69,17 +72,23 @@ impl Shortcut {
         let shown = self.shown.load(Ordering::Relaxed);
         let monotonic = discipline::nanos(system.monotonic());
         let wall = nanos(system.wall());
+
         if shown > wall && self.closes_at.load(Ordering::Relaxed) != 0 {
-            // Wall time was set back, and `clock` has not seen the times that ids have got.
+            // Wall time was set back. Ids have used times from the shortcut that `clock` has never
+            // seen, so tell it about them.
             clock.go_on_from(UnixTime::from_nanos(shown.into()));
         }
+
         let time = read();
         if wall == 0 || wall.abs_diff(nanos(time)) > AGREE_NANOS {
             self.closes_at.store(0, Ordering::Release);
             return time;
         }
-        let open =
-            Some(discipline::nanos(skew)).filter(|&it| it < OPEN_NANOS).unwrap_or(FULL_NANOS);
+
+        // `take` cannot detect a jump below `OPEN_NANOS`. If `clock` would not follow such a jump,
+        // close the shortcut before one can go unnoticed.
+        let skew_nanos = discipline::nanos(skew);
+        let open = if skew_nanos < OPEN_NANOS { skew_nanos } else { FULL_NANOS };
         self.shown.store(wall, Ordering::Relaxed);
         self.offset.store(wall.wrapping_sub(monotonic), Ordering::Release);
         self.compare_at.store(wall.saturating_add(OPEN_NANOS), Ordering::Release);

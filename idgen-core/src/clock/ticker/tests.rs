@@ -27,7 +27,7 @@ impl Clock for Stepped {
     }
 }
 
-/// A ticker with one tick a second, whose clock and thread the test controls.
+/// A ticker with one tick per second, whose clock and thread the test controls.
 struct Rig {
     ticks: CachedTicks,
     clock: Arc<Stepped>,
@@ -101,9 +101,9 @@ fn yield_to_the_thread(waiting_since: Duration) {
 #[test]
 fn the_thread_starts_at_about_500_000_readings_a_second() {
     let rig = Rig::new();
-    rig.ask(50_000, 2_100); // 476,000 a second
+    rig.ask(50_000, 2_100); // 476,000 per second
     assert_eq!((rig.threads(), rig.ticks.peek()), (0, word::ASLEEP));
-    rig.ask(2 * alarm::READINGS, 2_000); // 500,000 a second
+    rig.ask(2 * alarm::READINGS, 2_000); // 500,000 per second
     assert_eq!((rig.threads(), rig.ticks.peek()), (1, 100));
 }
 

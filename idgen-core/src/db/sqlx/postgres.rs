@@ -36,7 +36,7 @@ impl<S: IdScheme> Encode<'_, Postgres> for Id<S> {
         } else {
             // The binary form of a UUID is its 16 bytes, so write them directly. Going through a
             // `Uuid` is slower: the bytes would be stored as two halves and then loaded as one
-            // value, which stalls the processor.
+            // value, which stalls the CPU.
             buffer.extend_from_slice(&column::bytes(*self));
             Ok(IsNull::No)
         }

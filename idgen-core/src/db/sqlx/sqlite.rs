@@ -50,6 +50,7 @@ impl<'r, S: IdScheme> Decode<'r, Sqlite> for Id<S> {
         if found != expected {
             return Err(ColumnError::Kind { found, expected, scheme: Name::new(S::NAME) }.into());
         }
+
         if column::is_integer::<S>() {
             Ok(column::from_signed(<i64 as Decode<Sqlite>>::decode(value)?)?)
         } else {

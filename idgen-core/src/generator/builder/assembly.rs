@@ -16,7 +16,7 @@ use crate::{Line, Scheme, Window, Word};
 const MAX_DRIFT: Duration = Duration::from_millis(10);
 
 impl<S, T: Ticks, O: Observer> Builder<S, T, O> {
-    /// Builds an engine that makes whole ids. Fails if the layout has random bits or data.
+    /// Builds an engine that generates complete ids. Fails if the layout has random bits or data.
     pub(super) fn engine<W: Word>(self) -> Result<Engine<W, T, O>, BuildError> {
         let layout = self.layout()?;
         if !layout.is_positional() {
@@ -51,8 +51,10 @@ impl<S, T: Ticks, O: Observer> Builder<S, T, O> {
         };
         let packer = Dressing::new(layout, node, self.settings.block_bits);
         let packer = packer.map_err(|error| self.packing_error(error))?;
+
         let finer = Scheme { layout: *layout, ..self.scheme };
         let offsets = if self.settings.spread { finer.spread_offsets()? } else { 1 };
+
         if let Ok(ticks) = &mut self.ticks
             && (self.settings.on_jump != OnJump::Hold || self.settings.start == Start::Static)
         {
@@ -60,16 +62,19 @@ impl<S, T: Ticks, O: Observer> Builder<S, T, O> {
         }
         let first_tick = self.first_tick()?;
         let ticks = self.ticks?;
+
         // If the scheme has no time, drift does not apply, and only the window limits the
         // generator.
         let max_drift = self.settings.max_drift.unwrap_or(MAX_DRIFT);
         let drift = timebase.map_or(u64::MAX, |base| base.ticks_in(max_drift));
         let two_ticks = timebase.map_or(Duration::ZERO, |base| base.tick() * 2);
+
         let mut line = Line::observed(packer.axis(), ticks, drift, self.observer);
         line.spread = Spread { mask: offsets - 1, salt: mix(node) };
         if let Some(tick) = first_tick {
             line.begin_at(tick);
         }
+
         match self.settings.start {
             Start::Static if timebase.is_none() => {
                 return Err(BuildError::WindowMissing { scheme: name });
@@ -78,6 +83,7 @@ impl<S, T: Ticks, O: Observer> Builder<S, T, O> {
             Start::Granted(window) => line.grant(window)?,
             Start::Nothing => {}
         }
+
         let max_wait = self.settings.max_wait.unwrap_or(default_max_wait(timebase));
         Ok(Engine {
             line,
@@ -106,11 +112,13 @@ impl<S, T: Ticks, O: Observer> Builder<S, T, O> {
         let (Some(first), scheme) = (self.settings.not_before, self.scheme.name) else {
             return Ok(None);
         };
+
         let base = self.scheme.timebase.ok_or(BuildError::NoTimebase { scheme })?;
         let tick = base.tick_from(first).unwrap_or(u64::MAX);
         match &self.ticks {
             Ok(ticks) if ticks.read() < tick => Err(BuildError::NotBegun { scheme, first }),
-            // The clock is before the epoch. That error would advise another epoch.
+            // The clock is even before the epoch. `BuildError::Time` would suggest changing the
+            // epoch, which is the wrong fix for a successor layout.
             Err(BuildError::Time(_)) => Err(BuildError::NotBegun { scheme, first }),
             _ => Ok(Some(tick)),
         }

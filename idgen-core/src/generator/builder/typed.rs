@@ -61,12 +61,14 @@ impl<S: IdScheme, T: Ticks, O: Observer> Builder<S, T, O> {
     pub fn tailed_from<R: RandomSource>(self, random: R) -> Result<Tailed<S, T, O, R>, BuildError> {
         let layout = self.layout()?;
         let unbounded = matches!(self.settings.start, Start::Static);
-        let settings = if unbounded { self.unbounded() } else { self };
+        let builder = if unbounded { self.unbounded() } else { self };
+
         // In each tick, the sequence starts at a random value in the lower half of its range. This
         // leaves at least half of the range for the ids of that tick.
         let seed_bits = layout.sequence_bits().saturating_sub(1);
-        let settings = settings.map_ticks(|ticks| Ok(Seeded::new(ticks?, seed_bits, &random)));
-        let engine = settings.engine_over(&layout)?.with_const_shifts::<LineShifts<S>>();
+        let builder = builder.map_ticks(|ticks| Ok(Seeded::new(ticks?, seed_bits, &random)));
+
+        let engine = builder.engine_over(&layout)?.with_const_shifts::<LineShifts<S>>();
         let mask = layout.payload_mask();
         Ok(Tailed { engine, random, mask, unbounded })
     }
@@ -87,7 +89,8 @@ impl<S: IdScheme, T: Ticks, O: Observer> Builder<S, T, O> {
     #[cfg(feature = "random")]
     fn unbounded(mut self) -> Self {
         self.settings.start = Start::Granted(Window::from_start(0));
-        // With a limit on the drift, the correction of a mistaken jump would stop the generator.
+        // If the clock jumped forward by mistake and was then corrected, a drift limit would stall
+        // the generator. So only a generator without a limit follows such jumps.
         if self.settings.max_drift.is_none() {
             self.settings.max_drift = Some(Duration::MAX);
             self.settings.on_jump = OnJump::AtOnce;

@@ -97,6 +97,7 @@ fn assert_served_in_time<C: FnMut() -> Vec<u128>>(
     let end = clock.monotonic() + BUSY;
     let is_full = || line.axis().tick_of(line.next()) > TIMEBASE.nearest_tick(clock.time.wall());
     let running = AtomicUsize::new(THREADS);
+
     let work = || {
         let mut call = caller();
         let mut made = Vec::new();
@@ -110,6 +111,7 @@ fn assert_served_in_time<C: FnMut() -> Vec<u128>>(
         running.fetch_sub(1, Ordering::Relaxed);
         (made, longest)
     };
+
     let results: Vec<_> = thread::scope(|scope| {
         let threads: Vec<_> = (0..THREADS).map(|_| scope.spawn(work)).collect();
         while !threads.iter().all(thread::ScopedJoinHandle::is_finished) {
@@ -119,14 +121,16 @@ fn assert_served_in_time<C: FnMut() -> Vec<u128>>(
             }
             clock.wait(TICK);
         }
-        threads.into_iter().map(|it| it.join().unwrap()).collect()
+        threads.into_iter().map(|thread| thread.join().unwrap()).collect()
     });
+
     let mut all = Vec::new();
     for (made, longest) in results {
         assert!(longest <= LONGEST_WAIT, "a call waited {longest:?}");
         assert!(made.is_sorted());
         all.extend(made);
     }
+
     all.sort_unstable();
     assert!(all.is_sorted_by(|earlier, later| earlier < later) && all.len() >= THREADS);
     all

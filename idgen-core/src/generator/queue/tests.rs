@@ -71,17 +71,22 @@ fn callers_are_served_in_turn_although_the_first_takes_the_rest_of_each_tick() {
     let queue = Queue::new();
     let mut places: Vec<_> = (0..40).map(|_| Some(queue.join(Wants::One))).collect();
     let mut ids = [None; 40];
+
     for _ in 0..4 {
         clock.wait(TICK);
         for (place, id) in places.iter_mut().zip(&mut ids) {
-            let is_awake = |it: &&mut Place<'_>| it.is_first() || it.has_news(Waker::noop());
-            if let Some(made) = place.as_mut().filter(is_awake).and_then(|it| line.attempt(it, 1)) {
+            let is_awake =
+                |place: &&mut Place<'_>| place.is_first() || place.has_news(Waker::noop());
+            if let Some(made) =
+                place.as_mut().filter(is_awake).and_then(|place| line.attempt(place, 1))
+            {
                 *place = None;
                 *id = Some(made);
                 _ = line.0.reserve(64);
             }
         }
     }
+
     let expected = (64..81).chain(128..145).chain(192..197).chain([256]).map(Some);
     assert_eq!(ids[..], Vec::from_iter(expected));
 }
@@ -95,7 +100,7 @@ fn busy_callers_take_turns_at_getting_the_rest_of_a_tick() {
     let firsts = [(); 4].map(|()| {
         clock.wait(TICK);
         let first = places.iter().position(Place::is_first).unwrap();
-        for caller in (first..first + 4).map(|it| it % 4) {
+        for caller in (first..first + 4).map(|index| index % 4) {
             if line.attempt(&mut places[caller], 1).is_some() {
                 _ = line.0.reserve(64);
                 places[caller] = queue.join(Wants::One);
@@ -147,7 +152,7 @@ fn a_caller_is_woken_when_another_one_makes_it_the_first() {
         assert!(!place.has_news(&Arc::clone(&woken).into()));
         woken
     });
-    let woken = || woken.each_ref().map(|it| it.0.load(Ordering::Relaxed));
+    let woken = || woken.each_ref().map(|waker| waker.0.load(Ordering::Relaxed));
     assert_eq!((line.attempt(&mut third, 1), woken()), (None, [false, false]));
     clock.wait(TICK);
     line.0.reserve(63).unwrap();
@@ -229,6 +234,7 @@ fn no_caller_is_woken_while_others_are_still_being_served() {
     let greedy = Arc::new(Woken::default());
     assert!(!first.has_news(&Arc::clone(&greedy).into()));
     clock.wait(TICK);
+
     let words = |out: &mut [u128]| {
         if greedy.0.load(Ordering::Relaxed) {
             _ = line.0.reserve(64);
@@ -252,7 +258,7 @@ fn urgent_callers_are_served_wherever_they_are() {
     }
     clock.wait(TICK);
     assert_eq!(line.attempt(&mut places[0], 1), Some(64));
-    assert_eq!([38, 39].map(|it| line.given(&mut places[it])), [[81], [82]]);
+    assert_eq!([38, 39].map(|index| line.given(&mut places[index])), [[81], [82]]);
     assert!(!places[37].has_news(Waker::noop()));
 }
 

@@ -60,12 +60,14 @@ fn drive<P: QueuePosition, R>(
             Until::Window => WINDOW_POLL,
             Until::Turn => LONGEST_TURN,
         });
+
         let elapsed = match until {
             Until::Tick(tick) => wait_for(tick, planned),
             // No tick ends this stall, so sleep for the whole time.
             Until::Window => wait_for(u64::MAX, planned),
             Until::Turn => position.sleep(planned),
         };
+
         // `Wait::woke` ignores a long overrun, because it assumes that the process was suspended.
         // But some sources of ticks sleep only in whole ticks, and a wait for a window would then
         // last far longer than `max_wait`. So such a sleep counts in full. A caller that polls for
@@ -75,6 +77,7 @@ fn drive<P: QueuePosition, R>(
         let overrun_counts = until == Until::Window && !polls_for_lease;
         let expected = if overrun_counts { planned.max(elapsed) } else { planned };
         let retry = wait.woke(expected, elapsed, max_wait(wait.stall));
+
         match attempt(&mut position, retry) {
             Some(Ok(made)) => return Ok(made),
             Some(Err(again)) => wait.stall = again,

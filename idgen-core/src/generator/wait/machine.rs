@@ -1,5 +1,5 @@
-//! The state machine of one wait. The stall, the caller's place and the elapsed time go in, and a
-//! sleep, a retry or a failure comes out.
+//! The state machine for one waiting call. Its inputs are the stall, the caller's place in the
+//! queue and the elapsed time. Its output is a sleep, a retry or a failure.
 //!
 //! **Invariant:** only this module counts `max_wait`.
 //!
@@ -10,11 +10,11 @@ use core::time::Duration;
 
 use crate::{GenerateError, Name, Stall};
 
-/// How long a caller relies on those ahead of it. It then checks whether they have left ids unused.
+/// How long a caller waits for those ahead of it before checking the generator itself.
 pub(super) const LONGEST_TURN: Duration = Duration::from_millis(50);
 
-/// The limits of a sleep for a window. A lease ends such a sleep early, so the retries only restart
-/// a keeper thread that has ended.
+/// The shortest and longest sleep while waiting for a window. A lease wakes the caller when the
+/// window arrives, so the retries only serve to restart a keeper thread that has exited.
 const WINDOW_SLEEPS: (Duration, Duration) = (Duration::from_millis(1), Duration::from_millis(250));
 
 /// By how much a sleep may overrun and still count as waiting. If it takes longer, the process was
@@ -49,9 +49,9 @@ pub(super) enum Until {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[cfg_attr(not(feature = "std"), allow(dead_code, reason = "only a queue reads it"))]
 pub(super) struct Retry {
-    /// The caller has used a quarter of its time, so the queue must not put it off.
+    /// The caller has used a quarter of its `max_wait`, so the queue must serve it next.
     pub(super) is_urgent: bool,
-    /// The call fails after this attempt, so the caller makes it wherever it is in the queue.
+    /// This is the final attempt, so the caller tries the generator even if it is not the first.
     pub(super) is_last: bool,
 }
 
@@ -71,6 +71,7 @@ impl Wait {
         if left.is_zero() || matches!(self.stall, Stall::LayoutEnded { .. }) {
             return Err(GenerateError::from_stall(self.scheme, self.stall, self.waited));
         }
+
         let for_window = (max_wait / 8).clamp(WINDOW_SLEEPS.0, WINDOW_SLEEPS.1);
         let (until, at_most) = match (self.stall.retry_tick(), is_first) {
             (Some(tick), true) => (Until::Tick(tick), left),
@@ -78,6 +79,7 @@ impl Wait {
             (None, true) => (Until::Window, for_window),
             (None, false) => (Until::Turn, for_window),
         };
+
         // The callers ahead learn only from an attempt that this one has become urgent. So a caller
         // that waits for its turn must wake up at that moment.
         let until_urgent = urgent_after(max_wait).saturating_sub(self.waited);

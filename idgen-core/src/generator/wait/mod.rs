@@ -1,8 +1,8 @@
-//! How a call waits when its generator stalls. This serves idgen's own crates, and may change in
+//! How a call waits when its generator stalls. This module is internal to idgen, and may change in
 //! any release.
 //!
-//! `machine` decides, and has no clock and no thread. `blocking` and `asynchronous` are its drivers:
-//! they sleep and retry as it says. A call that need not wait never gets here.
+//! `machine` makes the decisions, without a clock or threads. `blocking` and `asynchronous` drive
+//! it: they sleep and retry as it tells them to. Calls that need not wait never reach this module.
 
 #[cfg(feature = "std")]
 mod asynchronous;
@@ -46,7 +46,8 @@ pub struct Call<'a, W, L> {
     pub max_wait: L,
 }
 
-/// Fills `out` in parts. `attempt` fills the front of the rest, and after a stall `wait` does.
+/// Fills `out` in parts. `attempt` fills the front of the remaining slice. If it stalls, `wait`
+/// fills the next part instead.
 ///
 /// # Errors
 /// The error of `wait`, with the number of ids so far.

@@ -56,6 +56,7 @@ impl Driver {
             clock.wait(duration);
             ready(())
         };
+
         let queue = Queue::new();
         let _ahead = matches!(self, Self::TaskBehindAnother).then(|| queue.join(Wants::One));
         let call = Call {
@@ -66,6 +67,7 @@ impl Driver {
             words: |_: &mut [u128]| Err(stall),
             max_wait: |_| max_wait,
         };
+
         let result = match self {
             Self::WithoutQueue => block_alone(SCHEME, stall, max_wait, wait_for, own),
             Self::Blocking => call.block(wait_for, Duration::MAX, own).map(drop),
@@ -178,9 +180,11 @@ fn single_calls_with_a_short_wait_are_served_beside_bulk_jobs() {
         0 => Err(stall),
         made => Ok(made).inspect(|made| left.set(left.get() - made)),
     };
+
     let call = async |wanted, max_wait| {
         let pause = |duration| {
-            let (clock, end) = (&clock, clock.monotonic() + duration);
+            let clock = &clock;
+            let end = clock.monotonic() + duration;
             poll_fn(move |_| if clock.monotonic() < end { Poll::Pending } else { Poll::Ready(()) })
         };
         let timer =
@@ -191,6 +195,7 @@ fn single_calls_with_a_short_wait_are_served_beside_bulk_jobs() {
             Call { queue: &queue, scheme: SCHEME, stall, wants, words, max_wait: |_| max_wait };
         call.wait(timer, || take(wanted)).await.map(drop)
     };
+
     let bulk_job = async || {
         loop {
             if take(1_000_000).is_err() {
@@ -200,6 +205,7 @@ fn single_calls_with_a_short_wait_are_served_beside_bulk_jobs() {
     };
     let single = async || call(1, Duration::from_millis(45)).await.unwrap();
     let task = async |index| if index % 11 == 0 { bulk_job().await } else { single().await };
+
     let mut tasks: Vec<_> = (0..110).map(|index| Box::pin(task(index))).collect();
     let context = &mut Context::from_waker(Waker::noop());
     for millis in 1.. {

@@ -88,7 +88,7 @@ pub const CATALOG: &[Entry] = &[
     .without_node(),
 ];
 
-/// [`CATALOG`] as a static, so that this crate compiles the generators instead of its dependants.
+/// [`CATALOG`] as a static, so that this crate compiles the generators instead of its dependents.
 #[cfg(feature = "std")]
 #[doc(hidden)]
 pub static COMPILED_CATALOG: &[Entry] = CATALOG;

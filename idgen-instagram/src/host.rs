@@ -112,12 +112,13 @@ impl<T: Ticks + Clone> Host<T> {
     fn begin(
         &mut self,
         shard: Shard,
-        set: impl FnOnce(Builder<Instagram, T>) -> Builder<Instagram, T>,
+        configure: impl FnOnce(Builder<Instagram, T>) -> Builder<Instagram, T>,
     ) -> Result<(), HostError> {
         if self.generators.contains_key(&shard) {
             return Err(HostError::Here { shard });
         }
-        let generator = set(self.settings(shard)).shared()?;
+
+        let generator = configure(self.settings(shard)).shared()?;
         self.generators.insert(shard, generator);
         Ok(())
     }
@@ -133,12 +134,17 @@ impl<T: Ticks + Clone> Host<T> {
     pub fn release(&mut self, shard: Shard) -> Result<Handover, HostError> {
         let generator = self.generators.remove(&shard).ok_or(HostError::NotHere { shard })?;
         let line = generator.line();
-        let end_tick = Some(line.window_end()).filter(|&end| end < line.axis().end_tick());
-        line.revoke();
-        let next = line.next();
         let axis = line.axis();
-        let begun = axis.tick_of(next);
-        let first_tick = if axis.first_of(begun) == next { begun } else { begun + 1 };
+
+        // A window that reaches the end of the layout is open-ended.
+        let window_end = line.window_end();
+        let end_tick = (window_end < axis.end_tick()).then_some(window_end);
+        line.revoke();
+
+        // A partly used tick counts as used.
+        let next = line.next();
+        let next_tick = axis.tick_of(next);
+        let first_tick = if axis.first_of(next_tick) == next { next_tick } else { next_tick + 1 };
         Ok(Handover { shard, first_tick, end_tick })
     }
 

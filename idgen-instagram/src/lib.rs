@@ -109,7 +109,7 @@ pub const CATALOG: &[Entry] = &[
     ),
 ];
 
-/// [`CATALOG`] as a static, so that this crate compiles the generators instead of its dependants.
+/// [`CATALOG`] as a static, so that this crate compiles the generators instead of its dependents.
 #[cfg(feature = "std")]
 #[doc(hidden)]
 pub static COMPILED_CATALOG: &[Entry] = CATALOG;

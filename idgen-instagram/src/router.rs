@@ -57,6 +57,7 @@ impl Router {
         if set.is_empty() {
             return Err(RouterError::NoServer);
         }
+
         let places = ring::places(&set);
         Ok(Self { version: 0, servers: set, pins: BTreeMap::new(), places })
     }
@@ -112,11 +113,12 @@ impl Router {
     pub fn plan(&self, change: &Change) -> Result<Plan, RouterError> {
         let mut servers = self.servers.clone();
         let mut pins = self.pins.clone();
+
         match change {
             Change::Add(name) => insert(&mut servers, name)?,
             Change::Remove(name) => {
                 let server = self.server(name)?;
-                let pinned = pins.values().filter(|at| **at == server).count();
+                let pinned = pins.values().filter(|pinned_to| **pinned_to == server).count();
                 if pinned > 0 {
                     return Err(RouterError::Pinned { server: name.clone(), pinned });
                 }
@@ -132,6 +134,7 @@ impl Router {
                 pins.remove(shard).ok_or(RouterError::NotPinned { shard: *shard })?;
             }
         }
+
         let places = assign_servers(&servers, &pins);
         let moves = self.moves_to(&places);
         Ok(Plan { base: self.version, servers, pins, places, moves })
@@ -145,6 +148,7 @@ impl Router {
         if plan.base != self.version || plan.moves != self.moves_to(&plan.places) {
             return Err(RouterError::Outdated { planned: plan.base, version: self.version });
         }
+
         self.servers.clone_from(&plan.servers);
         self.pins.clone_from(&plan.pins);
         self.places.clone_from(&plan.places);
@@ -352,7 +356,10 @@ mod stored {
             Self {
                 version: router.version,
                 places: router.places.iter().map(|place| number[place]).collect(),
-                pins: router.pins().map(|(shard, at)| (shard.number(), at.to_owned())).collect(),
+                pins: router
+                    .pins()
+                    .map(|(shard, server)| (shard.number(), server.to_owned()))
+                    .collect(),
                 servers: router.servers().map(str::to_owned).collect(),
             }
         }
@@ -367,11 +374,13 @@ mod stored {
         fn try_from(mapping: Mapping) -> Result<Self, RouterError> {
             let Mapping { version, servers: names, pins: stored, places } = mapping;
             let unreadable = RouterError::Stored { found: places.len(), servers: names.len() };
-            let at = |place: &usize| names.get(*place).map(|name| Arc::from(name.as_str()));
-            let found: Option<Vec<Arc<str>>> = places.iter().map(at).collect();
-            let found = found
-                .filter(|found| found.len() == usize::from(Shard::COUNT))
-                .ok_or(unreadable.clone())?;
+            let server_at = |place: &usize| names.get(*place).map(|name| Arc::from(name.as_str()));
+            let found: Option<Vec<Arc<str>>> = places.iter().map(server_at).collect();
+            let found = match found {
+                Some(found) if found.len() == usize::from(Shard::COUNT) => found,
+                _ => return Err(unreadable),
+            };
+
             let mut servers = BTreeSet::new();
             let mut pins = BTreeMap::new();
             for name in &names {
@@ -382,6 +391,7 @@ mod stored {
                 let server = server.ok_or(RouterError::Unknown { server: name })?;
                 pins.insert(Shard::new(number).map_err(|_| unreadable.clone())?, server);
             }
+
             let expected = assign_servers(&servers, &pins);
             for ((shard, stored), expected) in Shard::all().zip(&found).zip(&expected) {
                 if stored != expected {
@@ -390,6 +400,7 @@ mod stored {
                     return Err(RouterError::Misplaced { shard, stored, expected });
                 }
             }
+
             Ok(Self { version, servers, pins, places: found })
         }
     }

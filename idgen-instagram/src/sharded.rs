@@ -1,4 +1,4 @@
-//! Ids that contain the shard of their row, and that any process can make for any shard.
+//! Ids that contain the shard of their row, and that any process can generate for any shard.
 
 use core::time::Duration;
 

@@ -127,6 +127,7 @@ impl Stride {
         if out.is_empty() {
             return Ok(0);
         }
+
         let run = self.line.reserve(out.len() as u64)?;
         let mut filled = 0;
         for (slot, round) in out.iter_mut().zip(run.start..run.end) {
@@ -181,22 +182,29 @@ impl Stride {
     /// left above the highest old number.
     pub fn regroup(retired: Vec<Retired>, count: u64) -> Result<Vec<Self>, StrideError> {
         let Some(first) = retired.first() else { return Err(StrideError::Nothing) };
-        let old = first.count;
+        let old_count = first.count;
+
         let mut offsets: Vec<u64> = retired.iter().map(|stride| stride.offset).collect();
         offsets.sort_unstable();
-        if retired.iter().any(|stride| stride.count != old) || !offsets.iter().copied().eq(1..=old)
+        if retired.iter().any(|stride| stride.count != old_count)
+            || !offsets.iter().copied().eq(1..=old_count)
         {
-            return Err(StrideError::Missing { count: old, offsets });
+            return Err(StrideError::Missing { count: old_count, offsets });
         }
+
         let mark = retired.iter().map(Retired::mark).max().unwrap_or(0);
         if count == 0 {
             return Err(StrideError::Offset { offset: 1, count });
         }
-        let first = mark.div_ceil(count);
+
+        let first_round = mark.div_ceil(count);
         let is_endless = retired.iter().all(|stride| stride.is_endless);
-        let new = |offset| match is_endless {
-            true => Self::new(offset, count, Window::from_start(first)),
-            false => Self::waiting_at(offset, count, first),
+        let new = |offset| {
+            if is_endless {
+                Self::new(offset, count, Window::from_start(first_round))
+            } else {
+                Self::waiting_at(offset, count, first_round)
+            }
         };
         (1..=count).map(new).collect()
     }

@@ -1,4 +1,4 @@
-//! Why a clock refuses to observe an id.
+//! The error for an id that a logical clock rejects.
 
 use core::fmt;
 

@@ -138,7 +138,7 @@ fn random_node() -> u64 {
     u64::from_ne_bytes(halves[0])
 }
 
-/// Makes a generator for the catalog, with the given node or a random one.
+/// Builds the catalog's generator, with the given node id or a random one.
 #[cfg(feature = "std")]
 pub(crate) fn generator(settings: &Settings) -> Result<Box<dyn ErasedGenerator>, BuildError> {
     let builder = Hlc::builder().settings(settings);
@@ -147,10 +147,11 @@ pub(crate) fn generator(settings: &Settings) -> Result<Box<dyn ErasedGenerator>,
         Hlc::settle(&clock);
         return Ok(Box::new(clock));
     }
+
     let builder = builder.node(random_node());
-    let settled = match settings.start {
+    let builder = match settings.start {
         Start::Static => builder.window(Window::from_start(0)),
         _ => builder,
     };
-    Ok(Box::new(settled.shared()?))
+    Ok(Box::new(builder.shared()?))
 }

@@ -86,7 +86,7 @@ impl Lamport {
     }
 }
 
-/// Makes a generator for the catalog.
+/// Builds the catalog's generator.
 ///
 /// If the settings give a window, the generator counts within it. Otherwise the counter follows the
 /// system's clock, in microseconds since 1970. The 53 bits last until 2255 at that rate.
@@ -95,6 +95,7 @@ pub(crate) fn generator(settings: &Settings) -> Result<Box<dyn ErasedGenerator>,
     if settings.start != Start::Static {
         return Ok(Box::new(Lamport::builder().settings(settings).shared()?));
     }
+
     let timed = Scheme { timebase: Some(Timebase::UNIX_MICROS), ..Scheme::of::<Lamport>() };
     Builder::of(timed).settings(settings).erased()
 }

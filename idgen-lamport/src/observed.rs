@@ -9,7 +9,7 @@ use crate::ObserveError;
 /// counter's whole range.
 const LEAPS: u64 = 32;
 
-/// A remote id, without its node id. This serves the handles of `idgen`, and may change in any release.
+/// A remote id, without its node id. This type is internal to idgen, and may change in any release.
 #[derive(Clone, Copy, Debug)]
 pub struct Observed {
     /// The id's tick, which is the counter of a Lamport clock.
@@ -25,7 +25,7 @@ pub struct Observed {
 }
 
 impl Observed {
-    /// In a `const` block, keeps `observe` from compiling for the wrong scheme.
+    /// Call this in a `const` block to make `observe` a compile error for an unsuitable scheme.
     ///
     /// # Panics
     /// Unless the scheme's ids have a causal order.
@@ -68,11 +68,13 @@ impl Observed {
         if self.is_wide {
             return self.tick << bits | ((1 << bits) - 1);
         }
+
         let block_bits = bits - self.sequence_bits;
         self.tick << bits | self.sequence << block_bits | ((1 << block_bits) - 1)
     }
 
-    /// Refuses an id that is too far ahead of the line's clock, or without a clock, of its counter.
+    /// Rejects an id that is too far ahead of the line's clock or, for a Lamport clock, of its
+    /// counter.
     ///
     /// # Errors
     /// [`ObserveError::Ahead`] or [`ObserveError::Leap`].

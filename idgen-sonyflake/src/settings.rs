@@ -112,6 +112,7 @@ impl Settings {
                 return Err(SettingsError::Bits { what, bits });
             }
         }
+
         let tick_bits = BITS - sequence_bits - machine_bits;
         if tick_bits < MIN_TICK_BITS {
             return Err(SettingsError::TickBits { sequence_bits, machine_bits, tick_bits });
@@ -119,6 +120,7 @@ impl Settings {
         if tick < Duration::from_millis(1) {
             return Err(SettingsError::Tick { tick });
         }
+
         let fields = [
             Field::new(Kind::Unused, 1),
             Field::new(Kind::Tick, tick_bits),

@@ -79,6 +79,7 @@ fn gregorian_generator<S: IdScheme>(
     let Some(node) = settings.node else {
         return Ok(Box::new(builder.refined(counted).tailed()?));
     };
+
     Scheme::of::<S>().pack(Parts { node, ..Parts::default() })?;
     let node = gregorian::with_random_clock(node);
     Ok(Box::new(builder.refined(counted_of_node).node(node).shared()?))

@@ -95,7 +95,7 @@ pub use v6::UuidV6;
 pub use v7::UuidV7;
 pub use v8::UuidV8;
 
-/// [`CATALOG`] as a static, so that this crate compiles the generators instead of its dependants.
+/// [`CATALOG`] as a static, so that this crate compiles the generators instead of its dependents.
 #[cfg(feature = "std")]
 #[doc(hidden)]
 pub static COMPILED_CATALOG: &[idgen_core::catalog::Entry] = CATALOG;

@@ -1,5 +1,4 @@
-//! Versions 4 and 7 for the feature `light`, which leaves out the cipher and the clocks of
-//! `idgen-core`.
+//! Versions 4 and 7 for the `light` feature, which omits the cipher and the clocks of `idgen-core`.
 //!
 //! Invariant: every id gets its random bits straight from the operating system. The process keeps
 //! none, so a fork or a snapshot cannot copy them.
@@ -67,6 +66,7 @@ fn next_v7(last: &AtomicU64, millis: Option<u128>, bits: u128) -> Id<UuidV7> {
         millis.is_some() || last.load(Ordering::Relaxed) != 0,
         "uuid-v7: the clock is before 1970; set the clock"
     );
+
     let tick = u64::try_from(millis.unwrap_or(0)).ok().filter(|tick| tick >> TICK_BITS == 0);
     // In each tick the counter starts at a random value in the lower half of its range.
     let start = u64::try_from(bits >> (u128::BITS - COUNTER_BITS + 1)).unwrap_or(0);
@@ -74,10 +74,12 @@ fn next_v7(last: &AtomicU64, millis: Option<u128>, bits: u128) -> Id<UuidV7> {
         tick if tick > last >> COUNTER_BITS => Some(tick << COUNTER_BITS | start),
         _ => last.checked_add(1),
     };
+
     let before = last.fetch_update(Ordering::Relaxed, Ordering::Relaxed, step);
     let Some(position) = before.ok().and_then(step) else {
         panic!("uuid-v7: the clock is after 2527, the last supported year; set the clock");
     };
+
     let parts = Parts {
         tick: position >> COUNTER_BITS,
         node: 0,

@@ -337,10 +337,10 @@ fn a_block_of_a_custom_scheme_continues_after_an_observed_id() {
     for _ in 0..100 {
         let sent = other.tick().unwrap();
         block.observe(sent).unwrap();
-        let heard = block.tick().unwrap();
-        assert!(sent < heard && (16..24).contains(&heard.node()));
-        assert_eq!(heard.sequence(), sent.sequence() + 1, "no other number is skipped");
-        other.observe(heard).unwrap();
+        let received = block.tick().unwrap();
+        assert!(sent < received && (16..24).contains(&received.node()));
+        assert_eq!(received.sequence(), sent.sequence() + 1, "no other number is skipped");
+        other.observe(received).unwrap();
     }
 }
 

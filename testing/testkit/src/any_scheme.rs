@@ -36,6 +36,7 @@ pub fn any_scheme<S: IdScheme>() {
         panic!("{error}\n  `idgen_testkit::scheme` checks a scheme that has no generator")
     });
     blueprint.warnings().iter().for_each(|warning| eprintln!("{warning}"));
+
     match blueprint.method() {
         Method::Shared | Method::Ticked | Method::Timeless => {
             typed_generators::<S>(&blueprint);
@@ -47,6 +48,7 @@ pub fn any_scheme<S: IdScheme>() {
         Method::Tailed => independent_generators::<S>(*blueprint.line()),
         Method::WithPayload | Method::Drawn => {}
     }
+
     erased_generator(Scheme::of::<S>(), &blueprint);
 }
 
@@ -77,6 +79,7 @@ fn typed_generators<S: IdScheme>(blueprint: &Blueprint) {
     if is_ticked(blueprint) {
         return generator(promise(blueprint), |setup| setup.builder::<S>().ticked());
     }
+
     generator(Promise::STRICT, |setup| setup.builder::<S>().shared());
     generator(Promise::PER_THREAD, |setup| setup.builder::<S>().laned());
     lane(Promise::PER_THREAD, |setup| {
@@ -94,6 +97,7 @@ fn erased_generator(scheme: Scheme, blueprint: &Blueprint) {
     if blueprint.method() == Method::Drawn {
         return drawn_erased(&scheme, |_| blueprint.generator(&Settings::default()));
     }
+
     let line = blueprint.line();
     erased(Scheme { layout: line.without_payload(), ..scheme }, promise(blueprint), |setup| {
         let ids = blueprint.generator_from(setup.configure(Builder::of(scheme)));

@@ -34,7 +34,8 @@ impl Suite<'_> {
     /// how to reproduce it.
     pub fn check(&self) -> Result<Report, Violation> {
         let mut report = Report::new(self.scheme.name);
-        self.refuses_invalid_nodes().map_err(within("'node ids out of range'"))?;
+        self.rejects_invalid_nodes().map_err(within("'node ids out of range'"))?;
+
         let block_bits = self.promise.block_bits;
         let widened = |seed| self.schedule(seed).in_wide_window(&self.scheme, block_bits);
         let schedules = scenarios(&self.scheme, block_bits).into_iter();
@@ -42,9 +43,11 @@ impl Suite<'_> {
             report.ids += self.try_play(&schedule)?;
             report.schedules += 1;
         }
+
         for seed in 0..SEEDS {
             self.try_replay(seed, &mut report)?;
         }
+
         interrupt::check(self, &mut report)
             .map_err(within("'interrupted calls', which no seed repeats"))?;
         for seed in 0..4 {
@@ -96,15 +99,17 @@ impl Suite<'_> {
     fn try_play(&self, schedule: &Schedule) -> Result<usize, Violation> {
         let mut played = 0;
         let outcome = Play::begin(self, schedule).and_then(|mut play| {
-            let mut goes_on = Ok(true);
-            while goes_on == Ok(true) && played < schedule.events.len() {
-                goes_on = play.play_event(schedule.events[played]);
+            let mut can_continue = Ok(true);
+            while can_continue == Ok(true) && played < schedule.events.len() {
+                can_continue = play.play_event(schedule.events[played]);
                 played += 1;
             }
+
             // A repeated id is the worst fault, so it is reported in place of any other.
             let ids = play.finish()?;
-            goes_on.map(|_| ids)
+            can_continue.map(|_| ids)
         });
+
         outcome.map_err(|violation| {
             let events = schedule.events[..played].to_vec();
             let prefix = Schedule { events, ..schedule.clone() };
@@ -117,8 +122,9 @@ impl Suite<'_> {
 
     /// Checks that building a generator fails for a node id that is out of range. If the generator
     /// uses a block of node ids, it must also fail for a node id in the middle of a block.
-    fn refuses_invalid_nodes(&self) -> Result<(), Violation> {
-        let (node_bits, block_bits) = (self.scheme.layout.node_bits(), self.promise.block_bits);
+    fn rejects_invalid_nodes(&self) -> Result<(), Violation> {
+        let node_bits = self.scheme.layout.node_bits();
+        let block_bits = self.promise.block_bits;
         let mut invalid = Vec::new();
         if (1..64).contains(&node_bits) {
             invalid.extend([1_u64 << node_bits, (1 << node_bits) + 1, u64::MAX]);
@@ -126,6 +132,7 @@ impl Suite<'_> {
         if block_bits > 0 {
             invalid.push(1);
         }
+
         for node in invalid {
             let schedule = Schedule { node, ..self.schedule(0) };
             let ticks = Arc::new(ScriptedTicks::new(

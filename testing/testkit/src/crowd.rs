@@ -1,10 +1,10 @@
 //! Runs threads that interrupt each other's calls at arbitrary instructions.
 //!
-//! Between a load and a store there may be no reading of the clock at which to pause a thread. Busy
-//! threads alone seldom meet there: on one processor, they take turns only every few milliseconds.
-//! So half of the threads sleep for a moment before each call. Whenever one of them wakes, the
-//! operating system takes the processor from a busy thread, wherever that thread is. This happens
-//! thousands of times a second. No seed can repeat such a run.
+//! There may be no clock reading between a load and a store at which a thread could be paused. Busy
+//! threads rarely collide there by themselves: on one core, they only take turns every few
+//! milliseconds. So half of the threads sleep briefly before each call. Whenever one of them wakes,
+//! the operating system preempts a busy thread, wherever it is. This happens thousands of times per
+//! second. No seed can reproduce such a run.
 
 use core::time::Duration;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -26,8 +26,8 @@ pub(crate) const ENOUGH_INTERRUPTIONS: usize = 2_000;
 /// With fewer interruptions, a pass says little about races.
 pub(crate) const FEW_INTERRUPTIONS: usize = 200;
 
-/// A check that does not get enough interruptions ends after this many ids. Optimised code makes
-/// many more ids between two interruptions.
+/// A check that does not get enough interruptions ends after this many ids. Optimised code
+/// generates many more ids between two interruptions.
 pub(crate) const MAX_IDS: usize = if cfg!(debug_assertions) { 1_000_000 } else { 8_000_000 };
 
 /// How long a thread sleeps. The operating system adds to it, Linux about 50 µs.
@@ -63,11 +63,14 @@ pub(crate) fn run<M: Member>(
 ) -> Result<usize, Violation> {
     let crowd = Crowd::default();
     let start = Barrier::new(members.len());
+
     thread::scope(|scope| {
         let threads: Vec<_> = (0_usize..)
             .zip(members)
             .map(|(index, member)| {
-                let (crowd, start, is_done) = (&crowd, &start, &is_done);
+                let crowd = &crowd;
+                let start = &start;
+                let is_done = &is_done;
                 scope.spawn(move || {
                     start.wait();
                     let work = || crowd.work(member, index % 2 == 1, is_done);
@@ -77,6 +80,7 @@ pub(crate) fn run<M: Member>(
                 })
             })
             .collect();
+
         threads.into_iter().try_for_each(|thread| match thread.join().and_then(|outcome| outcome) {
             Ok(outcome) => outcome,
             Err(panic) => Err(Violation::of_panic("a call", &*panic)),

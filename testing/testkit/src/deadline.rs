@@ -20,7 +20,8 @@ const LIMIT: Duration = Duration::from_secs(120);
 /// ```
 #[track_caller]
 pub fn eventually(mut holds: impl FnMut() -> bool) {
-    let (deadline, mut pause) = (Deadline::start(), Duration::from_millis(1));
+    let deadline = Deadline::start();
+    let mut pause = Duration::from_millis(1);
     while !holds() {
         deadline.check();
         SystemClock.wait(pause);

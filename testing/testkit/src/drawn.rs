@@ -71,7 +71,7 @@ where
     E: fmt::Debug,
 {
     run(&Scheme::of::<G::Scheme>(), order, |ticks| {
-        let ids = Arc::new(made(make(ticks)));
+        let ids = Arc::new(expect_built(make(ticks)));
         Box::new(move || Box::new(Typed::over(Arc::clone(&ids))))
     });
 }
@@ -82,7 +82,7 @@ pub(crate) fn drawn_erased(
     make: impl Fn(Arc<ScriptedTicks>) -> Result<AnyGenerator, BuildError>,
 ) {
     run(scheme, None, |ticks| {
-        let ids: Arc<dyn ErasedGenerator> = Arc::new(made(make(ticks)));
+        let ids: Arc<dyn ErasedGenerator> = Arc::new(expect_built(make(ticks)));
         Box::new(move || Box::new(Erased(Arc::clone(&ids))))
     });
 }
@@ -90,7 +90,7 @@ pub(crate) fn drawn_erased(
 /// A generator under test. Each call returns another worker for it.
 type Subject<'a> = Box<dyn Fn() -> Box<dyn Worker + Send + 'a> + 'a>;
 
-fn made<G>(generator: Result<G, impl fmt::Debug>) -> G {
+fn expect_built<G>(generator: Result<G, impl fmt::Debug>) -> G {
     generator.unwrap_or_else(|error| panic!("could not build the generator: {error:?}"))
 }
 
@@ -115,17 +115,20 @@ fn check<'a>(
     let mut report = Report::new(scheme.name);
     let mut logs = Vec::new();
     independent(scheme, make, ticks, &mut logs)?;
+
     let shared = make();
     let caller = |name| Caller { worker: shared(), log: Log::new(format!("thread {name}")) };
     let mut callers: Vec<_> = (1..=THREADS).map(caller).collect();
     let rounds = threads(scheme, &mut callers, ticks, order);
     logs.extend(callers.into_iter().map(|caller| caller.log));
+
     // A repeated id is the worst fault, so it is reported in place of any other.
     report.ids = check_distinct(&logs)?;
     rounds?;
     if order.is_some() {
         logs.iter().try_for_each(Log::check_order)?;
     }
+
     for _ in 0..INTERRUPTED_ROUNDS {
         let workers = (0..crowd::THREADS).map(|_| shared());
         interrupt::round(Caller::for_threads(workers.collect()), ticks, Pace::Fast, &mut report)?;
@@ -156,7 +159,8 @@ fn independent<'a>(
     let start =
         |index: u64| Caller { worker: make()(), log: Log::new(format!("generator {}", index + 1)) };
     let mut alive: Vec<_> = (0..GENERATORS).map(start).collect();
-    for life in GENERATORS.. {
+
+    for generator_index in GENERATORS.. {
         for _ in 0..EVENTS / 20 {
             let which = random.below(GENERATORS);
             let caller = &mut alive[usize::try_from(which).unwrap_or(0)];
@@ -167,17 +171,20 @@ fn independent<'a>(
                 _ => {}
             }
         }
-        if life == GENERATORS + 20 {
+
+        if generator_index == GENERATORS + 20 {
             break;
         }
+
         // One generator ends and another begins. Sometimes the clock is set back by an hour in
         // between.
         let hour = 3_600_000_000_000 / ticks.tick_length().as_nanos().max(1);
         if random.below(4) == 0 {
             ticks.back(u64::try_from(hour).unwrap_or(0));
         }
+
         let which = usize::try_from(random.below(GENERATORS)).unwrap_or(0);
-        logs.push(core::mem::replace(&mut alive[which], start(life)).log);
+        logs.push(core::mem::replace(&mut alive[which], start(generator_index)).log);
     }
     logs.extend(alive.into_iter().map(|caller| caller.log));
     Ok(())
@@ -197,6 +204,7 @@ fn one_or_several(
         }
         _ => caller.call(Call::Generate, 1, ticks)?,
     };
+
     if let End::Failed { error, .. } = end {
         return Err(Violation::new(format!("no id was generated: {error}")));
     }
@@ -238,6 +246,7 @@ fn threads(
                 made.unwrap_or_else(|panic| Err(Violation::of_panic("a call", &*panic)))
             })
         })?;
+
         let before = highest;
         for (caller, first) in callers.iter().zip(firsts) {
             for &word in &caller.log.ids[first..] {

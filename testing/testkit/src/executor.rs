@@ -1,4 +1,4 @@
-//! The smallest async runtime: it has no timer and no other task.
+//! A minimal async executor, with no timer and no other tasks.
 
 use std::pin::pin;
 use std::sync::Arc;

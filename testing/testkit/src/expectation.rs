@@ -38,7 +38,7 @@ pub(crate) struct Expectation {
     /// How many positions (see `Grid`) a failed batch has used up. Their ids were never returned,
     /// so the next id may skip them.
     lost: u128,
-    /// The greatest position from which that batch can have counted. The clock may step back later.
+    /// The highest position at which that batch can have started. The clock may step back later.
     lost_from: u128,
     /// One past the greatest position that was issued. Before the first id, it is the start of the
     /// window.
@@ -107,6 +107,7 @@ impl Expectation {
         for &word in seen.words {
             self.check_word(word, seen)?;
         }
+
         self.latest = self.latest.max(seen.after);
         match seen.end {
             End::Done => Ok(()),
@@ -129,7 +130,8 @@ impl Expectation {
 
     fn check_word(&mut self, word: u128, seen: &Seen<'_>) -> Result<(), Violation> {
         let parts = self.check_fields(word)?;
-        let (tick, now) = (parts.tick, seen.after);
+        let tick = parts.tick;
+        let now = seen.after;
         ensure!(
             self.window.start() <= tick && tick < self.window.end(),
             "id {word} has tick {tick}, outside the window {}..{}",
@@ -147,6 +149,7 @@ impl Expectation {
             "id {word} has tick {tick}, which is before the clock's {}",
             seen.before,
         );
+
         let position = self.grid.position_of(&parts);
         let after_last = &mut self.after_last[seen.worker];
         ensure!(
@@ -158,6 +161,7 @@ impl Expectation {
         );
         let next = if self.grid.is_exact() { position + 1 } else { position };
         *after_last = next;
+
         let most = self.most(now);
         ensure!(
             !self.grid.is_exact() || position <= most,
@@ -166,6 +170,7 @@ impl Expectation {
             most,
             position - most,
         );
+
         self.frontier = self.frontier.max(next);
         self.lost = 0;
         self.lost_from = 0;
@@ -187,6 +192,7 @@ impl Expectation {
         if let Err(error) = layout.check(word) {
             return Err(Violation::new(format!("word {word} is not an id of the scheme: {error}")));
         }
+
         let parts = layout.unpack(word);
         let node = parts.node;
         let last = self.node + ((1_u64 << self.block_bits) - 1);
@@ -213,7 +219,8 @@ impl Expectation {
 
     /// Checks that a failed call neither gave up too early nor waited too long.
     fn check_waits(&self, error: &GenerateError, seen: &Seen<'_>) -> Result<(), Violation> {
-        let (waited, max_wait) = (seen.waited, self.max_wait);
+        let waited = seen.waited;
+        let max_wait = self.max_wait;
         if error.is_sequence_overflow() || error.is_clock_skew() {
             ensure!(
                 waited + self.tick_length >= max_wait,
@@ -262,12 +269,14 @@ impl Expectation {
         if !self.grid.is_exact() {
             return Ok(());
         }
+
         ensure!(
             stuck.most >= self.horizon(now),
             "stalled although {} ids are left before the horizon: {stall}{}",
             self.horizon(now) - stuck.most,
             self.advice_on_borrowing(&stuck),
         );
+
         match stall {
             Stall::LayoutEnded { now, last } => {
                 let end = self.grid.end_tick();
@@ -329,9 +338,11 @@ impl Expectation {
             stuck.least < self.grid.first_of(end),
             "says to retry later, but the window or the layout ends at tick {end}: {stall}",
         );
+
         let drift = u128::from(self.drift);
         let tick = |position| self.grid.tick_of(position).saturating_sub(drift);
-        let (least, most) = (tick(stuck.least), tick(stuck.most));
+        let least = tick(stuck.least);
+        let most = tick(stuck.most);
         ensure!(
             retry == u64::MAX || (least..=most).contains(&retry.into()),
             "should say to retry at tick {least}: {stall}",

@@ -27,6 +27,7 @@ pub fn in_child(child: impl FnOnce() -> Vec<u128>) -> Vec<u128> {
         Ok(ends) => ends,
         Err(error) => panic!("cannot create a pipe for the child: {error}"),
     };
+
     match fork() {
         Ok(Fork::Child) => {
             let words = catch_unwind(AssertUnwindSafe(child));
@@ -42,6 +43,7 @@ pub fn in_child(child: impl FnOnce() -> Vec<u128>) -> Vec<u128> {
             let read = reader.read_to_end(&mut bytes);
             let ended = waitpid(pid);
             assert!(matches!(ended, Ok(0)), "the child failed: {ended:?}");
+
             let (words, rest) = bytes.as_chunks();
             assert!(read.is_ok() && rest.is_empty(), "the child sent half a word: {read:?}");
             words.iter().map(|&word| u128::from_ne_bytes(word)).collect()
@@ -68,10 +70,15 @@ pub fn alone(test: impl FnOnce()) {
     if env::var_os(VARIABLE).is_some() {
         return test();
     }
+
     let thread = thread::current();
     let arguments = ["--include-ignored", "--nocapture", "--exact", thread.name().unwrap_or("?")];
     let run = |program| Command::new(program).args(arguments).env(VARIABLE, "1").output();
-    let output = env::current_exe().and_then(run).map(|it| [it.stdout, it.stderr].concat());
-    let text = output.map_or_else(|it| it.to_string(), |it| String::from_utf8_lossy(&it).into());
+    let text = match env::current_exe().and_then(run) {
+        Ok(output) => {
+            String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned()
+        }
+        Err(error) => error.to_string(),
+    };
     assert!(text.contains("ok. 1 passed"), "{text}");
 }

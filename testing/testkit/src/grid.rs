@@ -27,17 +27,20 @@ impl Grid {
         let layout = scheme.layout;
         let below = layout.sequence_bits() + block_bits;
         let exact = (layout.is_positional() || layout.sequence_bits() > 0) && below <= 64;
+
         let lowest = |wanted: fn(Kind) -> bool| {
             let fields = layout.fields().iter().filter(|field| wanted(field.kind()));
             fields.map(Field::offset).min().unwrap_or(0)
         };
         let node = lowest(|kind| matches!(kind, Kind::Node | Kind::Shard));
         let sequence = lowest(|kind| kind == Kind::Sequence);
+
         let axis = if layout.width() == 64 {
             Dressing::<u64>::new(&layout, 0, block_bits).map(|dressing| dressing.axis())
         } else {
             Dressing::<u128>::new(&layout, 0, block_bits).map(|dressing| dressing.axis())
         };
+
         Self {
             layout,
             bits: if exact { below } else { 0 },
@@ -80,6 +83,7 @@ impl Grid {
         if !self.exact {
             return first;
         }
+
         let member = u128::from(parts.node) & ((1 << self.block_bits) - 1);
         let sequence = u128::from(parts.sequence);
         if self.block_above {

@@ -30,6 +30,7 @@ pub(crate) fn check(suite: &Suite<'_>, report: &mut Report) -> Result<(), Violat
         if callers.len() < 2 {
             break;
         }
+
         let pace = if seed % 4 == 1 { Pace::Slow } else { Pace::Fast };
         round(callers, &ticks, pace, report)?;
         if report.interruptions >= ENOUGH_INTERRUPTIONS || report.ids >= max_ids {
@@ -52,9 +53,11 @@ pub(crate) fn round(
         Thread { caller, ticks, pace, random, call: Call::TryGenerate }
     };
     let mut threads: Vec<_> = callers.into_iter().map(thread).collect();
+
     report.interruptions += crowd::run(&mut threads, |calls, interruptions| {
         interruptions >= ROUND_INTERRUPTIONS || calls >= ROUND_CALLS
     })?;
+
     let logs: Vec<Log> = threads.into_iter().map(|thread| thread.caller.log).collect();
     report.ids += check_distinct(&logs)?;
     Ok(())

@@ -46,7 +46,8 @@ impl<T: fmt::Debug> Log<T> {
         T: Ord,
     {
         for index in 1..self.ids.len() {
-            let (before, id) = (&self.ids[index - 1], &self.ids[index]);
+            let before = &self.ids[index - 1];
+            let id = &self.ids[index];
             ensure!(
                 before <= id,
                 "id {id:?} is out of order: it came after {before:?}\n  to {}",
@@ -76,14 +77,17 @@ pub(crate) fn check_distinct<T: PartialOrd + fmt::Debug>(
     for log in logs {
         ids.extend(&log.ids);
     }
+
     // Most logs are in order, and the stable sort only has to merge them. In a debug build, that
     // is several times faster than a hash set.
     ids.sort_by(|one, other| {
         one.partial_cmp(other).unwrap_or_else(|| panic!("{one:?} and {other:?} have no order"))
     });
+
     let Some(repeated) = (1..ids.len()).find(|&index| ids[index - 1] == ids[index]) else {
         return Ok(ids.len());
     };
+
     let id = ids[repeated];
     let calls = logs.iter().flat_map(|log| {
         let indexes = (0..log.ids.len()).filter(move |&index| log.ids[index] == *id);

@@ -71,6 +71,7 @@ impl Oracle {
             }
             Entry::Vacant(vacant) => vacant.insert(generator),
         };
+
         let before = self.last.insert(generator, word);
         match before {
             Some(before) if before > word && !self.unordered => Err(Violation::new(format!(

@@ -73,6 +73,7 @@ impl Plan {
             Moment::LastIdOfTick => self.ids_per_tick - 1,
             Moment::TickIsFull => self.ids_per_tick,
         };
+
         let wanted = usize::try_from(wanted).unwrap_or(0);
         while caller.log.ids.len() < wanted {
             let left = wanted - caller.log.ids.len();
@@ -80,6 +81,7 @@ impl Plan {
                 break;
             }
         }
+
         if self.moment == Moment::TickBegins {
             ticks.advance(1);
         }
@@ -141,6 +143,7 @@ fn race(
         }
         ticks.advance(1);
     }
+
     let logs: Vec<Log> = callers.into_iter().map(|caller| caller.log).collect();
     check_distinct(&logs)?;
     Ok(paused)

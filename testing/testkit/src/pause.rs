@@ -5,8 +5,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{Receiver, RecvTimeoutError, SyncSender, sync_channel};
 
-/// The held thread may own a lock that the passing thread needs. So it goes on when the passing
-/// thread has been at work for two such periods.
+/// The held thread may own a lock that the passing thread needs. To avoid a deadlock, it resumes
+/// once the passing thread has been running for two of these periods.
 const PERIOD: Duration = Duration::from_micros(500);
 
 /// The held thread's end of a pause.
@@ -28,12 +28,13 @@ pub(crate) struct Passage {
 
 /// Returns the two ends of a pause.
 pub(crate) fn pause() -> (Pause, Passage) {
-    let held = sync_channel(1);
-    let passed = sync_channel(1);
+    let (held_sender, held_receiver) = sync_channel(1);
+    let (passed_sender, passed_receiver) = sync_channel(1);
     let passing = Arc::new(AtomicBool::new(false));
+
     (
-        Pause { held: held.0, passing: Arc::clone(&passing), passed: passed.1 },
-        Passage { held: held.1, passing, _passed: passed.0 },
+        Pause { held: held_sender, passing: Arc::clone(&passing), passed: passed_receiver },
+        Passage { held: held_receiver, passing, _passed: passed_sender },
     )
 }
 

@@ -48,6 +48,7 @@ impl<'s, 'a> Play<'s, 'a> {
         let window = Window::new(schedule.start_tick, end)
             .map_err(|error| Violation::new(format!("the schedule has no window: {error}")))?;
         let (workers, expectation) = start(suite, schedule, &ticks, window, 1)?;
+
         Ok(Self {
             suite,
             schedule,
@@ -117,11 +118,13 @@ impl<'s, 'a> Play<'s, 'a> {
         let turn = self.calls % self.callers.len();
         self.calls += 1;
         let caller = &mut self.callers[turn];
+
         let first = caller.log.ids.len();
         let before = self.ticks.now();
         let end = caller.call(call, count, &self.ticks)?;
         self.ids += caller.log.ids.len() - first;
         let waited = self.ticks.take_waits().iter().map(|wait| wait.waited).sum();
+
         let seen = Seen {
             worker: turn,
             call,
@@ -149,6 +152,7 @@ impl<'s, 'a> Play<'s, 'a> {
             // A generator may fill only a few ids in each call. Large buffers would waste time.
             count = CHUNK.min(2 * (self.ids - before));
         }
+
         ensure!(
             room >= MAX_IDS as u128,
             "there was room for {room} ids, and after {MAX_IDS} there was no stall",
@@ -158,12 +162,12 @@ impl<'s, 'a> Play<'s, 'a> {
 
     fn restart(&mut self, length: u64) -> Result<bool, Violation> {
         let start_tick = self.expectation.window.end().max(self.ticks.now());
-        let window = Window::new(start_tick, start_tick.saturating_add(length));
-        let Some(window) =
-            window.ok().filter(|_| u128::from(start_tick) < self.expectation.grid.end_tick())
-        else {
-            return Ok(false);
+        let has_ticks_left = u128::from(start_tick) < self.expectation.grid.end_tick();
+        let window = match Window::new(start_tick, start_tick.saturating_add(length)) {
+            Ok(window) if has_ticks_left => window,
+            _ => return Ok(false),
         };
+
         self.crashes += 1;
         self.end_generator();
         let (workers, expectation) = start(self.suite, self.schedule, &self.ticks, window, 1)?;
@@ -173,7 +177,7 @@ impl<'s, 'a> Play<'s, 'a> {
     }
 }
 
-/// Makes a caller of each worker of the generator that follows this many restarts.
+/// Wraps each of a generator's workers in a `Caller`. `restarts` is used to name the generator.
 fn callers(workers: Workers<'_>, restarts: u64) -> Vec<Caller<'_>> {
     let generator = format!("generator {}", restarts + 1);
     let has_lanes = workers.len() > 1;
@@ -217,6 +221,7 @@ pub(crate) fn start<'a>(
         max_wait: ticks.tick_length() * MAX_WAIT_TICKS,
     };
     let max_wait = setup.max_wait;
+
     let made = catch_unwind(AssertUnwindSafe(|| (suite.make)(setup, workers)));
     let workers = made
         .map_err(|panic| Violation::of_panic("making the generator", &*panic))?
@@ -230,6 +235,7 @@ pub(crate) fn start<'a>(
             ))
         })?;
     ensure!(!workers.is_empty(), "no lanes were made");
+
     let mut expectation = Expectation::with_constants(suite.grid(), suite.scheme.name, window);
     expectation.node = schedule.node;
     expectation.block_bits = suite.promise.block_bits;
@@ -243,6 +249,7 @@ pub(crate) fn start<'a>(
     expectation.max_wait = max_wait;
     expectation.tick_length = ticks.tick_length();
     expectation.slack = u128::from(suite.promise.max_skip) * workers.len() as u128;
+
     let expectation = expectation.begin(workers.len(), ticks.now());
     Ok((workers, expectation))
 }

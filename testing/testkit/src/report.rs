@@ -1,4 +1,4 @@
-//! What a test that passed has shown, and what it has not.
+//! The coverage report of a passing check.
 
 use core::fmt;
 use std::io::{Write, stderr};

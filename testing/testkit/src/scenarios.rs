@@ -1,7 +1,7 @@
 //! Named schedules, each with one typical fault.
 //!
-//! A generator refuses ticks outside its window, and that check hides most other mistakes about the
-//! clock. So each fault of the clock also needs a schedule in which the clock stays in the window.
+//! A generator rejects ticks outside its window, and that check hides most other mistakes about the
+//! clock. So each clock fault also needs a schedule in which the clock stays in the window.
 
 use idgen_core::Scheme;
 
@@ -32,6 +32,7 @@ pub(crate) fn scenarios(scheme: &Scheme, block_bits: u32) -> Vec<Schedule> {
         schedule(&limits, "clock past the layout's end", u64::MAX, clock_past_the_end(&limits)),
     ];
     all[1].node = limits.node(1);
+
     if limits.can_exhaust(1) {
         all.extend([
             schedule(&limits, "exhausted sequence", 1_000, exhausted(&limits)),
@@ -138,10 +139,11 @@ fn small_steps_back(limits: &Limits) -> Vec<Event> {
 }
 
 /// The clock returns to ticks that the generator has used, from every distance. Some generators
-/// start afresh beyond a limit, and others cut the distance off at 32 bits.
+/// start over beyond a limit, and others truncate the distance to 32 bits.
 fn steps_back_inside(limits: &Limits) -> Vec<Event> {
     let call = Event::Call(Call::TryGenerate, 2);
     let mut events = vec![Event::Freeze, call];
+
     for distance in limits.distances() {
         // Go forward in parts, so that a mistake about long steps forward does not come first.
         for part in [distance / 3, distance / 3, distance - distance / 3 * 2] {
@@ -149,7 +151,7 @@ fn steps_back_inside(limits: &Limits) -> Vec<Event> {
         }
         events.extend([Event::Back(distance), call]);
         events.extend(Call::ALL.map(|call| Event::Call(call, 1)));
-        // The last tick comes again, and its sequence must go on.
+        // The clock returns to the last used tick, whose sequence must continue where it stopped.
         events.extend([Event::Advance(distance), call, Event::Advance(1), call]);
     }
     events

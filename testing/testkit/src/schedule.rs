@@ -131,6 +131,7 @@ impl Schedule {
         let near_the_end = random.below(4) == 0;
         let start_tick =
             if near_the_end { limits.end_tick.saturating_sub(20) } else { limits.middle() };
+
         Self {
             name: format!("seed {seed}"),
             start_tick,
@@ -141,8 +142,8 @@ impl Schedule {
         }
     }
 
-    /// The same calls and faults of the clock, for one generator whose window has no end. The clock
-    /// begins two hours into the window, or half-way to the layout's end if that is nearer.
+    /// The same calls and clock faults, for one generator whose window has no end. The clock begins
+    /// two hours into the window, or half-way to the layout's end if that is nearer.
     pub(crate) fn in_wide_window(self, scheme: &Scheme, block_bits: u32) -> Self {
         let limits = Limits::for_scheme(scheme, block_bits);
         let lead = Event::Advance(limits.middle().min(2 * limits.hour));

@@ -64,6 +64,7 @@ fn greatest(scheme: &Scheme) -> Parts {
 fn samples(scheme: &Scheme) -> Vec<Parts> {
     let most = greatest(scheme);
     let none = Parts::default();
+
     let mut samples = vec![
         none,
         most,
@@ -72,6 +73,7 @@ fn samples(scheme: &Scheme) -> Vec<Parts> {
         Parts { sequence: most.sequence, ..none },
         Parts { payload: most.payload, ..none },
     ];
+
     let mut random = SplitMix64::new(0x5eed);
     samples.extend((0..SAMPLES).map(|_| Parts {
         tick: narrow(random.up_to(most.tick.into())),
@@ -88,6 +90,7 @@ fn check_round_trip<S: IdScheme>(scheme: &Scheme, parts: Parts) {
         Ok(word) => word,
         Err(error) => panic!("{name}: {parts:?} is in range, but was refused: {error}"),
     };
+
     assert_eq!(scheme.layout.unpack(word), parts, "{name}: unpacking {word:#x}");
     let values: Vec<u64> = scheme.fields(word).map(|(_, value)| value).collect();
     assert_eq!(scheme.layout.assemble(&values), Ok(word), "{name}: its fields put together");
@@ -125,16 +128,19 @@ fn check_constants<S: IdScheme>(scheme: &Scheme) {
         }
         for bit in 0..field.bits() {
             let wrong = word ^ 1 << (field.offset() + bit);
-            let refused = S::Word::from_u128(wrong).is_none_or(|w| Id::<S>::from_word(w).is_err());
+            let refused =
+                S::Word::from_u128(wrong).is_none_or(|word| Id::<S>::from_word(word).is_err());
             assert!(refused, "{}: {wrong:#x} with a wrong '{field}' is accepted", scheme.name);
         }
     }
 }
 
 fn check_texts<S: IdScheme>(scheme: &Scheme, samples: &[Parts]) {
-    let mut ids: Vec<Id<S>> = samples.iter().filter_map(|&p| Id::from_parts(p).ok()).collect();
+    let mut ids: Vec<Id<S>> =
+        samples.iter().filter_map(|&parts| Id::from_parts(parts).ok()).collect();
     ids.sort_unstable();
     ids.dedup();
+
     for form in Form::ALL {
         let mut last: Option<String> = None;
         for &id in &ids {
@@ -147,6 +153,7 @@ fn check_texts<S: IdScheme>(scheme: &Scheme, samples: &[Parts]) {
             last = Some(text);
         }
     }
+
     for id in ids {
         assert_eq!(id.to_string().parse(), Ok(id), "{}: its own form", scheme.name);
     }
@@ -163,7 +170,8 @@ fn check_times(scheme: &Scheme, samples: &[Parts]) {
     }
     if scheme.layout.is_time_ordered() {
         for pair in samples.windows(2).filter(|pair| pair[0].tick < pair[1].tick) {
-            let (sooner, later) = (scheme.pack(pair[0]), scheme.pack(pair[1]));
+            let sooner = scheme.pack(pair[0]);
+            let later = scheme.pack(pair[1]);
             let greater = sooner.ok() < later.ok();
             assert!(greater, "{}: {:?} is not less than {:?}", scheme.name, pair[0], pair[1]);
         }
@@ -171,13 +179,20 @@ fn check_times(scheme: &Scheme, samples: &[Parts]) {
 }
 
 fn check_capacity(scheme: &Scheme) {
-    let (capacity, most, name) = (scheme.capacity(), greatest(scheme), scheme.name);
+    let capacity = scheme.capacity();
+    let most = greatest(scheme);
+    let name = scheme.name;
+
     assert_eq!(capacity.nodes, u128::from(most.node) + 1, "{name}: nodes");
     assert_eq!(capacity.ids_per_tick, u128::from(most.sequence) + 1, "{name}: ids a tick");
-    if let (Some(base), true) = (&scheme.timebase, scheme.layout.tick_bits() > 0) {
+
+    if let Some(base) = &scheme.timebase
+        && scheme.layout.tick_bits() > 0
+    {
         assert_eq!(capacity.first, Some(base.epoch()), "{name}: first instant");
         assert_eq!(capacity.last, Some(base.time_of(most.tick)), "{name}: last instant");
     }
+
     if let Ok(greatest) = scheme.pack(most) {
         assert_eq!(capacity.fits_i64, i64::try_from(greatest).is_ok(), "{name}: BIGINT");
         assert_eq!(capacity.fits_javascript, greatest < 1 << 53, "{name}: JavaScript");

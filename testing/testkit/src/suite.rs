@@ -66,6 +66,7 @@ impl<'a> Suite<'a> {
         let make = move |setup, workers| {
             let ids: Arc<dyn ErasedGenerator> =
                 make(setup).map_err(|error| format!("{error:?}"))?.into();
+
             let made = ids.scheme();
             // The two schemes must be equal, except that the caller's layout can have finer fields,
             // such as a separate field for a counter.
@@ -73,6 +74,7 @@ impl<'a> Suite<'a> {
             if made != &seen || !scheme.layout.refines(&made.layout) {
                 return Err(format!("the generator has another scheme: {:?}", ids.scheme()));
             }
+
             Ok((0..workers).map(|_| boxed(Erased(Arc::clone(&ids)))).collect())
         };
         Self { scheme, promise, make: Box::new(make) }

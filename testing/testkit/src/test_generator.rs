@@ -1,4 +1,4 @@
-//! A generator for the tests of an application. It makes the same ids each time.
+//! A deterministic generator for application tests.
 
 use std::sync::Arc;
 
@@ -57,6 +57,7 @@ pub fn create_test_generator<S: IdScheme>(seed: u64, time: UnixTime) -> TestGene
     let nodes = S::LAYOUT.node_bits();
     let node = SplitMix64::new(seed).next_u64() & u64::MAX.checked_shr(64 - nodes).unwrap_or(0);
     let start = S::TIMEBASE.map_or(0, |base| base.nearest_tick(time));
+
     let built =
         Builder::<S>::on(Arc::clone(&clock)).node(node).window(Window::from_start(start)).shared();
     match built {

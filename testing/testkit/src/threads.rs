@@ -38,7 +38,8 @@ pub(crate) fn check(suite: &Suite<'_>, seed: u64) -> Result<usize, Violation> {
             .zip(&mut callers)
             .map(|(number, caller)| {
                 let random = SplitMix64::new(seed ^ number << 32);
-                let (ticks, barrier) = (&*ticks, &barrier);
+                let ticks = &*ticks;
+                let barrier = &barrier;
                 scope.spawn(move || run_thread(caller, random, ticks, barrier))
             })
             .collect();
@@ -48,11 +49,13 @@ pub(crate) fn check(suite: &Suite<'_>, seed: u64) -> Result<usize, Violation> {
             .collect()
     });
     let ids_by_thread = ids_by_thread.into_iter().collect::<Result<Vec<_>, _>>()?;
+
     let logs: Vec<Log> = callers.into_iter().map(|caller| caller.log).collect();
     let ids = check_distinct(&logs)?;
     if suite.scheme.layout.is_time_ordered() {
         logs.iter().try_for_each(Log::check_order)?;
     }
+
     check_words(&ids_by_thread, &expectation, ticks.highest())?;
     if suite.promise.order == Order::Strict {
         check_rounds(&ids_by_thread, &expectation)?;
@@ -99,6 +102,7 @@ fn one_round(
         };
         let count =
             if call.is_batch() { 1 + usize::try_from(random.below(90)).unwrap_or(0) } else { 1 };
+
         // A stall is not a failure. Wait for the next tick, but only in rounds in which the clock
         // may move, because waiting advances the scripted clock.
         if let End::Stalled(stall) = caller.call(call, count, ticks)?
@@ -106,6 +110,7 @@ fn one_round(
         {
             ticks.wait_for(stall.retry_tick().unwrap_or(u64::MAX), ticks.tick_length());
         }
+
         if !still {
             match random.below(40) {
                 0 | 1 => ticks.advance(1),
@@ -131,6 +136,7 @@ fn check_words(
             let position = expectation.grid.position_of(&expectation.check_fields(word)?);
             ensure!(position >= next, "id {word} of thread {thread} is out of order");
             next = position + u128::from(expectation.grid.is_exact());
+
             let tick = expectation.grid.tick_of(position);
             let last = u128::from(highest) + u128::from(expectation.drift);
             ensure!(

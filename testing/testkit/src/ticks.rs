@@ -191,9 +191,11 @@ impl Ticks for ScriptedTicks {
         let allowed = at_most.as_nanos().div_ceil(self.tick_length.as_nanos());
         let allowed = u64::try_from(allowed).unwrap_or(u64::MAX);
         let count = tick.saturating_sub(self.shown()).min(allowed).max(1);
+
         if !script.frozen {
             self.show(self.shown().saturating_add(count));
         }
+
         let nanos = u128::from(count) * self.tick_length.as_nanos();
         let waited = Duration::from_nanos(u64::try_from(nanos).unwrap_or(u64::MAX));
         script.waits.push(Wait { tick, at_most, waited });

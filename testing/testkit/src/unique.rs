@@ -53,19 +53,22 @@ fn check<T: PartialOrd + fmt::Debug + Send>(
 ) -> Result<Report, Violation> {
     let mut threads: Vec<_> =
         (0..THREADS).map(|index| Thread { generate, log: Log::of_thread(index) }).collect();
+
     let start = SystemClock.monotonic();
     let interruptions = crowd::run(&mut threads, |calls, interruptions| {
-        // Reading the time takes longer than many a call. The more of its time a thread spends in
-        // the calls, the more likely it is interrupted there.
+        // Reading the time can take longer than the call itself, so do it rarely. The more time a
+        // thread spends inside calls, the more likely it is to be interrupted there.
         if calls > 1_000 && calls % 64 != 0 {
             return false;
         }
+
         let time = SystemClock.monotonic().saturating_sub(start);
         (calls >= CALLS && interruptions >= ENOUGH_INTERRUPTIONS)
             || (time >= TIME && interruptions >= FEW_INTERRUPTIONS)
             || time >= MAX_TIME
             || calls >= MAX_IDS / 2
     })?;
+
     let logs: Vec<_> = threads.into_iter().map(|thread| thread.log).collect();
     let mut report = Report::new("the function");
     report.ids = check_distinct(&logs)?;

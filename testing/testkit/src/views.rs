@@ -1,4 +1,5 @@
-//! Shows a generator to a check in the form that the check needs.
+//! A wrapper that hides a generator's random bits, which could otherwise mask a repeated tick and
+//! sequence number.
 
 use idgen_core::generator::{AnyGenerator, ErasedGenerator};
 use idgen_core::layout::Layout;

@@ -58,7 +58,7 @@ impl<'a> Caller<'a> {
 /// The result of a call.
 #[derive(Clone, Debug)]
 pub(crate) enum End {
-    /// All ids were made.
+    /// All ids were generated.
     Done,
     /// The call stalled.
     Stalled(Stall),

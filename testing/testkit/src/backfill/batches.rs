@@ -1,4 +1,4 @@
-//! Checks batches of several entries, and the new ids that a store makes.
+//! Checks batches of several entries, and the new ids that a store generates.
 
 use idgen_dual::{Either, Known, New, Old};
 
@@ -23,6 +23,7 @@ async fn answers_each_lookup<C: Client>(
         [(); 4].map(|()| Sample { new: trial.fresh_ids().new.map(|New(id)| id), ..trial.target() });
     let order = [2, DELETED, 0, 2, 1];
     let referrers = targets.each_ref().map(|target| trial.referrer(target.ids()));
+
     put_all(trial, &targets).await?;
     let references = put_all(trial, &referrers).await?;
     trial.delete(&targets[DELETED]).await?;
@@ -36,6 +37,7 @@ async fn answers_each_lookup<C: Client>(
             expected.push((index != DELETED).then(|| targets[index].ids()));
         }
     }
+
     let answers = trial.client().find_many(lookups).await?;
     let found = Vec::from_iter(answers.into_iter().map(|answer| answer.map(|record| record.ids)));
     ensure!(
@@ -43,6 +45,7 @@ async fn answers_each_lookup<C: Client>(
         "`find_many` must return one answer for each lookup, in order, but returned {found:?} \
          instead of {expected:?}"
     );
+
     for sample in targets[..DELETED].iter().chain(&referrers) {
         trial.delete(sample).await?;
     }
@@ -55,6 +58,7 @@ async fn writes_beside_missed_conditions<C: Client>(
 ) -> Outcome {
     let referrers = [(); 9].map(|()| only_old(&trial.fresh_ids())).map(|ids| trial.referrer(ids));
     let reads = put_all(trial, &referrers).await?;
+
     let mut writes = Vec::new();
     let mut kept = Vec::new();
     for (index, (read, referrer)) in reads.iter().zip(referrers).enumerate() {
@@ -70,6 +74,7 @@ async fn writes_beside_missed_conditions<C: Client>(
             _ => trial.delete(&referrer).await?,
         }
     }
+
     let count = trial.client().replace_many(&writes).await?;
     let pass = trial.pass().await?;
     let stored = pass.reference_ids();
@@ -82,6 +87,7 @@ async fn writes_beside_missed_conditions<C: Client>(
         count == 3,
         "`replace_many` must count the writes that it made, but counted 3 as {count}"
     );
+
     for sample in &kept {
         trial.delete(sample).await?;
     }
@@ -94,6 +100,7 @@ async fn completes_targets<C: Client>(trial: &mut Trial<'_, C, impl Pair<Client 
     let referrers = targets.each_ref().map(|target| trial.referrer(target.ids()));
     let mut reads = put_all(trial, &targets).await?;
     let references = put_all(trial, &referrers).await?;
+
     let old_ids = targets.each_ref().map(|target| Either::Old(Old(target.old.clone())));
     let lookups = references.iter().map(|entry| &entry.location).zip(old_ids).collect();
     reads.extend(trial.client().find_many(lookups).await?.into_iter().flatten());
@@ -106,6 +113,7 @@ async fn completes_targets<C: Client>(trial: &mut Trial<'_, C, impl Pair<Client 
     let writes = Vec::from_iter(
         reads.iter().rev().map(|read| (read, repaired(&read.ids, trial.fresh_ids()))),
     );
+
     let count = trial.client().replace_many(&writes).await?;
     let stored = trial.pass().await?.all_ids();
     let written =
@@ -115,6 +123,7 @@ async fn completes_targets<C: Client>(trial: &mut Trial<'_, C, impl Pair<Client 
         "`replace_many` must make one of two writes to the same fields; for two such pairs, it \
          counted {count} and stored {written:?}"
     );
+
     for target in targets {
         let ids = written.iter().find(|ids| ids.old == target.ids().old);
         let new = ids.and_then(|ids| ids.new.clone()).map(|New(id)| id);

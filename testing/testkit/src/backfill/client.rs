@@ -1,4 +1,5 @@
-//! The user's store and functions behind one trait, and two ways to make two writes race.
+//! Wraps the user's store and callbacks in one trait, and races two writes on threads or in one
+//! task.
 
 use std::fmt::Debug;
 use std::future::poll_fn;
@@ -241,6 +242,7 @@ impl<C: Client<Old: Sync, New: Sync, Location: Sync> + Send> Pair for Threads<C>
             start.wait();
             block_on(client.write(write))
         };
+
         let [one, other] = &mut self.0;
         thread::scope(|scope| {
             [scope.spawn(|| run(one, first)), scope.spawn(|| run(other, second))]
@@ -263,6 +265,7 @@ impl<C: Client> Pair for Tasks<C> {
         let [one, other] = &mut self.0;
         let mut writes = [pin!(one.write(first)), pin!(other.write(second))];
         let mut answers = [None, None];
+
         poll_fn(|context| {
             for (write, answer) in writes.iter_mut().zip(&mut answers) {
                 if answer.is_none()

@@ -85,13 +85,16 @@ async fn check<C: Client>(
     mut mint: impl FnMut() -> (C::Old, C::New),
 ) -> Result<(), Violation> {
     let mut trial = Trial::begin(pair, &mut mint).await?;
-    // The other checks read through pages, so a fault of the pages must be found first.
+
+    // The other checks read through pages, so check pagination first.
     pages::check(&mut trial).await?;
     check_writes(&mut trial).await?;
+
     trial.calls = Calls::Batched;
     check_writes(&mut trial).await.map_err(|violation| {
         Violation::new(format!("`replace_many` must keep the rules of `replace`: {violation}"))
     })?;
+
     batches::check(&mut trial).await
 }
 

@@ -30,6 +30,7 @@ pub(super) async fn check<C: Client>(trial: &mut Trial<'_, C, impl Pair<Client =
     for meanwhile in [Meanwhile::Completed, Meanwhile::Deleted] {
         samples = disturbed_pass(trial, samples, meanwhile).await?;
     }
+
     let left = trial.pass().await?.all_ids();
     ensure!(left.is_empty(), "`delete` must remove a record, but a page still has {:?}", left[0]);
     Ok(())
@@ -51,6 +52,7 @@ async fn fill<C: Client>(trial: &mut Trial<'_, C, impl Pair<Client = C>>) -> Out
             let earlier = samples.insert(text(&subject(&sample)), sample);
             ensure!(earlier.is_none(), "`mint` must not repeat ids, but repeated {earlier:?}");
         }
+
         let mut pass = trial.pass().await?;
         samples.values().try_for_each(|sample| pass.take(sample).map(drop))?;
         if pass.filled_pages >= ENOUGH_PAGES || samples.len() >= MOST_RECORDS {
@@ -80,6 +82,7 @@ async fn disturbed_pass<C: Client>(
             }
         }
     }
+
     let event = match meanwhile {
         Meanwhile::Completed => "get their new ids",
         Meanwhile::Deleted => "are deleted",

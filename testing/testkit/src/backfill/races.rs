@@ -25,18 +25,22 @@ async fn against_another_pass<C: Client>(
         let ids = [(); 2].map(|()| repaired(&read.ids, trial.fresh_ids()));
         let answers =
             trial.pair.race(ids.each_ref().map(|ids| trial.calls.replace(read, ids))).await;
+
         // A store may report a conflict as an error, because the backfill then repeats the page.
         let has_won = answers.map(|answer| answer == Ok(true));
         ensure!(has_won != [true; 2], "{RULE}: two calls both replaced {:?}", read.ids);
+
         let winner = ids.into_iter().zip(has_won).find(|(_, has_won)| *has_won);
         winners.extend(
             winner.map(|(ids, _)| Sample { new: ids.new.map(|New(id)| id), ..target.clone() }),
         );
     }
+
     let pass = trial.pass().await?;
     for winner in &winners {
         ensure!(pass.has(winner), "{RULE}: a second call overwrote {:?}", winner.ids());
     }
+
     for target in &targets {
         trial.delete(target).await?;
     }
@@ -50,25 +54,28 @@ async fn against_the_app<C: Client>(trial: &mut Trial<'_, C, impl Pair<Client = 
         let reference = only_old(&trial.fresh_ids());
         referrers.push(trial.referrer(reference));
     }
+
     let reads = put_all(trial, &referrers).await?;
     let mut kept = Vec::new();
     for (round, (read, referrer)) in reads.iter().zip(referrers).enumerate() {
         let ids = repaired(&read.ids, trial.fresh_ids());
         let changed = Sample { reference: Some(trial.fresh_ids()), ..referrer };
         let is_kept = round < ROUNDS;
-        let of_app = || if is_kept { Write::Put(&changed) } else { Write::Delete(&changed) };
-        let [_, answer] = trial.pair.race([trial.calls.replace(read, &ids), of_app()]).await;
+        let app_write = || if is_kept { Write::Put(&changed) } else { Write::Delete(&changed) };
+        let [_, answer] = trial.pair.race([trial.calls.replace(read, &ids), app_write()]).await;
         if answer.is_err() {
             // The app would retry after a conflict.
-            trial.client().write(of_app()).await?;
+            trial.client().write(app_write()).await?;
         }
         kept.extend(is_kept.then_some(changed));
     }
+
     let pass = trial.pass().await?;
     for sample in &kept {
         ensure!(pass.has(sample), "{RULE}: it overwrote the app's write of {sample:?}");
         trial.delete(sample).await?;
     }
+
     let left = trial.pass().await?.all_ids();
     ensure!(left.is_empty(), "{RULE}: it brought back {:?}, which the app deleted", left[0]);
     Ok(())

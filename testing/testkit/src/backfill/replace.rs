@@ -10,7 +10,7 @@ use crate::violation::ensure;
 pub(super) async fn check<C: Client>(trial: &mut Trial<'_, C, impl Pair<Client = C>>) -> Outcome {
     writes_references(trial).await?;
     writes_and_finds_records(trial).await?;
-    refuses_changed_fields(trial).await?;
+    rejects_changed_fields(trial).await?;
     never_inserts(trial).await
 }
 
@@ -30,6 +30,7 @@ async fn writes_references<C: Client>(trial: &mut Trial<'_, C, impl Pair<Client 
         let ids = after.clone().unwrap_or(Known { old: None, new: None });
         let answer = trial.replace(&read, &ids).await?;
         let stored = trial.pass().await?.reference_ids();
+
         ensure!(
             answer && stored == after.as_slice(),
             "`replace` must store the given ids if the fields are as read, and return true; asked \
@@ -58,6 +59,7 @@ async fn writes_and_finds_records<C: Client>(
             "`find` must return the record that has an id, but missed {target:?}"
         )));
     };
+
     let answer = trial.replace(&read, &ids).await?;
     let completed = Sample { new: ids.new.clone().map(|New(id)| id), ..target };
     ensure!(
@@ -66,6 +68,7 @@ async fn writes_and_finds_records<C: Client>(
          change the record {:?} to {ids:?}, it returned {answer}",
         read.ids
     );
+
     expect_found(trial.client(), &reference, &ids, true).await?;
     trial.delete(&completed).await?;
     expect_found(trial.client(), &reference, &ids, false).await?;
@@ -92,7 +95,7 @@ async fn expect_found<C: Client>(
 }
 
 /// Lets the app change, erase or add one field between the read and `replace`.
-async fn refuses_changed_fields<C: Client>(
+async fn rejects_changed_fields<C: Client>(
     trial: &mut Trial<'_, C, impl Pair<Client = C>>,
 ) -> Outcome {
     let both = trial.fresh_ids();
@@ -113,6 +116,7 @@ async fn refuses_changed_fields<C: Client>(
         let before = trial.referrer(before);
         cases.push((field, before.clone(), Sample { reference: Some(after), ..before }));
     }
+
     let target = trial.target();
     let completed = Sample { new: other.new.map(|New(id)| id), ..target.clone() };
     cases.push(("new id of a record", target, completed));
@@ -121,6 +125,7 @@ async fn refuses_changed_fields<C: Client>(
     for (field, before, after) in &cases {
         faults.extend(overwrites(trial, before, after).await?.map(|fault| (field, fault)));
     }
+
     let Some((field, fault)) = faults.first() else { return Ok(()) };
     ensure!(faults.len() < cases.len(), "`replace` must be conditional, but {fault}");
     Err(Violation::new(format!(
@@ -140,9 +145,10 @@ async fn overwrites<C: Client>(
     let answer = trial.replace(&read, &ids).await?;
     let is_kept = trial.pass().await?.has(after);
     trial.delete(after).await?;
-    let deed = if is_kept { "returned true" } else { "wrote" };
+
+    let action = if is_kept { "returned true" } else { "wrote" };
     Ok((answer || !is_kept)
-        .then(|| format!("it {deed} although {:?} had become {:?}", read.ids, subject(after))))
+        .then(|| format!("it {action} although {:?} had become {:?}", read.ids, subject(after))))
 }
 
 async fn never_inserts<C: Client>(trial: &mut Trial<'_, C, impl Pair<Client = C>>) -> Outcome {

@@ -76,10 +76,12 @@ impl<'a, C: Client, P: Pair<Client = C>> Trial<'a, C, P> {
         if pass.pages > 0 && pass.cursor.is_none() {
             return Ok(None);
         }
+
         let page = self.pair.clients()[pass.pages % 2].page(pass.cursor.as_deref()).await?;
         pass.pages += 1;
         pass.entries += page.records.len() + page.references.len();
         pass.cursor.clone_from(&page.next);
+
         ensure!(
             pass.pages + pass.entries < ENDLESS,
             "the pages must end, but page {} still has a cursor",

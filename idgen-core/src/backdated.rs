@@ -1,7 +1,7 @@
-//! Makes a new id for a given time, for example for a row that existed before it had an id.
+//! Generates an id for a given time, for example to backfill a row that has no id yet.
 //!
-//! No generator is involved, so only chance keeps these ids apart. A scheme qualifies if it has no
-//! node id and at least as many random bits as a UUIDv7.
+//! No generator is involved, so uniqueness depends on random bits alone. A scheme qualifies if it
+//! has no node id and at least as many random bits as a UUIDv7.
 
 use crate::layout::Parts;
 use crate::random::{RandomSource, SystemRandom};
@@ -11,19 +11,22 @@ use crate::{Id, IdScheme, Scheme, TimeRangeError, UnixTime, Word};
 const LEAST_RANDOM_BITS: u32 = 74;
 
 impl Scheme {
-    /// Returns a new id with this time, as [`Id::at`] does.
+    /// Generates an id with the given timestamp, like [`Id::at`].
     ///
     /// # Errors
-    /// As for [`Id::at`].
+    /// Returns the same errors as [`Id::at`].
     ///
     /// # Panics
-    /// If the operating system has no random bits.
+    /// Panics if the operating system has no random bits.
     pub fn at(&self, time: UnixTime) -> Result<u128, TimeRangeError> {
         let layout = &self.layout;
         let random_bits = layout.sequence_bits() + layout.payload_bits();
         let is_random = layout.node_bits() == 0 && random_bits >= LEAST_RANDOM_BITS;
-        let base = self.timebase.filter(|_| is_random);
-        let base = base.ok_or(TimeRangeError::NotRandom { scheme: self.name })?;
+        let base = match self.timebase {
+            Some(base) if is_random => base,
+            _ => return Err(TimeRangeError::NotRandom { scheme: self.name }),
+        };
+
         let tick = self.tick_containing(base, time)?;
         // The tick was checked, and the other parts come from the layout itself, so all of them fit.
         Ok(layout.pack(Parts { tick, ..layout.unpack(SystemRandom.word()) }).unwrap_or_default())
@@ -31,15 +34,29 @@ impl Scheme {
 }
 
 impl<S: IdScheme> Id<S> {
-    /// Returns a new UUIDv7 or ULID with this time, such as for a backfill. Its other bits are
-    /// random, so ids of one tick have no order.
+    /// Generates a UUIDv7 or ULID with the given timestamp, for example to backfill old rows.
+    ///
+    /// The remaining bits are random, so ids within the same tick are unordered.
     ///
     /// # Errors
-    /// If the layout has no tick for this time. Also if the scheme keeps no time, has a node id, or
-    /// has fewer than 74 random bits: snowflakes for a given time would repeat.
+    /// Returns an error if `time` is outside the scheme's range, or if the scheme has no timestamp,
+    /// has a node id, or has fewer than 74 random bits. Snowflakes are rejected because two for the
+    /// same time could be equal.
     ///
     /// # Panics
-    /// If the operating system has no random bits.
+    /// Panics if the operating system has no random bits.
+    ///
+    /// # Example
+    /// ```
+    /// # mod schemes { include!(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/doc/schemes.rs")); }
+    /// # use {idgen_core::Id, schemes::*};
+    /// use idgen_core::UnixTime;
+    ///
+    /// let created = UnixTime::from_seconds(1_645_557_742);
+    /// let id = Id::<UuidV7>::at(created)?;
+    /// assert_eq!(id.time(), Some(created));
+    /// # Ok::<(), Box<dyn core::error::Error>>(())
+    /// ```
     #[doc(alias("new_v7", "from_datetime"))]
     pub fn at(time: UnixTime) -> Result<Self, TimeRangeError> {
         let word = Scheme::of::<S>().at(time)?;

@@ -6,7 +6,7 @@ use crate::layout::Field;
 use crate::stall::MissingDataAdvice;
 use crate::{Name, NameError};
 
-/// The call gave no value for a data field, or a value or a name that the layout does not have.
+/// An error for a data field whose value is missing or too large, or whose name is unknown.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct FieldError {
@@ -25,10 +25,10 @@ enum Mistake {
     TooGreat { value: u64, last: u64 },
 }
 
-/// The start of a text. An error is `Copy`, so it cannot own a `String`.
+/// The first bytes of a string. The error is `Copy`, so it cannot own a `String`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Excerpt {
-    /// With more bytes, the error would grow.
+    /// A longer array would make the error type larger.
     start: [u8; 22],
     /// The length of the whole text in bytes, up to 255.
     len: u8,
@@ -67,8 +67,8 @@ impl fmt::Display for FieldError {
             Mistake::Missing => write!(f, "{scheme}: {}", MissingDataAdvice(self.field)),
             Mistake::Unknown => write!(
                 f,
-                "{scheme} ids take no value for a field '{field}'; name a field of the kind data, \
-                 in a layout with a time and a node id"
+                "{scheme} ids take no value for a field '{field}'; only data fields can be set, \
+                 and only in a layout with a timestamp and a node id"
             ),
             Mistake::InvalidName(text) => {
                 write!(f, "{scheme} ids take no value for a field '{text}'; {NameError}")

@@ -22,13 +22,16 @@ pub struct Name {
     len: u8,
 }
 
-/// A name that breaks the rules of [`Name`].
+/// An error for a string that is not a valid [`Name`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct NameError;
 
 impl fmt::Display for NameError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("a name has 1 to 23 bytes of a-z, 0-9, '-' and '_', and starts with a letter")
+        f.write_str(
+            "a name must start with a letter and have 1 to 23 characters from a-z, 0-9, '-' and \
+             '_'",
+        )
     }
 }
 
@@ -38,28 +41,30 @@ impl Name {
     /// Creates a name. Use this for constants, where an invalid name is a compile error.
     ///
     /// # Panics
-    /// If the name breaks the rules of [`Name`]. In a constant, this panic happens at compile time.
+    /// Panics if the name is invalid. In a constant, this is a compile error.
     #[must_use]
     pub const fn new(name: &str) -> Self {
         match Self::try_new(name) {
             Ok(name) => name,
             Err(_) => panic!(
-                "a name has 1 to 23 bytes of a-z, 0-9, '-' and '_', and starts with a letter"
+                "a name must start with a letter and have 1 to 23 characters from a-z, 0-9, '-' \
+                 and '_'"
             ),
         }
     }
 
-    /// The name, for text read at run time.
+    /// Creates a name from a string that is only known at run time.
     ///
     /// # Errors
-    /// If the name is empty or longer than 23 bytes, does not start with a letter, or has a
-    /// character other than a-z, 0-9, `-` and `_`.
+    /// Returns an error if the name is empty or longer than 23 bytes, does not start with a letter,
+    /// or has a character other than a-z, 0-9, `-` and `_`.
     #[expect(clippy::cast_possible_truncation, reason = "the length is at most 23")]
     pub const fn try_new(name: &str) -> Result<Self, NameError> {
         let source = name.as_bytes();
         if source.is_empty() || source.len() > MAX_LEN || !source[0].is_ascii_lowercase() {
             return Err(NameError);
         }
+
         let mut bytes = [0; MAX_LEN];
         let mut i = 0;
         while i < source.len() {
@@ -69,10 +74,11 @@ impl Name {
             }
             i += 1;
         }
+
         Ok(Self { bytes, len: source.len() as u8 })
     }
 
-    /// The name as text.
+    /// Returns the name as a string slice.
     #[must_use]
     pub const fn as_str(&self) -> &str {
         let (name, _) = self.bytes.split_at(self.len as usize);

@@ -4,7 +4,7 @@ use core::fmt;
 
 use crate::{ErrorKind, Name};
 
-/// The reason why a generator has no id at the moment. All numbers are ticks.
+/// The reason why a generator cannot issue an id right now. All fields are in ticks.
 ///
 /// # Example
 /// ```
@@ -15,7 +15,7 @@ use crate::{ErrorKind, Name};
 /// assert_eq!(
 ///     stall.to_string(),
 ///     "clock regressed or is behind by 3 ticks (now 100, last 103); retry at tick 102, \
-///      and check that the clock is right, and that the time service slews rather than steps",
+///      and check that the time service slews the clock instead of stepping it",
 /// );
 /// ```
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -55,10 +55,10 @@ pub enum Stall {
         /// The layout's last tick.
         last: u64,
     },
-    /// Each id of the scheme needs [a shard](crate::layout::Layout::shard_field), and the call gave
-    /// none.
+    /// The scheme needs [a shard](crate::layout::Layout::shard_field) for each id, and the caller
+    /// passed none.
     NoShard,
-    /// Each id of the scheme needs other data from the caller, and the handle lacks some.
+    /// The scheme has data fields, and the handle has no value for at least one of them.
     NoData,
 }
 
@@ -91,8 +91,7 @@ impl fmt::Display for Stall {
             Self::ClockRegressed { now, last, retry } => write!(
                 f,
                 "clock regressed or is behind by {} (now {now}, last {last}); retry at tick \
-                 {retry}, and check that the clock is right, and that the time service slews \
-                 rather than steps",
+                 {retry}, and check that the time service slews the clock instead of stepping it",
                 TickCount(last - now)
             ),
             Self::WindowEnded { now, end } => NoWindow { now: *now, end: *end }.fmt(f),
@@ -135,15 +134,18 @@ impl fmt::Display for NoWindow {
             );
         }
         f.write_str(
-            "this generator has no window: none was granted yet, it was revoked, or the process is \
-             the child of a fork or a restored snapshot; grant it a new one, or lease the node id",
+            "this generator has no window, because none was granted, it was revoked, or the \
+             process is a forked child or a restored snapshot; grant it a new one, or lease the \
+             node id",
         )
     }
 }
 
 impl Stall {
-    /// What the caller can do. A stall does not know why a window has ended; the error of a call that
-    /// waits does.
+    /// Returns the kind of error, which tells the caller whether a retry can help.
+    ///
+    /// A `Stall` does not know why a window ended. The [`GenerateError`](crate::GenerateError) from
+    /// a waiting call does.
     #[must_use]
     pub const fn kind(&self) -> ErrorKind {
         match self {
@@ -153,7 +155,8 @@ impl Stall {
         }
     }
 
-    /// The tick at which another attempt can succeed. `None` if waiting alone does not help.
+    /// Returns the tick at which another attempt can succeed, or `None` if waiting alone does not
+    /// help.
     #[must_use]
     pub const fn retry_tick(&self) -> Option<u64> {
         match *self {

@@ -12,8 +12,8 @@ const MAX_TICK_NANOS: u128 = 86_400 * 1_000_000_000;
 /// Largest distance of an epoch from 1970, in nanoseconds: 2^63 seconds.
 const MAX_EPOCH_NANOS: i128 = (1 << 63) * 1_000_000_000;
 
-/// Converts between instants and ticks. It consists of an epoch (the Unix time of tick 0) and a
-/// tick length from 1 ns to 1 day.
+/// An epoch (the Unix time of tick 0) and a tick length, which together convert between times and
+/// ticks. The tick length is between 1 ns and 1 day.
 ///
 /// # Example
 /// ```
@@ -45,14 +45,17 @@ impl Timebase {
     /// Creates a timebase from an epoch and a tick length. Use this for constants.
     ///
     /// # Panics
-    /// If [`try_new`](Self::try_new) returns an error; in a constant that is a compile error.
+    /// Panics if [`try_new`](Self::try_new) returns an error. In a constant, this is a compile
+    /// error.
     #[must_use]
     pub const fn new(epoch: UnixTime, tick: Duration) -> Self {
         match Self::try_new(epoch, tick) {
             Ok(timebase) => timebase,
-            Err(TimebaseError::Tick { .. }) => panic!("a tick is 1 ns to 1 day long"),
+            Err(TimebaseError::Tick { .. }) => {
+                panic!("the tick length must be between 1 ns and 1 day")
+            }
             Err(TimebaseError::Epoch { .. }) => {
-                panic!("an epoch lies within 2^63 seconds of 1970")
+                panic!("the epoch must be within 2^63 seconds of 1970")
             }
         }
     }
@@ -60,8 +63,8 @@ impl Timebase {
     /// Creates a timebase from an epoch and a tick length. Use this for values read at run time.
     ///
     /// # Errors
-    /// If the tick is shorter than 1 ns or longer than 1 day, or the epoch is more than 2^63
-    /// seconds away from 1970.
+    /// Returns an error if the tick is shorter than 1 ns or longer than 1 day, or the epoch is more
+    /// than 2^63 seconds away from 1970.
     #[expect(clippy::cast_possible_truncation, reason = "a day's nanoseconds fit 64 bits")]
     pub const fn try_new(epoch: UnixTime, tick: Duration) -> Result<Self, TimebaseError> {
         let tick_nanos = tick.as_nanos();
@@ -74,32 +77,34 @@ impl Timebase {
         Ok(Self { epoch, tick_nanos: tick_nanos as u64 })
     }
 
-    /// Unix time of tick 0.
+    /// Returns the Unix time of tick 0.
     #[must_use]
     pub const fn epoch(&self) -> UnixTime {
         self.epoch
     }
 
-    /// Length of one tick, 1 ns to 1 day.
+    /// Returns the tick length, from 1 ns to 1 day.
     #[must_use]
     pub const fn tick(&self) -> Duration {
         Duration::from_nanos(self.tick_nanos)
     }
 
-    /// Length of one tick in nanoseconds, 1 to 86,400,000,000,000.
+    /// Returns the tick length in nanoseconds, from 1 to 86,400,000,000,000.
     #[must_use]
     pub const fn tick_nanos(&self) -> u64 {
         self.tick_nanos
     }
 
-    /// The tick that contains this instant.
+    /// Returns the tick that contains this instant.
     ///
     /// # Errors
-    /// If the instant is before the epoch, or so late that its tick needs more than 64 bits.
+    /// Returns an error if the instant is before the epoch, or so late that its tick needs more
+    /// than 64 bits.
     #[inline]
     pub fn tick_at(&self, time: UnixTime) -> Result<u64, TickError> {
         let error = TickError { time, epoch: self.epoch };
         let since = time.as_nanos().checked_sub(self.epoch.as_nanos()).ok_or(error)?;
+
         if let Ok(nanos) = u64::try_from(since) {
             // The fast path: up to 584 years after the epoch, the nanoseconds fit in 64 bits, and
             // one hardware division is enough. The usual lengths of a tick need none, because the
@@ -113,12 +118,14 @@ impl Timebase {
                 _ => self.ticks_by_division(nanos),
             });
         }
+
         cold_path();
         // Rounded down, so that instants just before the epoch do not belong to tick 0.
         u64::try_from(since.div_euclid(self.tick_nanos.into())).map_err(|_| error)
     }
 
-    /// If this were inlined, the compiler would merge the usual lengths into its division.
+    /// Kept out of line, because the compiler would otherwise merge the special cases in `tick_at`
+    /// back into one general division.
     #[inline(never)]
     fn ticks_by_division(&self, nanos: u64) -> u64 {
         nanos / self.tick_nanos
@@ -139,7 +146,7 @@ impl Timebase {
         }
     }
 
-    /// The first instant of a tick. The result is in range for every tick.
+    /// Returns the time at which a tick starts. This never overflows.
     #[must_use]
     pub const fn time_of(&self, tick: u64) -> UnixTime {
         // This cannot overflow an `i128`: the tick is below 2^64, its length below 2^47 ns, and the
@@ -147,14 +154,14 @@ impl Timebase {
         UnixTime::from_nanos(self.epoch.as_nanos() + tick as i128 * self.tick_nanos as i128)
     }
 
-    /// The number of whole ticks in a duration, or `u64::MAX` if it does not fit 64 bits.
+    /// Returns the number of whole ticks in a duration, or `u64::MAX` if it does not fit 64 bits.
     #[must_use]
     pub fn ticks_in(&self, duration: Duration) -> u64 {
         u64::try_from(duration.as_nanos() / u128::from(self.tick_nanos)).unwrap_or(u64::MAX)
     }
 }
 
-/// An invalid epoch or tick length.
+/// An error for an invalid epoch or tick length.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum TimebaseError {
@@ -183,7 +190,7 @@ impl fmt::Display for TimebaseError {
 
 impl core::error::Error for TimebaseError {}
 
-/// An instant is before the epoch of a timebase, or so late that its tick does not fit in 64 bits.
+/// An error for a time that is before the epoch, or so late that its tick does not fit in 64 bits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct TickError {
     time: UnixTime,
@@ -193,10 +200,11 @@ pub struct TickError {
 impl fmt::Display for TickError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { time, epoch } = self;
-        let why = if time < epoch { "which is later" } else { "and a tick has 64 bits" };
+        let why = if time < epoch { "before" } else { "too long after" };
         write!(
             f,
-            "{time} has no tick: the epoch is {epoch}, {why}; check the clock or choose another epoch"
+            "{time} has no tick, because it is {why} the epoch {epoch}; check the clock or choose \
+             another epoch"
         )
     }
 }
@@ -229,7 +237,7 @@ mod tests {
         assert_eq!(format!("{error}"), "tick length 0ns is not in 1ns..=1day");
         let error = MILLIS.tick_at(UnixTime::EPOCH).unwrap_err();
         assert!(format!("{error}").starts_with("1970-01-01T00:00:00Z has no tick"));
-        assert!(format!("{error}").contains("which is later"));
+        assert!(format!("{error}").contains("it is before the epoch"));
         let far = UnixTime::from_nanos(i128::MAX);
         assert!(Timebase::try_new(far, Duration::from_secs(1)).is_err());
     }

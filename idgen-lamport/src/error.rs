@@ -1,10 +1,10 @@
-//! Why a clock refuses to observe an id.
+//! The error for an id that a logical clock rejects.
 
 use core::fmt;
 
 use idgen_core::{ErrorKind, Name, WindowError};
 
-/// Why a clock has refused a remote id. The clock has not changed.
+/// An error returned when a logical clock rejects a remote id. The clock is unchanged.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum ObserveError {
@@ -24,16 +24,17 @@ pub enum ObserveError {
         remote: u64,
         /// This clock's next counter value.
         next: u64,
-        /// Greatest leap that is allowed.
+        /// The largest jump that the clock accepts.
         max_leap: u64,
     },
     /// The id is past the end of the layout.
     PastEnd(WindowError),
-    /// The id's counter is ahead of the store's clock, and the store has granted it to no node id.
+    /// The id's counter is ahead of the store's clock, and the store has not granted it to any
+    /// node.
     NotGranted {
         /// Counter of the id.
         remote: u64,
-        /// The first counter that is refused at the moment.
+        /// The lowest counter that is currently rejected.
         limit: u64,
     },
     /// The id's counter is ahead of the store's clock, and the store could not tell whether it has
@@ -44,12 +45,12 @@ pub enum ObserveError {
         /// A short reason from the store.
         why: &'static str,
     },
-    /// The handle's scheme is no logical clock.
+    /// The handle's scheme is not a logical clock.
     NoClock {
         /// The scheme of the handle.
         scheme: Name,
     },
-    /// The id has another scheme than the handle.
+    /// The id belongs to a different scheme than the handle.
     OtherScheme {
         /// The scheme of the id.
         remote: Name,
@@ -59,11 +60,11 @@ pub enum ObserveError {
 }
 
 impl ObserveError {
-    /// What the caller can do about the error.
+    /// Returns the kind of error, which tells the caller whether a retry can help.
     ///
     /// | cause | kind |
     /// |---|---|
-    /// | the store is away | `Unavailable` |
+    /// | the store is unreachable | `Unavailable` |
     /// | the id is too far ahead, so it is corrupt or a machine's clock is wrong | `Refused` |
     /// | the id or the handle has the wrong scheme | `Invalid` |
     #[must_use]
@@ -84,8 +85,8 @@ impl fmt::Display for ObserveError {
             Self::Ahead { remote, now, max_drift } => write!(
                 f,
                 "the observed tick {remote} is {} ticks ahead of this clock (now {now}), but the \
-                 limit is {max_drift} ticks (a tick of hlc is 1 ms); check the time service of \
-                 both machines, or build the clock with a greater max_drift",
+                 limit is {max_drift} ticks (an hlc tick is 1 ms); check the time service on both \
+                 machines, or increase max_drift",
                 remote - now
             ),
             Self::Leap { remote, next, max_leap } => write!(
@@ -100,7 +101,7 @@ impl fmt::Display for ObserveError {
                 f,
                 "the observed counter {remote} is ahead of the store's clock, and no node id was \
                  granted it (counters end before {limit}); drop the message if it is corrupt, or \
-                 give its sender the same store and namespace"
+                 configure its sender with the same store and namespace"
             ),
             Self::Unchecked { remote, why } => write!(
                 f,
@@ -109,12 +110,13 @@ impl fmt::Display for ObserveError {
             ),
             Self::NoClock { scheme } => write!(
                 f,
-                "{scheme} ids come from no logical clock; use the scheme lamport or hlc, or a leased \
-                 layout of only tick, sequence and node id, in this order"
+                "the {scheme} scheme has no logical clock; use lamport or hlc, or a leased layout \
+                 with only a tick, a sequence and a node id, in that order"
             ),
             Self::OtherScheme { remote, scheme } => write!(
                 f,
-                "a {scheme} clock cannot observe a {remote} id; give both processes the same scheme"
+                "a {scheme} clock cannot observe a {remote} id; use the same scheme in both \
+                 processes"
             ),
         }
     }

@@ -13,12 +13,12 @@ use idgen_core::clock::{SystemClock, Timeless};
 #[cfg(feature = "std")]
 use idgen_core::generator::{BuildError, Builder, ErasedGenerator, Start};
 
-/// An id of a Lamport clock has a sign bit that is 0, a 53-bit counter and a 10-bit node id.
-/// Comparing the ids as integers gives Lamport's total order of events.
+/// A Lamport clock id: a zero sign bit, a 53-bit counter and a 10-bit node id. Comparing ids as
+/// integers gives Lamport's total order of events.
 ///
 /// The counter of an event is greater than the counters of all events before it. Events that are
 /// independent of each other may have the same counter, and then sort by node. At a million events
-/// a second the counter lasts 285 years. The counter fits a JavaScript number, and the id fits a
+/// per second, the counter lasts 285 years. The counter fits a JavaScript number, and the id fits a
 /// signed 64-bit integer.
 ///
 /// After a restart, a clock must not count from 0 again. Each node id is therefore granted its
@@ -59,8 +59,12 @@ impl IdScheme for Lamport {
 
 #[cfg(feature = "std")]
 impl Lamport {
-    /// Returns a builder for a clock. Give it a node id and a window, and finish it with
+    /// Returns a builder for a clock. Set a node id and a window, and finish with
     /// [`Builder::shared`].
+    ///
+    /// Nothing guards the node id or records the window. Two clocks with the same node id and
+    /// overlapping windows issue duplicate ids, even if one runs after the other. `idgen::Ids`
+    /// manages both for you.
     ///
     /// # Example
     /// ```
@@ -82,7 +86,7 @@ impl Lamport {
     }
 }
 
-/// Makes a generator for the catalog.
+/// Builds the catalog's generator.
 ///
 /// If the settings give a window, the generator counts within it. Otherwise the counter follows the
 /// system's clock, in microseconds since 1970. The 53 bits last until 2255 at that rate.
@@ -91,6 +95,7 @@ pub(crate) fn generator(settings: &Settings) -> Result<Box<dyn ErasedGenerator>,
     if settings.start != Start::Static {
         return Ok(Box::new(Lamport::builder().settings(settings).shared()?));
     }
+
     let timed = Scheme { timebase: Some(Timebase::UNIX_MICROS), ..Scheme::of::<Lamport>() };
     Builder::of(timed).settings(settings).erased()
 }

@@ -1,5 +1,4 @@
-//! Versions 4 and 7 for the feature `light`, which leaves out the cipher and the clocks of
-//! `idgen-core`.
+//! Versions 4 and 7 for the `light` feature, which omits the cipher and the clocks of `idgen-core`.
 //!
 //! Invariant: every id gets its random bits straight from the operating system. The process keeps
 //! none, so a fork or a snapshot cannot copy them.
@@ -20,10 +19,10 @@ const RANDOM_BITS: u32 = UuidV7::COUNTED.payload_bits();
 
 #[cfg(not(feature = "std"))]
 impl UuidV4 {
-    /// Returns a random id without any set-up. After a fork, parent and child get different ids.
+    /// Generates a random UUID without any setup. After a fork, parent and child get different ids.
     ///
     /// # Panics
-    /// If the operating system has no random bits.
+    /// Panics if the operating system provides no random bits.
     #[must_use]
     pub fn generate() -> Id<Self> {
         v4()
@@ -32,15 +31,15 @@ impl UuidV4 {
 
 #[cfg(not(feature = "std"))]
 impl UuidV7 {
-    /// Returns a new id without any set-up.
+    /// Generates a UUIDv7 without any setup.
     ///
-    /// Each id is greater than all earlier ids of the process, whichever thread calls. The child of
-    /// a fork continues with its own random bits.
+    /// Each id is greater than all earlier ids from this process, on any thread. A forked child
+    /// continues with its own random bits.
     ///
     /// # Panics
-    /// If the operating system has no random bits, or the clock is after 2527, or the clock is
-    /// before 1970 at the first call.
-    #[must_use = "an id that is thrown away is lost"]
+    /// Panics if the operating system provides no random bits, if the clock is after 2527, or if it
+    /// is before 1970 on the first call.
+    #[must_use = "generating an id has no effect unless you use it"]
     pub fn generate() -> Id<Self> {
         v7()
     }
@@ -67,6 +66,7 @@ fn next_v7(last: &AtomicU64, millis: Option<u128>, bits: u128) -> Id<UuidV7> {
         millis.is_some() || last.load(Ordering::Relaxed) != 0,
         "uuid-v7: the clock is before 1970; set the clock"
     );
+
     let tick = u64::try_from(millis.unwrap_or(0)).ok().filter(|tick| tick >> TICK_BITS == 0);
     // In each tick the counter starts at a random value in the lower half of its range.
     let start = u64::try_from(bits >> (u128::BITS - COUNTER_BITS + 1)).unwrap_or(0);
@@ -74,10 +74,12 @@ fn next_v7(last: &AtomicU64, millis: Option<u128>, bits: u128) -> Id<UuidV7> {
         tick if tick > last >> COUNTER_BITS => Some(tick << COUNTER_BITS | start),
         _ => last.checked_add(1),
     };
+
     let before = last.fetch_update(Ordering::Relaxed, Ordering::Relaxed, step);
     let Some(position) = before.ok().and_then(step) else {
-        panic!("uuid-v7: the clock is after 2527, where the time of these ids ends; set the clock");
+        panic!("uuid-v7: the clock is after 2527, the last supported year; set the clock");
     };
+
     let parts = Parts {
         tick: position >> COUNTER_BITS,
         node: 0,
@@ -93,7 +95,7 @@ fn next_v7(last: &AtomicU64, millis: Option<u128>, bits: u128) -> Id<UuidV7> {
 fn random_bits() -> u128 {
     let mut bytes = [0; 16];
     if let Err(error) = getrandom::fill(&mut bytes) {
-        panic!("the operating system has no random bits: {error}");
+        panic!("failed to get random bits from the operating system: {error}");
     }
     u128::from_ne_bytes(bytes)
 }

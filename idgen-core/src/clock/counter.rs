@@ -1,4 +1,4 @@
-//! A clock that reads the processor's time-stamp counter.
+//! A clock that reads the CPU's time-stamp counter.
 
 use core::time::Duration;
 use std::fmt;
@@ -10,7 +10,7 @@ use crate::UnixTime;
 /// How long the counter is used before the clock reads wall time again.
 const TRUSTED_NANOS: u64 = 1_000_000;
 
-/// A fast clock that reads the processor's time-stamp counter.
+/// A fast clock that reads the CPU's time-stamp counter.
 ///
 /// A `CounterClock` takes about half as long to read as the operating system's clock. Use it if the
 /// generator reads the time for every id. Once a millisecond, it corrects itself against a
@@ -22,7 +22,7 @@ const TRUSTED_NANOS: u64 = 1_000_000;
 /// - If the counter stood still while the machine slept, the time is corrected within a
 ///   millisecond.
 /// - If the counter was reset while the machine slept, the time is corrected at once.
-/// - If the processor has no steady counter, the operating system's monotonic clock replaces it.
+/// - If the CPU has no steady counter, the operating system's monotonic clock replaces it.
 ///
 /// # Example
 /// ```
@@ -82,6 +82,7 @@ impl<C: Clock> CounterClock<C> {
     fn read_wall(&self) -> UnixTime {
         let nanos = self.nanos();
         let wall = self.wall.wall();
+
         // Nanoseconds in an `i64` reach only 292 years before and after 1970. A time outside that
         // range is not stored, so the next call reads the reference clock again.
         if let Ok(since_1970) = i64::try_from(wall.as_nanos()) {
@@ -129,13 +130,14 @@ mod tests {
     fn a_counter_that_was_reset_does_not_set_the_clock_back() {
         let ten_days = Duration::from_secs(10 * 86_400);
         let script = ScriptedClock::at(UnixTime::from_seconds(1_000_000));
-        let (counter, processor) = quanta::Clock::mock();
+        let (counter, cpu_counter) = quanta::Clock::mock();
         let clock = CounterClock { counter, ..CounterClock::against(&script) };
-        processor.increment(ten_days);
+
+        cpu_counter.increment(ten_days);
         assert_eq!(clock.wall(), script.wall());
-        processor.decrement(ten_days);
+        cpu_counter.decrement(ten_days);
         assert_eq!(clock.wall(), script.wall());
-        processor.increment(Duration::from_nanos(5));
+        cpu_counter.increment(Duration::from_nanos(5));
         assert_eq!(clock.wall().as_nanos(), script.wall().as_nanos() + 5);
     }
 

@@ -23,11 +23,13 @@ static COMPARED_AT: AtomicU64 = AtomicU64::new(0);
 /// `COMPARED_AT`. The initial value makes the first comparison find no jump.
 static OFFSET: AtomicI64 = AtomicI64::new(i64::MAX);
 
-/// Looks for a jump of wall time, and returns the *era*: a number that changes after each restore
-/// and in the child of a fork. On Linux a call takes a few nanoseconds.
+/// Returns the current *era*, a number that changes in a forked child and after a snapshot is
+/// restored.
 ///
-/// Use it for your own buffer of ids or numbers. Read the era before you request them, and use them
-/// only while it is the same.
+/// Each call checks for a jump of wall time, which takes a few nanoseconds on Linux.
+///
+/// Use this to invalidate your own buffer of ids or numbers: read the era before filling the
+/// buffer, and discard the buffer when the era changes.
 #[inline]
 pub fn era() -> u64 {
     let now = coarse_wall_millis();
@@ -37,8 +39,9 @@ pub fn era() -> u64 {
     idgen_fork::era()
 }
 
-/// Drops the state if wall time has jumped. Several threads may each handle the same jump. That
-/// wastes a little, but no thread continues before the state is dropped, and none needs a lock.
+/// Discards state that a snapshot could share if wall time has jumped. Several threads may handle
+/// the same jump. That wastes a little work, but needs no lock, and no thread continues with the
+/// old state.
 #[cold]
 #[inline(never)]
 fn compare_clocks(now: u64) {
@@ -50,8 +53,8 @@ fn compare_clocks(now: u64) {
     COMPARED_AT.store(now, Ordering::Release);
 }
 
-/// Returns wall time minus monotonic time, in milliseconds. A pause between the two readings would
-/// look like a jump, so they are repeated after one.
+/// Returns wall time minus monotonic time, in milliseconds. If the thread is paused between the two
+/// readings, the result would look like a jump, so it reads them again.
 fn read_offset() -> i64 {
     let monotonic = || i64::try_from(SystemClock.monotonic().as_millis()).unwrap_or(i64::MAX);
     loop {

@@ -3,8 +3,8 @@
 //! - *While no ticker thread is awake, the cached tick is `u64::MAX`.* This value matches no real
 //!   tick, so each call takes the slow path and reads the clock itself. The slow path also counts
 //!   these readings, and starts or wakes the ticker. The usual path therefore needs no code to tell
-//!   the ticker that ids are being made.
-//! - *The thread falls asleep after 16 ticks*, to find out whether it is still needed. Each time
+//!   the ticker that ids are being generated.
+//! - *The thread goes to sleep after 16 ticks*, to find out whether it is still needed. Each time
 //!   that it is woken again at once, it doubles that span, up to 256 ticks. Waking a thread for
 //!   each tick costs as much as several hundred readings of the clock.
 //! - *One ticker serves all generators of a process*, so that their times agree. It follows the
@@ -57,25 +57,28 @@ const fn shortest_pause(tick: Duration) -> Duration {
     Duration::from_micros(if tick.as_millis() < 1 { 500 } else { 50 })
 }
 
-/// Keeps the current tick of each timebase in memory. A thread writes each tick just after it
-/// begins; for ticks shorter than a millisecond, it writes twice a millisecond.
+/// Caches the current tick of each timebase, so that generators need not read the clock for each
+/// id.
 ///
-/// The thread runs only where it saves processor time. At ordinary rates there is no thread, and
-/// callers read the clock themselves. The thread starts at about 500,000 calls a second. Where the
-/// kernel trusts the processor's counter, callers of the global ticker ask that first, and the thread
-/// starts at 1 to 2 million. Below that rate it sleeps again, after at most 256 updates. If the
-/// operating system cannot start the thread, callers keep reading the clock.
+/// A background thread updates the cached tick just after each tick begins, or twice per
+/// millisecond if ticks are shorter than a millisecond.
+///
+/// The thread only runs when it saves CPU time. At ordinary rates there is no thread, and callers
+/// read the clock themselves. The thread starts at about 500,000 calls per second, or at 1 to 2
+/// million if the global ticker can use the CPU's timestamp counter. When the rate drops, the
+/// thread goes back to sleep after at most 256 updates. If the thread cannot be started, callers
+/// keep reading the clock.
 ///
 /// Each timebase has its own thread, which ends when the last [`CachedTicks`] is dropped. It
 /// publishes whatever its clock shows, even if the clock jumps. The global ticker uses the
 /// disciplined clock, which has already smoothed out large jumps of wall time.
 ///
-/// If the thread gets no processor time or has died, new ids carry an old time, but they are still
+/// If the thread gets no CPU time or has died, new ids carry an old time, but they are still
 /// unique. [`CachedTicks::lag`] shows how old the time is. To limit this lag, a generator reads the
 /// clock itself after every 1,024 ids (16,384 in batches), and whenever it has no ids left for the
 /// cached tick.
 ///
-/// The child of a fork has no ticker thread at first. It starts its own by the same rule.
+/// A forked child has no ticker thread at first, and starts its own at the same rate.
 ///
 /// # Example
 /// ```
@@ -114,12 +117,12 @@ struct Cell {
 }
 
 impl Ticker {
-    /// A separate ticker on this clock.
+    /// Creates a separate ticker that reads the given clock.
     pub fn on(clock: impl Clock + 'static) -> Self {
         Self { clock: Arc::new(clock), is_global: false, counter: None, cells: Mutex::default() }
     }
 
-    /// The ticker of the process, on its [disciplined clock](ProcessClock).
+    /// Returns the process-wide ticker, which reads the [process clock](ProcessClock).
     pub fn global() -> &'static Self {
         Self::of(OnJump::Hold)
     }
@@ -138,26 +141,28 @@ impl Ticker {
     /// and one thread. If two calls happen at the same moment, each may get its own.
     ///
     /// # Errors
-    /// Never. The thread starts later, and the ticks work without it.
+    /// Never returns an error. The thread starts later, and the ticks work without it.
     pub fn ticks(&self, timebase: Timebase) -> io::Result<CachedTicks> {
         let cell = self.cell(timebase);
-        // A reading now lets the next one notice a snapshot that is restored in between.
+        // Read the clock now, so that the next reading can detect a snapshot restored in between.
         cell.refresh();
         Ok(CachedTicks { tick: cell.tick.word(), cell })
     }
 
     fn cell(&self, timebase: Timebase) -> Arc<Cell> {
+        let ticks_are_long = timebase.tick_nanos() >= countdown::LONGEST_NANOS;
         let make = || {
             Arc::new(Cell {
                 tick: ForkCell::new(word::ASLEEP),
                 alarm: Alarm::default(),
-                counter: self.counter.filter(|_| timebase.tick_nanos() >= countdown::LONGEST_NANOS),
+                counter: if ticks_are_long { self.counter } else { None },
                 countdown: Countdown::default(),
                 shortcut: self.is_global.then(Shortcut::default),
                 timebase,
                 clock: Arc::clone(&self.clock),
             })
         };
+
         let Ok(mut cells) = self.cells.try_lock() else { return make() };
         cells.retain(|cell| cell.strong_count() > 0);
         let known = cells.iter().filter_map(Weak::upgrade).find(|cell| cell.timebase == timebase);
@@ -189,12 +194,13 @@ impl Cell {
         tick
     }
 
-    /// Finds the tick in place of the thread, and wakes the thread if such calls are frequent.
+    /// Reads the tick while the thread is asleep, and wakes the thread if such calls are frequent.
     #[inline(always)]
     #[expect(clippy::cast_possible_truncation, reason = "only the low bits of these times matter")]
     fn read_asleep(self: &Arc<Self>) -> u64 {
         let count = self.counter.map(Counter::read);
-        let (tick, at) = match count.and_then(|it| self.countdown.tick_at(it).zip(count)) {
+        let (tick, at) = match count.and_then(|reading| self.countdown.tick_at(reading).zip(count))
+        {
             Some(known) => known,
             None => {
                 let now = self.wall();
@@ -207,6 +213,7 @@ impl Cell {
                 (tick, count.unwrap_or(now.as_nanos().cast_unsigned() as u64))
             }
         };
+
         if self.alarm.count(at) {
             self.wake(tick);
         }
@@ -221,6 +228,7 @@ impl Cell {
         if !word::wake(&self.tick, tick) || self.alarm.ring() {
             return;
         }
+
         let cell = Arc::downgrade(self);
         let clock = Arc::clone(&self.clock);
         if idgen_fork::spawn("idgen-ticker", move || run(&cell, &*clock)).is_err() {
@@ -259,8 +267,8 @@ impl Clock for Cell {
 
 /// Writes ticks until no reader is left.
 ///
-/// This thread cannot see whether the tick is being read. To find out, it falls asleep at intervals.
-/// If ids are still being made quickly, readers soon wake it again.
+/// This thread cannot see whether the tick is being read. To find out, it falls asleep at
+/// intervals. If ids are still being generated quickly, readers soon wake it again.
 fn run(cell: &Weak<Cell>, clock: &dyn Clock) {
     let mut ticks_awake = FEWEST_TICKS_AWAKE;
     loop {
@@ -270,6 +278,7 @@ fn run(cell: &Weak<Cell>, clock: &dyn Clock) {
             };
             clock.wait(pause);
         }
+
         let asleep_since = clock.monotonic();
         if let Some(cell) = cell.upgrade() {
             cell.alarm.register();
@@ -279,13 +288,15 @@ fn run(cell: &Weak<Cell>, clock: &dyn Clock) {
             #[allow(clippy::disallowed_methods, reason = "this is our own thread")]
             std::thread::park();
         }
+
         let is_soon = clock.monotonic().saturating_sub(asleep_since) <= SOON;
         ticks_awake =
             if is_soon { MOST_TICKS_AWAKE.min(2 * ticks_awake) } else { FEWEST_TICKS_AWAKE };
     }
 }
 
-/// Ticks that a [`Ticker`] keeps current. Reading one is a single load from memory.
+/// A tick source that a [`Ticker`] keeps up to date. While its thread runs, reading the tick is a
+/// single load.
 #[derive(Clone)]
 pub struct CachedTicks {
     /// A direct reference to the atomic in `cell.tick`. Despite the `'static`, it may only be used
@@ -297,10 +308,9 @@ pub struct CachedTicks {
 impl CachedTicks {
     /// Returns how many ticks the cached tick is behind the clock.
     ///
-    /// The lag is normally 0 or 1, and always 0 while no ticker thread runs. For ticks shorter
-    /// than a millisecond, a lag of up to half a millisecond is normal, because they are written
-    /// only twice a millisecond. Any greater lag means that the thread gets no processor time or
-    /// has died.
+    /// The lag is normally 0 or 1, and always 0 while no ticker thread runs. For ticks shorter than
+    /// a millisecond, a lag of up to half a millisecond is normal, because they are written only
+    /// twice a millisecond. Any greater lag means that the thread gets no CPU time or has died.
     #[must_use]
     pub fn lag(&self) -> u64 {
         match self.peek() {

@@ -4,8 +4,9 @@
 //! and `Unsigned` only for MySQL, SQLite needs a C library, and each database encodes values
 //! differently.
 //!
-//! diesel's derives stand on the definitions of `Id` and `TypedId`. Its `foreign_derive` cannot put
-//! them here: since diesel 2.4 it also writes impls for `Rc` and `Arc`, which only diesel may have.
+//! diesel's derives are applied where `Id` and `TypedId` are defined. They cannot be here with
+//! `foreign_derive`, because since diesel 2.4 that also implements traits for `Rc` and `Arc`, which
+//! the orphan rule forbids outside diesel.
 
 use diesel::backend::Backend;
 use diesel::deserialize::{self, FromSql};
@@ -62,7 +63,7 @@ mod postgres {
         }
     }
 
-    /// Returns an error if the column holds no id of the scheme.
+    /// Returns an error if the value is not a valid id of the scheme.
     impl<S: IdScheme<Word = u64>> FromSql<BigInt, Pg> for Id<S> {
         fn from_sql(value: PgValue<'_>) -> deserialize::Result<Self> {
             Ok(column::from_signed(FromSql::<BigInt, Pg>::from_sql(value)?)?)
@@ -76,7 +77,7 @@ mod postgres {
         }
     }
 
-    /// Returns an error if the column holds no id of the scheme.
+    /// Returns an error if the value is not a valid id of the scheme.
     impl<S: IdScheme<Word = u128>> FromSql<Uuid, Pg> for Id<S> {
         fn from_sql(value: PgValue<'_>) -> deserialize::Result<Self> {
             Ok(column::from_bytes(value.as_bytes())?)
@@ -102,7 +103,7 @@ mod mysql {
         }
     }
 
-    /// Returns an error if the column holds no id of the scheme.
+    /// Returns an error if the value is not a valid id of the scheme.
     impl<S: IdScheme<Word = u64>> FromSql<BigInt, Mysql> for Id<S> {
         fn from_sql(value: MysqlValue<'_>) -> deserialize::Result<Self> {
             Ok(column::from_signed(FromSql::<BigInt, Mysql>::from_sql(value)?)?)
@@ -116,7 +117,7 @@ mod mysql {
         }
     }
 
-    /// Returns an error if the column holds no id of the scheme.
+    /// Returns an error if the value is not a valid id of the scheme.
     impl<S: IdScheme<Word = u64>> FromSql<Unsigned<BigInt>, Mysql> for Id<S> {
         fn from_sql(value: MysqlValue<'_>) -> deserialize::Result<Self> {
             let number: u64 = FromSql::<Unsigned<BigInt>, Mysql>::from_sql(value)?;
@@ -131,7 +132,7 @@ mod mysql {
         }
     }
 
-    /// Returns an error if the column holds no id of the scheme.
+    /// Returns an error if the value is not a valid id of the scheme.
     impl<S: IdScheme<Word = u128>> FromSql<Binary, Mysql> for Id<S> {
         fn from_sql(value: MysqlValue<'_>) -> deserialize::Result<Self> {
             Ok(column::from_bytes(value.as_bytes())?)
@@ -188,7 +189,8 @@ mod sqlite {
     /// For example, reading the text `abc` as an integer gives 0, and any text can be read as a
     /// blob.
     fn check_class<S: IdScheme>(value: &Value<'_>, class: SqliteType) -> Result<(), ColumnError> {
-        let (found, expected) = (value.value_type().map_or("NULL", in_words), in_words(class));
+        let found = value.value_type().map_or("NULL", in_words);
+        let expected = in_words(class);
         if found == expected {
             return Ok(());
         }
@@ -199,7 +201,7 @@ mod sqlite {
     fn in_words(class: SqliteType) -> &'static str {
         match class {
             SqliteType::Binary => "a blob",
-            SqliteType::Text => "a text",
+            SqliteType::Text => "text",
             SqliteType::Float | SqliteType::Double => "a real number",
             _ => "an integer",
         }

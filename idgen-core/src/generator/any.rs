@@ -9,18 +9,22 @@ use crate::clock::CachedTicks;
 use crate::hint::cold_path;
 use crate::{FillError, GenerateError, Scheme, Stall, Windowed};
 
-/// A generator of a scheme that is chosen at run time. It is faster than a
-/// `Box<dyn ErasedGenerator>` for snowflakes and other 64-bit schemes of tick, node and sequence.
+/// A generator for a scheme that is chosen at run time.
+///
+/// It is faster than a `Box<dyn ErasedGenerator>` for snowflakes and other 64-bit schemes that
+/// consist of a tick, a node id and a sequence.
 ///
 /// A call through a trait object writes its return address and its result to memory, and the atomic
 /// addition for the next id waits for those writes. This type lets the compiler inline the call
 /// instead. For all other schemes it holds a trait object, and is about as fast as that.
 ///
 /// [`Builder::any`](super::Builder::any) and
-/// [`Entry::any_generator`](crate::catalog::Entry::any_generator) make this generator. `From` wraps
-/// a trait object, but does not make it faster.
+/// [`Entry::any_generator`](crate::catalog::Entry::any_generator) build this generator. `From`
+/// wraps a trait object, but does not make it faster.
 ///
 /// # Example
+/// This example uses a fixed node id. Nothing stops a second generator from using the same one and
+/// issuing duplicate ids, so applications should use `idgen::Ids`, which leases its node id.
 /// ```
 /// use core::time::Duration;
 /// use idgen_core::generator::{Builder, ErasedGenerator};
@@ -51,7 +55,7 @@ impl AnyGenerator {
     #[expect(clippy::result_large_err, reason = "a handle calls this once for each generator")]
     pub fn downcast<G: ErasedGenerator + 'static>(self) -> Result<G, Self> {
         match self.0 {
-            // A box is a generator too, and would give its own type.
+            // Dereference the box first: it is a generator too, and would report its own type.
             Inner::Other(ids) if (*ids).generator_type() == TypeId::of::<G>() => {
                 match ids.into_castable().map(|ids| ids.downcast()) {
                     Some(Ok(ids)) => Ok(*ids),
@@ -79,7 +83,8 @@ impl AnyGenerator {
         }
     }
 
-    /// This is marked as cold so that the inlined path does not share its result in memory.
+    /// Marked cold so that the compiler keeps the inlined path's result in registers, instead of
+    /// sharing a stack slot with this call.
     #[cold]
     #[inline(never)]
     fn generate_erased(&self) -> Result<u128, GenerateError> {
@@ -133,7 +138,8 @@ impl ErasedGenerator for AnyGenerator {
                 engine.line.take().ok().map(|position| engine.packer.dress(position).into())
             }
             Inner::Other(ids) => {
-                // A jump costs little beside the call.
+                // Keep this branch out of line. The extra jump costs little next to the virtual
+                // call.
                 cold_path();
                 ids.try_generate_word().ok()
             }

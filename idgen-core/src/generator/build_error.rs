@@ -7,7 +7,7 @@ use crate::stall::{MISSING_SHARD_ADVICE, MissingDataAdvice};
 use crate::wraps::wraps;
 use crate::{Name, TickError, UnixTime, WindowError};
 
-/// An error in the settings of a generator.
+/// An error returned when a generator cannot be built from its settings.
 #[derive(Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum BuildError {
@@ -26,7 +26,7 @@ pub enum BuildError {
         /// When the layout's last tick began.
         last: UnixTime,
     },
-    /// A setting was given that generators of this scheme do not have.
+    /// The scheme's generators do not support a setting that was given.
     NoSetting {
         /// The scheme.
         scheme: Name,
@@ -62,45 +62,47 @@ pub enum BuildError {
         /// The scheme.
         scheme: Name,
     },
-    /// The ticker thread did not start. No generator returns this error any more, because they all
+    /// The ticker thread could not be started. This error is never returned, because generators
     /// work without the thread.
     Ticker {
         /// The scheme.
         scheme: Name,
     },
-    /// The clock shows a time before the earliest one that ids may have.
+    /// The clock is before the earliest allowed time: see
+    /// [`Builder::not_before`](super::Builder::not_before).
     NotBegun {
         /// The scheme.
         scheme: Name,
         /// The earliest time.
         first: UnixTime,
     },
-    /// The setting `spread` cannot make the lowest bits of these ids even.
+    /// The `spread` setting is not supported for this layout.
     NoSpread {
         /// The scheme.
         scheme: Name,
         /// The reason.
         why: &'static str,
     },
-    /// Each id needs [a shard](crate::layout::Layout::shard_field), which this generator cannot take.
+    /// Each id needs [a shard](crate::layout::Layout::shard_field), which this generator cannot
+    /// accept.
     NoShard {
         /// The scheme.
         scheme: Name,
     },
-    /// Each id needs data from the caller, which this generator cannot take.
+    /// Each id needs data from the caller, which this generator cannot accept.
     NoData {
         /// The scheme.
         scheme: Name,
         /// The first data field.
         field: Name,
     },
-    /// No generator can make ids of this layout.
+    /// No generator supports this layout.
     NoGenerator {
         /// The scheme.
         scheme: Name,
         /// The field that prevents it.
         field: Name,
-        /// What is wrong with the field, and a change that helps.
+        /// What is wrong with the field, and how to fix it.
         why: &'static str,
     },
 }
@@ -123,7 +125,8 @@ impl fmt::Display for BuildError {
                  layout; start after that time, or check the clock"
             ),
             Self::NoSpread { scheme, why } => {
-                let advice = "unless the id holds its shard, choose the shard by a hash of the id";
+                let advice = "choose the shard by a hash of the id, unless the id contains its \
+                              shard";
                 write!(f, "cannot spread {scheme} ids: {why}; {advice}")
             }
             Self::NoShard { scheme } => write!(f, "{scheme}: {MISSING_SHARD_ADVICE}"),
@@ -134,25 +137,25 @@ impl fmt::Display for BuildError {
                 write!(f, "the field '{field}' of the {scheme} layout {why}")
             }
             Self::NoSetting { scheme, setting } => {
-                write!(f, "{scheme} generators have no {setting}; leave it out")
+                write!(f, "{scheme} generators have no {setting}; omit this setting")
             }
             Self::NodeMissing { scheme, max } => {
-                write!(f, "the {scheme} layout has a node field; give a node id in 0..={max}")
+                write!(f, "the {scheme} layout needs a node id; choose one from 0 to {max}")
             }
             Self::NoTimebase { scheme } => write!(
                 f,
-                "the {scheme} scheme keeps no time, so it cannot use a clock; give the builder a \
-                 source of ticks instead"
+                "the {scheme} scheme has no timestamp, so it cannot use a clock; pass a tick \
+                 source to the builder instead"
             ),
             Self::WindowMissing { scheme } => write!(
                 f,
-                "the {scheme} scheme keeps no time, so its generator needs a window to know where \
-                 to continue; give it one"
+                "the {scheme} scheme has no timestamp, so its generator needs a window to know \
+                 where to continue; pass one to the builder"
             ),
             Self::NotFiner { scheme } => write!(
                 f,
-                "the given layout does not refine the {scheme} layout: constants and ticks must be \
-                 the same"
+                "the given layout does not refine the {scheme} layout; keep its constant fields \
+                 and its tick the same"
             ),
             Self::NotPositional { scheme } => write!(
                 f,
@@ -161,9 +164,8 @@ impl fmt::Display for BuildError {
             ),
             Self::Ticker { scheme } => write!(
                 f,
-                "could not start the ticker thread for {scheme}; raise the limit on threads \
-                 (ulimit -u, or pids.max of a container), or give the builder a clock to read \
-                 instead"
+                "could not start the ticker thread for {scheme}; raise the thread limit (ulimit \
+                 -u, or a container's pids.max), or pass a clock to the builder"
             ),
         }
     }

@@ -34,19 +34,11 @@ pub(super) fn run_length(axis: Axis) -> u64 {
 /// reference to move the lane to another thread.
 ///
 /// # Example
+/// This example uses a fixed node id. Nothing stops a second generator from using the same one and
+/// issuing duplicate ids, so applications should use `idgen::Ids`, which leases its node id.
 /// ```
-/// # use idgen_core::{Id, IdScheme, Timebase, UnixTime, layout::{Field, Kind, Layout}, text::Form};
-/// # struct Snowflake;
-/// # impl IdScheme for Snowflake {
-/// #     type Word = u64;
-/// #     const NAME: &'static str = "snowflake";
-/// #     const LAYOUT: Layout = Layout::new(64, &[
-/// #         Field::new(Kind::Unused, 1), Field::new(Kind::Tick, 41),
-/// #         Field::new(Kind::Node, 10), Field::new(Kind::Sequence, 12)]);
-/// #     const TIMEBASE: Option<Timebase> =
-/// #         Some(Timebase::new(UnixTime::EPOCH, core::time::Duration::from_millis(1)));
-/// #     const TEXT: Form = Form::Decimal;
-/// # }
+/// # mod schemes { include!(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/doc/schemes.rs")); }
+/// # use {idgen_core::Id, schemes::*};
 /// use idgen_core::generator::{Lane, Shared};
 /// use std::sync::Arc;
 ///
@@ -82,7 +74,7 @@ struct Cursor<W> {
 type Parameters<S, T, O> = fn() -> (S, T, O);
 
 impl<S: IdScheme, T: Ticks, O: Observer> Shared<S, T, O> {
-    /// Makes a lane: a handle for one owner that reserves short ranges of ids, and issues them
+    /// Creates a lane: a handle for one owner that reserves short ranges of ids, and issues them
     /// without atomic operations.
     #[must_use]
     pub fn lane(&self) -> Lane<&Self, S, T, O> {
@@ -104,10 +96,10 @@ where
         Self { shared, cursor, scheme: PhantomData }
     }
 
-    /// The next id, without waiting.
+    /// Returns the next id without waiting.
     ///
     /// # Errors
-    /// If there is no id at the moment. The error says why.
+    /// Returns a [`Stall`] if no id is available right now.
     #[inline(always)]
     pub fn try_generate(&mut self) -> Result<Id<S>, Stall> {
         self.take_or(Cursor::refill)
@@ -116,7 +108,7 @@ where
     /// Returns the next id. Waits for it if necessary, up to the generator's `max_wait`.
     ///
     /// # Errors
-    /// If there was no id within the limit. The error says why.
+    /// Returns an error if no id becomes available within `max_wait`.
     #[inline(always)]
     pub fn generate(&mut self) -> Result<Id<S>, GenerateError> {
         self.take_or(Cursor::refill_or_wait)
@@ -135,6 +127,7 @@ where
             self.cursor.word = word.plus(step);
             return Ok(Id::from_word_unchecked(word));
         }
+
         // Pass a copy of the cursor to the slow path. Passing a reference into `self` would keep
         // the compiler from holding the next id in a register, and each id would have to wait until
         // the previous one was stored to memory.
@@ -144,7 +137,7 @@ where
         refilled.map(Id::from_word_unchecked)
     }
 
-    /// The generator that the lane reserves from.
+    /// Returns the generator that the lane reserves from.
     pub fn shared(&self) -> &Shared<S, T, O> {
         &self.shared
     }
@@ -164,6 +157,7 @@ impl<W: Word> Cursor<W> {
 
         let position = self.run.refill(line, run_length(packer.axis()))?;
         self.run.stop_at(packer.stretch_end(position));
+
         let word = packer.dress(position);
         self.word = word.plus(self.step);
         self.stop = self.word.plus(W::place(self.run.take_all(), shift));
@@ -180,7 +174,8 @@ impl<W: Word> Cursor<W> {
             let own = || self.refill(engine).map(|word| (word, false));
             let (word, is_given) = engine.wait_for_packed(stall, own, |word| (word, true))?;
             if is_given {
-                // The ids that are left in the range are lower than the given one.
+                // Another thread generated this id. The ids left in the lane's range are lower, so
+                // discard them to keep the lane's ids in order.
                 self.run = LaneRun::EMPTY;
             }
             Ok(word)

@@ -119,27 +119,19 @@ impl Slot {
     }
 }
 
-/// A generator for all threads, in which each thread reserves its own short range of ids (its
-/// *lane*). Ids are in order within a thread, and threads hardly ever contend.
+/// A thread-safe generator in which each thread reserves its own short range of ids, called a
+/// *lane*. Threads rarely contend, but ids are only ordered within each thread.
 ///
 /// An id is greater than every earlier id that the same thread got from this generator. Ids that
 /// different threads get within a tick are in no particular order. In all other respects the
 /// generator behaves as [`Shared`] does.
 ///
 /// # Example
+/// This example uses a fixed node id. Nothing stops a second generator from using the same one and
+/// issuing duplicate ids, so applications should use `idgen::Ids`, which leases its node id.
 /// ```
-/// # use idgen_core::{Id, IdScheme, Timebase, UnixTime, layout::{Field, Kind, Layout}, text::Form};
-/// # struct Snowflake;
-/// # impl IdScheme for Snowflake {
-/// #     type Word = u64;
-/// #     const NAME: &'static str = "snowflake";
-/// #     const LAYOUT: Layout = Layout::new(64, &[
-/// #         Field::new(Kind::Unused, 1), Field::new(Kind::Tick, 41),
-/// #         Field::new(Kind::Node, 10), Field::new(Kind::Sequence, 12)]);
-/// #     const TIMEBASE: Option<Timebase> =
-/// #         Some(Timebase::new(UnixTime::EPOCH, core::time::Duration::from_millis(1)));
-/// #     const TEXT: Form = Form::Decimal;
-/// # }
+/// # mod schemes { include!(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/doc/schemes.rs")); }
+/// # use {idgen_core::Id, schemes::*};
 /// use idgen_core::generator::{Builder, Generator};
 ///
 /// let ids = Builder::<Snowflake>::new().node(7).laned()?;
@@ -159,14 +151,15 @@ impl<S: IdScheme, T: Ticks, O: Observer> Laned<S, T, O> {
         /// The number of the most recently created generator. The numbers only have to be unique,
         /// so relaxed ordering is enough.
         static LAST: AtomicU64 = AtomicU64::new(0);
+
         let number = LAST.fetch_add(1, Ordering::Relaxed) + 1;
         // The axis tells how many positions a tick has.
         let length = run_length(shared.engine.packer.axis());
         Self { shared, number, length }
     }
 
-    /// The counter behind this generator. Use it to grant or revoke windows, the ranges of ticks
-    /// that the generator may issue.
+    /// Returns the counter behind this generator. Use it to grant or revoke windows, the ranges of
+    /// ticks that the generator may issue.
     #[must_use]
     pub fn line(&self) -> &Line<T, O> {
         self.shared.line()
@@ -190,6 +183,7 @@ impl<S: IdScheme, T: Ticks, O: Observer> Laned<S, T, O> {
         let taken = LANES.try_with(|lanes| lanes.take_out(self.number));
         // `try_with` fails if the thread is exiting and its thread-locals are already destroyed.
         let mut run = taken.unwrap_or(LaneRun::EMPTY);
+
         let Engine { line, packer, .. } = &self.shared.engine;
         let refilled = run.refill(line, self.length);
         let mut word = S::Word::default();
@@ -203,6 +197,7 @@ impl<S: IdScheme, T: Ticks, O: Observer> Laned<S, T, O> {
             }
             Err(_) => run.stop_at(0),
         }
+
         let _ = LANES.try_with(|lanes| lanes.put_back(self.number, run, offset));
         refilled.map(|_| Id::from_word_unchecked(word))
     }
@@ -258,11 +253,11 @@ impl<S: IdScheme, T: Ticks, O: Observer> Generator for Laned<S, T, O> {
 }
 
 impl<S: IdScheme, T: Ticks, O: Observer> Laned<S, T, O> {
-    /// Discards this thread's reserved range. Call this before making a batch of ids, and after
-    /// another thread has made an id for this one.
+    /// Discards this thread's reserved range. Call this before generating a batch of ids, and after
+    /// another thread has generated an id for this one.
     ///
-    /// Those ids come from the shared counter, so they are greater than those left in the
-    /// range. If the thread went on with the range afterwards, its ids would be out of order.
+    /// Those ids come from the shared counter, so they are greater than those left in the range. If
+    /// the thread kept using the range afterwards, its ids would be out of order.
     pub(super) fn forget_lane(&self) {
         let _ = LANES.try_with(|lanes| lanes.take_out(self.number));
     }

@@ -13,8 +13,8 @@ use crate::random::{RandomSource, SystemRandom, word_after};
 use crate::sync::{ForkCell, Ordering, Restore};
 use crate::{Id, IdScheme, Scheme, Stall};
 
-/// A generator for one owner. Its ids consist of a tick and random bits, and are strictly
-/// increasing.
+/// A single-owner generator of strictly increasing ids that consist of a tick and random bits, as
+/// in the ULID specification's monotonic mode.
 ///
 /// The first id of a tick has new random bits, and each further id is the previous id plus 1. There
 /// are three special cases:
@@ -22,8 +22,8 @@ use crate::{Id, IdScheme, Scheme, Stall};
 /// - If the clock steps back, ids keep the last tick.
 /// - If the random bits are all ones, adding 1 would overflow into the tick. The generator returns
 ///   [`Stall::SequenceExhausted`] instead.
-/// - In the child of a fork and in a restored snapshot, the generator continues in a later tick,
-///   with new random bits.
+/// - In a forked child and in a restored snapshot, the generator continues in a later tick, with
+///   new random bits.
 ///
 /// The random bits make collisions between independent generators unlikely. However, anyone with
 /// one id can guess the next ids of the same tick. If that matters, use [`Tailed`](super::Tailed),
@@ -68,10 +68,10 @@ pub(super) struct Last {
 }
 
 impl<S: IdScheme> Monotonic<S> {
-    /// A generator that uses the operating system's clock and random bits.
+    /// Creates a generator that uses the system clock and the secure random source.
     ///
     /// # Errors
-    /// If the clock is before the scheme's epoch or past its end.
+    /// Returns an error if the clock is before the scheme's epoch or past its end.
     pub fn new() -> Result<Self, BuildError> {
         let mut ticks = super::tick_source::system_ticks(const { &Scheme::of::<S>() })?;
         ticks.set_on_jump(crate::clock::OnJump::AtOnce);
@@ -80,10 +80,11 @@ impl<S: IdScheme> Monotonic<S> {
 }
 
 impl<S: IdScheme, C: Clock, R: RandomSource> Monotonic<S, ClockTicks<C>, R> {
-    /// A generator that reads this clock for each id.
+    /// Creates a generator that reads the given clock for each id, and takes its bits from
+    /// `random`.
     ///
     /// # Errors
-    /// If the clock is before the scheme's epoch or past its end.
+    /// Returns an error if the clock is before the scheme's epoch or past its end.
     pub fn on(clock: C, random: R) -> Result<Self, BuildError> {
         let ticks = super::tick_source::clock_ticks(const { &Scheme::of::<S>() }, clock)?;
         Ok(Self::from(ticks, random))
@@ -141,12 +142,12 @@ impl<S: IdScheme, T: Ticks, R: RandomSource> Monotonic<S, T, R> {
         Stepper::<S, T, R>::successor(id.word().into()).map(id_of)
     }
 
-    /// The next id, without waiting.
+    /// Returns the next id without waiting.
     ///
     /// # Errors
-    /// If the current tick has no ids left, because the random bits have counted up to their
-    /// maximum. The call then fails until the next tick. After the layout's last tick, it fails
-    /// permanently.
+    /// Returns a [`Stall`] if the random bits have counted up to their maximum, so that the current
+    /// tick has no ids left. Calls then fail until the next tick, or permanently after the layout's
+    /// last tick.
     #[inline]
     pub fn try_next(&mut self) -> Result<Id<S>, Stall> {
         match self.increment(self.ticks.peek()) {
@@ -155,7 +156,8 @@ impl<S: IdScheme, T: Ticks, R: RandomSource> Monotonic<S, T, R> {
         }
     }
 
-    /// While no ticker thread runs, every id gets here. Usually the tick has not changed.
+    /// The slow path. While no ticker thread runs, every call comes here, usually in an unchanged
+    /// tick.
     #[inline(never)]
     fn next_slowly(&mut self) -> Result<Id<S>, Stall> {
         match self.ticks.unchanged_tick().and_then(|now| self.increment(now)) {
@@ -167,7 +169,7 @@ impl<S: IdScheme, T: Ticks, R: RandomSource> Monotonic<S, T, R> {
     /// The fast path: returns the last id plus 1, or `None` if the slow path is needed.
     ///
     /// For speed, this updates `self.last` in place instead of copying it. A copy would use wide
-    /// loads to read memory that was just written with narrower stores, and processors handle that
+    /// loads to read memory that was just written with narrower stores, and CPUs handle that
     /// slowly.
     #[inline]
     fn increment(&mut self, now: u64) -> Option<u128> {
@@ -185,11 +187,12 @@ impl<S: IdScheme, T: Ticks, R: RandomSource> Monotonic<S, T, R> {
     /// unless `out` is empty.
     ///
     /// # Errors
-    /// As [`try_next`](Self::try_next).
+    /// Returns the same errors as [`try_next`](Self::try_next).
     pub fn try_fill(&mut self, out: &mut [Id<S>]) -> Result<usize, Stall> {
         if out.is_empty() {
             return Ok(0);
         }
+
         let (first, len) = self.reserve(out.len())?;
         for (slot, word) in out[..len].iter_mut().zip(first..) {
             *slot = id_of(word);
@@ -229,7 +232,8 @@ impl<'a, S: IdScheme, T: Ticks, R: RandomSource> Stepper<'a, S, T, R> {
     /// The greatest values of the tick and of the random bits.
     const MAX_PARTS: Parts = S::LAYOUT.unpack(u128::MAX);
 
-    /// Checks the layout. Only constructors do so, because `Ids<S>` names the generator for any scheme.
+    /// Checks the layout at compile time. Only constructors evaluate it, because `Ids<S>` mentions
+    /// this generator's type for every scheme.
     const IS_TICK_AND_RANDOM: () = {
         let layout = S::LAYOUT;
         let random = S::LAYOUT.payload_mask();
@@ -257,6 +261,7 @@ impl<'a, S: IdScheme, T: Ticks, R: RandomSource> Stepper<'a, S, T, R> {
             Some(last) if is_clock_read_due(last.word, want) => self.ticks.read(),
             _ => self.ticks.now(),
         };
+
         // Read the flag after the clock, because reading the clock can notice a restore.
         let is_own = owns_last.load(Ordering::Relaxed) == 1;
         let Last { tick, word: first } = match last {
@@ -268,6 +273,7 @@ impl<'a, S: IdScheme, T: Ticks, R: RandomSource> Stepper<'a, S, T, R> {
                 self.begin(now, last).inspect_err(|_| owns_last.store(0, Ordering::Relaxed))?
             }
         };
+
         let left = Self::MAX_PARTS.payload - (first & Self::MAX_PARTS.payload);
         let len = usize::try_from(left).map_or(want, |left| want.min(left.saturating_add(1)));
         Ok((first, len, Last { tick, word: first + (len as u128 - 1) }))
@@ -276,8 +282,9 @@ impl<'a, S: IdScheme, T: Ticks, R: RandomSource> Stepper<'a, S, T, R> {
     /// Whether a fast path may add 1 to this id: its tick has room, and no clock reading is due.
     #[inline(always)]
     pub(super) const fn has_plain_successor(word: u128) -> bool {
-        // If the random bits are all ones, the next id is a multiple of their range. So with many of
-        // them, a clock reading is due then too.
+        // If the random bits are all ones, the next id is a multiple of their range. If that range
+        // is at least `IDS_PER_CLOCK_READ`, a clock reading is due at that id anyway, so no
+        // separate overflow check is needed.
         let most = Self::MAX_PARTS.payload;
         let has_room = most >= IDS_PER_CLOCK_READ as u128 || word & most != most;
         has_room & !is_clock_read_due(word, 1)
@@ -294,12 +301,14 @@ impl<'a, S: IdScheme, T: Ticks, R: RandomSource> Stepper<'a, S, T, R> {
         if let Some(word) = Self::successor(last.word) {
             return Ok(Last { word, ..last });
         }
+
         // This tick has no ids left. The cached tick may be old, so read the clock to see whether a
         // new tick has begun.
         let now = self.ticks.read().max(now);
         if now > last.tick {
             return self.begin(now, Some(last));
         }
+
         let retry = last.tick.saturating_add(1);
         Err(Stall::SequenceExhausted { now, last: last.tick, retry })
     }
@@ -317,6 +326,7 @@ impl<'a, S: IdScheme, T: Ticks, R: RandomSource> Stepper<'a, S, T, R> {
         if tick > end || last.is_some_and(|last| last.tick >= end) {
             return Err(Stall::LayoutEnded { now, last: end });
         }
+
         let payload = word_after(self.ticks, self.random) & Self::MAX_PARTS.payload;
 
         // `Layout::pack` walks over the fields, which is slow with cold caches. A shift is enough,

@@ -1,25 +1,25 @@
 //! The settings that generators of all schemes have in common.
 //!
-//! **Invariant:** only this file merges two sets of settings. Each such function names every field,
-//! so a new setting does not compile until each has a rule for it.
+//! **Invariant:** only this file merges two sets of settings. Each merging function names every
+//! field, so adding a setting is a compile error until each function handles it.
 
 use core::time::Duration;
 
 use super::{BuildError, Start};
 use crate::{Name, UnixTime};
 
-/// The settings that a program can give to a generator of any scheme.
+/// Generator settings that apply to any scheme.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Settings {
-    /// The node id, which names this generator.
+    /// The node id. No two generators may use the same one at the same time.
     pub node: Option<u64>,
-    /// Makes the generator use a block of 2^`block_bits` neighbouring node ids, starting at `node`.
+    /// Makes the generator use a block of 2^`block_bits` consecutive node ids, starting at `node`.
     /// With 0, it uses a single node id.
     pub block_bits: u32,
-    /// How far ids may run ahead of the clock. `None` leaves the generator's default.
+    /// How far ids may run ahead of the clock. `None` keeps the generator's default.
     pub max_drift: Option<Duration>,
-    /// How long a call may wait for an id. `None` leaves the generator's default.
+    /// How long a call may wait for an id. `None` keeps the generator's default.
     pub max_wait: Option<Duration>,
     /// The first window of a new generator: the range of ticks in which it may issue ids. To grant
     /// later windows, use [`ErasedGenerator::windowed`](super::ErasedGenerator::windowed).
@@ -27,7 +27,8 @@ pub struct Settings {
     /// The earliest time that an id may have: see [`Builder::not_before`](super::Builder::not_before).
     /// Generators that need no [`Builder`](super::Builder), such as those of random ids, ignore it.
     pub not_before: Option<UnixTime>,
-    /// Makes `id % n` even at low rates: see [`Builder::spread`](super::Builder::spread).
+    /// Whether to distribute `id % n` evenly at low rates: see
+    /// [`Builder::spread`](super::Builder::spread).
     pub spread: bool,
     /// A lease sets this for its generators.
     #[doc(hidden)]
@@ -35,13 +36,13 @@ pub struct Settings {
 }
 
 impl Settings {
-    /// Settings with this node id, and defaults for the rest.
+    /// Creates settings with the given node id and default values for the rest.
     #[must_use]
     pub fn with_node(node: u64) -> Self {
         Self { node: Some(node), ..Self::default() }
     }
 
-    /// These settings, with each value that the user has chosen in its place.
+    /// Returns these settings with the user's overrides applied.
     #[doc(hidden)]
     #[must_use]
     pub fn overridden_by(self, chosen: Overrides) -> Self {
@@ -59,8 +60,8 @@ impl Settings {
         }
     }
 
-    /// These settings, which come from a lease, with what `other` demands of the ids themselves.
-    /// The lease alone decides the node id, the windows and the waits.
+    /// Adds `other`'s constraints on the ids, `not_before` and `spread`, to these settings from a
+    /// lease. The lease alone decides the node id, the windows and the waits.
     #[doc(hidden)]
     #[must_use]
     pub fn with_demands_of(self, other: Self) -> Self {
@@ -77,7 +78,7 @@ impl Settings {
         Self { not_before: self.not_before.max(not_before), spread: self.spread || spread, ..self }
     }
 
-    /// These settings on top of those that a builder has already.
+    /// Merges these settings over those that a builder already has.
     #[cfg(feature = "alloc")]
     pub(super) fn on_top_of(self, earlier: Self) -> Self {
         let Self { node, block_bits, max_drift, max_wait, start, not_before, spread, on_jump } =
@@ -101,7 +102,7 @@ impl Settings {
     /// error instead of having a setting silently ignored.
     ///
     /// # Errors
-    /// If one of the listed settings is set.
+    /// Returns an error if one of the listed settings is set.
     ///
     /// # Example
     /// ```
@@ -111,24 +112,23 @@ impl Settings {
     /// let random = Name::new("uuid-v4");
     /// assert!(Settings::default().refuse(random, &[Setting::Node, Setting::MaxWait]).is_ok());
     /// let error = Settings::with_node(7).refuse(random, &[Setting::Node]).unwrap_err();
-    /// assert_eq!(error.to_string(), "uuid-v4 generators have no node id; leave it out");
+    /// assert_eq!(error.to_string(), "uuid-v4 generators have no node id; omit this setting");
     /// ```
     pub fn refuse(&self, scheme: Name, settings: &[Setting]) -> Result<(), BuildError> {
-        let set = |setting: &&Setting| match setting {
+        let is_set = |setting: &&Setting| match setting {
             Setting::Node => self.node.is_some(),
             Setting::Block => self.block_bits > 0,
             Setting::MaxDrift => self.max_drift.is_some(),
             Setting::MaxWait => self.max_wait.is_some(),
         };
-        match settings.iter().find(set) {
+        match settings.iter().find(is_set) {
             Some(setting) => Err(BuildError::NoSetting { scheme, setting: setting.label() }),
             None => Ok(()),
         }
     }
 }
 
-/// The settings that a user has given in flags or arguments. Each one replaces that of a
-/// configuration file, and `None` leaves it.
+/// Settings from flags or arguments. Each `Some` value overrides the configuration file.
 #[doc(hidden)]
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Overrides {

@@ -13,18 +13,22 @@ use crate::{
     FillError, GenerateError, Id, IdScheme, Line, Scheme, Stall, Timebase, Windowed, Word,
 };
 
-/// A generator that starts a new tick for each call. A single id takes one tick and has the
-/// sequence 0. A batch uses the whole sequence of each tick that it takes.
+/// A generator that uses one tick per call, for schemes with very short ticks.
 ///
-/// The ids are in strict order over all threads, with the same guarantees as those of
+/// A single id takes a whole tick and has sequence number 0. A batch uses the full sequence of each
+/// tick that it takes.
+///
+/// The ids are strictly increasing across all threads, with the same guarantees as those of
 /// [`Shared`](super::Shared).
 ///
 /// This generator suits schemes with very short ticks, such as nanoseconds. A call takes longer
 /// than such a tick, so using a whole tick for one id does not limit the rate.
 ///
-/// [`Builder::ticked`](super::Builder::ticked) makes this generator.
+/// [`Builder::ticked`](super::Builder::ticked) builds this generator.
 ///
 /// # Example
+/// This example uses a fixed node id. Nothing stops a second generator from using the same one and
+/// issuing duplicate ids, so applications should use `idgen::Ids`, which leases its node id.
 /// ```
 /// use idgen_core::generator::{Builder, Generator};
 /// # use idgen_core::{IdScheme, Timebase, UnixTime, layout::{Field, Kind, Layout}, text::Form};
@@ -47,6 +51,7 @@ use crate::{
 /// assert_eq!((batch[0].tick(), batch[999].sequence()), (batch[999].tick(), 999));
 /// # Ok::<(), Box<dyn core::error::Error>>(())
 /// ```
+#[doc(alias = "TickPerCall")]
 pub struct Ticked<S: IdScheme, T = DefaultTicks, O = Silent> {
     pub(super) engine: Engine<S::Word, T, O>,
     /// Shifts a sequence number to its place in the layout. A batch makes each id by ORing the
@@ -58,8 +63,8 @@ impl<S: IdScheme, T: Ticks, O: Observer> Ticked<S, T, O> {
     /// Number of ids in a tick.
     const IDS_PER_TICK: usize = ids_per_tick_of(&S::LAYOUT);
 
-    /// The counter behind this generator. Use it to grant or revoke windows, the ranges of ticks
-    /// that the generator may issue.
+    /// Returns the counter behind this generator. Use it to grant or revoke windows, the ranges of
+    /// ticks that the generator may issue.
     #[must_use]
     pub fn line(&self) -> &Line<T, O> {
         &self.engine.line
@@ -240,6 +245,7 @@ fn try_fill<W: Word, T: Ticks, O: Observer, I>(
     if out.is_empty() {
         return Ok(0);
     }
+
     let run = engine.line.reserve(out.len().div_ceil(ids_per_tick) as u64)?;
     let mut filled = 0;
     for (tick, ids) in (run.start..run.end).zip(out.chunks_mut(ids_per_tick)) {

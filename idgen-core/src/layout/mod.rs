@@ -1,4 +1,4 @@
-//! The bit layout that describes every scheme: named fields, from the highest bit down.
+//! Bit layouts, which divide an id into named fields from the highest bit down.
 //!
 //! A layout is a plain constant. It packs [`Parts`] into an id and takes ids apart. It also
 //! computes its capacity ([`Capacity`]) and draws itself ([`Layout::picture`]).
@@ -39,7 +39,7 @@ use core::fmt;
 
 use field::{Role, UNSET};
 
-/// Largest number of fields in a layout.
+/// The maximum number of fields in a layout.
 pub const MAX_FIELDS: usize = 12;
 
 /// How the bits of a 64-bit or 128-bit id are used: 1 to 12 fields that fill the id.
@@ -88,10 +88,12 @@ pub struct Parts {
 }
 
 impl Layout {
-    /// Makes a layout from these fields, listed from the highest bit down. Use this for constants.
+    /// Creates a layout from fields that are listed from the highest bit down. Use this for
+    /// constants.
     ///
     /// # Panics
-    /// If [`try_new`](Self::try_new) returns an error. In a constant, the panic is a compile error.
+    /// Panics if [`try_new`](Self::try_new) returns an error. In a constant, the panic is a compile
+    /// error.
     #[must_use]
     pub const fn new(width: u8, fields: &[Field]) -> Self {
         match Self::try_new(width, fields) {
@@ -100,10 +102,11 @@ impl Layout {
         }
     }
 
-    /// Makes a layout from these fields, listed from the highest bit down. Use this for fields that
-    /// are read at run time.
+    /// Creates a layout from fields that are listed from the highest bit down. Use this for fields
+    /// that are only known at run time.
     ///
     /// # Errors
+    /// Returns an error in any of these cases:
     /// - The id is neither 64 nor 128 bits wide, or the fields do not fill it exactly.
     /// - There are no fields, or more than 12.
     /// - A field does not have 1 to 64 bits, or two fields have the same name.
@@ -121,6 +124,7 @@ impl Layout {
         if let Err(error) = check_each(fields) {
             return Err(error);
         }
+
         let mut sum: u32 = 0;
         let mut placed = [Field::new(Kind::Unused, 1); MAX_FIELDS];
         let mut i = fields.len();
@@ -136,9 +140,11 @@ impl Layout {
             }
             sum += fields[i].bits as u32;
         }
+
         if sum != width as u32 {
             return Err(LayoutError::Sum { sum, width });
         }
+
         #[expect(clippy::cast_possible_truncation, reason = "at most MAX_FIELDS")]
         let layout = Self { fields: placed, len: fields.len() as u8, width };
         layout.with_roles()
@@ -152,58 +158,62 @@ impl Layout {
     /// of each number is in exactly one field.
     const fn with_roles(mut self) -> Result<Self, LayoutError> {
         let roles = [Role::Tick, Role::Node, Role::Sequence, Role::Payload];
-        let mut r = 0;
-        while r < roles.len() {
+        let mut role_index = 0;
+        while role_index < roles.len() {
             let mut sum: u32 = 0;
             let mut seen: u128 = 0;
             let mut i = self.len as usize;
             while i > 0 {
                 i -= 1;
                 let field = &mut self.fields[i];
-                if !field.kind.role().equals(roles[r]) {
+                if !field.kind.role().equals(roles[role_index]) {
                     continue;
                 }
+
                 if field.low == UNSET {
                     #[expect(clippy::cast_possible_truncation, reason = "the word has 128 bits")]
                     {
                         field.low = sum as u8;
                     }
                 }
+
                 if field.low as u32 + field.bits as u32 > 128 {
-                    return Err(LayoutError::Tiling { what: roles[r].label() });
+                    return Err(LayoutError::Tiling { what: roles[role_index].label() });
                 }
                 let bits = (field.max() as u128) << field.low;
                 if seen & bits != 0 {
-                    return Err(LayoutError::Tiling { what: roles[r].label() });
+                    return Err(LayoutError::Tiling { what: roles[role_index].label() });
                 }
                 seen |= bits;
                 sum += field.bits as u32;
             }
+
             if seen != mask(sum) {
-                return Err(LayoutError::Tiling { what: roles[r].label() });
+                return Err(LayoutError::Tiling { what: roles[role_index].label() });
             }
-            if sum > 64 && !roles[r].equals(Role::Payload) {
-                return Err(LayoutError::TooWide { what: roles[r].label(), bits: sum });
+            if sum > 64 && !roles[role_index].equals(Role::Payload) {
+                return Err(LayoutError::TooWide { what: roles[role_index].label(), bits: sum });
             }
-            r += 1;
+            role_index += 1;
         }
         Ok(self)
     }
 
-    /// Bits in the id: 64 or 128.
+    /// Returns the width of an id in bits: 64 or 128.
     #[must_use]
     pub const fn width(&self) -> u8 {
         self.width
     }
 
-    /// The fields, from the highest bit down.
+    /// Returns the fields, from the highest bit down.
     #[must_use]
     pub const fn fields(&self) -> &[Field] {
         let (fields, _) = self.fields.split_at(self.len as usize);
         fields
     }
 
-    /// The fields whose values the caller gives, with `with_field` of `Ids` or `AnyIds`.
+    /// Returns the fields whose values the caller supplies, using `with_field` on `Ids` or
+    /// `AnyIds`.
     ///
     /// These are the fields of [`Kind::Data`], if the layout also has a tick and a node id.
     ///
@@ -220,38 +230,38 @@ impl Layout {
         self.fields().iter().filter(move |field| is_leased && field.kind == Kind::Data)
     }
 
-    /// The field of this name.
+    /// Returns the field with the given name, if there is one.
     #[must_use]
     pub fn field(&self, name: &str) -> Option<&Field> {
         self.fields().iter().find(|field| field.name.as_str() == name)
     }
 
-    /// Bits of the tick, 0 to 64.
+    /// Returns the width of the tick, from 0 to 64 bits.
     #[must_use]
     pub const fn tick_bits(&self) -> u32 {
         self.role_bits(Role::Tick)
     }
 
-    /// The width of the node id, 0 to 64 bits. A shard field counts as part of the node id.
+    /// Returns the width of the node id, 0 to 64 bits. A shard field counts as part of the node id.
     #[must_use]
     pub const fn node_bits(&self) -> u32 {
         self.role_bits(Role::Node)
     }
 
-    /// Bits of the sequence, 0 to 64.
+    /// Returns the width of the sequence, from 0 to 64 bits.
     #[must_use]
     pub const fn sequence_bits(&self) -> u32 {
         self.role_bits(Role::Sequence)
     }
 
-    /// Bits of the payload, 0 to 128.
+    /// Returns the width of the payload (random bits and data), from 0 to 128 bits.
     #[must_use]
     pub const fn payload_bits(&self) -> u32 {
         self.role_bits(Role::Payload)
     }
 
-    /// The width of an id without the leading bits that are always zero. For example, it is 63 for
-    /// a snowflake, whose top bit is unused.
+    /// Returns the width of an id without the leading bits that are always zero. For example, it is
+    /// 63 for a snowflake, whose top bit is unused.
     #[must_use]
     pub const fn significant_bits(&self) -> u32 {
         let mut i = 0;
@@ -266,7 +276,7 @@ impl Layout {
         0
     }
 
-    /// Whether an id with a later tick is always the greater number.
+    /// Returns `true` if an id with a later tick is always the greater number.
     ///
     /// This is true if only constant bits lie above the tick. If the tick is split across several
     /// fields, its highest bits must also come first.
@@ -291,7 +301,7 @@ impl Layout {
     /// Packs tick, node id, sequence and payload into an id.
     ///
     /// # Errors
-    /// If a number does not fit its field. No number is ever cut off.
+    /// Returns an error if a value does not fit in its field. Values are never truncated.
     #[inline]
     pub const fn pack(&self, parts: Parts) -> Result<u128, RangeError> {
         let mut word = 0;
@@ -305,6 +315,7 @@ impl Layout {
             word |= (value & field.max() as u128) << field.offset;
             i += 1;
         }
+
         match self.check_parts(parts) {
             Ok(()) => Ok(word),
             Err(error) => Err(error),
@@ -325,15 +336,21 @@ impl Layout {
         }
     }
 
-    /// The id whose fields have these values, one for each field from the highest bit down.
+    /// Builds an id from one value per field, listed from the highest bit down.
     ///
     /// # Errors
-    /// If a value does not fit its field, or differs from a constant field's value.
+    /// Returns an error if a value does not fit its field, or differs from a constant field's
+    /// value.
     ///
     /// # Panics
-    /// If the number of values is not the number of fields.
+    /// Panics if the number of values is not the number of fields.
     pub fn assemble(&self, values: &[u64]) -> Result<u128, RangeError> {
-        assert_eq!(values.len(), self.fields().len(), "one value for each field of {self}");
+        assert_eq!(
+            values.len(),
+            self.fields().len(),
+            "expected one value for each field of {self}"
+        );
+
         let mut word = 0;
         for (field, &value) in self.fields().iter().zip(values) {
             let (min, max) = match field.kind {
@@ -352,12 +369,14 @@ impl Layout {
     /// Checks that an integer can be an id of this layout.
     ///
     /// # Errors
-    /// If the integer is too wide, an unused bit is set, or a constant field has a wrong value.
+    /// Returns an error if the integer is too wide, an unused bit is set, or a constant field has a
+    /// wrong value.
     #[inline]
     pub const fn check(&self, word: u128) -> Result<(), WordError> {
         if word & !mask(self.width as u32) != 0 {
             return Err(WordError::Width { width: self.width });
         }
+
         let mut i = 0;
         while i < self.len as usize {
             let field = &self.fields[i];
@@ -369,6 +388,7 @@ impl Layout {
                     continue;
                 }
             };
+
             let found = field.of(word);
             if found != expected {
                 return Err(WordError::Constant { field: field.name, found, expected });
@@ -381,14 +401,14 @@ impl Layout {
     /// Checks that each number fits its fields.
     const fn check_parts(&self, parts: Parts) -> Result<(), RangeError> {
         let roles = [Role::Tick, Role::Node, Role::Sequence, Role::Payload];
-        let mut r = 0;
-        while r < roles.len() {
-            let value = parts.value_of(roles[r]);
-            let max = mask(self.role_bits(roles[r]));
+        let mut role_index = 0;
+        while role_index < roles.len() {
+            let value = parts.value_of(roles[role_index]);
+            let max = mask(self.role_bits(roles[role_index]));
             if value > max {
-                return Err(RangeError::of_part(roles[r].label(), value, max));
+                return Err(RangeError::of_part(roles[role_index].label(), value, max));
             }
-            r += 1;
+            role_index += 1;
         }
         Ok(())
     }
@@ -445,6 +465,7 @@ const fn check_each(fields: &[Field]) -> Result<(), LayoutError> {
         {
             return Err(LayoutError::Version { name, value, bits });
         }
+
         let mut j = 0;
         while j < i {
             if name.equals(&fields[j].name) {
@@ -463,7 +484,7 @@ const fn mask(bits: u32) -> u128 {
 }
 
 // Stored text: it is part of the scheme description that stores compare.
-/// Writes the form that the parser reads:
+/// Formats the layout in the syntax that `parse` accepts:
 /// `unused=1:tick=41:datacenter(node)=5:worker(node)=5:sequence=12`.
 impl fmt::Display for Layout {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

@@ -1,9 +1,9 @@
-//! A layout that follows another, with ids that the old one cannot have issued.
+//! Successor layouts, which replace a layout without colliding with the ids that it has issued.
 //!
-//! **Invariant:** in a [`Succession`], no id of the successor, from the change to its layout's last
-//! tick, lies in the predecessor's range. [`Succession::new`] checks this, and is the only way to
-//! make one. A successor below the old ids gets a layout that is too small to reach them, so every
-//! generator stops in time without knowing of the predecessor.
+//! **Invariant:** in a [`Succession`], the successor's ids from the changeover to its last tick are
+//! all outside the predecessor's range. Every constructor goes through [`Succession::new`], which
+//! checks this. A successor below the old ids gets a layout that is too small to reach them, so its
+//! generators stop in time without knowing about the predecessor.
 
 mod error;
 mod predecessor;
@@ -16,7 +16,7 @@ use core::ops::RangeInclusive;
 use crate::layout::{Field, Kind, Layout, MAX_FIELDS};
 use crate::{Scheme, Timebase, UnixTime};
 
-/// An old scheme, its successor, and the time of the change. Both have 64-bit ids.
+/// An old scheme, its successor, and the changeover time. Both schemes have 64-bit ids.
 ///
 /// The ids of the two are disjoint under two conditions:
 ///
@@ -56,33 +56,44 @@ pub struct Succession {
 }
 
 impl Succession {
-    /// Checks that the successor's ids from `change` on cannot equal an old id.
+    /// Creates a succession, after checking that the successor's ids from `change` on cannot
+    /// collide with an old id.
     ///
     /// # Errors
-    /// If they can, or if a scheme does not have 64-bit ids in the order of their time.
+    /// Returns an error if the ids can collide, or if either scheme does not have time-ordered
+    /// 64-bit ids.
     pub fn new(
         predecessor: Predecessor,
         successor: Scheme,
         change: UnixTime,
     ) -> Result<Self, SuccessionError> {
         predecessor.check()?;
-        let overlap = SuccessionError::Overlap { change };
         let base = timebase_of(&successor)?;
-        let first_tick = base.tick_from(change).filter(|&tick| tick <= successor.greatest().tick);
-        let first_tick = first_tick.filter(|_| base.epoch() <= change).ok_or(overlap)?;
-        let both = Self { predecessor, successor, change, first_tick };
-        let new = both.successor_ids();
-        let meets =
+
+        let overlap = SuccessionError::Overlap { change };
+        let first_tick = base.tick_from(change).ok_or(overlap)?;
+        if change < base.epoch() || first_tick > successor.greatest().tick {
+            return Err(overlap);
+        }
+
+        let succession = Self { predecessor, successor, change, first_tick };
+        let new = succession.successor_ids();
+        let overlaps =
             |old: RangeInclusive<u128>| old.start() <= new.end() && new.start() <= old.end();
-        let wrapped = predecessor.after_wrap().is_some_and(|(_, old)| meets(old));
-        if wrapped || meets(predecessor.before_wrap()) { Err(overlap) } else { Ok(both) }
+        let overlaps_wrapped_ids = predecessor.after_wrap().is_some_and(|(_, old)| overlaps(old));
+        if overlaps_wrapped_ids || overlaps(predecessor.before_wrap()) {
+            return Err(overlap);
+        }
+
+        Ok(succession)
     }
 
-    /// Computes the successor whose ids begin just above the old ones at `change`. It is `wanted`
-    /// with another epoch.
+    /// Computes a successor whose ids start just above the old ones at `change`. The successor is
+    /// `wanted` with an adjusted epoch.
     ///
     /// # Errors
-    /// If the wanted layout has no greater ids, or as for [`new`](Self::new).
+    /// Returns an error if `wanted` has no ids above the old ones, and in the same cases as
+    /// [`new`](Self::new).
     pub fn above(
         predecessor: Predecessor,
         wanted: Scheme,
@@ -92,14 +103,15 @@ impl Succession {
         Self::starting_at(predecessor, wanted, change, predecessor.before_wrap().end() + 1)
     }
 
-    /// Computes a successor whose ids are all less than the first old id. It is `wanted` with
-    /// another epoch, and with only as many tick bits as fit there.
+    /// Computes a successor whose ids are all less than the first old id. The successor is `wanted`
+    /// with an adjusted epoch, and with only as many tick bits as fit there.
     ///
     /// If the old tick has wrapped, the successor lies above the wrapped ids. Its layout may then
     /// begin with a constant field, `mark`.
     ///
     /// # Errors
-    /// If there is no room for two ticks, or as for [`new`](Self::new).
+    /// Returns an error if there is no room for two ticks, and in the same cases as
+    /// [`new`](Self::new).
     pub fn below(
         predecessor: Predecessor,
         wanted: Scheme,
@@ -108,6 +120,7 @@ impl Succession {
         predecessor.check()?;
         let (fields, low_bits) = fields_below_tick(&wanted)?;
         let least = predecessor.after_wrap().map_or(0, |(_, ids)| ids.end() + 1);
+
         // A layout covers an aligned block of 2^bits ids. For each size, try the last block that
         // ends before the first old id.
         let block = |bits: u8| {
@@ -118,10 +131,13 @@ impl Succession {
             };
             let layout = joined(&wanted, &[top, Field::new(Kind::Tick, bits - low_bits)], fields);
             let scheme = Scheme { layout: layout.ok()?, ..wanted };
-            let both = Self::starting_at(predecessor, scheme, change, least).ok()?;
-            (both.successor_ids().end().ilog2() < wanted.layout.significant_bits()).then_some(both)
+            let succession = Self::starting_at(predecessor, scheme, change, least).ok()?;
+            (succession.successor_ids().end().ilog2() < wanted.layout.significant_bits())
+                .then_some(succession)
         };
-        let ticks = |both: &Self| both.successor.greatest().tick - both.first_tick;
+
+        let ticks =
+            |succession: &Self| succession.successor.greatest().tick - succession.first_tick;
         (low_bits + 1..64).filter_map(block).max_by_key(ticks).ok_or(SuccessionError::NoRoom)
     }
 
@@ -132,45 +148,45 @@ impl Succession {
         self
     }
 
-    /// The old scheme, and the range of its ids.
+    /// Returns the old scheme, and the range of its ids.
     #[must_use]
     pub const fn predecessor(&self) -> &Predecessor {
         &self.predecessor
     }
 
-    /// The new scheme.
+    /// Returns the new scheme.
     #[must_use]
     pub const fn successor(&self) -> &Scheme {
         &self.successor
     }
 
-    /// The instant from which the successor may issue ids.
+    /// Returns the instant from which the successor may issue ids.
     #[must_use]
     pub const fn change(&self) -> UnixTime {
         self.change
     }
 
-    /// The least and the greatest id that the successor may issue.
+    /// Returns the range of ids that the successor may issue.
     #[must_use]
     pub fn successor_ids(&self) -> RangeInclusive<u128> {
         self.successor.words(self.first_tick, self.successor.greatest().tick)
     }
 
-    /// Whether every new id is greater than every old id, as unsigned numbers.
+    /// Returns `true` if every new id is greater than every old id, as unsigned numbers.
     #[must_use]
     pub fn keeps_order(&self) -> bool {
         self.successor_ids().start() > self.predecessor.before_wrap().end()
     }
 
-    /// The disjoint ranges of ids, each with the scheme that decodes it: the old ids, the old ids
-    /// after a wrap if there are any, and the new ids.
+    /// Returns the disjoint ranges of ids, each with the scheme that decodes it: the old ids, the
+    /// old ids after a wrap if there are any, and the new ids.
     pub fn parts(&self) -> impl Iterator<Item = (Scheme, RangeInclusive<u128>)> + use<> {
         let old = &self.predecessor;
         let new = (self.successor, self.successor_ids());
         [Some((old.scheme, old.before_wrap())), old.after_wrap(), Some(new)].into_iter().flatten()
     }
 
-    /// The scheme that decodes this id. `None` if neither scheme may have issued it.
+    /// Returns the scheme that decodes this id, or `None` if neither scheme may have issued it.
     #[must_use]
     pub fn scheme_of(&self, word: u128) -> Option<Scheme> {
         let fits = |scheme: &Scheme| {
@@ -179,22 +195,22 @@ impl Succession {
         self.parts().find(|(_, ids)| ids.contains(&word)).map(|(scheme, _)| scheme).filter(fits)
     }
 
-    /// The time of an id of either scheme. `None` if neither scheme may have issued it.
+    /// Returns the time of an id of either scheme, or `None` if neither scheme may have issued it.
     #[must_use]
     pub fn time(&self, word: u128) -> Option<UnixTime> {
         self.scheme_of(word)?.time(word)
     }
 
-    /// A scheme that accepts every 64-bit word, in the successor's text form. Use it to parse a
-    /// text before you know which scheme the id has.
+    /// Returns a scheme that accepts every 64-bit value in the successor's text form. Use it to
+    /// parse a string before you know which scheme the id belongs to.
     #[must_use]
     pub const fn any_word(&self) -> Scheme {
         const WORD: Layout = Layout::new(64, &[Field::new(Kind::Data, 64)]);
         Scheme { layout: WORD, timebase: None, ..self.successor }
     }
 
-    /// Gives the scheme the epoch at which its first tick without ids below `least` begins at
-    /// `change`.
+    /// Moves the scheme's epoch so that `change` is the start of its first tick whose ids are all
+    /// at least `least`.
     fn starting_at(
         predecessor: Predecessor,
         scheme: Scheme,
@@ -202,9 +218,11 @@ impl Succession {
         least: u128,
     ) -> Result<Self, SuccessionError> {
         let base = timebase_of(&scheme)?;
+
         let [origin, second] = [0, 1].map(|tick| *scheme.words(tick, tick).start());
         let tick = least.saturating_sub(origin).div_ceil(second - origin);
         let tick = u64::try_from(tick).ok().filter(|&tick| tick <= scheme.greatest().tick);
+
         let age = i128::from(tick.ok_or(SuccessionError::NoRoom)?) * i128::from(base.tick_nanos());
         let epoch = UnixTime::from_nanos(change.as_nanos().saturating_sub(age));
         let base = Timebase::try_new(epoch, base.tick()).map_err(|_| SuccessionError::NoRoom)?;
@@ -215,7 +233,10 @@ impl Succession {
 /// Returns the timebase, if the scheme has 64-bit ids in the order of their time.
 fn timebase_of(scheme: &Scheme) -> Result<Timebase, SuccessionError> {
     let fits = scheme.layout.width() == 64 && scheme.layout.is_time_ordered();
-    scheme.timebase.filter(|_| fits).ok_or(SuccessionError::Unordered { scheme: scheme.name })
+    match scheme.timebase {
+        Some(base) if fits => Ok(base),
+        _ => Err(SuccessionError::Unordered { scheme: scheme.name }),
+    }
 }
 
 /// Returns the fields below the tick and the sum of their bits, if the layout has one tick field
@@ -238,6 +259,8 @@ fn fields_below_tick(scheme: &Scheme) -> Result<(&[Field], u8), SuccessionError>
 fn joined(scheme: &Scheme, top: &[Field], below: &[Field]) -> Result<Layout, SuccessionError> {
     let mut fields = [Field::new(Kind::Unused, 1); MAX_FIELDS];
     fields.iter_mut().zip(top.iter().chain(below)).for_each(|(slot, field)| *slot = *field);
-    let layout = fields.get(..top.len() + below.len()).and_then(|it| Layout::try_new(64, it).ok());
+
+    let layout =
+        fields.get(..top.len() + below.len()).and_then(|used| Layout::try_new(64, used).ok());
     layout.ok_or(SuccessionError::Unordered { scheme: scheme.name })
 }

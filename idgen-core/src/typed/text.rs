@@ -14,8 +14,8 @@ const MAX_PREFIX: usize = 63;
 /// Longest text: a prefix, the underscore, and the digits of 128 bits.
 const MAX_TEXT: usize = MAX_PREFIX + 1 + 26;
 
-/// The part of the text before the underscore: 0 to 63 characters of `a-z` and `_`, with a letter
-/// at both ends.
+/// The prefix of a typed id: up to 63 characters from `a-z` and `_`, starting and ending with a
+/// letter. It may be empty.
 ///
 /// # Example
 /// ```
@@ -29,31 +29,35 @@ const MAX_TEXT: usize = MAX_PREFIX + 1 + 26;
 pub struct Prefix<'a>(&'a str);
 
 impl<'a> Prefix<'a> {
-    /// Makes a prefix in a constant, where an invalid prefix is a compile error. For text that is
-    /// read at run time, use [`try_new`](Self::try_new).
+    /// Creates a prefix. Use this for constants, and [`try_new`](Self::try_new) for strings that
+    /// are only known at run time.
     ///
     /// # Panics
-    /// If the prefix breaks the rules; in a constant that is a compile error.
+    /// Panics if the prefix is invalid. In a constant, this is a compile error.
     #[must_use]
     pub const fn new(prefix: &'a str) -> Self {
         match Self::try_new(prefix) {
             Ok(prefix) => prefix,
             Err(_) => {
-                panic!("a prefix has 0 to 63 characters of a-z and '_', with a letter at both ends")
+                panic!(
+                    "a prefix must have at most 63 characters from a-z and '_', and must start \
+                     and end with a letter"
+                )
             }
         }
     }
 
-    /// The prefix, for text read at run time.
+    /// Creates a prefix from a string that is only known at run time.
     ///
     /// # Errors
-    /// If the prefix is longer than 63 bytes, has a character other than `a-z` and `_`, or starts
-    /// or ends with an underscore.
+    /// Returns an error if the prefix is longer than 63 bytes, has a character other than `a-z` and
+    /// `_`, or starts or ends with an underscore.
     pub const fn try_new(prefix: &'a str) -> Result<Self, PrefixError> {
         let bytes = prefix.as_bytes();
         if bytes.len() > MAX_PREFIX {
             return Err(PrefixError);
         }
+
         let mut i = 0;
         while i < bytes.len() {
             let is_end = i == 0 || i + 1 == bytes.len();
@@ -67,15 +71,15 @@ impl<'a> Prefix<'a> {
         Ok(Self(prefix))
     }
 
-    /// The prefix as text.
+    /// Returns the prefix as a string slice.
     #[must_use]
     pub const fn as_str(self) -> &'a str {
         self.0
     }
 }
 
-/// Writes a prefix, an underscore and the digits of an id of any scheme. If the prefix is empty,
-/// there is no underscore.
+/// Formats an id of any scheme as a prefix, an underscore and base 32 digits. If the prefix is
+/// empty, there is no underscore.
 ///
 /// # Example
 /// ```
@@ -89,10 +93,12 @@ impl<'a> Prefix<'a> {
 pub fn encode<W: Word>(prefix: Prefix<'_>, word: W) -> TypedText {
     let digits = Form::Base32.encode(word);
     let mut text = TypedText { bytes: [0; MAX_TEXT], len: 0 };
+
     text.push(prefix.0.as_bytes());
     if !prefix.0.is_empty() {
         text.push(b"_");
     }
+
     let digits_at = text.len;
     text.push(digits.as_bytes());
     // Setting the bit 0x20 turns an ASCII letter into lower case, and leaves the digits 0 to 9
@@ -102,7 +108,7 @@ pub fn encode<W: Word>(prefix: Prefix<'_>, word: W) -> TypedText {
 }
 
 impl Scheme {
-    /// An id with a prefix, as [`typed::encode`](encode) writes it.
+    /// Formats an id with a prefix, like [`typed::encode`](encode).
     #[must_use]
     #[expect(clippy::cast_possible_truncation, reason = "a 64-bit layout has words of 64 bits")]
     pub fn typed(&self, prefix: Prefix<'_>, word: u128) -> TypedText {
@@ -110,10 +116,10 @@ impl Scheme {
     }
 }
 
-/// Parses a text into its prefix and the id's integer value.
+/// Parses a string into its prefix and the id's integer value.
 ///
 /// # Errors
-/// If the text is not a valid prefix followed by the digits of an integer of type `W`.
+/// Returns an error if the string is not a valid prefix followed by a base 32 integer of type `W`.
 ///
 /// # Example
 /// ```
@@ -134,16 +140,19 @@ pub fn decode<W: Word>(text: &str) -> Result<(Prefix<'_>, W), TypedIdError> {
     {
         return Ok((Prefix::try_new(prefix)?, word));
     }
+
     let (prefix, digits) = match text.rsplit_once('_') {
         Some(("", _)) => return Err(TypedIdError::LoneSeparator),
         Some((prefix, digits)) => (Prefix::try_new(prefix)?, digits),
         None => (Prefix(""), text),
     };
+
     let is_forbidden = |c: char| c.is_ascii_uppercase() || matches!(c, 'i' | 'l' | 'o' | 'u');
     let digits_at = text.len() - digits.len();
     if let Some((at, found)) = digits.char_indices().find(|&(_, c)| is_forbidden(c)) {
         return Err(TypedIdError::Alphabet { at: digits_at + at, found });
     }
+
     let word = Form::Base32.decode(digits);
     Ok((prefix, word.map_err(|error| TypedIdError::Suffix(error.in_typed_id(digits_at)))?))
 }
@@ -155,7 +164,7 @@ fn is_lower_case_of(text: &[u8], upper: &[u8]) -> bool {
     text.iter().zip(upper).fold(0, |differs, (text, upper)| differs | text ^ (upper | 0x20)) == 0
 }
 
-/// The text of a typed id: 13 to 90 ASCII characters on the stack, which deref to [`str`].
+/// A formatted typed id: 13 to 90 ASCII characters in a stack buffer that dereferences to [`str`].
 #[derive(Clone, Copy)]
 pub struct TypedText {
     bytes: [u8; MAX_TEXT],
@@ -169,7 +178,7 @@ impl TypedText {
         self.len += text.len();
     }
 
-    /// The text as ASCII bytes.
+    /// Returns the string as ASCII bytes.
     #[must_use]
     pub fn as_bytes(&self) -> &[u8] {
         &self.bytes[..self.len]
@@ -197,30 +206,33 @@ impl fmt::Display for TypedText {
     }
 }
 
-/// A prefix that breaks the rules of [`Prefix`].
+/// An error for a string that is not a valid [`Prefix`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct PrefixError;
 
 impl fmt::Display for PrefixError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("a prefix has 0 to 63 characters of a-z and '_', with a letter at both ends")
+        f.write_str(
+            "a prefix must have at most 63 characters from a-z and '_', and must start and end \
+             with a letter",
+        )
     }
 }
 
 impl core::error::Error for PrefixError {}
 
-/// A text that is not a typed id.
+/// An error returned when a string cannot be parsed as a typed id.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum TypedIdError {
-    /// The prefix breaks the rules.
+    /// The prefix is invalid.
     Prefix(PrefixError),
     /// The prefix belongs to another entity.
     OtherPrefix {
         /// The prefix of the expected entity.
         expected: &'static str,
     },
-    /// The text starts with an underscore, so its prefix is empty.
+    /// The string starts with an underscore, but an empty prefix must not be followed by one.
     LoneSeparator,
     /// The part after the prefix has an upper-case letter, or one of i, l, o and u. Typed ids do
     /// not allow these.
@@ -242,14 +254,15 @@ impl fmt::Display for TypedIdError {
         match self {
             Self::Prefix(error) => error.fmt(f),
             Self::OtherPrefix { expected } => {
-                write!(f, "the text belongs to another entity: its prefix is not '{expected}'")
+                write!(f, "the id belongs to another entity; expected the prefix '{expected}'")
             }
             Self::LoneSeparator => {
-                f.write_str("the text begins with '_'; without a prefix there is no underscore")
+                f.write_str("the id starts with '_'; add a prefix or remove the underscore")
             }
             Self::Alphabet { at, found } => write!(
                 f,
-                "character '{found}' at {at} is not one of 0-9 and a-z without i, l, o, u"
+                "character '{found}' at {at} is not allowed in a typed id; expected 0-9 or a-z, \
+                 except i, l, o and u"
             ),
             Self::Suffix(error) => write!(f, "after the prefix: {error}"),
             Self::Word(error) => error.fmt(f),

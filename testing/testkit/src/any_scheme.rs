@@ -13,7 +13,7 @@ use crate::scheme::check_without_type;
 use crate::views::WithoutPayload;
 use crate::{Promise, drawn, erased, generator, lane, scheme};
 
-/// Checks a scheme, and the generators that idgen makes for its layout.
+/// Checks a scheme, and the generators that idgen builds for its layout.
 ///
 /// | the layout has | the checks, after those of [`scheme`] |
 /// |---|---|
@@ -23,8 +23,8 @@ use crate::{Promise, drawn, erased, generator, lane, scheme};
 /// | only random bits | [`drawn`] |
 ///
 /// # Panics
-/// If no generator suits the layout, or as [`generator`]. If the ids rely on too few random bits, the
-/// check can find a repeated id.
+/// Panics if no generator supports the layout, and in the same cases as [`generator`]. If the ids
+/// rely on too few random bits, the check may also find a duplicate.
 ///
 /// # Example
 /// ```
@@ -36,6 +36,7 @@ pub fn any_scheme<S: IdScheme>() {
         panic!("{error}\n  `idgen_testkit::scheme` checks a scheme that has no generator")
     });
     blueprint.warnings().iter().for_each(|warning| eprintln!("{warning}"));
+
     match blueprint.method() {
         Method::Shared | Method::Ticked | Method::Timeless => {
             typed_generators::<S>(&blueprint);
@@ -47,6 +48,7 @@ pub fn any_scheme<S: IdScheme>() {
         Method::Tailed => independent_generators::<S>(*blueprint.line()),
         Method::WithPayload | Method::Drawn => {}
     }
+
     erased_generator(Scheme::of::<S>(), &blueprint);
 }
 
@@ -64,10 +66,10 @@ pub fn any_layout(scheme: Scheme) {
     erased_generator(scheme, &blueprint);
 }
 
-/// Another name for [`any_scheme`].
+/// An alias for [`any_scheme`].
 ///
 /// # Panics
-/// As that function.
+/// Panics in the same cases as [`any_scheme`].
 pub fn positional<S: IdScheme>() {
     any_scheme::<S>();
 }
@@ -77,6 +79,7 @@ fn typed_generators<S: IdScheme>(blueprint: &Blueprint) {
     if is_ticked(blueprint) {
         return generator(promise(blueprint), |setup| setup.builder::<S>().ticked());
     }
+
     generator(Promise::STRICT, |setup| setup.builder::<S>().shared());
     generator(Promise::PER_THREAD, |setup| setup.builder::<S>().laned());
     lane(Promise::PER_THREAD, |setup| {
@@ -94,6 +97,7 @@ fn erased_generator(scheme: Scheme, blueprint: &Blueprint) {
     if blueprint.method() == Method::Drawn {
         return drawn_erased(&scheme, |_| blueprint.generator(&Settings::default()));
     }
+
     let line = blueprint.line();
     erased(Scheme { layout: line.without_payload(), ..scheme }, promise(blueprint), |setup| {
         let ids = blueprint.generator_from(setup.configure(Builder::of(scheme)));

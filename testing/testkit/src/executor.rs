@@ -1,11 +1,12 @@
-//! The smallest async runtime: it has no timer and no other task.
+//! A minimal async executor, with no timer and no other tasks.
 
 use std::pin::pin;
 use std::sync::Arc;
 use std::task::{Context, Poll, Wake, Waker};
 use std::thread::{self, Thread};
 
-/// Runs a future on this thread, and polls it again only after it was woken.
+/// Runs a future to completion on this thread. The future is only polled again after it has been
+/// woken.
 ///
 /// # Example
 /// ```

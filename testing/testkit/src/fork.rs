@@ -13,7 +13,7 @@ use fork::{Fork, fork, waitpid};
 /// test. It runs no exit handlers. As after any fork, only the calling thread exists in the child.
 ///
 /// # Panics
-/// If `child` panics in the forked process, or the operating system cannot fork.
+/// Panics if `child` panics in the forked process, or the operating system cannot fork.
 ///
 /// # Example
 /// ```
@@ -27,6 +27,7 @@ pub fn in_child(child: impl FnOnce() -> Vec<u128>) -> Vec<u128> {
         Ok(ends) => ends,
         Err(error) => panic!("cannot create a pipe for the child: {error}"),
     };
+
     match fork() {
         Ok(Fork::Child) => {
             let words = catch_unwind(AssertUnwindSafe(child));
@@ -42,6 +43,7 @@ pub fn in_child(child: impl FnOnce() -> Vec<u128>) -> Vec<u128> {
             let read = reader.read_to_end(&mut bytes);
             let ended = waitpid(pid);
             assert!(matches!(ended, Ok(0)), "the child failed: {ended:?}");
+
             let (words, rest) = bytes.as_chunks();
             assert!(read.is_ok() && rest.is_empty(), "the child sent half a word: {read:?}");
             words.iter().map(|&word| u128::from_ne_bytes(word)).collect()
@@ -50,8 +52,9 @@ pub fn in_child(child: impl FnOnce() -> Vec<u128>) -> Vec<u128> {
     }
 }
 
-/// Ends a forked child at once, with the status 0 or 1. [`std::process::exit`] would hang if another
-/// test's thread was starting or ending during the fork.
+/// Exits a forked child immediately, with status 0 if `has_passed` is set and 1 otherwise.
+/// [`std::process::exit`] would hang if another test's thread was starting or exiting during the
+/// fork.
 pub fn end_child(has_passed: bool) -> ! {
     signal_hook::low_level::exit((!has_passed).into())
 }
@@ -60,17 +63,22 @@ pub fn end_child(has_passed: bool) -> ! {
 /// forked child would otherwise inherit the locks that those tests hold.
 ///
 /// # Panics
-/// If the test fails in that process.
+/// Panics if the test fails in that process.
 #[track_caller]
 pub fn alone(test: impl FnOnce()) {
     const VARIABLE: &str = "IDGEN_TEST_ALONE";
     if env::var_os(VARIABLE).is_some() {
         return test();
     }
+
     let thread = thread::current();
     let arguments = ["--include-ignored", "--nocapture", "--exact", thread.name().unwrap_or("?")];
     let run = |program| Command::new(program).args(arguments).env(VARIABLE, "1").output();
-    let output = env::current_exe().and_then(run).map(|it| [it.stdout, it.stderr].concat());
-    let text = output.map_or_else(|it| it.to_string(), |it| String::from_utf8_lossy(&it).into());
+    let text = match env::current_exe().and_then(run) {
+        Ok(output) => {
+            String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned()
+        }
+        Err(error) => error.to_string(),
+    };
     assert!(text.contains("ok. 1 passed"), "{text}");
 }

@@ -60,7 +60,7 @@ impl Call {
     pub const ALL: [Self; 5] =
         [Self::TryGenerate, Self::Generate, Self::TryFill, Self::Fill, Self::Batch];
 
-    /// Whether a call can return several ids.
+    /// Returns `true` if a call can return several ids.
     #[must_use]
     pub const fn is_batch(self) -> bool {
         matches!(self, Self::TryFill | Self::Fill | Self::Batch)
@@ -69,7 +69,8 @@ impl Call {
 
 /// A sequence of events, with the settings of the generators.
 ///
-/// A schedule prints as the Rust code that makes it, so you can keep a failing schedule as a test.
+/// A schedule prints as the Rust code that constructs it, so you can keep a failing schedule as a
+/// test.
 ///
 /// # Example
 /// ```
@@ -130,6 +131,7 @@ impl Schedule {
         let near_the_end = random.below(4) == 0;
         let start_tick =
             if near_the_end { limits.end_tick.saturating_sub(20) } else { limits.middle() };
+
         Self {
             name: format!("seed {seed}"),
             start_tick,
@@ -140,8 +142,8 @@ impl Schedule {
         }
     }
 
-    /// The same calls and faults of the clock, for one generator whose window has no end. The clock
-    /// begins two hours into the window, or half-way to the layout's end if that is nearer.
+    /// The same calls and clock faults, for one generator whose window has no end. The clock begins
+    /// two hours into the window, or half-way to the layout's end if that is nearer.
     pub(crate) fn in_wide_window(self, scheme: &Scheme, block_bits: u32) -> Self {
         let limits = Limits::for_scheme(scheme, block_bits);
         let lead = Event::Advance(limits.middle().min(2 * limits.hour));

@@ -1,4 +1,4 @@
-//! A generator for the tests of an application. It makes the same ids each time.
+//! A deterministic generator for application tests.
 
 use std::sync::Arc;
 
@@ -8,7 +8,7 @@ use idgen_core::{FillError, GenerateError, Id, IdScheme, Stall, UnixTime, Window
 
 use crate::SplitMix64;
 
-/// A generator with ids that depend only on a seed and a time.
+/// A deterministic generator, whose ids depend only on a seed and a start time.
 ///
 /// The seed determines the node id. Time stands still unless you move the [`clock`](Self::clock).
 /// The one exception is when the ids of a tick are used up: [`generate`](Generator::generate) then
@@ -19,10 +19,11 @@ pub struct TestGenerator<S: IdScheme> {
     clock: Arc<ScriptedClock>,
 }
 
-/// Makes a deterministic generator of a scheme, from a seed and a time between 1677 and 2262.
+/// Creates a deterministic generator from a seed and a start time between the years 1677 and 2262.
 ///
 /// # Panics
-/// If the time is before the scheme's epoch or past its end, or the scheme has random bits.
+/// Panics if the time is outside the scheme's range, or if the scheme has no timestamp, or has
+/// random bits or data fields.
 ///
 /// # Example
 /// ```
@@ -56,16 +57,17 @@ pub fn create_test_generator<S: IdScheme>(seed: u64, time: UnixTime) -> TestGene
     let nodes = S::LAYOUT.node_bits();
     let node = SplitMix64::new(seed).next_u64() & u64::MAX.checked_shr(64 - nodes).unwrap_or(0);
     let start = S::TIMEBASE.map_or(0, |base| base.nearest_tick(time));
+
     let built =
         Builder::<S>::on(Arc::clone(&clock)).node(node).window(Window::from_start(start)).shared();
     match built {
         Ok(shared) => TestGenerator { shared, clock },
-        Err(error) => panic!("cannot make a test generator of {} at {time}: {error}", S::NAME),
+        Err(error) => panic!("cannot create a {} test generator at {time}: {error}", S::NAME),
     }
 }
 
 impl<S: IdScheme> TestGenerator<S> {
-    /// The clock, so that a test can move it.
+    /// Returns the generator's clock, so that a test can move it.
     #[must_use]
     pub fn clock(&self) -> &ScriptedClock {
         &self.clock

@@ -42,7 +42,7 @@ impl<'q, S: IdScheme> Encode<'q, Sqlite> for Id<S> {
     }
 }
 
-/// Returns an error if the column holds no id of the scheme.
+/// Returns an error if the value is not a valid id of the scheme.
 impl<'r, S: IdScheme> Decode<'r, Sqlite> for Id<S> {
     fn decode(value: SqliteValueRef<'r>) -> Result<Self, BoxDynError> {
         let found = class(value.type_info().name());
@@ -50,6 +50,7 @@ impl<'r, S: IdScheme> Decode<'r, Sqlite> for Id<S> {
         if found != expected {
             return Err(ColumnError::Kind { found, expected, scheme: Name::new(S::NAME) }.into());
         }
+
         if column::is_integer::<S>() {
             Ok(column::from_signed(<i64 as Decode<Sqlite>>::decode(value)?)?)
         } else {
@@ -76,7 +77,7 @@ impl<'q, E: Entity, S: IdScheme> Encode<'q, Sqlite> for TypedId<E, S> {
     }
 }
 
-/// Returns an error if the column holds no id of the scheme.
+/// Returns an error if the value is not a valid id of the scheme.
 impl<'r, E: Entity, S: IdScheme> Decode<'r, Sqlite> for TypedId<E, S> {
     fn decode(value: SqliteValueRef<'r>) -> Result<Self, BoxDynError> {
         <Id<S> as Decode<Sqlite>>::decode(value).map(Self::new)
@@ -88,7 +89,7 @@ fn class(name: &str) -> &'static str {
     match name {
         "INTEGER" => "an integer",
         "BLOB" => "a blob",
-        "TEXT" => "a text",
+        "text" => "a text",
         "REAL" => "a real number",
         _ => "something else",
     }

@@ -38,8 +38,8 @@ pub fn lease(gossip: &Gossip, recipe: Recipe, place: &Place) -> Lease {
 #[must_use]
 pub fn promise(place: &Place) -> String {
     format!(
-        "ids are unique among all users of {place}; beyond that, gossip avoids the node ids that \
-         other members announce, which is no guarantee: ids can repeat while members cannot reach \
-         each other"
+        "ids are unique among all users of {place}; elsewhere, gossip avoids the node ids that other \
+         members announce, but that is no guarantee: ids can repeat while members cannot reach each \
+         other"
     )
 }

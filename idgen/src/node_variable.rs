@@ -16,8 +16,8 @@ pub(crate) fn assigned_node(scheme: Scheme) -> Result<Option<u64>, OpenError> {
     match text.to_str().and_then(|text| text.trim().parse().ok()) {
         Some(node) if node <= last => Ok(Some(node)),
         _ => Err(OpenError::Setting(format!(
-            "{NODE_VARIABLE} is {text:?}, but the node ids of {} are the numbers 0..={last}; give \
-             each process one of its own, or remove the variable",
+            "{NODE_VARIABLE} is {text:?}, but a {} node id must be a number from 0 to {last}; set a \
+             different one for each process, or unset the variable",
             scheme.name
         ))),
     }

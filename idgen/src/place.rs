@@ -80,12 +80,12 @@ impl Place {
     /// If the place is a server, which takes the window from its address.
     pub fn with_window(self, window: Duration) -> Result<Self, OpenError> {
         if self.is_lender() {
-            let why = "a lender takes its window from the address of its store; add window= there";
+            let why = "cannot set the window of a lender; add window= to the address of its store";
             return Err(OpenError::Setting(why.into()));
         }
         let folder = self.folder().ok_or_else(|| {
             OpenError::Setting(
-                "a server takes its window from its address; add window= there".into(),
+                "cannot set the window of a server this way; add window= to its address".into(),
             )
         })?;
 

@@ -222,10 +222,12 @@ impl fmt::Display for Error {
         match self {
             Self::Key(number) => write!(
                 f,
-                "key {number} is missing, or is not 16 or more bytes in hexadecimal; set \
-                 {KEYS_VARIABLE} to the output of `idgen public key`"
+                "key {number} is missing or invalid; set {KEYS_VARIABLE} to the output of \
+                 `idgen public key`, or to any 16 or more bytes in hexadecimal"
             ),
-            Self::Prefix => f.write_str("a prefix has 1 to 63 of a-z, and may have _ between them"),
+            Self::Prefix => f.write_str(
+                "invalid prefix; use 1 to 63 characters of a-z and '_', with a letter at both ends",
+            ),
             Self::Text => f.write_str("not a valid public id"),
         }
     }
@@ -305,7 +307,9 @@ mod typed {
     ) -> Result<T, String> {
         let all = INSTALLED.read().unwrap_or_else(PoisonError::into_inner);
         let found = all.iter().find(|ids| ids.prefix == prefix).map(call);
-        found.ok_or_else(|| format!("'{prefix}' has no keys; call PublicIds::install at the start"))
+        found.ok_or_else(|| {
+            format!("no keys are installed for '{prefix}'; call PublicIds::install at startup")
+        })
     }
 
     impl<E: Entity, S: IdScheme> Serialize for Public<TypedId<E, S>> {

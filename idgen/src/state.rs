@@ -37,7 +37,7 @@ pub fn state_folder() -> Option<PathBuf> {
     {
         warn(&format!(
             "{STATE_VARIABLE} is the relative path {folder:?}, so processes in different working \
-             directories can take the same node id; give an absolute path, without ~"
+             directories can take the same node id; use an absolute path, without ~"
         ));
     }
     Some(folder)

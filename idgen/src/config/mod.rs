@@ -217,8 +217,8 @@ fn check_time(layout: &Layout, base: &Timebase, end_tick: u64, faults: &mut Vec<
         Ok(tick) if tick >= end_tick => {
             let last = base.time_of(end_tick - 1);
             let message = format!(
-                "the last tick of {layout} began at {last}, before now ({now}); give the tick more \
-                 bits or choose a later epoch"
+                "the layout {layout} has expired: its last tick began at {last}, before now \
+                 ({now}); use more tick bits or a later epoch"
             );
             faults.push(Fault::new("scheme.epoch", message, EPOCH_EXAMPLE));
         }

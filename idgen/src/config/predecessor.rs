@@ -48,7 +48,7 @@ pub(super) fn succession(
         None => false,
         Some(Value::Boolean(is_signed)) => *is_signed,
         Some(_) => {
-            faults.push(Fault::new("predecessor.signed", "true or false is needed", example));
+            faults.push(Fault::new("predecessor.signed", "expected true or false", example));
             return None;
         }
     };

@@ -64,9 +64,8 @@ pub(super) fn document(text: &str, faults: &mut Faults) -> Option<Table> {
             let quoted = excerpt(text[start..].lines().next().unwrap_or_default());
 
             let cause = error.message();
-            let message = format!(
-                "this is not valid TOML: line {line}, column {column}: '{quoted}': {cause}"
-            );
+            let message =
+                format!("invalid TOML at line {line}, column {column}: '{quoted}': {cause}");
             faults.push(Fault::new("", message, SCHEME_EXAMPLE));
             None
         }
@@ -170,12 +169,12 @@ fn layout(section: &Section<'_>, faults: &mut Faults) -> Option<Layout> {
     let Some(value) = section.get("fields") else { return text };
 
     if section.get("layout").is_some() {
-        let message = "both layout and fields are given; remove one of them";
+        let message = "both layout and fields are set; remove one of them";
         faults.push(Fault::new(&section.key("fields"), message, LAYOUT_EXAMPLE));
         return None;
     }
     let Some(items) = value.as_array() else {
-        let message = format!("a list of fields is needed, not {}", value.type_str());
+        let message = format!("expected a list of fields, found {}", value.type_str());
         faults.push(Fault::new(&section.key("fields"), message, FIELDS_EXAMPLE));
         return None;
     };
@@ -200,7 +199,7 @@ fn layout(section: &Section<'_>, faults: &mut Faults) -> Option<Layout> {
 fn field(item: &Value, path: &str, faults: &mut Faults) -> Option<Field> {
     const EXAMPLE: &str = FIELD_EXAMPLE;
     let Some(table) = item.as_table() else {
-        let message = format!("a field must be a table, not {}", item.type_str());
+        let message = format!("expected a table, found {}", item.type_str());
         faults.push(Fault::new(path, message, EXAMPLE));
         return None;
     };
@@ -242,7 +241,7 @@ pub(super) fn settings(document: &Table, faults: &mut Faults) -> Settings {
     match section.get("spread") {
         Some(Value::Boolean(spread)) => settings.spread = *spread,
         Some(other) => {
-            let message = format!("true or false is needed, not {}", other.type_str());
+            let message = format!("expected true or false, found {}", other.type_str());
             faults.push(Fault::new("generator.spread", message, "spread = true"));
         }
         None => {}
@@ -269,7 +268,7 @@ fn suggestion<'a>(word: &str, known: impl Iterator<Item = &'a str>) -> String {
         None => format!("choose one of {}", list(&known)),
         Some(near) => {
             let others: Vec<_> = known.into_iter().filter(|&other| other != near).collect();
-            format!("did you mean {near}? others are {}", list(&others))
+            format!("did you mean {near}? the other choices are {}", list(&others))
         }
     }
 }
@@ -302,7 +301,7 @@ impl<'a> Section<'a> {
         let value = document.get(path);
         let table = value.and_then(Value::as_table);
         if let (Some(value), None) = (value, table) {
-            let message = format!("a table is needed, not {}", value.type_str());
+            let message = format!("expected a table, found {}", value.type_str());
             faults.push(Fault::new(path, message, SCHEME_EXAMPLE));
         }
         Self { table, path }
@@ -329,7 +328,7 @@ impl<'a> Section<'a> {
         let parsed = match self.get(key)? {
             Value::String(text) => parse(text).map_err(|error| error.to_string()),
             Value::Datetime(time) => parse(&time.to_string()).map_err(|error| error.to_string()),
-            other => Err(format!("a string is needed, not {}", other.type_str())),
+            other => Err(format!("expected a string, found {}", other.type_str())),
         };
         self.report(parsed, key, example, faults)
     }
@@ -345,8 +344,11 @@ impl<'a> Section<'a> {
             Value::Integer(number) => u64::try_from(*number)
                 .ok()
                 .filter(|number| range.contains(number))
-                .ok_or_else(|| format!("{number} is not in {}..={}", range.start(), range.end())),
-            other => Err(format!("a whole number is needed, not {}", other.type_str())),
+                .ok_or_else(|| {
+                    let (min, max) = range.clone().into_inner();
+                    format!("{number} is out of range; use a value from {min} to {max}")
+                }),
+            other => Err(format!("expected an integer, found {}", other.type_str())),
         };
         self.report(parsed, key, example, faults)
     }
@@ -381,7 +383,7 @@ impl<'a> Section<'a> {
             |fault: &Fault| fault.path.starts_with(&path) || fault.path == self.key("like");
         let by_fields = key == "layout" && self.get("fields").is_some();
         if !present && !by_fields && !faults.iter().any(is_reported) {
-            faults.push(Fault::new(&path, "this is missing", example));
+            faults.push(Fault::new(&path, "required but missing", example));
         }
     }
 
@@ -399,12 +401,12 @@ impl<'a> Section<'a> {
             let right_table =
                 tables.iter().find(|(_, keys)| keys.iter().any(|(known, _)| known == key));
             let (message, example) = if let Some((table, keys)) = right_table {
-                (format!("this key belongs in the table [{table}]"), example(key, keys))
+                (format!("this key belongs in the [{table}] table"), example(key, keys))
             } else {
                 let names: Vec<_> = known.iter().map(|(known, _)| *known).collect();
                 let near = nearest(key, &names).unwrap_or_default();
                 let message = suggestion(key, names.into_iter());
-                (format!("this key is unknown; {message}"), example(near, known))
+                (format!("unknown key; {message}"), example(near, known))
             };
             faults.push(Fault::new(&self.key(key), message, example));
         }

@@ -34,8 +34,8 @@ pub fn parse_epoch(text: &str) -> Result<UnixTime, String> {
     let is_local_midnight = pieces.time().is_none() && instant(&date.into()) != Ok(epoch);
     if is_local_midnight {
         return Err(format!(
-            "'{text}' is ambiguous as an epoch; write {date} if idgen 0.1.0 made ids with it, or \
-             {epoch} for midnight in that zone"
+            "'{text}' is ambiguous as an epoch; write {date} if idgen 0.1.0 generated ids with it, \
+             or {epoch} for midnight in that zone"
         ));
     }
     Ok(epoch)
@@ -78,7 +78,7 @@ pub fn parse_instant(text: &str) -> Result<UnixTime, String> {
     let found = match Pieces::parse(&standard) {
         Ok(pieces) => instant(&pieces),
         Err(_) => unix_time(&standard).ok_or_else(|| {
-            "is not an instant; write a time like 2020-01-01T00:00:00Z (RFC 3339), a date like \
+            "is not a date or time; write a time like 2020-01-01T00:00:00Z (RFC 3339), a date like \
              2020-01-01, or Unix time in seconds or milliseconds"
                 .to_owned()
         }),
@@ -145,7 +145,7 @@ fn instant(pieces: &Pieces<'_>) -> Result<UnixTime, String> {
         && let Ok(other) = zone_offset(pieces, local)
         && other != offset
     {
-        return Err(format!("has the offset {offset}, but its zone has {other}; leave one out"));
+        return Err(format!("has the offset {offset}, but its zone has {other}; omit one of them"));
     }
 
     let since_1970 = local.duration_since(date(1970, 1, 1).at(0, 0, 0, 0));

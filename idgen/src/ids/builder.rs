@@ -31,7 +31,7 @@ use crate::{OpenError, Place};
 /// # }
 /// # Ok::<(), Box<dyn std::error::Error>>(())
 /// ```
-#[must_use = "settings make no handle before `from_env` or `open` is called"]
+#[must_use = "a builder does nothing until you call `from_env` or `open`"]
 pub struct IdsBuilder<H> {
     /// The name of the scheme, or the path of its file.
     pub(super) scheme: String,
@@ -115,7 +115,7 @@ impl Choices {
             return match namespace {
                 None => Ok(opening),
                 Some(_) => Err(OpenError::Setting(format!(
-                    "{} ids have no leased node id, and so no namespace; leave it out",
+                    "a namespace has no effect, because {} ids have no leased node id; omit it",
                     recipe.scheme.name
                 ))),
             };
@@ -141,7 +141,8 @@ impl Choices {
 }
 
 fn namespace(text: &str) -> Result<Name, OpenError> {
-    Name::try_new(text).map_err(|error| OpenError::Setting(format!("namespace {text:?}: {error}")))
+    Name::try_new(text)
+        .map_err(|error| OpenError::Setting(format!("invalid namespace {text:?}: {error}")))
 }
 
 impl<H> Clone for IdsBuilder<H> {

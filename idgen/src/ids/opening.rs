@@ -111,7 +111,7 @@ impl Opening {
         {
             self.recipe.check_settings()?;
             warn(&format!(
-                "{}: waiting up to {tick:?} for the next tick, so that no id of an earlier process \
+                "{}: waiting up to {tick:?} for the next tick, so that no id from an earlier process \
                  can repeat",
                 scheme.name
             ));

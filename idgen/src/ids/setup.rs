@@ -53,9 +53,9 @@ pub(super) fn recipe(scheme: &str) -> Result<Recipe, OpenError> {
 
     let entries = crate::schemes::built_in().filter(|entry| require_generator(entry).is_ok());
     let names: Vec<_> = entries.map(|entry| entry.scheme.name.to_string()).collect();
-    let or_file = if cfg!(feature = "config") { ", nor a file" } else { "" };
+    let or_file = if cfg!(feature = "config") { " or an existing file" } else { "" };
     Err(OpenError::Setting(format!(
-        "{scheme:?} is not a scheme{or_file}; the enabled features have {}",
+        "{scheme:?} is not a scheme{or_file}; the available schemes are {}",
         names.join(", ")
     )))
 }

@@ -9,8 +9,8 @@ use idgen_core::generator::queue::{Queue, Wants};
 use idgen_core::generator::wait::{Call, Timer, default_max_wait};
 use idgen_core::{ErrorKind, FillError, GenerateError, Scheme, Stall};
 
-const NO_LEASE: &str = "this handle has no lease, so it makes no ids in a forked child or a \
-    restored snapshot; open it with a store";
+const NO_LEASE: &str = "this handle has no lease, so it cannot generate ids in a forked child or \
+    a restored snapshot; open it with a store";
 
 /// The queue and the time limit of the tasks that wait for an id.
 pub(super) struct AsyncWaits {

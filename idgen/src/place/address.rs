@@ -33,7 +33,7 @@ impl Place {
             // then use its own folder.
             Some(address) if address.trim().is_empty() => Err(OpenError::Setting(format!(
                 "{STORE_VARIABLE} is empty; set it to the address of the store that all replicas \
-                 share, or to use a folder, remove it"
+                 share, or unset it to use the state folder"
             ))),
             Some(address) => Self::server(&address),
             None => {
@@ -87,8 +87,8 @@ impl Place {
         {
             let _ = address; // It may contain a password.
             Err(OpenError::Setting(
-                "this program cannot use servers; build it with the feature of idgen for yours, \
-                 such as store-postgres or store-redis"
+                "this program was built without support for remote stores; enable the matching \
+                 feature of idgen, such as store-postgres or store-redis"
                     .into(),
             ))
         }
@@ -105,8 +105,8 @@ impl Place {
         return Lender::at(address).map_err(|error| unsupported(&error))?.try_into();
         #[cfg(not(feature = "store-idgen"))]
         Err(unsupported(
-            &"this is the address of a lender, and this program needs the real store; to borrow \
-              node ids, a program needs the feature store-idgen of idgen",
+            &"this is the address of a lender, but this program was built without support for \
+              lenders; use the real store's address, or enable the store-idgen feature of idgen",
         ))
     }
 }

@@ -31,8 +31,8 @@ impl Place {
         let ignored = self.ignored_variables(&recipe);
         if !ignored.is_empty() && !HAS_WARNED.swap(true, Ordering::Relaxed) {
             warn(&format!(
-                "this program makes its own lease for {}, and so ignores {}; ids can repeat if \
-                 other processes rely on that setting, so open the handle with Ids::builder() and \
+                "this program creates its own lease for {} and ignores {}, so ids can repeat if \
+                 other processes rely on that setting; open the handle with Ids::builder() and \
                  from_env()",
                 recipe.scheme.name,
                 ignored.join(" and ")

@@ -11,7 +11,7 @@ pub enum SqlError {
     #[error(transparent)]
     Range(#[from] RangeError),
     /// The scheme keeps no time.
-    #[error("the {scheme} scheme keeps no time; use a plain database sequence instead")]
+    #[error("{scheme} ids have no timestamp; use a plain database sequence instead")]
     NoTime {
         /// The scheme.
         scheme: Name,
@@ -27,7 +27,7 @@ pub enum SqlError {
     },
     /// The tick or the sequence has several fields, or there is no tick.
     #[error(
-        "the {scheme} layout needs one tick field and at most one sequence field; merge fields \
+        "the {scheme} layout must have one tick field and at most one sequence field; merge fields \
          of the same kind"
     )]
     Scattered {
@@ -35,9 +35,7 @@ pub enum SqlError {
         scheme: Name,
     },
     /// The node id uses the sign bit.
-    #[error(
-        "ids of this node in the {scheme} layout are negative as BIGINT; choose a lower node id"
-    )]
+    #[error("{scheme} ids with this node id would be negative as BIGINT; choose a lower node id")]
     Negative {
         /// The scheme.
         scheme: Name,

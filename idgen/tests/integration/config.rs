@@ -70,37 +70,45 @@ fn all_errors_are_found_at_once() {
 fn each_error_names_the_value_and_the_way_out() {
     let minimal = |rest: &str| format!("[scheme]\nlike = 'snowflake'\n{rest}");
     for (text, path, message) in [
-        ("[scheme".to_owned(), "", "this is not valid TOML"),
-        (String::new(), "scheme", "this is missing"),
-        ("scheme = 5".to_owned(), "scheme", "a table is needed, not integer"),
+        ("[scheme".to_owned(), "", "invalid TOML at line"),
+        (String::new(), "scheme", "required but missing"),
+        ("scheme = 5".to_owned(), "scheme", "expected a table, found integer"),
         ("[scheme]\nlike = 'twiter'".to_owned(), "scheme.like", "'twiter' is not a known scheme"),
         (minimal("layout = '41:5:5:99'"), "scheme.layout", "layout text at 7"),
         (minimal("layout = 'a(data)=64'"), "scheme.layout", "'a' of the snowflake layout holds"),
-        (minimal("fields = 5"), "scheme.fields", "a list of fields is needed"),
-        (minimal("fields = [5]"), "scheme.fields[0]", "a field must be a table"),
+        (minimal("fields = 5"), "scheme.fields", "expected a list of fields"),
+        (minimal("fields = [5]"), "scheme.fields[0]", "expected a table"),
         (
             minimal("fields = [{ name = 'region', bits = 65, kind = 'node' }]"),
             "scheme.fields[0].bits",
-            "65 is not in 1..=64",
+            "65 is out of range; use a value from 1 to 64",
         ),
         (
             minimal("fields = [{ name = 'region', bits = 5 }]"),
             "scheme.fields[0].kind",
-            "this is missing",
+            "required but missing",
         ),
         (minimal("layout = '41:10:12'\nfields = []"), "scheme.fields", "both layout and fields"),
         (minimal("tick = '48h'"), "scheme.tick", "tick length 172800s is not in"),
-        (minimal("epoch = 'soon'"), "scheme.epoch", "'soon' is not an instant"),
+        (minimal("epoch = 'soon'"), "scheme.epoch", "'soon' is not a date or time"),
         (minimal("epoch = '9000-01-01'"), "scheme.epoch", "has no tick: the epoch is 9000"),
         (minimal("epoch = '1900-01-01'"), "scheme.epoch", "before now"),
-        (minimal("[generator]\nnode = -1"), "generator.node", "-1 is not in 0..="),
-        (minimal("[generator]\nnode = 'seven'"), "generator.node", "a whole number is needed"),
+        (
+            minimal("[generator]\nnode = -1"),
+            "generator.node",
+            "-1 is out of range; use a value from 0 to",
+        ),
+        (minimal("[generator]\nnode = 'seven'"), "generator.node", "expected an integer"),
         (
             minimal("[generator]\nnode = 33\nblock-bits = 5"),
             "generator.block-bits",
             "node id 33 does not start one",
         ),
-        (minimal("[generator]\nblock-bits = 64"), "generator.block-bits", "64 is not in 0..=63"),
+        (
+            minimal("[generator]\nblock-bits = 64"),
+            "generator.block-bits",
+            "64 is out of range; use a value from 0 to 63",
+        ),
     ] {
         let found = faults(&text);
         assert_eq!(found.len(), 1, "{text}\n{found:?}");
@@ -114,15 +122,19 @@ fn each_error_names_the_value_and_the_way_out() {
 #[test]
 fn a_misspelt_key_gets_a_suggestion() {
     for (line, message, example) in [
-        ("tik = '1ms'", "did you mean tick? others are name, like, layout", "tick = \"1ms\""),
+        (
+            "tik = '1ms'",
+            "did you mean tick? the other choices are name, like, layout",
+            "tick = \"1ms\"",
+        ),
         ("Epoch = '2024-01-01'", "did you mean epoch?", "epoch = \"2020-01-01T00:00:00Z\""),
         ("nmae = 'x'", "did you mean name?", "name = \"orders\""),
         ("field = []", "did you mean fields?", "fields = [{"),
         ("zone = 5", "choose one of name, like, layout", "name = \"orders\""),
-        ("node = 5", "this key belongs in the table [generator]", "node = 7"),
+        ("node = 5", "this key belongs in the [generator] table", "node = 7"),
         ("[generator]\nblock_bits = 5", "did you mean block-bits?", "block-bits = 5"),
         ("[generator]\ndrift = '1s'", "did you mean max-drift?", "max-drift = \"10ms\""),
-        ("[generator]\nepoch = '2024'", "belongs in the table [scheme]", "epoch = \"2020"),
+        ("[generator]\nepoch = '2024'", "belongs in the [scheme] table", "epoch = \"2020"),
         ("[generators]\nnode = 5", "did you mean generator?", "[generator]\nnode = 7"),
     ] {
         let text = format!("[scheme]\nlike = 'snowflake'\n{line}");
@@ -133,8 +145,11 @@ fn a_misspelt_key_gets_a_suggestion() {
     let field = "{ nam = 'region', name = 'region', bits = 5, kind = 'node' }";
     for (text, message) in [
         (format!("[scheme]\nlike = 'snowflake'\nfields = [{field}]"), "did you mean name?"),
-        ("node = 5\n[scheme]\nlike = 'snowflake'".into(), "belongs in the table [generator]"),
-        ("[scheme]\nlike = 'twiter'".into(), "did you mean twitter? others are snowflake"),
+        ("node = 5\n[scheme]\nlike = 'snowflake'".into(), "belongs in the [generator] table"),
+        (
+            "[scheme]\nlike = 'twiter'".into(),
+            "did you mean twitter? the other choices are snowflake",
+        ),
     ] {
         let found = faults(&text);
         assert!(found.len() == 1 && found[0].1.contains(message), "{text}\n{found:?}");

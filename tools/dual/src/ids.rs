@@ -69,10 +69,10 @@ pub enum ParseEitherError {
 impl fmt::Display for ParseEitherError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
-            Self::Invalid => "the text is neither an old nor a new id",
+            Self::Invalid => "the string is neither an old nor a new id",
             Self::Ambiguous => {
-                "the text could be an old or a new id; use types whose texts differ, for example \
-                 by a prefix"
+                "the string could be an old or a new id; use types with distinct string forms, for \
+                 example with a prefix"
             }
         })
     }

@@ -20,7 +20,7 @@ use crate::{Either, Known, Moment, Untimely};
 /// # Ok::<(), Box<dyn std::error::Error>>(())
 /// ```
 #[derive(Debug)]
-#[must_use = "a lookup asks the store only when you read it"]
+#[must_use = "a lookup does not query the store until you read it"]
 pub struct Lookup<'d, O, N> {
     first: Either<O, N>,
     second: Option<Either<O, N>>,

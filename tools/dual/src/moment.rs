@@ -178,15 +178,15 @@ impl fmt::Display for Untimely {
             Self::Retired { phase } => write!(
                 f,
                 "old ids are no longer used in phase {phase}; use the entity's new id, or keep a \
-                 table from old to new ids"
+                 table that maps old ids to new ids"
             ),
             Self::Early { phase } => {
                 write!(f, "new ids are not used yet in phase {phase}; use the entity's old id")
             }
             Self::Incomplete { phase } => write!(
                 f,
-                "a reference needs its target's other id in phase {phase}; read the target, and \
-                 pass all its ids"
+                "in phase {phase}, a reference needs its target's other id too; read the target, and \
+                 pass all of its ids"
             ),
         }
     }

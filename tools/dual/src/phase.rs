@@ -219,7 +219,7 @@ impl fmt::Display for UnknownPhase {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(
             f,
-            "'{}' is not the name of a phase; the first is planned and the last is contracted",
+            "'{}' is not the name of a phase; the phases run from planned to contracted",
             self.name
         )
     }
@@ -258,14 +258,14 @@ impl fmt::Display for PhaseError {
                 write!(f, "cannot go from contracted to {to}, because the old ids are gone")
             }
             Self::Unreachable { from, to } => {
-                write!(f, "cannot go from {from} to {to}; change by one phase at a time")
+                write!(f, "cannot go from {from} to {to}; change one phase at a time")
             }
             Self::NoBackfill { phase } => {
                 write!(f, "the backfill runs from backfilling through swapped, not in {phase}")
             }
-            Self::Changed => f.write_str("the phase changed during the pass; begin another pass"),
+            Self::Changed => f.write_str("the phase changed during the pass; start another pass"),
             Self::PartialPass => {
-                f.write_str("the pass has not read every page; run one from the first to the last")
+                f.write_str("the pass has not read every page; run a full pass from the first page")
             }
             Self::UncleanPass => {
                 f.write_str("the pass found missing or stale ids; repeat it until it finds none")

@@ -167,7 +167,7 @@ fn check_scheme(scheme: Scheme, realm: &Realm) -> Result<(), OpenError> {
     }
 
     let message = format!(
-        "the handle is for {}, but its lease is for {}; use Ids::builder(), which takes the scheme \
+        "the handle is for {}, but its lease is for {}; call Ids::builder() to specify the scheme \
          only once",
         scheme.name,
         realm.scheme().name

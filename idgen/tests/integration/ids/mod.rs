@@ -183,7 +183,7 @@ fn both_handles_share_the_records_of_a_scheme() {
 #[test]
 fn mistakes_name_the_way_to_go_on() {
     let error = |scheme, store| format!("{:?}", AnyIds::open(scheme, store).unwrap_err());
-    assert!(error("snowflak", "./state").contains("the enabled features have snowflake, twitter"));
+    assert!(error("snowflak", "./state").contains("the available schemes are snowflake, twitter"));
     assert!(error("uuid-v5", "./state").contains("made from names"));
     assert!(Ids::<idgen::uuid::UuidV5>::from_env().unwrap_err().to_string().contains("names"));
     for store in ["", "cache", "state/ids"] {

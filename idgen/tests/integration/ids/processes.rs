@@ -30,9 +30,9 @@ fn the_environment_chooses_the_node_id() {
     let fixed = in_container(&[("IDGEN_NODE", "7")]);
     assert!(fixed.contains("Ok([7, 7])") && !fixed.contains("runs in a container"), "{fixed}");
     for (variable, value, error) in [
-        ("IDGEN_NODE", "", "the numbers 0..=1023"),
-        ("IDGEN_NODE", "1024", "the numbers 0..=1023"),
-        ("IDGEN_NODE", "web-3", "the numbers 0..=1023"),
+        ("IDGEN_NODE", "", "a number from 0 to 1023"),
+        ("IDGEN_NODE", "1024", "a number from 0 to 1023"),
+        ("IDGEN_NODE", "web-3", "a number from 0 to 1023"),
         ("IDGEN_STORE", " ", "IDGEN_STORE is empty"),
         ("IDGEN_STORE", "cache", "Err("),
     ] {

@@ -73,29 +73,29 @@ impl<E: fmt::Display> fmt::Display for BackfillError<E> {
             Self::Phase(error) => error.fmt(f),
             Self::Conflict { reference } => write!(
                 f,
-                "the ids of the reference {reference} do not belong to one record; write it again \
-                 with `set_reference`"
+                "the old and new ids of the reference {reference} do not belong to one record; \
+                 write it again with `set_reference`"
             ),
             Self::WrongRecord { record } => write!(
                 f,
-                "`find` returned the record {record}, which lacks the id that was asked for; check \
+                "`find` returned the record {record}, which does not have the requested id; check \
                  the store's index"
             ),
             Self::OtherPhase { phase, recorded } => write!(
                 f,
-                "the pass is in {phase}, but the store has recorded {recorded}; give the job the \
-                 app's phase, and begin another pass"
+                "the pass is in {phase}, but the store has recorded {recorded}; set the job to the \
+                 app's phase, and start another pass"
             ),
             Self::LaterRecord { phase, record } => write!(
                 f,
                 "the pass is in {phase}, but the record {record} has only a new id, as in \
-                 old-writes-stopped; give the job the app's phase, or, if the app has gone back, \
-                 run the passes in swapped and reading-new first"
+                 old-writes-stopped; set the job to the app's phase, or if the app was rolled back, \
+                 first run the passes in swapped and reading-new"
             ),
             Self::WrongCount { lookups, answers } => write!(
                 f,
                 "`find_many` returned {answers} answers for {lookups} lookups; return one for each \
-                 lookup, also if its id repeats or has no record"
+                 lookup, even if its id is repeated or has no record"
             ),
             Self::NoCleanPass { passes, entry } => write!(
                 f,

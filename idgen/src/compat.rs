@@ -17,15 +17,6 @@ pub use superseded::{connect, connect_async};
 #[doc(hidden)]
 pub use crate::place::check_state_folder;
 
-/// The names that released programs import from the prelude.
-pub(crate) mod in_prelude {
-    #[cfg(feature = "lease")]
-    pub use super::superseded::leased_in;
-    pub use idgen_core::generator::{Lazy, Shared};
-    #[cfg(feature = "lease")]
-    pub use idgen_lease::Leased;
-}
-
 /// The calls that `Ids::open` has superseded. They make a leased `Shared` generator.
 #[cfg(feature = "lease")]
 mod superseded {
@@ -38,13 +29,13 @@ mod superseded {
 
     use crate::{Place, Recipe};
 
-    /// Makes a generator whose node id is unique among all processes that use this folder.
+    /// Creates a generator whose node id is unique among all processes that use this folder.
     ///
-    /// [`Ids::open`](crate::Ids::open) does the same for every scheme. For a [`Leased`] generator
-    /// with other settings, use [`Lease::start`].
+    /// Use [`Ids::open`](crate::Ids::open) instead, which works for every scheme. For a [`Leased`]
+    /// generator with custom settings, use [`Lease::start`].
     ///
     /// # Errors
-    /// If the folder cannot be written to, or no node id is free.
+    /// Returns an error if the folder is not writable, or no node id is free.
     #[deprecated(note = "use `Ids::open` with the path of the folder")]
     pub fn leased_in<S: IdScheme>(
         folder: impl AsRef<Path>,
@@ -52,23 +43,24 @@ mod superseded {
         lease::<S>(Place::in_folder(folder.as_ref()))?.start(shared::<S>)
     }
 
-    /// Makes a generator with a node id that no other client of this server has.
+    /// Creates a generator whose node id is unique among all clients of this server.
     ///
-    /// [`Ids::open`](crate::Ids::open) does the same for every scheme, and takes the same
-    /// addresses.
+    /// Use [`Ids::open`](crate::Ids::open) instead, which works for every scheme and accepts the
+    /// same addresses.
     ///
     /// # Errors
-    /// If the address cannot be read, the server does not answer, or no node id is free.
+    /// Returns an error if the address is invalid, the server is unreachable, or no node id is
+    /// free.
     #[cfg(feature = "store")]
     #[deprecated(note = "use `Ids::open`")]
     pub fn connect<S: IdScheme>(address: &str) -> Result<Leased<Shared<S>>, LeaseError> {
         lease::<S>(Place::connect(address)?)?.start(shared::<S>)
     }
 
-    /// [`connect`] for asynchronous programs, in any runtime.
+    /// Creates a generator like [`connect`], but without blocking the thread.
     ///
     /// # Errors
-    /// The same errors as for [`connect`].
+    /// Returns the same errors as [`connect`].
     #[cfg(feature = "store")]
     #[deprecated(note = "use `Ids::open_async`")]
     pub async fn connect_async<S: IdScheme>(

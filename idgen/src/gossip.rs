@@ -1,5 +1,5 @@
-//! Finds wrong clocks, and node ids that two processes use, by gossip between the processes of a
-//! fleet. `docs/guides/gossip.md` is the manual.
+//! Detects duplicate node ids and clock skew, by gossip between the processes of a fleet. See
+//! `docs/guides/gossip.md` in the repository for a guide.
 //!
 //! ```
 //! # #[cfg(feature = "snowflake")] {
@@ -24,9 +24,10 @@ use idgen_lease::Lease;
 
 use crate::{Place, Recipe};
 
-/// A lease from `place` that announces its node id by gossip, for [`Ids::start`](crate::Ids::start)
-/// or [`AnyIds::start`](crate::AnyIds::start). If the place is a folder, the member's log gets the
-/// [`promise`].
+/// Creates a lease on `place` that announces its node id by gossip. Pass it to
+/// [`Ids::start`](crate::Ids::start) or [`AnyIds::start`](crate::AnyIds::start).
+///
+/// If the place is a folder, this also writes the [`promise`] to the gossip log.
 pub fn lease(gossip: &Gossip, recipe: Recipe, place: &Place) -> Lease {
     if place.folder().is_some() && recipe.needs_node() {
         gossip.log(&promise(place));
@@ -34,7 +35,8 @@ pub fn lease(gossip: &Gossip, recipe: Recipe, place: &Place) -> Lease {
     place.clone().with_gossip(gossip.clone()).lease(recipe)
 }
 
-/// Says among which processes ids are unique, if their node ids come from `place` with gossip.
+/// Returns a message that explains among which processes ids are unique, when their node ids come
+/// from `place` and are announced by gossip.
 #[must_use]
 pub fn promise(place: &Place) -> String {
     format!(

@@ -1,17 +1,28 @@
-//! Distributed unique ids. This is the only crate that most programs need. Each family of id
-//! schemes is behind a Cargo feature.
+//! Distributed unique ids: UUIDs, ULIDs, snowflakes and custom schemes. This is the only crate that
+//! most programs need.
 //!
-//! [`Ids`] is a thread-safe generator for any scheme. If the scheme needs a node id (worker ID), as
-//! 64-bit ids do, it leases one from the store configured in the environment:
+//! A *scheme* is an id format, such as `UuidV7` or `Snowflake`. [`Ids`] is a thread-safe generator
+//! for any scheme, and returns [`Id`] values:
 //!
 //! ```
-//! # #[cfg(all(feature = "snowflake", feature = "lease"))] {
+//! # #[cfg(all(feature = "snowflake", feature = "uuid", feature = "lease"))] {
 //! use idgen::prelude::*;
 //!
+//! // UUIDs and ULIDs need no setup, on any number of machines.
+//! println!("{}", UuidV7::generate());
+//!
+//! // 64-bit ids need a node id. Open one handle at startup, and clone it.
 //! let ids = Ids::<Snowflake>::from_env()?;
-//! assert!(ids.generate()? < ids.generate()?);
+//! let id = ids.generate()?;
+//! assert_eq!(id.to_string().parse::<Id<Snowflake>>()?, id);
 //! # }
 //! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
+//!
+//! 64-bit ids are unique only if each process has its own *node id* (worker ID). `Ids` leases one
+//! from a *store*, which by default is a local folder. **To run on several machines or in
+//! containers, set `IDGEN_STORE`** to a server that they share, such as `postgres://app@db/shop`,
+//! and enable the matching `store-*` [feature](#features). See [`Ids::from_env`].
 //! ```
 //!
 //! Most programs need only these five items:
@@ -24,7 +35,7 @@
 //! | [`IdScheme`] | the trait to implement for a custom scheme |
 //! | [`Dual`](dual::Dual) | writes old and new ids while an app changes its scheme |
 //!
-//! Every error has a [kind](ErrorKind), which says what to do:
+//! Errors from these types have a [kind](ErrorKind), which tells you how to react:
 //!
 //! ```
 //! use idgen::{ErrorKind, GenerateError};
@@ -33,26 +44,142 @@
 //!     match error.kind() {
 //!         ErrorKind::Unavailable => 503, // a retry may help
 //!         ErrorKind::Refused => 502,     // an operator must act
-//!         ErrorKind::Invalid => 500,     // the call is wrong, for example on a closed handle
+//!         ErrorKind::Invalid => 500,     // a bug in the caller, such as using a closed handle
 //!     }
 //! }
 //! ```
 //!
-//! # Common tasks
+//! # Choosing a scheme with a feature flag
+//!
+//! `Ids` has the same API for every scheme, so a type alias is enough to switch between them.
+//! Forward your own features to this crate's:
+//!
+//! ```toml
+//! [dependencies]
+//! # REPOSITORY is the clone URL. The crate named `idgen` on crates.io is an unrelated project.
+//! idgen = { git = "REPOSITORY", default-features = false, features = ["lease"] }
+//!
+//! [features]
+//! default = ["snowflake"]
+//! snowflake = ["idgen/snowflake"]
+//! uuid = ["idgen/uuid"]
+//! ```
+//!
+//! ```
+//! # #[cfg(all(feature = "lease", any(feature = "snowflake", feature = "uuid")))] {
+//! use idgen::prelude::*;
+//!
+//! // Cargo may enable both features at once, so let one of them win.
+//! #[cfg(feature = "uuid")]
+//! type Scheme = UuidV7;
+//! #[cfg(not(feature = "uuid"))]
+//! type Scheme = Snowflake;
+//!
+//! let ids = Ids::<Scheme>::from_env()?;
+//! println!("{}: {}", Scheme::NAME, ids.generate()?);
+//! # }
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
+//!
+//! To choose the scheme at run time instead, use [`AnyIds`].
+//!
+//! # Comparing schemes in a benchmark
+//!
+//! Add the `idgen-bench` crate from the same repository, and run with `--release`. It interleaves
+//! the generators, so that other load on the machine affects them equally.
+//!
+//! ```no_run
+//! # #[cfg(all(feature = "snowflake", feature = "uuid", feature = "lease"))] {
+//! use idgen::prelude::*;
+//! use idgen_bench::{Contender, Plan, compare};
+//!
+//! let snowflakes = Ids::<Snowflake>::from_env()?;
+//! let uuids = Ids::<UuidV7>::from_env()?;
+//!
+//! let mut contenders = [Contender::generating(&snowflakes), Contender::generating(&uuids)];
+//! for result in compare(&mut contenders, &Plan::FULL, || ()) {
+//!     let name = result.name();
+//!     println!("{name}: {:.1} ns per call, {:.0} ids/s", result.nanos(), result.a_second());
+//! }
+//! # }
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
+//!
+//! A snowflake's layout allows only 4,096 ids per millisecond, so a plain timing loop mostly
+//! measures how long it waits for the clock. `nanos` excludes that wait, and `a_second` includes it.
+//!
+//! # Migrating to another scheme with dual write
+//!
+//! [`Dual`](dual::Dual) gives each new record its old id, its new id or both, depending on the
+//! migration's [phase](dual::Phase). Your app does the reads and writes, so any database works.
+//!
+//! ```
+//! # #[cfg(all(feature = "dual", feature = "snowflake", feature = "uuid", feature = "lease"))] {
+//! use idgen::dual::{Dual, Either, Phase};
+//! use idgen::prelude::*;
+//!
+//! // Read the phase from your app's settings.
+//! let phase: Phase = "dual-write".parse()?;
+//! let ids = Dual::new(UuidV4::generate, Ids::<Snowflake>::from_env()?, phase);
+//!
+//! // Store both ids of a new record in one write. A vector stands in for the database.
+//! let record = ids.mint()?;
+//! let table = vec![(record, "Ada")];
+//!
+//! // Read by the id that the phase prefers.
+//! let found = ids.lookup(record)?.read(|id| {
+//!     let row = table.iter().find(|(stored, _)| match id {
+//!         Either::Old(old) => stored.old == Some(old),
+//!         Either::New(new) => stored.new == Some(new),
+//!     });
+//!     Ok::<_, std::io::Error>(row.map(|(_, name)| *name))
+//! })?;
+//! assert_eq!(found, Some("Ada"));
+//! # }
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
+//!
+//! Advance one phase at a time with [`try_set_phase`](dual::Dual::try_set_phase), and let every
+//! instance of the app catch up before the next step. Existing records get their new ids from a
+//! [`Backfill`](dual::Backfill). The [`dual`] module lists the steps.
+//!
+//! # Testing uniqueness
+//!
+//! Add the `idgen-testkit` crate from the same repository to your dev-dependencies, and call it
+//! from a `#[test]` function. If an id is repeated, it panics and shows both calls.
+//!
+//! ```no_run
+//! # #[cfg(all(feature = "snowflake", feature = "lease"))] {
+//! use idgen::prelude::*;
+//!
+//! // Call any function that returns ids from several threads at once.
+//! let ids = Ids::<Snowflake>::from_env()?;
+//! idgen_testkit::unique(|| ids.generate().unwrap());
+//!
+//! // Property test: run a built-in or custom scheme through seeded random schedules of clock
+//! // jumps, full ticks and restarts.
+//! idgen_testkit::any_scheme::<Snowflake>();
+//! # }
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
+//!
+//! If your own property tests need ids as input, the `proptest` feature provides `any::<Id<S>>()`.
+//!
+//! # Other tasks
 //!
 //! | to | see |
 //! |---|---|
 //! | generate a UUID or ULID without a handle | `UuidV7::generate()`, `UuidV4::generate()`, `Ulid::generate()` |
+//! | replace `uuid::Uuid`, which can hold any version | [`Id<AnyUuid>`](uuid::AnyUuid) |
 //! | keep one handle for the whole process | [`Ids::install`] |
 //! | get the same ids in every test run | [`Ids::for_test`] |
-//! | change a setting, such as `max_wait` | [`Ids::builder`] |
+//! | use a fixed node id, or change a setting such as `max_wait` | [`Ids::builder`] |
 //! | give order ids and user ids different types | [`typed`] |
-//! | minimise overhead, or assign node ids without a store | [`generator`] |
-//! | lease a node id for such a generator, or write a store | [`lease`] |
+//! | minimise overhead, with no protection against duplicate node ids | [`generator`] |
+//! | lease a node id for such a generator, or implement a store | [`lease`] |
 //! | list the schemes of the enabled features | [`catalog()`] |
 //!
-//! If your platform restores snapshots of the process, call [`after_restore`] from its restore
-//! hook.
+//! If your platform restores processes from snapshots, call [`after_restore`] from its restore hook.
 //!
 //! # Features
 //!
@@ -60,11 +187,11 @@
 //!
 //! | feature | adds |
 //! |---|---|
-//! | `all-schemes` | each family of schemes; the following features select single ones |
+//! | `all-schemes` | all of the next six features |
 //! | `snowflake` | [`snowflake`]: 64-bit ids that sort by time, and the layouts of other systems |
-//! | `sonyflake` | [`sonyflake`]: more machines than `snowflake`, but fewer ids a second on each |
+//! | `sonyflake` | [`sonyflake`]: more machines than `snowflake`, but fewer ids per second on each |
 //! | `instagram` | [`instagram`]: ids that contain the shard of their row |
-//! | `uuid` | [`uuid`]: UUIDs of RFC 9562, with conversions for version 1 of the `uuid` crate |
+//! | `uuid` | [`uuid`]: RFC 9562 UUIDs, with conversions for version 1 of the `uuid` crate |
 //! | `wide`, or `ulid` | [`wide`]: ULIDs, with conversions for version 3 of the `ulid` crate, and ids with nanoseconds |
 //! | `lamport` | [`lamport`]: logical clocks, whose ids are in causal order |
 //! | `lease` | [`Ids`], [`AnyIds`] and [`lease`]: node ids that are safe across restarts |
@@ -77,32 +204,33 @@
 //!
 //! | feature | adds |
 //! |---|---|
-//! | `store-postgres`, `store-mysql`, `store-sqlite`, `store-redis`, `store-etcd`, `store-zookeeper`, `store-kubernetes` | the module `store`: node ids from a server that all machines share |
+//! | `store-postgres`, `store-mysql`, `store-sqlite`, `store-redis`, `store-etcd`, `store-zookeeper`, `store-kubernetes` | the `store` module: node ids from a server that all machines share |
 //! | `store-idgen` | `Lender`: node ids from `idgen serve` |
 //! | `store-tls` | encrypted connections to these servers |
 //! | `all-stores` | all of these `store-*` features |
-//! | `sequence` | the module `sequence`: named sequences of plain numbers |
-//! | `sequence-zones` | time zones, for a new count each day, month or year |
-//! | `public` | the module `public`: encrypted texts of ids, for URLs |
-//! | `metrics` | the module `metrics`: rate, latency and clock skew, for Prometheus |
-//! | `gossip` | the module `gossip`: finds a node id that two processes use |
-//! | `tracing` | logs of a lease's waits and changes of health, through tracing 0.1 |
-//! | `plan` | the module `plan`: chooses a scheme for a load |
-//! | `serde` | for serde 1, ids as strings in human-readable formats and numbers in binary ones; the module `serde` has other forms |
-//! | `schemars`, `utoipa` | schemas of these strings, for JSON (schemars 1) and OpenAPI (utoipa 6) |
-//! | `sqlx-postgres`, `sqlx-mysql`, `sqlx-sqlite` | ids as values of sqlx 0.8; the module `db` has the column types |
+//! | `sequence` | the `sequence` module: named sequences of plain numbers |
+//! | `sequence-zones` | time zones, for sequences that restart each day, month or year |
+//! | `public` | the `public` module: encrypted ids for use in URLs |
+//! | `metrics` | the `metrics` module: rate, latency and clock skew, for Prometheus |
+//! | `gossip` | the `gossip` module: detects duplicate node ids |
+//! | `tracing` | logs a lease's waits and health changes through tracing 0.1 |
+//! | `plan` | the `plan` module: recommends a scheme for a workload |
+//! | `serde` | serde 1 support: strings in human-readable formats, and numbers in binary ones; the `serde` module has adapters |
+//! | `schemars`, `utoipa` | JSON Schema (schemars 1) and OpenAPI (utoipa 6) support |
+//! | `sqlx-postgres`, `sqlx-mysql`, `sqlx-sqlite` | ids as sqlx 0.8 values; the `db` module lists the column types |
 //! | `sqlx09-postgres`, `sqlx09-mysql`, `sqlx09-sqlite` | the same for sqlx 0.9 |
 //! | `diesel-postgres`, `diesel-mysql`, `diesel-sqlite` | the same for diesel 2.3 and 2.4 |
 //! | `tokio-postgres`, `sea-orm` | the same for tokio-postgres 0.7 and postgres 0.19, or for sea-orm 2 |
 //! | `rusqlite`, `rusqlite044` | the same for rusqlite 0.32 to 0.43, or for rusqlite 0.44 |
 //! | `arbitrary`, `proptest` | ids as test input, for version 1 of either crate |
 //! | `jiff1`, `jiff` | conversions between [`UnixTime`] and the `Timestamp` of jiff 1, or of jiff 0.2 |
-//! | `counter` | `clock::CounterClock`, which reads the processor's time-stamp counter |
-//! | `private-ip` | `sonyflake::private_ipv4`, from which the original Sonyflake takes its machine id |
-//! | `js` | in WebAssembly, the time and random bits of JavaScript |
+//! | `counter` | `clock::CounterClock`, which reads the CPU's timestamp counter |
+//! | `private-ip` | `sonyflake::private_ipv4`, from which the original Sonyflake derives its machine id |
+//! | `js` | in WebAssembly, uses JavaScript's clock and random number generator |
 //!
-//! The examples in the re-exported modules use the names of their original crates. To use them with
-//! this crate, replace `idgen_core` with `idgen`, and `idgen_uuid` with `idgen::uuid`.
+//! Many modules are re-exported from other crates, and their examples use those crates' names. To use
+//! such an example with this crate, replace `idgen_core` with `idgen`, `idgen_uuid` with
+//! `idgen::uuid`, and so on.
 
 #![cfg_attr(docsrs, feature(doc_cfg))]
 
@@ -185,7 +313,9 @@ pub use place::{Place, STORE_VARIABLE};
 #[cfg(feature = "lease")]
 pub use state::{STATE_VARIABLE, state_folder};
 
-/// ULIDs, and 128-bit ids with a time in nanoseconds.
+/// ULIDs, and 128-bit ids with nanosecond timestamps.
+///
+/// ULIDs need no setup. For `Nano128`, use [`Ids`], which leases a unique node id:
 ///
 /// ```
 /// # #[cfg(all(feature = "wide", feature = "lease"))] {
@@ -209,6 +339,8 @@ pub use idgen_dual as dual;
 pub use idgen_input as input;
 /// Ids that contain the shard of their row.
 ///
+/// Generate them with [`Ids`], which leases a unique node id:
+///
 /// ```
 /// # #[cfg(all(feature = "instagram", feature = "lease"))] {
 /// use idgen::prelude::*;
@@ -223,6 +355,8 @@ pub use idgen_input as input;
 #[doc(inline)]
 pub use idgen_instagram as instagram;
 /// Logical clocks, whose ids are in causal order.
+///
+/// Generate them with [`Ids`], and pass each id that you receive to [`Ids::observe`]:
 ///
 /// ```
 /// # #[cfg(all(feature = "lamport", feature = "lease"))] {
@@ -242,15 +376,16 @@ pub use idgen_lamport as lamport;
 #[cfg(feature = "lease")]
 #[doc(inline)]
 pub use idgen_lease as lease;
-/// Measurements of a handle, for Prometheus.
+/// Prometheus metrics for id generation.
+///
+/// Call [`Ids::measured`] to collect a handle's rate, latency and lease health:
 ///
 /// ```
 /// # #[cfg(all(feature = "metrics", feature = "snowflake"))] {
 /// use idgen::prelude::*;
 ///
 /// let metrics = idgen::metrics::Metrics::new();
-/// let meter = metrics.meter("orders", &idgen::Scheme::of::<Snowflake>());
-/// let ids = idgen::metrics::Metered::new(Ids::<Snowflake>::from_env()?, meter);
+/// let ids = Ids::<Snowflake>::from_env()?.measured(&metrics, "orders");
 /// ids.generate()?;
 /// assert!(metrics.encode().contains(r#"idgen_ids_total{generator="orders"} 1"#));
 /// # }
@@ -266,10 +401,31 @@ pub use idgen_plan as plan;
 #[cfg(feature = "sequence")]
 #[doc(inline)]
 pub use idgen_range as sequence;
+/// Snowflake ids: 64-bit integers that sort by time.
+///
+/// Generate them with [`Ids`], which leases a node id that no other process on the same store has:
+///
+/// ```
+/// # #[cfg(all(feature = "snowflake", feature = "lease"))] {
+/// use idgen::prelude::*;
+///
+/// let ids = Ids::<Snowflake>::from_env()?;
+/// let id = ids.generate()?;
+/// assert_eq!(Some(id.node()), ids.node());
+/// # }
+/// # Ok::<(), Box<dyn std::error::Error>>(())
+/// ```
+///
+/// On several machines, set `IDGEN_STORE` to a shared server, as [`Ids::from_env`] describes. If you
+/// assign node ids yourself, use [`IdsBuilder::node`], which rejects a node id that is in use on the
+/// same store. The lower-level generators shown below have no such check.
+///
 #[cfg(feature = "snowflake")]
 #[doc(inline)]
 pub use idgen_snowflake as snowflake;
-/// Sonyflake ids, with a leased machine id.
+/// Sonyflake ids: 64-bit integers that sort by time, for up to 65,536 machines.
+///
+/// Generate them with [`Ids`], which leases a unique machine id:
 ///
 /// ```
 /// # #[cfg(all(feature = "sonyflake", feature = "lease"))] {
@@ -284,14 +440,16 @@ pub use idgen_snowflake as snowflake;
 #[cfg(feature = "sonyflake")]
 #[doc(inline)]
 pub use idgen_sonyflake as sonyflake;
-/// Node ids from a server that all machines share.
+/// Stores that lease node ids to all of your machines, such as PostgreSQL or Redis.
+///
+/// Pass the server's address to [`Ids::open`], or set it in `IDGEN_STORE`:
 ///
 /// ```no_run
 /// # #[cfg(all(feature = "store-postgres", feature = "snowflake"))] {
 /// use idgen::prelude::*;
 ///
 /// let ids = Ids::<Snowflake>::open("postgres://app@db.example.org/shop")?;
-/// println!("{}", ids.generate()?); // made in memory, without a call to the server
+/// println!("{}", ids.generate()?); // generated in memory, without a request to the server
 /// # }
 /// # Ok::<(), Box<dyn std::error::Error>>(())
 /// ```
@@ -303,6 +461,26 @@ pub use idgen_store as store;
 #[cfg(feature = "store-idgen")]
 #[doc(inline)]
 pub use idgen_client::Lender;
+/// UUIDs of versions 1 and 3 to 8. They need no node id or store.
+///
+/// Call `generate` on a version's type, or use [`Ids`] for the same API as every other scheme:
+///
+/// ```
+/// # #[cfg(all(feature = "uuid", feature = "lease"))] {
+/// use idgen::prelude::*;
+/// use idgen::uuid::AnyUuid;
+///
+/// let id: Id<UuidV7> = UuidV7::generate();
+/// let batch = Ids::<UuidV7>::from_env()?.generate_batch(100)?;
+///
+/// // `Id<UuidV7>` rejects other versions. For stored UUIDs of any version, use `Id<AnyUuid>`.
+/// let nil = "00000000-0000-0000-0000-000000000000";
+/// assert!(nil.parse::<Id<UuidV7>>().is_err());
+/// assert!(nil.parse::<Id<AnyUuid>>().is_ok());
+/// # }
+/// # Ok::<(), Box<dyn std::error::Error>>(())
+/// ```
+///
 #[cfg(feature = "uuid")]
 #[doc(inline)]
 pub use idgen_uuid as uuid;

@@ -6,7 +6,7 @@ use idgen_lease::Realm;
 
 use crate::OpenError;
 
-/// The environment variable for a node id that the operator has assigned to this process.
+/// The environment variable that assigns a fixed node id to this process.
 pub const NODE_VARIABLE: &str = "IDGEN_NODE";
 
 /// The node id in the variable, if that is set. Fails unless the scheme has such a node id.

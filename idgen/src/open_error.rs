@@ -8,17 +8,18 @@ use idgen_lease::{ErrorKind, LeaseError, StoreError};
 
 use crate::state::{STATE_VARIABLE, is_in_state_folder};
 
-/// Why [`Ids`](crate::Ids) or [`AnyIds`](crate::AnyIds) could not be opened.
+/// An error from opening an [`Ids`](crate::Ids) or [`AnyIds`](crate::AnyIds).
 #[non_exhaustive]
 pub enum OpenError {
-    /// A scheme's name, a file, an address or an environment variable is wrong. A retry cannot help.
+    /// A scheme name, configuration file, address, setting or environment variable is invalid.
+    /// Retrying will not help.
     Setting(String),
     /// The generator could not be built, or could not get a node id.
     Lease(LeaseError),
 }
 
 impl OpenError {
-    /// What the caller can do about the error.
+    /// Returns the kind of error, which tells you whether to retry.
     #[must_use]
     pub fn kind(&self) -> ErrorKind {
         match self {

@@ -18,9 +18,10 @@ use crate::OpenError;
 
 pub use address::{STORE_VARIABLE, check_state_folder};
 
-/// Where node ids and sequences are recorded: in a folder, or on a server.
+/// The location of a store: the folder or server in which node ids and sequences are recorded.
 ///
-/// Making a `Place` opens no folder and contacts no server. Its clones share their connections.
+/// Creating a `Place` does not open the folder or contact the server. Clones share their
+/// connections.
 ///
 /// # Example
 /// ```
@@ -51,8 +52,8 @@ enum InitialStore {
 }
 
 impl Place {
-    /// Whether the place is an `idgen serve` that lends node ids. It then shows no
-    /// [records](Self::records).
+    /// Returns whether this is a *lender*: an `idgen serve` process that leases node ids on behalf
+    /// of its clients. A lender does not expose its [records](Self::records).
     #[must_use]
     pub const fn is_lender(&self) -> bool {
         #[cfg(feature = "store-idgen")]
@@ -61,10 +62,11 @@ impl Place {
         false
     }
 
-    /// Returns the place if it shows its [records](Self::records), as an operator's tools need.
+    /// Returns this place if it exposes its [records](Self::records), which administrative tools
+    /// need.
     ///
     /// # Errors
-    /// If the place is a lender.
+    /// Returns an error if the place is a lender.
     pub fn real_store(self) -> Result<Self, StoreError> {
         if self.is_lender() {
             Err(StoreError::needs_real_store(&self.to_string()))
@@ -73,11 +75,12 @@ impl Place {
         }
     }
 
-    /// Sets the folder's [longest window](FileStore::longest_window). Call it before
+    /// Sets the folder's [longest window](FileStore::longest_window). Call this before
     /// [`following`](Self::following).
     ///
     /// # Errors
-    /// If the place is a server, which takes the window from its address.
+    /// Returns an error if the place is not a folder. For a server, add `window=` to its address
+    /// instead.
     pub fn with_window(self, window: Duration) -> Result<Self, OpenError> {
         if self.is_lender() {
             let why = "cannot set the window of a lender; add window= to the address of its store";
@@ -110,8 +113,8 @@ impl Place {
         self.records().labels()
     }
 
-    /// What an operator should know about the server and its address. The call may wait a few
-    /// seconds for the server.
+    /// Returns warnings for the operator about the server and its address. This may block for a few
+    /// seconds while it queries the server.
     #[must_use]
     pub fn warnings(&self) -> Vec<String> {
         #[cfg(feature = "store")]
@@ -149,7 +152,7 @@ impl From<RemoteStore> for Place {
     }
 }
 
-/// The path of the folder, or the address of the server without its password.
+/// Displays the folder's path, or the server's address without its password.
 impl fmt::Display for Place {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         #[cfg(feature = "store-idgen")]

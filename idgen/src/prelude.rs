@@ -1,21 +1,30 @@
-//! The items that most programs need.
+//! The items that most programs need. Import them with `use idgen::prelude::*`.
 //!
 //! ```
 //! # #[cfg(all(feature = "snowflake", feature = "uuid", feature = "lease"))] {
 //! use idgen::prelude::*;
 //!
-//! let event = UuidV7::generate(); // needs no set-up
+//! let event: Id<UuidV7> = UuidV7::generate(); // needs no setup
 //!
 //! let ids = Ids::<Snowflake>::from_env()?; // leases a node id for this process
-//! let order = ids.generate()?;
+//! let order: Id<Snowflake> = ids.generate()?;
 //! assert!(event < UuidV7::generate() && order < ids.generate()?);
 //! # }
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 //!
-//! The prelude has the handles `Ids` and `AnyIds`, the types and traits of ids, and the main schemes
-//! of each enabled family. If another `*` import has one of these names too, such as `sonyflake::*`,
-//! import the one that you mean by its name.
+//! | to | use |
+//! |---|---|
+//! | generate ids | [`Ids`], or [`AnyIds`] to choose the scheme at run time |
+//! | store, parse and print an id | [`Id`] |
+//! | choose a 128-bit scheme that needs no setup | [`UuidV7`] or [`Ulid`], which sort by time, or [`UuidV4`], which is random |
+//! | choose a 64-bit scheme that fits a `BIGINT` | [`Snowflake`], [`Sonyflake`], or [`Sharded`] to embed a shard |
+//! | order events causally across processes | [`Lamport`], [`Hlc`] |
+//! | give order ids and user ids different types | [`TypedId`], [`Entity`] |
+//! | write code for any scheme or generator | [`IdScheme`], [`Generator`] |
+//!
+//! Each scheme is available only if its Cargo feature is enabled. If another glob import, such as
+//! `sonyflake::*`, has one of these names too, import the one that you want by name.
 
 #[doc(no_inline)]
 pub use idgen_core::generator::Generator;
@@ -25,6 +34,7 @@ pub use idgen_core::typed::{Entity, TypedId};
 pub use idgen_core::{Id, IdScheme};
 
 #[cfg(feature = "public")]
+#[doc(no_inline)]
 pub use crate::public::PublicIds;
 #[cfg(feature = "lease")]
 #[doc(no_inline)]
@@ -48,5 +58,14 @@ pub use idgen_sonyflake::Sonyflake;
 #[doc(no_inline)]
 pub use idgen_uuid::{UuidV1, UuidV4, UuidV6, UuidV7};
 
+// Released programs import these names from here. They are listed one by one, because rustdoc ignores
+// `doc(hidden)` on a glob.
+#[cfg(feature = "lease")]
 #[doc(hidden)]
-pub use crate::compat::in_prelude::*;
+#[allow(deprecated, reason = "released programs call it")]
+pub use crate::compat::leased_in;
+#[doc(hidden)]
+pub use idgen_core::generator::{Lazy, Shared};
+#[cfg(feature = "lease")]
+#[doc(hidden)]
+pub use idgen_lease::Leased;

@@ -1,15 +1,17 @@
-//! Public ids: encrypted texts of ids, which reveal neither their time nor their order.
+//! Public ids: encrypted ids for use in URLs, which reveal neither their timestamp nor their order.
+//!
+//! Use [`PublicIds`] to encode and decode them.
 //!
 //! # Format
 //!
-//! Links hold these texts for years, so this format never changes.
+//! Links contain these strings for years, so the format never changes.
 //!
 //! 1. An entity's key is 16 bytes of HKDF-SHA256 (RFC 5869) over the master key, without a salt, and
 //!    with the info `idgen public id 1 ` followed by the prefix.
-//! 2. AES key wrap with padding (RFC 5649) turns the id's 8 or 16 bytes, the highest first, into 16
-//!    or 24. It detects a forgery by 64 bits.
-//! 3. After the prefix and `_` come the first 8 of 24 bytes as 11 digits of [`Form::Base62`], and then
-//!    the last 16 bytes as 22 digits.
+//! 2. AES key wrap with padding (RFC 5649) turns the id's 8 or 16 big-endian bytes into 16 or 24. It
+//!    includes a 64-bit integrity check, which detects forgeries.
+//! 3. The string starts with the prefix and `_`. If there are 24 bytes, the first 8 follow as 11
+//!    [`Form::Base62`] digits. The last 16 bytes follow as 22 digits.
 
 use std::fmt;
 use std::marker::PhantomData;
@@ -26,14 +28,15 @@ use sha2::Sha256;
 #[cfg(feature = "serde")]
 pub use self::typed::Public;
 
-/// The environment variable for the keys: hexadecimal, separated by commas, the newest first.
+/// The environment variable that holds the keys: hexadecimal, comma-separated, newest first.
 pub const KEYS_VARIABLE: &str = "IDGEN_PUBLIC_KEYS";
 
 const LEAST_KEY_BYTES: usize = 16;
 const HEAD_DIGITS: usize = 11;
 const TAIL_DIGITS: usize = 22;
 
-/// Encrypts the ids of one kind of entity. `S` is a scheme, or [`Numbers`].
+/// Encrypts and decrypts the ids of one kind of entity, such as orders. `S` is a scheme, or
+/// [`Numbers`] for plain integers.
 ///
 /// # Example
 /// ```
@@ -50,38 +53,41 @@ pub struct PublicIds<S> {
     scheme: PhantomData<fn() -> S>,
 }
 
-/// Stands for a plain `u64` or `u128` in place of a scheme.
+/// A marker that makes [`PublicIds`] work with plain `u64` or `u128` values instead of a scheme.
 #[derive(Debug)]
 pub enum Numbers {}
 
-/// Why a setting or a text was refused. No error has a key or a text in it.
+/// An invalid key, prefix or public id. The error never contains the key or the public id.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Error {
-    /// The key with this number, from 1 on, is missing, short or not hexadecimal.
+    /// The key at this position, counting from 1, is missing, too short or not hexadecimal.
     Key(usize),
-    /// The prefix is not one of a typed id.
+    /// The prefix is empty, or not valid for a typed id.
     Prefix,
-    /// The text was altered, guessed, or made with another prefix or key.
+    /// The public id was altered, guessed, or created with a different prefix or key.
     Text,
 }
 
 impl<S> PublicIds<S> {
-    /// Takes the keys from [`KEYS_VARIABLE`].
+    /// Creates an encoder with the keys in the `IDGEN_PUBLIC_KEYS` environment variable.
     ///
     /// # Errors
-    /// As for [`new`](Self::new).
+    /// Returns the same errors as [`new`](Self::new).
     pub fn from_env(prefix: &str) -> Result<Self, Error> {
         Self::new(prefix, &Environment::current().text(KEYS_VARIABLE).unwrap_or_default())
     }
 
-    /// Takes keys in the form of [`KEYS_VARIABLE`]. The first encodes, and all decode.
+    /// Creates an encoder with the given keys: hexadecimal, comma-separated, and at least 16 bytes
+    /// each.
+    ///
+    /// The first key encodes, and all keys decode. To rotate keys, put the new one first.
     ///
     /// # Errors
-    /// If the prefix or a key is wrong.
+    /// Returns an error if the prefix or a key is invalid.
     ///
     /// # Panics
-    /// If the cipher's code for this processor fails the test vectors of RFC 5649.
+    /// Panics if the AES implementation for this CPU fails the test vectors of RFC 5649.
     pub fn new(prefix: &str, keys: &str) -> Result<Self, Error> {
         assert!(passes_rfc_5649(), "AES gives wrong results on this processor");
         if prefix.is_empty() || Prefix::try_new(prefix).is_err() {
@@ -143,35 +149,35 @@ impl<S> PublicIds<S> {
 }
 
 impl<S: IdScheme> PublicIds<S> {
-    /// The text of an id, or of a typed id.
+    /// Encrypts an id or a typed id, and returns its public string.
     pub fn encode(&self, id: impl Into<Id<S>>) -> String {
         self.encrypt(id.into().word())
     }
 
-    /// The id in a text.
+    /// Decrypts a public string, and returns the id.
     ///
     /// # Errors
-    /// [`Error::Text`], whatever is wrong.
+    /// Returns [`Error::Text`] for any invalid string, without revealing why.
     pub fn decode(&self, text: &str) -> Result<Id<S>, Error> {
         self.decrypt(text).and_then(|word| Id::from_word(word).ok()).ok_or(Error::Text)
     }
 }
 
 impl PublicIds<Numbers> {
-    /// The text of a `u64` or a `u128`.
+    /// Encrypts a `u64` or `u128`, and returns its public string.
     pub fn encode<W: Word>(&self, number: W) -> String {
         self.encrypt(number)
     }
 
-    /// The number in a text.
+    /// Decrypts a public string, and returns the number.
     ///
     /// # Errors
-    /// [`Error::Text`], whatever is wrong.
+    /// Returns [`Error::Text`] for any invalid string, without revealing why.
     pub fn decode<W: Word>(&self, text: &str) -> Result<W, Error> {
         self.decrypt(text).ok_or(Error::Text)
     }
 
-    /// The text of an id whose scheme is chosen at run time.
+    /// Encrypts an id whose scheme is chosen at run time, and returns its public string.
     #[must_use]
     #[inline]
     pub fn encode_as(&self, scheme: &Scheme, id: u128) -> String {
@@ -181,10 +187,10 @@ impl PublicIds<Numbers> {
         }
     }
 
-    /// The id in a text, for a scheme that is chosen at run time.
+    /// Decrypts a public string for a scheme that is chosen at run time, and returns the id.
     ///
     /// # Errors
-    /// [`Error::Text`], whatever is wrong.
+    /// Returns [`Error::Text`] for any invalid string, without revealing why.
     #[inline]
     pub fn decode_as(&self, scheme: &Scheme, text: &str) -> Result<u128, Error> {
         let id = match scheme.layout.width() {
@@ -196,7 +202,7 @@ impl PublicIds<Numbers> {
 }
 
 impl Numbers {
-    /// Decimal numbers of 64 bits, where a scheme is chosen at run time.
+    /// A scheme for plain 64-bit decimal numbers, for code that chooses its scheme at run time.
     pub const SCHEME: Scheme = Scheme {
         name: Name::new("number"),
         layout: Layout::new(64, &[Field::new(Kind::Data, 64)]),
@@ -288,12 +294,13 @@ mod typed {
 
     static INSTALLED: RwLock<Vec<PublicIds<Numbers>>> = RwLock::new(Vec::new());
 
-    /// A typed id that serde writes and reads as its public text, after [`PublicIds::install`].
+    /// A typed id that serde serialises as its public string. Call [`PublicIds::install`] first.
     #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
     pub struct Public<T>(pub T);
 
     impl<S> PublicIds<S> {
-        /// Makes [`Public`] use these keys for the entity with this prefix, in place of earlier ones.
+        /// Makes [`Public`] use these keys for the entity with this prefix, replacing any earlier
+        /// ones.
         pub fn install(&self) {
             let mut all = INSTALLED.write().unwrap_or_else(PoisonError::into_inner);
             all.retain(|other| other.prefix != self.prefix);

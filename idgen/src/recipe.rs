@@ -25,21 +25,22 @@ use crate::schemes::built_in;
 pub struct Recipe {
     /// The scheme.
     pub scheme: Scheme,
-    /// The settings of its generator. The node id may still be missing.
+    /// The generator's settings. The node id may be unset.
     pub settings: Settings,
-    /// If the scheme replaces another one: both schemes, and the time of the change. The recipe's
-    /// generators then issue no id from before that time.
+    /// If this scheme replaces another, the two schemes and the time of the change. The recipe's
+    /// generators then issue no ids with an earlier timestamp.
     pub succession: Option<Succession>,
 }
 
 impl Recipe {
-    /// This scheme, with default settings.
+    /// Creates a recipe for this scheme, with default settings.
     #[must_use]
     pub fn of(scheme: Scheme) -> Self {
         Self { scheme, settings: Settings::default(), succession: None }
     }
 
-    /// The built-in scheme with this name, if it has a generator.
+    /// Returns the recipe for the built-in scheme with this name, or `None` if there is no such
+    /// scheme or it has no generator.
     #[must_use]
     pub fn named(name: &str) -> Option<Self> {
         crate::schemes::find(name)
@@ -47,13 +48,13 @@ impl Recipe {
             .map(|entry| Self::of(entry.scheme))
     }
 
-    /// The schemes of the catalog and the presets that have a generator.
+    /// Returns a recipe for each built-in scheme and preset that has a generator.
     pub fn built_in() -> impl Iterator<Item = Self> {
         built_in().filter(|entry| entry.generates()).map(|entry| Self::of(entry.scheme))
     }
 
-    /// Whether generators that run at the same time need different node ids. The other generators
-    /// rely on random bits, and need no store.
+    /// Returns whether generators that run at the same time need different node ids. If not, they
+    /// rely on random bits and need no store.
     #[must_use]
     pub fn needs_node(&self) -> bool {
         if self.settings.node.is_some() {
@@ -67,22 +68,25 @@ impl Recipe {
         }
     }
 
-    /// Checks the settings by building a generator and dropping it unused. The check waits for
-    /// nothing and records nothing.
+    /// Validates the settings by building a generator and discarding it. This does not wait or
+    /// record anything.
     ///
     /// # Errors
-    /// If a setting does not fit the scheme, the current time is outside the scheme's, or its ids need
-    /// data, such as a shard.
+    /// Returns an error if a setting does not fit the scheme, the current time is outside the
+    /// scheme's lifetime, or its ids need data such as a shard.
     pub fn check(&self) -> Result<(), BuildError> {
         self.scheme.refuse_data()?;
         self.check_settings()
     }
 
-    /// Builds a generator on the system clock, without a lease on its node id.
+    /// Builds a generator that uses the system clock and no store.
+    ///
+    /// **Nothing guards its node id.** Ids can repeat if another generator uses the same one, or if
+    /// the clock is set back between two runs. Prefer `AnyIds`, which leases it.
     ///
     /// # Errors
-    /// If the node id is missing, the current time is before the epoch or after the last tick, or the
-    /// ids need data, such as a shard.
+    /// Returns an error if the node id is missing, the current time is outside the scheme's
+    /// lifetime, or the ids need data such as a shard.
     pub fn generator(&self) -> Result<Box<dyn ErasedGenerator>, BuildError> {
         self.scheme.refuse_data()?;
         self.build(&self.settings).map(|generator| Box::new(generator) as _)
@@ -103,10 +107,12 @@ impl Recipe {
         self.succession.map(|succession| succession.change())
     }
 
-    /// [`check`](Self::check) for a handle, which can take data.
+    /// Validates the settings like [`check`](Self::check), but also accepts a scheme whose ids need
+    /// data.
     ///
     /// # Errors
-    /// If a setting does not fit the scheme, or the current time is outside the scheme's.
+    /// Returns an error if a setting does not fit the scheme, or the current time is outside the
+    /// scheme's lifetime.
     pub fn check_settings(&self) -> Result<(), BuildError> {
         let mut settings = self.settings;
         if self.needs_node() {

@@ -3,7 +3,7 @@
 use idgen_core::catalog::Entry;
 use once_cell::race::OnceBox;
 
-/// All schemes of the enabled features, grouped by family.
+/// Returns all schemes of the enabled features, grouped by family.
 ///
 /// # Example
 /// ```
@@ -18,7 +18,8 @@ pub fn catalog() -> &'static [Entry] {
     })
 }
 
-/// The scheme of the catalog or the [preset](presets) with this name, if its feature is enabled.
+/// Looks up a scheme or [preset](presets) by name. Returns `None` if it is unknown, or its feature
+/// is not enabled.
 ///
 /// # Example
 /// ```
@@ -31,8 +32,8 @@ pub fn find(name: &str) -> Option<&'static Entry> {
     built_in().find(|entry| entry.scheme.name.as_str() == name)
 }
 
-/// Layouts of further systems, such as `yitter` and `pgedge`. They work wherever a scheme is named,
-/// but are not in the [`catalog`].
+/// Returns the layouts of other systems, such as `yitter` and `pgedge`. They are accepted wherever
+/// a scheme name is, but are not listed in the [`catalog`].
 #[must_use]
 pub fn presets() -> &'static [Entry] {
     #[cfg(feature = "snowflake")]

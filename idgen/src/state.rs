@@ -10,20 +10,20 @@ use idgen_lease::folder_name::is_address;
 
 use crate::warning::warn;
 
-/// The environment variable for the folder in which node ids and windows are recorded.
+/// The environment variable that overrides the [state folder](state_folder).
 pub const STATE_VARIABLE: &str = "IDGEN_STATE";
 
-/// Returns the default folder in which node ids and windows are recorded.
+/// Returns the *state folder*: the directory in which node ids and windows are recorded by default.
 ///
-/// This is the first of `$IDGEN_STATE`, `$XDG_STATE_HOME/idgen` and `$HOME/.local/state/idgen`
-/// whose variable is set. Returns `None` if none is set. An empty variable counts as not set, and
-/// so does a relative path in `XDG_STATE_HOME`.
+/// It is the first of `$IDGEN_STATE`, `$XDG_STATE_HOME/idgen` and `$HOME/.local/state/idgen` whose
+/// variable is set, or `None` if none is. Empty variables are ignored, and so is a relative path in
+/// `XDG_STATE_HOME`.
 ///
-/// On Windows, `%LOCALAPPDATA%\idgen` takes the place of the third, unless `.local\state\idgen`
+/// On Windows, `%LOCALAPPDATA%\idgen` replaces the third option, unless `.local\state\idgen`
 /// already exists in `%HOME%` or `%USERPROFILE%`.
 ///
-/// The folder must survive restarts of the processes and of the machine. So do not use a temporary
-/// folder. If `$IDGEN_STATE` is a relative path, the call warns, once in a process.
+/// The folder must survive process restarts and reboots, so do not use a temporary directory. If
+/// `$IDGEN_STATE` is a relative path, this function warns once per process.
 #[must_use]
 pub fn state_folder() -> Option<PathBuf> {
     // It guards no other memory.

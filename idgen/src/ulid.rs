@@ -8,10 +8,11 @@
 //! assert_eq!(id.to_string().parse(), Ok(id));
 //! ```
 //!
-//! These ids convert to and from the type `Ulid` of the `ulid` crate.
+//! ULIDs need no node id or store. For batches and settings, use [`Ids<Ulid>`](crate::Ids). They
+//! convert to and from the `ulid` crate's `Ulid` type.
 //!
-//! This module needs the Cargo feature `wide`, or its alias `ulid`. The module
-//! [`wide`](crate::wide) has ULIDs too, along with the other 128-bit ids that are not UUIDs.
+//! This module needs the `wide` feature, or its alias `ulid`. The [`wide`](crate::wide) module also
+//! has the other 128-bit ids that are not UUIDs.
 
 #[doc(inline)]
 pub use idgen_128::Ulid;

@@ -11,7 +11,7 @@ use serde::Serialize;
 pub struct Fault {
     /// The key with its table, such as `scheme.layout`. Empty if the error concerns the whole file.
     pub path: String,
-    /// Describes the error, including the wrong value and the allowed range.
+    /// A description of the error, including the invalid value and the allowed range.
     pub message: String,
     /// An example of correct lines.
     pub example: &'static str,

@@ -12,19 +12,20 @@
 //! [generator]
 //! node = 7
 //! block-bits = 0                    # 2^block-bits node ids from `node` on
-//! spread = true                     # makes `id % n` even at low rates
+//! spread = true                     # distributes `id % n` evenly at low rates
 //! max-drift = "10ms"                # how far ids may run ahead of the clock
 //! max-wait = "1s"                   # how long a call may wait for an id
 //! ```
 //!
-//! If `[scheme]` has only the key `like`, the file gets that scheme's own generator. If it changes
-//! anything, even the name, the layout decides how the ids are made. So a renamed `hlc` takes a
-//! lease, and needs `max-drift = "500ms"` to keep its drift.
+//! If `like` is the only key in `[scheme]`, the file selects that built-in scheme with its usual
+//! generator. If the file changes anything, even the name, the generator is derived from the layout
+//! instead. For example, a renamed `hlc` needs a lease, and needs `max-drift = "500ms"` to keep its
+//! drift.
 //!
-//! A layout of only random bits needs neither `epoch` nor `tick`, and nor does one like `lamport`.
+//! `epoch` and `tick` are not needed for a layout of only random bits, or for one like `lamport`.
 //!
 //! If the scheme is a [successor](crate::succession), a third table describes the old scheme.
-//! `idgen plan --successor-of` writes it.
+//! `idgen plan --successor-of` generates this table.
 //!
 //! ```toml
 //! [predecessor]
@@ -35,8 +36,9 @@
 //! change = "2027-01-01T00:00:00Z"   # generators issue no id from before this time
 //! ```
 //!
-//! The two ids are unsigned. After an overflow, the old scheme's tick includes the bits that it
-//! took. If the old scheme is a successor too, the key `since` says when it began.
+//! Both ids are unsigned. If the old scheme's tick has overflowed, its layout includes the bits
+//! that the tick overflowed into. If the old scheme is itself a successor, the `since` key says
+//! when it began.
 
 mod error;
 mod predecessor;
@@ -55,19 +57,19 @@ use idgen_core::clock::{Clock, SystemClock};
 use idgen_core::layout::{Dressing, DressingError, Layout};
 use read::Draft;
 
-/// Greatest size of a configuration file in bytes: 1 MiB.
+/// The maximum size of a configuration file in bytes: 1 MiB.
 pub const MAX_CONFIG_BYTES: usize = 1 << 20;
 
 /// A valid configuration.
 pub use crate::Recipe as Validated;
 
-/// Reads a configuration. It finds all errors, not just the first one.
+/// Parses and validates a configuration.
 ///
-/// Use [`read_text`](crate::input::read_text) to read the text from a file in any usual encoding.
+/// To read a file in any common encoding, use [`read_text`](crate::input::read_text).
 ///
 /// # Errors
-/// If the text is not valid TOML, a key is unknown or missing, or values are out of range or
-/// contradict each other. The error lists every problem that was found.
+/// Returns an error if the string is not valid TOML, a key is unknown or missing, or values are out
+/// of range or contradict each other. The error lists every problem, not just the first.
 ///
 /// # Example
 /// ```
@@ -89,11 +91,11 @@ pub fn validate_config(text: &str) -> Result<Validated, ConfigError> {
     read_and_check(text, Lifetime::MustIncludeNow)
 }
 
-/// Reads a configuration as [`validate_config`] does, but also accepts a layout that has ended or
+/// Parses a configuration like [`validate_config`], but also accepts a layout that has expired or
 /// whose epoch is in the future.
 ///
 /// # Errors
-/// The other errors of `validate_config`.
+/// Otherwise returns the same errors as `validate_config`.
 ///
 /// # Example
 /// ```

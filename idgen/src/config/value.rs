@@ -7,15 +7,14 @@ use jiff::civil::{DateTime, Time, date};
 use jiff::fmt::temporal::{Pieces, PiecesOffset};
 use jiff::tz::{AmbiguousOffset, Offset};
 
-/// Parses an epoch. It accepts the same spellings as [`parse_instant`].
+/// Parses an epoch, in any format that [`parse_instant`] accepts.
 ///
 /// # Errors
-/// The same errors as for `parse_instant`.
+/// Returns the same errors as `parse_instant`.
 ///
-/// In addition, a date with a zone but no time, such as `2020-01-01[Europe/Berlin]`, is ambiguous.
-/// It suggests midnight in Berlin, but idgen 0.1.0 read it as midnight in UTC. If an upgrade moved
-/// the epoch, a generator could repeat ids. So the date is refused, unless both midnights are the
-/// same instant.
+/// It also rejects a date that has a time zone but no time, such as `2020-01-01[Europe/Berlin]`,
+/// unless midnight in that zone is also midnight in UTC. idgen 0.1.0 read such a date as UTC, and
+/// moving an epoch during an upgrade could repeat ids.
 ///
 /// # Example
 /// ```
@@ -41,9 +40,9 @@ pub fn parse_epoch(text: &str) -> Result<UnixTime, String> {
     Ok(epoch)
 }
 
-/// Parses an instant, up to the end of the year 9999.
+/// Parses a point in time, up to the end of the year 9999.
 ///
-/// | spelling | example |
+/// | format | example |
 /// |---|---|
 /// | a date, for midnight in UTC | `2020-01-01` |
 /// | a time with an offset | `2020-01-01T00:00:00Z`, `2020-01-01 01:00 +01:00` |
@@ -54,14 +53,14 @@ pub fn parse_epoch(text: &str) -> Result<UnixTime, String> {
 /// Unix time without `@` can be in s, ms, µs or ns. The unit is inferred from the number's size, so
 /// the number must be 0 or mean a time between 1980 and 2286.
 ///
-/// Time zones are looked up in the system's database. If a text has both an offset and a zone, they
-/// must agree.
+/// Time zones are looked up in the system's database. If the string has both an offset and a zone,
+/// they must agree.
 ///
 /// # Errors
-/// The error quotes the text. It is returned if:
+/// Returns a message that quotes the string if:
 ///
-/// - the text has none of these spellings;
-/// - the text has a time, but neither an offset nor a zone;
+/// - it has none of these formats;
+/// - it has a time, but neither an offset nor a zone;
 /// - the time is skipped or repeated in its zone when the clocks change.
 ///
 /// # Example
@@ -182,7 +181,7 @@ fn zone_offset(pieces: &Pieces<'_>, local: DateTime) -> Result<Offset, String> {
 /// 8601's `PT1S`. A year has 365.25 days, and a month is a twelfth of that.
 ///
 /// # Errors
-/// If the text is not a duration, or is negative. The error contains the text.
+/// Returns a message that quotes the string if it is not a duration, or is negative.
 ///
 /// # Example
 /// ```
@@ -200,7 +199,7 @@ pub fn parse_duration(text: &str) -> Result<Duration, String> {
 /// Parses the length of a namespace's longest window, such as `60s`.
 ///
 /// # Errors
-/// If the text is not a duration from 1 s to 1 h.
+/// Returns an error unless the string is a duration from 1 s to 1 h.
 #[cfg(feature = "lease")]
 pub fn parse_window(text: &str) -> Result<Duration, String> {
     parse_duration(text).and_then(idgen_lease::change::Proposal::check_window)

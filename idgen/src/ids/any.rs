@@ -19,23 +19,23 @@ use super::backend::Backend;
 use super::data::Data;
 use super::installed;
 
-/// Makes ids of a scheme that is chosen at run time. In all else it works as [`Ids`](crate::Ids)
-/// does.
+/// A thread-safe generator for a scheme that is chosen at run time. It otherwise works like
+/// [`Ids`](crate::Ids), whose methods have more details and examples.
 ///
-/// A scheme is given by its name, such as `snowflake`, `uuid-v7` or `yitter`. With the feature
-/// `config`, it can also be the path of a configuration file.
+/// Specify the scheme by name, such as `snowflake`, `uuid-v7` or `yitter`. With the `config`
+/// feature, you can also pass the path of a configuration file.
 ///
-/// If the fleet [changes its layout](idgen_lease::change), the handle follows without a restart. Each
-/// id keeps the scheme that it was made with.
+/// If the fleet [changes its layout](idgen_lease::change), the handle switches to the new one
+/// without a restart. Each id keeps the scheme that it was generated with.
 ///
-/// For plain integers instead of [`AnyId`]s, use the methods of [`ErasedGenerator`].
+/// To get plain integers instead of [`AnyId`]s, use the methods of [`ErasedGenerator`].
 ///
 /// # Example
 /// ```
 /// # #[cfg(feature = "sonyflake")] {
 /// # let folder = tempfile::tempdir()?;
 /// # let store = folder.path().to_str().unwrap();
-/// let ids = idgen::AnyIds::open("sonyflake", store)?; // a folder, or such as "redis://cache"
+/// let ids = idgen::AnyIds::open("sonyflake", store)?; // for example "redis://cache"
 /// let id = ids.generate()?;
 /// assert_eq!(ids.parse(&id.to_string())?, id);
 /// assert_eq!(Some(id.parts().node), ids.node());
@@ -51,10 +51,12 @@ pub struct AnyIds {
 }
 
 impl AnyIds {
-    /// Returns the next id. If none is available yet, waits for up to `max_wait`, by default 1 s.
+    /// Returns the next id. If none is available yet, blocks for up to
+    /// [`max_wait`](crate::IdsBuilder::max_wait), which defaults to 1 s.
     ///
     /// # Errors
-    /// If there was no id within that time. The error says why.
+    /// Returns an error if no id becomes available within `max_wait`, for example because the store
+    /// is unreachable. See [`Ids::generate`](crate::Ids::generate) for the other causes.
     #[inline(always)]
     #[doc(alias = "next_id")]
     pub fn generate(&self) -> Result<AnyId, GenerateError> {
@@ -64,22 +66,24 @@ impl AnyIds {
         }
     }
 
-    /// [`generate`](Self::generate) without blocking, on any runtime.
+    /// Returns the next id, like [`generate`](Self::generate), but waits without blocking the
+    /// thread. It works with any async runtime.
     ///
     /// # Errors
-    /// As for [`generate`](Self::generate).
+    /// Returns the same errors as [`generate`](Self::generate).
     pub async fn generate_async(&self) -> Result<AnyId, GenerateError> {
         let values = self.data.values_in(self.scheme)?;
         Ok(self.id(values.put_into(self.backend.word_async().await?)))
     }
 
-    /// Returns the next id, without waiting.
+    /// Returns the next id if one is available right now. It never waits.
     ///
-    /// A handle with a state folder stops renewing its window after 5 s without ids. The next call then
-    /// fails and starts the renewal, so retry it, or call [`never_rest`](Self::never_rest) after opening.
+    /// A handle that uses a state folder stops renewing its lease after 5 s without ids. The next
+    /// call then fails and restarts the renewal. Either retry it, or call
+    /// [`never_rest`](Self::never_rest) after opening.
     ///
     /// # Errors
-    /// If there is no id at the moment. The error says why.
+    /// Returns a [`Stall`] with the reason if no id is available.
     #[inline]
     pub fn try_generate(&self) -> Result<AnyId, Stall> {
         self.try_generate_word().map(|word| self.id(word))
@@ -88,25 +92,28 @@ impl AnyIds {
     /// Returns `count` ids.
     ///
     /// # Errors
-    /// If the generator had no id for `max_wait`.
+    /// Fails for the same reasons as [`generate`](Self::generate). `max_wait` limits each wait for
+    /// more ids, so a large batch may take longer in total.
     pub fn generate_batch(&self, count: usize) -> Result<Vec<AnyId>, FillError> {
         let mut words = vec![0; count];
         self.fill_words(&mut words).map(|()| self.ids(&words))
     }
 
-    /// [`generate_batch`](Self::generate_batch) without blocking, on any runtime.
+    /// Returns `count` ids, like [`generate_batch`](Self::generate_batch), but waits without
+    /// blocking the thread.
     ///
     /// # Errors
-    /// As for [`generate_batch`](Self::generate_batch).
+    /// Returns the same errors as [`generate_batch`](Self::generate_batch).
     pub async fn generate_batch_async(&self, count: usize) -> Result<Vec<AnyId>, FillError> {
         let mut words = vec![0; count];
         self.fill_words_async(&mut words).await.map(|()| self.ids(&words))
     }
 
-    /// [`fill_words`](ErasedGenerator::fill_words) without blocking, on any runtime.
+    /// Fills `out` with ids as integers, like [`fill_words`](ErasedGenerator::fill_words), but
+    /// waits without blocking the thread.
     ///
     /// # Errors
-    /// As for [`generate_batch`](Self::generate_batch).
+    /// Returns the same errors as [`generate_batch`](Self::generate_batch).
     pub async fn fill_words_async(&self, out: &mut [u128]) -> Result<(), FillError> {
         let values = self.data.values_of_batch(self.scheme, out.len())?;
         let filled = self.backend.fill_async(out).await;
@@ -128,10 +135,10 @@ impl AnyIds {
         Ok(made)
     }
 
-    /// Reads an id from the scheme's text form.
+    /// Parses an id from a string in the scheme's default encoding.
     ///
     /// # Errors
-    /// If the text is not an id of the scheme.
+    /// Returns an error if the string is not a valid id of this scheme.
     pub fn parse(&self, text: &str) -> Result<AnyId, ParseIdError> {
         // If the text is no id of the old scheme, the present scheme reports the error.
         if let Some(old) = self.succession().map(Succession::predecessor)
@@ -145,10 +152,10 @@ impl AnyIds {
         Ok(AnyId::new(scheme.parse(text)?, scheme))
     }
 
-    /// Reads an id from its [number](AnyId::word), as a database returns it.
+    /// Converts an [integer](AnyId::word) to an id, for example after reading it from a database.
     ///
     /// # Errors
-    /// If the number is not an id of the scheme.
+    /// Returns an error if the integer is not a valid id of this scheme.
     pub fn id_of(&self, word: impl Into<u128>) -> Result<AnyId, WordError> {
         let word = word.into();
         let earlier = self.succession().map(Succession::predecessor);
@@ -159,7 +166,7 @@ impl AnyIds {
         scheme.layout.check(word).map(|()| AnyId::new(word, scheme))
     }
 
-    /// The scheme of the ids that are made now.
+    /// Returns the scheme of the ids that this handle currently generates.
     #[must_use]
     #[inline]
     pub fn scheme(&self) -> &'static Scheme {
@@ -169,71 +176,77 @@ impl AnyIds {
         }
     }
 
-    /// The scheme of an id that this handle has made, given as a number.
+    /// Returns the scheme of an id that this handle has generated, given its integer value.
     #[must_use]
     #[inline(always)]
     pub fn scheme_of(&self, word: u128) -> &'static Scheme {
         self.backend.lease().and_then(|leased| leased.later_scheme(word)).unwrap_or(self.scheme)
     }
 
-    /// The old and the new scheme, if the handle has followed a change of the fleet's layout.
+    /// Returns the old and the new scheme, if this handle has followed a change of the fleet's
+    /// layout.
     #[must_use]
     #[inline]
     pub fn succession(&self) -> Option<&Succession> {
         self.backend.lease()?.succession()
     }
 
-    /// The node id that this process has leased; `None` if it holds none at the moment, or needs
-    /// none.
+    /// Returns the node id that this handle has leased, or `None` if it needs no lease or currently
+    /// has none.
     #[must_use]
     pub fn node(&self) -> Option<u64> {
         self.backend.node()
     }
 
-    /// Whether the store renews the lease, and ids have the right time.
+    /// Returns whether the lease is being renewed and the timestamps in new ids are correct.
     #[must_use]
     pub fn health(&self) -> Health {
         self.backend.health()
     }
 
-    /// Whether [`generate`](Self::generate) would get an id. That can be so while
-    /// [`health`](Self::health) is bad. After an idle period, [`try_generate`](Self::try_generate) can
-    /// still fail.
+    /// Returns whether [`generate`](Self::generate) would get an id. Use it for a readiness probe.
+    ///
+    /// This can be true even while [`health`](Self::health) reports a problem. After an idle
+    /// period, [`try_generate`](Self::try_generate) can still fail.
     #[must_use]
     pub fn can_generate(&self) -> bool {
         self.backend.can_generate()
     }
 
-    /// How far wall time is from the time in new ids. It is zero if they have no time.
+    /// Returns the difference between wall time and the timestamps in new ids. It is zero if the
+    /// scheme has no timestamp.
     #[must_use]
     pub fn clock_gap(&self) -> Gap {
         self.backend.clock_gap()
     }
 
-    /// The state of the reserve, as [`Ids::reserve`](crate::Ids::reserve) returns it.
+    /// Returns how long generation can continue during a store outage, like
+    /// [`Ids::reserve`](crate::Ids::reserve).
     #[must_use]
     pub fn reserve(&self) -> Option<ReserveHealth> {
         self.backend.lease()?.reserve()
     }
 
-    /// Keeps the window renewed while no ids are made, also in a folder. A call that does not wait
-    /// then finds an id after any pause, unless the store fails.
+    /// Keeps renewing the lease while the handle is idle, like
+    /// [`Ids::never_rest`](crate::Ids::never_rest).
     pub fn never_rest(&self) {
         self.backend.lease().inspect(|leased| leased.never_rest());
     }
 
-    /// Gives back the node id, as [`Ids::close`](crate::Ids::close) does.
+    /// Releases the node id, like [`Ids::close`](crate::Ids::close). If the handle has no lease,
+    /// this does nothing.
     pub fn close(&self) {
         self.backend.lease().inspect(|leased| leased.close());
     }
 
-    /// Makes this the process's `AnyIds`, as [`Ids::install`](crate::Ids::install) does. `str::parse` and
-    /// serde then read an [`AnyId`] in its scheme.
+    /// Installs this handle as the process-wide `AnyIds`, like
+    /// [`Ids::install`](crate::Ids::install). `str::parse` and serde then use its scheme to parse
+    /// an [`AnyId`].
     pub fn install(self) -> &'static Self {
         installed::install(&self)
     }
 
-    /// The handle that was [installed](Self::install), if any.
+    /// Returns the process-wide handle, or `None` if none has been [installed](Self::install).
     #[must_use]
     pub fn installed() -> Option<&'static Self> {
         installed::get()

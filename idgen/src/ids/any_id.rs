@@ -9,9 +9,11 @@ use idgen_core::layout::Parts;
 use idgen_core::{Scheme, UnixTime};
 use idgen_lease::PerProcess;
 
-/// An id from [`AnyIds`](crate::AnyIds). It prints, and serializes, as its scheme's text.
+/// An id whose scheme is chosen at run time, as returned by [`AnyIds`](crate::AnyIds). It is
+/// displayed and serialised as a string in its scheme's default encoding.
 ///
-/// Ids of one scheme are ordered by their numbers. Ids of two schemes have no order, so sort a list with
+/// Ids of the same scheme are ordered by their integer values. Ids of different schemes are not
+/// comparable, so this type does not implement `Ord`. Sort a list with
 /// `sort_by_key(|id| id.word())`.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub struct AnyId {
@@ -25,32 +27,33 @@ impl AnyId {
         Self { word, scheme }
     }
 
-    /// The id as a number. If the scheme has 64 bits, the upper half is 0.
+    /// Returns the id as an integer. For a 64-bit scheme, the upper half is 0.
     #[must_use]
     #[inline]
     pub const fn word(self) -> u128 {
         self.word
     }
 
-    /// The scheme of the id.
+    /// Returns the id's scheme.
     #[must_use]
     pub const fn scheme(self) -> &'static Scheme {
         self.scheme
     }
 
-    /// The id's tick, node id, sequence and other bits.
+    /// Splits the id into its tick, node id, sequence number and remaining bits.
     #[must_use]
     pub const fn parts(self) -> Parts {
         self.scheme.layout.unpack(self.word)
     }
 
-    /// The value of the field with this name, or `None` if the layout has no such field.
+    /// Returns the value of the named field, or `None` if the layout has no such field.
     #[must_use]
     pub fn field(self, name: &str) -> Option<u64> {
         self.scheme.layout.field(name).map(|field| field.of(self.word))
     }
 
-    /// When the id's tick began; `None` if the scheme keeps no time.
+    /// Returns the id's timestamp, which is the start of its tick, or `None` if the scheme has no
+    /// timestamp.
     #[must_use]
     pub fn time(self) -> Option<UnixTime> {
         self.scheme.time(self.word)
@@ -63,14 +66,14 @@ impl fmt::Display for AnyId {
     }
 }
 
-/// Writes the same as `{:x}` of an [`Id`](idgen_core::Id).
+/// Formats the id in the same way as `{:x}` formats an [`Id`](idgen_core::Id).
 impl fmt::LowerHex for AnyId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.scheme.text.write_hex(self.word, false, f)
     }
 }
 
-/// The same as `{:x}`, in upper case.
+/// Formats the id like `{:x}`, but in upper case.
 impl fmt::UpperHex for AnyId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.scheme.text.write_hex(self.word, true, f)
@@ -83,7 +86,7 @@ impl fmt::Debug for AnyId {
     }
 }
 
-/// Writes the same text as `to_string`.
+/// Returns the same string as `to_string`.
 impl From<AnyId> for String {
     fn from(id: AnyId) -> Self {
         id.to_string()
@@ -103,7 +106,7 @@ impl Hash for AnyId {
     }
 }
 
-/// Ids of different schemes have no order.
+/// Ids of different schemes are not comparable.
 impl PartialOrd for AnyId {
     fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
         let is_alike = std::ptr::eq(self.scheme, other.scheme) || self.scheme == other.scheme;

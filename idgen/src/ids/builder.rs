@@ -12,11 +12,12 @@ use super::setup;
 use crate::node_variable::assigned_node;
 use crate::{OpenError, Place};
 
-/// Opens the handle `H` with settings. [`Ids::builder`](crate::Ids::builder) and
-/// [`AnyIds::builder`](crate::AnyIds::builder) make it.
+/// A builder for a handle with custom settings. Create one with
+/// [`Ids::builder`](crate::Ids::builder) or [`AnyIds::builder`](crate::AnyIds::builder), and finish
+/// with `from_env` or `open`.
 ///
-/// A setting replaces that of a configuration file. If the scheme has no use for a setting, opening
-/// fails with the kind `Invalid`.
+/// These settings override those in a configuration file. If a setting does not apply to the
+/// scheme, opening fails with an [`Invalid`](crate::ErrorKind::Invalid) error.
 ///
 /// # Example
 /// ```
@@ -59,37 +60,102 @@ impl<H> IdsBuilder<H> {
         Self { scheme: scheme.into(), choices: Choices::default(), handle: PhantomData }
     }
 
-    /// Takes exactly this node id, whatever `IDGEN_NODE` says. The store records it, and refuses it while
-    /// another process holds it. For `Instagram`, the node id is the shard.
+    /// Uses exactly this node id, instead of a free one or the one in `IDGEN_NODE`. For
+    /// `Instagram`, the node id is the shard.
+    ///
+    /// The store records the node id, and opening fails while another handle holds it. A state
+    /// folder protects only one machine, so on several machines, either share a store or assign
+    /// each a different node id.
+    ///
+    /// # Example
+    /// ```
+    /// # #[cfg(feature = "snowflake")] {
+    /// # let folder = tempfile::tempdir()?;
+    /// # let store = folder.path().to_str().unwrap();
+    /// use idgen::prelude::*;
+    ///
+    /// let ids = Ids::<Snowflake>::builder().node(7).open(store)?;
+    /// assert_eq!(ids.generate()?.node(), 7);
+    ///
+    /// // The node id is in use, so a second handle cannot take it.
+    /// assert!(Ids::<Snowflake>::builder().node(7).open(store).is_err());
+    /// # }
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
     pub fn node(mut self, node: u64) -> Self {
         self.choices.settings.node = Some(node);
         self
     }
 
-    /// Takes the node id in this namespace of the store, instead of the one with the scheme's name.
+    /// Leases the node id from this namespace of the store. The default namespace is the scheme's
+    /// name.
     ///
-    /// Each namespace has all node ids to itself. So ids of two namespaces can be equal, and must not
-    /// share a column.
+    /// Each namespace has its own full set of node ids. Ids from different namespaces can therefore
+    /// be equal, and must not share a column.
+    ///
+    /// # Example
+    /// ```
+    /// # #[cfg(feature = "snowflake")] {
+    /// use idgen::prelude::*;
+    ///
+    /// let invoices = Ids::<Snowflake>::builder().namespace("invoices").from_env()?;
+    /// println!("{}", invoices.generate()?);
+    /// # }
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
     pub fn namespace(mut self, namespace: &str) -> Self {
         self.choices.namespace = Some(namespace.into());
         self
     }
 
-    /// Sets how long a call may wait for an id. The default is 1 s, and at least two ticks.
+    /// Sets how long a call may wait for an id before it fails. The default is 1 s, or two ticks if
+    /// that is longer.
+    ///
+    /// See [`IdsBuilder`] for an example.
     pub fn max_wait(mut self, wait: Duration) -> Self {
         self.choices.settings.max_wait = Some(wait);
         self
     }
 
-    /// Sets how far the time in an id may be ahead of the clock. The default is 10 ms for 64-bit ids, and
-    /// 500 ms for `Hlc`, which also observes no id that is further ahead.
+    /// Sets how far the timestamps in ids may run ahead of the clock, which lets the generator
+    /// absorb bursts without waiting.
+    ///
+    /// The default is 10 ms for 64-bit ids, and 500 ms for `Hlc`, which also rejects observed ids
+    /// that are further ahead.
+    ///
+    /// # Example
+    /// ```
+    /// # #[cfg(feature = "snowflake")] {
+    /// use std::time::Duration;
+    ///
+    /// use idgen::prelude::*;
+    ///
+    /// let ids = Ids::<Snowflake>::builder().max_drift(Duration::from_millis(100)).from_env()?;
+    /// let burst = ids.generate_batch(10_000)?;
+    /// # }
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
     pub fn max_drift(mut self, drift: Duration) -> Self {
         self.choices.settings.max_drift = Some(drift);
         self
     }
 
-    /// Makes `id % n` even for every n up to 64, also at low rates: see
-    /// [`Builder::spread`](idgen_core::generator::Builder::spread).
+    /// Distributes `id % n` evenly for every `n` up to 64, even at low rates. Enable this if you
+    /// shard rows by that value.
+    ///
+    /// Without it, most ids are the first of their tick, so `id % 4` is nearly always 0. See
+    /// [`Builder::spread`](idgen_core::generator::Builder::spread) for details.
+    ///
+    /// # Example
+    /// ```
+    /// # #[cfg(feature = "snowflake")] {
+    /// use idgen::prelude::*;
+    ///
+    /// let ids = Ids::<Snowflake>::builder().spread(true).from_env()?;
+    /// println!("table orders_{}", ids.generate()?.word() % 4);
+    /// # }
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
     pub fn spread(mut self, spread: bool) -> Self {
         self.choices.settings.spread = Some(spread);
         self

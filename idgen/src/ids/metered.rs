@@ -12,10 +12,12 @@ use super::any_id::AnyId;
 use super::typed::Ids;
 
 impl<S: IdScheme> Ids<S> {
-    /// Adds the handle's calls, lease and reserve to `metrics`, with `name` as the `generator` label.
+    /// Wraps this handle so that its calls, lease and reserve are reported in `metrics`, with
+    /// `name` as the `generator` label.
     ///
-    /// Call this once, and clone the result. If the label is in use, it gets a suffix, as in `orders#2`.
-    /// The series end when the lease is closed, or the last clone of the result is dropped.
+    /// Call this once, and clone the result. If the label is already in use, it gets a suffix, as
+    /// in `orders#2`. The series are removed when the lease is closed, or the last clone of the
+    /// result is dropped.
     ///
     /// # Example
     /// ```
@@ -38,7 +40,8 @@ impl<S: IdScheme> Ids<S> {
 }
 
 impl AnyIds {
-    /// Adds the handle's calls, lease and reserve to `metrics`, as [`Ids::measured`] does.
+    /// Wraps this handle so that its calls, lease and reserve are reported in `metrics`, like
+    /// [`Ids::measured`].
     #[must_use]
     pub fn measured(self, metrics: &Metrics, name: &str) -> Metered<Self> {
         let meter = open_meter(metrics, name, *self.scheme(), self.lease_probe());

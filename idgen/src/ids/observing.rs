@@ -11,29 +11,34 @@ use super::backend::{Backend, Observer};
 use super::typed::Ids;
 
 impl<S: IdScheme> Ids<S> {
-    /// Tells the clock about an id from another process. Every later id of this handle and its clones is
-    /// greater, also in a forked child and after a change of the node id.
+    /// Advances this logical clock past an id that was received from another process. All later ids
+    /// from this handle and its clones are greater, even in a forked child or after the node id
+    /// changes.
     ///
-    /// This is for `Lamport`, `Hlc`, and any other layout of only tick, sequence and node id, in this
-    /// order. It does not compile for other schemes, because their ids have no causal order.
+    /// This method is for `Lamport`, `Hlc`, and any other layout that has only a tick, a sequence
+    /// and a node id, in that order. For other schemes it does not compile, because their ids have
+    /// no causal order.
     ///
-    /// A restarted process usually gets another node id, whose counter can be lower. So after opening,
-    /// observe the greatest id that the app has stored. With a fixed node id and a lease, the handle
-    /// continues after its own earlier ids by itself.
+    /// A restarted process usually gets a different node id, whose counter can be lower. So after
+    /// opening, observe the greatest id that your app has stored. With a fixed, leased node id, the
+    /// handle continues after its own earlier ids automatically.
     ///
-    /// The call works in memory. If the id lies beyond the lease's window, the next id waits for a later
-    /// one. Only if a Lamport counter is ahead of the store's clock does the call wait for the store, to
-    /// check that the counter was granted.
+    /// The call normally works in memory. If the id is beyond the lease's current window, the next
+    /// `generate` waits for a later window. The call itself blocks only if a Lamport counter is
+    /// ahead of the store's clock, because the store must then confirm that it granted that
+    /// counter.
     ///
     /// # Errors
-    /// If the id is so far ahead that it cannot be right, or the store cannot confirm it. The handle is
-    /// then as it was.
+    /// Returns an error if the id is implausibly far ahead, or the store cannot confirm it. The
+    /// handle is then unchanged.
     ///
     /// # Example
     /// ```
     /// use idgen::prelude::*;
     ///
-    /// let (here, there) = (Ids::<Lamport>::from_env()?, Ids::<Lamport>::from_env()?);
+    /// let here = Ids::<Lamport>::from_env()?;
+    /// let there = Ids::<Lamport>::from_env()?;
+    ///
     /// let sent = there.generate_batch(100)?[99];
     /// here.observe(sent)?;
     /// assert!(here.generate()? > sent);
@@ -54,10 +59,12 @@ impl<S: IdScheme> LogicalClock for Ids<S> {
 }
 
 impl AnyIds {
-    /// Tells the clock about an id from another process, as [`Ids::observe`] does.
+    /// Advances this logical clock past an id that was received from another process, like
+    /// [`Ids::observe`].
     ///
     /// # Errors
-    /// As for that call, or if the handle's ids have no causal order, or the id has another layout.
+    /// Returns the same errors as `Ids::observe`. Also fails if the handle's scheme is not a
+    /// logical clock, or the id has a different layout.
     pub fn observe(&self, remote: AnyId) -> Result<(), ObserveError> {
         let scheme = self.scheme();
         if !scheme.layout.is_causal() {
@@ -74,8 +81,8 @@ impl AnyIds {
         observe(&self.backend, Observed::in_scheme(scheme, remote.word()), Some(scheme))
     }
 
-    /// Whether [`observe`](Self::observe) returns for this id without asking the store. If not, an
-    /// asynchronous program should make that call on a thread that may block.
+    /// Returns whether [`observe`](Self::observe) can handle this id without contacting the store.
+    /// If not, an async program should call it on a thread that may block.
     #[must_use]
     pub fn observes_in_memory(&self, remote: AnyId) -> bool {
         match &self.backend {

@@ -7,8 +7,8 @@ use idgen_core::ParseIdError;
 use super::any::AnyIds;
 use super::any_id::AnyId;
 
-/// Reads the text in the scheme of the [installed](AnyIds::install) handle. Without one, use
-/// [`AnyIds::parse`].
+/// Parses the string with the scheme of the [installed](AnyIds::install) handle. If you have not
+/// installed one, use [`AnyIds::parse`].
 impl FromStr for AnyId {
     type Err = ParseIdError;
 
@@ -17,7 +17,7 @@ impl FromStr for AnyId {
     }
 }
 
-/// Reads a string, as `str::parse` does.
+/// Deserialises a string, and parses it like `str::parse`.
 #[cfg(feature = "serde")]
 impl<'de> serde::Deserialize<'de> for AnyId {
     fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {

@@ -14,23 +14,24 @@ use crate::{OpenError, Place, Recipe, STORE_VARIABLE};
 static HAS_WARNED: AtomicBool = AtomicBool::new(false);
 
 impl Recipe {
-    /// The scheme with this name, or else the configuration file with this path, as
-    /// [`AnyIds::open`](crate::AnyIds::open) finds it.
+    /// Looks up a scheme by name, or else reads the configuration file at this path, in the same
+    /// way as [`AnyIds::open`](crate::AnyIds::open).
     ///
     /// # Errors
-    /// If there is neither, or the file is wrong, or the scheme has no generator, or its ids need data,
-    /// such as a shard.
+    /// Returns an error if there is no such scheme or file, the file is invalid, the scheme has no
+    /// generator, or its ids need data such as a shard.
     pub fn load(scheme: &str) -> Result<Self, OpenError> {
         let recipe = recipe(scheme)?;
         recipe.scheme.refuse_data()?;
         Ok(recipe)
     }
 
-    /// Like [`load`](Self::load), but also accepts a scheme whose ids need data. Only an
-    /// [`AnyIds`](crate::AnyIds) can make such ids.
+    /// Loads a recipe like [`load`](Self::load), but also accepts a scheme whose ids need data.
+    /// Only an [`AnyIds`](crate::AnyIds) can generate such ids.
     ///
     /// # Errors
-    /// If there is no such scheme or file, or the file is wrong, or the ids are made from names.
+    /// Returns an error if there is no such scheme or file, the file is invalid, or the scheme is
+    /// name-based and so has no generator.
     pub fn load_with_data(scheme: &str) -> Result<Self, OpenError> {
         recipe(scheme)
     }

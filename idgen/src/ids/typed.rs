@@ -16,13 +16,23 @@ use super::backend::Backend;
 use super::data::{Data, Values, shard_and_others};
 use super::installed;
 
-/// Makes ids of the scheme `S`. The type and its calls are the same for every scheme.
+/// A thread-safe generator for ids of the scheme `S`. It has the same API for every scheme.
 ///
-/// If the scheme needs a node id, the handle leases one from a store and renews the lease on a
-/// thread. Ids are made in memory. Schemes with random bits, such as UUIDs, use no store.
+/// If the scheme needs a node id (worker ID), as snowflakes do, the handle leases one from a
+/// *store*: a local folder, or a server that your machines share. A background thread renews the
+/// lease, and ids are generated in memory. Schemes that rely on random bits, such as UUIDs and
+/// ULIDs, need no store.
 ///
-/// Clones share one generator, and any thread may use them. Dropping the last clone gives back the
-/// node id. A forked child takes a node id of its own.
+/// Open one handle at startup, and clone it wherever you need ids. Clones share one generator, and
+/// dropping the last clone releases the node id. A forked child process leases its own node id.
+///
+/// | to | call |
+/// |---|---|
+/// | open a handle | [`from_env`](Self::from_env), [`open`](Self::open), or [`builder`](Self::builder) for settings |
+/// | generate ids | [`generate`](Self::generate), [`generate_async`](Self::generate_async), [`generate_batch`](Self::generate_batch) |
+/// | monitor it | [`health`](Self::health), [`can_generate`](Self::can_generate) |
+/// | use it as a global | [`install`](Self::install), [`installed`](Self::installed) |
+/// | write tests | [`for_test`](Self::for_test) |
 ///
 /// # Example
 /// ```
@@ -50,10 +60,27 @@ impl<S: IdScheme> Ids<S> {
     /// Without data fields, no call looks at `data`.
     const HAS_DATA: bool = Self::SHARD.is_some() || Self::HAS_OTHER_DATA;
 
-    /// Returns the next id. If none is available yet, waits for up to `max_wait`, by default 1 s.
+    /// Returns the next id. If none is available yet, blocks for up to
+    /// [`max_wait`](crate::IdsBuilder::max_wait), which defaults to 1 s.
     ///
     /// # Errors
-    /// If there was no id within that time. The error says why.
+    /// Returns an error if no id becomes available within `max_wait`, for example because the store
+    /// is unreachable or the clock is behind. Also fails if the handle is closed, the layout has
+    /// expired, or the scheme needs [a shard](Self::generate_for) or [other
+    /// data](Self::with_field).
+    ///
+    /// # Example
+    /// ```
+    /// # #[cfg(feature = "snowflake")] {
+    /// use idgen::prelude::*;
+    ///
+    /// let ids = Ids::<Snowflake>::from_env()?;
+    /// let first = ids.generate()?;
+    /// let second = ids.generate()?;
+    /// assert!(first < second);
+    /// # }
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
     #[inline(always)]
     #[doc(alias = "next_id")]
     pub fn generate(&self) -> Result<Id<S>, GenerateError> {
@@ -64,10 +91,25 @@ impl<S: IdScheme> Ids<S> {
         }
     }
 
-    /// [`generate`](Self::generate) without blocking, on any runtime.
+    /// Returns the next id, like [`generate`](Self::generate), but waits without blocking the
+    /// thread. It works with any async runtime, and the future can be dropped at any time.
     ///
     /// # Errors
-    /// As for [`generate`](Self::generate).
+    /// Returns the same errors as [`generate`](Self::generate).
+    ///
+    /// # Example
+    /// ```
+    /// # #[cfg(feature = "snowflake")] {
+    /// use idgen::prelude::*;
+    ///
+    /// async fn order_link(ids: &Ids<Snowflake>) -> Result<String, idgen::GenerateError> {
+    ///     let id = ids.generate_async().await?;
+    ///     Ok(format!("/orders/{id}"))
+    /// }
+    /// # idgen_testkit::block_on(order_link(&Ids::from_env()?))?;
+    /// # }
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
     pub async fn generate_async(&self) -> Result<Id<S>, GenerateError> {
         if let Some(id) = self.at_once() {
             return Ok(id);
@@ -76,13 +118,30 @@ impl<S: IdScheme> Ids<S> {
         Ok(typed(values.put_into(self.backend.word_async().await?)))
     }
 
-    /// Returns the next id, without waiting.
+    /// Returns the next id if one is available right now. It never waits.
     ///
-    /// A handle with a state folder stops renewing its window after 5 s without ids. The next call then
-    /// fails and starts the renewal, so retry it, or call [`never_rest`](Self::never_rest) after opening.
+    /// A handle that uses a state folder stops renewing its lease after 5 s without ids. The next
+    /// call then fails and restarts the renewal. Either retry it, or call
+    /// [`never_rest`](Self::never_rest) after opening.
     ///
     /// # Errors
-    /// If there is no id at the moment. The error says why.
+    /// Returns a [`Stall`] with the reason if no id is available, for example because all ids of
+    /// the current tick have been used.
+    ///
+    /// # Example
+    /// ```
+    /// # #[cfg(feature = "snowflake")] {
+    /// use idgen::prelude::*;
+    ///
+    /// let ids = Ids::<Snowflake>::from_env()?;
+    /// ids.never_rest();
+    /// match ids.try_generate() {
+    ///     Ok(id) => println!("{id}"),
+    ///     Err(stall) => println!("try again later: {stall}"),
+    /// }
+    /// # }
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
     #[inline(always)]
     pub fn try_generate(&self) -> Result<Id<S>, Stall> {
         match self.at_once() {
@@ -91,11 +150,13 @@ impl<S: IdScheme> Ids<S> {
         }
     }
 
-    /// Returns the next id for this shard, in a scheme such as `Sharded` that has a
-    /// [data field](Self::with_field) named `shard`. All shards share the handle's lease and its rate.
+    /// Returns the next id for the given shard. The scheme must have a [data
+    /// field](Self::with_field) named `shard`, as `Sharded` does. All shards share the handle's
+    /// lease and its maximum rate.
     ///
     /// # Errors
-    /// If the scheme has no such shard, or as for [`generate`](Self::generate).
+    /// Returns an error if the scheme has no shard field or the shard is out of range, and
+    /// otherwise the same errors as [`generate`](Self::generate).
     ///
     /// # Example
     /// ```
@@ -116,10 +177,11 @@ impl<S: IdScheme> Ids<S> {
         }
     }
 
-    /// [`generate_for`](Self::generate_for) without blocking, on any runtime.
+    /// Returns the next id for the given shard, like [`generate_for`](Self::generate_for), but
+    /// waits without blocking the thread.
     ///
     /// # Errors
-    /// As for [`generate_for`](Self::generate_for).
+    /// Returns the same errors as [`generate_for`](Self::generate_for).
     pub async fn generate_for_async(&self, shard: u64) -> Result<Id<S>, GenerateError> {
         if let Some(id) = self.at_once_for(shard) {
             return Ok(id);
@@ -128,23 +190,37 @@ impl<S: IdScheme> Ids<S> {
         Ok(typed(values.put_into(self.backend.word_async().await?)))
     }
 
-    /// A clone whose calls all make ids for this shard. Use it for batches, and wherever a [`Generator`]
-    /// is needed. It is `with_field("shard", shard)`.
+    /// Returns a clone that generates all of its ids for the given shard. Use it for batches, or
+    /// where a [`Generator`] is required. It is short for `with_field("shard", shard)`.
     ///
     /// # Errors
-    /// If the scheme has no such shard.
+    /// Returns an error if the scheme has no shard field, or the shard is out of range.
+    ///
+    /// # Example
+    /// ```
+    /// # #[cfg(feature = "instagram")] {
+    /// use idgen::prelude::*;
+    ///
+    /// let photos = Ids::<Sharded>::from_env()?;
+    /// let batch = photos.for_shard(42)?.generate_batch(10)?;
+    /// assert!(batch.iter().all(|id| id.field("shard") == Some(42)));
+    /// # }
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
     pub fn for_shard(&self, shard: u64) -> Result<Self, GenerateError> {
         let data = self.data.for_shard(Self::SCHEME, shard)?;
         Ok(Self { backend: self.backend.clone(), data })
     }
 
-    /// A clone whose ids all have this value in a [data field](idgen_core::layout::Layout::data_fields).
-    /// It shares the lease and the generator, keeps the values of other fields, and starts no thread.
+    /// Returns a clone that puts `value` into the [data
+    /// field](idgen_core::layout::Layout::data_fields) `name` of every id.
     ///
-    /// A handle makes no id while one of its data fields has no value.
+    /// The clone is cheap: it shares this handle's lease and generator, and keeps the values of the
+    /// other fields. A handle cannot generate ids until every data field has a value.
     ///
     /// # Errors
-    /// If the layout has no such data field, or the value does not fit it.
+    /// Returns an error if the layout has no data field with this name, or the value is too large
+    /// for it.
     ///
     /// # Example
     /// ```
@@ -162,18 +238,33 @@ impl<S: IdScheme> Ids<S> {
         Ok(Self { backend: self.backend.clone(), data })
     }
 
-    /// Returns `count` ids.
+    /// Returns `count` ids. This is faster than calling [`generate`](Self::generate) in a loop.
     ///
     /// # Errors
-    /// If the generator had no id for `max_wait`.
+    /// Fails for the same reasons as [`generate`](Self::generate). `max_wait` limits each wait for
+    /// more ids, so a large batch may take longer in total.
+    ///
+    /// # Example
+    /// ```
+    /// # #[cfg(feature = "snowflake")] {
+    /// use idgen::prelude::*;
+    ///
+    /// let ids = Ids::<Snowflake>::from_env()?;
+    /// let batch = ids.generate_batch(1_000)?;
+    /// assert_eq!(batch.len(), 1_000);
+    /// assert!(batch.is_sorted());
+    /// # }
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
     pub fn generate_batch(&self, count: usize) -> Result<Vec<Id<S>>, FillError> {
         Generator::generate_batch(self, count)
     }
 
-    /// [`generate_batch`](Self::generate_batch) without blocking, on any runtime.
+    /// Returns `count` ids, like [`generate_batch`](Self::generate_batch), but waits without
+    /// blocking the thread.
     ///
     /// # Errors
-    /// As for [`generate_batch`](Self::generate_batch).
+    /// Returns the same errors as [`generate_batch`](Self::generate_batch).
     pub async fn generate_batch_async(&self, count: usize) -> Result<Vec<Id<S>>, FillError> {
         let values = self.data.values_of_batch(Self::SCHEME, count)?;
         let mut words = vec![0; count];
@@ -181,81 +272,210 @@ impl<S: IdScheme> Ids<S> {
         Ok(words.into_iter().map(|word| typed(values.put_into(word))).collect())
     }
 
-    /// Reads an id from the scheme's text form, as `str::parse` does.
+    /// Parses an id from a string in the scheme's default encoding. This is the same as
+    /// `str::parse`.
     ///
     /// # Errors
-    /// If the text is not an id of the scheme.
+    /// Returns an error if the string is not a valid id of this scheme.
+    ///
+    /// # Example
+    /// ```
+    /// # #[cfg(feature = "snowflake")] {
+    /// use idgen::prelude::*;
+    ///
+    /// let ids = Ids::<Snowflake>::from_env()?;
+    /// assert_eq!(ids.parse("794354201395228672")?.node(), 7);
+    /// assert!(ids.parse("not an id").is_err());
+    /// # }
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
     pub fn parse(&self, text: &str) -> Result<Id<S>, ParseIdError> {
         text.parse()
     }
 
-    /// Reads an id from its number, as [`Id::from_word`] does.
+    /// Converts an integer to an id, like [`Id::from_word`].
     ///
     /// # Errors
-    /// If the number is not an id of the scheme.
+    /// Returns an error if the integer is not a valid id of this scheme.
+    ///
+    /// # Example
+    /// ```
+    /// # #[cfg(feature = "snowflake")] {
+    /// use idgen::prelude::*;
+    ///
+    /// let ids = Ids::<Snowflake>::from_env()?;
+    /// assert_eq!(ids.id_of(794_354_201_395_228_672_u64)?.node(), 7);
+    /// assert!(ids.id_of(u64::MAX).is_err()); // a snowflake's top bit is always 0
+    /// # }
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
     pub fn id_of(&self, word: impl Into<u128>) -> Result<Id<S>, WordError> {
         let word = word.into();
         S::LAYOUT.check(word).map(|()| typed(word))
     }
 
-    /// The scheme of the ids.
+    /// Returns the scheme as a value: its name, layout, epoch, tick length and text form.
+    ///
+    /// # Example
+    /// ```
+    /// # #[cfg(feature = "snowflake")] {
+    /// use idgen::prelude::*;
+    ///
+    /// let ids = Ids::<Snowflake>::from_env()?;
+    /// assert_eq!(ids.scheme().name.as_str(), "snowflake");
+    /// # }
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
     #[must_use]
     pub const fn scheme(&self) -> &'static Scheme {
         Self::SCHEME
     }
 
-    /// The node id that this process has leased; `None` if it holds none at the moment, or needs
-    /// none.
+    /// Returns the node id that this handle has leased, or `None` if it needs no lease or currently
+    /// has none.
+    ///
+    /// # Example
+    /// ```
+    /// # #[cfg(all(feature = "snowflake", feature = "uuid"))] {
+    /// use idgen::prelude::*;
+    ///
+    /// let ids = Ids::<Snowflake>::from_env()?;
+    /// let id = ids.generate()?;
+    /// assert_eq!(ids.node(), Some(id.node()));
+    /// assert_eq!(Ids::<UuidV7>::from_env()?.node(), None);
+    /// # }
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
     #[must_use]
     pub fn node(&self) -> Option<u64> {
         self.backend.node()
     }
 
-    /// Whether the store renews the lease, and ids have the right time.
+    /// Returns whether the lease is being renewed and the timestamps in new ids are correct.
+    ///
+    /// It reports problems before generation stops, so use it for alerts. For a readiness probe,
+    /// use [`can_generate`](Self::can_generate).
+    ///
+    /// # Example
+    /// ```
+    /// # #[cfg(feature = "snowflake")] {
+    /// use idgen::prelude::*;
+    ///
+    /// let ids = Ids::<Snowflake>::from_env()?;
+    /// let health = ids.health();
+    /// if !health.is_good() {
+    ///     eprintln!("id generation is at risk: {health}");
+    /// }
+    /// # }
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
     #[must_use]
     pub fn health(&self) -> Health {
         self.backend.health()
     }
 
-    /// Whether [`generate`](Self::generate) would get an id. That can be so while
-    /// [`health`](Self::health) is bad. After an idle period, [`try_generate`](Self::try_generate) can
-    /// still fail.
+    /// Returns whether [`generate`](Self::generate) would get an id. Use it for a readiness probe.
+    ///
+    /// This can be true even while [`health`](Self::health) reports a problem. After an idle
+    /// period, [`try_generate`](Self::try_generate) can still fail.
+    ///
+    /// # Example
+    /// ```
+    /// # #[cfg(feature = "snowflake")] {
+    /// use idgen::prelude::*;
+    ///
+    /// let ids = Ids::<Snowflake>::from_env()?;
+    /// let http_status = if ids.can_generate() { 200 } else { 503 };
+    /// assert_eq!(http_status, 200);
+    /// # }
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
     #[must_use]
     pub fn can_generate(&self) -> bool {
         self.backend.can_generate()
     }
 
-    /// How far wall time is from the time in new ids. It is zero if they have no time.
+    /// Returns the difference between wall time and the timestamps in new ids. It is zero if the
+    /// scheme has no timestamp.
+    ///
+    /// # Example
+    /// ```
+    /// # #[cfg(feature = "snowflake")] {
+    /// use idgen::prelude::*;
+    ///
+    /// let ids = Ids::<Snowflake>::from_env()?;
+    /// println!("timestamps are off by {:?}", ids.clock_gap().size());
+    /// # }
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
     #[must_use]
     pub fn clock_gap(&self) -> Gap {
         self.backend.clock_gap()
     }
 
-    /// How long ids would go on without the store, and whether they do so now. `None` unless the
-    /// store has a reserve, as with `outage=1h` in its address.
+    /// Returns how long generation can continue during a store outage, and whether the reserve is
+    /// in use.
+    ///
+    /// Returns `None` unless the store has a reserve, which you enable with an option such as
+    /// `outage=1h` in its address.
+    ///
+    /// # Example
+    /// ```
+    /// # #[cfg(feature = "snowflake")] {
+    /// use idgen::prelude::*;
+    ///
+    /// let ids = Ids::<Snowflake>::from_env()?;
+    /// if let Some(reserve) = ids.reserve() {
+    ///     println!("can continue for {:?} without the store", reserve.left);
+    /// }
+    /// # }
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
     #[must_use]
     pub fn reserve(&self) -> Option<ReserveHealth> {
         self.backend.lease()?.reserve()
     }
 
-    /// Keeps the window renewed while no ids are made, also in a folder. A call that does not wait
-    /// then finds an id after any pause, unless the store fails.
+    /// Keeps renewing the lease while the handle is idle, so that
+    /// [`try_generate`](Self::try_generate) does not fail after a pause.
+    ///
+    /// This matters only with a state folder, where an idle handle otherwise stops writing to disk.
+    /// See `try_generate` for an example.
     pub fn never_rest(&self) {
         self.backend.lease().inspect(|leased| leased.never_rest());
     }
 
-    /// Gives back the node id, so that no clone gets another id. The call waits at most one second
-    /// for the store. Without a lease it does nothing.
+    /// Releases the node id, and waits at most 1 s for the store. This handle and all of its clones
+    /// then fail to generate ids.
+    ///
+    /// If the handle has no lease, as with UUIDs and ULIDs, this does nothing and generation
+    /// continues. Dropping the last clone also releases the node id, so you need this method only
+    /// for a handle that is never dropped, such as one in a `static`.
+    ///
+    /// # Example
+    /// ```
+    /// # #[cfg(feature = "snowflake")] {
+    /// use idgen::prelude::*;
+    ///
+    /// let ids = Ids::<Snowflake>::from_env()?;
+    /// ids.close();
+    /// assert!(ids.generate().is_err());
+    /// # }
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
     pub fn close(&self) {
         self.backend.lease().inspect(|leased| leased.close());
     }
 
-    /// Makes this the process's handle for `S`, and returns it. If another handle was installed
-    /// first, drops this one and returns the other.
+    /// Installs this handle as the process-wide handle for `S`, and returns a reference to it.
     ///
-    /// An installed handle gives back its node id when `main` returns, and on Unix also in
-    /// [`std::process::exit`]. Blocking calls on other threads then wait up to 1 s before they fail, so the
-    /// process normally ends first.
+    /// The first call wins: if a handle is already installed, this one is dropped and the installed
+    /// one is returned. `cargo test` runs many tests in one process, so they all share the first
+    /// handle and cannot each expect the same ids from it.
+    ///
+    /// An installed handle releases its node id when `main` returns, and on Unix also in
+    /// [`std::process::exit`]. Blocking calls on other threads then wait up to 1 s before they
+    /// fail, so the process normally exits first.
     ///
     /// # Example
     /// ```
@@ -272,7 +492,8 @@ impl<S: IdScheme> Ids<S> {
         installed::install(&self)
     }
 
-    /// The handle that was [installed](Self::install) for `S`, if any.
+    /// Returns the process-wide handle for `S`, or `None` if none has been installed. See
+    /// [`install`](Self::install) for an example.
     #[must_use]
     #[inline]
     pub fn installed() -> Option<&'static Self> {

@@ -18,15 +18,16 @@ use crate::OpenError;
 use crate::state::{STATE_VARIABLE, state_folder};
 use crate::warning::warn;
 
-/// The environment variable for the address of the server that all machines share.
+/// The environment variable that holds the address of the store that all machines share.
 pub const STORE_VARIABLE: &str = "IDGEN_STORE";
 
 impl Place {
-    /// The server in `IDGEN_STORE`, or else the [state folder](state_folder).
+    /// Returns the server in `IDGEN_STORE`, or the [state folder](state_folder) if that variable is
+    /// not set.
     ///
     /// # Errors
-    /// If `IDGEN_STORE` is empty or not an address, if `IDGEN_STATE` is an address, or if there is no
-    /// default folder.
+    /// Returns an error if `IDGEN_STORE` is empty or not an address, if `IDGEN_STATE` is an
+    /// address, or if there is no default folder.
     pub fn from_env() -> Result<Self, OpenError> {
         match variable(STORE_VARIABLE).map(|value| value.to_string_lossy().into_owned()) {
             // A deployment template leaves an empty value if one is missing. Each replica would
@@ -50,11 +51,14 @@ impl Place {
         }
     }
 
-    /// A folder if the text is an absolute path or begins with a dot, and otherwise a server. So a
-    /// mistyped address never becomes a folder.
+    /// Parses a folder path or a server address.
+    ///
+    /// The string is a folder only if it is an absolute path or starts with a dot, so a mistyped
+    /// address never becomes a folder.
     ///
     /// # Errors
-    /// As for [`server`](Self::server).
+    /// Returns an error if the string is neither, and otherwise the same errors as
+    /// [`server`](Self::server).
     pub fn at(text: &str) -> Result<Self, OpenError> {
         if Path::new(text).is_absolute() || text.starts_with('.') {
             Ok(Self::in_folder(text))
@@ -69,17 +73,21 @@ impl Place {
         }
     }
 
-    /// This folder. If it is new, it hands out node ids from a random starting point.
+    /// Returns the place for a folder. A new folder hands out node ids from a random starting
+    /// point.
     #[must_use]
     pub fn in_folder(path: impl Into<PathBuf>) -> Self {
         FileStore::new(path.into()).random_first_node().into()
     }
 
-    /// The server at this address. With `http://` or `https://`, it is an `idgen serve` that lends
-    /// node ids, and its token comes from `IDGEN_TOKEN` or `IDGEN_TOKEN_FILE`.
+    /// Returns the place for the server at this address.
+    ///
+    /// An `http://` or `https://` address refers to a [lender](Self::is_lender), whose token is
+    /// read from `IDGEN_TOKEN` or `IDGEN_TOKEN_FILE`.
     ///
     /// # Errors
-    /// If the address cannot be read, or the Cargo feature for that kind of server is off.
+    /// Returns an error if the address is invalid, or the Cargo feature for that kind of server is
+    /// not enabled.
     pub fn server(address: &str) -> Result<Self, OpenError> {
         #[cfg(feature = "store")]
         return Self::connect(address).map_err(|error| OpenError::Setting(error.to_string()));

@@ -12,18 +12,18 @@ use crate::node_variable::{NODE_VARIABLE, assigned_node};
 use crate::warning::warn;
 
 impl Place {
-    /// Makes the place's leases announce their node ids by gossip, which finds conflicts.
+    /// Makes this place's leases announce their node ids by gossip, to detect duplicates.
     #[cfg(feature = "gossip")]
     #[must_use]
     pub fn with_gossip(self, gossip: idgen_gossip::Gossip) -> Self {
         Self { gossip: Some(gossip), ..self }
     }
 
-    /// The lease for a recipe's generator, with the place's next store and gossip.
+    /// Creates a lease on this place for the recipe's generator.
     ///
-    /// The lease does not read `IDGEN_NODE`, and follows `IDGEN_NEXT_STORE` only after
-    /// [`following`](Self::following). If it ignores one of them, the call warns, once in a process.
-    /// [`Ids::builder`](crate::Ids::builder) takes settings and reads both.
+    /// The lease ignores `IDGEN_NODE`, and uses `IDGEN_NEXT_STORE` only if you have called
+    /// [`following`](Self::following). If it ignores a variable that is set, this method warns once
+    /// per process. Prefer [`Ids::builder`](crate::Ids::builder), which reads both.
     pub fn lease(&self, recipe: Recipe) -> Lease {
         /// The flag guards no other memory.
         static HAS_WARNED: AtomicBool = AtomicBool::new(false);

@@ -9,7 +9,7 @@ use idgen_store::RemoteStore;
 use super::{InitialStore, Place};
 
 impl Place {
-    /// The lender, if the place is one.
+    /// Returns the lender, or `None` if this place is not one.
     #[must_use]
     pub const fn lender(&self) -> Option<&Lender> {
         match &self.initial {

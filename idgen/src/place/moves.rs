@@ -7,12 +7,14 @@ use idgen_store::{Following, RemoteStore};
 use super::Place;
 
 impl Place {
-    /// Makes the place follow its fleet to the server in `IDGEN_NEXT_STORE` when an operator runs
-    /// `idgen store move`. Does nothing without that variable, or without a `store-*` feature. A
-    /// lender follows its fleet by itself.
+    /// Makes this place switch to the server in `IDGEN_NEXT_STORE` when an operator runs
+    /// `idgen store move`.
+    ///
+    /// This does nothing if the variable is not set, or no `store-*` feature is enabled. A lender
+    /// follows a move by itself.
     ///
     /// # Errors
-    /// If the variable's address cannot be read.
+    /// Returns an error if the variable's address is invalid.
     pub fn following(self) -> Result<Self, StoreError> {
         #[cfg(feature = "store")]
         if !self.is_lender() {
@@ -24,7 +26,7 @@ impl Place {
 
 #[cfg(feature = "store")]
 impl Place {
-    /// The pair of stores, if the place is [following](Self::following) to another one.
+    /// Returns the old and the new store, if this place is [following](Self::following) a move.
     #[must_use]
     pub const fn next(&self) -> Option<&Following> {
         self.following.as_ref()

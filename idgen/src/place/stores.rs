@@ -10,7 +10,7 @@ use idgen_store::{RemoteStore, Source};
 use super::{InitialStore, Place};
 
 impl Place {
-    /// The store in the folder, if the records are in a folder now.
+    /// Returns the folder's store, or `None` if the records are currently on a server.
     #[must_use]
     pub fn folder(&self) -> Option<&FileStore> {
         match &self.initial {
@@ -22,7 +22,7 @@ impl Place {
         }
     }
 
-    /// The store for a [`Lease`](idgen_lease::Lease).
+    /// Returns the store to use for a [`Lease`](idgen_lease::Lease).
     #[must_use]
     pub fn node_store(&self) -> Arc<dyn Store> {
         #[cfg(feature = "store")]
@@ -38,7 +38,7 @@ impl Place {
         }
     }
 
-    /// The store for [`Sequences`](idgen_range::Sequences).
+    /// Returns the store to use for [`Sequences`](idgen_range::Sequences).
     #[cfg(feature = "sequence")]
     #[must_use]
     pub fn sequence_store(&self) -> Arc<dyn idgen_range::SequenceStore> {
@@ -57,8 +57,10 @@ impl Place {
         }
     }
 
-    /// The records of the fleet and of its namespaces. For a [lender](Self::is_lender), each request
-    /// fails, and says that it needs the real store. [`real_store`](Self::real_store) fails at once.
+    /// Returns the records of the fleet and its namespaces.
+    ///
+    /// For a [lender](Self::is_lender), every request on the result fails. To detect that early,
+    /// call [`real_store`](Self::real_store).
     #[must_use]
     pub fn records(&self) -> &dyn Records {
         #[cfg(feature = "store")]
@@ -77,8 +79,8 @@ impl Place {
 
 #[cfg(feature = "store")]
 impl Place {
-    /// The store that has the records now, as far as this process knows. For a
-    /// [lender](Self::is_lender), it is a server that refuses each request, as [`records`](Self::records) does.
+    /// Returns the store that currently holds the records, as far as this process knows. For a
+    /// [lender](Self::is_lender), the result rejects every request.
     #[must_use]
     pub fn present(&self) -> Source {
         match (self.moved_to(), &self.initial) {
@@ -91,7 +93,8 @@ impl Place {
         }
     }
 
-    /// The client of the server, if the records are on a server now. It is `None` for a lender.
+    /// Returns the server's client, or `None` if the records are currently in a folder or behind a
+    /// lender.
     #[must_use]
     pub fn remote(&self) -> Option<&RemoteStore> {
         self.moved_to().or(match &self.initial {

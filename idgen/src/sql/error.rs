@@ -3,14 +3,14 @@
 use idgen_core::Name;
 use idgen_core::layout::RangeError;
 
-/// The reason why the SQL function cannot be written for a scheme.
+/// An error from generating an SQL script.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum SqlError {
     /// The node id is out of range.
     #[error(transparent)]
     Range(#[from] RangeError),
-    /// The scheme keeps no time.
+    /// The scheme has no timestamp.
     #[error("{scheme} ids have no timestamp; use a plain database sequence instead")]
     NoTime {
         /// The scheme.
@@ -34,7 +34,7 @@ pub enum SqlError {
         /// The scheme.
         scheme: Name,
     },
-    /// The node id uses the sign bit.
+    /// The node id would set the sign bit.
     #[error("{scheme} ids with this node id would be negative as BIGINT; choose a lower node id")]
     Negative {
         /// The scheme.
@@ -46,16 +46,16 @@ pub enum SqlError {
         /// The scheme.
         scheme: Name,
     },
-    /// A name that PostgreSQL would refuse or change.
+    /// PostgreSQL would reject or truncate a name.
     #[error("'{}' is not a valid SQL name; use 1 to 63 bytes without NUL", name.escape_debug())]
     Identifier {
-        /// The name given.
+        /// The invalid name.
         name: String,
     },
-    /// The ids cannot be spread.
+    /// The scheme does not support spreading.
     #[error(transparent)]
     Spread(idgen_core::generator::BuildError),
-    /// The functions for times cannot read the layout.
+    /// The ids do not begin with a timestamp that the SQL time functions can read.
     #[error(
         "{scheme} ids do not begin with a time that SQL can read; choose a scheme such as \
          snowflake, uuid-v7 or ulid"

@@ -1,7 +1,8 @@
-//! SQL functions that generate ids inside a database, and that read their times.
+//! SQL scripts for generating ids inside a database, and for reading their timestamps.
 //!
-//! [`Postgres`] writes a generator for any 64-bit scheme, [`postgres_uuid_v7`] one for UUIDv7, and
-//! [`Times`] the conversions between ids and times. This module does not connect to a database.
+//! [`Postgres`] creates a generator function for 64-bit schemes, and [`postgres_uuid_v7`] creates
+//! one for UUIDv7. [`Times`] creates functions that convert between ids and times. This module only
+//! returns the scripts, and never connects to a database.
 
 mod column;
 mod error;

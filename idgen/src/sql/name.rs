@@ -6,7 +6,7 @@
 pub struct NamePart {
     /// The name without its quotes.
     pub text: String,
-    /// The quote in which the name was written: `"` or a backquote.
+    /// The quote character around the name, if it had one: `"` or a backquote.
     pub quote: Option<char>,
 }
 

@@ -27,7 +27,7 @@ const SAMPLES_TEMPLATE: &str = include_str!("samples.sql");
 /// sequence that stores the last position.
 const LOCK_CLASS: u32 = u32::from_be_bytes(*b"idgn");
 
-/// Writes a script that creates a function in PostgreSQL. The function generates ids of a scheme.
+/// Builds a script that creates a PostgreSQL function for generating a scheme's ids.
 ///
 /// The function returns BIGINT and takes no argument, so it can be the default of a column. Its ids
 /// are distinct and increasing across all sessions, regardless of transactions, rollbacks and
@@ -37,8 +37,8 @@ const LOCK_CLASS: u32 = u32::from_be_bytes(*b"idgn");
 /// The script needs PostgreSQL 10 or later, but no extension and no special role. It works for
 /// every 64-bit scheme that has only tick, node and sequence fields.
 ///
-/// The script can run again. If it replaces a working function that has another layout, epoch or
-/// tick, it fails unless the ids go on rising.
+/// The script is safe to run again. If it would replace a working function that has a different
+/// layout, epoch or tick length, it fails unless ids would keep increasing.
 ///
 /// | setting | default |
 /// |---|---|
@@ -70,9 +70,9 @@ const LOCK_CLASS: u32 = u32::from_be_bytes(*b"idgn");
 /// ```
 ///
 /// # Source
-/// The idea of making such ids in the database comes from *Sharding & IDs at Instagram*, Instagram
-/// Engineering, 2012. The function in that article reads its counter and the clock separately, so
-/// it repeats ids under load.
+/// The idea of generating such ids in the database comes from *Sharding & IDs at Instagram*,
+/// Instagram Engineering, 2012. The function in that article reads its counter and the clock
+/// separately, so it repeats ids under load.
 #[derive(Clone, Debug)]
 #[must_use = "settings do nothing before `script` is called"]
 pub struct Postgres {
@@ -105,16 +105,18 @@ impl Postgres {
         }
     }
 
-    /// The database schema in which to create the function and its sequences. It must already
+    /// Sets the database schema in which to create the function and its sequences. It must already
     /// exist.
     pub fn schema(mut self, schema: impl Into<String>) -> Self {
         self.schema = unquoted(schema.into());
         self
     }
 
-    /// Makes the function the default of this column, which should have the type BIGINT. The script
-    /// fails if the column's type would reject or change today's ids, and warns if that holds only
-    /// for later ids. Read a new row's id with `RETURNING`, because `lastval()` does not return it.
+    /// Makes the function the default value of this column, which should be a BIGINT.
+    ///
+    /// The script fails if the column's type would reject or change today's ids, and warns if only
+    /// future ids are affected. Read a new row's id with `RETURNING`, because `lastval()` does not
+    /// return it.
     ///
     /// Write the table as `orders` or `shop.orders`. If a name contains a dot, put it in quotes:
     /// `shop."orders.2024"`. Names keep their letter case.
@@ -123,27 +125,28 @@ impl Postgres {
         self
     }
 
-    /// How far ids may run ahead of the clock. The value is rounded down to whole ticks.
+    /// Sets how far ids may run ahead of the clock. The value is rounded down to whole ticks.
     pub fn max_drift(mut self, drift: Duration) -> Self {
         self.max_drift = drift;
         self
     }
 
-    /// How long a call may wait for the clock to catch up before it raises an error. It is at least
-    /// two ticks, even if you set less.
+    /// Sets how long a call may wait for the clock to catch up before it raises an error. The
+    /// minimum is two ticks.
     pub fn max_wait(mut self, wait: Duration) -> Self {
         self.max_wait = wait;
         self
     }
 
-    /// Makes `id % n` even at low rates, as [`Builder::spread`](crate::generator::Builder::spread) does.
+    /// Distributes `id % n` evenly at low rates, like
+    /// [`Builder::spread`](crate::generator::Builder::spread).
     pub fn spread(mut self, spread: bool) -> Self {
         self.spread = spread;
         self
     }
 
-    /// Says that the scheme was planned to follow this one. The script then does not warn if the
-    /// column's old default has that layout.
+    /// Declares that the scheme was planned as the successor of `predecessor`. The script then does
+    /// not warn if the column's old default uses that layout.
     pub fn successor_of(mut self, predecessor: Scheme) -> Self {
         self.predecessor = Some(predecessor);
         self
@@ -156,10 +159,10 @@ impl Postgres {
         self
     }
 
-    /// The function's quoted name with its schema.
+    /// Returns the function's quoted, schema-qualified name.
     ///
     /// # Errors
-    /// If the schema's name is invalid.
+    /// Returns an error if the database schema's name is invalid.
     pub fn name(&self) -> Result<String, SqlError> {
         self.object("")
     }
@@ -167,7 +170,7 @@ impl Postgres {
     /// Returns the SQL script that creates the function.
     ///
     /// # Errors
-    /// If the function does not support the scheme, the node id is out of range, or a name is
+    /// Returns an error if the scheme is not supported, the node id is out of range, or a name is
     /// invalid.
     pub fn script(&self) -> Result<String, SqlError> {
         let mut values = self.values()?;

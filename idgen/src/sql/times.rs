@@ -10,11 +10,11 @@ use super::text::{fill, identifier, unquoted};
 /// A 128-bit id must have its tick in the 48 bits above this one, as UUIDv7 and ULID do.
 const WIDE_SHIFT: u32 = 80;
 
-/// Two SQL functions for a scheme whose ids sort by time:
+/// Builds a script with two SQL functions, for a scheme whose ids sort by time:
 ///
-/// - `idgen_NAME_time(id)` returns the time of an id, as [`Scheme::time`] does.
-/// - `idgen_NAME_first(time)` returns the least id whose time is not earlier, as the start of
-///   [`Scheme::words_between`] does.
+/// - `idgen_NAME_time(id)` returns an id's timestamp, like [`Scheme::time`].
+/// - `idgen_NAME_first(time)` returns the smallest id whose timestamp is at or after `time`, like
+///   the start of [`Scheme::words_between`].
 ///
 /// A 64-bit id is a BIGINT. A UUIDv7 or a ULID is a UUID on PostgreSQL, and BINARY(16) on MySQL.
 ///
@@ -35,10 +35,11 @@ pub struct Times {
 }
 
 impl Times {
-    /// The functions of this scheme.
+    /// Prepares the functions for this scheme.
     ///
     /// # Errors
-    /// If the ids do not sort by time, or have 128 bits without a tick of 48 bits at their start.
+    /// Returns an error if the ids do not sort by time, or if they have 128 bits but do not start
+    /// with a 48-bit tick.
     pub fn of(scheme: Scheme) -> Result<Self, SqlError> {
         let Scheme { name, layout, timebase, .. } = scheme;
         let base = timebase.ok_or(SqlError::NoTime { scheme: name })?;
@@ -75,10 +76,10 @@ impl Times {
         Ok(Self { scheme, values })
     }
 
-    /// The script for PostgreSQL. It creates the functions in this schema.
+    /// Returns the PostgreSQL script, which creates the functions in the given database schema.
     ///
     /// # Errors
-    /// If PostgreSQL would refuse or shorten a name.
+    /// Returns an error if PostgreSQL would reject or truncate a name.
     pub fn postgres(&self, schema: &str) -> Result<String, SqlError> {
         let schema = identifier(&unquoted(schema.into()))?;
         let name =
@@ -88,7 +89,7 @@ impl Times {
         Ok(self.filled(templates, name("time")?, name("first")?))
     }
 
-    /// The script for MariaDB and MySQL. It creates the functions in the present database.
+    /// Returns the MariaDB and MySQL script, which creates the functions in the current database.
     #[must_use]
     pub fn mysql(&self) -> String {
         let name = |suffix| format!("`{}`", self.name(suffix));

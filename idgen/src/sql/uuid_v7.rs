@@ -10,12 +10,14 @@ const EXPRESSION: &str = "(overlay(
         PLACING '7' FROM 13 FOR 0)
         || encode(substring(uuid_send(gen_random_uuid()) FROM 9), 'hex'))::uuid";
 
-/// Returns a script for PostgreSQL 13 or later that creates `idgen_uuid_v7()` in this schema. With a
-/// table and its column, the function becomes that column's default. The script fails if the column's
-/// type cannot hold a UUID.
+/// Returns a script for PostgreSQL 13 or later that creates `idgen_uuid_v7()` in the given database
+/// schema.
+///
+/// If `default_of` is a table and a column, the script also makes the function that column's
+/// default value, and fails if the column cannot hold a UUID.
 ///
 /// # Errors
-/// If PostgreSQL would refuse or shorten a name.
+/// Returns an error if PostgreSQL would reject or truncate a name.
 ///
 /// # Example
 /// ```

@@ -14,50 +14,55 @@ use crate::warning::warn;
 use crate::{OpenError, Place, Recipe};
 
 impl AnyIds {
-    /// Begins the settings of a handle for this scheme, as [`Ids::builder`](crate::Ids::builder) does.
+    /// Returns a builder for configuring a handle for this scheme, like
+    /// [`Ids::builder`](crate::Ids::builder).
     pub fn builder(scheme: &str) -> IdsBuilder<Self> {
         IdsBuilder::new(scheme)
     }
 
-    /// Takes the node id from where the environment says, as [`Ids::from_env`](crate::Ids::from_env)
-    /// does.
+    /// Opens a handle that is configured by environment variables, like
+    /// [`Ids::from_env`](crate::Ids::from_env).
     ///
     /// # Errors
-    /// If the scheme is unknown, a variable is wrong, or the store grants no node id.
+    /// Returns an error if the scheme is unknown, a variable is invalid, the store is unreachable,
+    /// or no node id is available.
     pub fn from_env(scheme: &str) -> Result<Self, OpenError> {
         Self::builder(scheme).from_env()
     }
 
-    /// [`from_env`](Self::from_env) without blocking, on any runtime. Dropping the future cancels
-    /// the start.
+    /// Opens a handle like [`from_env`](Self::from_env), but without blocking the thread. It works
+    /// with any async runtime, and dropping the future cancels it.
     ///
     /// # Errors
-    /// As for [`from_env`](Self::from_env).
+    /// Returns the same errors as [`from_env`](Self::from_env).
     pub async fn from_env_async(scheme: &str) -> Result<Self, OpenError> {
         Self::builder(scheme).from_env_async().await
     }
 
-    /// Takes the node id from this store: the address of a server, or [a folder](Place::at).
+    /// Opens a handle that leases its node id from the given store: a server address, or the path
+    /// of [a folder](Place::at).
     ///
     /// # Errors
-    /// If the scheme is unknown, the address is wrong, or the store grants no node id.
+    /// Returns an error if the scheme is unknown, the address is invalid, the store is unreachable,
+    /// or no node id is available.
     pub fn open(scheme: &str, store: &str) -> Result<Self, OpenError> {
         Self::builder(scheme).open(store)
     }
 
-    /// [`open`](Self::open) without blocking, on any runtime. Dropping the future cancels the start.
+    /// Opens a handle like [`open`](Self::open), but without blocking the thread. It works with any
+    /// async runtime, and dropping the future cancels it.
     ///
     /// # Errors
-    /// As for [`open`](Self::open).
+    /// Returns the same errors as [`open`](Self::open).
     pub async fn open_async(scheme: &str, store: &str) -> Result<Self, OpenError> {
         Self::builder(scheme).open_async(store).await
     }
 
-    /// [`open_async`](Self::open_async) for a recipe whose settings the caller has changed. Without
-    /// a place, the environment decides, as in [`from_env`](Self::from_env).
+    /// Opens a handle for a [`Recipe`], without blocking the thread. If `place` is `None`,
+    /// environment variables select the store, as in [`from_env`](Self::from_env).
     ///
     /// # Errors
-    /// As for [`open`](Self::open).
+    /// Returns the same errors as [`open`](Self::open).
     pub async fn open_recipe(recipe: Recipe, place: Option<Place>) -> Result<Self, OpenError> {
         Self::open_adjusted(recipe, place, |lease| lease).await
     }
@@ -75,21 +80,23 @@ impl AnyIds {
         Ok(Self::opened_async(opening).await?)
     }
 
-    /// Makes the same ids in every run, as [`Ids::for_test`](crate::Ids::for_test) does.
+    /// Creates a deterministic handle for tests, like [`Ids::for_test`](crate::Ids::for_test).
     ///
     /// # Errors
-    /// If the scheme is unknown.
+    /// Returns an error if the scheme is unknown or has no generator.
     pub fn for_test(scheme: &str, seed: u64) -> Result<Self, OpenError> {
         let ids = Self::new(Backend::repeatable(setup::recipe(scheme)?.scheme, seed));
         Ok(Self { data: Data::for_test(&ids.scheme.layout), ..ids })
     }
 
-    /// Starts with a lease that the caller has set up, for example with a watch. The generator gets the
-    /// lease's scheme and settings. If the recipe [needs no node id](Recipe::needs_node), the lease is not
-    /// used.
+    /// Opens a handle with a [`Lease`] that you have configured, for example with an event
+    /// callback.
+    ///
+    /// The generator uses the lease's scheme and settings. If the recipe [needs no node
+    /// id](Recipe::needs_node), the lease is not used.
     ///
     /// # Errors
-    /// As for [`Lease::start`].
+    /// Returns the same errors as [`Lease::start`].
     pub fn start(recipe: Recipe, lease: Lease) -> Result<Self, LeaseError> {
         if !recipe.needs_node() {
             return Self::without_lease(recipe);
@@ -107,11 +114,14 @@ impl AnyIds {
         Self::opened(Opening::new(recipe)?.with_lease(lease))
     }
 
-    /// Starts without a store. If the scheme needs a node id, its ids are unique only if no other
-    /// process has the recipe's node id, and the clock is never set back between two runs.
+    /// Opens a handle that uses no store.
+    ///
+    /// **If the scheme needs a node id, nothing guards it.** Ids can repeat if another generator
+    /// uses the recipe's node id, or if the clock is set back between two runs.
     ///
     /// # Errors
-    /// [`LeaseError::Build`], as for [`Recipe::generator`].
+    /// Returns [`LeaseError::Build`] if the recipe's node id is missing or a setting does not fit
+    /// the scheme, or if the current time is outside the scheme's lifetime.
     pub fn without_lease(recipe: Recipe) -> Result<Self, LeaseError> {
         Self::opened(Opening::new(recipe)?)
     }
@@ -140,34 +150,36 @@ impl AnyIds {
 }
 
 impl IdsBuilder<AnyIds> {
-    /// [`AnyIds::from_env`] with these settings.
+    /// Opens the handle like [`AnyIds::from_env`], with these settings.
     ///
     /// # Errors
-    /// As for that call, or if a setting does not fit the scheme.
+    /// Returns the same errors as `AnyIds::from_env`, or an error if a setting does not apply to
+    /// the scheme.
     pub fn from_env(self) -> Result<AnyIds, OpenError> {
         Ok(AnyIds::opened(self.opening(Origin::Environment)?)?)
     }
 
-    /// [`AnyIds::from_env_async`] with these settings.
+    /// Opens the handle like [`AnyIds::from_env_async`], with these settings.
     ///
     /// # Errors
-    /// As for [`from_env`](Self::from_env).
+    /// Returns the same errors as [`from_env`](Self::from_env).
     pub async fn from_env_async(self) -> Result<AnyIds, OpenError> {
         Ok(AnyIds::opened_async(self.opening(Origin::Environment)?).await?)
     }
 
-    /// [`AnyIds::open`] with these settings.
+    /// Opens the handle like [`AnyIds::open`], with these settings.
     ///
     /// # Errors
-    /// As for that call, or if a setting does not fit the scheme.
+    /// Returns the same errors as `AnyIds::open`, or an error if a setting does not apply to the
+    /// scheme.
     pub fn open(self, store: &str) -> Result<AnyIds, OpenError> {
         Ok(AnyIds::opened(self.opening(Origin::Text(store))?)?)
     }
 
-    /// [`AnyIds::open_async`] with these settings.
+    /// Opens the handle like [`AnyIds::open_async`], with these settings.
     ///
     /// # Errors
-    /// As for [`open`](Self::open).
+    /// Returns the same errors as [`open`](Self::open).
     pub async fn open_async(self, store: &str) -> Result<AnyIds, OpenError> {
         Ok(AnyIds::opened_async(self.opening(Origin::Text(store))?).await?)
     }

@@ -7,19 +7,21 @@ use crate::ids::any_id::AnyId;
 use crate::ids::data::Data;
 
 impl AnyIds {
-    /// A clone whose ids all have this value in a data field, as
-    /// [`Ids::with_field`](crate::Ids::with_field) returns it.
+    /// Returns a clone that puts `value` into the data field `name` of every id, like
+    /// [`Ids::with_field`](crate::Ids::with_field).
     ///
     /// # Errors
-    /// If the layout has no such data field, or the value does not fit it.
+    /// Returns an error if the layout has no data field with this name, or the value is too large
+    /// for it.
     pub fn with_field(&self, name: &str, value: u64) -> Result<Self, GenerateError> {
         Ok(self.with_data(self.data.with_field(self.scheme, name, value)?))
     }
 
-    /// A clone whose calls all make ids for this shard. It is `with_field("shard", shard)`.
+    /// Returns a clone that generates all of its ids for the given shard. It is short for
+    /// `with_field("shard", shard)`.
     ///
     /// # Errors
-    /// If the scheme has no such shard.
+    /// Returns an error if the scheme has no shard field, or the shard is out of range.
     pub fn for_shard(&self, shard: u64) -> Result<Self, GenerateError> {
         Ok(self.with_data(self.data.for_shard(self.scheme, shard)?))
     }
@@ -36,10 +38,12 @@ impl AnyIds {
         (self.with_data(data), bits)
     }
 
-    /// Returns the next id for this shard, as [`Ids::generate_for`](crate::Ids::generate_for) does.
+    /// Returns the next id for the given shard, like
+    /// [`Ids::generate_for`](crate::Ids::generate_for).
     ///
     /// # Errors
-    /// If the scheme has no such shard, or as for [`generate`](Self::generate).
+    /// Returns an error if the scheme has no shard field or the shard is out of range, and
+    /// otherwise the same errors as [`generate`](Self::generate).
     #[inline(always)]
     pub fn generate_for(&self, shard: u64) -> Result<AnyId, GenerateError> {
         match self.try_word_for(shard) {
@@ -48,10 +52,11 @@ impl AnyIds {
         }
     }
 
-    /// [`generate_for`](Self::generate_for) without blocking, on any runtime.
+    /// Returns the next id for the given shard, like [`generate_for`](Self::generate_for), but
+    /// waits without blocking the thread.
     ///
     /// # Errors
-    /// As for [`generate_for`](Self::generate_for).
+    /// Returns the same errors as [`generate_for`](Self::generate_for).
     pub async fn generate_for_async(&self, shard: u64) -> Result<AnyId, GenerateError> {
         if let Some(word) = self.try_word_for(shard) {
             return Ok(self.id(word));

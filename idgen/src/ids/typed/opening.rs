@@ -16,62 +16,141 @@ use crate::ids::opening::Opening;
 use crate::warning::warn;
 
 impl<S: IdScheme> Ids<S> {
-    /// Begins the settings of a handle: its node id, namespace, wait, drift and spread.
+    /// Returns a builder for configuring a handle's node id, namespace, timeout, drift and spread.
+    ///
+    /// # Example
+    /// ```
+    /// # #[cfg(feature = "snowflake")] {
+    /// use std::time::Duration;
+    ///
+    /// use idgen::prelude::*;
+    ///
+    /// let ids = Ids::<Snowflake>::builder().max_wait(Duration::from_secs(5)).from_env()?;
+    /// println!("{}", ids.generate()?);
+    /// # }
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
     pub fn builder() -> IdsBuilder<Self> {
         IdsBuilder::new(S::NAME)
     }
 
-    /// Takes the node id from where the environment says. The call blocks until the first id can be
-    /// made: 2 s in a new folder, and 12 s on a new server without `idgen store setup`. A scheme
-    /// with long ticks waits for up to two ticks, also after a restart. A wait of over 15 s gives a
-    /// warning with its length, through `tracing` or else on standard error.
+    /// Opens a handle that is configured by environment variables.
     ///
     /// | variable | the node id is |
     /// |---|---|
-    /// | `IDGEN_STORE` | a free one from the server with this address |
-    /// | `IDGEN_NODE` | this one; it is recorded on that server, or else in the state folder |
-    /// | neither | a free one from the [state folder](crate::state_folder) |
+    /// | `IDGEN_STORE` | a free one, leased from the server at this address |
+    /// | `IDGEN_NODE` | exactly this one; it is recorded on that server, or else in the state folder |
+    /// | neither | a free one, leased from the local [state folder](crate::state_folder) |
     ///
-    /// Other machines and containers do not see a state folder. So in a container, the last case
-    /// warns once. A scheme that needs no node id reads no variable.
+    /// **To run on several machines or in containers, set `IDGEN_STORE`,** and enable the matching
+    /// `store-*` feature. They cannot see each other's state folders, so they could lease the same
+    /// node id. In a container, this method warns once if neither variable is set. Schemes that
+    /// need no node id, such as UUIDs and ULIDs, ignore both.
+    ///
+    /// The call blocks until the first id can be generated. That takes 2 s in a new folder, and 12
+    /// s on a new server that was not prepared with `idgen store setup`. A scheme with long ticks
+    /// waits for up to two ticks, even after a restart. A wait of more than 15 s logs a warning,
+    /// through `tracing` or else on standard error.
     ///
     /// # Errors
-    /// If a variable is empty or wrong, or the store grants no node id.
+    /// Returns an error if a variable is empty or invalid, the store is unreachable, or no node id
+    /// is available.
+    ///
+    /// # Example
+    /// ```
+    /// # #[cfg(feature = "snowflake")] {
+    /// use idgen::prelude::*;
+    ///
+    /// let ids = Ids::<Snowflake>::from_env()?;
+    /// println!("{}", ids.generate()?);
+    /// # }
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
     pub fn from_env() -> Result<Self, OpenError> {
         Self::builder().from_env()
     }
 
-    /// [`from_env`](Self::from_env) without blocking, on any runtime. Dropping the future cancels
-    /// the start.
+    /// Opens a handle like [`from_env`](Self::from_env), but without blocking the thread. It works
+    /// with any async runtime, and dropping the future cancels it.
     ///
     /// # Errors
-    /// As for [`from_env`](Self::from_env).
+    /// Returns the same errors as [`from_env`](Self::from_env).
+    ///
+    /// # Example
+    /// ```
+    /// # #[cfg(feature = "snowflake")] {
+    /// use idgen::prelude::*;
+    ///
+    /// # idgen_testkit::block_on(async {
+    /// let ids = Ids::<Snowflake>::from_env_async().await?;
+    /// println!("{}", ids.generate_async().await?);
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// # })?;
+    /// # }
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
     pub async fn from_env_async() -> Result<Self, OpenError> {
         Self::builder().from_env_async().await
     }
 
-    /// Takes the node id from this store: the address of a server, or [a folder](crate::Place::at).
-    /// The call does not read `IDGEN_NODE`.
+    /// Opens a handle that leases its node id from the given store. `IDGEN_STORE` and `IDGEN_NODE`
+    /// are ignored.
+    ///
+    /// `store` is either a server address such as `redis://cache`, which needs the matching
+    /// `store-*` feature, or the path of [a folder](crate::Place::at). The path must be absolute or
+    /// start with a dot, and the folder must survive restarts.
     ///
     /// # Errors
-    /// If the address is wrong, or the store grants no node id.
+    /// Returns an error if the address is invalid, the store is unreachable, or no node id is
+    /// available.
+    ///
+    /// # Example
+    /// ```
+    /// # #[cfg(feature = "snowflake")] {
+    /// # let folder = tempfile::tempdir()?;
+    /// # let store = folder.path().to_str().unwrap();
+    /// use idgen::prelude::*;
+    ///
+    /// let ids = Ids::<Snowflake>::open(store)?; // for example "postgres://app@db/shop"
+    /// println!("{}", ids.generate()?);
+    /// # }
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
     pub fn open(store: &str) -> Result<Self, OpenError> {
         Self::builder().open(store)
     }
 
-    /// [`open`](Self::open) without blocking, on any runtime. Dropping the future cancels the start.
+    /// Opens a handle like [`open`](Self::open), but without blocking the thread. It works with any
+    /// async runtime, and dropping the future cancels it.
     ///
     /// # Errors
-    /// As for [`open`](Self::open).
+    /// Returns the same errors as [`open`](Self::open).
     pub async fn open_async(store: &str) -> Result<Self, OpenError> {
         Self::builder().open_async(store).await
     }
 
-    /// Starts with a lease that the caller has set up, for example with a watch or a store of its own. If
-    /// the scheme needs no node id, the lease is not used. For settings, use [`builder`](Self::builder).
+    /// Opens a handle with a [`Lease`] that you have configured, for example with a custom store or
+    /// an event callback. If the scheme needs no node id, the lease is not used.
+    ///
+    /// To change only settings, use [`builder`](Self::builder) instead.
     ///
     /// # Errors
-    /// If the lease is for a scheme with another epoch or tick, or as for [`Lease::start`].
+    /// Returns an error if the lease is for a scheme with a different epoch or tick length, and
+    /// otherwise the same errors as [`Lease::start`].
+    ///
+    /// # Example
+    /// ```
+    /// # #[cfg(feature = "snowflake")] {
+    /// # let folder = tempfile::tempdir()?;
+    /// use idgen::lease::{FileStore, Lease};
+    /// use idgen::prelude::*;
+    ///
+    /// let lease = Lease::of::<Snowflake>(FileStore::new(folder.path()));
+    /// let ids = Ids::<Snowflake>::start(lease)?;
+    /// println!("{}", ids.generate()?);
+    /// # }
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
     pub fn start(lease: Lease) -> Result<Self, OpenError> {
         let opening = Opening::of::<S>()?;
         if !opening.factory.needs_lease() {
@@ -81,10 +160,12 @@ impl<S: IdScheme> Ids<S> {
         Self::opened(opening.with_lease(lease))
     }
 
-    /// Makes the same ids in every run, on every machine. It reads no clock and needs no store.
+    /// Creates a deterministic handle for tests, which generates the same ids in every run and on
+    /// every machine. It uses neither a clock nor a store.
     ///
-    /// The ids are valid and distinct, and their time begins at 2026-01-01. The seed selects their
-    /// random bits, and its low bits are their node id. Never use them outside of tests.
+    /// The ids are valid and distinct, and their timestamps start at 2026-01-01. The seed
+    /// determines their random bits, and its low bits become their node id. Never use these ids in
+    /// production, because every process repeats them.
     ///
     /// # Example
     /// ```
@@ -122,34 +203,36 @@ impl<S: IdScheme> Ids<S> {
 }
 
 impl<S: IdScheme> IdsBuilder<Ids<S>> {
-    /// [`Ids::from_env`] with these settings.
+    /// Opens the handle like [`Ids::from_env`], with these settings.
     ///
     /// # Errors
-    /// As for that call, or if a setting does not fit the scheme.
+    /// Returns the same errors as `Ids::from_env`, or an error if a setting does not apply to the
+    /// scheme.
     pub fn from_env(self) -> Result<Ids<S>, OpenError> {
         Ids::opened(self.opening(Origin::Environment)?)
     }
 
-    /// [`Ids::from_env_async`] with these settings.
+    /// Opens the handle like [`Ids::from_env_async`], with these settings.
     ///
     /// # Errors
-    /// As for [`from_env`](Self::from_env).
+    /// Returns the same errors as [`from_env`](Self::from_env).
     pub async fn from_env_async(self) -> Result<Ids<S>, OpenError> {
         Ids::opened_async(self.opening(Origin::Environment)?).await
     }
 
-    /// [`Ids::open`] with these settings.
+    /// Opens the handle like [`Ids::open`], with these settings.
     ///
     /// # Errors
-    /// As for that call, or if a setting does not fit the scheme.
+    /// Returns the same errors as `Ids::open`, or an error if a setting does not apply to the
+    /// scheme.
     pub fn open(self, store: &str) -> Result<Ids<S>, OpenError> {
         Ids::opened(self.opening(Origin::Text(store))?)
     }
 
-    /// [`Ids::open_async`] with these settings.
+    /// Opens the handle like [`Ids::open_async`], with these settings.
     ///
     /// # Errors
-    /// As for [`open`](Self::open).
+    /// Returns the same errors as [`open`](Self::open).
     pub async fn open_async(self, store: &str) -> Result<Ids<S>, OpenError> {
         Ids::opened_async(self.opening(Origin::Text(store))?).await
     }

@@ -12,10 +12,12 @@ use crate::{
     Known, Lookup, Moment, New, Old, Phase, PhaseError, ShadowReads, Source, Untimely, Writes,
 };
 
-/// An app's two generators and its phase. `O` is the type of the old ids, and `N` of the new.
+/// Generates an app's old and new ids during a migration, according to its current [`Phase`]. `O`
+/// is the type of the old ids, and `N` is the type of the new ids.
 ///
-/// All methods take `&self`, so threads and tasks can share a `Dual` in an `Arc`. The
-/// [module's page](crate) has an example.
+/// Call [`mint`](Self::mint) when you insert a record, and [`lookup`](Self::lookup) when you read
+/// one. All methods take `&self`, so threads and tasks can share a `Dual` in an `Arc`. The
+/// [overview](crate#phases) lists the steps of a migration.
 pub struct Dual<O, N> {
     old: Box<dyn AnySource<O>>,
     new: Box<dyn AnySource<N>>,
@@ -26,7 +28,20 @@ pub struct Dual<O, N> {
 }
 
 impl<O, N> Dual<O, N> {
-    /// Creates a `Dual` that begins in `phase`. `old` and `new` are each a generator or a closure.
+    /// Creates a `Dual` that starts in `phase`. `old` and `new` can each be a generator such as
+    /// `idgen::Ids`, or a closure.
+    ///
+    /// # Example
+    /// ```
+    /// use idgen_dual::{Dual, Phase};
+    ///
+    /// # let next_object_id = || "507f1f77bcf86cd799439011";
+    /// # let snowflakes = || 794_354_201_395_228_672_u64;
+    /// // `snowflakes` is a generator, such as `idgen::Ids::<Snowflake>::from_env()?`.
+    /// let phase: Phase = "expanded".parse()?; // from your app's settings
+    /// let ids = Dual::new(next_object_id, snowflakes, phase);
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
     pub fn new<A, B>(
         old: impl Source<A, Id = O>,
         new: impl Source<B, Id = N>,
@@ -40,18 +55,31 @@ impl<O, N> Dual<O, N> {
         }
     }
 
-    /// Changes the phase for all later calls. Call this whenever the app's settings change.
+    /// Sets the phase for all later calls. Call this whenever the app's settings change.
     ///
-    /// A `Dual` cannot see the other instances of the app. You must keep them at most one phase
-    /// apart, forwards and backwards. [`try_set_phase`](Self::try_set_phase) refuses to skip one.
+    /// A `Dual` cannot see the app's other instances, so you must keep them at most one phase
+    /// apart, even during a rollback. Prefer [`try_set_phase`](Self::try_set_phase), which refuses
+    /// to skip a phase.
+    ///
+    /// # Example
+    /// ```
+    /// use idgen_dual::{Dual, Phase};
+    ///
+    /// let ids = Dual::new(|| 1, || 'a', Phase::Expanded);
+    /// ids.set_phase(Phase::DualWrite);
+    /// assert_eq!(ids.moment().phase(), Phase::DualWrite);
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
     pub fn set_phase(&self, phase: Phase) {
         self.change_phase(phase, |_| true);
     }
 
-    /// Like [`set_phase`](Self::set_phase), but changes by at most one phase.
+    /// Sets the phase like [`set_phase`](Self::set_phase), but moves at most one step in either
+    /// direction.
     ///
     /// # Errors
-    /// If the change would skip a phase, or leave `contracted`. The phase then stays as it is.
+    /// Returns an error and keeps the current phase if the change would skip a phase, or leave
+    /// `contracted`.
     ///
     /// # Example
     /// ```
@@ -83,36 +111,61 @@ impl<O, N> Dual<O, N> {
         VersionedPhase(self.versioned_phase.load(Ordering::Relaxed))
     }
 
-    /// The current phase. Its methods choose the id to give to a client, and the ids of a
-    /// reference.
+    /// Returns a snapshot of the current phase. Use its methods to choose which id to show to a
+    /// client, and to write references.
+    ///
+    /// # Example
+    /// ```
+    /// use idgen_dual::{Dual, Either, Old, Phase};
+    ///
+    /// let ids = Dual::new(|| 1, || 'a', Phase::DualWrite);
+    /// let record = ids.mint()?;
+    ///
+    /// // Clients still get the old id in this phase.
+    /// assert_eq!(ids.moment().choose(record), Some(Either::Old(Old(1))));
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
     #[must_use]
     pub fn moment(&self) -> Moment {
         Moment::of(self.versioned_phase().phase())
     }
 
-    /// Makes the ids of a new record: the old id, the new id or both. Store all of them in one
-    /// write. The call blocks for as long as a generator waits.
+    /// Generates the ids for a new record: the old id, the new id or both, depending on the phase.
+    /// Store them all in one write. The call blocks while a generator waits.
     ///
     /// # Errors
-    /// If a generator makes no id.
+    /// Returns an error if a generator fails.
+    ///
+    /// # Example
+    /// ```
+    /// use idgen_dual::{Dual, New, Old, Phase};
+    ///
+    /// let ids = Dual::new(|| 1, || 'a', Phase::DualWrite);
+    /// let record = ids.mint()?;
+    /// assert_eq!(record.old, Some(Old(1)));
+    /// assert_eq!(record.new, Some(New('a')));
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
     pub fn mint(&self) -> Result<Known<O, N>, MintError> {
         self.complete(Known { old: None, new: None })
     }
 
-    /// Like [`mint`](Self::mint), on any asynchronous runtime. `Ids` and other leased generators
-    /// wait without blocking the thread. Any other source is called as in `mint`.
+    /// Generates the ids for a new record like [`mint`](Self::mint), on any async runtime. `Ids`
+    /// and other leased generators wait without blocking the thread. Any other source is called
+    /// synchronously.
     ///
     /// # Errors
-    /// If a generator makes no id.
+    /// Returns an error if a generator fails.
     pub async fn mint_async(&self) -> Result<Known<O, N>, MintError> {
         self.complete_async(Known { old: None, new: None }).await
     }
 
-    /// Like [`mint`](Self::mint), but `new` makes the new id, for example with the record's shard.
-    /// It is called only if the phase writes new ids.
+    /// Generates the ids for a new record like [`mint`](Self::mint), but calls `new` for the new
+    /// id, for example to include the record's shard. `new` is called only if the phase writes new
+    /// ids.
     ///
     /// # Errors
-    /// If `new` fails, or the generator of old ids.
+    /// Returns an error if `new` or the generator of old ids fails.
     ///
     /// # Example
     /// ```
@@ -129,10 +182,11 @@ impl<O, N> Dual<O, N> {
         self.complete_with(Known { old: None, new: None }, new)
     }
 
-    /// Like [`mint_with`](Self::mint_with), but waits as [`mint_async`](Self::mint_async) does.
+    /// Generates the ids for a new record like [`mint_with`](Self::mint_with), but waits like
+    /// [`mint_async`](Self::mint_async).
     ///
     /// # Errors
-    /// As `mint_with`.
+    /// Returns the same errors as `mint_with`.
     pub async fn mint_with_async<E: Into<Cause>, F: Future<Output = Result<N, E>>>(
         &self,
         new: impl FnOnce() -> F,
@@ -148,14 +202,15 @@ impl<O, N> Dual<O, N> {
         Ok(known)
     }
 
-    /// Adds the ids that the current phase writes and a record lacks. It keeps the ids that the
-    /// record has. Use it for a new record whose old id comes from the store.
+    /// Adds any missing ids that the current phase writes, and keeps the existing ones. Use it for
+    /// a new record whose old id is assigned by the database.
     ///
-    /// Each call makes other ids. So leave stored records to the [`Backfill`](crate::Backfill),
-    /// which adds an id only if the record still lacks one.
+    /// Each call generates different ids, so do not use it on records that are already stored.
+    /// Leave those to the [`Backfill`](crate::Backfill), which adds an id only if the record still
+    /// lacks one.
     ///
     /// # Errors
-    /// If a generator makes no id.
+    /// Returns an error if a generator fails.
     ///
     /// # Example
     /// ```
@@ -184,10 +239,11 @@ impl<O, N> Dual<O, N> {
         Ok(known)
     }
 
-    /// Like [`complete`](Self::complete), but waits as [`mint_async`](Self::mint_async) does.
+    /// Adds any missing ids like [`complete`](Self::complete), but waits like
+    /// [`mint_async`](Self::mint_async).
     ///
     /// # Errors
-    /// If a generator makes no id.
+    /// Returns an error if a generator fails.
     pub async fn complete_async(
         &self,
         known: impl Into<Known<O, N>>,
@@ -203,18 +259,33 @@ impl<O, N> Dual<O, N> {
         Ok(known)
     }
 
-    /// Prepares a read by an [`Old`] id, a [`New`] id, [`Either`](crate::Either), or all
-    /// [`Known`] ids of a record.
+    /// Prepares to read a record by an [`Old`] id, a [`New`] id, [`Either`](crate::Either), or all
+    /// of its [`Known`] ids.
     ///
     /// # Errors
-    /// If the phase allows none of these ids: new ids before `constrained`, or old ids after
-    /// `swapped`.
+    /// Returns an error if the phase allows none of these ids. New ids are not allowed before
+    /// `constrained`, and old ids are not allowed after `swapped`.
+    ///
+    /// # Example
+    /// ```
+    /// use idgen_dual::{Dual, Either, New, Old, Phase};
+    ///
+    /// let ids = Dual::new(|| 1, || 'a', Phase::DualWrite);
+    ///
+    /// // Your query, which returns `None` if no record has the id.
+    /// let get = |id| Ok::<_, std::io::Error>((id == Either::Old(Old(1))).then_some("Ada"));
+    /// assert_eq!(ids.lookup(Old(1))?.read(get)?, Some("Ada"));
+    ///
+    /// // New ids are not complete or indexed yet.
+    /// assert!(ids.lookup(New('a')).is_err());
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
     pub fn lookup(&self, known: impl Into<Known<O, N>>) -> Result<Lookup<'_, O, N>, Untimely> {
         Lookup::new(self.moment(), known.into(), &self.counters)
     }
 
-    /// Prepares a read of a reference's target, given the two fields of the reference. Returns
-    /// `None` if the reference leads nowhere: it is empty, or has only an id that the phase ignores.
+    /// Prepares to read a reference's target, given the reference's two fields. Returns `None` if
+    /// the reference is empty, or has only an id that the phase ignores.
     ///
     /// # Example
     /// ```
@@ -229,7 +300,8 @@ impl<O, N> Dual<O, N> {
         self.lookup(reference).ok()
     }
 
-    /// The counts of all shadow reads so far. They only grow, also after a rollback.
+    /// Returns the counts of all [shadow reads](Lookup::shadow_read) so far. They are never reset,
+    /// even by a rollback. See [`Lookup`] for an example.
     #[must_use]
     pub fn shadow_reads(&self) -> ShadowReads {
         self.counters.totals()
@@ -242,7 +314,7 @@ impl<O, N> fmt::Debug for Dual<O, N> {
     }
 }
 
-/// Why a record gets no ids. Each variant has the generator's own error, such as a
+/// An error from generating a record's ids. Each variant holds the generator's own error, such as a
 /// [`GenerateError`].
 #[derive(Debug)]
 #[non_exhaustive]
@@ -254,8 +326,9 @@ pub enum MintError {
 }
 
 impl MintError {
-    /// What the caller can do about the error. It is the kind of the [`GenerateError`] or [`Stall`]
-    /// among its sources. Any other error of a [`Fallible`](crate::Fallible) counts as `Unavailable`.
+    /// Returns the kind of the underlying [`GenerateError`] or [`Stall`], which tells you whether
+    /// to retry. Any other error from a [`Fallible`](crate::Fallible) source counts as
+    /// `Unavailable`.
     #[must_use]
     pub fn kind(&self) -> ErrorKind {
         let known = |cause: &(dyn Error + 'static)| {

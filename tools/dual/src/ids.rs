@@ -15,9 +15,9 @@ pub struct Old<T>(pub T);
 #[cfg_attr(feature = "serde", serde(transparent))]
 pub struct New<T>(pub T);
 
-/// An id of either scheme, as it comes from a client.
+/// An id of either scheme, such as one received from a client.
 ///
-/// A text parses as an `Either` if exactly one of the two types accepts it.
+/// A string parses as an `Either` only if exactly one of the two types accepts it.
 ///
 /// # Example
 /// ```
@@ -56,13 +56,13 @@ impl<O: FromStr, N: FromStr> FromStr for Either<O, N> {
     }
 }
 
-/// Why a text does not parse as an [`Either`].
+/// An error from parsing an [`Either`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum ParseEitherError {
-    /// Neither type accepts the text.
+    /// Neither type accepts the string.
     Invalid,
-    /// Both types accept the text. A guess could lead to another record.
+    /// Both types accept the string. Guessing could select the wrong record.
     Ambiguous,
 }
 
@@ -79,7 +79,7 @@ impl fmt::Display for ParseEitherError {
 }
 
 impl ParseEitherError {
-    /// What the caller can do about the error: it is always `Invalid`.
+    /// Returns the kind of error, which is always `Invalid`.
     #[must_use]
     pub const fn kind(&self) -> idgen_core::ErrorKind {
         idgen_core::ErrorKind::Invalid
@@ -90,7 +90,7 @@ impl std::error::Error for ParseEitherError {}
 
 /// The known ids of an entity. An entity has at least one id, and a cleared reference has none.
 ///
-/// With the feature `serde`, it is stored as the fields `old` and `new`. Either may be missing.
+/// With the `serde` feature, it is serialised as the fields `old` and `new`. Either may be missing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub struct Known<O, N> {

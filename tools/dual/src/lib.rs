@@ -1,8 +1,10 @@
-//! Writes old and new ids while an app changes its id scheme, and reads by either.
+//! Dual write: generates old and new ids while an app changes its id scheme, and reads records by
+//! either.
+//!
 //! Most programs use this crate through the `dual` feature of `idgen`.
 //!
-//! The app gives [`Dual`] two generators, and the [`Phase`] from its own settings. It does all reads
-//! and writes itself, so any store works, with or without `async`.
+//! Create a [`Dual`] with two generators and the [`Phase`] from your app's settings. Your app does
+//! all reads and writes itself, so any database works, with or without `async`.
 //!
 //! ```
 //! use idgen_dual::{Dual, Phase};
@@ -29,15 +31,21 @@
 //! | reading-new, swapped | both | the new id, then the old |
 //! | old-writes-stopped, contracted | the new id | the new id |
 //!
-//! **Invariant:** instances of the app that are at most one phase apart find each other's records,
-//! and the same target for each reference. There are no triggers to keep ids in sync, so the app
-//! must:
+//! Instances of the app that are at most one phase apart find each other's records, and resolve
+//! each reference to the same target. There are no triggers to keep the ids in sync, so this holds
+//! only if your app follows these rules:
 //!
-//! - write references with [`Moment::set_reference`] and [`Moment::clear_reference`], and read them
-//!   with [`Dual::follow`];
-//! - run the [`Backfill`] until a pass is clean, wherever [`Phase::needs_clean_pass`] says so.
+//! - Insert records with the ids from [`Dual::mint`], and read them through [`Dual::lookup`].
+//! - Write references with [`Moment::set_reference`] and [`Moment::clear_reference`], and read them
+//!   with [`Dual::follow`].
+//! - Change one phase at a time, and wait until every instance has reached it.
+//! - Wherever [`Phase::needs_clean_pass`] says so, run the [`Backfill`] until a pass is clean
+//!   before you change the phase.
+//! - In `expanded`, make the store accept the new fields, and index the new ids. Make the old id
+//!   optional in references before `swapped`, and in records before `old-writes-stopped`.
+//! - Remove the old fields only in `contracted`, which cannot be rolled back.
 //!
-//! `docs/guides/dual-write.md` in the repository says what to do in each phase.
+//! `docs/guides/dual-write.md` in the repository describes each phase in detail.
 
 #![cfg_attr(docsrs, feature(doc_cfg))]
 

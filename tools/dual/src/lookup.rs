@@ -3,10 +3,10 @@
 use crate::shadow::Counters;
 use crate::{Either, Known, Moment, Untimely};
 
-/// The ids by which to look for one record, in the order that the phase prefers.
+/// A prepared read of one record. It holds the ids to try, in the order that the phase prefers.
 ///
-/// Each method takes the app's function `get`, which asks the store for one id and returns `None`
-/// if no record has that id.
+/// Each method takes your `get` function, which queries the store for one id and returns `None` if
+/// no record has it.
 ///
 /// # Example
 /// ```
@@ -42,7 +42,7 @@ impl<'d, O, N> Lookup<'d, O, N> {
     /// known and the phase allows it.
     ///
     /// # Errors
-    /// The first error of `get`. An error causes no fallback.
+    /// Returns the first error from `get`, without falling back to the other id.
     pub fn read<T, E>(
         self,
         mut get: impl FnMut(Either<O, N>) -> Result<Option<T>, E>,
@@ -53,10 +53,10 @@ impl<'d, O, N> Lookup<'d, O, N> {
         }
     }
 
-    /// Like [`read`](Self::read), for an asynchronous store on any runtime.
+    /// Reads the record like [`read`](Self::read), but from an async store.
     ///
     /// # Errors
-    /// The first error of `get`.
+    /// Returns the first error from `get`.
     pub async fn read_async<T, E, F: Future<Output = Result<Option<T>, E>>>(
         self,
         mut get: impl FnMut(Either<O, N>) -> F,
@@ -68,15 +68,16 @@ impl<'d, O, N> Lookup<'d, O, N> {
         }
     }
 
-    /// Returns the same as [`read`](Self::read), but always reads by both ids, and counts whether
-    /// the results agree. If only one id can be used, the read counts as unpaired. If neither of
-    /// two ids finds a record, nothing is counted.
+    /// Returns the same record as [`read`](Self::read), but always queries by both ids, and counts
+    /// whether the results agree.
     ///
-    /// An update between the two reads counts as a disagreement. For records that change often, let
-    /// `get` return only the record's key.
+    /// If only one id can be used, the read is counted as unpaired. If neither of the two ids finds
+    /// a record, nothing is counted. An update between the two queries counts as a disagreement, so
+    /// for records that change often, have `get` return only the record's key.
     ///
     /// # Errors
-    /// As `read`. If the first id finds the record, an error of the second read is only counted.
+    /// Returns the same errors as `read`. If the first id finds the record, an error from the
+    /// second query only counts as a disagreement.
     pub fn shadow_read<T: PartialEq, E>(
         self,
         mut get: impl FnMut(Either<O, N>) -> Result<Option<T>, E>,
@@ -89,10 +90,10 @@ impl<'d, O, N> Lookup<'d, O, N> {
         compare(self.counters, found, get(second))
     }
 
-    /// Like [`shadow_read`](Self::shadow_read), for an asynchronous store on any runtime.
+    /// Reads the record like [`shadow_read`](Self::shadow_read), but from an async store.
     ///
     /// # Errors
-    /// As `shadow_read`.
+    /// Returns the same errors as `shadow_read`.
     pub async fn shadow_read_async<T: PartialEq, E, F: Future<Output = Result<Option<T>, E>>>(
         self,
         mut get: impl FnMut(Either<O, N>) -> F,

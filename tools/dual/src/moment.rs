@@ -4,8 +4,8 @@ use std::fmt;
 
 use crate::{Change, Either, Known, New, Old, Phase, Reads, Update, Writes};
 
-/// The phase that one request uses from start to end. It decides which ids the request may read and
-/// write.
+/// A snapshot of the phase, for one request to use from start to finish. It determines which ids
+/// the request may read and write.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Moment {
     phase: Phase,
@@ -18,7 +18,7 @@ impl Moment {
         Self { phase }
     }
 
-    /// The phase.
+    /// Returns the phase.
     #[must_use]
     pub fn phase(self) -> Phase {
         self.phase
@@ -27,8 +27,8 @@ impl Moment {
     /// Returns the id to use in a lookup, given the id that a client sent.
     ///
     /// # Errors
-    /// If `by` is an old id and the old column may already be gone, or if `by` is a new id and the
-    /// new column is not complete and indexed yet.
+    /// Returns an error if `by` is an old id and the old column may already be gone, or if it is a
+    /// new id and the new column is not yet complete and indexed.
     pub fn find<O, N>(self, by: Either<O, N>) -> Result<Either<O, N>, Untimely> {
         let phase = self.phase;
         match by {
@@ -63,20 +63,20 @@ impl Moment {
         if phase.knows_old() { Untimely::Early { phase } } else { Untimely::Retired { phase } }
     }
 
-    /// For a store without triggers: returns the write that points a reference at `target`.
+    /// Returns the update that points a reference at `target`, for a store without triggers.
     ///
-    /// Pass all ids of the target record, as you read them from that record. Never copy them from
-    /// another reference, because one of its ids can be stale.
+    /// Pass all of the target record's ids, as read from that record. Never copy them from another
+    /// reference, because one of its ids can be stale.
     ///
     /// # Errors
-    /// If `target` lacks an id that the phase needs: the old id through `reading-new`, and the new
-    /// id from `constrained` on.
+    /// Returns an error if `target` lacks an id that the phase needs: the old id through
+    /// `reading-new`, and the new id from `constrained` on.
     ///
     /// # Example
     /// ```
     /// use idgen_dual::{Change, Moment, Old, Phase};
     ///
-    /// // The customer has no new id yet. That of the former customer must not stay.
+    /// // This customer has no new id yet, so the previous customer's new id must be erased.
     /// let update = Moment::of(Phase::DualWrite).set_reference::<u32, u64>(Old(7).into())?;
     /// assert_eq!((update.old, update.new), (Change::Set(7), Change::Erase));
     /// # Ok::<(), idgen_dual::Untimely>(())
@@ -98,7 +98,7 @@ impl Moment {
         })
     }
 
-    /// For a store without triggers: returns the write that clears a reference.
+    /// Returns the update that clears a reference, for a store without triggers.
     #[must_use]
     pub fn clear_reference<O, N>(self) -> Update<O, N> {
         // Before `dual-write`, the store may not accept the new field, so a stale id can stay in
@@ -109,12 +109,12 @@ impl Moment {
         }
     }
 
-    /// For an app on `idgen-migrate`: returns the ids to write into a foreign key that refers to an
-    /// entity. The result contains at least one id. To get the ids for the entity's own row, use a
-    /// `Dual`, or `Counted` of `idgen-migrate`.
+    /// Returns the ids to write into a foreign key, for an app that uses `idgen-migrate`. The
+    /// result contains at least one id. To get the ids for the entity's own row, use a `Dual`, or
+    /// `Counted` from `idgen-migrate`.
     ///
-    /// Without triggers, use [`set_reference`](Self::set_reference). Otherwise the field that this
-    /// method leaves out would still lead to the former entity.
+    /// Without triggers, use [`set_reference`](Self::set_reference) instead. Otherwise the field
+    /// that this method omits would still point to the previous entity.
     ///
     /// With `idgen-migrate`, triggers fill in the other id if the app writes only one. But before
     /// the phase `constrained`, the app must not write only the new id. That is what the backfill
@@ -125,7 +125,8 @@ impl Moment {
     /// as that phase approaches, look up the entity's new id too.
     ///
     /// # Errors
-    /// If only one id is known, and this phase does not allow writing that id alone.
+    /// Returns an error if only one id is known, and this phase does not allow writing that id
+    /// alone.
     pub fn write<O, N>(self, known: Known<O, N>) -> Result<Known<O, N>, Untimely> {
         let phase = self.phase;
         let written = match phase.writes() {
@@ -150,8 +151,8 @@ impl Moment {
     }
 }
 
-/// The error when the app has only one id of an entity, and the current phase does not allow that
-/// id.
+/// The error for a request that has only one of an entity's ids, when the current phase does not
+/// allow using that id alone.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Untimely {
@@ -165,7 +166,7 @@ pub enum Untimely {
         /// The phase.
         phase: Phase,
     },
-    /// A reference needs an id of its target that was not given.
+    /// A reference needs one of its target's ids that was not passed.
     Incomplete {
         /// The phase.
         phase: Phase,
@@ -193,7 +194,7 @@ impl fmt::Display for Untimely {
 }
 
 impl Untimely {
-    /// What the caller can do about the error: it is always `Invalid`.
+    /// Returns the kind of error, which is always `Invalid`.
     #[must_use]
     pub const fn kind(&self) -> idgen_core::ErrorKind {
         idgen_core::ErrorKind::Invalid

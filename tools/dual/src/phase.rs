@@ -8,7 +8,7 @@ use std::str::FromStr;
 
 /// The phase of a migration. An earlier phase compares as less than a later phase.
 ///
-/// The variants say what `idgen-migrate` does to a database in each phase. An app with
+/// Each variant describes what `idgen-migrate` does to a database in that phase. An app that uses
 /// [`Dual`](crate::Dual) has no triggers, and does [that work](crate#phases) itself.
 ///
 /// # Example
@@ -43,10 +43,10 @@ pub enum Phase {
     ReadingNew,
     /// The new id is the primary key, and the old one is merely unique.
     Swapped,
-    /// The app writes the new id alone. Triggers still make old ids, so that the migration can go
-    /// back.
+    /// The app writes only the new id. Triggers still generate old ids, so that the migration can
+    /// be rolled back.
     OldWritesStopped,
-    /// The old ids are gone, and the migration cannot go back.
+    /// The old ids are gone, and the migration can no longer be rolled back.
     Contracted,
 }
 
@@ -61,7 +61,7 @@ pub enum Writes {
     New,
 }
 
-/// The id by which an app finds a row if it knows both.
+/// The id that an app uses to find a row when it knows both.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Reads {
     /// The old id.
@@ -86,7 +86,7 @@ impl Phase {
         Self::Contracted,
     ];
 
-    /// The phase's name, in lower case with hyphens.
+    /// Returns the phase's name, in lower case with hyphens.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -104,13 +104,13 @@ impl Phase {
         }
     }
 
-    /// The next phase.
+    /// Returns the next phase, or `None` for `contracted`.
     #[must_use]
     pub fn next(self) -> Option<Self> {
         Self::ALL.iter().copied().find(|phase| *phase > self)
     }
 
-    /// The phase that a rollback leads to. `None` for the first and the last phase.
+    /// Returns the phase that a rollback leads to, or `None` for the first and the last phase.
     #[must_use]
     pub fn previous(self) -> Option<Self> {
         if self == Self::Contracted {
@@ -119,7 +119,7 @@ impl Phase {
         Self::ALL.iter().copied().rev().find(|phase| *phase < self)
     }
 
-    /// Which ids an app writes in this phase.
+    /// Returns which ids an app writes in this phase.
     #[must_use]
     pub fn writes(self) -> Writes {
         match self {
@@ -129,28 +129,28 @@ impl Phase {
         }
     }
 
-    /// By which id an app finds rows in this phase.
+    /// Returns which id an app prefers for finding rows in this phase.
     #[must_use]
     pub fn reads(self) -> Reads {
         if self < Self::ReadingNew { Reads::Old } else { Reads::New }
     }
 
-    /// Whether an app can look up a row by its old id. This ends at `old-writes-stopped`, because
-    /// the old columns could then be dropped at any moment.
+    /// Returns whether an app can look up a row by its old id. This ends at `old-writes-stopped`,
+    /// because the old columns could then be dropped at any moment.
     #[must_use]
     pub fn knows_old(self) -> bool {
         self < Self::OldWritesStopped
     }
 
-    /// Whether an app can look up a row by its new id. This begins at `constrained`, when every row
-    /// has a new id and the column has an index.
+    /// Returns whether an app can look up a row by its new id. This starts at `constrained`, when
+    /// every row has a new id and the column has an index.
     #[must_use]
     pub fn knows_new(self) -> bool {
         self >= Self::Constrained
     }
 
-    /// Whether a store without triggers needs a clean pass of the [`Backfill`](crate::Backfill) in
-    /// this phase, before any instance changes to the neighbouring phase `to`.
+    /// Returns whether a store without triggers needs a clean [`Backfill`](crate::Backfill) pass in
+    /// this phase, before any instance changes to the adjacent phase `to`.
     #[must_use]
     pub fn needs_clean_pass(self, to: Self) -> bool {
         matches!(
@@ -172,7 +172,7 @@ impl Phase {
         }
     }
 
-    /// Whether entering this phase destroys data for good.
+    /// Returns whether entering this phase destroys data permanently.
     #[must_use]
     pub fn is_destructive(self) -> bool {
         self == Self::Contracted
@@ -194,7 +194,7 @@ impl FromStr for Phase {
     }
 }
 
-/// A text that is not the name of a phase.
+/// The error for a string that is not the name of a phase.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct UnknownPhase {
     name: String,
@@ -208,7 +208,7 @@ impl UnknownPhase {
         Self { name: name.into() }
     }
 
-    /// What the caller can do about the error: it is always `Invalid`.
+    /// Returns the kind of error, which is always `Invalid`.
     #[must_use]
     pub const fn kind(&self) -> idgen_core::ErrorKind {
         idgen_core::ErrorKind::Invalid
@@ -227,15 +227,15 @@ impl fmt::Display for UnknownPhase {
 
 impl std::error::Error for UnknownPhase {}
 
-/// Why the phase must not change, or why a pass of the backfill cannot go on.
+/// The reason why the phase must not change, or a backfill pass cannot continue.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum PhaseError {
-    /// No single step leads from one phase to the other.
+    /// The requested phase is more than one step away, or the current phase is `contracted`.
     Unreachable {
-        /// The present phase.
+        /// The current phase.
         from: Phase,
-        /// The phase that was asked for.
+        /// The requested phase.
         to: Phase,
     },
     /// The backfill does not run in this phase.
@@ -275,7 +275,7 @@ impl fmt::Display for PhaseError {
 }
 
 impl PhaseError {
-    /// What the caller can do about the error: it is always `Invalid`.
+    /// Returns the kind of error, which is always `Invalid`.
     #[must_use]
     pub const fn kind(&self) -> idgen_core::ErrorKind {
         idgen_core::ErrorKind::Invalid

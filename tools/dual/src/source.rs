@@ -12,10 +12,10 @@ pub(crate) type Cause = Box<dyn Error + Send + Sync>;
 /// An id that a source is making.
 pub(crate) type IdFuture<'a, T> = Pin<Box<dyn Future<Output = Result<T, Cause>> + Send + 'a>>;
 
-/// Makes the old or the new ids of a [`Dual`](crate::Dual): a [`Generator`], a function that
-/// returns an id, or a function in [`Fallible`].
+/// A source of old or new ids for a [`Dual`](crate::Dual): a [`Generator`], a function that returns
+/// an id, or a function wrapped in [`Fallible`].
 ///
-/// The compiler infers `Kind`. It only keeps the three implementations apart.
+/// The compiler infers `Kind`, which only distinguishes the three implementations.
 #[diagnostic::on_unimplemented(
     note = "use a generator such as `Ids`, a closure that returns an id, or `Fallible(closure)`"
 )]
@@ -23,13 +23,13 @@ pub trait Source<Kind>: Send + Sync + 'static {
     /// The type of the ids.
     type Id;
 
-    /// Makes an id.
+    /// Generates an id.
     ///
     /// # Errors
-    /// If the source has no id at the moment.
+    /// Returns an error if the source cannot generate an id at the moment.
     fn make(&self) -> Result<Self::Id, Cause>;
 
-    /// Makes an id for an asynchronous caller. By default, it calls [`make`](Self::make).
+    /// Generates an id for an async caller. The default implementation calls [`make`](Self::make).
     fn make_async(&self) -> IdFuture<'_, Self::Id> {
         Box::pin(async { self.make() })
     }

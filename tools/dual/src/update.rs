@@ -2,18 +2,19 @@
 
 use crate::{Known, New, Old};
 
-/// The write that changes or clears a reference. Apply both changes in one atomic write.
+/// A write that changes or clears a reference. Apply both changes atomically.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Update<O, N> {
-    /// The change to the field of the old id.
+    /// The change to the old id's field.
     pub old: Change<O>,
-    /// The change to the field of the new id.
+    /// The change to the new id's field.
     pub new: Change<N>,
 }
 
 impl<O, N> Update<O, N> {
-    /// Returns the fields of the reference after this write. Use it for a store that replaces whole
-    /// records. Such a write must depend on the record's version, or it can undo the backfill's.
+    /// Returns the reference's fields after this update. Use it for a store that replaces whole
+    /// records. Make such a write conditional on the record's version, or it can undo a backfill
+    /// write.
     ///
     /// # Example
     /// ```
@@ -37,7 +38,7 @@ pub enum Change<T> {
     Set(T),
     /// Remove the field, or set it to null.
     Erase,
-    /// Do not name the field, because the store may not have it in this phase.
+    /// Omit the field from the write, because the store may not have it in this phase.
     Keep,
 }
 

@@ -5,36 +5,38 @@ use std::fmt;
 
 use crate::{MintError, Phase, PhaseError};
 
-/// Why the backfill failed. `E` is the store's error.
+/// An error from the backfill. `E` is the store's error type.
 #[derive(Debug)]
 #[non_exhaustive]
 pub enum BackfillError<E> {
     /// The store failed.
     Store(E),
-    /// A generator made no id.
+    /// A generator failed to produce an id.
     Mint(MintError),
-    /// The phase has no backfill, or it has changed.
+    /// The backfill does not run in this phase, or the phase has changed.
     Phase(PhaseError),
-    /// From `verified` on, the two ids of a reference do not belong to one record. Only the app
-    /// knows which is right.
+    /// In `verified` or later, a reference's old and new ids do not belong to the same record. Only
+    /// the app knows which one is right.
     Conflict {
         /// The reference's location, as `Debug` prints it.
         reference: String,
     },
-    /// The store's `find` returned a record that lacks the id that was asked for.
+    /// The store's `find` returned a record that does not have the requested id.
     WrongRecord {
         /// The record's location, as `Debug` prints it.
         record: String,
     },
-    /// The store has recorded another phase than that of the pass. The page has changed nothing.
+    /// The phase recorded in the store differs from the pass's phase. Nothing on this page was
+    /// changed.
     OtherPhase {
         /// The phase of the pass.
         phase: Phase,
         /// The phase in the store.
         recorded: Phase,
     },
-    /// Before `verified`, a record has only a new id. So the app has been in `old-writes-stopped`,
-    /// and the phase of the pass is stale. The page has changed nothing.
+    /// The pass is in a phase before `verified`, but found a record with only a new id. The app
+    /// must have reached `old-writes-stopped`, so the pass's phase is stale. Nothing on this page
+    /// was changed.
     LaterRecord {
         /// The phase of the pass.
         phase: Phase,
@@ -109,7 +111,8 @@ impl<E: fmt::Display> fmt::Display for BackfillError<E> {
     }
 }
 
-/// The message includes the store's. `E` need not be an `Error`, so that it can be a boxed one.
+/// The message includes the store's error. `E` does not have to implement `Error`, so it can be a
+/// boxed error.
 impl<E: fmt::Debug + fmt::Display> Error for BackfillError<E> {
     fn source(&self) -> Option<&(dyn Error + 'static)> {
         match self {

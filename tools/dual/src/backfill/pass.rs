@@ -14,18 +14,19 @@ use crate::{Dual, Phase, PhaseError};
 
 const MAX_PASSES: u32 = 10;
 
-/// One pass of the backfill, for a store without triggers. It gives records and references their
-/// missing ids, and corrects stale ids in references, while the app keeps writing.
+/// One pass of the backfill, for a store without triggers. It adds the missing ids to records and
+/// references, and corrects stale ids in references, while the app keeps writing.
 ///
-/// A pass is *clean* if it has read every page within one phase, and found nothing to repair. Begin
-/// a pass only after every instance of the app has reached the phase and finished its earlier
-/// requests. A pass cannot check that.
+/// A pass is *clean* if it read every page within one phase and found nothing to repair. Start a
+/// pass only after every instance of the app has reached the phase and finished its earlier
+/// requests. The pass cannot check this for you.
 ///
 /// All instances must write references with [`set_reference`](crate::Moment::set_reference). Before
-/// `verified`, a reference without an old id counts as cleared, and loses its new id. So a job with
-/// a stale phase is dangerous: let the store [record the phase](BackfillStore::recorded_phase).
+/// `verified`, a reference without an old id counts as cleared, so the pass erases its new id. A
+/// job with a stale phase can therefore lose data. To prevent that, implement
+/// [`recorded_phase`](BackfillStore::recorded_phase).
 ///
-/// A pass prints as its [`Progress`], and a line for each of its first five dangling references.
+/// Displaying a pass prints its [`Progress`], followed by its first five dangling references.
 ///
 /// # Example
 /// ```
@@ -63,7 +64,7 @@ pub struct Backfill<'d, O, N> {
 }
 
 impl<'d, O: Clone + PartialEq, N: Clone + PartialEq> Backfill<'d, O, N> {
-    /// Begins a pass at the first page, in the present phase of `dual`.
+    /// Starts a pass at the first page, in the current phase of `dual`.
     pub fn new(dual: &'d Dual<O, N>) -> Self {
         Self {
             dual,
@@ -77,29 +78,30 @@ impl<'d, O: Clone + PartialEq, N: Clone + PartialEq> Backfill<'d, O, N> {
         }
     }
 
-    /// Continues at the [`cursor`](Self::cursor) of an earlier pass, for example after a restart.
+    /// Resumes from the [`cursor`](Self::cursor) of an earlier pass, for example after a restart.
     ///
-    /// This pass is never clean, because it cannot know whether the phase has changed since the
-    /// earlier pages were read. So an outdated cursor does no harm.
+    /// A resumed pass never counts as clean, because the phase may have changed since the earlier
+    /// pages were read. An outdated cursor is therefore harmless.
     pub fn resume(dual: &'d Dual<O, N>, cursor: impl Into<String>) -> Self {
         Self { cursor: Some(cursor.into()), is_resumed: true, ..Self::new(dual) }
     }
 
-    /// Sets after how many unclean passes [`run`](Self::run) fails. The default is 10. The first
-    /// pass always runs.
+    /// Sets the number of unclean passes after which [`run`](Self::run) gives up. The default is
+    /// 10. The first pass always runs.
     pub fn max_passes(self, passes: u32) -> Self {
         Self { max_passes: passes, ..self }
     }
 
-    /// Finishes this pass, and runs more until one is clean. `self` is then that clean pass.
+    /// Finishes this pass, and runs more until one is clean. Afterwards, `self` is that clean pass.
     ///
-    /// After each page, `after_page` gets the pass's [`progress`](Self::progress) and
-    /// [`cursor`](Self::cursor). It can wait to slow the backfill down, or return `Break` to stop it.
+    /// After each page, `after_page` is called with the pass's [`progress`](Self::progress) and
+    /// [`cursor`](Self::cursor). It can sleep to throttle the backfill, or return `Break` to stop
+    /// it.
     ///
     /// # Errors
-    /// As [`next_page`](Self::next_page). Also after [too many](Self::max_passes) unclean passes, or
-    /// if `after_page` stops the call before a pass is clean. The next call continues where this
-    /// one ended, unless the phase has changed.
+    /// Returns the same errors as [`next_page`](Self::next_page). Also fails after [too
+    /// many](Self::max_passes) unclean passes, or if `after_page` stops it before a pass is clean.
+    /// The next call continues where this one stopped, unless the phase has changed.
     pub fn run<S: BackfillStore<O, N>>(
         &mut self,
         store: &mut S,
@@ -113,10 +115,10 @@ impl<'d, O: Clone + PartialEq, N: Clone + PartialEq> Backfill<'d, O, N> {
         Ok(())
     }
 
-    /// Like [`run`](Self::run), for an asynchronous store on any runtime.
+    /// Runs passes like [`run`](Self::run), but on an async store. It works with any runtime.
     ///
     /// # Errors
-    /// As `run`.
+    /// Returns the same errors as `run`.
     // With an `AsyncFnMut` that borrows, the compiler could not prove that the future is `Send`.
     pub async fn run_async<S: AsyncBackfillStore<O, N>, F: Future<Output = ControlFlow<()>>>(
         &mut self,
@@ -131,12 +133,14 @@ impl<'d, O: Clone + PartialEq, N: Clone + PartialEq> Backfill<'d, O, N> {
         Ok(())
     }
 
-    /// Reads and repairs one page. Returns whether there are more.
+    /// Reads and repairs one page. Returns whether there are more pages.
     ///
     /// # Errors
-    /// If the store or a generator fails, or a reference cannot be repaired; the next call then
-    /// repeats the page. Also if the phase is not one from `backfilling` through `swapped`, or has
-    /// changed since the pass began, or if the store shows that the app is in another phase.
+    /// Returns an error if the store or a generator fails, or a reference cannot be repaired. The
+    /// next call then retries the page.
+    ///
+    /// Also fails if the phase is outside `backfilling` through `swapped`, if it has changed since
+    /// the pass started, or if the store shows that the app is in a different phase.
     pub fn next_page<S: BackfillStore<O, N>>(
         &mut self,
         store: &mut S,
@@ -149,11 +153,11 @@ impl<'d, O: Clone + PartialEq, N: Clone + PartialEq> Backfill<'d, O, N> {
         }
     }
 
-    /// Like [`next_page`](Self::next_page), for an asynchronous store on any runtime. If the future
-    /// is dropped, the next call repeats the page.
+    /// Reads and repairs one page like [`next_page`](Self::next_page), but on an async store. If
+    /// the future is dropped, the next call retries the page.
     ///
     /// # Errors
-    /// As `next_page`.
+    /// Returns the same errors as `next_page`.
     pub async fn next_page_async<S: AsyncBackfillStore<O, N>>(
         &mut self,
         store: &mut S,
@@ -161,24 +165,25 @@ impl<'d, O: Clone + PartialEq, N: Clone + PartialEq> Backfill<'d, O, N> {
         self.repair_page(store, Waiting::Yields).await
     }
 
-    /// The cursor to save for [`resume`](Self::resume). It is `None` before the first page and
+    /// Returns the cursor to save for [`resume`](Self::resume), or `None` before the first page and
     /// after the last.
     #[must_use]
     pub fn cursor(&self) -> Option<&str> {
         self.cursor.as_deref()
     }
 
-    /// What this pass has done so far. A page that is repeated counts again.
+    /// Returns what this pass has done so far. A retried page is counted again.
     #[must_use]
     pub fn progress(&self) -> Progress {
         self.tally.progress
     }
 
-    /// Says whether the instances may now change to the phase `to`, forwards or backwards.
+    /// Checks whether the app's instances may now advance or roll back to the phase `to`.
     ///
     /// # Errors
-    /// If `to` is more than one step away, if the phase has changed since the pass began, or if the
-    /// step [needs a clean pass](Phase::needs_clean_pass) and this one is not clean.
+    /// Returns an error if `to` is more than one step away, if the phase has changed since the pass
+    /// started, or if the step [needs a clean pass](Phase::needs_clean_pass) and this one is not
+    /// clean.
     pub fn check(&self, to: Phase) -> Result<(), PhaseError> {
         let phase = self.phase()?;
         phase.check_step(to)?;

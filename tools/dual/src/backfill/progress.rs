@@ -5,21 +5,22 @@ use std::fmt;
 /// A pass names at most this many dangling references.
 const NAMED_DANGLING: usize = 5;
 
-/// What a pass of the backfill has done so far.
+/// The progress of one backfill pass.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Progress {
-    /// Records and references that were read.
+    /// The number of records and references that were read.
     pub checked: u64,
-    /// Records and references that had a missing or stale id. A clean pass has none.
+    /// How many of them had a missing or stale id. In a clean pass, this is 0.
     pub found: u64,
-    /// Those of them that the pass repaired. The others had changed since they were read, or their
+    /// How many of those the pass repaired. The others had changed since they were read, or their
     /// batch failed.
     pub repaired: u64,
-    /// References whose target does not exist. They stay as they are, and a clean pass may have some.
+    /// The number of references whose target does not exist. They are left unchanged, and a clean
+    /// pass may have some.
     pub dangling: u64,
-    /// The repairs that erased the new id of a reference, because the reference was cleared or its
-    /// target was deleted.
+    /// The number of repairs that erased a reference's new id, because the reference was cleared or
+    /// its target was deleted.
     pub erased: u64,
 }
 

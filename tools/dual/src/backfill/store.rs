@@ -4,91 +4,93 @@ use std::fmt::Debug;
 
 use crate::{Either, Known, Phase};
 
-/// The two id fields of a record or of a reference, as they were read in one atomic step.
+/// The old and new id fields of a record or reference, read together in one atomic operation.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Stored<L, O, N> {
-    /// Where the fields are.
+    /// Where the fields are stored.
     pub location: L,
-    /// Their values.
+    /// The values of the fields.
     pub ids: Known<O, N>,
 }
 
-/// The id fields of some records.
+/// One page of id fields, as returned by [`BackfillStore::page`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Page<L, O, N> {
-    /// The records' own ids. Leave out records whose own ids do not change their scheme.
+    /// The records' own ids. Omit records whose own ids are not being migrated.
     pub records: Vec<Stored<L, O, N>>,
-    /// The references that these records contain. Include each reference that has any id.
+    /// The references that these records contain. Include every reference that has at least one id.
     pub references: Vec<Stored<L, O, N>>,
     /// The cursor of the next page, or `None` after the last page.
     pub next: Option<String>,
 }
 
-/// A blocking store, as the [`Backfill`](crate::Backfill) sees it. `O` is the type of the old ids,
-/// and `N` of the new.
+/// The operations that a [`Backfill`](crate::Backfill) needs from your database, as a blocking API.
+/// `O` is the type of the old ids, and `N` is the type of the new ids.
 ///
-/// Each read must see all writes that ended before it began. So read from the primary, not from a
-/// replica or an index that lags. Otherwise a pass can be clean although ids are missing.
+/// Every read must see all writes that finished before it started, so read from the primary and not
+/// from a lagging replica or index. Otherwise a pass can appear clean while ids are missing.
 #[allow(clippy::type_complexity, reason = "an alias would hide what the app must return")]
 pub trait BackfillStore<O, N> {
-    /// Names one pair of id fields, for example by a record's key and the name of a reference.
+    /// Identifies one pair of id fields, for example by a record's key and the name of a reference.
     type Location: Debug;
     /// The store's error.
     type Error;
 
-    /// Reads the page at `cursor`, or the first page. A page may be empty.
+    /// Reads the page at `cursor`, or the first page if it is `None`. A page may be empty.
     ///
-    /// Each record that exists from the first page to the last must be on a page, whatever its
-    /// kind. A record may be on several pages.
+    /// Every record that exists throughout the pass must appear on a page, whatever its kind. A
+    /// record may appear on several pages.
     ///
     /// # Errors
-    /// If the store fails.
+    /// Returns an error if the store fails.
     fn page(&mut self, cursor: Option<&str>) -> Result<Page<Self::Location, O, N>, Self::Error>;
 
-    /// Finds the record that has this id, and returns its own ids. `reference` is where the id was
-    /// read, which tells the kind of the record.
+    /// Finds the record with this id, and returns that record's own ids. `reference` is the
+    /// location from which the id was read, which tells you what kind of record to look for.
     ///
     /// # Errors
-    /// If the store fails. It should also fail if two records have the id.
+    /// Returns an error if the store fails. It should also fail if two records have the id.
     fn find(
         &mut self,
         reference: &Self::Location,
         id: Either<O, N>,
     ) -> Result<Option<Stored<Self::Location, O, N>>, Self::Error>;
 
-    /// Stores `ids` in place of `read.ids`, and erases a field whose id is `None`. Returns whether
-    /// it did so.
+    /// Replaces `read.ids` with `ids`, erasing any field whose id is `None`. Returns whether the
+    /// write was applied.
     ///
-    /// The write must be atomic and conditional: it happens only if the record still exists, and
-    /// both fields are still as read, also in their absence. It must never insert a record.
+    /// The write must be an atomic compare-and-set: apply it only if the record still exists and
+    /// both fields are unchanged. A field that was absent must still be absent. Never insert a
+    /// record.
     ///
     /// # Errors
-    /// If the store fails.
+    /// Returns an error if the store fails.
     fn replace(
         &mut self,
         read: &Stored<Self::Location, O, N>,
         ids: &Known<O, N>,
     ) -> Result<bool, Self::Error>;
 
-    /// Reads the phase from the record that the instances of the app read too. By default, it
-    /// returns `None`: the store has no such record.
+    /// Reads the current phase from the same record that the app's instances read. The default
+    /// implementation returns `None`, meaning that the store has no such record.
     ///
-    /// A pass calls this after it reads each page, and stops if the phase is not its own. Without
-    /// the record, a job with a stale phase can take valid references for cleared ones.
+    /// A pass calls this after reading each page, and stops if the phase differs from its own.
+    /// Without this check, a job with a stale phase can mistake valid references for cleared ones.
     ///
     /// # Errors
-    /// If the store fails.
+    /// Returns an error if the store fails.
     fn recorded_phase(&mut self) -> Result<Option<Phase>, Self::Error> {
         Ok(None)
     }
 
-    /// Like [`find`](Self::find), for many references. Returns one answer for each lookup, in the
-    /// same order. By default, it calls `find` for each.
+    /// Finds the targets of many references, and returns one answer per lookup, in the same order.
+    /// The default implementation calls [`find`](Self::find) for each.
     ///
-    /// An id can come several times. Merge such lookups only if they lead to one kind of record.
+    /// The same id can occur several times. Merge such lookups only if they refer to the same kind
+    /// of record.
     ///
     /// # Errors
-    /// As `find`.
+    /// Returns the same errors as `find`.
     fn find_many(
         &mut self,
         lookups: Vec<(&Self::Location, Either<O, N>)>,
@@ -96,14 +98,14 @@ pub trait BackfillStore<O, N> {
         lookups.into_iter().map(|(reference, id)| self.find(reference, id)).collect()
     }
 
-    /// Like [`replace`](Self::replace), for many entries. Returns how many it replaced. By default,
-    /// it calls `replace` for each.
+    /// Replaces many entries, and returns how many writes were applied. The default implementation
+    /// calls [`replace`](Self::replace) for each.
     ///
-    /// Each write must be atomic and conditional by itself, and their order is free. A missed
-    /// condition is no error, and must not prevent the other writes.
+    /// Each write must be its own atomic compare-and-set, and they may run in any order. A failed
+    /// comparison is not an error, and must not prevent the other writes.
     ///
     /// # Errors
-    /// If the store fails. Any of the writes may then have happened.
+    /// Returns an error if the store fails. Any of the writes may then have been applied.
     fn replace_many(
         &mut self,
         writes: &[(&Stored<Self::Location, O, N>, Known<O, N>)],
@@ -111,14 +113,15 @@ pub trait BackfillStore<O, N> {
         writes.iter().map(|(read, ids)| self.replace(read, ids).map(u64::from)).sum()
     }
 
-    /// Makes the new id of a record that lacks one, for example with the record's shard or time of
-    /// creation. By default, it returns `None`: the generator of the `Dual` makes the id.
+    /// Generates the new id for a record that lacks one, for example from the record's shard or
+    /// creation time. The default implementation returns `None`, so that the `Dual`'s generator is
+    /// used.
     ///
-    /// The record comes from a page or from a lookup, so let both put the data for the id into the
-    /// `Location`. No two records may get the same id. This method must not store the id.
+    /// The record comes from either a page or a lookup, so both must put the data that you need
+    /// into its `Location`. No two records may get the same id. This method must not store the id.
     ///
     /// # Errors
-    /// If the store cannot make the id. The page then fails.
+    /// Returns an error if the id cannot be generated, which fails the page.
     fn new_id_for(
         &mut self,
         record: &Stored<Self::Location, O, N>,
@@ -128,8 +131,8 @@ pub trait BackfillStore<O, N> {
     }
 }
 
-/// Like [`BackfillStore`], for an asynchronous store on any runtime. Implement its methods with
-/// `async fn`. If their futures are `Send`, so is that of the backfill.
+/// The async version of [`BackfillStore`], for any runtime. Implement its methods with `async fn`.
+/// If their futures are `Send`, so is the backfill's.
 #[allow(clippy::type_complexity, reason = "an alias would hide what the app must return")]
 pub trait AsyncBackfillStore<O, N> {
     /// See [`BackfillStore::Location`].

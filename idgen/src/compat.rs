@@ -1,5 +1,4 @@
-//! The hidden and the deprecated names of this crate. Released programs may use them, so each keeps
-//! its path.
+//! Hidden and deprecated names. Released programs may use them, so each keeps its path.
 
 #![allow(deprecated, reason = "released programs call these functions")]
 
@@ -17,7 +16,7 @@ pub use superseded::{connect, connect_async};
 #[doc(hidden)]
 pub use crate::place::check_state_folder;
 
-/// The calls that `Ids::open` has superseded. They make a leased `Shared` generator.
+/// Functions that `Ids::open` has replaced. They return a leased `Shared` generator.
 #[cfg(feature = "lease")]
 mod superseded {
     use std::path::Path;

@@ -8,25 +8,26 @@ use idgen_core::generator::{AnyGenerator, BuildError};
 use crate::schemes::built_in;
 
 pub(crate) enum GeneratorFactory {
-    /// A built-in scheme follows its standard. For example, `uuid-v6` draws its node id.
+    /// A built-in scheme has its own generator, which follows its standard. For example, `uuid-v6`
+    /// picks a random node id.
     Catalog(&'static Entry),
-    /// For any other scheme, the layout decides.
+    /// Any other scheme gets a generator that is derived from its layout.
     Layout(Box<Blueprint>),
 }
 
 impl GeneratorFactory {
-    /// For a scheme that is chosen at run time.
+    /// Returns the factory for a scheme that is chosen at run time.
     pub(crate) fn new(scheme: &Scheme) -> Result<Self, BuildError> {
         Self::choose(scheme, || Blueprint::new(*scheme))
     }
 
-    /// For a type.
+    /// Returns the factory for a scheme that is known at compile time.
     #[cfg(feature = "lease")]
     pub(crate) fn of<S: idgen_core::IdScheme>() -> Result<Self, BuildError> {
         Self::choose(&Scheme::of::<S>(), Blueprint::of::<S>)
     }
 
-    /// Whether the generator needs a lease even if it is given no node id.
+    /// Returns whether the generator needs a lease even if no node id is set.
     pub(crate) fn needs_lease(&self) -> bool {
         match self {
             Self::Catalog(entry) => entry.needs_node(),
@@ -34,7 +35,7 @@ impl GeneratorFactory {
         }
     }
 
-    /// If the layout has fields for the caller's data, the generator leaves them 0.
+    /// Builds a generator. If the layout has data fields, the generator leaves them 0.
     pub(crate) fn generator(&self, settings: &Settings) -> Result<AnyGenerator, BuildError> {
         match self {
             Self::Catalog(entry) => entry

@@ -9,7 +9,7 @@ use crate::OpenError;
 /// The environment variable that assigns a fixed node id to this process.
 pub const NODE_VARIABLE: &str = "IDGEN_NODE";
 
-/// The node id in the variable, if that is set. Fails unless the scheme has such a node id.
+/// Returns the node id in `IDGEN_NODE`, if that is set. Fails unless it is valid for the scheme.
 pub(crate) fn assigned_node(scheme: Scheme) -> Result<Option<u64>, OpenError> {
     let Some(text) = variable(NODE_VARIABLE) else { return Ok(None) };
     let last = Realm::of(scheme).last_node();

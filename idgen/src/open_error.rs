@@ -55,7 +55,7 @@ fn cannot_create_state_folder(error: &StoreError) -> bool {
     error.kind() == ErrorKind::Refused && is_in_state_folder(path)
 }
 
-/// Writes the message, because a `main` that returns an error prints it with `Debug`.
+/// Shows the message, because returning an error from `main` prints it with `Debug`.
 impl fmt::Debug for OpenError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         fmt::Display::fmt(self, f)

@@ -1,4 +1,4 @@
-//! `Place`: the folder or the server that has the records of node ids and sequences.
+//! `Place`: the folder or server that stores the records of node ids and sequences.
 
 mod address;
 mod leases;
@@ -100,8 +100,8 @@ impl Place {
         Ok(place)
     }
 
-    /// The [label](idgen_lease::fleet::Records::label) of the place, and then those of its other
-    /// spellings.
+    /// Returns the place's [label](idgen_lease::fleet::Records::label), followed by the labels of
+    /// equivalent addresses.
     #[doc(hidden)]
     #[must_use]
     pub fn labels(&self) -> Vec<String> {

@@ -119,7 +119,8 @@ impl<S> PublicIds<S> {
         text + &Form::Base62.encode(u128::from_be_bytes(*tail))
     }
 
-    /// Discards the cause of a failure, which could help someone who is guessing texts.
+    /// Decrypts a public id. The cause of a failure is discarded, because it could help an
+    /// attacker.
     fn decrypt<W: Word>(&self, text: &str) -> Option<W> {
         let digits = text.strip_prefix(&self.prefix)?.strip_prefix('_')?;
         let (head, tail) = digits.split_at_checked(digits.len().checked_sub(TAIL_DIGITS)?)?;
@@ -136,7 +137,8 @@ impl<S> PublicIds<S> {
             _ => return None,
         };
 
-        // A shorter id with padding would be a second text for the same number.
+        // Check the length too. Otherwise a shorter, padded id would be a second encoding of the
+        // same number.
         let opens = |key: &KwpAes128| {
             key.unwrap_key(wrapped, plain.as_mut()).is_ok_and(|id| id.len() == size_of::<W>())
         };
@@ -263,8 +265,8 @@ fn hex(text: &str) -> Option<Vec<u8>> {
         .collect()
 }
 
-/// The examples of section 6. We ship for processors on which no test has run, and a wrong text could
-/// not be corrected later.
+/// Runs the test vectors of RFC 5649, section 6. We ship for CPUs that no test has run on, and a
+/// wrongly encrypted id could not be corrected once it is published.
 fn passes_rfc_5649() -> bool {
     let examples = [
         ("466f7250617369", "afbeb0f07dfbf5419200f2ccb50bb24f"),

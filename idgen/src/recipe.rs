@@ -102,7 +102,7 @@ impl Recipe {
         (Method::of(&self.scheme) != Ok(Method::Shared)).then_some(entry)
     }
 
-    /// When the scheme replaced its predecessor, if it has one.
+    /// Returns when the scheme replaced its predecessor, if it has one.
     pub(crate) fn since(&self) -> Option<idgen_core::UnixTime> {
         self.succession.map(|succession| succession.change())
     }
@@ -122,8 +122,8 @@ impl Recipe {
         self.build(&settings).map(drop)
     }
 
-    /// Adds the recipe's demands to settings, which may come from a lease that the caller has set up
-    /// without the recipe.
+    /// Adds the recipe's requirements to `settings`, which may come from a lease that the caller
+    /// configured without the recipe.
     pub(crate) fn completed(&self, settings: &Settings) -> Settings {
         let mut demands = self.settings;
         demands.not_before = demands.not_before.max(self.since());

@@ -42,14 +42,15 @@ pub fn presets() -> &'static [Entry] {
     &[]
 }
 
-/// The catalog, and then the presets.
+/// Returns the catalog's entries, followed by the presets.
 pub(crate) fn built_in() -> impl Iterator<Item = &'static Entry> + Clone {
     catalog().iter().chain(presets())
 }
 
 /// The catalog of each family of schemes whose feature is enabled.
 ///
-/// These are references to the statics. With their values, this crate would compile every generator again.
+/// These are references to statics. Copying their values here would compile every generator again
+/// in this crate.
 static FAMILIES: &[&&[Entry]] = &[
     #[cfg(feature = "snowflake")]
     &idgen_snowflake::COMPILED_CATALOG,
@@ -65,11 +66,11 @@ static FAMILIES: &[&&[Entry]] = &[
     &idgen_lamport::COMPILED_CATALOG,
 ];
 
-/// Repeats a check for the type of each scheme in the [`catalog`], which it names `$scheme`. This serves
-/// the tests that need types. The test `lists` compares it with the catalog.
+/// Runs `$check` once for each scheme in the [`catalog`], with `$scheme` as an alias for its type.
+/// The `lists` test checks that no scheme is missing.
 ///
-/// A first word selects a group: `narrow` ids have 64 bits and leave the sign bit 0, `full` ids use all
-/// 64 bits, and `wide` ids have 128.
+/// An optional first word selects a group: `narrow` ids have 64 bits and leave the sign bit 0,
+/// `full` ids use all 64 bits, and `wide` ids have 128.
 #[cfg(feature = "all-schemes")]
 #[doc(hidden)]
 #[macro_export]

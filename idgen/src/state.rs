@@ -75,7 +75,8 @@ fn choose_folder(windows: bool, variable: impl Fn(&str) -> Option<OsString>) -> 
     in_home("HOME")
 }
 
-/// Whether a folder exists, or a disk error hides it. A user who may not enter it cannot have used it.
+/// Returns whether the folder exists, or might exist behind a disk error. If this user has no
+/// permission to enter it, they cannot have used it.
 fn may_be_in_use(folder: &Path) -> bool {
     use ErrorKind::{InvalidFilename, NotADirectory, NotFound, PermissionDenied};
 

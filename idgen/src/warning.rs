@@ -1,6 +1,7 @@
 //! Warnings for the operator.
 
-/// Tells the operator of a risk. A program without a subscriber must not lose the warning.
+/// Logs a warning through `tracing`, or writes it to standard error if no subscriber would receive
+/// it.
 pub(crate) fn warn(message: &str) {
     #[cfg(feature = "tracing")]
     if tracing::event_enabled!(target: "idgen", tracing::Level::WARN) {

@@ -23,8 +23,7 @@ impl Fault {
     }
 }
 
-/// Escapes the control characters in a message. If the message is very long, its middle is left
-/// out.
+/// Escapes the control characters in a message, and elides its middle if it is very long.
 fn shortened(message: &str) -> String {
     const KEPT_CHARS: usize = 200;
     let mut offsets = message.char_indices().map(|(at, _)| at);

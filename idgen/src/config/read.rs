@@ -112,8 +112,8 @@ pub(super) fn scheme(document: &Table, table: &str, faults: &mut Faults) -> Opti
     let mut tick = section.text("tick", "tick = \"1ms\"", faults, parse_duration);
     let text = section.text("text", "text = \"decimal\"", faults, Form::from_str);
 
-    // The scheme in `like` supplies defaults only for keys that are absent. A key with a wrong
-    // value gets no default: it has already been reported as an error.
+    // `like` supplies defaults only for absent keys. A key with an invalid value has already been
+    // reported, and gets no default.
     let absent = |keys: &[&str]| keys.iter().all(|key| section.get(key).is_none());
     let base = like.and_then(|scheme| scheme.timebase);
     if absent(&["layout", "fields"]) {
@@ -127,7 +127,7 @@ pub(super) fn scheme(document: &Table, table: &str, faults: &mut Faults) -> Opti
     }
     section.require(layout.is_some(), "layout", LAYOUT_EXAMPLE, faults);
 
-    // Ticks stand for time, unless they count events as in the scheme of `like`.
+    // Ticks measure time, unless `like` names a scheme whose ticks count events, such as `lamport`.
     let counts_events =
         like.is_some_and(|like| like.timebase.is_none() && like.layout.tick_bits() > 0);
     let has_ticks = layout.is_none_or(|layout| layout.tick_bits() > 0);
@@ -162,8 +162,8 @@ fn known_scheme(name: &str) -> Result<Scheme, String> {
     })
 }
 
-/// Reads the layout from the key `layout` or the key `fields`. Returns `None` if neither is given
-/// or there was an error.
+/// Reads the layout from the `layout` or `fields` key. Returns `None` if neither is set, or after
+/// an error.
 fn layout(section: &Section<'_>, faults: &mut Faults) -> Option<Layout> {
     let text = section.text("layout", LAYOUT_EXAMPLE, faults, Layout::from_str);
     let Some(value) = section.get("fields") else { return text };
@@ -249,13 +249,13 @@ pub(super) fn settings(document: &Table, faults: &mut Faults) -> Settings {
     settings
 }
 
-/// Reports unknown keys. Most are misspelt or in the wrong table.
+/// Reports unknown keys, which are usually misspelt or in the wrong table.
 pub(super) fn unknown_keys(document: &Table, predecessor_keys: &[Key], faults: &mut Faults) {
     let old = [SCHEME_KEYS, predecessor_keys].concat();
     let tables = [("scheme", SCHEME_KEYS), ("generator", GENERATOR_KEYS), ("predecessor", &old)];
     Section { table: Some(document), path: "" }.unknown(SECTIONS, &tables, faults);
     for (path, known) in tables {
-        // A value that is no table was reported when it was read.
+        // If the value is not a table, that has already been reported, so discard the error here.
         Section::open(document, path, &mut Vec::new()).unknown(known, &tables, faults);
     }
 }
@@ -311,13 +311,13 @@ impl<'a> Section<'a> {
         self.table?.get(key)
     }
 
-    /// The key with its table's name in front, such as `scheme.layout`.
+    /// Returns the key prefixed with its table's name, such as `scheme.layout`.
     fn key(&self, key: &str) -> String {
         let dot = if self.path.is_empty() || key.is_empty() { "" } else { "." };
         format!("{}{dot}{key}", self.path)
     }
 
-    /// Reads a text and parses it. A TOML date-time is accepted as text too.
+    /// Reads a string and parses it. A TOML date-time also counts as a string.
     pub(super) fn text<T, E: Display>(
         &self,
         key: &str,

@@ -27,7 +27,7 @@ use jiff::tz::{AmbiguousOffset, Offset};
 pub fn parse_epoch(text: &str) -> Result<UnixTime, String> {
     let epoch = parse_instant(text)?;
 
-    // A text that jiff cannot parse is no plain date, so it is not ambiguous.
+    // jiff cannot parse Unix time or the formats of SQL clients. Neither is ambiguous.
     let Ok(pieces) = Pieces::parse(text) else { return Ok(epoch) };
     let date = pieces.date();
     let is_local_midnight = pieces.time().is_none() && instant(&date.into()) != Ok(epoch);
@@ -101,8 +101,8 @@ fn standardise(text: &str) -> String {
     }
 }
 
-/// Parses Unix time, and infers the unit from the number's size. Numbers that fit no unit are
-/// refused, because they are more likely a year or a date without hyphens.
+/// Parses Unix time, inferring the unit from the number's size. A number that fits no unit is
+/// rejected, because it is more likely a year or a date without hyphens.
 fn unix_time(text: &str) -> Option<UnixTime> {
     const SECOND: i128 = 1_000_000_000;
     /// The years 1980 to 2286.

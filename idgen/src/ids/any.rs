@@ -45,7 +45,7 @@ use super::installed;
 #[derive(Clone)]
 pub struct AnyIds {
     pub(super) backend: Backend<AnyGenerator>,
-    /// The scheme at the start.
+    /// The scheme that the handle was opened with.
     scheme: &'static Scheme,
     data: Data,
 }
@@ -121,8 +121,8 @@ impl AnyIds {
         filled
     }
 
-    /// Fills the front of `out`, and returns the number of ids. If there are none, waits in turn.
-    /// `max_wait` gives the limit for each stall, in place of the handle's own.
+    /// Fills the start of `out`, and returns the number of ids. If none is available, waits in the
+    /// queue. `max_wait` returns the timeout for each kind of stall, overriding the handle's own.
     #[doc(hidden)]
     pub async fn fill_part_async(
         &self,
@@ -140,7 +140,8 @@ impl AnyIds {
     /// # Errors
     /// Returns an error if the string is not a valid id of this scheme.
     pub fn parse(&self, text: &str) -> Result<AnyId, ParseIdError> {
-        // If the text is no id of the old scheme, the present scheme reports the error.
+        // After a layout change, try the old scheme first. If the string is not one of its ids, the
+        // current scheme parses it or reports the error.
         if let Some(old) = self.succession().map(Succession::predecessor)
             && let Ok(word) = old.scheme.parse(text)
             && word <= old.last_id.into()
@@ -158,10 +159,10 @@ impl AnyIds {
     /// Returns an error if the integer is not a valid id of this scheme.
     pub fn id_of(&self, word: impl Into<u128>) -> Result<AnyId, WordError> {
         let word = word.into();
-        let earlier = self.succession().map(Succession::predecessor);
-        let scheme = match earlier.filter(|old| word <= old.last_id.into()) {
-            Some(old) => interned(&old.scheme),
-            None => self.scheme(),
+        let predecessor = self.succession().map(Succession::predecessor);
+        let scheme = match predecessor {
+            Some(old) if word <= old.last_id.into() => interned(&old.scheme),
+            _ => self.scheme(),
         };
         scheme.layout.check(word).map(|()| AnyId::new(word, scheme))
     }
@@ -252,7 +253,8 @@ impl AnyIds {
         installed::get()
     }
 
-    /// The first attempt of `try_generate_word`. It wakes no lease, so call that method after `None`.
+    /// The fast path of `try_generate_word`. It does not wake an idle lease, so call that method if
+    /// this returns `None`.
     #[doc(hidden)]
     #[must_use]
     #[inline(always)]
@@ -312,8 +314,8 @@ impl ErasedGenerator for AnyIds {
 
     #[inline(always)]
     fn generate_word(&self) -> Result<u128, GenerateError> {
-        // The result of a single attempt stays in registers. If the two arms shared a `Result` with
-        // the large error, it would pass through memory, which costs half as much again as the id.
+        // This way, the fast path's result stays in registers. If both arms shared a `Result` with
+        // the large error type, it would pass through memory, which makes each id about 50% slower.
         match self.try_generate_word_now() {
             Some(word) => Ok(word),
             None => self.wait_for_word(),

@@ -121,14 +121,17 @@ impl serde::Serialize for AnyId {
     }
 }
 
-/// Returns a copy of the scheme that is never freed, so that ids can refer to it and be `Copy`. A
-/// process keeps one copy of each scheme that it opens.
+/// Returns a copy of the scheme that is never freed, so that an id can refer to it and still be
+/// `Copy`. The process keeps one copy of each scheme.
 pub(super) fn interned(scheme: &Scheme) -> &'static Scheme {
     static SCHEMES: PerProcess<Mutex<Vec<&'static Scheme>>> = PerProcess::new();
     let mut schemes = SCHEMES.here().lock().unwrap_or_else(PoisonError::into_inner);
-    schemes.iter().copied().find(|known| *known == scheme).unwrap_or_else(|| {
-        let copy: &'static Scheme = Box::leak(Box::new(*scheme));
-        schemes.push(copy);
-        copy
-    })
+
+    if let Some(known) = schemes.iter().copied().find(|known| *known == scheme) {
+        return known;
+    }
+
+    let copy: &'static Scheme = Box::leak(Box::new(*scheme));
+    schemes.push(copy);
+    copy
 }

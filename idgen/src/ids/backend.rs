@@ -1,5 +1,5 @@
-//! The generator behind a handle, with or without a lease. It makes ids, also as integers (*words*).
-//! The handle then adds the caller's data, such as a shard.
+//! The generator behind a handle, with or without a lease. It produces ids or plain integers
+//! (*words*), to which the handle then adds the caller's data, such as a shard.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -27,7 +27,7 @@ pub(super) enum Observer {
     /// The counter of an `Hlc`, which can follow a jump of wall time.
     #[cfg(feature = "lamport")]
     Hybrid(super::random_node::HybridLine),
-    /// In a handle for tests, a clone of the generator. It has no counter.
+    /// A test handle has no counter, so this is a clone of its generator.
     #[cfg_attr(not(feature = "lamport"), expect(dead_code, reason = "only clocks observe"))]
     Repeatable(Arc<Repeatable>),
 }
@@ -46,11 +46,11 @@ impl<G: ErasedGenerator + From<AnyGenerator> + 'static> Backend<G> {
 }
 
 impl<G: ErasedGenerator + 'static> Backend<G> {
-    /// One attempt, which wakes no lease.
+    /// Tries once to generate a word, without waking an idle lease.
     #[inline(always)]
     pub(super) fn try_word_now(&self) -> Option<u128> {
-        // One call serves both arms, so that the generator is inlined only once. A jump matters most
-        // to snowflakes, which are the fastest ids and have a lease.
+        // Both arms share one call, so that the generator is inlined only once. The leased arm is
+        // the likely one, because an extra jump hurts snowflakes most: they are the fastest ids.
         let generator = match self {
             Self::Leased(leased) => leased.generator(),
             Self::Unleased { generator, .. } => {

@@ -1,4 +1,4 @@
-//! `IdsBuilder`: the settings of a handle, and the store from which it takes its node id.
+//! `IdsBuilder`: a handle's settings, and the store from which it leases its node id.
 
 use std::fmt;
 use std::marker::PhantomData;
@@ -40,14 +40,14 @@ pub struct IdsBuilder<H> {
     handle: PhantomData<fn() -> H>,
 }
 
-/// The settings that the program has made.
+/// The settings that were set on the builder.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Choices {
     namespace: Option<String>,
     settings: Overrides,
 }
 
-/// Where a handle takes its node id.
+/// Where a handle gets its node id from.
 pub(super) enum Origin<'a> {
     Environment,
     /// The address of a server, or the path of a folder.
@@ -163,7 +163,7 @@ impl<H> IdsBuilder<H> {
 }
 
 impl Choices {
-    /// Applies the settings to the recipe, and makes its lease if it needs one.
+    /// Applies the settings to the recipe, and creates a lease if the recipe needs one.
     pub(super) fn apply(
         &self,
         mut opening: Opening,

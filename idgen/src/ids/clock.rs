@@ -7,10 +7,10 @@ use idgen_core::clock::{Clock, Gap, SystemClock};
 use idgen_core::generator::ErasedGenerator;
 use idgen_lease::Health;
 
-/// With a greater gap, health is not good.
+/// If the gap is larger than this, the handle reports `Health::WrongTime`.
 const TOLERANCE: Duration = Duration::from_secs(5);
 
-/// How far wall time is outside of the generator's present tick.
+/// Returns how far wall time is outside the generator's current tick.
 pub(super) fn gap(ids: &dyn ErasedGenerator) -> Gap {
     let before = SystemClock.wall();
     let tick = ids.present_tick();
@@ -31,7 +31,8 @@ pub(super) fn gap(ids: &dyn ErasedGenerator) -> Gap {
     }
 }
 
-/// The health of a handle. Trouble with the store comes first, because it can stop ids.
+/// Combines the lease's health with the clock gap. A store failure takes priority, because it can
+/// stop id generation.
 pub(super) fn health(of_lease: Health, gap: Gap) -> Health {
     if of_lease.is_good() && gap.size() > TOLERANCE { Health::WrongTime { gap } } else { of_lease }
 }

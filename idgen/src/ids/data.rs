@@ -13,7 +13,7 @@ const SHARD: &str = "shard";
 #[derive(Clone, Copy, Default)]
 #[repr(Rust, packed(8))] // otherwise the tags around it have 128 bits, which are slow to compare
 pub(super) struct Values {
-    /// The bits of these fields. A handle for tests has drawn them at random.
+    /// The bits of these fields. They must be cleared first, because a test handle fills them randomly.
     mask: u128,
     bits: u128,
 }
@@ -28,7 +28,7 @@ struct Fields {
     values: Values,
     /// The first field without a value.
     missing: Option<&'static Field>,
-    /// Whether the generator leaves all data 0. That of `for_test` does not.
+    /// Whether the generator leaves all data bits 0. A test handle's generator fills them randomly.
     is_blank: bool,
     /// `None` unless the data is blank, the layout has a shard, and all other fields have values.
     shards: Option<Shards>,
@@ -97,8 +97,8 @@ impl Fields {
         Self { values, missing: values.first_missing(layout), shards, ..self }
     }
 
-    /// Sets the shard without searching the layout, because a program may call `for_shard` for each
-    /// id. `None` unless `shards` is known and has room for this shard.
+    /// Sets the shard without searching the layout, because a program may call `for_shard` for
+    /// every id. Returns `None` if the fast path does not apply, or the shard is out of range.
     fn completed_by(self, shard: u64) -> Option<Self> {
         let Shards { others, offset, last } = self.shards.filter(|shards| shard <= shards.last)?;
         let mask = self.values.mask | u128::place(last, offset.into());
@@ -108,12 +108,13 @@ impl Fields {
 }
 
 impl Data {
-    /// The data of a new handle.
+    /// Returns the initial state for a new handle.
     pub(super) fn of(layout: &'static Layout) -> Self {
         Self(Fields::of(layout))
     }
 
-    /// The same for `for_test`. Released tests get random data from it, except for a lone shard.
+    /// Returns the initial state for a test handle. Users' tests rely on missing fields being
+    /// filled randomly, so only a shard that is the layout's sole payload is required.
     pub(super) fn for_test(layout: &'static Layout) -> Self {
         let missing = layout.shard_field();
         Self(Fields::of(layout).map(|fields| Fields {
@@ -162,13 +163,14 @@ impl Data {
         (Self(self.0.map(|fields| fields.with(layout, values))), values.bits)
     }
 
-    /// `None` unless an id for a shard is just the generator's word with more bits set.
+    /// Returns the fast path's values, or `None` if an id needs more than setting the shard's bits.
     #[inline(always)]
     pub(super) fn shards(&self) -> Option<&Shards> {
         self.0.as_ref()?.shards.as_ref()
     }
 
-    /// What a call without a shard puts into its words. That is nothing in a layout without data.
+    /// Returns the bits to add to each word in a call without a shard. A layout without data has
+    /// none.
     #[inline(always)]
     pub(super) fn values(&self) -> Result<Values, Stall> {
         let Some(fields) = &self.0 else { return Ok(Values::default()) };
@@ -190,7 +192,7 @@ impl Data {
         self.values_in(scheme).map_err(|error| FillError::new(0, len, error))
     }
 
-    /// What `generate_for` puts into its words.
+    /// Returns the bits that `generate_for` adds to each word.
     pub(super) fn values_for(
         &self,
         scheme: &'static Scheme,
@@ -208,7 +210,7 @@ impl Data {
     }
 }
 
-/// The data field that `for_shard` and `generate_for` fill, and whether the layout has other ones.
+/// Returns the layout's shard field, and whether it has any other data fields.
 pub(super) const fn shard_and_others(layout: &Layout) -> (Option<Field>, bool) {
     let mut shard = None;
     let mut has_others = false;
@@ -224,7 +226,7 @@ pub(super) const fn shard_and_others(layout: &Layout) -> (Option<Field>, bool) {
     (shard, has_others)
 }
 
-/// The error for a value that the scheme cannot take.
+/// Returns the error for an unknown field, or a value that does not fit it.
 #[cold]
 fn wrong_value(scheme: &Scheme, name: &str, value: u64) -> GenerateError {
     match (name, data_field(&scheme.layout, name)) {

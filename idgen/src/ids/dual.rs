@@ -1,4 +1,4 @@
-//! Lets an `AnyIds` make the old or the new ids of a `Dual`. An `Ids` does so as a `Generator`.
+//! Lets an `AnyIds` supply the old or new ids of a `Dual`. An `Ids` already can, as a `Generator`.
 
 use std::error::Error;
 use std::pin::Pin;

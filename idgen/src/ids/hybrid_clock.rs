@@ -1,7 +1,8 @@
 //! The time of a hybrid logical clock (`Hlc`) without a lease.
 //!
-//! The clock of the process ignores a large jump of wall time forwards. Peers with the new time
-//! would then be refused for good. So if an observed id confirms the jump, the handle follows it.
+//! The process's clock ignores a large forward jump of wall time. If the jump is real, ids from
+//! peers with the new time would be rejected forever as too far ahead. So when an observed id
+//! confirms the jump, the handle follows it.
 //!
 //! **Invariant:** the handle's own clock never goes back, and never moves that of the process.
 
@@ -14,8 +15,8 @@ use idgen_core::clock::{CachedTicks, Clock, SystemClock, Ticks};
 /// The length of a tick of `Hlc`.
 const TICK_NANOS: u64 = 1_000_000;
 
-/// Shows wall time as far as a peer has confirmed it. If wall time goes back again, the clock runs at
-/// half speed until the two meet.
+/// A clock that follows wall time as far as a peer has confirmed it. If wall time then goes back,
+/// the clock runs at half speed until the two meet.
 ///
 /// Both atomics hold nanoseconds since 1970. They only grow, and guard no other memory.
 #[derive(Default)]
@@ -38,7 +39,7 @@ impl<C: Clock> HybridClock<C> {
         }
     }
 
-    /// The present tick, or `None` before the first jump.
+    /// Returns the current tick, or `None` before the first jump.
     #[inline]
     fn tick(&self) -> Option<u64> {
         let confirmed = self.confirmed.load(Relaxed);
@@ -69,8 +70,8 @@ impl<C: Clock> HybridClock<C> {
 pub(super) struct HybridTicks {
     process: CachedTicks,
     pub(super) own: HybridClock,
-    /// By how many ticks `own` was ahead at the last reading. With it, a generator reads that clock only
-    /// when the tick of the process changes. It guards no other memory.
+    /// How many ticks `own` was ahead at the last reading. This lets the generator read that clock
+    /// only when the process's tick changes. It guards no other memory.
     lead: AtomicU64,
 }
 

@@ -6,7 +6,7 @@ use once_cell::race::OnceBox;
 
 /// A handle that can be installed.
 pub(super) trait Handle: Any + Send + Sync {
-    /// Gives back the node id.
+    /// Releases the node id.
     fn close_at_exit(&self);
 }
 
@@ -27,7 +27,8 @@ pub(super) fn get<H: Handle>() -> Option<&'static H> {
     handles().find_map(|handle| (handle as &dyn Any).downcast_ref())
 }
 
-/// Installs the handle, and returns it. If one of its type is installed already, returns that one.
+/// Installs the handle and returns it. If one of the same type is already installed, returns that
+/// one.
 pub(super) fn install<H: Handle + Clone>(handle: &H) -> &'static H {
     let mut slot = &FIRST;
     loop {
@@ -43,7 +44,7 @@ pub(super) fn install<H: Handle + Clone>(handle: &H) -> &'static H {
 }
 
 fn append<H: Handle + Clone>(slot: &'static OnceBox<Link>, handle: &H) -> &'static Link {
-    // Without the registration, the node id stays taken until it expires, as after a crash.
+    // If registering the hook fails, the node id stays reserved until it expires, as after a crash.
     idgen_fork::at_exit(close_all);
     slot.get_or_init(|| Box::new(Link { handle: Box::new(handle.clone()), next: OnceBox::new() }))
 }

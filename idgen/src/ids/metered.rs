@@ -1,4 +1,4 @@
-//! Measures a handle, and gives `Metered` the calls of the handle that it wraps.
+//! Connects `Ids` and `AnyIds` to `Metered`, which measures their calls.
 
 use std::sync::Weak;
 

@@ -46,7 +46,7 @@ impl<S: IdScheme> Ids<S> {
     /// ```
     #[inline]
     pub fn observe(&self, remote: Id<S>) -> Result<(), ObserveError> {
-        // Here the compiler's error shows the caller's line.
+        // Asserting here makes the compiler's error point at the caller's line.
         const { Observed::assert_causal::<S>() };
         observe(&self.backend, Observed::of(remote), None)
     }
@@ -93,13 +93,15 @@ impl AnyIds {
         }
     }
 
-    /// Whether the id has the layout that a vote has replaced. All ids of the present one are greater.
+    /// Returns whether the id is from the layout that a vote has replaced. Every current id is
+    /// greater, so there is nothing to observe.
     fn is_before_change(&self, remote: AnyId) -> bool {
         self.succession().is_some_and(|both| remote.word() <= both.predecessor().last_id.into())
     }
 }
 
-/// `read_in` is the scheme by which `remote` was taken apart, if a vote can replace that scheme.
+/// Observes an id. If a vote can replace the handle's scheme, `read_in` is the scheme that was used
+/// to unpack `remote`.
 #[inline]
 fn observe<G: ErasedGenerator>(
     backend: &Backend<G>,
@@ -141,7 +143,8 @@ fn observe_newer<G: ErasedGenerator>(
     if remote.has_time {
         remote.check(leased.line())?;
     } else {
-        // A limit on the leap would refuse the counters of a store that has lost its records.
+        // Ask the store what it has granted. A fixed limit on the jump would reject valid counters
+        // after the store has lost its records.
         let remote = remote.tick;
         let limit = leased.counter_limit(remote);
         let limit = limit.map_err(|why| ObserveError::Unchecked { remote, why })?;

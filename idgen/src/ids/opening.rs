@@ -18,13 +18,13 @@ use crate::{OpenError, Recipe};
 
 type Built = Result<AnyGenerator, BuildError>;
 
-/// What a handle starts with.
+/// Everything that is needed to start a handle.
 pub(super) struct Opening {
     pub(super) recipe: Recipe,
     pub(super) factory: GeneratorFactory,
     /// Without a lease, the ids rely on random bits or on a static node id.
     pub(super) lease: Option<Lease>,
-    /// Whether the layout is compiled in, so that the handle can follow to no other.
+    /// Whether the layout is compiled in, which prevents the handle from following a layout change.
     is_typed: bool,
 }
 
@@ -49,20 +49,21 @@ impl Opening {
     pub(super) fn with_lease(self, lease: Lease) -> Self {
         let lease = if self.is_typed { lease } else { lease.succeeding(self.recipe.succession) };
 
-        // A peer whose clock is behind would refuse ids that begin a whole drift ahead.
+        // Wait for the window to begin. Otherwise the first ids could be a whole drift ahead, and a
+        // peer whose clock is behind would reject them.
         #[cfg(feature = "lamport")]
         let lease =
             lease.waiting_for_window(self.recipe.scheme.layout == idgen_lamport::Hlc::LAYOUT);
         Self { lease: Some(lease), ..self }
     }
 
-    /// The function that builds the generators of a lease, which can follow to another layout.
+    /// Returns the function that builds an `AnyIds` lease's generators, even after a layout change.
     pub(super) fn any_maker(self) -> impl Fn(&Scheme, &Settings) -> Built + Send + Sync {
         self.warn_of_layout();
         move |scheme, settings| self.build_for(scheme, settings)
     }
 
-    /// The function that builds the generators of a lease for a type.
+    /// Returns the function that builds an `Ids` lease's generators.
     pub(super) fn typed_maker(self) -> impl Fn(&Settings) -> Built + Send + Sync {
         self.warn_of_layout();
         move |settings| self.build(settings)
@@ -93,15 +94,16 @@ impl Opening {
 
     fn warn_of_layout(&self) {
         if let GeneratorFactory::Layout(blueprint) = &self.factory {
-            blueprint
-                .warnings()
-                .iter()
-                .filter(|warning| is_new(warning))
-                .for_each(|warning| warn(warning));
+            for warning in blueprint.warnings() {
+                if is_new(&warning) {
+                    warn(&warning);
+                }
+            }
         }
     }
 
-    /// A generator with a static node id waits for the next tick while it is built.
+    /// Warns if building the generator will block for long. With a static node id, it waits for the
+    /// next tick.
     fn warn_of_long_tick(&self) -> Result<(), BuildError> {
         let Recipe { scheme, settings, .. } = &self.recipe;
         let waits = self.factory.needs_lease() && settings.start == Start::Static;
@@ -130,10 +132,12 @@ impl Opening {
             return self.build(settings);
         }
 
-        // A handle keeps the data fields of its start, and a borrower fills no random bits.
+        // A handle cannot switch to or from a layout with a payload: it keeps the data fields that
+        // it was opened with, and a borrower fills in no random bits.
         let has_payload = |scheme| Method::of(scheme) == Ok(Method::WithPayload);
         if self.recipe.entry().is_some() || has_payload(own) || has_payload(scheme) {
-            // Flags can spell out the lease's scheme with other names for its fields.
+            // The layout may still be the same one, if command-line flags named its fields
+            // differently.
             if Realm::of(*own).has_same_ids(&Realm::of(*scheme)) {
                 return self.build(settings);
             }
@@ -144,7 +148,7 @@ impl Opening {
     }
 }
 
-/// Whether this is the first call with this warning in the process.
+/// Returns whether this process has not issued this warning before.
 fn is_new(warning: &str) -> bool {
     static GIVEN: PerProcess<Mutex<BTreeSet<String>>> = PerProcess::new();
     GIVEN.here().lock().unwrap_or_else(PoisonError::into_inner).insert(warning.into())

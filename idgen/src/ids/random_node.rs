@@ -1,7 +1,7 @@
 //! The generator of an `Hlc` handle that has no lease.
 //!
-//! **Invariant:** each process, and each copy of a restored snapshot, draws a node id of its own. All of
-//! them go on from the counter that they have inherited, so they keep what was observed.
+//! **Invariant:** each process, and each copy of a restored snapshot, picks its own random node id.
+//! All of them continue from the counter that they inherited, so they keep what was observed.
 
 use std::any::Any;
 use std::sync::Arc;
@@ -23,7 +23,7 @@ pub(super) struct RandomNode {
     node: ForkCell,
 }
 
-/// Makes ids with the node id 0. A fork or a restore revokes its window. Clones share the counter.
+/// Generates ids with node id 0. A fork or a restore revokes its window. Clones share the counter.
 #[derive(Clone)]
 pub(super) struct HybridLine(Arc<Shared<Hlc, HybridTicks>>);
 
@@ -74,14 +74,14 @@ impl RandomNode {
         Ok(Some(Self { clock: HybridLine(clock.into()), node }))
     }
 
-    /// The clock, with its window.
+    /// Returns the clock, restoring its window if necessary.
     #[inline]
     fn clock(&self) -> &Shared<Hlc, HybridTicks> {
         self.clock.with_window()
     }
 
-    /// The node id, as the low bits of an id. Read it after the clock, so that a restore between the two
-    /// gives a new one.
+    /// Returns the node id, as the low bits of an id. Call this after reading the clock, so that a
+    /// restore in between yields a new node id.
     #[inline]
     fn node(&self) -> u128 {
         loop {
@@ -111,7 +111,8 @@ impl RandomNode {
     }
 }
 
-/// Tasks do not join the clock's queue, because its threads make ids without the node id.
+/// Async tasks do not join the clock's queue, because waiting threads would serve them ids that
+/// lack the node id.
 impl ErasedGenerator for RandomNode {
     fn scheme(&self) -> &Scheme {
         self.clock.0.scheme()

@@ -1,4 +1,5 @@
-//! Reads an `AnyId` back. Its text does not name its scheme, so the installed handle decides.
+//! Parses an `AnyId`. The string does not name its scheme, so the installed handle's scheme is
+//! used.
 
 use std::str::FromStr;
 

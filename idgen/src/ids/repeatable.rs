@@ -1,4 +1,4 @@
-//! The generator behind `for_test`. Its ids depend only on the scheme, a seed and their number.
+//! The generator behind `for_test`. Each id depends only on the scheme, the seed and its index.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -58,7 +58,7 @@ impl Repeatable {
         let node = self.seed & self.last.node;
         let sequence = number & self.last.sequence;
 
-        // Each id has a source of its own, so that its bits do not depend on other threads.
+        // Each id has its own random source, so that its bits do not depend on other threads.
         let [key, _] = idgen_core::Word::halves(ScriptedRandom::new(self.seed).word());
         let random = ScriptedRandom::new(key ^ number).word() & self.random_mask;
 

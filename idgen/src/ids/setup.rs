@@ -10,7 +10,7 @@ use idgen_lease::Lease;
 use crate::warning::warn;
 use crate::{OpenError, Place, Recipe, STORE_VARIABLE};
 
-/// Whether the warning about a folder in a container was given. It guards no other memory.
+/// Whether the container warning has been issued. It guards no other memory.
 static HAS_WARNED: AtomicBool = AtomicBool::new(false);
 
 impl Recipe {
@@ -70,7 +70,7 @@ pub(super) fn require_generator(entry: &Entry) -> Result<(), OpenError> {
     Err(OpenError::Setting(format!("{scheme} ids are made from names, so they have no generator")))
 }
 
-/// The lease from the store that the environment names.
+/// Creates a lease on the store that the environment selects.
 pub(super) fn lease_from_env(recipe: Recipe) -> Result<Lease, OpenError> {
     let place = Place::from_env()?;
     if place.folder().is_some()
@@ -86,7 +86,7 @@ pub(super) fn lease_from_env(recipe: Recipe) -> Result<Lease, OpenError> {
     lease(recipe, place)
 }
 
-/// A lease from this place, which follows the fleet if it moves.
+/// Creates a lease on this place, which follows the fleet if it moves to another store.
 pub(super) fn lease(recipe: Recipe, place: Place) -> Result<Lease, OpenError> {
     let place = place.following()?;
     let lease = place.lease_without_warning(recipe);
@@ -94,13 +94,14 @@ pub(super) fn lease(recipe: Recipe, place: Place) -> Result<Lease, OpenError> {
         return Ok(lease);
     }
 
-    // Asking the server can take seconds. If no thread starts, the lease reports that.
+    // Querying the server can take seconds, so do it in the background. If the thread cannot start,
+    // the lease's own thread will fail too and report that.
     let warnings = move || place.warnings().iter().for_each(|warning| warn(warning));
     let _ = idgen_fork::spawn("idgen-check", warnings);
     Ok(lease)
 }
 
-/// Looks for the marks that Docker, Podman, systemd and Kubernetes leave.
+/// Looks for the markers that Docker, Podman, systemd and Kubernetes leave.
 fn is_in_container() -> bool {
     ["KUBERNETES_SERVICE_HOST", "container"].iter().any(|name| variable(name).is_some())
         || ["/.dockerenv", "/run/.containerenv"].iter().any(|path| Path::new(path).exists())

@@ -1,4 +1,4 @@
-//! The asynchronous calls that wait for a generator without a lease, and the errors of all its calls.
+//! Async waiting for generators without a lease, and the explanation of their errors.
 
 use std::convert::identity;
 use std::time::Duration;
@@ -41,7 +41,7 @@ impl AsyncWaits {
         Ok(())
     }
 
-    /// Fills the front of `out`, and returns the number of ids. After a stall, waits in the queue.
+    /// Fills the start of `out`, and returns the number of ids. After a stall, waits in the queue.
     pub(super) async fn fill_part(
         &self,
         ids: &impl ErasedGenerator,
@@ -70,7 +70,8 @@ impl AsyncWaits {
     }
 }
 
-/// Without a lease, nothing grants a new window, so a retry cannot help.
+/// Explains a revoked window, and marks the error as permanent: without a lease, nothing grants a
+/// new one.
 #[cold]
 pub(super) fn explained(error: GenerateError) -> GenerateError {
     match error {

@@ -57,7 +57,7 @@ impl<S: IdScheme> Ids<S> {
     const SHARD: Option<Field> = shard_and_others(&S::LAYOUT).0;
     const HAS_OTHER_DATA: bool = shard_and_others(&S::LAYOUT).1;
 
-    /// Without data fields, no call looks at `data`.
+    /// If the layout has no data fields, `data` is never read.
     const HAS_DATA: bool = Self::SHARD.is_some() || Self::HAS_OTHER_DATA;
 
     /// Returns the next id. If none is available yet, blocks for up to
@@ -500,7 +500,7 @@ impl<S: IdScheme> Ids<S> {
         installed::get()
     }
 
-    /// The first attempt of a call for one id. It wakes no lease.
+    /// The fast path for one id. It does not wake an idle lease.
     #[inline(always)]
     fn at_once(&self) -> Option<Id<S>> {
         if const { !Self::HAS_DATA } {
@@ -510,7 +510,7 @@ impl<S: IdScheme> Ids<S> {
         Some(with_values(Inlined::at_once(&self.backend)?, values))
     }
 
-    /// The first attempt of `generate_for`. It wakes no lease.
+    /// The fast path of `generate_for`. It does not wake an idle lease.
     #[inline(always)]
     fn at_once_for(&self, shard: u64) -> Option<Id<S>> {
         let field = Self::SHARD?;

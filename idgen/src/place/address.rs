@@ -1,4 +1,4 @@
-//! Makes a `Place` from a path, from the address of a server, or from the environment.
+//! Creates a `Place` from a path, a server address or the environment.
 
 #[cfg(feature = "store")]
 use std::fmt;
@@ -30,8 +30,8 @@ impl Place {
     /// address, or if there is no default folder.
     pub fn from_env() -> Result<Self, OpenError> {
         match variable(STORE_VARIABLE).map(|value| value.to_string_lossy().into_owned()) {
-            // A deployment template leaves an empty value if one is missing. Each replica would
-            // then use its own folder.
+            // A deployment template produces an empty variable when a value is missing. Treating
+            // that as unset would put each replica on its own folder.
             Some(address) if address.trim().is_empty() => Err(OpenError::Setting(format!(
                 "{STORE_VARIABLE} is empty; set it to the address of the store that all replicas \
                  share, or unset it to use the state folder"
@@ -39,12 +39,12 @@ impl Place {
             Some(address) => Self::server(&address),
             None => {
                 let folder = state_folder().ok_or_else(|| {
-                let home = if cfg!(windows) { "LOCALAPPDATA" } else { "HOME" };
-                OpenError::Setting(format!(
-                    "{home} is not set, so there is no default folder; set {STATE_VARIABLE} to a \
-                     folder that survives restarts"
-                ))
-            })?;
+                    let home = if cfg!(windows) { "LOCALAPPDATA" } else { "HOME" };
+                    OpenError::Setting(format!(
+                        "{home} is not set, so there is no default folder; set {STATE_VARIABLE} to \
+                         a folder that survives restarts"
+                    ))
+                })?;
                 check_state_folder(&folder)?;
                 Ok(Self::in_folder(folder))
             }

@@ -1,4 +1,4 @@
-//! Makes the lease of a node id from a `Place`.
+//! Creates node id leases from a `Place`.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -42,8 +42,8 @@ impl Place {
         self.lease_without_warning(recipe)
     }
 
-    /// [`lease`](Self::lease) for a caller that has dealt with the variables. The library, the command
-    /// and the server all get their leases here.
+    /// Like [`lease`](Self::lease), for a caller that has already handled the environment
+    /// variables. The library, the CLI and the server all create their leases here.
     #[doc(hidden)]
     pub fn lease_without_warning(&self, recipe: Recipe) -> Lease {
         let store = self.node_store();
@@ -53,13 +53,14 @@ impl Place {
             None => store,
         };
 
-        // With either setting, `try_generate` never waits. A folder grants a window in milliseconds, so
-        // an idle process can leave its disk alone. A server may be away when the next id is needed.
+        // A folder grants a window within milliseconds, so an idle process can stop writing to
+        // disk. A server may be unreachable when the next id is needed, so keep renewing. Either
+        // way, `try_generate` never waits.
         let idle = if self.folder().is_some() { Idle::RestIfCallsWait } else { Idle::Renew };
         Lease::new(Realm::of(recipe.scheme), store).settings(recipe.settings).when_idle(idle)
     }
 
-    /// The variables that are set, and that a lease of this place for `recipe` would not follow.
+    /// Returns the variables that are set, but that a lease on this place would ignore.
     fn ignored_variables(&self, recipe: &Recipe) -> Vec<&'static str> {
         let mut ignored = Vec::new();
         if !recipe.needs_node() {

@@ -28,8 +28,8 @@ impl TryFrom<Lender> for Place {
     }
 }
 
-/// A store that refuses every request. It is made only if a program asks a lender's place for its
-/// `records` or its `present` store, because these calls cannot fail.
+/// A store that rejects every request. `records` and `present` cannot fail, so they return this for
+/// a lender. It is created on first use.
 #[derive(Debug, Default)]
 pub(super) struct RefusingStore(idgen_fork::List<RemoteStore>);
 

@@ -32,7 +32,7 @@ impl Place {
         self.following.as_ref()
     }
 
-    /// The next store, if this process has changed to it.
+    /// Returns the next store, if this process has switched to it.
     pub(super) fn moved_to(&self) -> Option<&RemoteStore> {
         self.next().filter(|following| following.has_moved()).map(Following::next_store)
     }

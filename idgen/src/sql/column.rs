@@ -3,7 +3,7 @@
 use super::error::SqlError;
 use super::text::{delimiter, fill, identifier, literal, table_name};
 
-/// What the check of a column must know about a function.
+/// What the column check needs to know about a function.
 pub(super) struct ColumnDefault<'a> {
     /// The name of the scheme, for messages.
     pub(super) scheme: &'a str,

@@ -1,4 +1,4 @@
-//! Why a script cannot be written.
+//! Errors from generating SQL scripts.
 
 use idgen_core::Name;
 use idgen_core::layout::RangeError;

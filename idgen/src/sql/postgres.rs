@@ -243,7 +243,7 @@ impl Postgres {
         ])
     }
 
-    /// The parts of its source by which the script recognises a function of the predecessor.
+    /// Returns the source fragments by which the script recognises the predecessor's function.
     fn predecessor_arithmetic(&self) -> Option<String> {
         // If this fails, the predecessor cannot have had a function.
         let plan = Arithmetic::compute(&Self::new(self.predecessor?, 0)).ok()?;

@@ -1,9 +1,9 @@
-//! Puts names and values into the text of a script.
+//! Quotes names and values, and substitutes them into SQL templates.
 
 use super::error::SqlError;
 use super::name::split_name;
 
-/// Greatest length of an identifier in bytes. PostgreSQL cuts longer ones.
+/// The maximum length of an identifier in bytes. PostgreSQL truncates longer ones.
 const MAX_IDENTIFIER: usize = 63;
 
 /// Removes the quotes around a single name, if it has any.
@@ -34,7 +34,7 @@ pub(super) fn identifier(name: &str) -> Result<String, SqlError> {
     Ok(format!("\"{}\"", name.replace('"', "\"\"")))
 }
 
-/// Quotes a text for SQL, for any setting of `standard_conforming_strings`.
+/// Quotes a string for SQL, regardless of `standard_conforming_strings`.
 pub(super) fn literal(text: &str) -> String {
     let quoted = text.replace('\'', "''");
     if quoted.contains('\\') {

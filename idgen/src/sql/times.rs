@@ -55,8 +55,8 @@ impl Times {
         }
 
         let (epoch_micros, tick_micros) = micros(name, &base)?;
-        // The range that the hex digit of a UUID's version may have. Other versions have no such time,
-        // and a ULID can have any digit there.
+        // The allowed range of the hex digit that holds a UUID's version. Other UUID versions do
+        // not have this timestamp, while a ULID can have any digit there.
         let versions = match least >> 76 & 0xf {
             0 => "0 AND 15".into(),
             version => format!("{version} AND {version}"),

@@ -1,4 +1,4 @@
-//! Makes the ids that the app's current phase writes, and starts lookups.
+//! Generates the ids that the app's current phase writes, and starts lookups.
 
 use std::error::Error;
 use std::fmt;
@@ -94,12 +94,12 @@ impl<O, N> Dual<O, N> {
         before.check_step(phase)
     }
 
-    /// Enters `to` if `may_leave` accepts the present phase. Returns the phase that it saw.
+    /// Enters `to` if `may_leave` accepts the current phase. Returns the phase before the change.
     #[allow(deprecated, reason = "`try_update` needs Rust 1.95")]
     fn change_phase(&self, to: Phase, may_leave: impl Fn(Phase) -> bool) -> Phase {
         let change = |word| {
-            let present = VersionedPhase(word);
-            if may_leave(present.phase()) { Some(present.followed_by(to).0) } else { None }
+            let current = VersionedPhase(word);
+            if may_leave(current.phase()) { Some(current.followed_by(to).0) } else { None }
         };
 
         let (Ok(seen) | Err(seen)) =
@@ -356,8 +356,8 @@ impl Error for MintError {
     }
 }
 
-/// A phase, with a count of the changes so far. By the count, a pass of the
-/// backfill notices a change there and back.
+/// A phase, and the number of phase changes so far. The count lets a backfill pass notice that the
+/// phase changed and then changed back.
 ///
 /// The low four bits are the phase's index in `Phase::ALL`. The others count the changes of phase.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -370,7 +370,8 @@ impl VersionedPhase {
         Phase::ALL[self.0 & Self::PHASE_MASK]
     }
 
-    /// Setting the present phase again is no change, because apps do so whenever they poll.
+    /// Returns the value after entering `phase`. Setting the same phase again does not count as a
+    /// change, because apps do that whenever they poll their settings.
     fn followed_by(self, phase: Phase) -> Self {
         if phase == self.phase() {
             return self;

@@ -57,7 +57,7 @@ impl Moment {
         }
     }
 
-    /// The error for a request that knows no id that this phase allows.
+    /// Returns the error for a request that has no id that this phase allows.
     pub(crate) fn refusal(self) -> Untimely {
         let phase = self.phase;
         if phase.knows_old() { Untimely::Early { phase } } else { Untimely::Retired { phase } }
@@ -229,7 +229,8 @@ mod tests {
     /// If only one id is known, the app uses that id or gets an error.
     #[test]
     fn no_statement_names_no_id() {
-        let (old, new) = (Some(Old(1_u8)), Some(New(2_u8)));
+        let old = Some(Old(1_u8));
+        let new = Some(New(2_u8));
         for phase in Phase::ALL {
             let moment = Moment::of(phase);
             let retired = Untimely::Retired { phase };

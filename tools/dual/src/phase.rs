@@ -201,7 +201,7 @@ pub struct UnknownPhase {
 }
 
 impl UnknownPhase {
-    /// For `idgen-migrate`, whose stages of segments have this error too.
+    /// Creates the error. `idgen-migrate` also uses it for the stages of segments.
     #[doc(hidden)]
     #[must_use]
     pub fn new(name: &str) -> Self {

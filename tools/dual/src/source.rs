@@ -6,10 +6,10 @@ use std::pin::Pin;
 use idgen_core::Id;
 use idgen_core::generator::Generator;
 
-/// Why a source made no id.
+/// The error from a source that failed to generate an id.
 pub(crate) type Cause = Box<dyn Error + Send + Sync>;
 
-/// An id that a source is making.
+/// A future that resolves to a source's next id.
 pub(crate) type IdFuture<'a, T> = Pin<Box<dyn Future<Output = Result<T, Cause>> + Send + 'a>>;
 
 /// A source of old or new ids for a [`Dual`](crate::Dual): a [`Generator`], a function that returns

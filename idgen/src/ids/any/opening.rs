@@ -67,7 +67,8 @@ impl AnyIds {
         Self::open_adjusted(recipe, place, |lease| lease).await
     }
 
-    /// [`open_recipe`](Self::open_recipe), with a change to the lease before it starts.
+    /// Like [`open_recipe`](Self::open_recipe), but lets the caller adjust the lease before it
+    /// starts.
     #[doc(hidden)]
     pub async fn open_adjusted(
         recipe: Recipe,
@@ -189,7 +190,7 @@ impl IdsBuilder<AnyIds> {
     }
 }
 
-/// Checks the settings before a lease takes a node id.
+/// Applies the builder's settings, and validates them before a node id is leased.
 fn opening(choices: &Choices, recipe: Recipe, origin: Origin<'_>) -> Result<Opening, OpenError> {
     let opening = choices.apply(Opening::new(recipe)?, origin)?;
     if opening.lease.is_some() {

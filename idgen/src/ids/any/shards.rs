@@ -1,4 +1,4 @@
-//! The calls of an `AnyIds` that take data, such as a shard.
+//! The methods of `AnyIds` that take data, such as a shard.
 
 use idgen_core::{GenerateError, Word};
 
@@ -26,8 +26,9 @@ impl AnyIds {
         Ok(self.with_data(self.data.for_shard(self.scheme, shard)?))
     }
 
-    /// A clone whose ids have some value in each data field, for benchmarks and tests. Neighbouring
-    /// seeds give scattered values. Also returns these values, as bits of an id.
+    /// Returns a clone with an arbitrary value in each data field, for benchmarks and tests.
+    /// Consecutive seeds give scattered values. Also returns those values, positioned as bits of an
+    /// id.
     #[doc(hidden)]
     #[must_use]
     pub fn with_any_data(&self, seed: u64) -> (Self, u128) {
@@ -65,7 +66,8 @@ impl AnyIds {
         Ok(self.id(values.put_into(self.backend.word_async().await?)))
     }
 
-    /// The first attempt of `generate_for`. It wakes no lease, so call that method after `None`.
+    /// The fast path of `generate_for`. It does not wake an idle lease, so call that method if this
+    /// returns `None`.
     #[doc(hidden)]
     #[must_use]
     #[inline(always)]

@@ -242,8 +242,8 @@ impl<S: IdScheme> IdsBuilder<Ids<S>> {
     }
 }
 
-/// Refuses a lease whose ticks are not those of the scheme, because its windows would protect other
-/// times. With the same ticks, the lease still keeps its own holders apart.
+/// Rejects a lease with a different epoch or tick length, because its windows would protect the
+/// wrong times. Any other mismatch only warns, because the lease still keeps its holders apart.
 fn check_scheme(scheme: Scheme, realm: &Realm) -> Result<(), OpenError> {
     if realm.has_same_ids(&Realm::of(scheme)) {
         return Ok(());
@@ -262,12 +262,12 @@ fn check_scheme(scheme: Scheme, realm: &Realm) -> Result<(), OpenError> {
     Ok(())
 }
 
-/// The function that builds the generators of the handle's lease.
+/// Returns the function that builds the lease's generators.
 pub(super) fn maker<S: IdScheme>(
     opening: Opening,
 ) -> impl Fn(&Settings) -> Result<Inlined<S>, BuildError> + Send + Sync {
-    // The factory would give a plain counter a layout that is known only at run time, which is slower.
-    // So build that generator here, except for `Hlc`, which needs no lease and has a drift of its own.
+    // The factory's generators read their layout at run time, which is slower. So build a plain
+    // `Shared` generator here, except for `Hlc`, which needs no lease and has its own drift.
     let is_plain = const { is_shared::<S>() } && opening.factory.needs_lease();
     let by_factory = if is_plain { None } else { Some(opening.typed_maker()) };
 

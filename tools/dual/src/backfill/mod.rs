@@ -1,4 +1,4 @@
-//! Gives records and references their missing ids, corrects stale ones, and says when none is left.
+//! Adds missing ids to records and references, corrects stale ones, and reports when none are left.
 //!
 //! The backfill is asynchronous code. For a blocking store, each of its futures is ready at once.
 

@@ -207,8 +207,8 @@ impl<'d, O: Clone + PartialEq, N: Clone + PartialEq> Backfill<'d, O, N> {
         }
     }
 
-    /// Returns whether `run` needs another page. If a pass has ended and is not clean, begins the
-    /// next.
+    /// Returns whether `run` needs another page. If a pass has finished but is not clean, starts
+    /// the next one.
     fn prepare_page<E>(&mut self, flow: ControlFlow<()>) -> Result<bool, BackfillError<E>> {
         self.phase()?;
 
@@ -221,7 +221,7 @@ impl<'d, O: Clone + PartialEq, N: Clone + PartialEq> Backfill<'d, O, N> {
         }
 
         if self.is_finished {
-            // Taking the entry lets a call after the error begin another pass.
+            // Take the entry, so that calling `run` again after the error starts a fresh pass.
             if let Some(entry) = self.tally.last_found.take() {
                 self.unclean_passes += 1;
                 if self.unclean_passes >= self.max_passes {

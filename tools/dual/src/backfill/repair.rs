@@ -6,7 +6,7 @@
 //! - From `verified` on, a reference only gains ids. An instance in `swapped` or later may have
 //!   written the new id alone.
 //!
-//! The rules of a stale phase would erase such references. So each page begins with a check of the
+//! A pass with a stale phase would erase such references, so every page starts by checking the
 //! phase.
 //!
 //! **Invariant:** a reference gets only ids that were read from its target. A batch of writes does
@@ -75,7 +75,7 @@ where
 
     /// Fails if the store shows that the app is in another phase than the pass.
     ///
-    /// Call this after the page was read. An earlier answer could be older than the page's ids.
+    /// Call this after reading the page. Otherwise the phase could be older than the page's ids.
     async fn check_phase(&mut self, page: &Page<S::Location, O, N>) -> Outcome<(), S::Error> {
         let phase = self.versioned_phase.phase();
         match self.store.recorded_phase().await.map_err(BackfillError::Store)? {
@@ -161,11 +161,12 @@ where
                     Need::Nothing => {}
                     Need::Ids(ids) => writes.push((reference, ids)),
                     Need::Erasure => erasures.push(erasure(reference)),
-                    // The missed write has counted as found, so another pass follows.
+                    // The write that missed was counted in `found`, so another pass will follow.
                     Need::Target(_) if has_tried => {}
                     Need::Target(target) => {
-                        // Equal ids mostly mean one record. If they belong to a customer and a
-                        // product, the next round completes the second.
+                        // Targets with equal ids are usually the same record, so complete only the
+                        // first. If they are different, say a customer and a product, the next
+                        // round completes the second.
                         let is_first = incomplete.iter().all(|other| other.ids != target.ids);
                         if is_first {
                             incomplete.push(target);
@@ -201,7 +202,8 @@ where
         }
 
         Ok(if has_other_old {
-            // The target is deleted, and a read would fall back to the former target.
+            // The old id's target was deleted. If the stale new id stayed, reads would fall back to
+            // the previous target.
             Need::Erasure
         } else if !has_both(&target) {
             Need::Target(target)
@@ -269,7 +271,7 @@ where
     async fn replace(&mut self, writes: &[Write<'_, S::Location, O, N>]) -> Outcome<u64, S::Error> {
         let Some((last, _)) = writes.last() else { return Ok(0) };
 
-        // The rules of another phase could ask for other writes.
+        // If the phase has changed, these writes may follow the wrong rules.
         if self.dual.versioned_phase() != self.versioned_phase {
             return Err(PhaseError::Changed.into());
         }
